@@ -29,6 +29,11 @@ const TRANSIENT_FACTOR = 64;
 const TRANSIENT_BASE_BYTES = 1 << 20;
 const RETAINED_LIMIT_BYTES = 16 << 20;
 const FAILURES_KEPT = 5;
+/**
+ * Inputs between two garbage collections. V8 adds every text that `JSON.parse` rejects to a weak list, which only a
+ * full collection empties. Without one, a single input would be blamed for the megabytes by which that list grows.
+ */
+const INPUTS_PER_COLLECTION = 32_768;
 
 /** What went wrong, and how to see it again. */
 export interface FuzzFailure {
@@ -113,10 +118,11 @@ class Run {
   }
 
   all(): void {
-    const { count, from = 0, onProgress } = this.#options;
+    const { count, from = 0, collect, onProgress } = this.#options;
     for (let index = from; index < from + count; index += 1) {
       this.#one(index, this.#mutator.input(index));
       if ((index & 0xf) === 0) this.#target.rest?.();
+      if ((index + 1) % INPUTS_PER_COLLECTION === 0) collect?.();
       if ((index & 0x3ff) === 0) onProgress?.(index - from);
     }
   }
