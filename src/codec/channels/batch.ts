@@ -6,7 +6,9 @@ import {
   varintBytes,
   writeVarint,
 } from '../bytes/bytes.ts';
+import { cutCopy } from '../bytes/slab.ts';
 import { decodeText, encodeText } from '../bytes/text.ts';
+import { TextCache } from '../bytes/text-cache.ts';
 
 /*
  * Messages of one channel on their way, as a record of a standing stream:
@@ -26,6 +28,8 @@ const PIECE = 2;
 const FIRST_ROOM_BYTES = 512;
 const MAX_VARINT_BYTES = 5;
 
+const names = new TextCache();
+
 /** The bytes that name a channel, made once for all of its batches. */
 export function channelPlace(network: string, channel: string): Uint8Array {
   const parts = [network, channel].map((name) => {
@@ -37,8 +41,9 @@ export function channelPlace(network: string, channel: string): Uint8Array {
   return concatBytes(parts);
 }
 
-/** Gathers whole messages. */
+/** Writes the batches of one channel, one after another, in a buffer that it reuses. */
 export class BatchWriter {
+  readonly #headerBytes: number;
   #bytes: Uint8Array;
   #at: number;
 
@@ -46,7 +51,12 @@ export class BatchWriter {
     this.#bytes = new Uint8Array(1 + place.length + FIRST_ROOM_BYTES);
     this.#bytes[0] = WHOLE;
     this.#bytes.set(place, 1);
-    this.#at = 1 + place.length;
+    this.#headerBytes = 1 + place.length;
+    this.#at = this.#headerBytes;
+  }
+
+  get isEmpty(): boolean {
+    return this.#at === this.#headerBytes;
   }
 
   /** Whether another message fits; into an empty one every message of half a batch does. */
@@ -71,9 +81,11 @@ export class BatchWriter {
     return this.#at;
   }
 
-  /** The batch; nothing can be added any more. */
+  /** Returns a copy of the batch and starts the next one. */
   finish(): Uint8Array {
-    return this.#bytes.subarray(0, this.#at);
+    const batch = cutCopy(this.#bytes, 0, this.#at);
+    this.#at = this.#headerBytes;
+    return batch;
   }
 }
 
@@ -117,8 +129,8 @@ export interface MessageReader {
 /** Reads a batch, all of whose lengths have been checked then. @throws CodecError */
 export function decodeBatch(record: Uint8Array): ChannelBatch {
   const reader = new BatchReader(record, 1);
-  const network = decodeText(reader.next());
-  const channel = decodeText(reader.next());
+  const network = reader.name();
+  const channel = reader.name();
   if (record[0] === PIECE) {
     const messageBytes = reader.length();
     return { network, channel, kind: 'piece', messageBytes, piece: record.subarray(reader.at) };
@@ -127,16 +139,13 @@ export function decodeBatch(record: Uint8Array): ChannelBatch {
   const startsAt = reader.at;
   let count = 0;
   for (; reader.at < record.length; count += 1) reader.skip();
-  const open = (): MessageReader => {
-    const messages = new BatchReader(record, startsAt);
-    return { next: () => (messages.at < record.length ? messages.next() : null) };
-  };
+  const open = (): MessageReader => new BatchReader(record, startsAt);
   const messages = { count, sizeBytes: record.length, open };
   return { network, channel, kind: 'whole', messages };
 }
 
 /** Goes through pieces that stand behind their lengths. */
-class BatchReader {
+class BatchReader implements MessageReader {
   readonly #bytes: Uint8Array;
   at: number;
 
@@ -145,8 +154,13 @@ class BatchReader {
     this.at = at;
   }
 
-  /** The next piece, as a view. */
-  next(): Uint8Array {
+  name(): string {
+    const length = this.skip();
+    return names.get(this.#bytes, this.at - length, length, decodeText) as string;
+  }
+
+  next(): Uint8Array | null {
+    if (this.at === this.#bytes.length) return null;
     const length = this.skip();
     return this.#bytes.subarray(this.at - length, this.at);
   }
@@ -165,7 +179,7 @@ class BatchReader {
       const byte = this.#bytes[this.at];
       if (byte === undefined) throw truncatedError('batch of a channel');
       this.at += 1;
-      value += (byte & 0x7f) * 2 ** (7 * i);
+      value += (byte & 0x7f) * (1 << (7 * i));
       if (byte < 0x80) return value;
     }
     throw limitError('length in a batch of a channel', value, 2 ** 32);

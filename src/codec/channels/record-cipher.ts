@@ -2,7 +2,7 @@ import { createCipheriv, createDecipheriv, createHash } from 'node:crypto';
 
 import { CryptoError } from '../../runtime/errors.ts';
 import { ByteQueue, limitError, plainBytes, readUint32, writeUint32 } from '../bytes/bytes.ts';
-import { cutBytes, cutCopy } from '../bytes/slab.ts';
+import { cutBytes } from '../bytes/slab.ts';
 import { encodeText } from '../bytes/text.ts';
 import { KeyStream, MAX_SMALL_RECORD_BYTES, RECORD_KEY_BYTES, TAG_BYTES } from './stream-cipher.ts';
 
@@ -105,24 +105,36 @@ export class RecordOpener {
   push(bytes: Uint8Array): Uint8Array[] {
     const queue = this.#queue;
     const records: Uint8Array[] = [];
-    queue.push(bytes);
-    while (queue.length >= LENGTH_BYTES) {
-      const length = readUint32(queue.peek(LENGTH_BYTES), 0);
-      if (length > MAX_RECORD_BYTES) {
-        throw limitError('record of a stream', length, MAX_RECORD_BYTES);
-      }
-      if (queue.length < LENGTH_BYTES + length + TAG_BYTES) break;
-      queue.take(LENGTH_BYTES);
-      const sealed = queue.take(length + TAG_BYTES);
-      const isSmall = length <= MAX_SMALL_RECORD_BYTES;
-      records.push(isSmall ? this.#openSmall(sealed, length) : this.#openLarge(sealed, length));
+    if (queue.length > 0) {
+      queue.push(bytes);
+      queue.take(this.#openComplete(queue.peek(queue.length), records));
+    } else {
+      const end = this.#openComplete(bytes, records);
+      if (end < bytes.length) queue.push(bytes.subarray(end));
     }
     return records;
   }
 
-  #openSmall(sealed: Uint8Array, length: number): Uint8Array {
-    if (!this.#stream.open(sealed, 0, length)) throw notOpened();
-    return cutCopy(sealed, 0, length);
+  /** Appends the complete records in `bytes` to `records`. @returns the offset after the last one */
+  #openComplete(bytes: Uint8Array, records: Uint8Array[]): number {
+    let at = 0;
+    while (at + LENGTH_BYTES <= bytes.length) {
+      const length = readUint32(bytes, at);
+      if (length > MAX_RECORD_BYTES) {
+        throw limitError('record of a stream', length, MAX_RECORD_BYTES);
+      }
+      const start = at + LENGTH_BYTES;
+      const end = start + length + TAG_BYTES;
+      if (end > bytes.length) break;
+      const record =
+        length <= MAX_SMALL_RECORD_BYTES
+          ? this.#stream.open(bytes, start, length)
+          : this.#openLarge(bytes.subarray(start, end), length);
+      if (record === null) throw notOpened();
+      records.push(record);
+      at = end;
+    }
+    return at;
   }
 
   #openLarge(sealed: Uint8Array, length: number): Uint8Array {

@@ -2,6 +2,9 @@ import { createCipheriv } from 'node:crypto';
 
 import nacl from 'tweetnacl';
 
+import { plainBytes } from '../bytes/bytes.ts';
+import { cutCopy } from '../bytes/slab.ts';
+
 /*
  * One long AES-256-CTR key stream, which both sides compute natively and far ahead, so that nothing is set up for a small record.
  * A record takes the next bytes of it: first the 32 of a key for Poly1305, which makes the tag of what is sealed, then as many as
@@ -50,19 +53,20 @@ export class KeyStream {
     authenticator.crypto_onetimeauth(bytes, at + length, bytes, at, length, key);
   }
 
-  /** Opens, in place, the next record that was sealed. @returns whether it is that one, unchanged */
-  open(bytes: Uint8Array, at: number, length: number): boolean {
+  /** Decrypts the next record into a copy. @returns null if it was changed or is out of order */
+  open(bytes: Uint8Array, at: number, length: number): Uint8Array | null {
     const key = this.take(RECORD_KEY_BYTES + length);
     authenticator.crypto_onetimeauth(expected, 0, bytes, at, length, key);
-    if (authenticator.crypto_verify_16(expected, 0, bytes, at + length) !== 0) return false;
-    combine(bytes, at, length, key);
-    return true;
+    if (authenticator.crypto_verify_16(expected, 0, bytes, at + length) !== 0) return null;
+    const record = cutCopy(bytes, at, at + length);
+    combine(record, 0, length, key);
+    return record;
   }
 
   /** The next bytes, at most 4 KiB, as a view; what is left of a part is passed over when it is too short. */
   take(length: number): Uint8Array {
     if (this.#at + length > ZEROS.length) {
-      this.#ready = this.#cipher.update(ZEROS);
+      this.#ready = plainBytes(this.#cipher.update(ZEROS));
       this.#at = 0;
     }
     this.#at += length;

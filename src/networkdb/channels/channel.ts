@@ -61,7 +61,7 @@ export class Channel<T> {
    * @throws StateError `ERR_CHANNEL_LIMIT`, `ERR_MESSAGE_TOO_LARGE`, `ERR_TABLE_CODEC`, `ERR_NETWORK_NOT_JOINED`,
    * `ERR_LEFT`, `ERR_CLOSED`; nothing was sent
    */
-  async publish(message: T, wait: WaitOptions = {}): Promise<void> {
+  publish(message: T, wait: WaitOptions = {}): Promise<void> {
     return this.#send(null, message, wait);
   }
 

@@ -64,6 +64,8 @@ export interface ChannelsParts {
 interface Gathering extends Recipients {
   readonly place: ChannelPlace;
   readonly to: string | null;
+  /** The list that the recipients came from. The network gets a new list whenever a member changes. */
+  readonly participants: readonly string[];
   readonly writer: BatchWriter;
 }
 
@@ -96,19 +98,10 @@ export class Channels {
    */
   send(place: ChannelPlace, to: string | null, message: Uint8Array): Recipients {
     this.#checkSize(message);
-    let gathering = this.#gathering;
-    if (gathering === null || !isFor(gathering, place, to) || !gathering.writer.fits(message)) {
-      this.#flush();
-      gathering = {
-        place,
-        to,
-        writer: new BatchWriter(place.bytes),
-        ...this.#recipients(place, to),
-      };
-    }
+    const gathering = this.#gatheringFor(place, to);
+    if (!gathering.writer.fits(message)) this.#flush();
     if (gathering.writer.fits(message)) {
       gathering.writer.add(message);
-      this.#gathering = gathering;
       this.#flushSoon();
     } else push(gathering.outboxes, pieceBatches(place.bytes, message));
     return gathering;
@@ -244,11 +237,21 @@ export class Channels {
 
   #flush(): void {
     const gathering = this.#gathering;
-    if (gathering === null) return;
-    this.#gathering = null;
+    if (gathering === null || gathering.writer.isEmpty) return;
     this.#isFlood = gathering.writer.length >= MANY_BYTES;
     push(gathering.outboxes, [[gathering.writer.finish()]]);
     this.#wroteAt = this.#parts.clock.now();
+  }
+
+  /** Reuses the writer and recipients of the last message if this one goes the same way. */
+  #gatheringFor(place: ChannelPlace, to: string | null): Gathering {
+    const participants = this.#parts.state.attachments.participants(place.network);
+    const last = this.#gathering;
+    if (last?.participants === participants && isFor(last, place, to)) return last;
+    this.#flush();
+    const writer = new BatchWriter(place.bytes);
+    this.#gathering = { place, to, participants, writer, ...this.#recipients(place, to) };
+    return this.#gathering;
   }
 
   #recipients({ network }: ChannelPlace, to: string | null): Recipients {
