@@ -9,7 +9,8 @@ import { readFiles } from './support/source-files.ts';
  * What operators read about the figures and codes they see must name all of them.
  */
 
-const [doc] = readFiles(['docs/operations.md'], ['.md']);
+const pages = readFiles(['docs/operations.md', 'docs/operations'], ['.md']);
+const doc = { path: 'docs/operations', text: pages.map((page) => page.text).join('\n') };
 const sources = readFiles(['src/memberlist', 'src/networkdb'], ['.ts']);
 
 /** A row that ends in a star stands for every name that begins like it. */
@@ -18,7 +19,6 @@ function covers(row: string, name: string): boolean {
 }
 
 test('every counter is explained in the table of counters, once', () => {
-  assert.ok(doc !== undefined);
   const documented = documentedCounters(doc);
   const counted = counterNames(sources);
   assert.ok(counted.length > 60);
@@ -30,7 +30,6 @@ test('every counter is explained in the table of counters, once', () => {
 });
 
 test('every counter of the transport is explained under the name by which stats show it', () => {
-  assert.ok(doc !== undefined);
   const documented = documentedCounters(doc);
   const counted = counterNames(readFiles(['src/runtime/node/transport/transport.ts'], ['.ts']));
   assert.ok(counted.length >= 4);
@@ -41,7 +40,6 @@ test('every counter of the transport is explained under the name by which stats 
 });
 
 test('every warning has its row, and every error code that is named exists', () => {
-  assert.ok(doc !== undefined);
   const text = sources.map((file) => file.text).join('\n');
   const warnings = new Set(text.match(/WARN_[A-Z_]+/g));
   assert.ok(warnings.size >= 8);
@@ -52,7 +50,6 @@ test('every warning has its row, and every error code that is named exists', () 
 });
 
 test('every line that the membership logs is listed under its level', () => {
-  assert.ok(doc !== undefined);
   const [, section = ''] = doc.text.split('\n## Logs\n');
   const rows = new Map([...section.matchAll(/^\| (\w+) +\| (.+) \|$/gm)].map((m) => [m[1], m[2]]));
   const files = readFiles(['src/memberlist', 'src/runtime'], ['.ts']);
