@@ -4,39 +4,39 @@ import type { EntropySource } from './protobuf-wire/secretbox.ts';
 import type { Refusal } from './common/refusal.ts';
 
 /*
- * What the layers above know of packets and streams: messages go in, bytes come out, and back. Which
- * cipher and which layout is the wire's affair.
+ * The interfaces through which upper layers turn messages into packets and streams, and back. Each
+ * wire chooses its own cipher and layout.
  */
 
-/** What both envelopes need. */
+/** Options for both packet and stream envelopes. */
 export interface EnvelopeOptions {
-  /** Read at every packet and stream, so that a rotation takes effect at once. */
+  /** Consulted for every packet and stream, so a key rotation takes effect immediately. */
   readonly keyring: Keyring;
   /** The cluster's label, 0 to 255 bytes. */
   readonly label: Uint8Array;
-  /** The label is taken off before what arrives reaches us; one that still stands there is refused. */
+  /** Labels are stripped upstream. Incoming traffic that still has one is rejected. */
   readonly skipInboundLabelCheck?: boolean;
   readonly entropy: EntropySource;
-  /** While there are keys, refuse what is not sealed. */
+  /** Reject unencrypted traffic when the keyring has keys. */
   readonly verifyIncoming: boolean;
-  /** While there are keys, seal what is sent. */
+  /** Encrypt outgoing traffic when the keyring has keys. */
   readonly verifyOutgoing: boolean;
 }
 
-/** What streams need besides, and every part of the memberlist wire. */
+/** Additional options for streams, and for packets on the memberlist wire. */
 export interface StreamEnvelopeOptions extends EnvelopeOptions {
   /**
-   * Compress: on the default wire the frames of streams that become smaller by it, on the memberlist wire
-   * packets that do and every stream. What others compress is always read.
+   * Compress outgoing data. The default wire compresses stream frames that shrink. The memberlist wire
+   * compresses packets that shrink and all streams. Compressed input is always accepted.
    */
   readonly compression: boolean;
-  /** The protocol version we speak on the memberlist wire, 1 to 5; 1 pads what is sealed. Default 2. */
+  /** Protocol version on the memberlist wire, 1 to 5. Version 1 pads before encrypting. Default 2. */
   readonly protocolVersion?: number;
 }
 
-/** What is known of a packet's destination. */
+/** Information about a packet's destination. */
 export interface PacketOptions {
-  /** Its announced protocol maximum; left out when it is not known. The memberlist wire depends on it. */
+  /** The peer's highest protocol version, if known. Used by the memberlist wire. */
   readonly peerMaxVersion?: number;
 }
 
@@ -48,57 +48,57 @@ export interface OpenedPacket {
   readonly keyFingerprint: string | null;
 }
 
-/** The same with what tells one packet from another. @internal */
+/** An opened packet with the nonce that identifies it. @internal */
 export interface ReadPacket extends OpenedPacket {
-  /** What it was sealed with; null when it was not sealed. Holds until the next packet is sealed or opened. */
+  /** Null if the packet was not encrypted. Valid until the next packet is sealed or opened. */
   readonly nonce: Uint8Array | null;
 }
 
-/** Makes datagrams of messages and back. */
+/** Converts between messages and datagrams. */
 export interface PacketEnvelope {
-  /** The bytes that `seal` adds to a message at most as things stand. */
+  /** Returns the most bytes that `seal` currently adds to a message. */
   overheadBytes(options?: PacketOptions): number;
   seal(message: Uint8Array, options?: PacketOptions): Uint8Array;
-  /** @throws CodecError, CryptoError for what is not for us or cannot be read */
+  /** @throws CodecError, CryptoError if the datagram is unreadable or belongs to another cluster */
   open(datagram: Uint8Array): OpenedPacket;
-  /** The same for packets of strangers: what is not taken costs no error. @internal */
+  /** Like `open`, but rejects untrusted input without the cost of creating an error. @internal */
   read(datagram: Uint8Array): ReadPacket | Refusal;
 }
 
-/** Turns what one side says into the bytes of a stream. */
+/** Encodes one direction of a stream. */
 export interface StreamSealer {
-  /** Takes the next plaintext, and returns what is ready to be sent; often nothing yet. */
+  /** Takes more plaintext and returns any bytes that are ready to send. */
   push(plaintext: Uint8Array): Uint8Array[];
-  /** Returns the rest. Without it the other side never believes the stream to be whole. */
+  /** Returns the remaining bytes. Without them the peer treats the stream as incomplete. */
   finish(): Uint8Array[];
-  /** In place of `finish`: the rest bit by bit, so that turns of the loop can be taken in between. */
+  /** Like `finish`, but in steps, so that the caller can yield to the event loop. */
   finishInSteps(): Generator<Uint8Array[], void, void>;
 }
 
-/** Turns the bytes of a stream into what the other side said. */
+/** Decodes one direction of a stream. */
 export interface StreamOpener {
   /**
-   * Takes the next bytes, and returns the plaintext they complete, in order: frames until they are more
-   * than a frame and as much as the bytes. A few bytes may hold megabytes; what is left then waits for the
-   * next call, see `hasMore`.
+   * Takes more input and returns the plaintext it completes, in order. A few bytes can expand to
+   * megabytes, so a call stops once its output exceeds one frame and is as large as the input. The
+   * rest waits for the next call; see `hasMore`.
    *
-   * @throws CodecError, CryptoError; the stream is of no use afterwards
+   * @throws CodecError, CryptoError; the stream is unusable afterwards
    */
   push(bytes: Uint8Array): Uint8Array[];
   /**
-   * Gives back what `push` has returned, or the last part of it, once it was read: the next plaintext may be put there. Nobody
-   * has to; left out where nothing is used again.
+   * Releases a consumed result of `push`, or its tail, so that the buffer can be reused. Calling it is
+   * optional. Openers that reuse no buffers omit it.
    */
   release?(plaintext: Uint8Array): void;
-  /** Whether `push` of no bytes would give more; left out where it never does. */
+  /** Whether an empty `push` would return more plaintext. Omitted if it never would. */
   readonly hasMore?: boolean;
-  /** Whether the last frame has been read; bytes behind it are ignored. */
+  /** Whether the last frame has been read. Later bytes are ignored. */
   readonly isComplete: boolean;
-  /** Whether the layers say where they end. Where they do not, the end of the message is theirs too. */
+  /** Whether the envelope marks its own end. If not, the stream ends with its message. */
   readonly hasEnd: boolean;
   /** The key that opened the stream; null when it is not sealed, or not open yet. */
   readonly keyFingerprint: string | null;
-  /** What it was sealed with, once it is open; null before, and when it is not sealed. @internal */
+  /** The stream's nonce; null if the stream is not encrypted or not open yet. @internal */
   readonly nonce: Uint8Array | null;
 }
 
@@ -108,14 +108,14 @@ export interface InitiatedStream {
   readonly reply: StreamOpener;
 }
 
-/** Both directions of a stream for the side that was dialled. */
+/** Both directions of a stream for the side that accepted it. */
 export interface AcceptedStream {
   readonly request: StreamOpener;
-  /** To be used once the request has been opened; on the default wire it is sealed as that was. */
+  /** Use only after opening the request. The default wire seals the reply the same way as the request. */
   readonly reply: StreamSealer;
   /**
-   * The whole answer to a request that is refused. On the default wire it is sealed if the request was opened, and a
-   * hint at most otherwise.
+   * Returns the complete reply to a rejected request. On the default wire it is sealed if the request
+   * was opened; otherwise it is at most a hint.
    */
   refuse(error: ErrorMessage): Uint8Array[];
 }

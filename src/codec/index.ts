@@ -1,5 +1,5 @@
 /*
- * The folder's door for the rest of src/: all that users are offered, and what only the layers above need.
+ * The codec's entry point for the rest of src/: the public API plus internal exports.
  */
 
 export * from './public.ts';

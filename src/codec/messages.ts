@@ -1,10 +1,9 @@
 /*
- * SWIM messages as the layers above see them, the same for both wires. The message type byte, the
- * layout of compounds and the order of a push/pull are common; how a body becomes bytes is the
- * wire's affair (`packet-messages.ts`, and msgpack beside Go).
+ * SWIM messages as the upper layers see them. Both wires share the type bytes, the compound layout and
+ * the order of a push/pull. Each wire encodes the bodies in its own `packet-messages.ts`.
  */
 
-/** First byte of every message. Only append; numbers up to 13 and 244 are memberlist's. */
+/** First byte of every message. Append only; 0 to 13 and 244 come from memberlist. */
 export const MESSAGE_TYPE = {
   ping: 0,
   indirectPing: 1,
@@ -28,14 +27,14 @@ export const MESSAGE_TYPE = {
 /** The six version bytes: protocol min, max, current; delegate min, max, current. */
 export type VersionVector = Uint8Array;
 
-/** Where an answer should go: the asker's advertised endpoint. Empty bytes and name when not given. */
+/** The sender's advertised endpoint, for the reply. The address and name are empty if absent. */
 export interface MessageSource {
   readonly sourceAddress: Uint8Array;
   readonly sourcePort: number;
   readonly sourceNode: string;
 }
 
-/** "Are you there?", to `node`; empty matches anyone. */
+/** Probes `node`. An empty name matches any receiver. */
 export interface PingMessage extends MessageSource {
   readonly type: 'ping';
   /** uint32, copied into the ack. */
@@ -43,15 +42,15 @@ export interface PingMessage extends MessageSource {
   readonly node: string;
 }
 
-/** "Ask `node` for me", to a helper. */
+/** Asks the receiver to ping `node` on the sender's behalf. */
 export interface IndirectPingMessage extends MessageSource {
   readonly type: 'indirectPing';
   readonly seq: number;
   readonly node: string;
-  /** Address bytes of the target, in the form in which its owner announced them. */
+  /** The target's address, in the byte form that the target advertised. */
   readonly target: Uint8Array;
   readonly port: number;
-  /** The asker wants a nack when the target stays silent. */
+  /** The sender wants a nack if the target does not respond. */
   readonly wantsNack: boolean;
 }
 
@@ -75,7 +74,7 @@ export interface SuspectMessage {
   readonly from: string;
 }
 
-/** `from` equal to `node`: it left on purpose. */
+/** If `from` equals `node`, the node left voluntarily. */
 export interface DeadMessage {
   readonly type: 'dead';
   readonly incarnation: number;
@@ -92,7 +91,7 @@ export interface AliveMessage {
   readonly port: number;
   readonly metadata: Uint8Array;
   readonly versions: VersionVector;
-  /** Random 4 bytes drawn at each start; empty on the memberlist wire. */
+  /** Four random bytes, generated at each start. Empty on the memberlist wire. */
   readonly startId: Uint8Array;
 }
 
@@ -129,7 +128,7 @@ export interface PushPullMessage {
   readonly userState: Uint8Array;
 }
 
-/** Why a peer refused a stream; only the reason is acted on, the text is for people. */
+/** Why a peer refused a stream. Code acts only on the reason, never on the accompanying text. */
 export const REFUSAL_REASONS = ['unknown', 'label', 'key', 'malformed', 'busy', 'refused'] as const;
 export type RefusalReason = (typeof REFUSAL_REASONS)[number];
 
@@ -144,12 +143,12 @@ export interface UserMessage {
   readonly payload: Uint8Array;
 }
 
-/** Asks for a stream that stays open, and agrees to it: see `channels/record-cipher.ts` for what follows. */
+/** Requests or accepts a persistent stream. `channels/record-cipher.ts` describes what follows. */
 export interface StandingMessage {
   readonly type: 'standing';
   readonly payload: Uint8Array;
 }
 
-/** A message that travels on a stream, one in each direction at most. */
+/** A stream message. A stream carries at most one in each direction. */
 export type StreamMessage =
   PushPullMessage | UserMessage | StandingMessage | PingMessage | AckMessage | ErrorMessage;

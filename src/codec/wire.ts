@@ -37,46 +37,46 @@ import {
   encodeStreamMessage,
 } from './protobuf-wire/stream-messages.ts';
 
-/** The wires that a ring can speak. One ring speaks one wire for its whole life. */
+/** The supported wire formats. A cluster uses the same one for its whole life. */
 export const WIRE_NAMES = ['protobuf', 'memberlist'] as const;
 /** The name of a wire. */
 export type WireName = (typeof WIRE_NAMES)[number];
 
 /**
- * All that differs between wires, behind one interface; the state machine above is the same for all.
+ * Hides the differences between wires, so that one state machine serves them all.
  *
- * Claims about members and records of a push/pull are shared (`record-cache.ts`): neither what is read nor
- * what is written may be changed.
+ * Member claims and push/pull records are shared (`record-cache.ts`), so callers must not modify
+ * decoded values or encoded bytes.
  */
 export interface Wire {
   readonly name: WireName;
-  /** Message to type byte and body. */
+  /** Encodes a message as a type byte and body. */
   encodePacketMessage(message: PacketMessage): Uint8Array;
-  /** Type byte and body to message. @throws CodecError */
+  /** Decodes a type byte and body. @throws CodecError */
   decodePacketMessage(bytes: Uint8Array): PacketMessage;
   /**
-   * Opens a message of type `compress`, which may hold any other one.
+   * Decompresses a message of type `compress`, which may contain any other message.
    *
-   * @param maxBytes - the most that the result may have
-   * @throws CodecError also on a wire that has no such messages
+   * @param maxBytes - maximum size of the result
+   * @throws CodecError for invalid input, or if the wire has no compressed messages
    */
   inflateMessage(bytes: Uint8Array, maxBytes: number): Uint8Array;
-  /** Message to the plaintext of a stream, in pieces of at most 64 KiB. */
+  /** Encodes a message as stream plaintext, in pieces of at most 64 KiB. */
   encodeStreamMessage(message: StreamMessage): Iterable<Uint8Array>;
   /**
-   * A list with the same records that all who tell them share, or the one that was given, frozen. Of a list in
-   * the order of the names its bytes are made once, for as long as all in a ring say the same.
+   * Returns a shared list with the same records, or else the given list, which it may freeze. A list
+   * sorted by name is encoded only once for as long as the cluster agrees on it.
    */
   sharedNodes(nodes: readonly PushPullNode[]): readonly PushPullNode[];
   /** Reads one message from the plaintext of a stream. */
   createStreamReader(limits?: Partial<StreamReaderLimits>): StreamReader;
-  /** Messages in datagrams. */
+  /** Wraps messages in datagrams. */
   readonly packets: PacketEnvelope;
-  /** Plaintext in streams. */
+  /** Wraps plaintext in streams. */
   readonly streams: StreamEnvelope;
 }
 
-/** Sizes in bytes of the keys that a wire's cipher takes, for its key ring. */
+/** Returns the key sizes in bytes that a wire's cipher accepts. */
 export function wireKeyLengths(name: WireName): readonly number[] {
   switch (requireWire(name)) {
     case 'protobuf':
@@ -86,11 +86,11 @@ export function wireKeyLengths(name: WireName): readonly number[] {
   }
 }
 
-/** What a wire's streams can carry. */
+/** Size limits of a wire's streams. */
 export interface WireStreamLimits {
   /** Bytes of one user message. */
   readonly maxUserMessageBytes: number;
-  /** Bytes of one message of any kind, everything counted. */
+  /** Total bytes of one message of any kind. */
   readonly maxMessageBytes: number;
 }
 
@@ -111,7 +111,7 @@ export function wireStreamLimits(name: WireName): WireStreamLimits {
 }
 
 /**
- * The codec of a wire.
+ * Creates the codec for a wire.
  *
  * @throws CodecError `ERR_CODEC_UNSUPPORTED` for an unknown wire, `ERR_CODEC_LIMIT` for too long a label
  */
@@ -145,7 +145,7 @@ type MessageCodec = Pick<
   | 'sharedNodes'
 >;
 
-/** How messages are read and written on a wire, once for the process. */
+/** Each wire's message codec is shared by the whole process. */
 const PROTOBUF_MESSAGES: MessageCodec = ((): MessageCodec => {
   const encodeNode = keepingNodes(encodeNodeRecord);
   const decodeNode = sharingNodes(decodeNodeRecord);
@@ -159,7 +159,7 @@ const PROTOBUF_MESSAGES: MessageCodec = ((): MessageCodec => {
       try {
         return recordBlocks.listOf(recordBlocks.blocksOf(nodes, encodeNode) ?? []) ?? nodes;
       } catch {
-        // What cannot be written fails where it is sent.
+        // The encoding error will surface when the list is sent.
         return nodes;
       }
     },
@@ -179,7 +179,7 @@ const GO_MESSAGES: MessageCodec = ((): MessageCodec => {
 })();
 
 function refuseCompressed(): never {
-  throw new CodecError('ERR_CODEC_OTHER_WIRE', 'a compressed packet is of the memberlist wire');
+  throw new CodecError('ERR_CODEC_OTHER_WIRE', 'a compressed packet uses the memberlist wire');
 }
 
 function requireWire(name: WireName): WireName {

@@ -2,10 +2,10 @@ import type { ConfigProblem } from './errors.ts';
 import { ConfigError, withheld } from './errors.ts';
 
 /**
- * Collects everything that is wrong with a configuration, so that one error names it all.
+ * Collects all problems in a configuration, so that one error can list them.
  *
- * Values are refused, never clamped. `check` methods return nothing: the caller reads the value
- * itself, and calls {@link Validator.throwIfAny} last.
+ * Invalid values are rejected, never clamped. Each check returns whether it passed. The caller reads
+ * the value itself and calls {@link Validator.throwIfAny} last.
  */
 export class Validator {
   readonly #problems: ConfigProblem[] = [];
@@ -16,12 +16,12 @@ export class Validator {
     return holds;
   }
 
-  /** Records a problem of a value that may be a key: only its type and length are told. */
+  /** Like `check`, for a value that may be a key. Reports only its type and length. */
   checkSecret(holds: boolean, path: string, value: unknown, rule: string): boolean {
     return this.check(holds, path, holds ? null : withheld(value), rule);
   }
 
-  /** An integer within bounds, both included. */
+  /** An integer within inclusive bounds. */
   integer(
     path: string,
     value: unknown,
@@ -34,13 +34,13 @@ export class Validator {
     return this.check(holds, path, value, `an integer ${range}`);
   }
 
-  /** A finite number of milliseconds above 0, at most a day. */
+  /** A number of milliseconds above 0 and at most 30 days. */
   duration(path: string, value: unknown): boolean {
     const holds = typeof value === 'number' && value > 0 && value <= DAY_MS * 30;
     return this.check(holds, path, value, 'a number of milliseconds above 0 and at most 30 days');
   }
 
-  /** A duration, or `false` for a task that is off. */
+  /** A duration, or `false` to disable a task. */
   durationOrOff(path: string, value: unknown): boolean {
     if (value === false) return true;
     const holds = typeof value === 'number' && value > 0 && value <= DAY_MS * 30;
@@ -63,8 +63,8 @@ export class Validator {
   }
 
   /**
-   * Refuses fields that no option has: a misspelt option must not be ignored in silence. Their values are not told,
-   * since `encryptionKey` may be one of them.
+   * Rejects unknown fields, so that a misspelt option is not silently ignored. Their values are not
+   * reported, because a field such as `encryptionKey` may hold a secret.
    */
   knownKeys(path: string, value: unknown, known: readonly string[]): boolean {
     if (value === undefined) return true;

@@ -1,8 +1,8 @@
 import { printable } from './text.ts';
 
 /**
- * Every code an error of this package can carry. Only append; each has an entry in `docs/errors.md`
- * that says when it is raised, whether state changed and whether trying again helps.
+ * All error codes of this package. Append only. For each code, `docs/errors.md` says when it is
+ * raised, whether state changed and whether retrying helps.
  */
 export const ERROR_CODES = [
   'ERR_CONFIG_INVALID',
@@ -74,7 +74,7 @@ export const ERROR_CODES = [
 /** One of the stable error codes; match on these, not on messages. */
 export type ErrorCode = (typeof ERROR_CODES)[number];
 
-/** What may accompany an error: numbers and names that matter, and the cause. */
+/** An error's cause, and any relevant numbers and names. */
 export interface ErrorDetails {
   readonly cause?: unknown;
   readonly [field: string]: unknown;
@@ -86,13 +86,13 @@ const BRAND = Symbol.for('networkdb.GossipError');
  * Base of every error this package throws or rejects with.
  *
  * `code` is stable; `fields` carries the measured numbers (`sizeBytes`, `limitBytes`, …). `instanceof`
- * holds across two installed copies of the package, through a registered symbol.
+ * works across two installed copies of the package, through a registered symbol.
  */
 export class GossipError extends Error {
   readonly code: ErrorCode;
   readonly fields: Readonly<Record<string, unknown>>;
 
-  /** @param message - one line, or several; what would break a line is escaped, since names of others stand in it */
+  /** @param message - one or more lines; control characters are escaped, because peers supply names */
   constructor(code: ErrorCode, message: string | readonly string[], details: ErrorDetails = {}) {
     const { cause, ...fields } = details;
     const lines = typeof message === 'string' ? [message] : message;
@@ -111,18 +111,18 @@ export class GossipError extends Error {
 
 /** One thing wrong with a configuration. */
 export interface ConfigProblem {
-  /** Where: `probe.timeoutMs`. */
+  /** The option's path, such as `probe.timeoutMs`. */
   readonly path: string;
-  /** What was given; of what may be a key only a {@link Withheld}. */
+  /** The supplied value, or a {@link Withheld} if it may be a key. */
   readonly value: unknown;
-  /** What must hold: `a number of milliseconds above 0`. */
+  /** The requirement, such as `a number of milliseconds above 0`. */
   readonly rule: string;
 }
 
-/** Stands in errors for a value that may be a key: its type and length, never its content. */
+/** Replaces a possible key in errors. Shows its type and length, never its content. */
 export class Withheld {
   readonly type: string;
-  /** Characters, bytes or items; null for what has no length. */
+  /** In characters, bytes or items; null if the value has no length. */
   readonly length: number | null = null;
 
   constructor(value: unknown) {
@@ -140,13 +140,13 @@ export class Withheld {
   }
 }
 
-/** Nothing as it is, and a {@link Withheld} for everything else. */
+/** Replaces any value except null and undefined with a {@link Withheld}. */
 export function withheld(value: unknown): unknown {
   const isNothing = value === undefined || value === null;
   return isNothing || value instanceof Withheld ? value : new Withheld(value);
 }
 
-/** A configuration was refused; lists every problem at once. */
+/** A configuration is invalid. Lists all of its problems. */
 export class ConfigError extends GossipError {
   readonly problems: readonly ConfigProblem[];
 
@@ -159,16 +159,16 @@ export class ConfigError extends GossipError {
 
 /** Bytes could not be read, or a message could not be written. */
 export class CodecError extends GossipError {}
-/** Keys, or bytes that no key opens. */
+/** A key operation or a decryption failed. */
 export class CryptoError extends GossipError {}
-/** Sockets, dialling and name lookups. */
+/** A socket, connection attempt or name lookup failed. */
 export class TransportError extends GossipError {}
-/** The call does not fit the present state. */
+/** The call is not valid in the current state. */
 export class StateError extends GossipError {}
-/** Something did not happen in time. */
+/** An operation timed out. */
 export class TimeoutError extends GossipError {}
 
-/** What a call of a closed node throws. */
+/** Creates the error for a call on a closed node. */
 export function closedError(): StateError {
   return new StateError('ERR_CLOSED', 'this node is closed');
 }

@@ -1,42 +1,42 @@
 import type { GossipError } from './errors.ts';
 
 /*
- * Small text files. People write them too: their editors add a byte-order mark, save UTF-16 or end lines with two
- * characters, and they comment their JSON or leave a comma behind the last item. `fileText` and `parseJson` read all of
- * this. An error names the line, but never shows it: there may be a key on it.
+ * Small text files, which people may edit. `fileText` and `parseJson` therefore accept byte order marks,
+ * UTF-16, CRLF line endings, JSON comments and trailing commas. Errors give the line number but never
+ * the line, which may contain a key.
  */
 
-/** How to read a file; a store may pass over it. */
+/** Options for reading a file. A store may ignore them. */
 export interface ReadingRules {
   /** A larger file is refused. Default 1 MiB. */
   readonly maxBytes?: number;
-  /** Bytes that are no text become U+FFFD, and refuse no more than their line. */
+  /** Replace invalid bytes with U+FFFD, so that they only spoil their own line. */
   readonly isLog?: boolean;
 }
 
 /** Small text files that outlive the process. */
 export interface FileStore {
   /**
-   * The text of a file; null when there is none. A file that every user can write to is refused.
+   * Reads a file's text, or null if it does not exist. Rejects a world-writable file.
    *
-   * @param done - `doubt` says what the operator should know of a file that was read: every user can read it
+   * @param done - `doubt` is a warning for the operator that the file is world-readable
    */
   read(
     path: string,
     done: (error: GossipError | null, text: string | null, doubt?: string) => void,
     how?: ReadingRules,
   ): void;
-  /** Adds to the end of a file that its owner alone can read, as a new one is; any other is refused. */
+  /** Appends to a file, creating it as owner-only. Rejects a file that other users can access. */
   append(path: string, text: string, done: (error: GossipError | null) => void): void;
-  /** Replaces a file as a whole: a reader sees the old text or the new one, never a part. */
+  /** Replaces a file atomically: a reader sees either the old text or the new. */
   write(path: string, text: string, done: (error: GossipError | null) => void): void;
 }
 
 /**
- * The text in a file, be it UTF-8 or UTF-16.
+ * Decodes a UTF-8 or UTF-16 file.
  *
- * @param isLog - as of {@link ReadingRules}
- * @returns the text without its byte-order mark, each line ended by `\n`
+ * @param isLog - see {@link ReadingRules}
+ * @returns the text without its byte order mark and with `\n` line endings
  * @throws SyntaxError that names the first line that is not in the file's encoding
  */
 export function fileText(bytes: Uint8Array, isLog = false): string {
@@ -51,20 +51,20 @@ export function fileText(bytes: Uint8Array, isLog = false): string {
   }
 }
 
-/** As the mark says; without one a text of UTF-16 is known by the empty half of its first character. */
+/** Uses the byte order mark, or else detects UTF-16 by a zero byte in the first character. */
 function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
   if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return 'utf-16be';
   return 'utf-8';
 }
 
-/** Blanks and comments; then texts, marks and words; then any other character. */
+/** Matches whitespace and comments, then strings, punctuation and words, then any other character. */
 const JSON_PIECES =
   /\s+|\/\/.*|\/\*[^]*?\*\/|"[^"\\\n]*(?:\\.[^"\\\n]*)*"|[{}[\]:,]|[^\s"{}[\]:,/]+|[^]/g;
 const IS_BLANK = /^(?:\s|\/[/*])/;
 
 /**
- * Reads JSON with comments and with commas behind last items.
+ * Parses JSON, allowing comments and trailing commas.
  *
  * @throws SyntaxError that names the line and what is missing there
  */

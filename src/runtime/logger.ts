@@ -4,9 +4,9 @@ import { printable } from './text.ts';
 export type LogFields = Readonly<Record<string, unknown>>;
 
 /**
- * Where log lines go: fields first, then the message, so that pino and its like fit as they are.
+ * Receives log lines. Fields come before the message, so pino and similar loggers need no adapter.
  *
- * Nothing is logged unless one is given.
+ * Nothing is logged unless you supply a logger.
  */
 export interface Logger {
   debug(fields: LogFields, message: string): void;
@@ -21,15 +21,15 @@ const ignore = (): void => undefined;
 export const silentLogger: Logger = { debug: ignore, info: ignore, warn: ignore, error: ignore };
 
 /**
- * A logger whose faults stay its own: what a line throws is dropped, so that logging ends nothing. Texts are on one
- * line, those of fields too, since names of other members are among them.
+ * Wraps a logger and swallows its exceptions, so that logging cannot break anything. It escapes control
+ * characters in messages and fields, because they contain names chosen by other members.
  */
 export function forgivingLogger(logger: Logger): Logger {
   const at = (level: keyof Logger) => (fields: LogFields, message: string) => {
     try {
       logger[level](printableFields(fields), printable(message));
     } catch {
-      // There is nowhere left to tell it.
+      // There is nowhere to report a failing logger.
     }
   };
   return { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error') };

@@ -1,11 +1,11 @@
 /**
  * Counters of one instance, by dotted name (`packets.dropped.key`).
  *
- * Pulled, not pushed: `stats()` of the public classes copies them out. Names are fixed in code,
- * never built from peer input, so the table cannot grow.
+ * The `stats()` methods of the public classes copy them on demand. Names are fixed in code and never
+ * built from peer input, so the table is bounded.
  */
 export class Counters {
-  /** In objects of their own, so that adding looks a name up once. */
+  /** Counts are boxed, so that an increment needs only one lookup. */
   readonly #values = new Map<string, { count: number }>();
 
   /** Adds `by` (default 1) to a counter, creating it at 0. */

@@ -2,13 +2,13 @@ import type { Clock } from './time/clock.ts';
 import type { LogFields, Logger } from './logger.ts';
 
 /**
- * A logger that writes the same warning or error about the same subject once a minute.
+ * Limits each warning or error to once a minute per subject.
  *
- * How often such a line comes up is for peers to decide, and how many subjects there are too, so of each line
- * at most {@link MAX_SUBJECTS} subjects are written in a minute. What was left out is told as `repeated` with the next
- * line about the subject. Lines of the other levels pass as they are: who asks for them wants all.
+ * Peers control both the rate and the number of subjects, so each message is also limited to
+ * {@link MAX_SUBJECTS} subjects a minute. The next line for a subject reports the suppressed count as
+ * `repeated`. Debug and info lines are not limited, because users who enable them want them all.
  *
- * @param clock - tells the minutes
+ * @param clock - measures the interval
  */
 export function quietLogger(logger: Logger, clock: Clock): Logger {
   const written = new Map<string, Map<string, Written>>();
@@ -33,13 +33,13 @@ export function quietLogger(logger: Logger, clock: Clock): Logger {
   };
 }
 
-/** When a line about one subject was last written, and how often it was left out since. */
+/** When a subject was last logged, and how many lines have been suppressed since. */
 interface Written {
   readonly at: number;
   repeated: number;
 }
 
-/** How often the line was left out before; null when it is left out now. The longest ago stand first. */
+/** Returns the suppressed count, or null to suppress this line. `subjects` is ordered oldest first. */
 function admit(subjects: Map<string, Written>, subject: string, now: number): number | null {
   const last = subjects.get(subject);
   if (last !== undefined && now - last.at < WRITE_AGAIN_MS) {
@@ -56,12 +56,12 @@ function admit(subjects: Map<string, Written>, subject: string, now: number): nu
   return last?.repeated ?? 0;
 }
 
-/** Whom or what a line is about: the fields that name something, without those that measure. */
+/** Builds a line's subject from its identifying fields, ignoring measurements. */
 function subjectOf(fields: LogFields): string {
   return JSON.stringify(SUBJECT_FIELDS.map((name) => fields[name]));
 }
 
 const SUBJECT_FIELDS = ['node', 'host', 'hook', 'code'] as const;
 const WRITE_AGAIN_MS = 60_000;
-/** Subjects of one line that are written within a minute. */
+/** Maximum subjects per message per minute. */
 const MAX_SUBJECTS = 64;

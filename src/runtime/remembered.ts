@@ -1,11 +1,11 @@
 /**
- * A function of texts that remembers its newest results.
+ * Memoises a function of a string, keeping the most recent results.
  *
- * Two generations stand in for an order of use: what was not asked for while half of `maxKept` others were is
- * forgotten. Texts longer than any that matter are not kept, so the memory is bounded whatever is asked.
+ * Two generations approximate LRU order: a result can be evicted once `maxKept / 2` others have been
+ * requested since its last use. Unusually long strings are not cached, so memory is bounded for any input.
  *
- * @param make - the function; its results must not be changed, as others get them too
- * @param maxKept - results kept at most
+ * @param make - the function; its results are shared and must not be modified
+ * @param maxKept - maximum number of cached results
  */
 export function remembered<V>(make: (text: string) => V, maxKept: number): (text: string) => V {
   let young = new Map<string, V>();

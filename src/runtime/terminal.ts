@@ -1,16 +1,16 @@
-/** What a command has of the process it runs in. */
+/** A command's arguments and standard streams. */
 export interface Terminal {
-  /** What was typed behind the command's name. */
+  /** The arguments after the command name. */
   readonly args: readonly string[];
-  /** Characters of a line; null where no terminal shows it. */
+  /** The terminal's width, or null if the output is not a terminal. */
   readonly columns: number | null;
-  /** Lines that it shows at once; null likewise. */
+  /** The terminal's height, or null if the output is not a terminal. */
   readonly rows: number | null;
   readonly hasColour: boolean;
-  /** Writes to standard output. @returns when there is room for more */
+  /** Writes to standard output. @returns a promise that resolves when it can take more */
   write(text: string): Promise<void>;
   /** Writes a line to standard error. */
   tell(line: string): void;
-  /** All that comes over standard input. */
+  /** Reads all of standard input. */
   readInput(): Promise<Uint8Array>;
 }

@@ -1,11 +1,11 @@
 const encoder = new TextEncoder();
 
-/** Whether a text has no lone surrogate, so that UTF-8 can carry it. */
+/** Whether a string has no lone surrogates, so that it can be encoded as UTF-8. */
 export function isWellFormed(text: string): boolean {
   return !/\p{Surrogate}/u.test(text);
 }
 
-/** How many bytes a well-formed text takes in UTF-8. */
+/** Returns the UTF-8 length of a well-formed string. */
 export function utf8Length(text: string): number {
   let bytes = 0;
   for (let i = 0; i < text.length; i += 1) {
@@ -13,20 +13,20 @@ export function utf8Length(text: string): number {
     if (unit < 0x80) bytes += 1;
     else if (unit < 0x800) bytes += 2;
     else if (unit >= 0xd800 && unit < 0xe000)
-      bytes += 2; // Each half of a pair, four together.
+      bytes += 2; // A surrogate pair takes four bytes in total.
     else bytes += 3;
   }
   return bytes;
 }
 
-/** The UTF-8 bytes of a text. */
+/** Encodes a string as UTF-8. */
 export function utf8(text: string): Uint8Array {
   return encoder.encode(text);
 }
 
 /**
- * A text on one line that moves no cursor: control characters, invisible ones and breaks of lines are escaped. Names
- * come from other members, so whatever an operator reads goes through here.
+ * Escapes control characters, invisible characters and line breaks. Other members choose their own
+ * names, so all text shown to an operator goes through this function.
  */
 export function printable(text: string): string {
   if (!UNPRINTABLE.test(text)) return text;
@@ -38,7 +38,7 @@ export function printable(text: string): string {
 const UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/u;
 const EACH_UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/gu;
 
-/** A length of time as people say it: `250 ms`, `12 s`, `3 h`. */
+/** Formats a duration for display: `250 ms`, `12 s`, `3 h`. */
 export function duration(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)} ms`;
   for (const [unit, unitMs, next] of UNITS) {

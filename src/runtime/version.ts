@@ -1,2 +1,2 @@
-/** Version of this package, as `package.json` has it. */
+/** The package version. Matches `package.json`. */
 export const VERSION = '0.1.0';

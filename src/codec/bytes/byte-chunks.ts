@@ -1,10 +1,10 @@
 import { copyBytes } from './bytes.ts';
 
 /**
- * Bytes in the pieces in which they came.
+ * A byte sequence, stored as the chunks it arrived in.
  *
- * A message of many megabytes is never moved into one array, which would stop the loop for longer than the
- * work on it: whoever needs it takes views of the pieces.
+ * Joining a message of many megabytes into one array would block the event loop for longer than
+ * processing it, so readers take views of the chunks instead.
  */
 export class ByteChunks {
   readonly #chunks: Uint8Array[] = [];
@@ -19,14 +19,14 @@ export class ByteChunks {
     if (bytes.length > 0) this.pushOwned(copyBytes(bytes));
   }
 
-  /** Appends the array itself, which must not be changed any more. */
+  /** Appends the array without copying it. The caller must not modify it afterwards. */
   pushOwned(bytes: Uint8Array): void {
     if (bytes.length === 0) return;
     this.#chunks.push(bytes);
     this.#length += bytes.length;
   }
 
-  /** Views of what lies between two positions, in order, each of at most so many bytes. */
+  /** Yields the range in order, as views of at most `maxBytes` each. */
   *slices(from: number, to: number, maxBytes: number): Generator<Uint8Array, void, void> {
     let chunkAt = 0;
     for (const chunk of this.#chunks) {
@@ -39,7 +39,7 @@ export class ByteChunks {
     }
   }
 
-  /** A copy of what lies between two positions; for few bytes. */
+  /** Copies a range. Meant for short ranges. */
   copy(from: number, to: number): Uint8Array {
     const bytes = new Uint8Array(Math.max(0, Math.min(to, this.#length) - from));
     let at = 0;
@@ -50,7 +50,7 @@ export class ByteChunks {
     return bytes;
   }
 
-  /** Removes and returns the first piece, as it was pushed; null when nothing is left. */
+  /** Removes and returns the first chunk, or null if there is none. */
   shift(): Uint8Array | null {
     const chunk = this.#chunks.shift();
     if (chunk === undefined) return null;
@@ -58,7 +58,7 @@ export class ByteChunks {
     return chunk;
   }
 
-  /** Drops so many bytes at the end. */
+  /** Drops the given number of bytes from the end. */
   dropLast(bytes: number): void {
     let left = Math.min(bytes, this.#length);
     this.#length -= left;

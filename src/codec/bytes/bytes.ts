@@ -1,17 +1,17 @@
 import { CodecError } from '../../runtime/errors.ts';
 
-/** A copy that shares nothing; unlike `slice`, which is a view when the bytes are a Node Buffer. */
+/** Always copies, unlike `slice`, which returns a view on a Node Buffer. */
 export function copyBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }
 
-/** The same memory as a plain Uint8Array: a Node Buffer's `slice` and `subarray` would spread further. */
+/** Views the same memory as a plain Uint8Array, so that `slice` and `subarray` return no Buffers. */
 export function plainBytes(bytes: Uint8Array): Uint8Array {
   if (bytes.constructor === Uint8Array) return bytes;
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-/** All parts in one new array. */
+/** Joins the parts into a new array. */
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (const part of parts) length += part.length;
@@ -65,7 +65,7 @@ export function varintBytes(value: number): number {
   return value < 0x1000_0000 ? 4 : 5;
 }
 
-/** Writes `value` (0 to 2^32 - 1) as a varint and returns the position behind it. */
+/** Writes `value` (0 to 2^32 - 1) as a varint and returns the next offset. */
 export function writeVarint(bytes: Uint8Array, at: number, value: number): number {
   let rest = value;
   let position = at;
@@ -81,18 +81,18 @@ export function writeVarint(bytes: Uint8Array, at: number, value: number): numbe
 const INITIAL_QUEUE_BYTES = 1024;
 
 /**
- * Bytes that arrived and were not read yet, in one growing array.
+ * A queue of unread bytes in one growing array.
  *
- * It grows with what arrives, never by what a peer announces, and each byte is copied once or, while
- * the array doubles, at most twice on average. What `peek` and `take` return is a view that holds
- * until the next `push`.
+ * It grows with the bytes received, never with a length that a peer declares. Each byte is copied
+ * once, or at most twice on average while the array doubles. `peek` and `take` return views that
+ * are valid until the next `push`.
  */
 export class ByteQueue {
   #buffer: Uint8Array = new Uint8Array(0);
   #start = 0;
   #end = 0;
 
-  /** Bytes waiting. */
+  /** Number of unread bytes. */
   get length(): number {
     return this.#end - this.#start;
   }
@@ -105,24 +105,23 @@ export class ByteQueue {
     this.#end += bytes.length;
   }
 
-  /** The byte `offset` places ahead, which must be waiting. */
+  /** Returns the byte at `offset`, which must be in the queue. */
   byteAt(offset: number): number {
     return this.#buffer[this.#start + offset] ?? 0;
   }
 
-  /** A view of the next `length` bytes, which must be waiting. */
+  /** Returns a view of the next `length` bytes, which must be in the queue. */
   peek(length: number): Uint8Array {
     return this.#buffer.subarray(this.#start, this.#start + length);
   }
 
-  /** Like {@link peek}, and removes them. */
+  /** Like {@link peek}, but also removes the bytes. */
   take(length: number): Uint8Array {
     const view = this.peek(length);
     this.#start += length;
     return view;
   }
 
-  /** Forgets everything. */
   clear(): void {
     this.#buffer = new Uint8Array(0);
     this.#start = 0;
@@ -131,7 +130,7 @@ export class ByteQueue {
 
   #makeRoom(needed: number): void {
     const waiting = this.length;
-    // Moving in place pays only while at least half of the array is free again.
+    // Compact in place only if that leaves at least half of the array free.
     if (needed * 2 <= this.#buffer.length) {
       this.#buffer.copyWithin(0, this.#start, this.#end);
     } else {
@@ -144,7 +143,7 @@ export class ByteQueue {
   }
 }
 
-/** `ERR_CODEC_LIMIT` with both numbers. */
+/** Creates an `ERR_CODEC_LIMIT` error with the size and the limit. */
 export function limitError(what: string, sizeBytes: number, limitBytes: number): CodecError {
   return new CodecError(
     'ERR_CODEC_LIMIT',
@@ -158,7 +157,7 @@ export function limitError(what: string, sizeBytes: number, limitBytes: number):
 
 /** `ERR_CODEC_TRUNCATED`. */
 export function truncatedError(what: string): CodecError {
-  return new CodecError('ERR_CODEC_TRUNCATED', `${what}: the bytes end too early`);
+  return new CodecError('ERR_CODEC_TRUNCATED', `${what}: unexpected end of data`);
 }
 
 /** `ERR_CODEC_MALFORMED`. */

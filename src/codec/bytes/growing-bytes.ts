@@ -1,57 +1,56 @@
 /*
- * Bytes of an announced length, in one array that grows with what arrives.
+ * Collects a declared number of bytes in one array that grows as they arrive.
  *
- * Believing the announcement would hand out memory for nothing; doubling by copying would stop the loop
- * for tens of milliseconds in the middle of a large message. So the array grows fourfold, to sizes
- * counted down from the announced one, and what it held moves over bit by bit with the bytes that
- * arrive next:
+ * Trusting the declared length would let a peer reserve memory for free. Copying everything on each
+ * resize would block the event loop for tens of milliseconds. So the array grows fourfold, to sizes
+ * derived from the declared length, and the old contents move over gradually as more bytes arrive:
  *
  *   sizes   length / 4^k … length / 4, length
- *   take    copies what arrived, and at most twice as much of what waits in the smaller array
+ *   take    copies the input, plus up to twice as many bytes from the previous array
  *
- * Invariants: the array is at most four times what has arrived, or 64 KiB; when it is full, everything
- * has moved; no call copies more than three times what it was given.
+ * Invariants: the array is at most four times the bytes received, or 64 KiB; the move is complete by
+ * the time the array is full; no call copies more than three times its input.
  */
 
 /** The first array is at most this large. */
 const FIRST_BYTES = 65_536;
 const GROWTH = 4;
-/** Bytes that move over for each byte that arrives; what is to move is a third of what is to come. */
+/** Bytes moved per byte received. The old contents are a third of the size of the new free space. */
 const MOVES_PER_BYTE = 2;
 
-/** Bytes of an announced length; see the head of the file. */
+/** Collects a declared number of bytes without allocating them up front. */
 export class GrowingBytes {
   readonly #length: number;
   #bytes: Uint8Array = new Uint8Array(0);
   #at = 0;
-  /** The array before the last growth, and how much of it has moved. */
+  /** The previous array, and how much of it has been moved. */
   #smaller: Uint8Array = this.#bytes;
   #movedAt = 0;
 
-  /** @param length - announced, 0 or more */
+  /** @param length - the declared length, 0 or more */
   constructor(length: number) {
     this.#length = length;
   }
 
-  /** Whether nothing is missing. */
+  /** Whether all bytes have arrived. */
   get isWhole(): boolean {
     return this.#at === this.#length;
   }
 
-  /** All of them, once whole. */
+  /** The result, valid once `isWhole` is true. */
   get bytes(): Uint8Array {
     return this.#bytes;
   }
 
-  /** Size of the arrays that are held now, for tests. */
+  /** Bytes currently allocated, for tests. */
   get heldBytes(): number {
     return this.#bytes.length + this.#smaller.length;
   }
 
   /**
-   * Takes what belongs here, as a copy.
+   * Copies input until the declared length is reached.
    *
-   * @returns number of bytes taken; the rest follows what was announced
+   * @returns the number of bytes consumed
    */
   take(bytes: Uint8Array): number {
     const wanted = Math.min(bytes.length, this.#length - this.#at);

@@ -1,22 +1,22 @@
 import { Buffer } from 'node:buffer';
 
 /*
- * Bytes that are kept in great numbers, such as the values of tables. On Node 20 an array of 100 bytes costs 1 us,
- * 300 bytes beside its own and three things for the collector to follow; the same bytes as a text, one per character, cost a tenth
- * of the time, 16 bytes and one thing that refers to nothing. What survives a collection is what it costs, so that it is the
- * values of the tables that decide how long the loop stands still while many arrive.
+ * Compact storage for large numbers of byte values, such as table values. On Node 20, a 100-byte array
+ * costs 1 us, 300 bytes of overhead and three objects for the garbage collector to trace. The same bytes
+ * as a string cost a tenth of the time, 16 bytes and one leaf object. GC pauses grow with the surviving
+ * objects, so table values decide how long the event loop stalls when many entries arrive.
  *
- * Invariant: a text has characters up to U+00FF only, each a byte. Both forms have their number of bytes as `length`, and a
- * kept array is never changed.
+ * Invariant: each character is one byte (at most U+00FF). In both forms `length` is the byte count.
+ * A stored array is never modified.
  */
 
-/** Bytes, short ones as text with one character per byte. */
+/** Stored bytes. Short values are strings with one character per byte. */
 export type KeptBytes = string | Uint8Array;
 
-/** Longer ones are arrays: what those cost beside their bytes is less than the bytes then, and texts lie in the heap, which has a limit. */
+/** Longer values are arrays: their overhead matters less, and strings count against the heap limit. */
 export const MAX_TEXT_BYTES = 256;
 
-/** Functions of `Buffer` that work on every Uint8Array; its types leave them out. */
+/** `Buffer` methods that work on any Uint8Array but are missing from its type declarations. */
 interface ByteText {
   latin1Slice(this: Uint8Array, start: number, end: number): string;
   latin1Write(this: Uint8Array, text: string, at: number, length: number): number;
@@ -24,18 +24,18 @@ interface ByteText {
 
 const byteText = Buffer.prototype as unknown as ByteText;
 
-/** The bytes between two positions as text, one per character. */
+/** Returns a range as a string with one character per byte. */
 export function textAt(bytes: Uint8Array, start: number, end: number): string {
   return byteText.latin1Slice.call(bytes, start, end);
 }
 
-/** Writes text whose characters are bytes; there must be room for it. @returns the position behind it */
+/** Writes a byte string, which must fit in `out`. @returns the next offset */
 export function writeByteText(out: Uint8Array, at: number, text: string): number {
   byteText.latin1Write.call(out, text, at, text.length);
   return at + text.length;
 }
 
-/** A copy of the bytes between two positions, to be kept. */
+/** Copies a range into its stored form. */
 export function keepBytes(
   bytes: Uint8Array,
   start: number = 0,
@@ -45,7 +45,7 @@ export function keepBytes(
   return new Uint8Array(bytes.subarray(start, end));
 }
 
-/** A copy in an array that shares nothing. */
+/** Copies stored bytes into a new array. */
 export function bytesOf(kept: KeptBytes): Uint8Array {
   if (typeof kept !== 'string') return new Uint8Array(kept);
   const bytes = new Uint8Array(kept.length);
@@ -53,14 +53,14 @@ export function bytesOf(kept: KeptBytes): Uint8Array {
   return bytes;
 }
 
-/** Writes kept bytes; there must be room for them. @returns the position behind them */
+/** Writes stored bytes, which must fit in `out`. @returns the next offset */
 export function writeKept(out: Uint8Array, at: number, kept: KeptBytes): number {
   if (typeof kept === 'string') return writeByteText(out, at, kept);
   out.set(kept, at);
   return at + kept.length;
 }
 
-/** Compares bytes, the shorter first when one is the beginning of the other: negative, zero or positive. */
+/** Compares lexicographically and returns a negative number, zero or a positive number. */
 export function compareKept(a: KeptBytes, b: KeptBytes): number {
   if (typeof a === 'string' && typeof b === 'string') return a < b ? -1 : a > b ? 1 : 0;
   const shared = Math.min(a.length, b.length);

@@ -1,41 +1,41 @@
 import { MAX_TEXT_BYTES, textAt } from './kept-bytes.ts';
 
 /*
- * Pages of short values that came together. A text of its own is one thing on the heap, which the collector copies twice
- * before it is old, with the loop standing still; what is in a page is beside the heap and never copied. So a bulk sync of many
- * entries stops the loop less often, for the values are a third of what it leaves.
+ * Packs short values that arrive together into pages. A string is a heap object, which the garbage
+ * collector copies twice before it reaches the old generation. Pages are off-heap and never copied.
+ * Values are a third of the objects that a bulk sync retains, so large syncs cause fewer GC pauses.
  *
- * A page lives as long as one of its values does. That is why pages are small, and for bulk syncs alone: what replaces an entry
- * comes by gossip, has a text of its own, and cannot make another page that is mostly empty.
+ * Any one value keeps its whole page alive, so pages are small and only bulk syncs use them. Updates
+ * arrive by gossip and are stored as strings, so they cannot create more mostly empty pages.
  *
- * Invariant: what has been put into a page is never changed, and only copies of it are given away.
+ * Invariant: bytes in a page are never modified, and callers only get copies.
  */
 
 const PAGE_BYTES = 4_096;
-/** Position and length are one small number, which is no thing of its own on the heap: this is more than any length. */
+/** Packs offset and length into one small integer, which needs no allocation. Exceeds any length. */
 const PLACE_UNIT = 512;
 
 let page = new Uint8Array(0);
 let used = 0;
 
-/** Where bytes stand, for as long as what they came with is handled. */
+/** A byte range that is valid only while its message is being handled. */
 export interface BytePlace {
   readonly bytes: Uint8Array;
   readonly start: number;
   readonly end: number;
 }
 
-/** Whether a value of so many bytes goes into a page; an empty one, and a long one, is better off by itself. */
+/** Whether a value of this length belongs in a page. Empty and long values are stored separately. */
 export function fitsPage(length: number): boolean {
   return length > 0 && length <= MAX_TEXT_BYTES;
 }
 
-/** The page that {@link putInPage} has written to last. */
+/** Returns the page that {@link putInPage} last wrote to. */
 export function lastPage(): Uint8Array {
   return page;
 }
 
-/** Puts a value for which {@link fitsPage} holds into a page. @returns where it is there, for {@link pageText} */
+/** Stores a value that passes {@link fitsPage}. @returns its location, for {@link pageText} */
 export function putInPage({ bytes, start, end }: BytePlace): number {
   const length = end - start;
   if (used + length > page.length) {
@@ -43,13 +43,13 @@ export function putInPage({ bytes, start, end }: BytePlace): number {
     used = 0;
   }
   const at = used;
-  // Not by `set`, which wants a view of the bytes: that costs more than to copy as few as these.
+  // `set` needs a view, and creating one costs more than copying so few bytes.
   for (let i = 0; i < length; i += 1) page[at + i] = bytes[start + i] as number;
   used += length;
   return at * PLACE_UNIT + length;
 }
 
-/** A value of a page as text, one character per byte. */
+/** Reads a value from a page as a string with one character per byte. */
 export function pageText(of: Uint8Array, place: number): string {
   const at = Math.floor(place / PLACE_UNIT);
   return textAt(of, at, at + (place % PLACE_UNIT));

@@ -5,13 +5,12 @@ import { malformedError, plainBytes, varintBytes, writeVarint } from './bytes.ts
 import { cutBytes } from './slab.ts';
 
 /*
- * The edge to protobufjs. It throws plain errors for bytes that it cannot read; they leave the codec as
- * CodecError. Readers are made directly and over plain arrays, so that no view of what they read is a
- * Node Buffer, whatever was passed in.
+ * Wraps protobufjs and converts its decoding errors to CodecError. Readers are constructed directly
+ * over plain arrays, so decoded fields are never Node Buffers, whatever the input.
  *
- * Text is declared `string` in the schemas: for proto3 the generated code checks UTF-8 strictly with a
- * fast path for short ASCII, so that a name is never read as another one. Writing replaces nothing
- * either: half of a surrogate pair is refused by `requireText` before it comes here.
+ * The schemas declare text as `string`. The generated proto3 code validates UTF-8 strictly, with a fast
+ * path for short ASCII, so a name never decodes as a different name. Encoding never substitutes
+ * characters either, because `requireText` rejects lone surrogates first.
  */
 
 /** A reader over all of `bytes`. */
@@ -20,8 +19,8 @@ export function readerOf(bytes: Uint8Array): $protobuf.Reader {
 }
 
 /**
- * Whether bytes have the form of a message: fields of 1 to 15, each a varint or a piece with its length, to the end.
- * Random bytes have it hardly ever. Nothing is read, and nothing thrown.
+ * Whether the bytes look like a message: only fields 1 to 15, each a varint or length-delimited.
+ * Random bytes almost never pass. Decodes nothing and never throws.
  */
 export function hasMessageForm(bytes: Uint8Array, start: number): boolean {
   let at = start;
@@ -53,12 +52,12 @@ export function decodeGuarded<T>(what: string, decode: () => T): T {
   }
 }
 
-/** The CodecError for whatever a decoder threw. */
+/** Converts an exception from a decoder to a CodecError. */
 export function asCodecError(what: string, error: unknown): GossipError {
   if (error instanceof GossipError) return error;
-  // The reader reports running off the end as a RangeError, and everything else otherwise.
+  // The reader throws RangeError only when it runs past the end.
   if (error instanceof RangeError) {
-    return new CodecError('ERR_CODEC_TRUNCATED', `${what}: the bytes end too early`, {
+    return new CodecError('ERR_CODEC_TRUNCATED', `${what}: unexpected end of data`, {
       cause: error,
     });
   }
@@ -70,13 +69,13 @@ export interface GeneratedEncoder<P> {
   encode(properties: P, writer?: $protobuf.Writer): $protobuf.Writer;
 }
 
-/** The bytes of one message, in an array of their own. */
+/** Encodes a message into a new array. */
 export function encodeBody<P>(encoder: GeneratedEncoder<P>, properties: P): Uint8Array {
   const body = encodeScratch(encoder, properties);
   return new Uint8Array(body);
 }
 
-/** A type byte and the bytes of one message; a view, see `slab.ts`. */
+/** Encodes a message after its type byte. The result is a view; see `slab.ts`. */
 export function encodeTyped<P>(
   type: number,
   encoder: GeneratedEncoder<P>,
@@ -89,7 +88,7 @@ export function encodeTyped<P>(
   return out;
 }
 
-/** The bytes of one message behind their length. */
+/** Encodes a message with a length prefix. */
 export function encodeRecord<P>(encoder: GeneratedEncoder<P>, properties: P): Uint8Array {
   const body = encodeScratch(encoder, properties);
   const out = new Uint8Array(varintBytes(body.length) + body.length);
@@ -97,7 +96,7 @@ export function encodeRecord<P>(encoder: GeneratedEncoder<P>, properties: P): Ui
   return out;
 }
 
-/** A view into the writer's array, which is larger and may be shared: to be copied. */
+/** Returns a view into the writer's larger, possibly shared array. The caller must copy it. */
 function encodeScratch<P>(encoder: GeneratedEncoder<P>, properties: P): Uint8Array {
   return encoder.encode(properties, new $protobuf.Writer()).finish(true);
 }

@@ -1,15 +1,15 @@
 /*
- * Room for small messages and values. An array of its own costs several times what is written into it, so small ones
- * are cut one after the other out of larger ones.
+ * A slab allocator for small messages and values. Allocating a small array costs several times more
+ * than filling it, so small arrays are cut from larger ones.
  *
- * Invariant: no two pieces overlap and none is given twice. A piece keeps its whole slab in memory, so large slabs are
- * for what is sent soon and then forgotten; what somebody may keep is cut out of small ones. Measured by `table-event` and
+ * Invariant: pieces never overlap and are never reused. A piece keeps its whole slab alive, so short-lived
+ * messages use large slabs and values that may be retained use small ones. Measured by `table-event` and
  * `creates` in benchmarks/.
  */
 
 class Slab {
   readonly #slabBytes: number;
-  /** Larger ones get an array of their own: little would be saved, and much of a slab be wasted. */
+  /** Larger pieces get their own array, because they would save little and waste much of a slab. */
   readonly #maxPieceBytes: number;
   #slab: Uint8Array;
   #used = 0;
@@ -22,7 +22,7 @@ class Slab {
 
   cut(length: number): Uint8Array {
     if (length > this.#maxPieceBytes) return new Uint8Array(length);
-    // The length is 0 once somebody has transferred a piece, and the slab with it, to a worker.
+    // The slab's length becomes 0 if one of its pieces is transferred to a worker.
     if (this.#used + length > this.#slab.length) {
       this.#slab = new Uint8Array(this.#slabBytes);
       this.#used = 0;
@@ -36,12 +36,12 @@ class Slab {
 const messages = new Slab(32_768);
 const values = new Slab(4_096);
 
-/** So many bytes to be written whole and sent soon; what stands in them is zero. */
+/** Allocates zeroed bytes for a message that will be sent soon. */
 export function cutBytes(length: number): Uint8Array {
   return messages.cut(length);
 }
 
-/** A copy of a part of some bytes, for somebody who may keep it: with it up to 4 KiB of others stay. */
+/** Copies a range for a caller that may retain it. The copy keeps up to 4 KiB alive. */
 export function cutCopy(bytes: Uint8Array, start: number, end: number): Uint8Array {
   const copy = values.cut(end - start);
   copy.set(bytes.subarray(start, end));

@@ -1,19 +1,18 @@
 /*
- * Texts that come again and again, such as the names in front of every event: the bytes are compared with those
- * that were read before, and the text made then is given again. Whoever keeps thousands of messages then
- * keeps each name once, and finds it in maps without hashing it anew.
+ * Interns strings that recur often, such as the names in every event. The same bytes return the same
+ * string, so thousands of stored messages share each name and map lookups do not rehash it.
  *
- * One text per slot, the latest; slots are found by all bytes, since names of one cluster often differ in one. Bounded
- * by its slots and the longest text that it takes.
+ * Each slot holds its latest string. The hash covers every byte, because names in a cluster often differ
+ * in only one. The slot count and the maximum string length bound the memory.
  */
 
 const SLOTS = 256;
 const MAX_BYTES = 255;
 
-/** Reads bytes as text; null for what cannot be read here. */
+/** Decodes bytes as text, or returns null if it cannot. */
 export type ReadText = (bytes: Uint8Array) => string | null;
 
-/** A cache of texts by their bytes. */
+/** A cache of strings, keyed by their bytes. */
 export class TextCache {
   readonly #bytes: (Uint8Array | undefined)[];
   readonly #texts: string[];
@@ -26,7 +25,7 @@ export class TextCache {
     this.#mask = slots - 1;
   }
 
-  /** The text of `length` bytes of `source` from `start` on, all of them there; from the cache or read. */
+  /** Returns the string for a range, which must be in bounds. Calls `read` on a cache miss. */
   get(source: Uint8Array, start: number, length: number, read: ReadText): string | null {
     if (length === 0 || length > MAX_BYTES) return read(source.subarray(start, start + length));
     let hash = length;
@@ -47,7 +46,7 @@ export class TextCache {
   }
 }
 
-/** Whether all of `part` stands in `source` at `start`, which has room for it. */
+/** Whether `source` contains `part` at `start`. The range must be in bounds. */
 function startsAt(source: Uint8Array, start: number, part: Uint8Array): boolean {
   for (let i = 0; i < part.length; i += 1) if (source[start + i] !== part[i]) return false;
   return true;

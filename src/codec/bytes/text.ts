@@ -1,13 +1,13 @@
 import { malformedError } from './bytes.ts';
 
 /*
- * Text on the wires is UTF-8 and is read and written strictly: a name is never read as another one, and
- * half of a surrogate pair is refused rather than replaced.
+ * Both wires use strict UTF-8: a name never decodes as a different name, and a lone surrogate is
+ * rejected rather than replaced.
  */
 
 const LONE_SURROGATE = /\p{Surrogate}/u;
 const encoder = new TextEncoder();
-// A mark at the beginning is part of a name like any other character.
+// A leading byte order mark is part of the name, like any other character.
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 /** Up to this length a loop is faster than the decoder. */
 const SHORT_TEXT_BYTES = 32;
@@ -34,7 +34,7 @@ export function decodeText(bytes: Uint8Array): string {
   }
 }
 
-/** Text of ASCII bytes; null when there is another one among them. */
+/** Decodes ASCII, or returns null if any byte is not ASCII. */
 export function decodeAscii(bytes: Uint8Array): string | null {
   let text = '';
   for (let i = 0; i < bytes.length; i += 1) {
@@ -45,10 +45,10 @@ export function decodeAscii(bytes: Uint8Array): string | null {
   return text;
 }
 
-/** @throws CodecError `ERR_CODEC_MALFORMED` unless `value` is an integer of 0 to `max` */
+/** @throws CodecError `ERR_CODEC_MALFORMED` unless `value` is an integer from 0 to `max` */
 export function requireInteger(what: string, value: number, max: number): number {
   if (!Number.isInteger(value) || value < 0 || value > max) {
-    throw malformedError(`${what} must be an integer of 0 to ${max}`);
+    throw malformedError(`${what} must be an integer from 0 to ${max}`);
   }
   return value;
 }

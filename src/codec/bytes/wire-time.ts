@@ -1,11 +1,11 @@
 import { malformedError } from './bytes.ts';
 
-/* Lamport times, 64 bits on the wire and exact in both directions. */
+/* Lossless conversion of Lamport times, which have 64 bits on the wire. */
 
-/** A Lamport time as read: a bigint only above 2^53 - 1. */
+/** A decoded Lamport time. It is a bigint only above 2^53 - 1. */
 export type WireTime = number | bigint;
 
-/** A 64-bit integer as protobufjs knows it. */
+/** The protobufjs representation of a 64-bit integer. */
 export type Long = { low: number; high: number; unsigned: boolean };
 
 const MAX_UINT64 = 2n ** 64n - 1n;
@@ -13,9 +13,9 @@ const MAX_UINT64 = 2n ** 64n - 1n;
 const SAFE_HIGH = 0x20_0000;
 
 /**
- * A time as the generated encoders take it.
+ * Converts a time for the generated encoders.
  *
- * @throws CodecError `ERR_CODEC_MALFORMED` for what is no integer of 64 bits without sign
+ * @throws CodecError `ERR_CODEC_MALFORMED` unless it is an unsigned 64-bit integer
  */
 export function toWireTime(time: WireTime): number | Long {
   if (typeof time === 'number') {
@@ -24,10 +24,10 @@ export function toWireTime(time: WireTime): number | Long {
     const low = Number(BigInt.asIntN(32, time));
     return { low, high: Number(BigInt.asIntN(32, time >> 32n)), unsigned: true };
   }
-  throw malformedError('a Lamport time must be an integer of 64 bits without sign');
+  throw malformedError('a Lamport time must be an unsigned 64-bit integer');
 }
 
-/** A time as the generated decoders give it. */
+/** Converts a time from the generated decoders. */
 export function fromWireTime(time: number | Long): WireTime {
   if (typeof time === 'number') return time;
   const high = time.high >>> 0;

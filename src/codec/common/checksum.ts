@@ -4,13 +4,13 @@ import { MESSAGE_TYPE } from '../messages.ts';
 import { accepted, Refusal, refuseCut } from './refusal.ts';
 
 /*
- * CRC-32 as in IEEE 802.3 (reflected, polynomial 0xEDB88320), with a table of our own since
- * `zlib.crc32` is younger than the oldest Node we run on.
+ * CRC-32 as in IEEE 802.3 (reflected, polynomial 0xEDB88320). Implemented here because the oldest
+ * supported Node version lacks `zlib.crc32`.
  *
  *   0c | CRC-32 (4 bytes, big-endian) | message
  */
 
-/** What the checksum adds to a message. */
+/** Bytes that the checksum adds to a message. */
 export const CHECKSUM_HEADER_BYTES = 5;
 
 const TABLE: Uint32Array = new Uint32Array(256).map((_, byte) => {
@@ -28,7 +28,7 @@ export function crc32(bytes: Uint8Array): number {
   return (crc ^ 0xffffffff) >>> 0;
 }
 
-/** The message with a checksum in front. */
+/** Prefixes a message with its checksum. */
 export function addChecksum(message: Uint8Array): Uint8Array {
   const out = new Uint8Array(CHECKSUM_HEADER_BYTES + message.length);
   out[0] = MESSAGE_TYPE.checksum;
@@ -40,14 +40,14 @@ export function addChecksum(message: Uint8Array): Uint8Array {
 /**
  * Verifies and removes the checksum in front of a message, if there is one.
  *
- * @returns a view of the message; the same bytes when they have no checksum
- * @throws CodecError `ERR_CODEC_CHECKSUM` when it does not match, `ERR_CODEC_TRUNCATED` when it is cut
+ * @returns a view of the message, or the input if it has no checksum
+ * @throws CodecError `ERR_CODEC_CHECKSUM` on a mismatch, `ERR_CODEC_TRUNCATED` for a truncated header
  */
 export function removeChecksum(bytes: Uint8Array): Uint8Array {
   return accepted(takeChecksum(bytes));
 }
 
-/** The same, refusing what {@link removeChecksum} throws for. */
+/** Like {@link removeChecksum}, but returns a Refusal instead of throwing. */
 export function takeChecksum(bytes: Uint8Array): Uint8Array | Refusal {
   if (bytes[0] !== MESSAGE_TYPE.checksum) return bytes;
   if (bytes.length < CHECKSUM_HEADER_BYTES) return CUT_CHECKSUM;

@@ -7,17 +7,17 @@ import { MESSAGE_TYPE } from '../messages.ts';
  *
  *   07 | count (1 byte) | count x length (2 bytes each, big-endian) | part 1 | part 2 | ...
  *
- * A packet that was cut still delivers the whole parts at its beginning. Parts may be compounds;
- * how deep to follow them is the dispatcher's choice (`MAX_COMPOUND_NESTING`).
+ * A truncated packet still delivers its complete leading parts. Parts may be compounds themselves;
+ * the dispatcher limits the depth (`MAX_COMPOUND_NESTING`).
  */
 
-/** What a compound costs however few its parts. */
+/** Fixed overhead of a compound. */
 export const COMPOUND_HEADER_BYTES = 2;
-/** What each part costs besides itself. */
+/** Overhead per part. */
 export const COMPOUND_PART_BYTES = 2;
 
 /**
- * One compound of the given messages.
+ * Packs messages into one compound.
  *
  * @param parts - 1 to 255 messages of at most 65,535 bytes each
  * @throws CodecError `ERR_CODEC_LIMIT` for more or larger parts, `ERR_CODEC_MALFORMED` for none
@@ -51,17 +51,17 @@ export function encodeCompound(parts: readonly Uint8Array[]): Uint8Array {
 
 /** The parts of a compound. */
 export interface SplitCompound {
-  /** The whole parts at the beginning, in order, as views. */
+  /** Views of the complete leading parts, in order. */
   readonly parts: Uint8Array[];
-  /** How many were announced and cut off. */
+  /** Number of parts lost to truncation. */
   readonly lostParts: number;
 }
 
 /**
- * Parts a compound; bytes behind the last part are ignored.
+ * Splits a compound. Bytes after the last part are ignored.
  *
  * @param message - begins with the type byte 7
- * @throws CodecError `ERR_CODEC_TRUNCATED` when not even the table of lengths is whole
+ * @throws CodecError `ERR_CODEC_TRUNCATED` if the length table is incomplete
  */
 export function splitCompound(message: Uint8Array): SplitCompound {
   if (message[0] !== MESSAGE_TYPE.compound) throw malformedError('not a compound');

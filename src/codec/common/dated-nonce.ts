@@ -1,27 +1,27 @@
 import { readUint32, writeUint32 } from '../bytes/bytes.ts';
 
 /*
- * Nonces of packets and salts of streams on the default wire say when they were made:
+ * On the default wire, packet nonces and stream salts carry a timestamp:
  *
  *   time (6 bytes, milliseconds since 1970) | mark (4) | random (14 in packets, 6 in streams)
  *
- * To the cipher a nonce is a nonce, so members that know nothing of this open such packets as always. Their own
- * nonces are random from end to end, as are those of the memberlist wire, where 12 bytes leave no room for a time.
+ * The cipher treats nonces as opaque, so members without timestamp support still open these packets. Their
+ * nonces are fully random, as are those on the memberlist wire, where 12 bytes leave no room for a timestamp.
  */
 
 const TIME_BYTES = 6;
 const MARK = 0x74_69_6d_65;
 const RANDOM_AT = TIME_BYTES + 4;
 const RANDOM_BYTES = 6;
-/** The first of January 2200. A clock that shows a later time shows none. */
+/** 1 January 2200. Later clock readings are treated as invalid. */
 const LATEST_TIME = 7_258_118_400_000;
 
-/** Whether a nonce can tell this time, in milliseconds since 1970. */
+/** Whether a nonce can carry this time, in milliseconds since 1970. */
 export function isNonceTime(time: number): boolean {
   return time >= 0 && time <= LATEST_TIME;
 }
 
-/** Writes a time over the beginning of a random nonce; leaves one alone that is too short. */
+/** Overwrites the start of a random nonce with a timestamp, unless the nonce is too short. */
 export function dateNonce(nonce: Uint8Array, time: number): void {
   if (nonce.length < RANDOM_AT + RANDOM_BYTES) return;
   const high = Math.floor(time / 2 ** 32);
@@ -31,7 +31,7 @@ export function dateNonce(nonce: Uint8Array, time: number): void {
   writeUint32(nonce, TIME_BYTES, MARK);
 }
 
-/** When a nonce was made, in milliseconds since 1970; null when it does not say so. */
+/** Returns a nonce's timestamp in milliseconds since 1970, or null if it has none. */
 export function dateOfNonce(nonce: Uint8Array): number | null {
   const isDated =
     nonce.length >= RANDOM_AT + RANDOM_BYTES && readUint32(nonce, TIME_BYTES) === MARK;
@@ -39,7 +39,7 @@ export function dateOfNonce(nonce: Uint8Array): number | null {
   return isNonceTime(time) ? time : null;
 }
 
-/** Six random bytes of a nonce as a number, by which it is known again. */
+/** Returns a number that identifies a nonce, taken from six of its random bytes. */
 export function nonceId(nonce: Uint8Array): number {
   return readUint48(nonce, Math.min(RANDOM_AT, nonce.length - RANDOM_BYTES));
 }

@@ -4,8 +4,8 @@ import type { NodeState, VersionVector } from '../messages.ts';
 import { requireText } from '../bytes/text.ts';
 
 /*
- * What the fields of SWIM messages must be on every wire, so that nothing is stored or relayed that the
- * layers above or another member could not live with.
+ * Validates SWIM message fields on both wires, so that we never store or relay a value that the upper
+ * layers or another member cannot handle.
  */
 
 /** Largest incarnation and sequence number. */
@@ -24,7 +24,7 @@ export function requireName(name: string): string {
 /** @throws CodecError `ERR_CODEC_MALFORMED` unless there are 4 or 16 bytes */
 export function requireAddress(address: Uint8Array): Uint8Array {
   if (address.length === 4 || address.length === 16) return address;
-  throw malformedError(`an address has 4 or 16 bytes, not ${address.length}`);
+  throw malformedError(`an address must have 4 or 16 bytes, not ${address.length}`);
 }
 
 /** @throws CodecError `ERR_CODEC_MALFORMED` unless there are 0, 4 or 16 bytes */
@@ -32,7 +32,7 @@ export function requireOptionalAddress(address: Uint8Array): Uint8Array {
   return address.length === 0 ? address : requireAddress(address);
 }
 
-/** The address of a record: only of a node that can still be reached it must be there. */
+/** Validates a record's address, which is required only for alive and suspect nodes. */
 export function requireAddressIn(state: NodeState, address: Uint8Array): Uint8Array {
   const isReached = state === 'alive' || state === 'suspect';
   return isReached ? requireAddress(address) : requireOptionalAddress(address);
@@ -44,10 +44,10 @@ export function requireMetadata(metadata: Uint8Array): Uint8Array {
   throw limitError('metadata', metadata.length, MAX_METADATA_BYTES);
 }
 
-/** @throws CodecError `ERR_CODEC_MALFORMED` unless there are 6 bytes: others crash older Go peers */
+/** @throws CodecError `ERR_CODEC_MALFORMED` unless there are 6 bytes; other lengths crash older Go peers */
 export function requireVersions(versions: Uint8Array): VersionVector {
   if (versions.length === VERSION_BYTES) return versions;
-  throw malformedError(`a version vector has 6 bytes, not ${versions.length}`);
+  throw malformedError(`a version vector must have 6 bytes, not ${versions.length}`);
 }
 
 /** @throws CodecError `ERR_CODEC_LIMIT` */

@@ -5,18 +5,18 @@ import { MESSAGE_TYPE } from '../messages.ts';
 import { Refusal, refuseCut, refuseMalformed } from './refusal.ts';
 
 /*
- * A label keeps apart clusters that share a network; it is no secret, though sealing binds it.
+ * A label separates clusters that share a network. It is not secret, but encryption authenticates it.
  *
  *   f4 | length (1 byte, 1 to 255) | label
  *
- * It stands in the clear in front of every packet, and of a stream on the dialling side only.
+ * It is sent in plaintext before every packet. On a stream, only the dialling side sends it.
  */
 
-/** The header for a label; no bytes for an empty label. */
+/** Encodes a label header. An empty label has no header. */
 export function labelHeader(label: Uint8Array): Uint8Array {
   if (label.length === 0) return new Uint8Array(0);
   if (label.length > MAX_LABEL_BYTES) {
-    throw new CodecError('ERR_CODEC_LIMIT', 'a label has at most 255 bytes', {
+    throw new CodecError('ERR_CODEC_LIMIT', 'a label must have at most 255 bytes', {
       sizeBytes: label.length,
       limitBytes: MAX_LABEL_BYTES,
     });
@@ -28,7 +28,7 @@ export function labelHeader(label: Uint8Array): Uint8Array {
   return header;
 }
 
-/** A label and what follows it, both views. */
+/** Views of a label and the bytes after it. */
 export interface SplitLabel {
   /** Empty when there was no header. */
   readonly label: Uint8Array;
@@ -36,9 +36,9 @@ export interface SplitLabel {
 }
 
 /**
- * Parts a packet into its label and the rest.
+ * Splits a packet into its label and the rest.
  *
- * @throws CodecError `ERR_CODEC_TRUNCATED` for a cut header, `ERR_CODEC_MALFORMED` for an empty label
+ * @throws CodecError `ERR_CODEC_TRUNCATED` for a truncated header, `ERR_CODEC_MALFORMED` for an empty label
  */
 export function splitLabel(bytes: Uint8Array): SplitLabel {
   if (bytes[0] !== MESSAGE_TYPE.label) return { label: new Uint8Array(0), rest: bytes };
@@ -50,17 +50,17 @@ export function splitLabel(bytes: Uint8Array): SplitLabel {
 }
 
 /**
- * Takes the label off a packet, or refuses what {@link splitLabel} and {@link requireLabel} throw for.
+ * Strips a packet's label. Returns a Refusal where {@link splitLabel} or {@link requireLabel} would throw.
  *
- * @param o - `isStripped`: somebody in front of us has taken it off already, and none may stand there
- * @returns what follows it, a view
+ * @param o - `isStripped`: the label was already removed upstream, so the packet must not have one
+ * @returns a view of the bytes after the label
  */
 export function takeLabel(
   bytes: Uint8Array,
   o: { readonly expected: Uint8Array; readonly isStripped: boolean },
 ): Uint8Array | Refusal {
   if (bytes[0] !== MESSAGE_TYPE.label) {
-    // Most rings have no label, and their packets cost no views.
+    // Most clusters have no label, so this path allocates no views.
     return o.expected.length === 0 || o.isStripped ? bytes : otherLabel(NO_LABEL, o.expected);
   }
   const length = bytes[1];
@@ -81,7 +81,7 @@ function otherLabel(received: Uint8Array, expected: Uint8Array): Refusal {
 }
 
 function mismatchError(received: Uint8Array, expected: Uint8Array): CodecError {
-  return new CodecError('ERR_LABEL_MISMATCH', 'the label is not ours', {
+  return new CodecError('ERR_LABEL_MISMATCH', 'the label does not match this cluster', {
     received: copyBytes(received),
     expected: copyBytes(expected),
   });
@@ -90,4 +90,4 @@ function mismatchError(received: Uint8Array, expected: Uint8Array): CodecError {
 const NO_LABEL = new Uint8Array(0);
 const CUT_HEADER = refuseCut('label header');
 const EMPTY_LABEL = refuseMalformed('a label header must not be empty');
-const MISPLACED_LABEL = refuseMalformed('a label stands where none belongs');
+const MISPLACED_LABEL = refuseMalformed('unexpected label header');

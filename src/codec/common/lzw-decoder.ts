@@ -2,26 +2,26 @@ import { malformedError } from '../bytes/bytes.ts';
 import { LZW_CLEAR, LZW_END, LZW_FIRST_WIDTH, LZW_MAX_CODE } from './lzw-encoder.ts';
 
 /*
- * Inflates what lzw-encoder.ts writes, and what other writers of the format do, in steps of any size: the
- * decoder stops when its input is used up or its output is full, and goes on where it stopped.
+ * An incremental decoder for the format in lzw-encoder.ts, from any writer. It pauses when the input
+ * runs out or the output is full, and resumes where it stopped.
  *
- * For each code its prefix, last byte and length are kept, so that an expansion is written in place from its
- * end. Of what tables held before nothing is read: a code counts only once it was defined.
+ * It stores each code's prefix, last byte and length, so it can write an expansion in place, back to front.
+ * Reused tables need no clearing, because a code is only read after it has been defined.
  */
 
 const MAX_WIDTH = 12;
 
-/** Why a step is over: no input is left, no room is left for the next expansion, or the end code was read. */
+/** Why a step stopped: the input ran out, the output is full, or the end code was read. */
 export type LzwStop = 'hungry' | 'full' | 'ended';
 
-/** What is known of each code; may serve one decoder after the other. */
+/** The code table. Decoders may reuse it, one at a time. */
 export interface LzwCodes {
   readonly prefixes: Uint16Array;
   readonly suffixes: Uint8Array;
   readonly lengths: Uint16Array;
 }
 
-/** Codes that stand for single bytes; the others are defined by the input. */
+/** Creates a table with the single-byte codes. The input defines the rest. */
 export function newLzwCodes(): LzwCodes {
   const codes: LzwCodes = {
     prefixes: new Uint16Array(LZW_MAX_CODE + 1),
@@ -43,13 +43,13 @@ export class LzwDecoder {
   #width = LZW_FIRST_WIDTH;
   #highest = LZW_END;
   #last = -1;
-  /** A code that was read and for whose expansion there was no room; -1 when there is none. */
+  /** A code whose expansion did not fit in the output, or -1. */
   #waiting = -1;
   #inAt = 0;
   #outAt = 0;
   #neededBytes = 0;
 
-  /** @param codes - not used by another decoder until this one is done */
+  /** @param codes - must not be used by another decoder until this one is done */
   constructor(codes: LzwCodes = newLzwCodes()) {
     this.#codes = codes;
   }
@@ -70,9 +70,9 @@ export class LzwDecoder {
   }
 
   /**
-   * One step.
+   * Decodes as much as the input and output allow.
    *
-   * @param input - read from `inFrom`; what follows the end code is ignored
+   * @param input - read from `inFrom`; bytes after the end code are ignored
    * @param out - written from `outFrom`
    * @throws CodecError `ERR_CODEC_MALFORMED` for a code that is not defined yet
    */
@@ -116,8 +116,7 @@ export class LzwDecoder {
         stop = 'ended';
         break;
       }
-      if (code > highest)
-        throw malformedError('compressed bytes hold a code that is not defined yet');
+      if (code > highest) throw malformedError('compressed data contains an undefined code');
 
       // A code that is just being defined repeats the last expansion and then its first byte.
       const repeats = code === highest && last >= 0;

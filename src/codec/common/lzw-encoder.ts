@@ -1,17 +1,17 @@
 /*
  * LZW as Go's compress/lzw writes it: least significant bit first, literal width 8, codes of 9 to
- * 12 bits, 256 clears, 257 ends. The output is determined by the input, byte for byte, however the input is
- * cut: a long message is compressed piece by piece, with turns of the loop in between.
+ * 12 bits, clear code 256, end code 257. The output is the same however the input is split, so a long
+ * message can be compressed in pieces, yielding to the event loop in between.
  *
- * (prefix code, next byte) is looked up in an open-addressed hash table. Between two pieces the longest known
- * prefix and the bits of an unfinished byte are kept.
+ * An open-addressed hash table maps (prefix code, next byte) to a code. The longest known prefix and
+ * the bits of an unfinished byte carry over between pieces.
  */
 
 /** The code that empties the table. */
 export const LZW_CLEAR = 256;
-/** The last code. */
+/** The code that ends the stream. */
 export const LZW_END = 257;
-/** Bits of the first codes. */
+/** Initial code width in bits. */
 export const LZW_FIRST_WIDTH = 9;
 /** The last code of the full table. */
 export const LZW_MAX_CODE = 4095;
@@ -19,12 +19,12 @@ export const LZW_MAX_CODE = 4095;
 const HASH_SLOTS = 16_384;
 const HASH_MASK = HASH_SLOTS - 1;
 
-/** The hash table of an encoder; may serve one after the other. */
+/** Creates a hash table. Encoders may reuse it, one at a time. */
 export function newLzwTable(): Uint32Array {
   return new Uint32Array(HASH_SLOTS);
 }
 
-/** Compresses one message; see the head of the file. */
+/** Compresses one message incrementally. */
 export class LzwEncoder {
   /** Each slot is 0, or the 20-bit pair of prefix and byte above the 12-bit code, which is never 0. */
   readonly #table: Uint32Array;
@@ -35,18 +35,18 @@ export class LzwEncoder {
   #width = LZW_FIRST_WIDTH;
   #highest = LZW_END;
 
-  /** @param table - not used by another encoder until this one is finished */
+  /** @param table - must not be used by another encoder until this one is finished */
   constructor(table: Uint32Array = newLzwTable()) {
     this.#table = table;
     table.fill(0);
   }
 
-  /** Most bytes that so many more of input, and the end, can become: codes have 9 to 12 bits. */
+  /** Upper bound on the output for this much more input, including the end code. */
   static worstCaseBytes(inputBytes: number): number {
     return inputBytes + (inputBytes >>> 1) + (inputBytes >>> 9) + 16;
   }
 
-  /** Takes the next bytes. @returns what is ready of the code stream */
+  /** Compresses more input. @returns the output that is ready */
   push(input: Uint8Array): Uint8Array {
     const out = new Uint8Array(LzwEncoder.worstCaseBytes(input.length));
     return out.slice(0, this.write(input, out, Infinity));
@@ -59,10 +59,10 @@ export class LzwEncoder {
   }
 
   /**
-   * Takes the next bytes, and writes to the beginning of `out`.
+   * Compresses more input into the start of `out`.
    *
-   * @param belowBytes - give up once so many bytes are written
-   * @returns number of bytes written; -1 when it was given up, and the encoder is of no use any more
+   * @param belowBytes - give up once the output reaches this size
+   * @returns the number of bytes written, or -1 after giving up, which leaves the encoder unusable
    */
   write(input: Uint8Array, out: Uint8Array, belowBytes: number): number {
     const table = this.#table;
@@ -125,7 +125,7 @@ export class LzwEncoder {
     return outAt;
   }
 
-  /** Writes the last codes behind `at`. @returns the position behind them */
+  /** Writes the final codes at `at`. @returns the next offset */
   end(out: Uint8Array, at: number): number {
     let outAt = at;
     if (this.#code >= 0) {
@@ -149,7 +149,7 @@ export class LzwEncoder {
 
   #put(code: number, out: Uint8Array, at: number): number {
     let outAt = at;
-    // What is left from before may fill bytes of its own.
+    // Flush any whole bytes left over from earlier codes.
     while (this.#bitCount >= 8) {
       out[outAt] = this.#bits;
       outAt += 1;

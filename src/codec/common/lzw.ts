@@ -3,20 +3,20 @@ import { LzwDecoder, newLzwCodes } from './lzw-decoder.ts';
 import { LzwEncoder, newLzwTable } from './lzw-encoder.ts';
 
 /*
- * LZW of what is small enough for one go: packets, and frames of at most 64 KiB. Both functions run to
- * completion, so that all calls share their tables. Longer messages go through `LzwEncoder` and `Inflater`.
+ * One-shot LZW for packets and for frames of at most 64 KiB. These functions run to completion, so all
+ * calls can share the tables. Longer messages use `LzwEncoder` and `Inflater`.
  */
 
 const table = newLzwTable();
 const codes = newLzwCodes();
-/** What inflates to no more than a frame has room here until its size is known. */
+/** Scratch space for up to one frame of output, until its size is known. */
 const inflated = new Uint8Array(65_536);
 
 /**
- * Compresses, unless the result would not stay below a size.
+ * Compresses the input, unless the result would be too large.
  *
  * @param belowBytes - give up as soon as the output reaches this size; default: never
- * @returns the code stream, or null when it was given up
+ * @returns the code stream, or null after giving up
  */
 export function compressLzw(input: Uint8Array, belowBytes: number = Infinity): Uint8Array | null {
   const room = Math.min(LzwEncoder.worstCaseBytes(input.length), belowBytes + ROOM_FOR_END);
@@ -26,10 +26,10 @@ export function compressLzw(input: Uint8Array, belowBytes: number = Infinity): U
 }
 
 /**
- * The same into an array of the caller's.
+ * Like {@link compressLzw}, but writes into `out`.
  *
  * @param out - has room for {@link ROOM_FOR_END} bytes more than `belowBytes`, or for the worst case
- * @returns how many bytes that are, or -1 when it was given up
+ * @returns the number of bytes written, or -1 after giving up
  */
 export function compressLzwInto(out: Uint8Array, input: Uint8Array, belowBytes: number): number {
   const encoder = new LzwEncoder(table);
@@ -40,9 +40,9 @@ export function compressLzwInto(out: Uint8Array, input: Uint8Array, belowBytes: 
 }
 
 /**
- * Inflates a code stream; bytes behind its end code are ignored.
+ * Decompresses a code stream. Bytes after the end code are ignored.
  *
- * @param maxBytes - the most that the result may have
+ * @param maxBytes - maximum size of the result
  * @throws CodecError `ERR_CODEC_LIMIT` for a larger result, `ERR_CODEC_TRUNCATED` without an end code,
  * `ERR_CODEC_MALFORMED` for a code that is not defined yet
  */
@@ -68,9 +68,9 @@ export function decompressLzw(input: Uint8Array, maxBytes: number): Uint8Array {
 }
 
 /**
- * The same into an array of the caller's, with as much room as the result may have.
+ * Like {@link decompressLzw}, but writes into `out`, whose length limits the result.
  *
- * @returns a view of what was written
+ * @returns a view of the output
  * @throws as {@link decompressLzw}
  */
 export function decompressLzwInto(out: Uint8Array, input: Uint8Array): Uint8Array {
@@ -82,5 +82,5 @@ export function decompressLzwInto(out: Uint8Array, input: Uint8Array): Uint8Arra
   throw limitError('inflated bytes', outAt + decoder.neededBytes, out.length);
 }
 
-/** Bytes that are written at most before the size is looked at, and the last codes. */
+/** Slack for the bytes written before the size is checked, and for the final codes. */
 export const ROOM_FOR_END = 8;

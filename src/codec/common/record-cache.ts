@@ -3,19 +3,18 @@ import type { AliveMessage, PacketMessage, PushPullNode } from '../messages.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
 
 /*
- * What a ring says of its members it says again and again: each exchange carries every record, each claim
- * arrives a dozen times. So a record that was read lately is not read once more: the same bytes give the same
- * object, and so do the fields that two records have in common, whoever asks in this process. What is held of a
- * member can then be compared with what is told by comparing references; and a thousand simulated members hold
- * one copy of what they know of each other, not a thousand. What was written lately is kept in the same way.
+ * Member records repeat: every push/pull carries all of them, and each claim arrives a dozen times. This
+ * process-wide cache returns the same object for the same bytes, and shares equal fields between records.
+ * Stored and received state can then be compared by reference, and a thousand simulated members share one
+ * copy of each record. Recently encoded records are cached too.
  *
- * Invariant: what is given out is never changed, by nobody. The table is bounded whatever peers send: in bytes of
- * a record and in their number, and what was not asked for lately is forgotten.
+ * Invariant: cached values are never modified. Record size and count are bounded whatever peers send,
+ * and records that have not been used recently are evicted.
  */
 
-/** Larger records are read anew each time. */
+/** Larger records are not cached. */
 export const MAX_SHARED_RECORD_BYTES = 256;
-/** Records of one kind that are kept, at most. */
+/** Maximum number of cached records of one kind. */
 export const MAX_SHARED_RECORDS = 16_384;
 
 interface Read<T> {
@@ -23,28 +22,27 @@ interface Read<T> {
   readonly value: T;
 }
 
-/** What was read lately, by its bytes. */
+/** Recently decoded values, keyed by their bytes. */
 export class SharedReads<T> {
   readonly #generationSize: number;
-  // Two generations stand in for an order of use, which would cost a write for each look.
+  // Two generations approximate LRU order, which would cost a write per lookup.
   #young = new Map<number, Read<T>>();
   #old = new Map<number, Read<T>>();
 
-  /** @param maxRecords - kept at most */
   constructor(maxRecords: number = MAX_SHARED_RECORDS) {
     this.#generationSize = maxRecords / 2;
   }
 
-  /** Records kept. */
+  /** Number of cached records. */
   get size(): number {
     return this.#young.size + this.#old.size;
   }
 
   /**
-   * What these bytes say.
+   * Returns the decoded value of these bytes.
    *
-   * @param decode - asked when they were not read lately; what it throws is passed on
-   * @returns a value that others hold too: not to be changed
+   * @param decode - called on a cache miss; its errors propagate
+   * @returns a shared value that must not be modified
    */
   read(bytes: Uint8Array, decode: (bytes: Uint8Array) => T): T {
     if (bytes.length > MAX_SHARED_RECORD_BYTES) return decode(bytes);
@@ -64,7 +62,7 @@ export class SharedReads<T> {
   }
 }
 
-/** FNV-1a, without the top bits, so that it is a small integer of V8's. */
+/** FNV-1a, cut to 30 bits to fit a V8 small integer. */
 export function hashOf(bytes: Uint8Array): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < bytes.length; i += 1) {
@@ -77,7 +75,7 @@ const names = new SharedReads<string>();
 const fields = new SharedReads<Uint8Array>();
 const encoder = new TextEncoder();
 
-/** The same bytes, as an array that all who ask for it lately share: neither may be changed. */
+/** Returns an interned copy of the bytes. Neither array may be modified. */
 export function sharedBytes(bytes: Uint8Array): Uint8Array {
   return fields.read(bytes, copyBytes);
 }
@@ -86,7 +84,7 @@ function sharedName(name: string): string {
   return names.read(encoder.encode(name), () => name);
 }
 
-/** A decoder of messages that reads the same alive claim once. */
+/** Wraps a message decoder with a cache of alive messages. */
 export function sharingMessages(
   decode: (bytes: Uint8Array) => PacketMessage,
 ): (bytes: Uint8Array) => PacketMessage {
@@ -94,7 +92,7 @@ export function sharingMessages(
   const decodeShared = (bytes: Uint8Array): PacketMessage => {
     const message = decode(bytes);
     if (message.type !== 'alive') return message;
-    // Not by spreading: V8 would give each a shape of its own, and all that read them would be slow.
+    // No spread: V8 would give each object its own shape, which slows down every reader.
     return Object.freeze({
       type: 'alive',
       incarnation: message.incarnation,
@@ -110,10 +108,10 @@ export function sharingMessages(
     bytes[0] === MESSAGE_TYPE.alive ? reads.read(bytes, decodeShared) : decode(bytes);
 }
 
-/** Reads one record of a push/pull; null for one that is passed over. */
+/** Decodes one push/pull record, or returns null to skip it. */
 export type NodeDecoder = (record: Uint8Array) => PushPullNode | null;
 
-/** A decoder of push/pull records that reads the same one once. */
+/** Wraps a push/pull record decoder with a cache. */
 export function sharingNodes(decode: NodeDecoder): NodeDecoder {
   const reads = new SharedReads<PushPullNode | null>();
   const decodeShared = (record: Uint8Array): PushPullNode | null => {
@@ -139,9 +137,9 @@ interface Written<M> {
 }
 
 /**
- * An encoder that writes the same alive claim once.
+ * Wraps a message encoder with a cache of alive messages.
  *
- * @returns bytes that others hold too: not to be changed
+ * @returns an encoder whose output is shared and must not be modified
  */
 export function keepingMessages(
   encode: (message: PacketMessage) => Uint8Array,
@@ -153,7 +151,7 @@ export function keepingMessages(
     if (last?.of.node === message.node && isSameMember(last.of, message)) return last.bytes;
     const fresh = encode(message);
     if (fresh.length > MAX_SHARED_RECORD_BYTES) return fresh;
-    // A copy, since what is kept for as long as the member must not keep a slab with it.
+    // Copy, because the entry lives as long as the member and must not keep a slab alive.
     const bytes = copyBytes(fresh);
     written.set(message.address, { of: message, bytes });
     return bytes;
@@ -163,7 +161,7 @@ export function keepingMessages(
 /** Writes one record of a push/pull. */
 export type NodeEncoder = (node: PushPullNode) => Uint8Array;
 
-/** The same for records of a push/pull. */
+/** Wraps a push/pull record encoder with a cache. */
 export function keepingNodes(encode: NodeEncoder): NodeEncoder {
   const written = new WeakMap<Uint8Array, Written<PushPullNode>>();
   return (node) => {
@@ -177,7 +175,7 @@ export function keepingNodes(encode: NodeEncoder): NodeEncoder {
   };
 }
 
-/** Whether two say the same of a member, as far as comparing references tells. */
+/** Whether two records describe the same member state, comparing arrays by reference. */
 function isSameMember<M extends Omit<AliveMessage, 'type' | 'node'>>(a: M, b: M): boolean {
   return (
     a.incarnation === b.incarnation &&

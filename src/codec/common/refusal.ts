@@ -2,14 +2,14 @@ import type { ErrorCode, GossipError } from '../../runtime/errors.ts';
 import { malformedError, truncatedError } from '../bytes/bytes.ts';
 
 /**
- * Bytes that are not taken, and why.
+ * The reason why some input was rejected.
  *
- * An error with its stack costs more than opening a packet, and strangers decide how many packets are refused. So a
- * packet is refused by a value; the error is made only when somebody is to be told.
+ * Creating an error with a stack trace costs more than decrypting a packet, and anyone can send bad
+ * packets. So a rejection is a plain value, and the error is only created when it is reported.
  */
 export class Refusal {
   readonly code: ErrorCode;
-  /** The error with its text and numbers. */
+  /** Creates the full error. */
   readonly explain: () => GossipError;
 
   constructor(code: ErrorCode, explain: () => GossipError) {
@@ -18,18 +18,18 @@ export class Refusal {
   }
 }
 
-/** What was taken. @throws GossipError what was refused */
+/** Unwraps a result. @throws GossipError if it is a Refusal */
 export function accepted<Taken>(result: Taken | Refusal): Taken {
   if (result instanceof Refusal) throw result.explain();
   return result;
 }
 
-/** What ends too early. */
+/** Rejects truncated input. */
 export function refuseCut(what: string): Refusal {
   return new Refusal('ERR_CODEC_TRUNCATED', () => truncatedError(what));
 }
 
-/** What no sender of ours writes. */
+/** Rejects input that no valid sender produces. */
 export function refuseMalformed(what: string): Refusal {
   return new Refusal('ERR_CODEC_MALFORMED', () => malformedError(what));
 }

@@ -2,10 +2,10 @@ import type { StreamOpener } from '../envelope.ts';
 import type { StreamReader } from '../protobuf-wire/stream-messages.ts';
 
 /**
- * Whether everything that one direction of a stream carries has been read, so that its message counts.
+ * Whether one direction of a stream has been read completely, so that its message can be used.
  *
- * Where the layers say where they end, nothing is whole before that, as a cut stream must not pass for a
- * whole one. Where they do not, the end of the message is all there is.
+ * If the envelope marks its end, the stream is incomplete until that mark, so truncation is detected.
+ * Otherwise the stream ends with its message.
  */
 export function hasStreamEnded(opener: StreamOpener, reader: StreamReader): boolean {
   return opener.isComplete || (!opener.hasEnd && reader.message !== null);

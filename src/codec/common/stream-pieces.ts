@@ -2,11 +2,11 @@ import { concatBytes } from '../bytes/bytes.ts';
 import { MAX_STREAM_PIECE_BYTES } from '../limits.ts';
 
 /*
- * Stream messages leave in pieces of at most 64 KiB and end in raw bytes of an announced length. Both are
- * the same on every wire.
+ * On both wires, stream messages are sent in pieces of at most 64 KiB and end with raw bytes of a
+ * declared length.
  */
 
-/** Gathers small records into pieces, and cuts large ones. */
+/** Batches small records into pieces and splits large ones. */
 export function* piecesOf(records: Iterable<Uint8Array>): Generator<Uint8Array, void, void> {
   let gathered: Uint8Array[] = [];
   let size = 0;

@@ -1,23 +1,23 @@
 /*
- * Keys as users have them: bytes, or text in hex or base64 from a variable, a file or a secret store.
+ * Parses user-supplied keys: bytes, or hex or base64 text from a variable, a file or a secret store.
  *
- * `hex:` or `base64:` in front says which of the two it is. Without it both are tried, and the text is taken only if
- * one of them gives a key: 32 hex digits are 16 bytes in hex and 24 bytes in base64, and AES takes either.
+ * A `hex:` or `base64:` prefix selects the encoding. Without it, exactly one encoding must yield a valid key.
+ * For example, 32 hex digits are ambiguous: 16 bytes as hex, 24 as base64, and AES accepts both.
  */
 
 const HEX_DIGITS = '0123456789abcdef';
 const BASE64_DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 
-/** The bytes of a key, or the rule that it breaks, for "must be …". */
+/** The key's bytes, or the rule it breaks, worded to follow "must be". */
 export type ReadKey =
   | { readonly bytes: Uint8Array; readonly rule: null }
   | { readonly bytes: null; readonly rule: string };
 
 /**
- * Reads a key in any of its forms. Spaces and line ends around text do not count, nor does the case of hex digits.
+ * Parses a key in any form, ignoring surrounding whitespace and the case of hex digits.
  *
- * @param given - what the user gave; bytes are returned as they are, not copied
- * @param lengths - sizes in bytes that the cipher takes
+ * @param given - the user's input; bytes are returned without copying
+ * @param lengths - key sizes in bytes that the cipher accepts
  */
 export function readKey(given: unknown, lengths: readonly number[]): ReadKey {
   const found = typeof given === 'string' ? keysInText(given) : [given];
@@ -43,7 +43,7 @@ function keysInText(given: string): (Uint8Array | null)[] {
   return [form.toLowerCase() === 'hex' ? hex() : base64()];
 }
 
-/** The bytes that digits stand for; null if one is none, or if they end within a byte that is not empty. */
+/** Decodes digits. Returns null for an invalid digit or an incomplete final byte. */
 function bytesOf(digits: string, alphabet: string): Uint8Array | null {
   const digitBits = Math.log2(alphabet.length);
   const bytes: number[] = [];

@@ -10,19 +10,19 @@ import {
 } from '../protobuf-wire/secretbox.ts';
 
 /*
- * A datagram in which members tell each other the keys of their cluster, the same on both wires:
+ * The datagram that members use to exchange cluster keys. It is the same on both wires:
  *
  *   e3 01 fingerprint(4) nonce(24) box(body)
  *
- * It has a seal of its own, since it must reach a member that cannot open packets any more: the key is any that both
- * sides know, and the fingerprint says which, so that a stranger's datagram costs no attempt to open it. All have one
- * length, whatever they say: an answer is never longer than its question. They fit into the smallest
- * `maxPacketBytes`.
+ * It is encrypted separately, because it must reach a member that can no longer decrypt packets. It can
+ * use any key that both sides know. The fingerprint identifies the key, so an outsider's datagram costs
+ * no decryption attempt. The length is fixed, so a reply is never larger than its request, and it fits
+ * the smallest `maxPacketBytes`.
  */
 
-/** Bytes of the body; the rest of a shorter one is zeros. */
+/** Size of the body. Shorter bodies are padded with zeros. */
 export const KEY_BODY_BYTES = 416;
-/** First byte of a datagram about keys; neither wire begins a packet with it. */
+/** First byte of a key message. No packet on either wire starts with it. */
 const KEY_MARK = 0xe3;
 const FORMAT = 1;
 const FINGERPRINT_AT = 2;
@@ -30,12 +30,12 @@ const NONCE_AT = 6;
 const BOX_AT = NONCE_AT + NONCE_BYTES;
 const DATAGRAM_BYTES = BOX_AT + KEY_BODY_BYTES + BOX_OVERHEAD_BYTES;
 
-/** Whether a datagram is one about keys, of whatever format. */
+/** Whether a datagram is a key message, in any format version. */
 export function isKeyMessage(datagram: Uint8Array): boolean {
   return datagram[0] === KEY_MARK;
 }
 
-/** Seals and opens datagrams about keys. The label is bound to the seal, as in packets. */
+/** Seals and opens key messages. The label is authenticated, as in packets. */
 export class KeyMessageCodec {
   readonly #keys: SealingKeys;
   readonly #entropy: EntropySource;
@@ -45,7 +45,7 @@ export class KeyMessageCodec {
     this.#entropy = o.entropy;
   }
 
-  /** @param body - of {@link KEY_BODY_BYTES} */
+  /** @param body - exactly {@link KEY_BODY_BYTES} long */
   seal(body: Uint8Array, key: RingKey): Uint8Array {
     const datagram = new Uint8Array(DATAGRAM_BYTES);
     datagram.set([KEY_MARK, FORMAT]);

@@ -5,19 +5,19 @@ import { concatBytes, copyBytes, equalBytes, toHex } from '../bytes/bytes.ts';
 import { readKey } from './key-input.ts';
 import { AES_KEY_LENGTHS } from '../memberlist-wire/aes-gcm.ts';
 
-/** A key of the ring. The object stays the same as long as the key is in the ring. */
+/** A keyring entry. It keeps its identity as long as the key is in the keyring. */
 export interface RingKey {
-  /** The key itself; never to be changed, logged or handed out. */
+  /** The secret key. Never modify, log or expose it. */
   readonly bytes: Uint8Array;
-  /** Eight hexadecimal digits that name the key without telling it. */
+  /** Eight hexadecimal digits that identify the key without revealing it. */
   readonly fingerprint: string;
 }
 
-/** What may be shown of a key. */
+/** Information about a key that is safe to display. */
 export interface KeyInfo {
   readonly fingerprint: string;
   readonly isPrimary: boolean;
-  /** Packets and streams sealed with it here since it was added. */
+  /** Packets and streams that this member has encrypted with the key since it was added. */
   readonly sealedMessages: number;
 }
 
@@ -25,10 +25,10 @@ const FINGERPRINT_DOMAIN = new TextEncoder().encode('networkdb key fingerprint v
 const FINGERPRINT_BYTES = 4;
 
 /**
- * The name under which a key is shown: the beginning of a hash over a domain string and the key.
+ * Returns a key's display name: the start of a hash over a domain string and the key.
  *
- * @param key - bytes, or text as {@link Keyring} takes it
- * @throws CryptoError `ERR_KEY_INVALID` for text that is no key of either wire
+ * @param key - bytes, or text in a form that {@link Keyring} accepts
+ * @throws CryptoError `ERR_KEY_INVALID` if the text is not a valid key on either wire
  */
 export function keyFingerprint(key: Uint8Array | string): string {
   const bytes = typeof key === 'string' ? requireKey(key, AES_KEY_LENGTHS) : key;
@@ -36,7 +36,7 @@ export function keyFingerprint(key: Uint8Array | string): string {
   return toHex(digest.subarray(0, FINGERPRINT_BYTES));
 }
 
-/** A key with its name; the bytes are copied. */
+/** Creates a keyring entry from a copy of the bytes. */
 export function ringKeyOf(bytes: Uint8Array): RingKey {
   return Object.freeze({ bytes: copyBytes(bytes), fingerprint: keyFingerprint(bytes) });
 }
@@ -46,31 +46,31 @@ interface SealedCount {
   messages: number;
 }
 
-/** Hears that messages were sealed with a key, and how many since it was added. */
+/** Called when a key encrypts messages, with the total since the key was added. */
 export type SealedObserver = (key: RingKey, sealedMessages: number) => void;
 
 /**
- * Ordered keys: the first, called primary, seals; all of them open. An empty ring means that nothing is sealed.
+ * Ordered keys. The first (primary) key encrypts, and all keys decrypt. An empty keyring disables encryption.
  *
  * Keys are rotated by adding the next key everywhere, then using it everywhere, then removing the old
  * one. A change takes effect with the next packet or stream.
  *
- * A key is given as bytes or as text: `hex:…`, `base64:…`, or the digits alone if only one of the two gives a key.
+ * A key is bytes or text: `hex:…`, `base64:…`, or without the prefix if the encoding is unambiguous.
  */
 export class Keyring {
   readonly #allowedLengths: readonly number[];
   readonly #onSealed: SealedObserver | null;
   /** Messages sealed with each key since it was added. */
   readonly #sealed = new WeakMap<RingKey, SealedCount>();
-  /** The count that was added to last. */
+  /** The most recently updated count. */
   #counting: SealedCount | null = null;
   #entries: readonly RingKey[] = Object.freeze([]);
 
   /**
-   * @param keys - the primary key first; repeated keys count once
-   * @param allowedLengths - key sizes in bytes that the cipher takes: 32 for secretbox
-   * @param onSealed - hears of every message that is sealed
-   * @throws CryptoError `ERR_KEY_INVALID` for a key of another type or size
+   * @param keys - the primary key first; duplicates are ignored
+   * @param allowedLengths - key sizes in bytes that the cipher accepts: 32 for secretbox
+   * @param onSealed - called whenever messages are encrypted
+   * @throws CryptoError `ERR_KEY_INVALID` for a key of the wrong type or size
    */
   constructor(
     keys: readonly (Uint8Array | string)[],
@@ -87,13 +87,13 @@ export class Keyring {
     return this.#entries.length;
   }
 
-  /** Whether there is a key at all, so that sending seals. */
+  /** Whether the keyring has any keys, which enables encryption. */
   get isEnabled(): boolean {
     return this.#entries.length > 0;
   }
 
   /**
-   * The key that seals.
+   * The key used for encryption.
    *
    * @throws CryptoError `ERR_KEY_UNKNOWN` when the ring is empty
    */
@@ -103,12 +103,12 @@ export class Keyring {
     return first;
   }
 
-  /** All keys, the primary first. For the codec: the bytes are the ring's own. */
+  /** Returns all keys, the primary first. For the codec: the bytes are not copied. */
   entries(): readonly RingKey[] {
     return this.#entries;
   }
 
-  /** For the codec: messages were sealed with a key of the ring. */
+  /** For the codec: records that a key has encrypted messages. */
   countSealed(key: RingKey, messages = 1): void {
     let counting = this.#counting;
     if (counting?.of !== key) {
@@ -120,7 +120,7 @@ export class Keyring {
     this.#onSealed?.(key, counting.messages);
   }
 
-  /** What may be shown of the keys, the primary first. */
+  /** Lists the keys without their secrets, the primary first. */
   list(): KeyInfo[] {
     return this.#entries.map((entry, at) => ({
       fingerprint: entry.fingerprint,
@@ -135,9 +135,9 @@ export class Keyring {
   }
 
   /**
-   * Adds a key behind the others; the first key of a ring becomes primary. A known key changes nothing.
+   * Appends a key, unless it is already present. The first key added becomes primary.
    *
-   * @throws CryptoError `ERR_KEY_INVALID` for a key of another type or size
+   * @throws CryptoError `ERR_KEY_INVALID` for a key of the wrong type or size
    */
   add(key: Uint8Array | string): void {
     const bytes = this.#read(key);
@@ -146,9 +146,9 @@ export class Keyring {
   }
 
   /**
-   * Makes a key of the ring primary; the others keep their order.
+   * Makes an installed key primary. The others keep their order.
    *
-   * @throws CryptoError `ERR_KEY_UNKNOWN` when it is not in the ring, `ERR_KEY_INVALID` when it is no key
+   * @throws CryptoError `ERR_KEY_UNKNOWN` if it is not installed, `ERR_KEY_INVALID` if it is invalid
    */
   use(key: Uint8Array | string): void {
     const bytes = this.#read(key);
@@ -162,15 +162,15 @@ export class Keyring {
   }
 
   /**
-   * Forgets a key. An unknown key changes nothing.
+   * Removes a key, if it is present.
    *
-   * @throws CryptoError `ERR_KEY_PRIMARY` for the primary key, `ERR_KEY_INVALID` when it is no key
+   * @throws CryptoError `ERR_KEY_PRIMARY` for the primary key, `ERR_KEY_INVALID` for an invalid key
    */
   remove(key: Uint8Array | string): void {
     const entry = this.#find(this.#read(key));
     if (entry === undefined) return;
     if (entry === this.#entries[0]) {
-      throw new CryptoError('ERR_KEY_PRIMARY', 'the primary key cannot go: use another one first', {
+      throw new CryptoError('ERR_KEY_PRIMARY', 'cannot remove the primary key: use another first', {
         fingerprint: entry.fingerprint,
       });
     }
@@ -178,17 +178,17 @@ export class Keyring {
   }
 
   /**
-   * Makes the ring hold these keys and no others: adds, then uses, then removes. Nothing has changed
-   * when it throws.
+   * Replaces all keys: adds the new ones, switches the primary, then removes the rest. If it throws,
+   * the keyring is unchanged.
    *
    * @param keys - one or more, in any order; copied
    * @param primary - one of them
-   * @throws CryptoError `ERR_KEY_INVALID` for a key of another type or size, `ERR_KEY_UNKNOWN` when the
+   * @throws CryptoError `ERR_KEY_INVALID` for a key of the wrong type or size, `ERR_KEY_UNKNOWN` when the
    * primary key is not among them
    */
   replace(keys: readonly (Uint8Array | string)[], primary: Uint8Array | string): void {
     const given: unknown = keys;
-    if (!Array.isArray(given)) throw new CryptoError('ERR_KEY_INVALID', 'keys come in a list');
+    if (!Array.isArray(given)) throw new CryptoError('ERR_KEY_INVALID', 'keys must be an array');
     const wanted = keys.map((key) => this.#read(key));
     const first = this.#read(primary);
     const isWanted = (key: Uint8Array): boolean => wanted.some((each) => equalBytes(each, key));

@@ -10,40 +10,40 @@ import { Refusal, refuseCut, refuseMalformed } from '../common/refusal.ts';
  *
  *   version (1) | nonce (12) | ciphertext | tag (16)
  *
- * Version 0 pads the plaintext to a multiple of 16 with 1 to 16 bytes that each hold their number, version 1
- * does not. The version byte is not authenticated: an envelope whose version was changed opens with its
- * padding still on, or is refused for the padding that it lacks.
+ * Version 0 adds PKCS #7 padding to a multiple of 16 bytes; version 1 does not. The version byte is not
+ * authenticated: if it is altered, the envelope either decrypts with its padding still attached or is
+ * rejected for invalid padding.
  */
 
-/** Sizes of ring keys that this cipher takes. */
+/** Key sizes in bytes that this cipher accepts. */
 export const AES_KEY_LENGTHS: readonly number[] = Object.freeze([16, 24, 32]);
 /** Bytes of a nonce. */
 export const AES_NONCE_BYTES = 12;
 
 const TAG_BYTES = 16;
 const BLOCK_BYTES = 16;
-/** Sealed or opened between two turns of the loop: a fraction of a millisecond. */
+/** Bytes processed per event loop turn, which takes a fraction of a millisecond. */
 const AES_STEP_BYTES = 262_144;
 
 /** Version of an envelope: 0 with padding, 1 without. */
 export type EnvelopeVersion = 0 | 1;
 
-/** The most that an envelope adds to what is in it. */
+/** Returns the maximum overhead of an envelope. */
 export function envelopeOverheadBytes(version: EnvelopeVersion): number {
   return 1 + AES_NONCE_BYTES + (version === 0 ? BLOCK_BYTES : 0) + TAG_BYTES;
 }
 
-/** Exact size of the envelope of so many bytes. */
+/** Returns the exact envelope size for a plaintext size. */
 export function envelopeBytes(version: EnvelopeVersion, plaintextBytes: number): number {
   return 1 + AES_NONCE_BYTES + plaintextBytes + paddingBytes(version, plaintextBytes) + TAG_BYTES;
 }
 
-/** What an envelope is sealed with. */
+/** Inputs to the cipher. */
 export interface EnvelopeSecret {
   readonly key: Uint8Array;
-  /** 12 bytes, never twice for one key. */
+  /** 12 bytes. Never reuse a nonce with the same key. */
   readonly nonce: Uint8Array;
-  /** Bytes that are bound to the envelope without being in it. */
+  /** Additional authenticated data. */
   readonly bound: Uint8Array;
 }
 
@@ -63,7 +63,7 @@ export function sealEnvelope(
   out.set(sealed, at);
   at += sealed.length;
   const padding = paddingBytes(version, plaintext.length);
-  // A call costs as much for nothing as for a packet.
+  // An empty update costs as much as one for a whole packet.
   if (padding > 0) {
     const last = cipher.update(new Uint8Array(padding).fill(padding));
     out.set(last, at);
@@ -75,8 +75,8 @@ export function sealEnvelope(
 }
 
 /**
- * Seals a plaintext of many pieces, whose total is `plaintextBytes`; each piece of the envelope is made when it is
- * asked for, so that turns of the loop can be taken in between.
+ * Encrypts pieces that total `plaintextBytes`. Output is generated lazily, so the caller can yield to
+ * the event loop between pieces.
  */
 export function* sealEnvelopeInPieces(
   version: EnvelopeVersion,
@@ -95,11 +95,11 @@ export function* sealEnvelopeInPieces(
 }
 
 /**
- * Opens an envelope in which {@link findEnvelopeFault} has found none, in steps of some 256 KiB. The tag stands at
- * the end and is checked before anything is given out.
+ * Decrypts an envelope that passed {@link findEnvelopeFault}, in steps of about 256 KiB. It verifies
+ * the trailing tag before returning any plaintext.
  *
  * @returns as {@link openEnvelope}, in pieces
- * @throws CodecError `ERR_CODEC_MALFORMED` when it opens but its padding cannot be
+ * @throws CodecError `ERR_CODEC_MALFORMED` if it decrypts but has invalid padding
  */
 export function* openEnvelopeInSteps(
   envelope: ByteChunks,
@@ -132,12 +132,12 @@ export function* openEnvelopeInSteps(
   return plaintext;
 }
 
-/** Refuses an envelope for what can be checked without a key: its first byte and its size; null when both are well. */
+/** Checks an envelope's version and size, which needs no key. Returns null if both are valid. */
 export function findEnvelopeFault(version: number | undefined, sizeBytes: number): Refusal | null {
   if (version === undefined) return CUT_ENVELOPE;
   if (version !== 0 && version !== 1) {
     return new Refusal('ERR_CODEC_UNSUPPORTED', () => {
-      const text = `no envelope has version ${version}`;
+      const text = `unsupported envelope version ${version}`;
       return new CodecError('ERR_CODEC_UNSUPPORTED', text, { version });
     });
   }
@@ -145,10 +145,10 @@ export function findEnvelopeFault(version: number | undefined, sizeBytes: number
 }
 
 /**
- * Opens an envelope in which {@link findEnvelopeFault} has found none.
+ * Decrypts an envelope that passed {@link findEnvelopeFault}.
  *
- * @returns the plaintext; null when the key or the bound bytes are not those it was sealed with; a refusal when it
- * opens but its padding cannot be
+ * @returns the plaintext, null if the key or the authenticated data is wrong, or a Refusal if the
+ * padding is invalid
  */
 export function openEnvelope(
   envelope: Uint8Array,

@@ -5,26 +5,26 @@ import { requireLzw } from './inflater.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
 
 /*
- * A compressed message of the memberlist wire: another message, type byte included, in one map.
+ * On the memberlist wire, a compressed message wraps another message, including its type byte, in a map.
  *
  *   09 | map {Algo: 0 for LZW, Buf}
  *
- * Packets are compressed when that makes them smaller, streams always. Other numbers are algorithms of
- * forks: they are refused as unsupported, which an operator can act on.
+ * Packets are compressed only if they shrink; streams always are. Forks use other algorithm numbers,
+ * which we reject as unsupported so that an operator can see the cause.
  */
 
 /** Packets below this size hardly ever become smaller. */
 const MIN_PACKET_BYTES = 64;
-/** What stands around the compressed bytes at least. */
+/** Minimum overhead around the compressed bytes. */
 const MIN_WRAPPER_BYTES = 13;
 const LZW = 0;
 
-/** The compressed form of a message, whatever its size. */
+/** Compresses a message, even if that makes it larger. */
 export function compressMessage(message: Uint8Array): Uint8Array {
   return wrap(compressLzw(message) as Uint8Array);
 }
 
-/** The compressed form of a packet's message, or the message itself when that is no smaller. */
+/** Compresses a packet's message, or returns it unchanged if it would not shrink. */
 export function compressIfSmaller(message: Uint8Array): Uint8Array {
   if (message.length < MIN_PACKET_BYTES) return message;
   const compressed = compressLzw(message, message.length - MIN_WRAPPER_BYTES);
@@ -34,22 +34,22 @@ export function compressIfSmaller(message: Uint8Array): Uint8Array {
 }
 
 /**
- * The message inside a compressed one.
+ * Decompresses a compressed message.
  *
  * @param bytes - begins with the type byte 9
- * @param maxBytes - the most that the result may have
+ * @param maxBytes - maximum size of the result
  * @throws CodecError `ERR_CODEC_UNSUPPORTED` for another algorithm, `ERR_CODEC_LIMIT` for a larger result,
- * `ERR_CODEC_TRUNCATED` for an empty one, and what the decoders of map and code stream throw
+ * `ERR_CODEC_TRUNCATED` for an empty one, and any msgpack or LZW decoding error
  */
 export function inflateMessage(bytes: Uint8Array, maxBytes: number): Uint8Array {
   if (bytes[0] !== MESSAGE_TYPE.compress) throw malformedError('not a compressed message');
   return inflateBody(bytes.subarray(1), maxBytes);
 }
 
-/** What stands in front of so many compressed bytes, which end the message. */
+/** Encodes the header for a compressed body of this length. The body ends the message. */
 export function compressedHeader(compressedBytes: number): Uint8Array {
   const empty = wrap(new Uint8Array(0));
-  // Raw bytes of Go's old form: a short length stands in the first byte, a longer one behind it.
+  // Go uses the old raw format: a short length is in the first byte, and a longer one follows it.
   const length =
     compressedBytes < 32
       ? Uint8Array.of(0xa0 | compressedBytes)

@@ -32,20 +32,20 @@ import {
 } from './fast-keys.ts';
 
 /*
- * Reads usual messages of the memberlist wire, see `fast-keys.ts`. Every step takes what must come next or notes that
- * the message is not usual; then what was read of it is thrown away.
+ * Fast path for decoding common memberlist messages; see `fast-keys.ts`. Each step consumes the expected
+ * bytes or marks the message as unusual, in which case the result is discarded.
  */
 
 const MAX_PORT = 0xffff;
 const NO_BYTES = new Uint8Array(0);
 const NO_TYPE = -1;
-/** The header of a map of two. */
+/** The header of a two-entry map. */
 const BARE_PING_MAP = BARE_PING_NODE[0];
 
 /**
- * Reads a message that travelled in a packet, type byte first, if it is a usual one; bytes behind it are ignored.
+ * Decodes a common packet message, starting at its type byte. Trailing bytes are ignored.
  *
- * @returns the message, its byte fields copies; null for one that must go the long way, be it well or not
+ * @returns the message with its byte fields copied, or null to fall back to the general decoder
  */
 export function decodeUsual(bytes: Uint8Array): PacketMessage | null {
   const reader = new UsualReader(plainBytes(bytes));
@@ -126,7 +126,7 @@ function readAck(reader: UsualReader): AckMessage {
 
 const names = new TextCache();
 
-/** Text of bytes, or null when they are not UTF-8: the long way says how that is refused. */
+/** Returns null for invalid UTF-8, leaving the general decoder to report the error. */
 function readText(bytes: Uint8Array): string | null {
   try {
     return decodeText(bytes);
@@ -135,18 +135,18 @@ function readText(bytes: Uint8Array): string | null {
   }
 }
 
-/** Takes one thing after the other behind the type byte; once one is not usual, what it gives means nothing. */
+/** Reads the fields after the type byte. Its results are meaningless once `isUsual` is false. */
 class UsualReader {
   readonly #bytes: Uint8Array;
   #at = 1;
   #isUsual = true;
 
-  /** @param bytes - whose `slice` copies, so no Node Buffer */
+  /** @param bytes - not a Node Buffer, because `slice` must copy */
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
   }
 
-  /** Whether everything was there so far, as it usually is. */
+  /** Whether everything so far has matched the common layout. */
   get isUsual(): boolean {
     return this.#isUsual;
   }
@@ -156,7 +156,7 @@ class UsualReader {
     return this.#bytes[this.#at];
   }
 
-  /** Passes over bytes that must come next. */
+  /** Consumes the expected bytes. */
   pass(wanted: Uint8Array): void {
     const bytes = this.#bytes;
     const start = this.#at;
@@ -169,7 +169,7 @@ class UsualReader {
     this.#at = start + wanted.length;
   }
 
-  /** An integer of 0 to 2^32 - 1. */
+  /** Reads an integer from 0 to 2^32 - 1. */
   integer(): number {
     const first = this.#bytes[this.#at];
     if (first === undefined) return this.#fail();
@@ -198,7 +198,7 @@ class UsualReader {
     return name;
   }
 
-  /** Bytes of 4 or 16. */
+  /** Reads 4 or 16 bytes. */
   address(): Uint8Array {
     const length = this.#length();
     if (length === 4 || length === 16) return this.take(length);
@@ -217,7 +217,7 @@ class UsualReader {
     return NO_BYTES;
   }
 
-  /** A copy of the next so many bytes. */
+  /** Copies the next `length` bytes. */
   take(length: number): Uint8Array {
     const start = this.#at;
     this.#at = start + length;

@@ -30,9 +30,9 @@ import {
   VERSIONS,
 } from './fast-keys.ts';
 
-/* Writes usual messages of the memberlist wire, see `fast-keys.ts`, each into as many bytes as it takes. */
+/* Fast path for encoding common memberlist messages into exactly sized arrays; see `fast-keys.ts`. */
 
-/** What the constants of a message take together. */
+/** Returns the total length of the constants. */
 function sum(...constants: readonly Uint8Array[]): number {
   return constants.reduce((bytes, each) => bytes + each.length, 0);
 }
@@ -44,9 +44,9 @@ const PING_BYTES = 1 + sum(PING_NODE, SEQ, SOURCE_ADDRESS, SOURCE_NODE, SOURCE_P
 const ACK_BYTES = 1 + sum(ACK_PAYLOAD, SEQ);
 
 /**
- * The type byte and body of a usual message; a view, see `slab.ts`.
+ * Encodes the type byte and body of a common message. The result is a view; see `slab.ts`.
  *
- * @returns null for one that must go the long way, be it well or not
+ * @returns null to fall back to the general encoder
  */
 export function encodeFast(message: PacketMessage): Uint8Array | null {
   switch (message.type) {
@@ -159,14 +159,14 @@ function isPort(value: number): boolean {
   return (value & 0xffff) === value;
 }
 
-/** What an integer takes in its shortest form. */
+/** Size of an integer's shortest encoding. */
 function integerBytes(value: number): number {
   if (value < 0x80) return 1;
   if (value < 0x100) return 2;
   return value < 0x1_0000 ? 3 : 5;
 }
 
-/** What at most 65,535 bytes take with their length. */
+/** Encoded size of up to 65,535 bytes, including the length prefix. */
 function rawBytes(length: number): number {
   return (length < 32 ? 1 : 3) + length;
 }
@@ -175,10 +175,10 @@ function bytesOrNilBytes(bytes: Uint8Array): number {
   return bytes.length === 0 ? 1 : rawBytes(bytes.length);
 }
 
-/** Up to here a loop is quicker than a call of `set`. */
+/** Up to this length, a loop is faster than `set`. */
 const MAX_LOOP_BYTES = 24;
 
-/** Each of these writes at `at` and returns the place behind. */
+/** Each `put` function writes at `at` and returns the next offset. */
 function put(out: Uint8Array, at: number, bytes: Uint8Array): number {
   const { length } = bytes;
   if (length > MAX_LOOP_BYTES) out.set(bytes, at);

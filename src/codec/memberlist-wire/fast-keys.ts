@@ -1,26 +1,26 @@
 /*
- * Claims, pings and acks on the memberlist wire as nearly all of them look: keys in Go's order, short names in ASCII,
- * lengths and numbers as Go writes them. They are written (`fast-encode.ts`) and read (`fast-decode.ts`) by hand,
- * straight from and to bytes; whatever else there is, and all that is wrong, goes through the general code
- * (`packet-messages.ts`), which alone decides what is refused and how. Both make the same bytes and read the same
- * messages: `test/codec/usual-messages.test.ts`. Measured by `swim-memberlist` and `compound` in benchmarks/.
+ * Nearly all claims, pings and acks on the memberlist wire share one layout: keys in Go's order, short ASCII
+ * names, and Go's encoding of lengths and numbers. `fast-encode.ts` and `fast-decode.ts` handle it directly.
+ * Everything else falls back to the general code in `packet-messages.ts`, which makes all rejections.
+ * `test/codec/usual-messages.test.ts` checks that both paths agree. Measured by `swim-memberlist` and
+ * `compound` in benchmarks/.
  *
  *   alive      86 Addr Incarnation Meta Node Port Vsn
  *   accusation 83 From Incarnation Node                        suspect and dead
  *   ping       82 Node SeqNo, or 85 Node SeqNo SourceAddr SourceNode SourcePort
  *   ack        82 Payload SeqNo
  *
- * Here are the keys, with what always stands before or behind them.
+ * This file holds the encoded keys and the fixed bytes around them.
  */
 
-/** The longest name that is usual. */
+/** Longest name on the fast path. */
 export const MAX_USUAL_NAME = 127;
-/** The most metadata or payload that is usual. */
+/** Largest metadata or payload on the fast path. */
 export const MAX_USUAL_BYTES = 512;
 export const VERSION_BYTES = 6;
 export const NIL = 0xc0;
 
-/** Constant bytes of a message: numbers as they are, a text as a key. */
+/** Builds a byte constant. Numbers become raw bytes and strings become map keys. */
 function constant(...parts: readonly (number | string)[]): Uint8Array {
   return Uint8Array.from(
     parts.flatMap((part) =>

@@ -6,41 +6,41 @@ import { MsgpackReader } from './msgpack.ts';
 import { MsgpackScanner } from './msgpack-scanner.ts';
 
 /*
- * A compressed message of the memberlist wire, read as it arrives and inflated in steps:
+ * Decompresses a memberlist message incrementally, as it arrives:
  *
  *   map {Algo: 0 for LZW, Buf}
  *
- *   map -> key -> value (Algo, or of no interest) -> key -> … Buf: its bytes go to the decoder as they come
+ *   map -> key -> value (Algo, or ignored) -> key -> … Buf: streamed to the decoder
  *
- * A few hundred bytes may hold megabytes, and megabytes nothing at all: so a step gives at most 64 KiB and
- * reads at most as much. Invariants: what was inflated is a prefix of the message, and never more than the
- * cap; nothing waits but bytes that arrived; the message is whole only when `isEnded`.
+ * A few hundred bytes can expand to megabytes, and megabytes to nothing, so each step reads and writes at
+ * most 64 KiB. Invariants: the output is a prefix of the message and never exceeds the limit; only received
+ * bytes are buffered; the message is complete only when `isEnded` is true.
  */
 
-/** What a step gives at most, and reads at most. */
+/** Maximum input and output per step. */
 export const INFLATE_STEP_BYTES = 65_536;
 
-/** Entries of the map: ours and Go's have two. */
+/** Limit on map entries. Both this library and Go write two. */
 const MAX_ENTRIES = 16;
-/** A key, or a value that is not the compressed bytes themselves. */
+/** Size limit for a key, or for any value except the compressed bytes. */
 const MAX_VALUE_BYTES = 1024;
 const LZW = 0;
 
 type Step = 'map' | 'key' | 'algorithm' | 'buffer' | 'other' | 'bytes' | 'ended';
 
-/** Inflates one compressed message; see the head of the file. */
+/** Decompresses one message incrementally. */
 export class Inflater {
   readonly #maxBytes: number;
   readonly #decoder = new LzwDecoder();
   /** The map without its compressed bytes. */
   readonly #head = new ByteQueue();
-  /** Compressed bytes that wait for their step. */
+  /** Compressed bytes not yet decoded. */
   readonly #body = new ByteChunks();
   #step: Step = 'map';
   #scanner = new MsgpackScanner(MAX_VALUE_BYTES);
   #entriesLeft = 0;
   #hasBuffer = false;
-  /** Of the compressed bytes, those that have not arrived. */
+  /** Compressed bytes still to arrive. */
   #missingBytes = 0;
   #chunk: Uint8Array = new Uint8Array(0);
   #chunkAt = 0;
@@ -48,27 +48,27 @@ export class Inflater {
   #isFull = false;
   #inflatedBytes = 0;
 
-  /** @param maxBytes - the most that the message may have, compressed or not */
+  /** @param maxBytes - maximum message size, before or after decompression */
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }
 
-  /** Whether all of the message has been given. */
+  /** Whether the whole message has been returned. */
   get isEnded(): boolean {
     return this.#step === 'ended' && !this.hasMore;
   }
 
-  /** Whether another step would do something without more bytes. */
+  /** Whether another step can make progress without more input. */
   get hasMore(): boolean {
     if (this.#hasStreamEnded) return false;
     return this.#isFull || this.#chunkAt < this.#chunk.length || this.#body.length > 0;
   }
 
   /**
-   * Takes the next bytes; those behind the map are ignored.
+   * Adds input. Bytes after the map are ignored.
    *
    * @throws CodecError `ERR_CODEC_UNSUPPORTED` for another algorithm, `ERR_CODEC_LIMIT`,
-   * `ERR_CODEC_MALFORMED` for a map that is none of ours
+   * `ERR_CODEC_MALFORMED` for an invalid map
    */
   push(bytes: Uint8Array): void {
     let rest = bytes;
@@ -80,7 +80,7 @@ export class Inflater {
         if (!this.#hasStreamEnded) this.#body.push(piece);
         if (this.#missingBytes === 0) this.#nextEntry();
       } else {
-        // The head is short; what turns out to stand behind it goes back to where it belongs.
+        // The header is short. Any bytes read past it go back to the input.
         const piece = rest.subarray(0, HEAD_PIECE_BYTES);
         rest = rest.subarray(piece.length);
         this.#head.push(piece);
@@ -95,11 +95,11 @@ export class Inflater {
   }
 
   /**
-   * Inflates some of what has arrived.
+   * Decompresses some of the buffered input.
    *
    * @returns the next bytes of the message, or null when there are none for now
-   * @throws CodecError `ERR_CODEC_LIMIT` for a larger message, `ERR_CODEC_TRUNCATED` when the code stream has
-   * no end, or nothing in it, `ERR_CODEC_MALFORMED`
+   * @throws CodecError `ERR_CODEC_LIMIT` for an oversized message, `ERR_CODEC_TRUNCATED` if the code stream
+   * is empty or lacks an end code, `ERR_CODEC_MALFORMED`
    */
   step(): Uint8Array | null {
     const piece = this.#inflate();
@@ -140,7 +140,7 @@ export class Inflater {
     return outAt === 0 ? null : out.subarray(0, outAt);
   }
 
-  /** A few bytes get little room, so that many small messages cost little memory; a step more does no harm. */
+  /** Sizes the output by the input, so small messages use little memory. An extra step is harmless. */
   #roomBytes(): number {
     const waitingBytes = this.#body.length + this.#chunk.length - this.#chunkAt;
     return Math.min(INFLATE_STEP_BYTES, Math.max(LEAST_ROOM_BYTES, ROOM_FACTOR * waitingBytes));
@@ -155,7 +155,7 @@ export class Inflater {
     return this.#step === 'bytes' || this.#step === 'ended';
   }
 
-  /** One key or value; false when more bytes are needed, or when none of the head follows. */
+  /** Reads one key or value. Returns false if it needs more input or the header is over. */
   #readHead(): boolean {
     if (this.#isBehindHead()) return false;
     if (this.#step === 'map') return this.#readMap();
@@ -186,12 +186,12 @@ export class Inflater {
     const headerBytes = MAP_HEADER_BYTES[this.#head.byteAt(0)] ?? 1;
     if (this.#head.length < headerBytes) return false;
     this.#entriesLeft = new MsgpackReader(this.#head.take(headerBytes)).mapEntries() + 1;
-    if (this.#entriesLeft > MAX_ENTRIES) throw malformedError('a compressed message of many parts');
+    if (this.#entriesLeft > MAX_ENTRIES) throw malformedError('too many compression fields');
     this.#nextEntry();
     return true;
   }
 
-  /** Bytes are told from an array of numbers, in which another writer may have put them. */
+  /** Other writers may encode the bytes as an array of numbers. */
   #isArray(): boolean {
     if (this.#head.length === 0) return true;
     const first = this.#head.byteAt(0);
@@ -214,7 +214,7 @@ export class Inflater {
   }
 
   #beginBuffer(): void {
-    if (this.#hasBuffer) throw malformedError('a compressed message holds its bytes twice');
+    if (this.#hasBuffer) throw malformedError('a compressed message has two Buf fields');
     this.#hasBuffer = true;
   }
 
@@ -234,7 +234,7 @@ export class Inflater {
 /** Longer than any one expansion, which must fit into an empty step. */
 const LEAST_ROOM_BYTES = 8_192;
 const ROOM_FACTOR = 8;
-/** Bytes that are looked at together for the map. */
+/** Bytes examined at a time while parsing the map. */
 const HEAD_PIECE_BYTES = 256;
 const MAP_HEADER_BYTES: Readonly<Record<number, number>> = { 0xde: 3, 0xdf: 5 };
 const BYTES_HEADER_BYTES: Readonly<Record<number, number>> = {
@@ -257,7 +257,7 @@ function announcedBytes(header: Uint8Array): number {
 }
 
 /**
- * Passes the one algorithm there is.
+ * Rejects any algorithm but LZW.
  *
  * @throws CodecError `ERR_CODEC_UNSUPPORTED`
  */

@@ -5,12 +5,12 @@ import { requireInteger } from '../bytes/text.ts';
 /*
  * The bodies of Go memberlist's messages, each one msgpack map of a fixed shape.
  *
- * A shape names the keys in the order in which they are written, which is that of their bytes. Keys that
- * end up empty are left out only where Go leaves them out. On reading, keys come in any order, the last of
- * a repeated one counts, missing ones are zero, and unknown ones are passed over.
+ * A shape lists its keys in the order they are written, which is byte order. Empty fields are omitted
+ * only where Go omits them. The decoder accepts keys in any order, uses the last duplicate, treats
+ * missing keys as zero and skips unknown keys.
  */
 
-/** How a field travels. `optional…` is left out when it is zero or empty. */
+/** How a field is encoded. An `optional…` field is omitted when it is zero or empty. */
 export type FieldKind =
   | 'text'
   | 'optionalText'
@@ -21,7 +21,7 @@ export type FieldKind =
   | 'uint16'
   | 'optionalUint16'
   | 'uint32'
-  /** Signed in Go, whose newer codec writes it otherwise above 127; both read both. */
+  /** Signed in Go, whose newer codec encodes values above 127 differently. Both sides read both forms. */
   | 'int';
 
 /** The keys of a body. */
@@ -92,9 +92,9 @@ export const GO_SHAPES = {
 const writer = new MsgpackWriter();
 
 /**
- * The bytes of a body.
+ * Encodes a body.
  *
- * @param type - the type byte in front; null for none
+ * @param type - the leading type byte, or null for none
  * @throws CodecError `ERR_CODEC_MALFORMED` for numbers out of range and text without a UTF-8 form
  */
 export function encodeBody<S extends GoShape>(
@@ -116,9 +116,9 @@ export function encodeBody<S extends GoShape>(
 }
 
 /**
- * Reads a body; bytes behind it are ignored.
+ * Decodes a body, ignoring trailing bytes.
  *
- * @returns the values, bytes among them as views
+ * @returns the values; byte fields are views
  * @throws CodecError `ERR_CODEC_TRUNCATED`, `ERR_CODEC_MALFORMED`, `ERR_CODEC_LIMIT`
  */
 export function decodeBody<S extends GoShape>(shape: S, bytes: Uint8Array): GoBody<S> {
@@ -217,7 +217,7 @@ function writeField(key: string, kind: FieldKind, value: FieldValue): void {
   }
 }
 
-/** Whether a body begins as a protobuf message of the default wire does: no map of msgpack begins so. */
+/** Whether a body starts like a protobuf message from the default wire. No msgpack map does. */
 export function isProtobufBody(body: Uint8Array): boolean {
   const first = body[0];
   return first !== undefined && first < 0x80;

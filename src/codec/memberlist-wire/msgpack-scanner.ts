@@ -2,25 +2,25 @@ import { limitError, malformedError } from '../bytes/bytes.ts';
 import { MAX_MSGPACK_NESTING } from '../limits.ts';
 
 /*
- * Finds where a msgpack value ends, without reading it.
+ * Finds the end of a msgpack value without decoding it.
  *
- * A value on a stream has no length in front. The scanner walks over its headers as the bytes arrive,
- * steps over the contents of texts by arithmetic, and goes on where it stopped: no byte is looked at twice.
- * Nested values are counted on a stack of bounded depth, so that nothing recurses.
+ * Values on a stream have no length prefix. The scanner reads headers as they arrive, skips string
+ * contents by length and resumes where it stopped, so it never rescans. It tracks nesting on a bounded
+ * stack instead of recursing.
  */
 
-/** Bytes that are there so far. */
+/** The bytes received so far. */
 export interface ByteSource {
   readonly length: number;
   byteAt(offset: number): number;
 }
 
-/** From c0 to df: bytes of a value besides its announced contents. 0: no value begins so. */
+/** For first bytes c0 to df: the value's size without its variable-length contents, or 0 if invalid. */
 const HEADER_BYTES = Uint8Array.of(
   ...[1, 0, 1, 1, 2, 3, 5, 3, 4, 6, 5, 9, 2, 3, 5, 9],
   ...[2, 3, 5, 9, 3, 4, 6, 10, 18, 2, 3, 5, 3, 5, 3, 5],
 );
-/** From c0 to df: bytes of the length or count behind the first byte. */
+/** For first bytes c0 to df: the size of the length or count field that follows. */
 const LENGTH_BYTES = Uint8Array.of(
   ...[0, 0, 0, 0, 1, 2, 4, 1, 2, 4, 0, 0, 0, 0, 0, 0],
   ...[0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 2, 4, 2, 4, 2, 4],
@@ -37,18 +37,18 @@ export class MsgpackScanner {
   readonly #levels: number[] = [1];
   #at = 0;
 
-  /** @param maxBytes - the most that the value may take */
+  /** @param maxBytes - maximum size of the value */
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }
 
   /**
-   * Goes on as far as the bytes reach.
+   * Scans as far as the input allows.
    *
    * @param source - begins with the value's first byte each time
-   * @returns bytes of the value, or null while it is not all there
+   * @returns the value's size, or null if it is still incomplete
    * @throws CodecError `ERR_CODEC_LIMIT` once it is known to be too large or too deep,
-   * `ERR_CODEC_MALFORMED` for a byte that begins no value
+   * `ERR_CODEC_MALFORMED` for an invalid first byte
    */
   scan(source: ByteSource): number | null {
     const levels = this.#levels;
@@ -60,7 +60,7 @@ export class MsgpackScanner {
     }
   }
 
-  /** Steps over one header and its contents; false when the header is not all there. */
+  /** Skips one header and its contents. Returns false if the header is incomplete. */
   #step(source: ByteSource): boolean {
     const first = source.byteAt(this.#at);
     if (first < 0x80 || first >= FIRST_NEGATIVE) return this.#pass(1, 0);

@@ -3,12 +3,12 @@ import { MsgpackScanner } from './msgpack-scanner.ts';
 import { decodeAscii, decodeText, encodeText, requireText } from '../bytes/text.ts';
 
 /*
- * The part of msgpack that hashicorp/go-msgpack writes for memberlist, and what it reads.
+ * The subset of msgpack that hashicorp/go-msgpack reads and writes for memberlist.
  *
- * Written is the old form only: text and bytes both as raw (a0 to bf, da, db), never str8 nor bin, numbers
- * in their shortest unsigned form. Read is everything that the Go decoders take: every raw, string and
- * binary form, every integer form, nil for zero, bytes as an array of numbers, unknown keys whatever their
- * value. A length is checked against the bytes that are there before anything is made of it.
+ * The writer uses only the old format: raw (a0 to bf, da, db) for text and bytes, never str8 or bin, and
+ * the shortest unsigned form for numbers. The reader accepts everything that Go does: all raw, string,
+ * binary and integer forms, nil for zero, bytes as an array of numbers, and unknown keys with any value.
+ * It checks each length against the available input before using it.
  */
 
 const NIL = 0xc0;
@@ -16,22 +16,22 @@ const FALSE = 0xc2;
 const TRUE = 0xc3;
 const TWO_32 = 0x1_0000_0000;
 
-/** Writes values one behind the other. It is reused: `begin` forgets what was written. */
+/** A reusable writer of consecutive values. */
 export class MsgpackWriter {
   #bytes = new Uint8Array(512);
   #at = 0;
 
-  /** Starts anew. */
+  /** Discards the previous output. */
   begin(): void {
     this.#at = 0;
   }
 
-  /** A copy of what was written. */
+  /** Returns a copy of the output. */
   finish(): Uint8Array {
     return this.#bytes.slice(0, this.#at);
   }
 
-  /** A byte as it is. */
+  /** Writes one raw byte. */
   byte(value: number): void {
     this.#reserve(1);
     this.#bytes[this.#at] = value;
@@ -48,7 +48,7 @@ export class MsgpackWriter {
     this.#raw(encodeText(requireText(what, value)));
   }
 
-  /** Null is nil, which is not the same as no bytes. */
+  /** Writes null as nil, which differs from an empty array. */
   bytes(value: Uint8Array | null): void {
     if (value === null) this.byte(NIL);
     else this.#raw(value);
@@ -58,7 +58,7 @@ export class MsgpackWriter {
     this.byte(value ? TRUE : FALSE);
   }
 
-  /** An integer of 0 to 2^32 - 1. */
+  /** Writes an integer from 0 to 2^32 - 1. */
   integer(value: number): void {
     if (value < 0x80) this.byte(value);
     else if (value < 0x100) this.#sized(0xcc, value, 1);
@@ -95,7 +95,7 @@ export class MsgpackWriter {
   }
 }
 
-/** Reads values one behind the other. Every method throws CodecError for what it cannot read. */
+/** Reads consecutive values. Every method throws CodecError on invalid input. */
 export class MsgpackReader {
   readonly #source: Uint8Array;
   #at = 0;
@@ -109,7 +109,7 @@ export class MsgpackReader {
     return this.#at;
   }
 
-  /** The number of entries of a map; nil is an empty one. */
+  /** Reads a map's entry count. Nil is an empty map. */
   mapEntries(): number {
     const first = this.#next();
     if (first >= 0x80 && first <= 0x8f) return first & 15;
@@ -119,7 +119,7 @@ export class MsgpackReader {
     throw unexpected('a map', first);
   }
 
-  /** A key; null for one that none of ours can be, since it is not ASCII or longer than any. */
+  /** Reads a key. Returns null if it is too long or not ASCII, and so cannot be a known key. */
   key(): string | null {
     const bytes = this.bytes();
     if (bytes === null) return '';
@@ -132,7 +132,7 @@ export class MsgpackReader {
     return bytes === null ? '' : decodeText(bytes);
   }
 
-  /** Bytes, a view where they are not an array of numbers; null for nil. */
+  /** Reads bytes, or null for nil. Returns a view unless they are encoded as an array of numbers. */
   bytes(): Uint8Array | null {
     const first = this.#next();
     if (first >= 0xa0 && first <= 0xbf) return this.#take(first & 31);
@@ -157,22 +157,22 @@ export class MsgpackReader {
     throw unexpected('text or bytes', first);
   }
 
-  /** A truth value, or the number 0 or 1; nil is false. */
+  /** Reads a boolean, or the number 0 or 1. Nil is false. */
   boolean(): boolean {
     const first = this.#next();
     if (first === TRUE || first === 1) return true;
     if (first === FALSE || first === NIL || first === 0) return false;
-    throw unexpected('a truth value', first);
+    throw unexpected('a boolean', first);
   }
 
-  /** An integer of 0 to `max`; nil is 0. */
+  /** Reads an integer from 0 to `max`. Nil is 0. */
   unsigned(max: number): number {
     const value = this.integer();
-    if (value < 0 || value > max) throw malformedError(`a number must be of 0 to ${max}`);
+    if (value < 0 || value > max) throw malformedError(`a number must be from 0 to ${max}`);
     return value;
   }
 
-  /** Any integer; above 2^53 only nearly exact, which is above every limit. */
+  /** Reads any integer. Values above 2^53 lose precision, but they exceed every limit anyway. */
   integer(): number {
     const first = this.#next();
     if (first < 0x80) return first;
@@ -200,7 +200,7 @@ export class MsgpackReader {
     throw unexpected('an integer', first);
   }
 
-  /** Passes over a value of any kind. */
+  /** Skips a value of any type. */
   skip(): void {
     const source = this.#source;
     const start = this.#at;
@@ -244,7 +244,7 @@ export class MsgpackReader {
   }
 }
 
-/** The longest key of any message is shorter. */
+/** Longer than any known key. */
 const MAX_KEY_BYTES = 16;
 
 function unexpected(wanted: string, first: number): Error {

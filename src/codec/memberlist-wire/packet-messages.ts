@@ -26,24 +26,24 @@ import { encodeFast } from './fast-encode.ts';
 
 /*
  * Bodies of the SWIM messages on the memberlist wire: a type byte, then a msgpack map as Go writes it
- * (go-shapes.ts). Most messages take a shorter way (usual-keys.ts).
+ * (message-shapes.ts). Most messages use a fast path (fast-keys.ts).
  *
- * Reading is as strict about meaning as on the default wire, and as liberal about form as Go. The byte
- * form of an address is kept, since Go compares addresses byte for byte. Go tells absent bytes (nil) from
- * empty ones; nothing above does, and empty ones are written as nil, as Go does where it has none. There
- * are no start ids. Byte fields of a decoded message are copies.
+ * The decoder validates values as strictly as the default wire and accepts every encoding that Go does.
+ * Addresses keep their byte form, because Go compares them byte for byte. Go distinguishes nil from empty
+ * bytes; our upper layers do not, so we write empty bytes as nil, as Go does for an unset field. This wire
+ * has no start ids. Byte fields of a decoded message are copies.
  */
 
 /**
- * The bytes of a message that travels in packets: type byte and body; a view, see `slab.ts`.
+ * Encodes a packet message's type byte and body. The result is a view; see `slab.ts`.
  *
- * @throws CodecError `ERR_CODEC_MALFORMED` for what no peer would accept, `ERR_CODEC_LIMIT` for too much metadata
+ * @throws CodecError `ERR_CODEC_MALFORMED` for an invalid message, `ERR_CODEC_LIMIT` for too much metadata
  */
 export function encodeGoPacketMessage(message: PacketMessage): Uint8Array {
   return encodeFast(message) ?? encodeAnyGoPacketMessage(message);
 }
 
-/** The same by the general code: no message is too odd for it, and it says what is wrong with one. */
+/** The general encoder, which handles every message and reports errors. */
 export function encodeAnyGoPacketMessage(message: PacketMessage): Uint8Array {
   switch (message.type) {
     case 'ping':
@@ -77,17 +77,17 @@ export function encodeAnyGoPacketMessage(message: PacketMessage): Uint8Array {
 }
 
 /**
- * Reads a message that travelled in a packet.
+ * Decodes a packet message.
  *
  * @param bytes - type byte and body
  * @throws CodecError `ERR_CODEC_UNSUPPORTED` for another type byte, `ERR_CODEC_OTHER_WIRE` for a protobuf
- * body, `ERR_CODEC_TRUNCATED` and `ERR_CODEC_MALFORMED` for what cannot be read, `ERR_CODEC_LIMIT`
+ * body, `ERR_CODEC_TRUNCATED` or `ERR_CODEC_MALFORMED` for invalid input, `ERR_CODEC_LIMIT`
  */
 export function decodeGoPacketMessage(bytes: Uint8Array): PacketMessage {
   return decodeUsual(bytes) ?? decodeAnyGoPacketMessage(bytes);
 }
 
-/** The same by the general code: no message is too odd for it, and it says what is wrong with one. */
+/** The general decoder, which handles every message and reports errors. */
 export function decodeAnyGoPacketMessage(bytes: Uint8Array): PacketMessage {
   const type = bytes[0];
   if (type === undefined) throw truncatedError('message');
@@ -95,7 +95,7 @@ export function decodeAnyGoPacketMessage(bytes: Uint8Array): PacketMessage {
   const known = MESSAGE_NAMES.get(type);
   if (known === undefined) throw refuseType(type).explain();
   if (isProtobufBody(body)) {
-    throw new CodecError('ERR_CODEC_OTHER_WIRE', 'a message is of the protobuf wire', { type });
+    throw new CodecError('ERR_CODEC_OTHER_WIRE', 'a message uses the protobuf wire', { type });
   }
   return decodeMessage(known, body);
 }
@@ -144,7 +144,7 @@ function decodeMessage(type: PacketMessage['type'], body: Uint8Array): PacketMes
   }
 }
 
-/** A ping, which also travels on streams. */
+/** Encodes a ping for a packet or a stream. */
 export function encodeGoPing(message: PingMessage): Uint8Array {
   return encodeBody(MESSAGE_TYPE.ping, GO_SHAPES.ping, pingBody(message));
 }
@@ -155,7 +155,7 @@ export function decodeGoPing(body: Uint8Array): PingMessage {
   return { type: 'ping', seq: m.SeqNo, node: m.Node, ...sourceOf(m) };
 }
 
-/** An ack, which also travels on streams. */
+/** Encodes an ack for a packet or a stream. */
 export function encodeGoAck(message: AckMessage): Uint8Array {
   return encodeBody(MESSAGE_TYPE.ack, GO_SHAPES.ack, {
     Payload: absentIfEmpty(message.payload),
@@ -169,7 +169,7 @@ export function decodeGoAck(body: Uint8Array): AckMessage {
   return { type: 'ack', seq: m.SeqNo, payload: copyBytes(m.Payload ?? NO_BYTES) };
 }
 
-/** One record of a push/pull, without a type byte. */
+/** Encodes one push/pull record, without a type byte. */
 export function encodeGoNode(node: PushPullNode): Uint8Array {
   return encodeBody(null, GO_SHAPES.pushPullNode, {
     Addr: absentIfEmpty(requireAddressIn(node.state, node.address)),
@@ -182,8 +182,8 @@ export function encodeGoNode(node: PushPullNode): Uint8Array {
 /**
  * Reads one record of a push/pull.
  *
- * @returns the record, or null when it is in a state that we do not know and therefore pass over
- * @throws CodecError for what must not be taken over
+ * @returns the record, or null to skip one with an unknown state
+ * @throws CodecError for an invalid record
  */
 export function decodeGoNode(record: Uint8Array): PushPullNode | null {
   const m = decodeBody(GO_SHAPES.pushPullNode, record);

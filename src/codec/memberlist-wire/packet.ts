@@ -24,17 +24,17 @@ import { accepted, Refusal, refuseCut } from '../common/refusal.ts';
 import { SEALED_MARK } from '../protobuf-wire/secretbox.ts';
 
 /*
- * A datagram of the memberlist wire, outermost layer first, each layer but the message optional:
+ * A memberlist datagram, outermost layer first. Every layer except the message is optional:
  *
  *   [f4 length label]  [version nonce(12) ciphertext tag(16)]  [0c CRC-32(4)]  [09 compressed]  message
  *
- * An envelope has no mark of its own: its first byte is its version, 0 or 1, which is also the type of a
- * ping. Whether a packet is sealed is known only from having keys, so that without them a sealed packet is
- * told by what it cannot be. The checksum is for destinations that announce protocol 5; whoever sends it
- * must know that. The compressed message is opened by whoever dispatches messages, within a budget.
+ * An envelope has no marker: it starts with its version, 0 or 1, which are also the ping type bytes. A node
+ * with keys assumes encryption; a node without keys detects it because the packet is not a valid ping. The
+ * sender adds a checksum only if it knows that the destination supports protocol 5. The dispatcher
+ * decompresses messages, within a budget.
  */
 
-/** Protocol version from which a node understands the checksum. */
+/** First protocol version that supports the checksum. */
 const CHECKSUM_VERSION = 5;
 
 /** Seals and opens datagrams as Go memberlist does. */
@@ -52,14 +52,14 @@ export class GoPacketCodec implements PacketEnvelope {
     this.#header = labelHeader(this.#label);
   }
 
-  /** The bytes that {@link seal} adds to a message at most: padding may take up to 15 fewer. */
+  /** Returns the most bytes that {@link seal} adds. Padding may need up to 15 fewer. */
   overheadBytes(options: PacketOptions = {}): number {
     const checksum = hasChecksum(options) ? CHECKSUM_HEADER_BYTES : 0;
     const envelope = this.#seals() ? envelopeOverheadBytes(this.#version) : 0;
     return this.#header.length + envelope + checksum;
   }
 
-  /** The datagram for a message. */
+  /** Wraps a message in a datagram. */
   seal(message: Uint8Array, options: PacketOptions = {}): Uint8Array {
     const { compression, entropy, keyring } = this.#options;
     let bytes = compression ? compressIfSmaller(message) : message;
@@ -72,17 +72,17 @@ export class GoPacketCodec implements PacketEnvelope {
       bytes = sealEnvelope(this.#version, bytes, secret);
       keyring.countSealed(key);
     }
-    // What is sealed is an array of its own already.
+    // Each step above returns a new array, so no further copy is needed.
     if (this.#header.length === 0 && bytes !== message) return bytes;
     return concatBytes([this.#header, bytes]);
   }
 
   /**
-   * The message in a datagram; may be a view of it, and may be compressed.
+   * Extracts the message, which may be a view of the datagram and may still be compressed.
    *
    * @throws CodecError `ERR_LABEL_MISMATCH` for another cluster's packet, `ERR_CODEC_OTHER_WIRE` for one
-   * of the protobuf wire, `ERR_CODEC_CHECKSUM`, `ERR_CODEC_TRUNCATED` when it is cut or empty,
-   * `ERR_CODEC_MALFORMED` for an empty label or a wrong padding
+   * from the protobuf wire, `ERR_CODEC_CHECKSUM`, `ERR_CODEC_TRUNCATED` if it is truncated or empty,
+   * `ERR_CODEC_MALFORMED` for an empty label or invalid padding
    * @throws CryptoError `ERR_KEY_MISMATCH` when no key opens it, `ERR_SEALED` when it is sealed and we have
    * no key, `ERR_NOT_SEALED` when we have keys and it is not sealed
    */
@@ -91,7 +91,7 @@ export class GoPacketCodec implements PacketEnvelope {
     return { message, keyFingerprint };
   }
 
-  /** As {@link open}, but refuses by a value. @internal */
+  /** Like {@link open}, but returns a Refusal instead of throwing. @internal */
   read(datagram: Uint8Array): ReadPacket | Refusal {
     const isStripped = this.#options.skipInboundLabelCheck === true;
     const rest = takeLabel(plainBytes(datagram), { expected: this.#label, isStripped });
@@ -129,12 +129,12 @@ export class GoPacketCodec implements PacketEnvelope {
     }
     return new Refusal('ERR_KEY_MISMATCH', () => {
       const fields = { sizeBytes: bytes.length, keys: keyring.size };
-      return new CryptoError('ERR_KEY_MISMATCH', 'no key of ours opens a packet', fields);
+      return new CryptoError('ERR_KEY_MISMATCH', 'no installed key decrypts the packet', fields);
     });
   }
 }
 
-/** The envelope that a protocol version sends. */
+/** Returns the envelope version to send for the configured protocol version. */
 export function envelopeVersionOf(options: StreamEnvelopeOptions): EnvelopeVersion {
   return options.protocolVersion === 1 ? 0 : 1;
 }
@@ -156,7 +156,7 @@ function isMap(first: number): boolean {
   return (first >= 0x80 && first <= 0x8f) || first === 0xde || first === 0xdf;
 }
 
-/** Why bytes that no key opens are refused: they may be of another wire, or not sealed at all. */
+/** Explains a decryption failure: the packet may use the other wire, or not be encrypted at all. */
 function reasonFor(bytes: Uint8Array, refusal: Refusal): Refusal {
   const message = takeChecksum(bytes);
   if (message instanceof Refusal) return refusal;
@@ -169,8 +169,8 @@ function reasonFor(bytes: Uint8Array, refusal: Refusal): Refusal {
 }
 
 /**
- * Whether a message behind its type byte begins as Go's do: a short map, whose first key is a word. The bytes of a
- * nonce hardly ever do.
+ * Whether the body starts like a Go message: a short map whose first key is a word. A nonce almost
+ * never does.
  */
 function hasNamedFields(message: Uint8Array): boolean {
   const [, map = 0, key = 0] = message;
@@ -185,7 +185,7 @@ function isLetter(byte = 0): boolean {
   return lower >= 0x61 && lower <= 0x7a;
 }
 
-/** `Addr`, `Node`, `From`: no key of a ping or any other message is shorter. */
+/** No message starts with a key shorter than `Addr`, `Node` or `From`. */
 const LEAST_KEY_LETTERS = 4;
 const NO_TYPE = 0xff;
 const CUT_PACKET = refuseCut('packet');
@@ -197,5 +197,5 @@ const NOT_SEALED = new Refusal('ERR_NOT_SEALED', () => {
   return new CryptoError('ERR_NOT_SEALED', 'a packet is not sealed, and we have keys');
 });
 const OTHER_WIRE = new Refusal('ERR_CODEC_OTHER_WIRE', () => {
-  return new CodecError('ERR_CODEC_OTHER_WIRE', 'a packet is of the protobuf wire');
+  return new CodecError('ERR_CODEC_OTHER_WIRE', 'a packet uses the protobuf wire');
 });

@@ -26,20 +26,19 @@ import {
 import type { StreamReader, StreamReaderLimits } from '../protobuf-wire/stream-messages.ts';
 
 /*
- * Messages on a stream of the memberlist wire, exactly Go's. Nothing announces a length but the maps:
+ * Stream messages on the memberlist wire, identical to Go's. Lengths appear only inside the maps:
  *
  *   06 | map {Join, Nodes, UserStateLen} | node map * Nodes | user state
  *   08 | map {UserMsgLen} | payload
  *   00, 02, 0d | one map: ping, ack, error
- *   0f | as 08; ours alone, and sent to members only that announce it
+ *   0f | like 08; our extension, sent only to members that advertise it
  *
- * The reader takes the bytes in pieces of any size, finds the end of each map without looking at a byte
- * twice, and holds no more than one unfinished map besides what it has understood. A record of a push/pull
- * that says nothing usable is dropped and counted, and the others live: one member with a broken name must
- * not keep a ring apart.
+ * The reader accepts chunks of any size, finds the end of each map without rescanning, and buffers at
+ * most one incomplete map. It drops and counts invalid push/pull records but keeps the rest, so that one
+ * member with a broken name cannot partition the cluster.
  */
 
-/** What Go's nodes send and take. */
+/** The limits that Go nodes use. */
 export const GO_STREAM_READER_LIMITS: StreamReaderLimits = Object.freeze({
   maxNodes: MAX_PUSH_PULL_NODES,
   maxUserStateBytes: MAX_USER_STATE_BYTES,
@@ -48,11 +47,10 @@ export const GO_STREAM_READER_LIMITS: StreamReaderLimits = Object.freeze({
 });
 
 /**
- * The bytes of a stream message in pieces of at most 64 KiB, made as they are asked for. The pieces of a
- * payload are views of it.
+ * Lazily encodes a stream message in pieces of at most 64 KiB. Payload pieces are views of the payload.
  *
  * @param encodeNode - writes a record of a push/pull
- * @throws CodecError `ERR_CODEC_LIMIT` or `ERR_CODEC_MALFORMED` for what no peer would accept
+ * @throws CodecError `ERR_CODEC_LIMIT` or `ERR_CODEC_MALFORMED` for a message that peers would reject
  */
 export function* encodeGoStreamMessage(
   message: StreamMessage,
@@ -80,7 +78,7 @@ export function* encodeGoStreamMessage(
       yield* single(encodeGoAck(message));
       return;
     case 'error': {
-      // Go has no reasons, only a text for people.
+      // Go has no reason codes, only human-readable text.
       const text = message.text === '' ? message.reason : message.text;
       yield* single(encodeBody(MESSAGE_TYPE.error, GO_SHAPES.error, { Error: text }));
       return;
@@ -121,7 +119,7 @@ export function createGoStreamReader(
   return new MsgpackStreamReader({ ...GO_STREAM_READER_LIMITS, ...limits }, readNode);
 }
 
-/** What the reader does with the next map, or where the raw bytes at the end go. */
+/** The part of the message that the reader expects next. */
 type Step = 'type' | 'single' | 'pushPullHeader' | 'node' | 'userHeader' | 'raw' | 'done';
 
 class MsgpackStreamReader implements StreamReader {
@@ -159,7 +157,7 @@ class MsgpackStreamReader implements StreamReader {
       if (this.#step !== 'raw') {
         this.#queue.push(bytes);
         while (this.#advance());
-        // Raw bytes behind the maps need no queue: they go to their place at once.
+        // Raw bytes after the maps bypass the queue.
         if (!this.#isRaw()) return;
         rest = this.#queue.take(this.#queue.length);
       }
@@ -258,7 +256,7 @@ class MsgpackStreamReader implements StreamReader {
 
   #checked(record: Uint8Array): Uint8Array {
     if (!isProtobufBody(record)) return record;
-    throw new CodecError('ERR_CODEC_OTHER_WIRE', 'a stream message is of the protobuf wire');
+    throw new CodecError('ERR_CODEC_OTHER_WIRE', 'a stream message uses the protobuf wire');
   }
 
   #takeRaw(bytes: Uint8Array): void {
@@ -286,9 +284,9 @@ class MsgpackStreamReader implements StreamReader {
   }
 }
 
-/** A count that a peer announces, which Go's types let be negative. */
+/** Validates a count declared by a peer. Go's types allow negative values. */
 function announced(what: string, value: number, limit: number): number {
-  if (value < 0) throw malformedError(`${what}: a negative number is announced`);
+  if (value < 0) throw malformedError(`${what}: the declared size is negative`);
   if (value > limit) throw limitError(what, value, limit);
   return value;
 }

@@ -19,34 +19,34 @@ import { MESSAGE_TYPE } from '../messages.ts';
 import { createGoStreamReader } from './stream-messages.ts';
 import { SEALED_MARK } from '../protobuf-wire/secretbox.ts';
 
-/** Mark and length in front of a sealed message. */
+/** Size of the type byte and length before a sealed message. */
 export const GO_SEAL_HEADER_BYTES = 5;
-/** What a refusal takes at most with its layers. */
+/** Maximum size of a refusal, including its framing. */
 const MAX_HINT_BYTES = 4 * MAX_REFUSAL_BYTES;
 
-/** What a direction of a stream must look like. */
+/** The rules for one direction of a stream. */
 export interface GoOpenerRole {
-  /** The label of the ring, which is bound to what is sealed in both directions. */
+  /** The cluster's label, which encryption authenticates in both directions. */
   readonly label: Uint8Array;
-  /** Whether the label stands in front; the side that was dialled sends none. */
+  /** Whether to expect a label header. The accepting side sends none. */
   readonly hasLabelHeader: boolean;
-  /** What to do with a message that is not sealed; `hint` reads a refusal out of it and then throws. */
+  /** How to handle an unencrypted message. `hint` reads a refusal from it and then throws. */
   plain(): 'accept' | 'refuse' | 'hint';
-  /** The keys to try, in order; none when nothing can be opened. */
+  /** The keys to try, in order. Empty if encryption is off. */
   keys(): readonly RingKey[];
 }
 
 type Step = 'label' | 'first' | 'sealed' | 'opening' | 'compressed' | 'plain' | 'hint' | 'done';
 
 /**
- * Takes label, seal and compression off one direction of a Go stream.
+ * Strips the label from one direction of a Go stream, then decrypts and decompresses it.
  *
- * What is sealed or compressed says where it ends. What is neither is passed on as it comes, and only
- * whoever reads the message knows its end: then `hasEnd` is false.
+ * Encrypted and compressed messages declare their length. Other messages pass straight through, and
+ * only the message reader can find their end, so `hasEnd` is false.
  *
- * A sealed message of 20 MiB takes a second to open and inflate. So a call does one step of it, a few hundred
- * KiB of AES or 64 KiB of LZW, and what is left waits for the next calls: `hasMore`. Nothing of a sealed
- * message is given out before all of it was found genuine.
+ * Decrypting and decompressing 20 MiB takes a second, so each call does one step: a few hundred KiB of
+ * AES or 64 KiB of LZW. `hasMore` signals remaining work. No plaintext is returned until the whole
+ * message has been authenticated.
  */
 export class GoStreamOpener implements StreamOpener {
   readonly #role: GoOpenerRole;
@@ -54,7 +54,7 @@ export class GoStreamOpener implements StreamOpener {
   #step: Step = 'label';
   #header: Uint8Array = new Uint8Array(0);
   #sealedBytes = 0;
-  /** What has arrived of the sealed message. */
+  /** The ciphertext received so far. */
   readonly #envelope = new ByteChunks();
   #opening: Generator<undefined, ByteChunks, void> | null = null;
   #inflater: Inflater | null = null;
@@ -106,14 +106,14 @@ export class GoStreamOpener implements StreamOpener {
   }
 
   #take(bytes: Uint8Array, pieces: Uint8Array[]): void {
-    // Megabytes need no queue: they wait in the pieces in which they came, or are inflated.
+    // Bodies can be megabytes, so they bypass the queue and stay in chunks.
     if (this.#step === 'sealed') this.#envelope.push(bytes);
     else if (this.#step === 'compressed') this.#inflater?.push(bytes);
     else if (this.#step !== 'opening') this.#queue.push(bytes);
     while (this.#advance(pieces));
   }
 
-  /** One step; false when more bytes are needed, or when the call has done enough. */
+  /** Runs one step. Returns false if it needs more input or this call has done enough work. */
   #advance(pieces: Uint8Array[]): boolean {
     switch (this.#step) {
       case 'label':
@@ -140,7 +140,7 @@ export class GoStreamOpener implements StreamOpener {
     const { label, hasLabelHeader } = this.#role;
     const hasHeader = queue.byteAt(0) === MESSAGE_TYPE.label;
     if (!hasLabelHeader) {
-      if (hasHeader) throw malformedError('a label stands where none belongs');
+      if (hasHeader) throw malformedError('unexpected label header');
     } else if (hasHeader) {
       if (queue.length < 2) return false;
       const headerBytes = 2 + queue.byteAt(1);
@@ -208,7 +208,7 @@ export class GoStreamOpener implements StreamOpener {
     return true;
   }
 
-  /** A message that is open within one step is inflated with the same call. */
+  /** If decryption finishes in this step, decompression starts in the same call. */
   #readOpening(pieces: Uint8Array[]): boolean {
     const opened = this.#opening?.next();
     if (opened?.done !== true) return false;
@@ -241,7 +241,7 @@ export class GoStreamOpener implements StreamOpener {
       this.#nonce = envelope.copy(1, 1 + AES_NONCE_BYTES);
       return plaintext;
     }
-    throw new CryptoError('ERR_KEY_MISMATCH', 'no key of ours opens a stream', {
+    throw new CryptoError('ERR_KEY_MISMATCH', 'no installed key decrypts the stream', {
       sizeBytes: envelope.length,
       keys: keys.length,
     });
@@ -272,7 +272,7 @@ export class GoStreamOpener implements StreamOpener {
     this.#inflater = null;
   }
 
-  /** Reads what a peer says in the clear, which proves nothing, and throws with it. */
+  /** Reads the peer's unauthenticated refusal and throws an error with it as a hint. */
   #readHint(): boolean {
     const { label } = this.#role;
     this.#hint ??= new GoStreamOpener({
@@ -306,5 +306,5 @@ function notSealedError(
 }
 
 function otherWireError(): CodecError {
-  return new CodecError('ERR_CODEC_OTHER_WIRE', 'a stream is of the protobuf wire');
+  return new CodecError('ERR_CODEC_OTHER_WIRE', 'a stream uses the protobuf wire');
 }

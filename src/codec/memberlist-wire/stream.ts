@@ -27,14 +27,14 @@ import { MESSAGE_TYPE } from '../messages.ts';
 import { encodeGoStreamMessage } from './stream-messages.ts';
 
 /*
- * A stream of the memberlist wire carries one message in each direction at most, exactly as Go's:
+ * As in Go, a memberlist stream carries at most one message in each direction:
  *
  *   dialler -> acceptor   [f4 length label]  [0a length(4) envelope]  [09 compressed]  message
  *   acceptor -> dialler   the same without a label
  *
- * Bound to an envelope are its mark and length as sent, then the label, in both directions. A message is
- * compressed whenever compression is on, however small; a sealed one is gathered whole before it is sent,
- * and one that is neither goes out as it comes. Whoever reads the message finds its end.
+ * In both directions, the authenticated data is the envelope's type byte and length, then the label. With
+ * compression on, even tiny messages are compressed. Encrypted or compressed messages are buffered in full
+ * before sending. Others are sent as they come, and the message reader finds their end.
  */
 
 /** Frames, compresses and seals streams as Go memberlist does. */
@@ -60,7 +60,7 @@ export class GoStreamCodec implements StreamEnvelope {
     };
   }
 
-  /** Both directions for the side that was dialled. */
+  /** Both directions for the side that accepts. */
   accept(): AcceptedStream {
     return {
       request: new GoStreamOpener({
@@ -74,7 +74,7 @@ export class GoStreamCodec implements StreamEnvelope {
     };
   }
 
-  /** Go closes a stream of another label without a word, and so do we. */
+  /** Like Go, closes a stream with the wrong label without replying. */
   #refuse(error: ErrorMessage): Uint8Array[] {
     if (error.reason === 'label') return [];
     const wellFormed = error.text.replace(/\p{Surrogate}/gu, '\ufffd');
@@ -96,19 +96,19 @@ export class GoStreamCodec implements StreamEnvelope {
 }
 
 /**
- * Whatever the keys are when a stream's first bytes are due decides how it is sealed.
+ * Chooses the key when the stream's first bytes are pushed.
  *
- * The lengths in front of compressed and of sealed bytes are known only when all of the message is, so nothing
- * leaves before. Each piece is compressed when it comes, and sealed when it goes: no step takes long.
+ * The compressed and encrypted lengths depend on the whole message, so it cannot be sent until complete.
+ * Each piece is compressed on the way in and encrypted on the way out, which keeps every step short.
  */
 class GoStreamSealer implements StreamSealer {
   readonly #options: StreamEnvelopeOptions;
   readonly #header: Uint8Array;
-  /** The message as it is, where it may have to be sent so. */
+  /** The uncompressed message, kept if it may have to be sent that way. */
   readonly #gathered = new ByteChunks();
   readonly #compressed = new ByteChunks();
   #encoder: LzwEncoder | null = null;
-  /** The first piece until a second one comes. */
+  /** Holds the first piece until a second arrives. */
   #first: Uint8Array | null = null;
   #messageBytes = 0;
   #key: RingKey | null = null;
@@ -161,8 +161,7 @@ class GoStreamSealer implements StreamSealer {
     return this.#header.length === 0 ? [] : [this.#header];
   }
 
-  /** Messages of one small piece, which most are, need no table of their own. */
-  /** Most messages are one small piece, which needs no table of its own. */
+  /** Most messages are one small piece, which can use the shared LZW table. */
   #compress(plaintext: Uint8Array): void {
     if (this.#encoder === null && this.#first === null) {
       this.#first = copyBytes(plaintext);
@@ -185,7 +184,7 @@ class GoStreamSealer implements StreamSealer {
     if (!this.#options.compression) return this.#gathered;
     this.#endCompression();
     const header = compressedHeader(this.#compressed.length);
-    // Noise grows when it is compressed, and must not thereby become too large to be taken.
+    // Random data grows when compressed, and that must not push it over the peer's limit.
     const fits = this.#sealedBytes(header.length + this.#compressed.length) <= MAX_GO_SEALED_BYTES;
     if (!fits && this.#key !== null) return this.#gathered;
     this.#gathered.clear();

@@ -6,12 +6,11 @@ import { TextCache } from '../bytes/text-cache.ts';
 import { decodeAscii } from '../bytes/text.ts';
 
 /*
- * A ping and its ack by hand. They are nearly all that a quiet ring sends, and the generated code with its writer
- * and readers cost as much as the cipher.
+ * Fast path for pings and acks. They are nearly all the traffic of an idle cluster, and the generated
+ * code costs as much as the cipher.
  *
- * Only the usual form is written and read here: fields in the order of their numbers, each once, names of ASCII.
- * Invariant: for whatever is done here the generated code would give the same; all else is left to it, errors
- * included.
+ * It handles only the common layout: each field once, in ascending order, with ASCII names.
+ * Invariant: the results match the generated code, which handles everything else, including errors.
  */
 
 const TAG = {
@@ -22,12 +21,12 @@ const TAG = {
   source: 0x2a,
   payload: 0x12,
 } as const;
-/** Longest text and payload: their length takes one byte. */
+/** Longest text or payload whose length fits in one byte. */
 const MAX_SHORT_BYTES = 0x7f;
-/** Longer names are read faster by others. */
+/** The generated code decodes longer names faster. */
 const MAX_READ_TEXT_BYTES = 32;
 
-/** Type byte and body of a ping; null for one that is not as usual. */
+/** Encodes a ping's type byte and body, or returns null to fall back to the generated code. */
 export function encodeUsualPing(ping: PingMessage): Uint8Array | null {
   const { seq, node, sourceAddress, sourcePort, sourceNode } = ping;
   if (!isUsualInteger(seq, MAX_UINT32) || !isUsualInteger(sourcePort, MAX_PORT)) return null;
@@ -54,7 +53,7 @@ export function encodeUsualPing(ping: PingMessage): Uint8Array | null {
   return writeAscii(out, at + 1, sourceNode) === NOT_ASCII ? null : out;
 }
 
-/** Type byte and body of an ack; null for one that is not as usual. */
+/** Encodes an ack's type byte and body, or returns null to fall back to the generated code. */
 export function encodeUsualAck({ seq, payload }: AckMessage): Uint8Array | null {
   if (!isUsualInteger(seq, MAX_UINT32) || payload.length > MAX_SHORT_BYTES) return null;
   const payloadBytes = payload.length === 0 ? 0 : 2 + payload.length;
@@ -70,9 +69,9 @@ export function encodeUsualAck({ seq, payload }: AckMessage): Uint8Array | null 
 }
 
 /**
- * Reads the body of a ping; null for one that is not as usual.
+ * Decodes a ping's body, or returns null to fall back to the generated code.
  *
- * @param at - where it begins
+ * @param at - offset of the body
  */
 export function decodeUsualPing(body: Uint8Array, at = 0): PingMessage | null {
   const scan: Scan = { body, at };
@@ -88,7 +87,7 @@ export function decodeUsualPing(body: Uint8Array, at = 0): PingMessage | null {
   return { type: 'ping', seq, node, sourceAddress, sourcePort, sourceNode };
 }
 
-/** The same for the body of an ack. */
+/** Like {@link decodeUsualPing}, for an ack. */
 export function decodeUsualAck(body: Uint8Array, at = 0): AckMessage | null {
   const scan: Scan = { body, at };
   const seq = takeNumber(scan, TAG.seq);
@@ -98,14 +97,14 @@ export function decodeUsualAck(body: Uint8Array, at = 0): AckMessage | null {
   return payload === null || scan.at !== body.length ? null : { type: 'ack', seq, payload };
 }
 
-/** Above 0: what is zero is not written, and so not usual. */
+/** Excludes 0, because protobuf omits zero fields, which changes the layout. */
 function isUsualInteger(value: number, max: number): boolean {
   return Number.isInteger(value) && value > 0 && value <= max;
 }
 
 const NOT_ASCII = -1;
 
-/** Writes the length of a text, then the text. @returns where it ends, or {@link NOT_ASCII} */
+/** Writes length-prefixed text. @returns the next offset, or {@link NOT_ASCII} */
 function writeAscii(out: Uint8Array, start: number, text: string): number {
   out[start] = text.length;
   let at = start + 1;
@@ -124,7 +123,7 @@ interface Scan {
   at: number;
 }
 
-/** A number of up to 32 bits behind its tag; null for another one, the scan then being of no use. */
+/** Reads a tagged number of up to 32 bits. Returns null otherwise, which invalidates the scan. */
 function takeNumber(scan: Scan, tag: number): number | null {
   const { body } = scan;
   if (body[scan.at] !== tag) return null;
@@ -140,7 +139,7 @@ function takeNumber(scan: Scan, tag: number): number | null {
   return null;
 }
 
-/** A copy of some bytes behind their tag; null where they are cut, or too many. */
+/** Copies a tagged bytes field. Returns null if it is truncated or too long. */
 function takeBytes(scan: Scan, tag: number): Uint8Array | null {
   const length = takeLength(scan, tag);
   if (length === null) return null;
@@ -156,7 +155,7 @@ function takeText(scan: Scan, tag: number): string | null {
   return names.get(scan.body, scan.at - length, length, decodeAscii);
 }
 
-/** The length of what stands behind its tag, which the scan then is behind of; views would cost more than they show. */
+/** Skips a tagged field and returns its length, which is cheaper than returning a view. */
 function takeLength(scan: Scan, tag: number): number | null {
   const { body, at } = scan;
   const length = body[at + 1];
@@ -167,6 +166,6 @@ function takeLength(scan: Scan, tag: number): number | null {
   return length;
 }
 
-/** Who asks, and who is asked: always the same members. */
+/** The same member names recur in pings. */
 const names = new TextCache(2048);
 const NO_BYTES = new Uint8Array(0);

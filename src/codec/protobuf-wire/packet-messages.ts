@@ -29,20 +29,20 @@ import { requireInteger, requireText } from '../bytes/text.ts';
 /*
  * Bodies of the SWIM messages on the default wire: a type byte, then protobuf (schema/swim.proto).
  *
- * Reading is strict about what the layers above rely on: text is valid UTF-8, names that identify a
- * member are not empty, an address is 4 or 16 bytes, a port fits 16 bits, a version vector has six
- * bytes, a start id four. Whatever breaks this is refused whole, so it is never stored nor relayed.
+ * The decoder enforces what the upper layers rely on: text is valid UTF-8, member names are not empty,
+ * an address has 4 or 16 bytes, a port fits 16 bits, a version vector has six bytes and a start id four.
+ * Any violation rejects the whole message, so it is never stored or relayed.
  * Unknown fields are skipped. Byte fields of a decoded message are copies.
  */
 
 const START_ID_BYTES = 4;
-/** What alive leaves out: protocol 1 to 5, speaking 2; delegate versions not used. */
+/** The vector that alive messages omit: protocol 1 to 5, currently 2, and no delegate versions. */
 const DEFAULT_VERSIONS = Uint8Array.of(1, 5, 2, 0, 0, 0);
 
 /**
- * The bytes of a message that travels in packets: type byte and body.
+ * Encodes a packet message's type byte and body.
  *
- * @throws CodecError `ERR_CODEC_MALFORMED` for what no peer would accept, `ERR_CODEC_LIMIT` for too much metadata
+ * @throws CodecError `ERR_CODEC_MALFORMED` for an invalid message, `ERR_CODEC_LIMIT` for too much metadata
  */
 export function encodePacketMessage(message: PacketMessage): Uint8Array {
   switch (message.type) {
@@ -84,11 +84,11 @@ export function encodePacketMessage(message: PacketMessage): Uint8Array {
 }
 
 /**
- * Reads a message that travelled in a packet.
+ * Decodes a packet message.
  *
  * @param bytes - type byte and body
  * @throws CodecError `ERR_CODEC_UNSUPPORTED` for another type byte, `ERR_CODEC_OTHER_WIRE` for a msgpack
- * body, `ERR_CODEC_TRUNCATED` and `ERR_CODEC_MALFORMED` for what cannot be read, `ERR_CODEC_LIMIT`
+ * body, `ERR_CODEC_TRUNCATED` or `ERR_CODEC_MALFORMED` for invalid input, `ERR_CODEC_LIMIT`
  */
 export function decodePacketMessage(bytes: Uint8Array): PacketMessage {
   const type = bytes[0];
@@ -98,14 +98,14 @@ export function decodePacketMessage(bytes: Uint8Array): PacketMessage {
   const body = bytes.subarray(1);
   if (!isPacketType(type)) throw refuseType(type).explain();
   if (isMsgpackBody(body)) {
-    throw new CodecError('ERR_CODEC_OTHER_WIRE', 'a message is of the memberlist wire', { type });
+    throw new CodecError('ERR_CODEC_OTHER_WIRE', 'a message uses the memberlist wire', { type });
   }
   return decodeGuarded(`message of type ${type}`, () => decodeBody(type, body));
 }
 
 /**
- * Whether a body is a msgpack map of the memberlist wire: as a protobuf tag its first byte would name a
- * field of 16 or above, or a wire type that does not exist, and our schema never will.
+ * Whether a body is a msgpack map from the memberlist wire. As a protobuf tag, its first byte would mean
+ * an invalid wire type or a field number of 16 or above, which our schema never uses.
  */
 export function isMsgpackBody(body: Uint8Array): boolean {
   const first = body[0];
@@ -157,7 +157,7 @@ function decodeBody(type: PacketType, body: Uint8Array): PacketMessage {
   }
 }
 
-/** Reads the body of a ping, which also travels on streams. */
+/** Decodes a ping's body from a packet or a stream. */
 export function decodePing(body: Uint8Array): PingMessage {
   const m = schema.Ping.decode(readerOf(body));
   return { type: 'ping', seq: m.seq, node: m.node, ...sourceOf(m) };
@@ -208,7 +208,7 @@ function accusationOf(m: AccusationFields): AccusationFields {
   return { incarnation: m.incarnation, node: requireName(m.node), from: requireName(m.from) };
 }
 
-/** What alive and a push/pull record have in common besides name and address. */
+/** Fields shared by alive messages and push/pull records, besides name and address. */
 export interface MemberFields {
   readonly incarnation: number;
   readonly port: number;
@@ -217,7 +217,7 @@ export interface MemberFields {
   readonly startId: Uint8Array;
 }
 
-/** The common fields checked for writing; the usual version vector is left out. */
+/** Validates the shared fields for encoding and omits the default version vector. */
 export function memberFields(
   message: Omit<AliveMessage, 'type' | 'node' | 'address'>,
 ): MemberFields {
@@ -231,7 +231,7 @@ export function memberFields(
   };
 }
 
-/** The common fields checked and copied from what was read. */
+/** Validates and copies the shared fields after decoding. */
 export function memberOf(m: MemberFields): MemberFields {
   const versions = m.versions.length === 0 ? DEFAULT_VERSIONS : requireVersions(m.versions);
   return {
@@ -245,5 +245,5 @@ export function memberOf(m: MemberFields): MemberFields {
 
 function requireStartId(startId: Uint8Array): Uint8Array {
   if (startId.length === 0 || startId.length === START_ID_BYTES) return startId;
-  throw malformedError(`a start id has ${START_ID_BYTES} bytes, not ${startId.length}`);
+  throw malformedError(`a start id must have ${START_ID_BYTES} bytes, not ${startId.length}`);
 }

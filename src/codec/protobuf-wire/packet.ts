@@ -23,13 +23,13 @@ import { isMsgpackBody } from './packet-messages.ts';
  *   [f4 length label]  e2 nonce(24) box(message)         sealed
  *   [f4 length label]  0c CRC-32(4) message              not sealed
  *
- * What is sealed is authenticated, so the checksum is added only to what is not. On the way in a
- * checksum is verified wherever it stands, and a packet without one is taken as it is.
+ * Sealed packets are already authenticated, so only plaintext packets get a checksum. The receiver
+ * verifies a checksum if there is one, and accepts packets without one.
  */
 
 /** The smallest AES-GCM envelope of the memberlist wire: version, nonce and tag. */
 const AES_ENVELOPE_BYTES = 29;
-/** The nonce of the packet in hand: a view of each packet would cost as much as filling it. Nothing here waits. */
+/** Scratch nonce; a view per packet would cost as much as filling it. Safe, as all use is synchronous. */
 const nonce = new Uint8Array(NONCE_BYTES);
 
 /** Seals and opens datagrams with secretbox. */
@@ -47,13 +47,13 @@ export class PacketCodec implements PacketEnvelope {
     this.#keys = new SealingKeys(this.#label);
   }
 
-  /** Exactly the bytes that {@link seal} adds to a message as things stand. */
+  /** Returns the exact number of bytes that {@link seal} currently adds to a message. */
   overheadBytes(): number {
     const layer = this.#seals() ? 1 + NONCE_BYTES + BOX_OVERHEAD_BYTES : CHECKSUM_HEADER_BYTES;
     return this.#header.length + layer;
   }
 
-  /** The datagram for a message. */
+  /** Wraps a message in a datagram. */
   seal(message: Uint8Array): Uint8Array {
     const header = this.#header;
     if (!this.#seals()) {
@@ -79,10 +79,10 @@ export class PacketCodec implements PacketEnvelope {
   }
 
   /**
-   * The message in a datagram; may be a view of it.
+   * Extracts the message, which may be a view of the datagram.
    *
    * @throws CodecError `ERR_LABEL_MISMATCH` for another cluster's packet, `ERR_CODEC_OTHER_WIRE` for one
-   * of the memberlist wire, `ERR_CODEC_CHECKSUM`, `ERR_CODEC_TRUNCATED` when it is cut or empty,
+   * from the memberlist wire, `ERR_CODEC_CHECKSUM`, `ERR_CODEC_TRUNCATED` if it is truncated or empty,
    * `ERR_CODEC_MALFORMED` for an empty label
    * @throws CryptoError `ERR_KEY_MISMATCH` when no key opens it, `ERR_SEALED` when it is sealed and we have
    * no key, `ERR_NOT_SEALED` when we have keys and it is not sealed
@@ -92,7 +92,7 @@ export class PacketCodec implements PacketEnvelope {
     return { message, keyFingerprint };
   }
 
-  /** As {@link open}, but refuses by a value. @internal */
+  /** Like {@link open}, but returns a Refusal instead of throwing. @internal */
   read(datagram: Uint8Array): ReadPacket | Refusal {
     const isStripped = this.#options.skipInboundLabelCheck === true;
     const rest = takeLabel(plainBytes(datagram), { expected: this.#label, isStripped });
@@ -121,7 +121,7 @@ export class PacketCodec implements PacketEnvelope {
     }
     return new Refusal('ERR_KEY_MISMATCH', () => {
       const fields = { sizeBytes: bytes.length, keys: keyring.size };
-      return new CryptoError('ERR_KEY_MISMATCH', 'no key of ours opens a packet', fields);
+      return new CryptoError('ERR_KEY_MISMATCH', 'no installed key decrypts the packet', fields);
     });
   }
 
@@ -152,5 +152,5 @@ const NOT_SEALED = new Refusal('ERR_NOT_SEALED', () => {
   return new CryptoError('ERR_NOT_SEALED', 'a packet is not sealed, and we have keys');
 });
 const OTHER_WIRE = new Refusal('ERR_CODEC_OTHER_WIRE', () => {
-  return new CodecError('ERR_CODEC_OTHER_WIRE', 'a packet is of the memberlist wire');
+  return new CodecError('ERR_CODEC_OTHER_WIRE', 'a packet uses the memberlist wire');
 });

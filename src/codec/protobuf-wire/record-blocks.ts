@@ -5,40 +5,40 @@ import type { NodeEncoder } from '../common/record-cache.ts';
 import { hashOf } from '../common/record-cache.ts';
 
 /*
- * In a settled ring every exchange says the same: all members hold the same records, and those who tell them in the
- * order of the names tell them in the same bytes. So what this process has written lately is kept in blocks of whole
- * records, each of them a frame of its own:
+ * In a stable cluster, all members hold the same records, so every push/pull sorted by name has the same
+ * bytes. This process caches the records it recently encoded in blocks of whole records, and sends each
+ * block as its own frame:
  *
  *   type, header | records, up to 64 KiB | ... | user state
  *                  block                  block
  *
- * A block is compressed once; and a peer who sends the very same has said what we know, which is found by comparing
- * bytes: it is neither inflated nor read, and the list of its records is the same object each time.
+ * A block is compressed only once. When a peer sends identical bytes, we skip decompression and decoding
+ * and return the same record list object each time.
  *
- * Invariant: a block's bytes and its records are never changed, and its records are what reading its bytes has
- * given. Only what we wrote ourselves is kept, so that no peer decides what is; blocks and their sizes are bounded.
+ * Invariant: a block's bytes and records never change, and its records come from decoding its bytes. Only
+ * blocks we encoded are cached, so peers do not control the cache. Block count and size are bounded.
  *
- * Left out: rings larger than {@link MAX_BLOCK_RECORDS}, which to sort would hold up the loop, and which hardly
- * ever rest; small ones, of which a frame more would be much.
+ * Not cached: clusters above {@link MAX_BLOCK_RECORDS}, which are rarely stable and would block the event
+ * loop while sorting, and small clusters, where an extra frame is significant overhead.
  */
 
-/** Blocks that are kept, at most: some three lists of the largest size. */
+/** Maximum number of cached blocks: about three lists of the largest size. */
 export const MAX_RECORD_BLOCKS = 16;
-/** A list of more records is written anew each time. */
+/** Lists with more records are not cached. */
 export const MAX_BLOCK_RECORDS = 4_096;
-/** So is a list of less bytes; no frame with a block in it is shorter than a fraction of that. */
+/** Lists with fewer bytes are not cached. A compressed block is still at least a fraction of this. */
 export const MIN_BLOCK_BYTES = 4_096;
 const MIN_PACKED_BYTES = 256;
 
-/** Whole records of a push/pull, as they stand on the wire. */
+/** A run of whole, encoded push/pull records. */
 export interface RecordBlock {
   readonly bytes: Uint8Array;
   readonly recordCount: number;
-  /** What the records say; null until somebody has read them. */
+  /** The decoded records; null until the block is first read. */
   nodes: readonly PushPullNode[] | null;
-  /** The plaintext of a compressed frame that holds it; null until one was sent. */
+  /** The block as a compressed frame, before encryption; null until first sent. */
   packed: Uint8Array | null;
-  /** The list of records of which this is the last block, once it was asked for. */
+  /** The cached record list that ends with this block, once requested. */
   list: RecordList | null;
 }
 
@@ -47,29 +47,28 @@ interface RecordList {
   readonly nodes: readonly PushPullNode[];
 }
 
-/** Blocks that were written lately, by what is in them. */
+/** Recently encoded blocks, keyed by content. */
 export class RecordBlocks {
   readonly #maxBlocks: number;
-  /** By a hash of the bytes, and of the compressed ones; the least lately used first. */
+  /** Keyed by a hash of the raw or compressed bytes. `#byBytes` has the least recently used first. */
   readonly #byBytes = new Map<number, RecordBlock>();
   readonly #byPacked = new Map<number, RecordBlock>();
   readonly #ofBytes = new WeakMap<Uint8Array, RecordBlock>();
   readonly #ofList = new WeakMap<readonly PushPullNode[], readonly RecordBlock[]>();
 
-  /** @param maxBlocks - kept at most */
   constructor(maxBlocks: number = MAX_RECORD_BLOCKS) {
     this.#maxBlocks = maxBlocks;
   }
 
-  /** Blocks kept. */
+  /** Number of cached blocks. */
   get size(): number {
     return this.#byBytes.size;
   }
 
   /**
-   * The blocks of a list; null where it has none, since it may still change (it is not frozen), or for its size.
+   * Returns a list's blocks, or null if the list is not frozen, too small or too large.
    *
-   * @param encode - writes a record behind its length; what it throws is passed on
+   * @param encode - encodes a length-prefixed record; its errors propagate
    */
   blocksOf(nodes: readonly PushPullNode[], encode: NodeEncoder): readonly RecordBlock[] | null {
     if (!Object.isFrozen(nodes) || nodes.length > MAX_BLOCK_RECORDS) return null;
@@ -80,7 +79,7 @@ export class RecordBlocks {
     return blocks.length === 0 ? null : blocks;
   }
 
-  /** A list of what these blocks say that all who ask share; null while one of them was not read. */
+  /** Returns the shared record list for these blocks, or null if any has not been decoded yet. */
   listOf(blocks: readonly RecordBlock[]): readonly PushPullNode[] | null {
     const last = blocks.at(-1);
     if (last === undefined) return null;
@@ -98,26 +97,26 @@ export class RecordBlocks {
     return nodes;
   }
 
-  /** The block whose bytes this very array holds, which a copy of it does not. */
+  /** Finds a block by the identity of its array. A copy does not match. */
   ofBytes(bytes: Uint8Array): RecordBlock | null {
     return this.#ofBytes.get(bytes) ?? null;
   }
 
-  /** The kept block that has these bytes. */
+  /** Finds a cached block by content. */
   findBytes(bytes: Uint8Array): RecordBlock | null {
     if (bytes.length < MIN_PACKED_BYTES || this.#byBytes.size === 0) return null;
     const block = this.#byBytes.get(hashOf(bytes));
     return block !== undefined && equalBytes(block.bytes, bytes) ? block : null;
   }
 
-  /** The kept block of which this is the compressed frame. */
+  /** Finds a cached block by its compressed frame. */
   findPacked(packed: Uint8Array): RecordBlock | null {
     if (packed.length < MIN_PACKED_BYTES || this.#byPacked.size === 0) return null;
     const block = this.#byPacked.get(hashOf(packed));
     return block !== undefined && isPacked(block, packed) ? block : null;
   }
 
-  /** Keeps the compressed frame of a block. */
+  /** Caches a block's compressed frame. */
   keepPacked(block: RecordBlock, packed: Uint8Array): void {
     block.packed = packed;
     if (this.#byBytes.get(hashOf(block.bytes)) === block) this.#byPacked.set(hashOf(packed), block);
@@ -131,7 +130,7 @@ export class RecordBlocks {
     let gathered: Uint8Array[] = [];
     size = 0;
     for (const record of records) {
-      // What has no room in a block of its own is left to those who cut records.
+      // A record larger than a block needs the uncached path, which can split it.
       if (record.length > MAX_STREAM_PIECE_BYTES) return [];
       if (size + record.length > MAX_STREAM_PIECE_BYTES) {
         blocks.push(this.#shared(gathered));
@@ -145,13 +144,13 @@ export class RecordBlocks {
     return blocks;
   }
 
-  /** The kept block of these records, or a new one that is kept from now on. */
+  /** Returns the cached block for these records, creating it if necessary. */
   #shared(records: readonly Uint8Array[]): RecordBlock {
     const bytes = concatBytes(records);
     const hash = hashOf(bytes);
     const known = this.findBytes(bytes);
     if (known !== null) {
-      // To the end of the row: what is asked for stays.
+      // Mark it as most recently used.
       this.#byBytes.delete(hash);
       this.#byBytes.set(hash, known);
       return known;
@@ -181,5 +180,5 @@ function isPacked({ packed: known }: RecordBlock, packed: Uint8Array): boolean {
   return known !== null && equalBytes(known, packed);
 }
 
-/** Those of the default wire, once for the process: its members mostly say the same. */
+/** The default wire's cache. It is process-wide, because members mostly send the same records. */
 export const recordBlocks: RecordBlocks = new RecordBlocks();

@@ -5,32 +5,32 @@ import type { RingKey } from '../keys/keyring.ts';
 import { cutBytes } from '../bytes/slab.ts';
 
 /*
- * XSalsa20-Poly1305 with keys that are always derived from the ring's keys:
+ * XSalsa20-Poly1305. Its keys are always derived from those in the keyring:
  *
  *   first 32 bytes of SHA-512(domain | 00 | label | 00 | ring key)
  *
- * The domain keeps packets, requests and replies apart, the label binds the cluster's name, and no
- * derived key can meet the ring's key in another cipher. A reply's domain is followed by the salt of
- * the request, so that a reply opens only beside the request it answers.
+ * The domain separates packets, requests and replies, and the label binds the key to the cluster. Deriving
+ * also ensures that no key is used with two ciphers. A reply's domain includes the request's salt, so a
+ * reply only decrypts for its own request.
  *
- * Most packets are a probe of some fifty bytes, and of what sealing one cost half was arrays: the cipher wants both
- * of its buffers with 32 bytes in front. So packets go through two buffers of the module, which is safe since
- * nothing here waits; what is in them afterwards is known to this process anyway.
+ * Most packets are probes of about fifty bytes, and allocation would be half the cost of sealing them,
+ * because the cipher needs a 32-byte prefix on both buffers. So packets use two module-level buffers. This
+ * is safe: all use is synchronous, and the process already knows any data left in them.
  */
 
-/** Where nonces and salts come from; the runtime's entropy port fits. */
+/** The source of nonces and salts. The runtime's entropy port implements it. */
 export interface EntropySource {
   /** Overwrites all of `target` with unpredictable bytes. */
   fill(target: Uint8Array): void;
 }
 
-/** Sizes of ring keys that this cipher takes. */
+/** Key sizes in bytes that this cipher accepts. */
 export const SECRETBOX_KEY_LENGTHS: readonly number[] = Object.freeze([32]);
 /** First byte of a sealed packet, and second byte of a sealed stream. */
 export const SEALED_MARK = 0xe2;
 /** Bytes of a nonce. */
 export const NONCE_BYTES = 24;
-/** What a box has more than what is in it. */
+/** Bytes that a box adds to its plaintext. */
 export const BOX_OVERHEAD_BYTES = 16;
 /** Bytes of a stream's salt. */
 export const SALT_BYTES = 16;
@@ -43,13 +43,13 @@ const REQUEST_DOMAIN = text.encode('networkdb stream request v1');
 const REPLY_DOMAIN = text.encode('networkdb stream reply v1');
 const KEY_MESSAGE_DOMAIN = text.encode('networkdb key message v1');
 
-/** Derived keys of one cluster; those that depend on nothing else are kept as long as their ring key. */
+/** Derives one cluster's keys. All but reply keys are cached for the lifetime of the source key. */
 export class SealingKeys {
   readonly #label: Uint8Array;
   readonly #packet = new WeakMap<RingKey, Uint8Array>();
   readonly #request = new WeakMap<RingKey, Uint8Array>();
   readonly #keyMessage = new WeakMap<RingKey, Uint8Array>();
-  /** The last result for packets, which is mostly wanted again: looking into a weak map costs more. */
+  /** The last packet key, which is usually needed again. Cheaper than a WeakMap lookup. */
   #recent: { readonly of: RingKey; readonly packet: Uint8Array } | null = null;
 
   constructor(label: Uint8Array) {
@@ -64,12 +64,12 @@ export class SealingKeys {
     return this.#recent.packet;
   }
 
-  /** The key that seals what the dialling side of a stream sends. */
+  /** The key that seals stream requests. */
   request(key: RingKey): Uint8Array {
     return this.#cached(this.#request, REQUEST_DOMAIN, key);
   }
 
-  /** The key that seals datagrams about keys. */
+  /** The key that seals key messages. */
   keyMessage(key: RingKey): Uint8Array {
     return this.#cached(this.#keyMessage, KEY_MESSAGE_DOMAIN, key);
   }
@@ -94,18 +94,18 @@ export class SealingKeys {
   }
 }
 
-/** What the cipher has in front of a message: the key of the authenticator, then in part the tag. */
+/** The cipher's prefix. It holds the authenticator key, and later the tag in its second half. */
 const FRONT_BYTES = 32;
-/** Larger boxes are a small share of the packets, and get buffers of their own. */
+/** Larger packets are rare and get their own buffers. */
 const MAX_BUFFERED_BYTES = 2048;
-/** Up to here a box is read and authenticated with one pass of the key stream, in place of two. */
+/** Up to this size, one key stream pass both decrypts and authenticates a box. */
 const MAX_ONE_PASS_BYTES = 256;
 
 const plain = new Uint8Array(FRONT_BYTES + MAX_BUFFERED_BYTES);
 const sealed = new Uint8Array(FRONT_BYTES + MAX_BUFFERED_BYTES);
 const tag = new Uint8Array(BOX_OVERHEAD_BYTES);
 
-/** What the cipher is made of; its types leave it out. Lengths count the {@link FRONT_BYTES}. */
+/** Low-level tweetnacl functions missing from its types. Lengths include {@link FRONT_BYTES}. */
 interface Cipher {
   crypto_secretbox(c: Uint8Array, m: Uint8Array, d: number, n: Uint8Array, k: Uint8Array): number;
   crypto_secretbox_open(
@@ -122,7 +122,7 @@ interface Cipher {
 
 const cipher = (nacl as unknown as { readonly lowlevel: Cipher }).lowlevel;
 
-/** Seals a message into `out`, from `at` on: 16 bytes more than it has. */
+/** Seals a message into `out` at `at`. The box is 16 bytes longer than the message. */
 export function sealPacketBox(
   out: Uint8Array,
   at: number,
@@ -146,9 +146,9 @@ export function sealBox(message: Uint8Array, nonce: Uint8Array, key: Uint8Array)
   return nacl.secretbox(message, nonce, key);
 }
 
-/** Room for boxes that are made and opened one after the other, of up to so many bytes of message. */
+/** Reusable buffers for sealing and opening one box at a time. */
 export class BoxRoom {
-  /** Where a message is put to be sealed; what stands there is lost with each call. */
+  /** Write the plaintext here before sealing. Any call may overwrite it. */
   readonly message: Uint8Array;
   readonly #plain: Uint8Array;
   readonly #sealed: Uint8Array;
@@ -159,7 +159,7 @@ export class BoxRoom {
     this.message = this.#plain.subarray(FRONT_BYTES);
   }
 
-  /** Seals the first `length` bytes of {@link message}. @returns a view that holds until the next call */
+  /** Seals the first `length` bytes of {@link message}. @returns a view, valid until the next call */
   seal(length: number, nonce: Uint8Array, key: Uint8Array): Uint8Array {
     const [plain, sealed] = [this.#plain, this.#sealed];
     plain.fill(0, 0, FRONT_BYTES);
@@ -167,7 +167,7 @@ export class BoxRoom {
     return sealed.subarray(FRONT_BYTES - BOX_OVERHEAD_BYTES, FRONT_BYTES + length);
   }
 
-  /** Opens a box. @returns a view that holds until the next call, or null as {@link openBox} */
+  /** Opens a box. @returns a view, valid until the next call, or null like {@link openBox} */
   open(box: Uint8Array, nonce: Uint8Array, key: Uint8Array): Uint8Array | null {
     const [plain, sealed] = [this.#plain, this.#sealed];
     const length = FRONT_BYTES - BOX_OVERHEAD_BYTES + box.length;
@@ -179,17 +179,17 @@ export class BoxRoom {
   }
 }
 
-/** Opens a box, or returns null when key, nonce or bytes are not those that were sealed. */
+/** Opens a box, or returns null if the key or nonce is wrong or the bytes were altered. */
 export function openBox(box: Uint8Array, nonce: Uint8Array, key: Uint8Array): Uint8Array | null {
   return nacl.secretbox.open(box, nonce, key);
 }
 
 /**
- * The same for the box of a packet.
+ * Like {@link openBox}, optimised for packets.
  *
- * @param packet - what ends in the box
- * @param boxAt - where the box begins
- * @returns what may be a piece of a slab: see `slab.ts`
+ * @param packet - bytes that end with the box
+ * @param boxAt - offset of the box
+ * @returns the plaintext, possibly a view; see `slab.ts`
  */
 export function openPacketBox(
   packet: Uint8Array,
@@ -204,7 +204,7 @@ export function openPacketBox(
   sealed.fill(0, 0, FRONT_BYTES);
   const shift = boxAt + BOX_OVERHEAD_BYTES - FRONT_BYTES;
   for (let i = FRONT_BYTES; i < length; i += 1) sealed[i] = packet[i + shift] as number;
-  // Over zeros the key stream shows itself: its first bytes are the authenticator's key.
+  // XOR with the zero prefix yields the start of the key stream, which is the authenticator key.
   cipher.crypto_stream_xor(plain, 0, sealed, 0, length, nonce, key);
   cipher.crypto_onetimeauth(tag, 0, sealed, FRONT_BYTES, length - FRONT_BYTES, plain);
   if (cipher.crypto_verify_16(tag, 0, packet, boxAt) !== 0) return null;

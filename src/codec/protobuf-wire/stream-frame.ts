@@ -10,17 +10,17 @@ import { BOX_OVERHEAD_BYTES, BoxRoom, NONCE_BYTES, SALT_BYTES } from './secretbo
  *
  *   length (4 bytes, big-endian; the top bit marks the last frame) | box, or plaintext when not sealed
  *
- * and its plaintext: a flag byte (0 as it is, 1 LZW) and at most 64 KiB of data. The nonce is the
- * stream's salt and the frame's number, whose top bit marks the last frame too: a frame opens only
- * in its place, and the mark cannot be changed.
+ * The plaintext is a flag byte (0 raw, 1 LZW) and at most 64 KiB of data. The nonce is the stream's salt
+ * plus the frame number, whose top bit also marks the last frame. So frames cannot be reordered, and the
+ * end marker cannot be altered.
  *
- * Frames are made and opened in arrays of the module, which is safe since nothing here waits. With arrays of their own for
- * each step a sync of 24 MB left 150 MB of them behind, and the collector is called for that by itself.
+ * Frames use module-level buffers, which is safe because all use is synchronous. Allocating at each step
+ * would create 150 MB of garbage for a 24 MB sync, enough to trigger garbage collection by itself.
  */
 
 /** The largest plaintext of a frame: flag and data. */
 export const MAX_FRAME_PLAINTEXT_BYTES: number = 1 + MAX_FRAME_BYTES;
-/** Bytes of the length in front of a frame. */
+/** Size of a frame's length prefix. */
 export const FRAME_LENGTH_BYTES = 4;
 /** The mark of the last frame, in the length and in the high half of the frame's number. */
 export const LAST_FRAME_BIT = 0x8000_0000;
@@ -28,20 +28,20 @@ export const LAST_FRAME_BIT = 0x8000_0000;
 const FLAG_RAW = 0;
 const FLAG_LZW = 1;
 
-/** A frame's place in its stream. */
+/** A frame's position in its stream. */
 export interface FramePlace {
   /** From 0. */
   readonly index: number;
   readonly isLast: boolean;
 }
 
-/** What seals the frames of one direction: the derived key and the salt. */
+/** The derived key and the salt for one direction of a stream. */
 export interface FrameSecret {
   readonly key: Uint8Array;
   readonly salt: Uint8Array;
 }
 
-/** The bytes of a frame. */
+/** Encodes a frame. */
 export function encodeFrame(
   data: Uint8Array,
   place: FramePlace,
@@ -50,7 +50,7 @@ export function encodeFrame(
   return sealFrame(packData(frameRoom().message, data, options.compression), place, options.secret);
 }
 
-/** The bytes of a frame that holds one block of records; the compressed form is kept with the block. */
+/** Encodes a record block as a frame, caching the compressed form on the block. */
 export function encodeBlockFrame(
   block: RecordBlock,
   place: FramePlace,
@@ -67,7 +67,7 @@ export function encodeBlockFrame(
   return sealFrame(block.packed.length, place, options.secret);
 }
 
-/** Seals what stands in the room of the module. */
+/** Seals the contents of the shared buffer. */
 function sealFrame(length: number, place: FramePlace, secret: FrameSecret | null): Uint8Array {
   const body =
     secret === null
@@ -80,9 +80,9 @@ function sealFrame(length: number, place: FramePlace, secret: FrameSecret | null
 }
 
 /**
- * Opens the box of a frame; null when the key or the place is not the one it was sealed for.
+ * Decrypts a frame, or returns null if the key or the position is wrong.
  *
- * @returns a view that holds until the next frame is made or opened
+ * @returns a view, valid until the next frame is encoded or opened
  */
 export function openFrame(
   box: Uint8Array,
@@ -93,10 +93,10 @@ export function openFrame(
 }
 
 /**
- * The data in a frame's plaintext: a copy, or the bytes of a block that has the same ones and is never changed.
+ * Extracts the data from a frame's plaintext. Returns a copy, or the immutable bytes of a matching block.
  *
- * @param room - 64 KiB for the copy; null for one in an array of its own
- * @throws CodecError `ERR_CODEC_MALFORMED`, `ERR_CODEC_LIMIT` for what inflates to more than 64 KiB
+ * @param room - a 64 KiB buffer for the copy, or null to allocate one
+ * @throws CodecError `ERR_CODEC_MALFORMED`, `ERR_CODEC_LIMIT` if it decompresses to more than 64 KiB
  */
 export function unpackData(plaintext: Uint8Array, room: Uint8Array | null = null): Uint8Array {
   const data = plaintext.subarray(1);
@@ -118,7 +118,7 @@ export function unpackData(plaintext: Uint8Array, room: Uint8Array | null = null
 /**
  * Checks the length of a frame's body.
  *
- * @throws CodecError `ERR_CODEC_LIMIT`, `ERR_CODEC_MALFORMED` for one without even a flag
+ * @throws CodecError `ERR_CODEC_LIMIT`, `ERR_CODEC_MALFORMED` if it is too short for the flag byte
  */
 export function requireFrameLength(length: number, isSealed: boolean): void {
   const overhead = isSealed ? BOX_OVERHEAD_BYTES : 0;
@@ -129,7 +129,7 @@ export function requireFrameLength(length: number, isSealed: boolean): void {
 
 let room: BoxRoom | null = null;
 
-/** Made with the first frame: most processes that load this have one soon. */
+/** Allocates the shared buffers on first use. */
 function frameRoom(): BoxRoom {
   room ??= new BoxRoom(MAX_FRAME_PLAINTEXT_BYTES + ROOM_FOR_END);
   return room;

@@ -31,19 +31,19 @@ import {
 import { requireInteger, requireText } from '../bytes/text.ts';
 
 /*
- * Messages on a stream of the default wire. Protobuf does not end itself, so each record stands
- * behind its length as a varint:
+ * Stream messages on the default wire. Protobuf is not self-delimiting, so each record has a varint
+ * length prefix:
  *
  *   06 | header {nodes, user state bytes, join} | node record * nodes | user state
  *   08, 0f | header {payload bytes} | payload
  *   00, 02, 0d | one record: ping, ack, refusal
  *
- * The reader takes the bytes in pieces of any size, reads each record once, and holds no more than
- * one unfinished record besides what it has understood. Numbers that a peer announces are checked
- * against the limits and otherwise only say when to stop: memory grows with the bytes that arrive.
+ * The reader accepts chunks of any size, reads each record once and buffers at most one incomplete
+ * record. Sizes declared by a peer are checked against the limits and only tell it when to stop.
+ * Memory grows with the bytes actually received.
  */
 
-/** Caps of one stream message. */
+/** Limits on one stream message. */
 export interface StreamReaderLimits {
   /** Nodes in a push/pull. */
   readonly maxNodes: number;
@@ -51,7 +51,7 @@ export interface StreamReaderLimits {
   readonly maxUserStateBytes: number;
   /** Bytes of a user message. */
   readonly maxUserMessageBytes: number;
-  /** Bytes of any message, everything counted. */
+  /** Total bytes of any message. */
   readonly maxTotalBytes: number;
 }
 
@@ -66,32 +66,31 @@ export const DEFAULT_STREAM_READER_LIMITS: StreamReaderLimits = Object.freeze({
 /** Reads one message from the bytes of a stream. */
 export interface StreamReader {
   /**
-   * Takes the next bytes; what follows the message is ignored.
+   * Adds input. Bytes after the message are ignored.
    *
-   * @throws CodecError for what cannot be read or is too large; the reader is of no use afterwards
+   * @throws CodecError for invalid or oversized input; the reader is unusable afterwards
    */
   push(bytes: Uint8Array): void;
   /**
-   * Tells of a whole piece as the opener gave it, whose bytes are pushed next, in slices or not: if it is known what
-   * they say they are only counted, which costs nothing.
+   * Announces a whole piece from the opener before it is pushed, possibly in slices. If the piece is a
+   * cached block, the reader counts its bytes without decoding them.
    *
-   * @returns whether they will be
+   * @returns whether decoding will be skipped
    * @internal
    */
   expect?(piece: Uint8Array): boolean;
-  /** The message once it is whole. */
+  /** The message, once it is complete. */
   readonly message: StreamMessage | null;
-  /** Records of a push/pull that were passed over, since nothing could be made of them. */
+  /** Number of unusable push/pull records that were skipped. */
   readonly droppedRecords: number;
 }
 
 /**
- * The bytes of a stream message in pieces of at most 64 KiB, made as they are asked for. The pieces of a
- * payload are views of it.
+ * Lazily encodes a stream message in pieces of at most 64 KiB. Payload pieces are views of the payload.
  *
- * @param encodeNode - writes a record of a push/pull behind its length
- * @param blocks - keeps the records of lists that are frozen; left out: nothing is kept
- * @throws CodecError `ERR_CODEC_LIMIT` or `ERR_CODEC_MALFORMED` for what no peer would accept
+ * @param encodeNode - encodes a length-prefixed push/pull record
+ * @param blocks - optional cache for the records of frozen lists
+ * @throws CodecError `ERR_CODEC_LIMIT` or `ERR_CODEC_MALFORMED` for a message that peers would reject
  */
 export function* encodeStreamMessage(
   message: StreamMessage,
@@ -169,7 +168,7 @@ function* pushPullHead({
   yield encodeRecord(schema.PushPullHeader, { nodes: nodes.length, userStateBytes, join });
 }
 
-/** A record of a push/pull behind its length. */
+/** Encodes a push/pull record with a length prefix. */
 export function encodeNodeRecord(node: PushPullNode): Uint8Array {
   const record = encodeRecord(schema.PushPullNode, {
     name: requireName(node.name),
@@ -185,7 +184,7 @@ export function encodeNodeRecord(node: PushPullNode): Uint8Array {
  * A reader for one stream message.
  *
  * @param readNode - reads a record of a push/pull
- * @param blocks - knows what was written lately, and learns what it says; left out: everything is read
+ * @param blocks - optional cache of recently encoded blocks, which the reader then decodes only once
  */
 export function createStreamReader(
   limits: Partial<StreamReaderLimits> = {},
@@ -197,7 +196,7 @@ export function createStreamReader(
 
 const NO_BYTES = new Uint8Array(0);
 
-/** What the reader does with the next record, or where the raw bytes at the end go. */
+/** The part of the message that the reader expects next. */
 type Step = 'type' | 'single' | 'pushPullHeader' | 'node' | 'userHeader' | 'raw' | 'done';
 
 interface Passing {
@@ -219,11 +218,11 @@ class ProtobufStreamReader implements StreamReader {
   #raw = new GrowingBytes(0);
   #droppedRecords = 0;
   readonly #blocks: RecordBlocks | null;
-  /** The blocks that the records so far came in; null once one came otherwise. */
+  /** The blocks read so far; null once a record arrives outside a cached block. */
   #known: RecordBlock[] | null = [];
   /** A block that is being read for the first time, and where its records begin. */
   #learning: { readonly block: RecordBlock; readonly from: number } | null = null;
-  /** A block that is known, while its bytes come. */
+  /** The cached block whose bytes are being skipped. */
   #passing: Passing | null = null;
   #message: StreamMessage | null = null;
 
@@ -243,7 +242,7 @@ class ProtobufStreamReader implements StreamReader {
 
   expect(piece: Uint8Array): boolean {
     const block = this.#blocks?.ofBytes(piece) ?? null;
-    // Only where a record begins, and as many as were announced.
+    // The block must start at a record boundary and fit within the declared record count.
     const isInPlace = this.#step === 'node' && this.#queue.length === 0;
     if (block === null || !isInPlace || block.recordCount > this.#nodesLeft) return false;
     if (block.nodes === null) {
@@ -261,7 +260,7 @@ class ProtobufStreamReader implements StreamReader {
       if (this.#step !== 'raw') {
         this.#queue.push(rest);
         while (this.#advance());
-        // Raw bytes behind the records need no queue: they go to their place at once.
+        // Raw bytes after the records bypass the queue.
         if (!this.#isRaw()) return;
         rest = this.#queue.take(this.#queue.length);
       }
@@ -371,7 +370,7 @@ class ProtobufStreamReader implements StreamReader {
     }
   }
 
-  /** Counts bytes of a block that is known. @returns what follows it */
+  /** Skips and counts the bytes of a cached block. @returns the bytes after the block */
   #pass(bytes: Uint8Array, passing: Passing): Uint8Array {
     const { block, nodes } = passing;
     const passedBytes = Math.min(bytes.length, passing.leftBytes);
@@ -386,7 +385,7 @@ class ProtobufStreamReader implements StreamReader {
     return bytes.subarray(passedBytes);
   }
 
-  /** What a block that we wrote says is known once all of it was read; until then its records are others'. */
+  /** Caches a block's decoded records once its last record has been read. */
   #learn(): void {
     const learning = this.#learning;
     if (learning === null) {
@@ -426,7 +425,7 @@ class ProtobufStreamReader implements StreamReader {
   }
 }
 
-/** A node record, or null when it is in a state that we do not know and therefore pass over. */
+/** Decodes a node record, or returns null to skip one with an unknown state. */
 export function decodeNodeRecord(record: Uint8Array): PushPullNode | null {
   const m = schema.PushPullNode.decode(readerOf(record));
   const state = NODE_STATES[m.state];
@@ -438,7 +437,7 @@ export function decodeNodeRecord(record: Uint8Array): PushPullNode | null {
 
 function decodeSingle(type: number, record: Uint8Array): StreamMessage {
   if (isMsgpackBody(record)) {
-    throw new CodecError('ERR_CODEC_OTHER_WIRE', 'a message is of the memberlist wire', { type });
+    throw new CodecError('ERR_CODEC_OTHER_WIRE', 'a message uses the memberlist wire', { type });
   }
   if (type === MESSAGE_TYPE.ping) return decodePing(record);
   if (type === MESSAGE_TYPE.error) return decodeRefusal(record);

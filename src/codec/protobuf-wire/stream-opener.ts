@@ -15,21 +15,21 @@ import {
 } from './stream-frame.ts';
 import { createStreamReader } from './stream-messages.ts';
 
-/** A key with which the first frame may open. */
+/** A key to try on the first frame. */
 export interface CandidateKey {
   readonly key: Uint8Array;
   readonly fingerprint: string;
 }
 
-/** What a direction of a stream must look like. */
+/** The rules for one direction of a stream. */
 export interface OpenerRole {
-  /** The label that must stand in front; null where no label header may stand. */
+  /** The expected label, or null if no label header is allowed. */
   readonly label: Uint8Array | null;
-  /** What to do with frames that are not sealed; `hint` reads a refusal out of them and then throws. */
+  /** How to handle unencrypted frames. `hint` reads a refusal from them and then throws. */
   plain(): 'accept' | 'refuse' | 'hint';
-  /** The keys to try on a stream that is sealed; none when it should not be sealed. */
+  /** The keys to try on an encrypted stream. There are none if it should not be encrypted. */
   candidates(salt: Uint8Array): readonly CandidateKey[];
-  /** The first frame was opened: with which of the candidates, or without any. */
+  /** Reports which candidate opened the first frame, or null if it was not encrypted. */
   opened(how: { readonly salt: Uint8Array; readonly candidate: number } | null): void;
 }
 
@@ -40,9 +40,9 @@ type Step = 'label' | 'mark' | 'salt' | 'frames' | 'hint' | 'done';
 /**
  * Reads the frames of one direction in order.
  *
- * It holds one unfinished frame, and those that wait because earlier ones inflated to much: a frame of
- * a few hundred bytes may become 64 KiB. What all frames together may become is bounded by the largest
- * message. The key is found on the first frame and kept.
+ * It buffers one incomplete frame, plus any frames deferred because earlier ones produced enough output:
+ * a few hundred bytes can expand to 64 KiB. The maximum message size bounds the total output. The first
+ * frame determines the key for the rest.
  */
 export class FrameOpener implements StreamOpener {
   readonly #role: OpenerRole;
@@ -52,12 +52,12 @@ export class FrameOpener implements StreamOpener {
   #secret: FrameSecret | null = null;
   #nextIndex = 0;
   #plaintextBytes = 0;
-  /** Plaintext that the present call may still give. */
+  /** Plaintext that the current call may still return. */
   #roomBytes = 0;
   #hasMore = false;
   #isComplete = false;
   #keyFingerprint: string | null = null;
-  /** Where full frames are put one after the other, while each is given back before the next; made with the second one. */
+  /** Output buffer, allocated from the second frame on and reused whenever the caller has released it. */
   #frame: Uint8Array | null = null;
   #isFrameLent = false;
   #failure: Error | null = null;
@@ -90,7 +90,7 @@ export class FrameOpener implements StreamOpener {
     if (this.#failure !== null) throw this.#failure;
     const pieces: Uint8Array[] = [];
     if (this.#step === 'done') return pieces;
-    // One full frame a call: to open and inflate it takes more than a millisecond.
+    // One full frame per call, because decrypting and decompressing it takes over a millisecond.
     this.#roomBytes = MAX_FRAME_BYTES;
     this.#hasMore = false;
     try {
@@ -135,7 +135,7 @@ export class FrameOpener implements StreamOpener {
     const expected = this.#role.label;
     const hasHeader = queue.byteAt(0) === MESSAGE_TYPE.label;
     if (expected === null) {
-      if (hasHeader) throw malformedError('a label stands where none belongs');
+      if (hasHeader) throw malformedError('unexpected label header');
     } else if (hasHeader) {
       if (queue.length < 2) return false;
       const headerBytes = 2 + queue.byteAt(1);
@@ -178,8 +178,8 @@ export class FrameOpener implements StreamOpener {
   }
 
   /**
-   * Whether enough bytes wait to tell the wires apart: Go's streams begin with a bare message, or with
-   * the mark of a sealed one and a length.
+   * Whether enough bytes have arrived to identify the wire. Go streams start with a bare message, or
+   * with the sealed type byte and a length.
    */
   #knowsWire(): boolean {
     const queue = this.#queue;
@@ -207,7 +207,7 @@ export class FrameOpener implements StreamOpener {
     const length = isLast ? marked - LAST_FRAME_BIT : marked;
     requireFrameLength(length, this.#salt !== null);
     if (queue.length < FRAME_LENGTH_BYTES + length) return false;
-    // A full frame and a small last one behind it come together.
+    // Return a small final frame in the same call as the full frame before it.
     if (this.#roomBytes < 0 || (this.#roomBytes === 0 && length > SMALL_FRAME_BYTES)) {
       this.#hasMore = true;
       return false;
@@ -229,7 +229,7 @@ export class FrameOpener implements StreamOpener {
     return !isLast;
   }
 
-  /** An array of 64 KiB for each frame would be most of what a large message leaves beside the heap. */
+  /** Reuses one buffer, because 64 KiB per frame would be most of a large message's off-heap garbage. */
   #roomFor(plaintext: Uint8Array): Uint8Array | null {
     const isFirst = this.#nextIndex === 0;
     if (isFirst || this.#isFrameLent || plaintext.length <= SMALL_FRAME_BYTES) return null;
@@ -252,14 +252,10 @@ export class FrameOpener implements StreamOpener {
     if (this.#secret === null) return this.#openFirst(body, place, this.#salt);
     const plaintext = openFrame(body, place, this.#secret);
     if (plaintext !== null) return plaintext;
-    throw new CryptoError(
-      'ERR_KEY_MISMATCH',
-      'a frame of a stream is damaged or out of its place',
-      {
-        frame: place.index,
-        sizeBytes: body.length,
-      },
-    );
+    throw new CryptoError('ERR_KEY_MISMATCH', 'a stream frame is corrupt or out of order', {
+      frame: place.index,
+      sizeBytes: body.length,
+    });
   }
 
   #openFirst(body: Uint8Array, place: FramePlace, salt: Uint8Array): Uint8Array {
@@ -273,14 +269,14 @@ export class FrameOpener implements StreamOpener {
       this.#role.opened({ salt, candidate: at });
       return plaintext;
     }
-    throw new CryptoError('ERR_KEY_MISMATCH', 'no key of ours opens a stream', {
+    throw new CryptoError('ERR_KEY_MISMATCH', 'no installed key decrypts the stream', {
       frame: 0,
       sizeBytes: body.length,
       keys: candidates.length,
     });
   }
 
-  /** Waits for the one small frame of a refusal, which proves nothing, and throws with what it says. */
+  /** Reads the single small frame of an unauthenticated refusal and throws with it as a hint. */
   #readHint(): boolean {
     const queue = this.#queue;
     if (queue.length < FRAME_LENGTH_BYTES) return false;
@@ -320,5 +316,5 @@ function notSealedError(hint: Hint | null): CryptoError {
 }
 
 function otherWireError(): CodecError {
-  return new CodecError('ERR_CODEC_OTHER_WIRE', 'a stream is of the memberlist wire');
+  return new CodecError('ERR_CODEC_OTHER_WIRE', 'a stream uses the memberlist wire');
 }

@@ -8,29 +8,29 @@ import { encodeBlockFrame, encodeFrame } from './stream-frame.ts';
 
 /** How a direction of a stream begins. */
 export interface StreamBeginning {
-  /** Everything in front of the first frame. */
+  /** The bytes before the first frame. */
   readonly preamble: Uint8Array;
   /** Null when the frames are not sealed. */
   readonly secret: FrameSecret | null;
 }
 
 /**
- * Gathers plaintext into frames of 64 KiB; a full one waits for what follows, as it may be the last. A block of
- * records is a frame of its own (`record-blocks.ts`), and waits for the same reason.
+ * Batches plaintext into 64 KiB frames. A record block (`record-blocks.ts`) gets its own frame. A full
+ * frame or block is held until more data arrives, because it may need to be marked as the last.
  */
 export class FrameSealer implements StreamSealer {
   readonly #begin: () => StreamBeginning;
   readonly #compression: boolean;
   #beginning: StreamBeginning | null = null;
-  /** Used for one frame after the other. */
+  /** Reused for every frame. */
   #gathered: Uint8Array = new Uint8Array(0);
   #gatheredBytes = 0;
-  /** What waits in place of gathered bytes. */
+  /** A pending block, held instead of gathered bytes. */
   #block: RecordBlock | null = null;
   #nextIndex = 0;
   #isFinished = false;
 
-  /** @param begin - called once, when the first bytes are due */
+  /** @param begin - called once, before the first frame is produced */
   constructor(begin: () => StreamBeginning, compression: boolean) {
     this.#begin = begin;
     this.#compression = compression;

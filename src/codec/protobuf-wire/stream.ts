@@ -25,10 +25,10 @@ import { encodeStreamMessage } from './stream-messages.ts';
  *                         [f4 length label]  0e frame*                  not sealed
  *   acceptor -> dialler   the same without a label
  *
- * The reply is sealed as the request was, under a key that comes from the same ring key and from the
- * request's salt: both sides agree in the middle of a rotation, and an answer to another request, or
- * the request sent back, does not open. An acceptor that cannot open a request may say why in a
- * refusal that is not sealed; the dialler treats that as a hint and never as an answer.
+ * The reply is sealed if the request was, with a key derived from the same keyring key and the request's
+ * salt. So both sides agree during a rotation, and neither a reply to another request nor a reflected
+ * request decrypts. An acceptor that cannot decrypt a request may send a plaintext refusal, which the
+ * dialler treats only as a hint.
  */
 
 interface SealedRequest {
@@ -69,7 +69,7 @@ export class StreamCodec implements StreamEnvelope {
     };
   }
 
-  /** Both directions for the side that was dialled. */
+  /** Both directions for the side that accepts. */
   accept(): AcceptedStream {
     let sealed: SealedRequest | null = null;
     let isOpened = false;
@@ -111,7 +111,7 @@ export class StreamCodec implements StreamEnvelope {
       label: null,
       plain: () => (this.#refusesPlain() ? 'refuse' : 'accept'),
       candidates: () => {
-        throw sealedError('the answer to a request that was not sealed is sealed');
+        throw sealedError('received a sealed reply to an unsealed request');
       },
       opened: () => undefined,
     });
@@ -160,7 +160,7 @@ function sealedBeginning(
   return { preamble: concatBytes([header, marks, secret.salt]), secret };
 }
 
-/** A refusal whose text is made well-formed and cut to fit. */
+/** Encodes a refusal, replacing lone surrogates and truncating the text to fit. */
 function encodeRefusal(error: ErrorMessage): Uint8Array {
   const wellFormed = error.text.replace(/\p{Surrogate}/gu, '\ufffd');
   let characters = Array.from(

@@ -12,27 +12,27 @@ import type { KeptTableEvent } from './table-event.ts';
 import { encodeTableEventMessage, shortBytes, writeShort } from './table-event.ts';
 
 /*
- * One message of a bulk sync, whose entries are written where they go out:
+ * Builds a bulk sync message by encoding entries directly into the outgoing buffer:
  *
  *   room | GossipMessage header, fields, length of the payload | compound header | part, part, part | tail
  *
- * What stands in front depends on what stands behind it, so it is written last, backwards into the room that was left for it.
- * Invariant: nothing is copied but at a growth, which is fourfold, and no event has an array of its own: of a chunk of four
- * megabytes copies would cost milliseconds in one turn of the loop, and arrays most of the work.
+ * The headers depend on the entries, so they are written last, into space reserved at the front.
+ * Invariant: bytes are copied only when the buffer grows (fourfold), and events get no arrays of their own.
+ * For a 4 MB chunk, copies would block the event loop for milliseconds and allocation would dominate.
  */
 
 const FIRST_BYTES = 4_096;
 const GROWTH = 4;
-/** Beside the fields: two headers of messages and the length of the payload. */
+/** Space for two message headers and the payload length. */
 const HEADERS_BYTES = 32;
-/** Headers of the parts, beside the messages: a fortieth for usual entries. */
+/** Allowance for part headers, relative to the messages. Typical entries need a fortieth. */
 const HEADERS_SHARE = 1 / 16;
 const LATEST = Number.MAX_SAFE_INTEGER;
 
-/** What is known of a bulk sync before it is written. */
+/** The bulk sync fields that are known before its entries are written. */
 export type BulkSyncHead = Pick<BulkSync, 'node' | 'networks' | 'ownOnly'>;
 
-/** Writes one message of a bulk sync; see the head of the file. */
+/** Builds one bulk sync message in place. */
 export class BulkSyncWriter {
   readonly #head: BulkSyncHead;
   readonly #tail: Uint8Array;
@@ -43,7 +43,7 @@ export class BulkSyncWriter {
   #end: number;
 
   /**
-   * @param contentBytes - what will be written, about; room for it is made at once when much is expected
+   * @param contentBytes - estimated content size; allocated up front if `isLikely` is true
    * @throws as `encodeBulkSync`
    */
   constructor(
@@ -59,7 +59,7 @@ export class BulkSyncWriter {
     this.#end = this.#start;
   }
 
-  /** Adds a message that is in its envelope. @returns its bytes */
+  /** Adds a message that already has its envelope. @returns its size in bytes */
   add(message: Uint8Array): number {
     this.#makeRoom(compoundPartBytes(message.length));
     const at = writePartHeader(this.#bytes, this.#end, message.length);
@@ -69,7 +69,7 @@ export class BulkSyncWriter {
   }
 
   /**
-   * Adds a table event. @returns the bytes of its message
+   * Adds a table event. @returns the size of its message in bytes
    *
    * @throws as `encodeTableEvent`
    */
@@ -89,9 +89,9 @@ export class BulkSyncWriter {
   }
 
   /**
-   * The message in its envelope; the writer is of no use afterwards.
+   * Returns the message in its envelope. The writer is unusable afterwards.
    *
-   * @param time - of a last chunk; 0 for one before it
+   * @param time - set on the last chunk; 0 on earlier chunks
    */
   finish({ time, isRequest }: Pick<BulkSync, 'time' | 'isRequest'>): Uint8Array {
     const fields = bulkSyncFields({ ...this.#head, time, isRequest });
@@ -120,7 +120,7 @@ export class BulkSyncWriter {
   #makeRoom(bytes: number): void {
     const needed = this.#end + bytes;
     if (needed <= this.#bytes.length) return;
-    // Where the guess was too small there is no growing by one entry after the other either.
+    // Keep growing geometrically even if the estimate was too small.
     const grown = Math.min(GROWTH * this.#bytes.length, Math.max(this.#maxBytes, 2 * needed));
     const larger = new Uint8Array(Math.max(grown, needed));
     larger.set(this.#bytes.subarray(0, this.#end));

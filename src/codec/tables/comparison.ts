@@ -7,45 +7,45 @@ import { networkdb as schema } from '../generated/networkdb.js';
 import { MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../limits.ts';
 
 /*
- * What one member asks and another one answers while they compare tables: for each space of entries a list of ranges, in the
- * order of owners and times. Each range begins where the one before it ends.
+ * The requests and replies that members use to compare tables. Each space of entries has a list of
+ * ranges, sorted by owner and time. Each range starts where the previous one ends.
  */
 
-/** A part of a space, and what is said of it. */
+/** A range within a space, and a summary of its entries. */
 export interface ComparedRange {
-  /** The owner, time and hash of its last entry, or of whatever stands there. */
+  /** Owner, time and hash mark the end of the range, usually its last entry. */
   readonly owner: string;
   readonly time: WireTime;
   /** uint32. */
   readonly hash: number;
-  /** `same`: held alike, or passed over. `sum`: the sender has this sum. `ids`: the sender has these. `differs`: an answer. */
+  /** `same`: equal or skipped. `sum`: the sender's sum. `ids`: the sender's entries. `differs`: in replies. */
   readonly kind: 'same' | 'sum' | 'ids' | 'differs';
   /** int32 each, two for a sum and two for each entry. */
   readonly hashes: readonly number[];
-  /** The same for entries near their end, which no sum has. */
+  /** Hashes of entries that are about to expire, which sums exclude. */
   readonly late: readonly number[];
 }
 
-/** All that is said of one space. */
+/** The ranges of one space. */
 export interface ComparedSpace {
   readonly name: string;
   readonly ranges: readonly ComparedRange[];
 }
 
-/** One message. */
+/** A comparison request or reply. */
 export interface Comparison {
   readonly node: string;
   readonly isAnswer: boolean;
-  /** uint32; the answer has that of its question. */
+  /** uint32. A reply repeats the number of its request. */
   readonly number: number;
-  /** Lamport time; what was written later may still be on its way. */
+  /** A Lamport time. Later writes may still be in flight. */
   readonly settled: WireTime;
   readonly spaces: readonly ComparedSpace[];
 }
 
 const KINDS = ['same', 'sum', 'ids', 'differs'] as const;
 
-/** The inner bytes of a comparison. */
+/** Encodes the body of a comparison. */
 export function encodeComparison({ settled, spaces, ...message }: Comparison): Uint8Array {
   return encodeBody(schema.Comparison, {
     ...message,
@@ -64,7 +64,7 @@ export function encodeComparison({ settled, spaces, ...message }: Comparison): U
   });
 }
 
-/** Reads a comparison. @throws CodecError for bytes that are none, `ERR_CODEC_LIMIT` for too many ranges */
+/** Decodes a comparison. @throws CodecError for invalid input, `ERR_CODEC_LIMIT` for too many ranges */
 export function decodeComparison(data: Uint8Array): Comparison {
   return decodeGuarded('comparison', () => {
     const m = schema.Comparison.decode(readerOf(data));
@@ -92,12 +92,12 @@ type ReadRange = Pick<schema.ComparedRange, 'owner' | 'time' | 'hash' | 'kind' |
 function rangeOf(m: ReadRange): ComparedRange {
   const { owner, hash, hashes, late } = m;
   const kind = KINDS[m.kind];
-  if (kind === undefined) throw malformedError('a range of a comparison is of no known kind');
+  if (kind === undefined) throw malformedError('a comparison range has an unknown kind');
   const ids = Math.max(hashes.length, late.length) / 2;
   if (ids > MAX_COMPARED_IDS) throw limitError('entries of a range', ids, MAX_COMPARED_IDS);
   const isWhole = hashes.length % 2 === 0 && late.length % 2 === 0;
   if (!isWhole || (kind === 'sum' && hashes.length !== 2)) {
-    throw malformedError('a range of a comparison has half a sum');
+    throw malformedError('a comparison range has the wrong number of hashes');
   }
   const time = fromWireTime(m.time);
   return { owner, time, hash, kind, hashes: hashes.map(toInt32), late: late.map(toInt32) };

@@ -9,12 +9,11 @@ import { cutBytes } from '../bytes/slab.ts';
  *   GossipMessage    08 type | 12 length data
  *   its data, for a compound:  (0a length (0a length GossipMessage))*
  *
- * Both are written by hand with exact sizes, so that packing can count before it copies. A compound
- * of a bulk sync may hold 100,000 entries: it is read one part at a time, and whoever reads decides
- * when to let others run.
+ * Both are encoded directly with exact sizes, so callers can measure before copying. A bulk sync's
+ * compound can hold 100,000 entries, so it is read one part at a time and the caller decides when to yield.
  */
 
-/** Types of GossipMessage. Numbers of 16 and above are ours and go only to peers that know them. */
+/** GossipMessage types. Those from 16 up are our extensions, sent only to peers that support them. */
 export const GOSSIP_TYPE = {
   invalid: 0,
   networkEvent: 1,
@@ -23,18 +22,18 @@ export const GOSSIP_TYPE = {
   bulkSync: 4,
   compound: 5,
   nodeEvent: 6,
-  /** Ours, to members that announce it. */
+  /** Sent only to members that advertise support. */
   comparison: 18,
 } as const;
 
-/** The number of a GossipMessage that everyone knows. */
+/** A known GossipMessage type. */
 export type GossipType = (typeof GOSSIP_TYPE)[keyof typeof GOSSIP_TYPE];
 
-/** An envelope that was read. */
+/** A decoded envelope. */
 export interface GossipMessage {
-  /** May be one that we do not know. */
+  /** May be an unknown type. */
   readonly type: number;
-  /** The inner bytes, a view. */
+  /** A view of the body. */
   readonly data: Uint8Array;
 }
 
@@ -43,9 +42,9 @@ const DATA_TAG = 0x12;
 const PART_TAG = 0x0a;
 
 /**
- * The inner bytes of a message in their envelope; a view, see `slab.ts`.
+ * Wraps a message body in its envelope. The result is a view; see `slab.ts`.
  *
- * @param type - one of {@link GOSSIP_TYPE}, or a number that the peer announced to know
+ * @param type - one of {@link GOSSIP_TYPE}, or another type that the peer advertises
  */
 export function wrapGossip(type: number, inner: Uint8Array): Uint8Array {
   const out = cutBytes(gossipHeaderBytes(type, inner.length) + inner.length);
@@ -57,12 +56,12 @@ export function wrapGossip(type: number, inner: Uint8Array): Uint8Array {
 /**
  * Opens an envelope.
  *
- * @throws CodecError for bytes that are none
+ * @throws CodecError for invalid input
  */
 export function decodeGossip(bytes: Uint8Array): GossipMessage {
   const plain = plainBytes(bytes);
   const type = plain[1];
-  // As every writer known writes it; whatever else may be read goes through the generated code.
+  // Fast path for the layout that all known writers use. The generated code handles the rest.
   if (plain[0] === TYPE_TAG && type !== undefined && type < 0x80 && plain[2] === DATA_TAG) {
     const length = readLength(plain, 3);
     const at = 3 + varintBytes(length);
@@ -74,7 +73,7 @@ export function decodeGossip(bytes: Uint8Array): GossipMessage {
   });
 }
 
-/** What a part of `partLength` bytes takes in a compound, all counted. */
+/** Returns the size of a part within a compound, including its header. */
 export function compoundPartBytes(partLength: number): number {
   return fieldBytes(partLength === 0 ? 0 : fieldBytes(partLength));
 }
@@ -84,7 +83,7 @@ export function compoundMessageBytes(sumOfPartBytes: number): number {
   return gossipHeaderBytes(GOSSIP_TYPE.compound, sumOfPartBytes) + sumOfPartBytes;
 }
 
-/** One message of the given messages, each already in its envelope; there may be none. */
+/** Packs zero or more messages, each already in its envelope, into a compound. */
 export function encodeCompoundMessage(parts: readonly Uint8Array[]): Uint8Array {
   const sum = sumOfPartBytes(parts);
   const out = new Uint8Array(compoundMessageBytes(sum));
@@ -107,26 +106,26 @@ function writeParts(out: Uint8Array, from: number, parts: readonly Uint8Array[])
   }
 }
 
-/** Writes what stands in front of a part of so many bytes. @returns where it begins */
+/** Writes a part's header. @returns the offset of the part */
 export function writePartHeader(out: Uint8Array, at: number, partLength: number): number {
   if (partLength === 0) return writeField(out, at, 0);
   return writeField(out, writeField(out, at, fieldBytes(partLength)), partLength);
 }
 
 /**
- * The parts of a compound, in order, as views, read one by one as they are asked for.
+ * Lazily yields views of a compound's parts, in order.
  *
- * @param data - the inner bytes of a GossipMessage of type compound
- * @throws CodecError on reaching bytes that are no part; the parts before them have been given
+ * @param data - the body of a GossipMessage of type compound
+ * @throws CodecError on reaching an invalid part, after yielding the earlier ones
  */
 export function* compoundParts(data: Uint8Array): Generator<Uint8Array, void, void> {
   const parts = new CompoundReader(data);
   while (parts.next()) yield parts.view();
 }
 
-/** The same without a view of each: where the present part stands. */
+/** A cursor over a compound's parts. It exposes offsets instead of allocating views. */
 export class CompoundReader {
-  /** What the present part stands in. */
+  /** The array that contains the current part. */
   bytes: Uint8Array;
   start = 0;
   end = 0;
@@ -145,14 +144,14 @@ export class CompoundReader {
     return this.#readUsual() || this.#readAny();
   }
 
-  /** The present part. */
+  /** Returns a view of the current part. */
   view(): Uint8Array {
     return this.bytes.subarray(this.start, this.end);
   }
 
   /**
-   * Whether the present part is a message of a type, in its envelope as every writer known writes it; then the part is what
-   * stands in it.
+   * If the current part is a message of this type in the standard envelope layout, narrows the cursor
+   * to its body and returns true.
    *
    * @param type - one of {@link GOSSIP_TYPE}
    */
@@ -168,7 +167,7 @@ export class CompoundReader {
     return true;
   }
 
-  /** Reads a part that is written as usual. */
+  /** Fast path for a part in the standard layout. */
   #readUsual(): boolean {
     const { buf, pos, len } = this.#reader;
     if (buf[pos] !== PART_TAG) return false;
@@ -230,14 +229,14 @@ function writeField(out: Uint8Array, at: number, length: number): number {
   return writeVarint(out, at + 1, length);
 }
 
-/** What an envelope costs around so many bytes. */
+/** Returns the envelope overhead for a body of this length. */
 export function gossipHeaderBytes(type: number, dataLength: number): number {
   return (
     (type === 0 ? 0 : 1 + varintBytes(type)) + (dataLength === 0 ? 0 : 1 + varintBytes(dataLength))
   );
 }
 
-/** Writes what stands in front of so many bytes. @returns where they begin */
+/** Writes an envelope header. @returns the offset of the body */
 export function writeGossipHeader(
   out: Uint8Array,
   type: number,

@@ -9,16 +9,16 @@ import type { WireTime } from '../bytes/wire-time.ts';
 import { fromWireTime, toWireTime } from '../bytes/wire-time.ts';
 
 /*
- * NetworkDB's messages, byte for byte as Docker's NetworkDB writes them: fields in ascending order,
- * zero and empty ones left out. The inner body is made and read here, that of a table event in
- * `table-event.ts`; `envelope.ts` has the GossipMessage around it and the compound.
+ * NetworkDB message bodies, byte-compatible with Docker's NetworkDB: fields are in ascending order, and
+ * zero or empty fields are omitted. See `table-event.ts` for table events, and `envelope.ts` for the
+ * GossipMessage wrapper and compounds.
  *
- * Lamport times are 64 bits on the wire and exact in both directions: a number up to 2^53 - 1, a bigint
- * above. Names must be valid UTF-8, since a lenient reading would relay another name than was sent. A
- * relay passes on the inner bytes that it received, not an encoding of what is read here.
+ * Lamport times have 64 bits and convert losslessly: to a number up to 2^53 - 1, and to a bigint above.
+ * Names must be valid UTF-8, because lenient decoding would alter them. A relay forwards the body it
+ * received instead of re-encoding it.
  */
 
-/** A node came or goes. */
+/** A node joined or is leaving. */
 export interface NodeEvent {
   readonly kind: 'join' | 'leave' | 'invalid';
   readonly time: WireTime;
@@ -49,14 +49,14 @@ export interface NetworkPushPull {
   readonly networks: readonly AttachmentEntry[];
 }
 
-/** Entries of whole networks, as a request or as the answer to one. */
+/** A request or reply that carries the entries of whole networks. */
 export interface BulkSync {
   readonly time: WireTime;
   /** An answer is expected. */
   readonly isRequest: boolean;
   readonly node: string;
   readonly networks: readonly string[];
-  /** Entries of the sender alone, and in the answer those of the answering node; ours, unknown to Go. */
+  /** Each side sends only its own entries. This is our extension, which Go ignores. */
   readonly ownOnly?: boolean;
   /** A gossip compound of table events. */
   readonly payload: Uint8Array;
@@ -64,7 +64,7 @@ export interface BulkSync {
 
 const NODE_KINDS = ['invalid', 'join', 'leave'] as const;
 
-/** The inner bytes of a node event. */
+/** Encodes the body of a node event. */
 export function encodeNodeEvent(event: NodeEvent): Uint8Array {
   return encodeBody(schema.NodeEvent, {
     type: NODE_KINDS.indexOf(event.kind),
@@ -73,7 +73,7 @@ export function encodeNodeEvent(event: NodeEvent): Uint8Array {
   });
 }
 
-/** The inner bytes of a network event. */
+/** Encodes the body of a network event. */
 export function encodeNetworkEvent(event: NetworkEvent): Uint8Array {
   return encodeBody(schema.NetworkEvent, {
     type: NODE_KINDS.indexOf(event.kind),
@@ -84,9 +84,9 @@ export function encodeNetworkEvent(event: NetworkEvent): Uint8Array {
 }
 
 /**
- * The inner bytes of a push/pull.
+ * Encodes the body of a push/pull.
  *
- * @throws CodecError `ERR_CODEC_LIMIT` for more attachments than a peer reads
+ * @throws CodecError `ERR_CODEC_LIMIT` for more attachments than a peer accepts
  */
 export function encodeNetworkPushPull(message: NetworkPushPull): Uint8Array {
   if (message.networks.length > MAX_ATTACHMENTS) {
@@ -95,7 +95,7 @@ export function encodeNetworkPushPull(message: NetworkPushPull): Uint8Array {
   return joinNetworkPushPull(message, [encodeAttachments(message.networks)]);
 }
 
-/** A run of attachments as it stands in a push/pull, to be kept and joined with others. */
+/** Encodes a run of push/pull attachments, which can be cached and joined with other runs. */
 export function encodeAttachments(attachments: readonly AttachmentEntry[]): Uint8Array {
   return encodeBody(schema.NetworkPushPull, {
     networks: attachments.map((entry) => ({
@@ -107,7 +107,7 @@ export function encodeAttachments(attachments: readonly AttachmentEntry[]): Uint
   });
 }
 
-/** The inner bytes of a push/pull whose attachments are encoded already. */
+/** Builds the body of a push/pull from encoded runs of attachments. */
 export function joinNetworkPushPull(
   { time, node }: Pick<NetworkPushPull, 'time' | 'node'>,
   runs: readonly Uint8Array[],
@@ -120,9 +120,9 @@ export function joinNetworkPushPull(
 }
 
 /**
- * The inner bytes of a bulk sync.
+ * Encodes the body of a bulk sync.
  *
- * @throws CodecError `ERR_CODEC_LIMIT` for more networks than a peer reads
+ * @throws CodecError `ERR_CODEC_LIMIT` for more networks than a peer accepts
  */
 export function encodeBulkSync(message: BulkSync): Uint8Array {
   return concatBytes([
@@ -132,7 +132,7 @@ export function encodeBulkSync(message: BulkSync): Uint8Array {
   ]);
 }
 
-/** What stands in front of the payload of a bulk sync. @throws as {@link encodeBulkSync} */
+/** Encodes the bulk sync fields before the payload. @throws as {@link encodeBulkSync} */
 export function bulkSyncFields(
   message: Pick<BulkSync, 'time' | 'isRequest' | 'node' | 'networks'>,
 ): Uint8Array {
@@ -147,12 +147,12 @@ export function bulkSyncFields(
   });
 }
 
-/** What stands behind the payload of a bulk sync. */
+/** Encodes the bulk sync fields after the payload. */
 export function bulkSyncTail({ ownOnly }: Pick<BulkSync, 'ownOnly'>): Uint8Array {
   return encodeBody(schema.BulkSyncMessage, { ownOnly: ownOnly === true });
 }
 
-/** Reads a node event. @throws CodecError for bytes that are none */
+/** Decodes a node event. @throws CodecError for invalid input */
 export function decodeNodeEvent(data: Uint8Array): NodeEvent {
   return decodeGuarded('node event', () => {
     const m = schema.NodeEvent.decode(readerOf(data));
@@ -160,7 +160,7 @@ export function decodeNodeEvent(data: Uint8Array): NodeEvent {
   });
 }
 
-/** Reads a network event. @throws CodecError for bytes that are none */
+/** Decodes a network event. @throws CodecError for invalid input */
 export function decodeNetworkEvent(data: Uint8Array): NetworkEvent {
   return decodeGuarded('network event', () => {
     const m = schema.NetworkEvent.decode(readerOf(data));
@@ -186,9 +186,9 @@ const PUSH_PULL_NETWORKS = tagOf(2, LENGTH_DELIMITED);
 const PUSH_PULL_NODE = tagOf(3, LENGTH_DELIMITED);
 
 /**
- * Reads a push/pull at once.
+ * Decodes a whole push/pull.
  *
- * @throws CodecError for bytes that are none, `ERR_CODEC_LIMIT` for too many attachments
+ * @throws CodecError for invalid input, `ERR_CODEC_LIMIT` for too many attachments
  */
 export function decodeNetworkPushPull(data: Uint8Array): NetworkPushPull {
   const networks: AttachmentEntry[] = [];
@@ -200,11 +200,11 @@ export function decodeNetworkPushPull(data: Uint8Array): NetworkPushPull {
 }
 
 /**
- * The attachments of a push/pull, in order, read one by one as they are asked for; at the end the
- * sender and its clock, wherever they stand in the bytes.
+ * Lazily yields a push/pull's attachments in order. Then it returns the sender and its clock, wherever
+ * they appear in the input.
  *
- * @throws CodecError on reaching bytes that are none, `ERR_CODEC_LIMIT` for too many attachments; those
- * before have been given
+ * @throws CodecError on reaching invalid input, `ERR_CODEC_LIMIT` for too many attachments; earlier
+ * attachments have already been yielded
  */
 export function* networkPushPullEntries(
   data: Uint8Array,
@@ -245,14 +245,14 @@ const BULK_SYNC_UNSOLICITED = tagOf(2, VARINT);
 const BULK_SYNC_NODE = tagOf(3, LENGTH_DELIMITED);
 const BULK_SYNC_NETWORKS = tagOf(4, LENGTH_DELIMITED);
 const BULK_SYNC_PAYLOAD = tagOf(5, LENGTH_DELIMITED);
-/** Of the payload of a bulk sync. */
+/** The tag of a bulk sync's payload field. */
 export const PAYLOAD_TAG: number = BULK_SYNC_PAYLOAD;
 const BULK_SYNC_OWN_ONLY = tagOf(16, VARINT);
 
 /**
- * Reads a bulk sync; the payload is a view, to be walked with `compoundParts` piece by piece.
+ * Decodes a bulk sync. The payload is a view, to be iterated with `compoundParts`.
  *
- * @throws CodecError for bytes that are none, `ERR_CODEC_LIMIT` for too many networks
+ * @throws CodecError for invalid input, `ERR_CODEC_LIMIT` for too many networks
  */
 export function decodeBulkSync(data: Uint8Array): BulkSync {
   return decodeGuarded('bulk sync', () => {

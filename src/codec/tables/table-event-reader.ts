@@ -25,12 +25,12 @@ import type { WireTime } from '../bytes/wire-time.ts';
 import { fromWireTime } from '../bytes/wire-time.ts';
 
 /*
- * Reading table events, by hand where they are written as usual: see `table-event.ts`. Of a bulk sync's hundred thousand
- * events nothing stays but what the tables make of them, so that they are all read into one object, and the value is left
- * where it stands until somebody wants it.
+ * Decodes table events, with a fast path for the common layout; see `table-event.ts`. A bulk sync can
+ * hold 100,000 events, each discarded once applied. So they are all decoded into one object, and a value
+ * is only copied on demand.
  */
 
-/** One that was read. */
+/** A decoded table event. */
 export interface ReadTableEvent extends KeptTableEvent {
   /** Whether its kind is `delete`. */
   readonly isDeleted: boolean;
@@ -38,7 +38,7 @@ export interface ReadTableEvent extends KeptTableEvent {
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
-/** Table events, one after the other: what it says is said of the one that was read last. */
+/** A reusable decoder whose fields describe the last event it read. */
 export class TableEventReader implements ReadTableEvent {
   kind: TableEvent['kind'] = 'invalid';
   isDeleted = false;
@@ -50,7 +50,7 @@ export class TableEventReader implements ReadTableEvent {
   residualReapSeconds = 0;
   readonly #value: Mutable<BytePlace> = { bytes: new Uint8Array(0), start: 0, end: 0 };
 
-  /** Where the value stands as it came. */
+  /** The location of the value in the input. */
   get valuePlace(): BytePlace {
     return this.#value;
   }
@@ -59,21 +59,21 @@ export class TableEventReader implements ReadTableEvent {
     return this.#value.end - this.#value.start;
   }
 
-  /** A copy of the value, made anew each time. */
+  /** A new copy of the value on each access. */
   get value(): KeptBytes {
     return keepBytes(this.#value.bytes, this.#value.start, this.#value.end);
   }
 
-  /** The event by itself, for those that keep it. */
+  /** Returns a standalone copy of the event, which the caller can keep. */
   toEvent(): ReadTableEvent {
     const { kind, isDeleted, time, owner, network, table, key, value, residualReapSeconds } = this;
     return { kind, isDeleted, time, owner, network, table, key, value, residualReapSeconds };
   }
 
   /**
-   * Reads the table event that stands between two positions.
+   * Decodes the table event in a byte range.
    *
-   * @throws CodecError for bytes that are none; the reader says nothing of use then
+   * @throws CodecError for invalid input, which leaves the fields meaningless
    */
   read(bytes: Uint8Array, start: number, end: number): this {
     if (!this.#readShort(bytes, start, end)) this.#readAny(plainBytes(bytes).subarray(start, end));
@@ -101,7 +101,7 @@ export class TableEventReader implements ReadTableEvent {
     this.#value.end = end;
   }
 
-  /** Reads an event as nearly all are written; false for one that must go the long way. */
+  /** Fast path for the common layout. Returns false to fall back to the generated code. */
   #readShort(bytes: Uint8Array, from: number, end: number): boolean {
     let at = from;
     let kind: TableEvent['kind'] = 'invalid';
@@ -116,7 +116,7 @@ export class TableEventReader implements ReadTableEvent {
     let lastTag = 0;
     while (at < end) {
       const tag = bytes[at] as number;
-      // In ascending order every field comes once; anything else is not ours to judge.
+      // Leave repeated or out-of-order fields to the generated code.
       if (tag <= lastTag) return false;
       lastTag = tag;
       at += 1;
@@ -173,7 +173,7 @@ export class TableEventReader implements ReadTableEvent {
   }
 }
 
-/** What the seventh group of seven bits is worth: numbers stay below 2^49. */
+/** The weight of a varint's seventh byte, which keeps numbers below 2^49. */
 const MAX_SCALE = 2 ** 42;
 
 const reader = new TableEventReader();
@@ -181,8 +181,8 @@ const reader = new TableEventReader();
 /**
  * Reads a table event.
  *
- * @returns the event; its value is a copy, and one of up to 256 bytes keeps at most 4 KiB, which it shares with others
- * @throws CodecError for bytes that are none
+ * @returns the event, with a copied value; a value of up to 256 bytes keeps a shared 4 KiB buffer alive
+ * @throws CodecError for invalid input
  */
 export function decodeTableEvent(data: Uint8Array): TableEvent {
   reader.read(plainBytes(data), 0, data.length);
@@ -195,7 +195,7 @@ export function decodeTableEvent(data: Uint8Array): TableEvent {
 const names = new TextCache();
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Text of bytes, or null when they are not UTF-8: the long way says how that is refused. */
+/** Returns null for invalid UTF-8, leaving the generated code to report the error. */
 function readText(bytes: Uint8Array): string | null {
   try {
     return decoder.decode(bytes);

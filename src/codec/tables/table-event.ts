@@ -10,10 +10,10 @@ import type { WireTime } from '../bytes/wire-time.ts';
 import { toWireTime } from '../bytes/wire-time.ts';
 
 /*
- * A write to a table, the message that there are most of. What almost all of them look like, short names in ASCII,
- * fields in ascending order, a time below 2^53, is written here and read in `table-event-reader.ts` by
- * hand; whatever else there is goes through the generated code, which alone decides what is refused and how. Both make the
- * same bytes and read the same events: `test/codec/table-event.test.ts`.
+ * A table write, the most frequent message. Nearly all have short ASCII names, fields in ascending order
+ * and a time below 2^53. A fast path encodes those here and decodes them in `table-event-reader.ts`.
+ * Everything else falls back to the generated code, which makes all rejections.
+ * `test/codec/table-event.test.ts` checks that both paths agree.
  *
  *   08 kind  10 time  1a owner  22 network  2a table  32 key  3a value  40 residual time
  */
@@ -28,7 +28,7 @@ export interface TableEvent {
   readonly key: string;
   /** Present on delete too. */
   readonly value: Uint8Array;
-  /** int32; whole seconds until a tombstone may be forgotten, 0 on live entries. */
+  /** int32. Whole seconds until a tombstone may be reaped; 0 on live entries. */
   readonly residualReapSeconds: number;
 }
 
@@ -43,13 +43,13 @@ export const KEY_TAG = 0x32;
 export const VALUE_TAG = 0x3a;
 export const RESIDUAL_TAG = 0x40;
 
-/** A table event whose value is kept as tables keep it. */
+/** A table event whose value is in the form that tables store. */
 export interface KeptTableEvent extends Omit<TableEvent, 'value'> {
   readonly value: KeptBytes;
 }
 
 /**
- * The inner bytes of a table event.
+ * Encodes the body of a table event.
  *
  * @throws CodecError `ERR_CODEC_MALFORMED` for text without a UTF-8 form or a number out of range
  */
@@ -62,7 +62,7 @@ export function encodeTableEvent(event: TableEvent): Uint8Array {
 }
 
 /**
- * A table event in its envelope, ready to be sent; a view, see `slab.ts`.
+ * Encodes a table event in its envelope, ready to send. The result is a view; see `slab.ts`.
  *
  * @throws as {@link encodeTableEvent}
  */
@@ -79,7 +79,7 @@ export function encodeTableEventMessage(event: KeptTableEvent): Uint8Array {
 
 function encodeAny(event: KeptTableEvent): Uint8Array {
   if (event.residualReapSeconds !== (event.residualReapSeconds | 0)) {
-    throw malformedError('the residual reap time must be an integer of 32 bits');
+    throw malformedError('the residual reap time must be a 32-bit integer');
   }
   return encodeBody(schema.TableEvent, {
     type: TABLE_KINDS.indexOf(event.kind),
@@ -93,21 +93,21 @@ function encodeAny(event: KeptTableEvent): Uint8Array {
   });
 }
 
-/** Names whose length takes one byte and has a place in a string of ASCII. */
+/** Longest name whose length prefix is one byte, and so is itself ASCII. */
 export const MAX_SHORT_NAME = 0x7f;
 const MAX_SHORT_VALUE = 1_400;
 export const MAX_SHORT_SECONDS = 0x7fff_ffff;
 
-/** Cheaper on a short text than a look at each of its characters. */
+/** For short strings, this is faster than a loop over the characters. */
 export const ASCII: RegExp = /^[\0-\x7f]*$/;
 
-/** Names in front of the key as they were last, and the text of them with their tags; all of it ASCII. */
+/** The last owner, network and table, and their encoded fields as an ASCII string. */
 let lastOwner = '';
 let lastNetwork = '';
 let lastTable = '';
 let lastNames = '';
 
-/** What an event takes as {@link writeShort} writes it, or -1 for one that must go the long way. */
+/** Returns the size that {@link writeShort} will write, or -1 if the event needs the generated code. */
 export function shortBytes(event: KeptTableEvent): number {
   const { kind, time, owner, network, table, key, value, residualReapSeconds } = event;
   if (typeof time !== 'number' || !Number.isSafeInteger(time) || time < 0) return -1;
@@ -134,7 +134,7 @@ export function shortBytes(event: KeptTableEvent): number {
   return bytes;
 }
 
-/** Writes an event right after {@link shortBytes} has told its length. @returns the position behind it */
+/** Writes an event. Call it right after {@link shortBytes} for that event. @returns the next offset */
 export function writeShort(out: Uint8Array, start: number, event: KeptTableEvent): number {
   const { kind, time, key, value, residualReapSeconds } = event;
   let at = start;
@@ -166,7 +166,7 @@ function shortField(tag: number, text: string): string {
   return text === '' ? '' : String.fromCharCode(tag, text.length) + text;
 }
 
-/** What {@link writeTime} writes. */
+/** Returns the size that {@link writeTime} will write. */
 function timeBytes(time: number): number {
   let bytes = 0;
   let rest = time;

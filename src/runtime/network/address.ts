@@ -5,18 +5,16 @@ import type { Address } from './transport.ts';
 
 /*
  * Addresses have three forms: bytes on the wire (4 or 16; an IPv4 address may arrive as 16 mapped
- * bytes), canonical text towards sockets and users, and text typed by people. Comparison is always
- * of the canonical text, so the two byte forms of one address are equal; relaying uses the bytes
- * as they were received.
+ * bytes), canonical text for sockets and users, and text typed by people. Comparisons use the canonical
+ * text, so both byte forms of an address are equal. Relaying uses the bytes as received.
  *
- * A ring is a few thousand addresses that are asked about with every packet and every claim, so what was
- * parsed lately is remembered.
+ * Every packet and claim refers to the same few thousand addresses, so parse results are cached.
  */
 
-/** Addresses of which something is remembered, at most. */
+/** Maximum number of addresses in each cache. */
 const MAX_REMEMBERED = 16_384;
 
-/** Canonical text of an IP literal (`[::1]` and mapped forms included), or null if it is none. */
+/** Canonicalises an IP literal, including `[::1]` and mapped forms. Returns null if it is invalid. */
 export function canonicalHost(text: string): string | null {
   return canonical(text);
 }
@@ -51,7 +49,7 @@ export function isReachableHost(host: string): boolean {
   return range !== 'unspecified' && range !== 'multicast' && range !== 'broadcast';
 }
 
-/** Whether the host lies in a block kept for private use (RFC 1918, RFC 6598, RFC 4193). */
+/** Whether the host is in a private range (RFC 1918, RFC 6598, RFC 4193). */
 export function isPrivateHost(host: string): boolean {
   const range = rangeOf(host);
   return range === 'private' || range === 'carrierGradeNat' || range === 'uniqueLocal';
@@ -64,8 +62,8 @@ export function isLocalScope(host: string): boolean {
 }
 
 /**
- * Whether a text is a link-local IPv6 address, with or without a zone (`fe80::1%eth0`). Such an address needs an
- * interface of the machine that sends, so it is of no use to other members.
+ * Whether the text is a link-local IPv6 address, with or without a zone (`fe80::1%eth0`). Such an
+ * address depends on the sender's interface, so other members cannot use it.
  */
 export function isLinkLocalV6(text: string): boolean {
   const [bare = ''] = text.replace(/^\[|\]$/g, '').split('%');
@@ -73,9 +71,9 @@ export function isLinkLocalV6(text: string): boolean {
   return host?.includes(':') === true && rangeOf(host) === 'linkLocal';
 }
 
-/** Why no member may have such an address. */
+/** Explains why a member cannot use a link-local IPv6 address. */
 export const LINK_LOCAL_PROBLEM =
-  'a link-local IPv6 address leads nowhere from other machines; use a unique local (fd00::/8) or global one';
+  'a link-local IPv6 address is not reachable from other machines; use a unique local (fd00::/8) or global one';
 
 /** `10.0.0.1:7946` or `[::1]:7946`. */
 export function formatAddress(address: Address): string {
@@ -84,7 +82,7 @@ export function formatAddress(address: Address): string {
     : `${address.host}:${address.port}`;
 }
 
-/** The endpoint as an object that all who ask for it lately share. */
+/** Returns an interned, frozen address object. */
 export function sharedAddress(host: string, port: number): Address {
   return endpoint(`${host} ${port}`);
 }
@@ -94,7 +92,7 @@ const endpoint = remembered((text): Address => {
   return Object.freeze({ host, port: Number(port) });
 }, MAX_REMEMBERED);
 
-/** The text {@link formatAddress} makes, as a string that all who ask for it lately share: for what keeps it. */
+/** Like {@link formatAddress}, but interned, for callers that store the string. */
 export function sharedAddressText(address: Address): string {
   return sharedText(formatAddress(address));
 }

@@ -1,19 +1,19 @@
-/** One connection over which texts travel, such as a WebSocket. */
+/** A connection that carries text messages, such as a WebSocket. */
 export interface Link {
-  /** Bytes that have been sent and wait for the other side to read. */
+  /** Outgoing bytes that are still buffered. */
   readonly waitingBytes: number;
-  /** @param text - or its UTF-8, which many links may share. Nothing happens on a closed link */
+  /** Sends a message, unless the link is closed. @param text - a string, or UTF-8 that links may share */
   send(text: string | Uint8Array): void;
-  /** Ends it in order, after what was sent. @param reason - at most 123 bytes */
+  /** Closes gracefully, after any queued messages. @param reason - at most 123 bytes */
   close(code: number, reason: string): void;
-  /** Ends it at once. */
+  /** Closes immediately. */
   drop(): void;
 }
 
-/** Hears a link. */
+/** Callbacks for a link's events. */
 export interface LinkHandlers {
-  /** @param text - null for what is no text */
+  /** @param text - null for a binary message */
   message(text: string | null): void;
-  /** Called once. @param code - with which the other side closed it */
+  /** Called once. @param code - the peer's close code */
   closed(code: number): void;
 }

@@ -7,7 +7,7 @@ import { formatAddress } from './address.ts';
  * failure with the same code and fields.
  */
 
-/** Why a stream ended before both sides had ended it in order. */
+/** Why a stream closed before both sides had ended it cleanly. */
 export type StreamCloseReason = 'destroyed' | 'reset' | 'idle' | 'handler';
 
 const CLOSE_TEXT: Readonly<Record<StreamCloseReason, string>> = {
@@ -17,7 +17,7 @@ const CLOSE_TEXT: Readonly<Record<StreamCloseReason, string>> = {
   handler: 'was dropped because its handler threw',
 };
 
-/** Where a socket was to be bound. */
+/** The endpoint that a socket tried to bind. */
 export interface BindTarget {
   readonly address: string;
   readonly port: number;
@@ -58,8 +58,8 @@ export function dialFailed(to: Address, why: string, cause?: unknown): Transport
 }
 
 /**
- * A machine answers that nobody listens on the port: `ERR_DIAL_FAILED` with `host`, `port` and `reason` `refused`. The
- * process there is dead, has not started, or a firewall says so.
+ * The host refused the connection: `ERR_DIAL_FAILED` with `host`, `port` and `reason` `refused`. The
+ * remote process is not running, or a firewall rejected the connection.
  */
 export function dialRefused(to: Address, cause?: unknown): TransportError {
   return new TransportError('ERR_DIAL_FAILED', `${formatAddress(to)} refuses connections`, {
@@ -70,7 +70,7 @@ export function dialRefused(to: Address, cause?: unknown): TransportError {
   });
 }
 
-/** This process may open no further socket: `ERR_DIAL_FAILED` with `host`, `port` and `reason` `descriptors`. */
+/** The process is out of file descriptors: `ERR_DIAL_FAILED` with `host`, `port` and `reason` `descriptors`. */
 export function noDescriptors(to: Address, cause: unknown): TransportError {
   const { host, port } = to;
   const text = `cannot open a stream to ${formatAddress(to)}: ${NO_DESCRIPTORS}`;
@@ -82,9 +82,9 @@ export function noDescriptors(to: Address, cause: unknown): TransportError {
   });
 }
 
-/** What to do about it. */
+/** Advice for an operator whose process is out of file descriptors. */
 export const NO_DESCRIPTORS =
-  'this process has no file descriptor left; raise its limit (ulimit -n), or look for what it holds open';
+  'this process has no file descriptor left; raise its limit (ulimit -n) or look for a leak';
 
 /** An established stream broke: `ERR_STREAM_CLOSED` with `host`, `port`, `reason`. */
 export function streamClosed(

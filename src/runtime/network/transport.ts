@@ -6,54 +6,54 @@ export interface Address {
   readonly port: number;
 }
 
-/** What one end of a stream hears. All calls come from the loop, never inside a call to the port. */
+/** Callbacks for one end of a stream. They never run synchronously inside a call to the transport. */
 export interface StreamHandlers {
-  /** The connection stands; writes made before are already queued. Dialled streams only. */
+  /** The connection is established. Earlier writes are already queued. Dialled streams only. */
   onOpen?(): void;
-  /** Bytes arrived. The array is the handler's to keep. */
+  /** Bytes arrived. The handler may keep the array. */
   onData(bytes: Uint8Array): void;
   /** The peer will send nothing more; we may still write. */
   onEnd?(): void;
-  /** What was queued has gone to the peer, after {@link StreamConnection.write} said false. */
+  /** The write queue has emptied after {@link StreamConnection.write} returned false. */
   onDrain?(): void;
   /**
-   * Called exactly once, last. `error` is null when both sides ended in order, else
+   * Called exactly once, last. `error` is null if both sides ended cleanly. Otherwise it is
    * `ERR_DIAL_FAILED`, `ERR_STREAM_CLOSED` (its field `reason` says why) or `ERR_STREAM_LIMIT`.
    */
   onClose(error: GossipError | null): void;
 }
 
-/** One open stream, either side. */
+/** Either end of an open stream. */
 export interface StreamConnection {
-  /** The other end as the connection shows it. */
+  /** The peer's address, as seen on this connection. */
   readonly remote: Address;
   /**
-   * Queues bytes, which must not be changed any more. False means that much is waiting: hold further
-   * writes until `onDrain`. After `end`, `destroy` or the close it does nothing and says false.
+   * Queues bytes, which the caller must not modify afterwards. If it returns false, wait for `onDrain`
+   * before writing more. Once the stream is ended, destroyed or closed, it does nothing and returns false.
    */
   write(bytes: Uint8Array): boolean;
-  /** Ends our direction after what is queued; the peer may still send. */
+  /** Closes our direction after the queued bytes. The peer may still send. */
   end(): void;
   /**
-   * From now on neither silence nor the number of bytes that arrive ends it. Left out: its owner opens another one when a
-   * limit has ended it.
+   * Lifts the idle timeout and the size limit. If a transport omits this method, the caller opens a new
+   * stream whenever a limit closes one.
    */
   keepOpen?(): void;
-  /** Drops the connection at once, what is queued included; the peer is reset, `onClose` follows. */
+  /** Resets the connection immediately and discards queued bytes. `onClose` follows. */
   destroy(): void;
 }
 
-/** What a transport delivers. */
+/** Callbacks for incoming traffic. */
 export interface TransportHandlers {
-  /** One datagram. The array is the handler's to keep. */
+  /** A datagram arrived. The handler may keep the array. */
   onPacket(bytes: Uint8Array, from: Address): void;
-  /** A peer opened a stream; the answer hears it. */
+  /** A peer opened a stream. Return the handlers for it. */
   onStream(connection: StreamConnection): StreamHandlers;
 }
 
-/** Bounds of every stream, whatever the peer does. */
+/** Limits that apply to streams, whatever the peer does. */
 export interface StreamLimits {
-  /** Streams a peer opened that may be open at once; more are refused. Default 512. */
+  /** Maximum concurrent inbound streams. Further ones are refused. Default 512. */
   readonly maxInboundStreams: number;
   /** Bytes accepted on one stream. Default 64 MiB + 1 MiB for framing. */
   readonly maxStreamBytes: number;
@@ -69,7 +69,7 @@ export interface InterfaceAddress {
   /** Length of the network prefix in bits. */
   readonly prefixBits: number;
   readonly isInternal: boolean;
-  /** Whether packets to the rest of the world leave through its interface; left out where nobody knows. */
+  /** Whether its interface has a default route. Omitted if unknown. */
   readonly hasDefaultRoute?: boolean;
 }
 
@@ -77,7 +77,7 @@ export interface InterfaceAddress {
 export interface ListenOptions {
   /** IP literal; `0.0.0.0` is every IPv4 address, `::` every IPv4 and IPv6 address. */
   readonly bindAddress: string;
-  /** 0 picks one port that is free for packets and streams alike. */
+  /** 0 picks a port that is free for both packets and streams. */
   readonly bindPort: number;
   readonly limits: StreamLimits;
 }
@@ -85,29 +85,29 @@ export interface ListenOptions {
 /**
  * Datagrams and streams on one port number.
  *
- * Contract, held by the compliance suite for every implementation: callbacks never run inside a call;
- * packets may be lost, doubled and reordered, streams not; after `close` has called back nothing is
- * delivered any more and no handle is left; failures are values, nothing throws.
+ * The compliance suite checks this contract for every implementation. Callbacks never run synchronously.
+ * Packets may be lost, duplicated or reordered, but stream data may not. Once `close` has called back,
+ * nothing is delivered and no handle remains. Failures are passed as values, never thrown.
  */
 export interface Transport {
-  /** Starts to listen, exclusively; calls back with the bound address, or with why not. */
+  /** Binds exclusively and starts listening. Calls back with the bound address or an error. */
   listen(
     options: ListenOptions,
     handlers: TransportHandlers,
     done: (error: GossipError | null, bound: Address) => void,
   ): void;
   /**
-   * Sends one datagram from the bound port. `done` hears a local failure to send; null is no receipt.
+   * Sends one datagram from the bound port. `done` reports local failures; null does not mean delivery.
    * The bytes must not be changed before `done`.
    */
   sendPacket(to: Address, bytes: Uint8Array, done?: (error: GossipError | null) => void): void;
-  /** Opens a stream. A failure to connect arrives at `onClose`. */
+  /** Opens a stream. Connection failures are reported to `onClose`. */
   dial(to: Address, handlers: StreamHandlers): StreamConnection;
-  /** Addresses of this machine's interfaces, in no promised order. */
+  /** Returns this machine's interface addresses, in no particular order. */
   interfaceAddresses(): readonly InterfaceAddress[];
   /**
-   * What happened out of the handlers' sight since the start, by dotted name; a copy. `stats()` of the public
-   * classes shows it with `transport.` in front. May be left out.
+   * Returns a copy of the cumulative counters, by dotted name, for events that handlers do not see.
+   * The public `stats()` methods show them with the prefix `transport.`. Optional.
    */
   counters?(): Readonly<Record<string, number>>;
   /** Stops listening, drops every stream, calls back when all handles are gone. Idempotent. */
@@ -119,8 +119,8 @@ export interface Resolver {
   /** Every address of `host`, canonical, without duplicates; an error when there is none. */
   lookup(host: string, done: (error: GossipError | null, hosts: readonly string[]) => void): void;
   /**
-   * The same for a node with that `dns.timeoutMs`, after which a lookup fails with `ERR_NAME_LOOKUP`. A resolver
-   * without it keeps times of its own.
+   * Returns a resolver for a node's `dns.timeoutMs`, after which lookups fail with `ERR_NAME_LOOKUP`.
+   * A resolver without this method uses its own timeouts.
    */
   within?(timeoutMs: number): Resolver;
 }

@@ -2,14 +2,14 @@ import type { Clock, Timer } from '../time/clock.ts';
 import { GossipError } from '../errors.ts';
 
 /*
- * Node fires timers up to a millisecond early when measured against `performance.now()`, takes no
- * delay above 2^31 - 1 and turns such a delay into 1 ms. So every firing is checked against the due
- * time and armed again for what is left: never early, and any length works.
+ * Node timers can fire up to a millisecond early by `performance.now()`, and a delay above 2^31 - 1
+ * becomes 1 ms. So each firing checks the due time and re-arms for any remainder. Callbacks never run
+ * early, and any delay works.
  */
 
 const MAX_TIMEOUT_MS = 0x7fff_ffff;
 
-/** A timer this late means that the loop was blocked, so more than one burst of input may wait. */
+/** A timer this late means that the event loop was blocked, so several bursts of input may be waiting. */
 const STALL_MS = 100;
 const PENDING_INPUT_TURNS = 2;
 const PENDING_INPUT_TURNS_AFTER_STALL = 4;
@@ -54,8 +54,8 @@ class NodeClock implements Clock {
   }
 
   afterPendingInput(run: () => void): Timer {
-    // One turn may already be past its poll phase; the second has a whole one. A poll phase reads at
-    // most 32 datagrams of a socket, so after a stall two more are waited for.
+    // The first turn may be past its poll phase; the second has a full one. A poll phase reads at most
+    // 32 datagrams per socket, so wait two extra turns after a stall.
     let turns = this.#afterStall ? PENDING_INPUT_TURNS_AFTER_STALL : PENDING_INPUT_TURNS;
     let handle: NodeJS.Immediate;
     const turn = (): void => {

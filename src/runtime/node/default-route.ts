@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs';
 
 /*
- * Which interfaces a default route leads through, as Linux tells it in two tables of text:
+ * Finds the interfaces that have a default route, from two Linux routing tables:
  *
  *   /proc/net/route        name destination gateway flags refcount use metric mask …     numbers in hex
  *   /proc/net/ipv6_route   destination length source length gateway metric refcount use flags name
  */
 
-/** Names of the interfaces with a default route that is up; none on other systems, or where it cannot be read. */
+/** Returns the names of interfaces with an active default route. Empty if the tables are unavailable. */
 export function defaultRouteInterfaces(): ReadonlySet<string> {
   return new Set([
     ...defaultRoutesV4(textOf('/proc/net/route')),
@@ -44,7 +44,7 @@ function textOf(path: string): string {
   try {
     return readFileSync(path, 'utf8');
   } catch {
-    return ''; // not Linux, or not shown in this sandbox
+    return ''; // not Linux, or hidden by a sandbox
   }
 }
 

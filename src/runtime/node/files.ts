@@ -9,17 +9,17 @@ import { fileText } from '../files.ts';
 import { systemCode } from './transport/sockets.ts';
 
 /*
- * Small files, whose rights are looked at each time:
+ * Small files. Permissions are checked on each access:
  *
- *   what holds                    other users may read   other users may write
- *   keys, as we write them        refused                refused
- *   secrets and members, read     told, once a file      refused: anybody could put members there
+ *   file                           readable by others   writable by others
+ *   keys that we write             rejected             rejected
+ *   secrets and members we read    warned about once    rejected: anyone could add members
  *
- * Reading is only told, since Kubernetes mounts secrets as links to files that everybody in the container can read.
- * Windows has no such rights, and there nothing is refused.
+ * A readable file only causes a warning, because Kubernetes mounts secrets as links to world-readable
+ * files. Windows has no such permission bits, so nothing is rejected there.
  */
 
-/** The file system; a write goes to a file beside the target, which then takes its name. */
+/** The real file system. A write goes to a temporary file, which is then renamed over the target. */
 export function nodeFiles(): FileStore {
   return {
     read: (path, done, how) => {
@@ -52,7 +52,7 @@ async function readShared(
     if (systemCode(error) === 'ENOENT') return { text: null };
     throw error;
   }
-  if (stats.size > maxBytes) throw new Error(`${stats.size} bytes are too many`);
+  if (stats.size > maxBytes) throw new Error(`the file is too large (${stats.size} bytes)`);
   if (isOpenFor(stats, WRITE_BY_ALL)) throw new Error('every user can write to it: chmod o-w');
   const file = await open(path);
   try {
@@ -65,7 +65,7 @@ async function readShared(
   }
 }
 
-/** Looks at the very file that it writes to, so that none can take its place in between. */
+/** Checks the open handle, so that the file cannot be swapped between the check and the write. */
 async function appendPrivately(path: string, text: string): Promise<void> {
   const file = await open(path, 'a', PRIVATE);
   try {
@@ -81,7 +81,7 @@ async function appendPrivately(path: string, text: string): Promise<void> {
   }
 }
 
-/** The text is on the disk before the file takes its name, so that a power cut leaves the old file or the new one. */
+/** Syncs before renaming, so that a power failure leaves either the old file or the new one. */
 async function replace(path: string, text: string): Promise<void> {
   const beside = `${path}.new`;
   await unlink(beside).catch(ignore);
@@ -105,7 +105,7 @@ async function writeNew(path: string, text: string): Promise<void> {
   }
 }
 
-/** The names in a folder are on the disk when this is done; not every system can do that. */
+/** Syncs a directory's entries to disk. Not every system supports this. */
 async function keepNames(path: string): Promise<void> {
   const folder = await open(path);
   try {
@@ -143,7 +143,7 @@ function fileError(what: 'read' | 'write', path: string, cause: unknown): Transp
   return new TransportError('ERR_FILE', `cannot ${what} ${path}: ${reason}`, { path, cause });
 }
 
-/** Files that others can read, of which somebody was told. */
+/** World-readable files that we have already warned about. */
 const told = new Set<string>();
 const MAX_FILE_BYTES = 1024 * 1024;
 const PRIVATE = 0o600;

@@ -1,14 +1,14 @@
 import { createHash } from 'node:crypto';
 
-/** A hash that is fed piece by piece. */
+/** An incremental hash. */
 export interface RunningHash {
   /** Adds text, as UTF-8, or bytes. */
   update(piece: string | Uint8Array): void;
-  /** The hash of all that was added so far, in hex; more can be added. */
+  /** Returns the hex digest of the input so far. More input can still be added. */
   digest(): string;
 }
 
-/** SHA-256 over a stream of pieces. */
+/** Creates an incremental SHA-256 hash. */
 export function nodeSha256(): RunningHash {
   const hash = createHash('sha256');
   return {

@@ -4,7 +4,7 @@ import { canonicalHost } from '../network/address.ts';
 import type { InterfaceAddress } from '../network/transport.ts';
 import { defaultRouteInterfaces } from './default-route.ts';
 
-/** Every address of this machine's interfaces that are up; empty where the system will not tell. */
+/** Returns the addresses of all active interfaces, or an empty list if the system denies access. */
 export function interfaceAddresses(): readonly InterfaceAddress[] {
   const found: InterfaceAddress[] = [];
   const defaults = defaultRouteInterfaces();

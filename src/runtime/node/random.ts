@@ -6,8 +6,8 @@ import { SeededRandom } from '../random.ts';
 /**
  * The system's entropy, for keys, nonces, salts and start ids.
  *
- * To ask the system costs some microseconds however few bytes are wanted, a fifth of what a small packet costs. So
- * small wants share one draw; each byte is given once and does not stay here.
+ * Each system request takes a few microseconds, a fifth of the cost of a small packet. So small requests
+ * are served from a pool. Each byte is used once and then erased from the pool.
  */
 export function nodeEntropy(): Entropy {
   const drawn = new Uint8Array(DRAWN_BYTES);
@@ -34,7 +34,7 @@ export function nodeEntropy(): Entropy {
 const DRAWN_BYTES = 1024;
 const MAX_SHARED_BYTES = 64;
 
-/** A generator for choices, seeded from the system's entropy: two processes never choose alike. */
+/** Creates a non-cryptographic generator, seeded from system entropy so that processes differ. */
 export function nodeRandom(): Random {
   const bytes = randomBytes(8);
   const seed = (bytes.readUInt32LE(0) & 0x1f_ffff) * 0x1_0000_0000 + bytes.readUInt32LE(4);

@@ -1,8 +1,8 @@
 import type { Terminal } from '../terminal.ts';
 
 /**
- * The terminal, or the pipes, of this process. It ends without a word once nobody reads its output any more, and with the reason
- * when the output cannot be written.
+ * Returns this process's terminal or pipes. The process exits silently on a broken pipe, and with a
+ * message on any other write error.
  */
 export function nodeTerminal(): Terminal {
   const { stdin, stdout, stderr } = process;
@@ -47,13 +47,13 @@ export function nodeTerminal(): Terminal {
   };
 }
 
-/** Ends this process once what was written has gone, whatever it still waits for. */
+/** Exits after flushing standard output, even if work is still pending. */
 export function endProcess(exitCode: number): void {
   process.stdout.write('', () => {
     process.exit(exitCode);
   });
 }
 
-/** Exit code when the output is lost, as for a wrong option. */
+/** Exit code for a write error; the same as for an invalid option. */
 const UNWRITTEN = 2;
 const MAX_INPUT_BYTES = 1024 * 1024;

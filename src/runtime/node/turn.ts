@@ -1,13 +1,12 @@
 /**
- * Runs a step again and again, each in a turn of its own: every promise callback that is due, however long
- * the chain, has run when the next step begins.
+ * Runs a step repeatedly. All pending promise callbacks run between steps, however long their chains.
  *
- * The simulator lets the code under test run out this way before it moves virtual time.
+ * The simulator uses this to let the code under test settle before advancing virtual time.
  *
- * @remarks Steps are queued {@link STEPS_AHEAD} at a time: Node runs what promises have due between any two
- * immediates, and a whole round of its loop for each step took a third of the time of a quiet simulated ring.
- * @param step - one step; returns whether there is another one
- * @returns when a step has returned false; rejects with what a step throws
+ * @remarks Steps are queued {@link STEPS_AHEAD} at a time. Node drains microtasks between immediates, and
+ * a full event loop turn per step would take a third of the run time of an idle simulated cluster.
+ * @param step - returns whether to continue
+ * @returns a promise that resolves when a step returns false, and rejects if one throws
  */
 export async function nodeTurns(step: () => boolean): Promise<void> {
   return new Promise((resolve, reject) => {

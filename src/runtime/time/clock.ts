@@ -1,6 +1,6 @@
-/** A pending call that was handed to a {@link Clock}. */
+/** A callback scheduled on a {@link Clock}. */
 export interface Timer {
-  /** Forgets the call if it has not run yet; harmless afterwards. */
+  /** Cancels the callback. Does nothing if it has already run. */
   cancel(): void;
 }
 
@@ -11,17 +11,17 @@ export interface Timer {
  * simulator replaces it with virtual time.
  */
 export interface Clock {
-  /** Milliseconds since an arbitrary origin; never goes back; may be fractional. */
+  /** Monotonic milliseconds since an arbitrary origin. May be fractional. */
   now(): number;
 
   /**
-   * Milliseconds since 1970 (UTC), as the machine's calendar says. It may be wrong and may jump, so nobody measures a
-   * duration with it. It tells a restarted cluster from what was recorded before. A clock that knows no date leaves it out.
+   * Wall-clock milliseconds since 1970 (UTC). It may be wrong or jump, so never measure durations with it.
+   * It lets a restarted cluster recognise traffic recorded earlier. Clocks without a date omit it.
    */
   wallTime?(): number;
 
   /**
-   * Runs `run` once, `delayMs` or more from now, never inside this call.
+   * Runs `run` once, after at least `delayMs`, and never synchronously.
    *
    * @param delayMs - milliseconds; below 0 counts as 0
    * @throws GossipError with `ERR_ARGUMENT_INVALID` when the delay is not finite
@@ -31,17 +31,17 @@ export interface Clock {
   /**
    * Runs `run` once, after the input that is already waiting at the transport has been delivered.
    *
-   * Two uses: a timer that would blame a peer re-checks its condition this way, because after a
-   * stall Node runs due timers before datagrams that arrived in time; and long work is cut in
-   * slices with it, so that probes are answered in between.
+   * It has two uses. A timer uses it to recheck before blaming a peer, because after a stall Node runs due
+   * timers before delivering datagrams that arrived in time. Long tasks use it to yield between slices,
+   * so that probes are still answered.
    */
   afterPendingInput(run: () => void): Timer;
 
   /**
-   * For a clock that knows by itself when the process stood still: a simulated one. The layers above then need no
-   * timer that looks for stalls by running late, and rest while there is nothing to do. Others leave it out.
+   * Only for clocks that know when the process stalled, such as a simulated clock. The upper layers then
+   * need no timer to detect stalls, and can sleep while idle.
    *
-   * @param hear - called after each stall, before what is due by then: when it began and when it ended
+   * @param hear - called with the start and end of each stall, before any callbacks that are due
    */
   onStall?(hear: (beganAt: number, endedAt: number) => void): void;
 }

@@ -2,7 +2,7 @@ import type { Clock } from './clock.ts';
 import { addAbortListener, removeAbortListener } from './waiters.ts';
 
 /**
- * Waits for so many milliseconds; no timer and no listener is left when the signal ends it.
+ * Waits for `ms` milliseconds. Aborting leaves no timer or listener behind.
  *
  * @throws the signal's reason
  */

@@ -2,27 +2,27 @@ import type { Clock, Timer } from './clock.ts';
 import type { Random } from '../random.ts';
 import { randomFraction } from '../random.ts';
 
-/** What a {@link Ticker} runs, and how often. */
+/** A {@link Ticker}'s task and interval. */
 export interface TickerOptions {
-  /** Milliseconds between two ticks; asked before each, so that it may scale with the ring. */
+  /** Milliseconds between ticks. Called before each tick, so it can scale with the cluster. */
   readonly intervalMs: () => number;
-  /** One tick. Runs to its end before the next is due to be scheduled. */
+  /** Runs one tick. Ticks never overlap. */
   readonly onTick: () => void;
   /**
-   * Whether a tick would find nothing to do; asked before each. While it would not, the ticker rests and costs
-   * nothing, until {@link Ticker.wake}. Left out: it never rests.
+   * Called before each tick. If it returns true, the ticker sleeps at no cost until {@link Ticker.wake}.
+   * If omitted, the ticker never sleeps.
    */
   readonly isIdle?: () => boolean;
 }
 
 /**
- * A periodic task with a phase of its own.
+ * A periodic task with a random phase.
  *
  * The first tick comes after a uniform random part of the interval, so that nodes started together
  * do not act together. After a stall the missed ticks collapse into one.
  *
- * One that may rest keeps its phase: it wakes to the tick that would have come next. So resting changes nothing but
- * what ticking costs, which counts where a thousand members tick in one process.
+ * A sleeping ticker keeps its phase and resumes at the tick that would have come next. So sleeping only
+ * saves CPU time, which matters when a thousand members run in one process.
  */
 export class Ticker {
   readonly #clock: Clock;
@@ -38,21 +38,21 @@ export class Ticker {
     this.#options = options;
   }
 
-  /** Begins to tick; harmless when it already does. */
+  /** Starts ticking. Does nothing if already started. */
   start(): void {
     if (this.#timer !== null || this.#isResting) return;
     this.#dueAt = this.#clock.now() + randomFraction(this.#random) * this.#options.intervalMs();
     this.#arm();
   }
 
-  /** Ends ticking; may be started again, with a new phase. */
+  /** Stops ticking. Restarting picks a new phase. */
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
     this.#isResting = false;
   }
 
-  /** There is something to do again; harmless when it does not rest, or does not tick at all. */
+  /** Resumes a sleeping ticker. Does nothing if it is running or stopped. */
   wake(): void {
     if (!this.#isResting) return;
     this.#isResting = false;

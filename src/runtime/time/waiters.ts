@@ -2,16 +2,16 @@ import type { Clock, Timer } from './clock.ts';
 import type { GossipError } from '../errors.ts';
 import { StateError, TimeoutError } from '../errors.ts';
 
-/** How long a caller is ready to wait. */
+/** Limits on how long a call waits. */
 export interface WaitOptions {
   /** Ends the wait; the promise rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Milliseconds until the promise rejects with `ERR_TIMEOUT`. Default: as the method says. */
+  /** Milliseconds until the promise rejects with `ERR_TIMEOUT`. The default depends on the method. */
   readonly timeoutMs?: number | undefined;
 }
 
 /**
- * Refuses a wait that cannot be kept, before anything has begun.
+ * Validates wait options before any work starts.
  *
  * @throws StateError with `ERR_ARGUMENT_INVALID`
  */
@@ -30,9 +30,9 @@ export function checkWait(wait: unknown): void {
 }
 
 /**
- * Refuses options with a field that nobody reads: a misspelt name would otherwise mean its default.
+ * Rejects unknown options, so that a misspelt name does not silently fall back to the default.
  *
- * @param what - whose options they are, for the message
+ * @param what - the name of the call, for the error message
  * @throws StateError with `ERR_ARGUMENT_INVALID`
  */
 export function checkFields(what: string, options: object, known: readonly string[]): void {
@@ -54,10 +54,10 @@ interface HeardSignal {
   readonly onAbort: () => void;
 }
 
-/** Users end many things by one signal, and Node warns of a leak when it has more than ten listeners. So it gets one. */
+/** One real listener per signal, because users share signals and Node warns above ten listeners. */
 const heardSignals = new WeakMap<AbortSignal, HeardSignal>();
 
-/** Runs the listener when the signal aborts; for a signal that has not aborted yet. */
+/** Runs the listener when the signal aborts. The signal must not be aborted yet. */
 export function addAbortListener(signal: AbortSignal | undefined, listener: () => void): void {
   if (signal === undefined) return;
   const heard = heardSignals.get(signal);
@@ -73,7 +73,7 @@ export function addAbortListener(signal: AbortSignal | undefined, listener: () =
   signal.addEventListener('abort', onAbort, { once: true });
 }
 
-/** Takes a listener back; the last one leaves nothing at the signal. */
+/** Removes a listener. Removing the last one detaches from the signal. */
 export function removeAbortListener(signal: AbortSignal | undefined, listener: () => void): void {
   const heard = signal === undefined ? undefined : heardSignals.get(signal);
   if (signal === undefined || heard === undefined) return;
@@ -83,20 +83,20 @@ export function removeAbortListener(signal: AbortSignal | undefined, listener: (
   signal.removeEventListener('abort', heard.onAbort);
 }
 
-/** One promise that somebody waits on. */
+/** A promise with the functions that settle it. */
 export interface Waiter<T> {
   readonly promise: Promise<T>;
-  /** Whether it is still open. */
+  /** Whether the promise is still pending. */
   readonly isOpen: boolean;
   resolve(value: T): void;
   reject(error: unknown): void;
 }
 
 /**
- * The promises an instance has handed out.
+ * Tracks an instance's pending promises.
  *
- * Each ends by its own result, by the caller's signal, by its time limit or by {@link Waiters.failAll};
- * whichever comes first, no listener and no timer is left behind.
+ * Each settles on its result, the caller's signal, its timeout or {@link Waiters.failAll}, whichever
+ * comes first, and leaves no listener or timer behind.
  */
 export class Waiters {
   readonly #clock: Clock;
@@ -108,10 +108,10 @@ export class Waiters {
   }
 
   /**
-   * Makes a promise.
+   * Creates a tracked promise.
    *
-   * @param what - for the time-out's message: what did not happen
-   * @param onEnd - called once when it ends for whatever reason
+   * @param what - the awaited event, for the timeout message
+   * @param onEnd - called once when the promise settles, for any reason
    */
   create<T>(what: string, options: WaitOptions = {}, onEnd?: () => void): Waiter<T> {
     checkWait(options);
@@ -158,12 +158,12 @@ export class Waiters {
     return waiter;
   }
 
-  /** Rejects every open promise. */
+  /** Rejects every pending promise. */
   failAll(error: GossipError): void {
     for (const waiter of [...this.#open]) waiter.reject(error);
   }
 
-  /** Rejects every open promise, and ends nothing else: the process they belong to is dead, and nobody acts in it. */
+  /** Like `failAll`, but skips the `onEnd` callbacks, because a dead process must not run any code. */
   abandonAll(error: GossipError): void {
     this.#isAbandoned = true;
     this.failAll(error);

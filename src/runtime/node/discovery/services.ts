@@ -8,10 +8,10 @@ import { systemCode } from '../transport/sockets.ts';
 /**
  * Asks DNS for the SRV records of a name: the host names and ports of a service.
  *
- * @param servers - IP addresses of name servers, with `:port` if wanted; left out: those of the system
- * @returns an empty list for a name that has none; it may get some later
- * @throws TransportError with `ERR_NAME_LOOKUP`, also when the signal ends it
- * @throws TypeError when a server is no address; nothing was asked
+ * @param servers - name server IP addresses with an optional `:port`; defaults to the system's
+ * @returns an empty list if the name has no records, because it may get some later
+ * @throws TransportError with `ERR_NAME_LOOKUP`, also when the signal aborts
+ * @throws TypeError before any query if a server is not an IP address
  */
 export async function nodeServices(
   name: string,
@@ -30,13 +30,13 @@ export async function nodeServices(
   } catch (cause) {
     const code = systemCode(cause) ?? '';
     if (NOBODY.includes(code)) return [];
-    const text = `no answer about the service ${JSON.stringify(name)}: ${code}`;
+    const text = `cannot look up the service ${JSON.stringify(name)}: ${code}`;
     throw new TransportError('ERR_NAME_LOOKUP', text, { host: name, cause });
   } finally {
     removeAbortListener(signal, cancel);
   }
 }
 
-/** The name is unknown, or known without such records. */
+/** The name does not exist, or has no SRV records. */
 const NOBODY = ['ENOTFOUND', 'ENODATA'];
 const TRY_MS = 2_000;

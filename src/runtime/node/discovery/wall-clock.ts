@@ -1,9 +1,9 @@
-/** Milliseconds since 1970 by the wall clock: for people to read, never for measuring. */
+/** Wall-clock milliseconds since 1970. For display only, never for measuring durations. */
 export function nodeToday(): number {
   return Date.now();
 }
 
-/** The date of such a number; null for one that is out of range. */
+/** Converts milliseconds since 1970 to a Date, or null if they are out of range. */
 export function nodeDate(ms: number): Date | null {
   const date = new Date(ms);
   return Number.isNaN(date.getTime()) ? null : date;

@@ -4,26 +4,26 @@ import { connect } from 'node:http2';
 import { createSecureContext } from 'node:tls';
 
 /*
- * gRPC as a client of one server: each exchange is one HTTP/2 stream of a shared connection. It carries messages as
- * `0, length in 4 bytes, bytes` and ends with a status in its trailers.
+ * A gRPC client for one server. Each call is an HTTP/2 stream on a shared connection. It carries
+ * messages as `0, 4-byte length, bytes` and ends with a status in its trailers.
  *
- * A frozen server keeps its connection open. While streams are open it is pinged, and one that does not answer is
- * dropped. The connection holds the process only as long as an exchange is under way.
+ * A frozen server keeps its connection open, so we ping while streams are open and disconnect if it does
+ * not answer. The connection keeps the process alive only while a call is in progress.
  */
 
-/** TLS as the server wants it, each in PEM. */
+/** TLS credentials, all in PEM format. */
 export interface TlsOptions {
-  /** The authority that signed the server's certificate; default those that Node trusts. */
+  /** The CA that signed the server's certificate. Defaults to the CAs that Node trusts. */
   readonly ca?: string | undefined;
   /** The client's own certificate and its key. */
   readonly cert?: string | undefined;
   readonly key?: string | undefined;
 }
 
-/** Why a connection with these options could never be made; null when it could. */
+/** Returns the reason why these options are unusable, or null if they are valid. */
 export function tlsProblem({ ca, cert, key }: TlsOptions): string | null {
   try {
-    // A text without a certificate in it would be taken for no authority at all.
+    // Node would silently treat text without a certificate as an empty CA list.
     if (ca !== undefined) new X509Certificate(ca);
     createSecureContext({ ca, cert, key });
     return null;
@@ -32,20 +32,20 @@ export function tlsProblem({ ca, cert, key }: TlsOptions): string | null {
   }
 }
 
-/** What one exchange sends. */
+/** The request of one call. */
 export interface GrpcRequest {
   readonly path: string;
   readonly metadata: Readonly<Record<string, string>>;
   readonly message: Uint8Array;
-  /** Whether our side stays open: some calls end with it. */
+  /** Keep our side open, because closing it ends some calls. */
   readonly staysOpen: boolean;
   readonly signal: AbortSignal;
 }
 
-/** How an exchange ended that did not end well. */
+/** A failed gRPC call. */
 export class GrpcError extends Error {
   override readonly name = 'GrpcError';
-  /** The gRPC status; null when the server gave none: the connection failed, or it is no gRPC server. */
+  /** The gRPC status, or null if there is none because the connection failed or the server is not gRPC. */
   readonly status: number | null;
   /** Whether the server may have acted on the request. */
   readonly isSent: boolean;
@@ -60,14 +60,14 @@ export class GrpcError extends Error {
   }
 }
 
-/** A connection to one server, made when it is needed and made anew when it was lost. */
+/** A connection to one server. It connects and reconnects on demand. */
 export class GrpcChannel {
   readonly #origin: string;
   readonly #tls: TlsOptions;
   #session: ClientHttp2Session | null = null;
   #openCount = 0;
   #isClosing = false;
-  /** Whether the server has shown that it knows HTTP/2. */
+  /** Whether the server has ever responded in HTTP/2. */
   #hasSpoken = false;
 
   /** @param origin - `http://host:port` or `https://host:port` */
@@ -76,7 +76,7 @@ export class GrpcChannel {
     this.#tls = tls;
   }
 
-  /** Sends one message and yields what comes back. @throws GrpcError; the signal's reason */
+  /** Sends one message and yields the responses. @throws GrpcError, or the signal's reason */
   async *exchange(request: GrpcRequest): AsyncGenerator<Uint8Array, void, undefined> {
     const { signal } = request;
     signal.throwIfAborted();
@@ -112,7 +112,7 @@ export class GrpcChannel {
     }
   }
 
-  /** Whether the server answers a ping at once. */
+  /** Whether the server answers a ping promptly. */
   async isThere(): Promise<boolean> {
     const session = this.#session;
     if (session === null || session.connecting || session.destroyed) return false;
@@ -125,13 +125,13 @@ export class GrpcChannel {
     });
   }
 
-  /** Ends the connection once no exchange is under way. */
+  /** Closes the connection once no call is in progress. */
   close(): void {
     this.#isClosing = true;
     if (this.#openCount === 0) this.drop();
   }
 
-  /** Drops the connection; the next exchange makes another. */
+  /** Drops the connection. The next call reconnects. */
   drop(): void {
     this.#session?.destroy();
     this.#session = null;
@@ -170,7 +170,7 @@ export class GrpcChannel {
   }
 }
 
-/** @throws GrpcError when the connection has ended in this very moment */
+/** @throws GrpcError if the connection has just closed */
 function begin(session: ClientHttp2Session, request: GrpcRequest): ClientHttp2Stream {
   const type = 'application/grpc';
   const head = { ':method': 'POST', ':path': request.path, 'content-type': type, te: 'trailers' };
@@ -181,7 +181,7 @@ function begin(session: ClientHttp2Session, request: GrpcRequest): ClientHttp2St
   }
 }
 
-/** Waits for the connection. @throws GrpcError of a request that was not sent */
+/** Waits for the connection. @throws GrpcError with `isSent` false */
 function connected(session: ClientHttp2Session, signal: AbortSignal): Promise<void> {
   if (!session.connecting) return Promise.resolve();
   return new Promise((resolve, reject) => {
@@ -207,7 +207,7 @@ function connected(session: ClientHttp2Session, signal: AbortSignal): Promise<vo
   });
 }
 
-/** What the headers and trailers of a stream say of how it went. */
+/** Derives a call's result from its headers and trailers. */
 class Outcome {
   readonly #hasSpoken: () => boolean;
   #headers: IncomingHttpHeaders = {};
@@ -224,12 +224,12 @@ class Outcome {
     });
   }
 
-  /** @throws GrpcError when what comes is no gRPC, so that it is not read as such */
+  /** @throws GrpcError if the response is not gRPC, to prevent parsing it */
   checkType(): void {
     if (!this.#isGrpc) throw this.failure(undefined);
   }
 
-  /** @throws GrpcError unless the server said that all went well */
+  /** @throws GrpcError unless the status is OK */
   check(): void {
     if (this.#headers['grpc-status'] !== '0') throw this.failure(this.#error);
   }
@@ -262,7 +262,7 @@ function framed(message: Uint8Array): Buffer {
   return frame;
 }
 
-/** Cuts a stream into messages. @throws GrpcError for one above the limit */
+/** Splits a stream into messages. @throws GrpcError for an oversized message */
 async function* messages(
   stream: AsyncIterable<Buffer>,
   outcome: Outcome,
@@ -291,7 +291,7 @@ async function* messages(
   }
 }
 
-/** gRPC writes its messages as parts of URLs are written. */
+/** gRPC percent-encodes its status messages. */
 function plainText(message: string | string[] | undefined): string {
   const text = typeof message === 'string' ? message : '';
   try {
@@ -302,7 +302,7 @@ function plainText(message: string | string[] | undefined): string {
 }
 
 const FRAME_HEADER_BYTES = 5;
-/** Of one answer; etcd takes at most 1.5 MiB in one request. */
+/** Limit per response message. etcd accepts at most 1.5 MiB per request. */
 const MAX_ANSWER_BYTES = 16 * 1024 * 1024;
 /** etcd ends connections that ping more often than every 5 s. */
 const PING_INTERVAL_MS = 10_000;

@@ -1,5 +1,5 @@
 /*
- * A door of its own, so that HTTP/2 is loaded only by what talks to a store.
+ * A separate entry point, so that only store clients load HTTP/2.
  */
 
 export type { GrpcRequest, TlsOptions } from './grpc.ts';

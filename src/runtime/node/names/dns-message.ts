@@ -2,40 +2,38 @@ import { hostFromBytes } from '../../network/address.ts';
 import { CodecError } from '../../errors.ts';
 
 /*
- * The two DNS messages that a name lookup needs (RFC 1035 section 4): a question, and an answer of which
- * nothing but addresses is wanted.
+ * Encodes DNS queries and extracts the addresses from responses (RFC 1035 section 4).
  *
  *   header: id, flags, 4 counts    question: name type class    record: name type class ttl length data
  *
- * A name server is no peer of ours, but what it sends is input from the network all the same. So names
- * are stepped over and their compression pointers never followed, since no name matters here: work is
- * linear in the message, of 64 KiB at most, and whatever the bytes, the outcome is a list of addresses
- * or a typed error. (A decoder that follows pointers can be kept busy for seconds by chains of them.)
+ * A response is untrusted network input. We do not need its names, so we skip them without following
+ * compression pointers, chains of which can keep a decoder busy for seconds. Work is linear in the message
+ * size (at most 64 KiB), and any input yields either a list of addresses or a typed error.
  */
 
-/** Kinds of addresses, each asked for by itself: many servers refuse to answer ANY (RFC 8482). */
+/** Address record types. Each is queried separately, because many servers refuse ANY (RFC 8482). */
 export type AddressRecord = 'A' | 'AAAA';
 
-/** What one answer says. */
+/** A decoded response. */
 export interface DnsAnswer {
-  /** Number of the question. */
+  /** The id of the query. */
   readonly id: number;
-  /** The server's word on the question; 0 is success, 3 says that there is no such name. */
+  /** The RCODE: 0 for success, 3 if the name does not exist. */
   readonly responseCode: number;
-  /** Every address among the answers, canonical; other records, CNAMEs above all, are passed over. */
+  /** The addresses in the answer section, in canonical form. CNAMEs and other records are skipped. */
   readonly hosts: readonly string[];
 }
 
-/** Whether DNS can carry the name as it is; others are the system's to make sense of. */
+/** Whether the name is valid in DNS as it is. Other names are left to the system resolver. */
 export function isDnsName(host: string): boolean {
   const name = host.endsWith('.') ? host.slice(0, -1) : host;
   return name.length <= MAX_NAME_LENGTH && name.split('.').every((label) => LABEL.test(label));
 }
 
 /**
- * One question.
+ * Encodes a query.
  *
- * @param question - `id` is uint16, `host` a name that {@link isDnsName}, taken as fully qualified
+ * @param question - `id` is a uint16; `host` must pass {@link isDnsName} and is treated as fully qualified
  */
 export function encodeQuestion(question: {
   readonly id: number;
@@ -50,9 +48,9 @@ export function encodeQuestion(question: {
 }
 
 /**
- * Reads one answer.
+ * Decodes a response.
  *
- * @throws CodecError with `ERR_CODEC_TRUNCATED` or `ERR_CODEC_MALFORMED` for bytes that are no answer
+ * @throws CodecError with `ERR_CODEC_TRUNCATED` or `ERR_CODEC_MALFORMED` for invalid input
  */
 export function decodeAnswer(message: Uint8Array): DnsAnswer {
   const reader = new Reader(message);
@@ -60,8 +58,8 @@ export function decodeAnswer(message: Uint8Array): DnsAnswer {
   const flags = reader.uint16();
   const questionCount = reader.uint16();
   const answerCount = reader.uint16();
-  reader.skip(4); // the counts of the two sections behind the answers, which are not read
-  if ((flags & RESPONSE_FLAG) === 0) throw malformed('a question');
+  reader.skip(4); // counts of the authority and additional sections, which we ignore
+  if ((flags & RESPONSE_FLAG) === 0) throw malformed('it is a query');
   for (let i = 0; i < questionCount; i += 1) {
     reader.skipName();
     reader.skip(4);
@@ -74,7 +72,7 @@ export function decodeAnswer(message: Uint8Array): DnsAnswer {
   return { id, responseCode: flags & RESPONSE_CODE_MASK, hosts };
 }
 
-/** The address in a record; null when it is a record of another kind. */
+/** Returns a record's address, or null if it is not an address record. */
 function readAddress(reader: Reader): string | null {
   reader.skipName();
   const type = reader.uint16();
@@ -84,7 +82,7 @@ function readAddress(reader: Reader): string | null {
   if (recordClass !== CLASS_INTERNET) return null;
   if (type !== RECORD_TYPE.A && type !== RECORD_TYPE.AAAA) return null;
   if (data.length !== (type === RECORD_TYPE.A ? 4 : 16))
-    throw malformed('an address of odd length');
+    throw malformed('an address has the wrong length');
   return hostFromBytes(data);
 }
 
@@ -100,7 +98,7 @@ class Reader {
     const start = this.#at;
     this.#at += length;
     if (this.#at <= this.#message.length) return this.#message.subarray(start, this.#at);
-    throw new CodecError('ERR_CODEC_TRUNCATED', 'the answer of a name server is cut');
+    throw new CodecError('ERR_CODEC_TRUNCATED', 'the DNS response is truncated');
   }
 
   skip(length: number): void {
@@ -115,28 +113,28 @@ class Reader {
     return this.uint8() * 256 + this.uint8();
   }
 
-  /** Steps over labels to the end of a name, or to the pointer that stands for the rest of it. */
+  /** Skips labels up to the end of the name or a compression pointer. */
   skipName(): void {
     for (let length = this.uint8(); length !== 0; length = this.uint8()) {
       if (length >= POINTER_MARK) return this.skip(1);
-      if (length > MAX_LABEL_LENGTH) throw malformed('a label of a kind that no name has');
+      if (length > MAX_LABEL_LENGTH) throw malformed('unknown label type');
       this.skip(length);
     }
   }
 }
 
 function malformed(what: string): CodecError {
-  return new CodecError('ERR_CODEC_MALFORMED', `not an answer of a name server: ${what}`);
+  return new CodecError('ERR_CODEC_MALFORMED', `invalid DNS response: ${what}`);
 }
 
 const RECORD_TYPE = { A: 1, AAAA: 28 } as const;
 const CLASS_INTERNET = 1;
 const RESPONSE_FLAG = 0x8000;
-/** In the first of the two bytes of flags. */
+/** A bit in the first flags byte. */
 const RECURSION_DESIRED = 0x01;
 const RESPONSE_CODE_MASK = 0xf;
 const POINTER_MARK = 0xc0;
 const MAX_LABEL_LENGTH = 63;
 const MAX_NAME_LENGTH = 253;
-/** Visible ASCII without the dot; the system knows what to do with other text. */
+/** Visible ASCII except the dot. The system resolver handles other names. */
 const LABEL = /^[\x21-\x2d\x2f-\x7e]{1,63}$/;

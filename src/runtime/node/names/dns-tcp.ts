@@ -8,33 +8,32 @@ import type { AddressRecord } from './dns-message.ts';
 import { decodeAnswer, encodeQuestion } from './dns-message.ts';
 
 /*
- * One question to one name server over one TCP connection:
+ * Sends one DNS query over its own TCP connection:
  *
  *   len16 question  ->
  *                   <-  len16 answer
  *
- * Over UDP an answer can be cut to one packet, and a name that stands for all members of a cluster would
- * show some of them only. Each kind of address is asked for over a connection of its own: some servers close
- * after one question, and an error for one kind says nothing about the other (RFC 7766 section 6.2.1).
+ * A UDP response may be truncated to one packet, so a name that lists a whole cluster would show only
+ * some members. Each record type gets its own connection, because some servers close after one query, and
+ * an error for one type says nothing about the other (RFC 7766 section 6.2.1).
  *
- * Invariant: `done` runs once, the socket is gone by then, and at most one unread message of 64 KiB is held.
+ * Invariant: `done` runs once, after the socket is destroyed. At most one 64 KiB message is buffered.
  */
 
-/** A question, and the server to ask. */
+/** A query and the server to send it to. */
 export interface TcpQuestion {
   readonly server: Address;
-  /** A name that DNS can carry; taken as fully qualified. */
+  /** A valid DNS name, treated as fully qualified. */
   readonly host: string;
   readonly record: AddressRecord;
-  /** Milliseconds for all of it, the connection included. */
+  /** Total timeout in milliseconds, including connecting. */
   readonly timeoutMs: number;
 }
 
 /**
- * Asks for the addresses of one kind.
+ * Queries one address record type.
  *
- * @param done - gets every address in the answer, none when the server knows none or refuses; or why there is
- * no answer
+ * @param done - receives an error or the addresses, which are empty if the server has none or refuses
  */
 export function askOverTcp(
   { server, host, record, timeoutMs }: TcpQuestion,
@@ -52,7 +51,7 @@ export function askOverTcp(
     done(error, hosts);
   };
   const breakOff = (cause?: unknown): void => {
-    const text = `the name server ${server.host} broke off`;
+    const text = `the connection to the name server ${server.host} failed`;
     finish(new TransportError('ERR_NAME_LOOKUP', text, { server: server.host, cause }), []);
   };
   const timer = setTimeout(() => {
@@ -76,10 +75,10 @@ export function askOverTcp(
   socket.write(Uint8Array.of(question.length >> 8, question.length & 0xff, ...question));
 }
 
-/** @throws CodecError for what is no answer to our question */
+/** @throws CodecError unless the message is a response to our query */
 function addressesIn(message: Uint8Array, expectedId: number): readonly string[] {
   const { id, responseCode, hosts } = decodeAnswer(message);
-  if (id !== expectedId) throw new CodecError('ERR_CODEC_MALFORMED', 'not our question');
+  if (id !== expectedId) throw new CodecError('ERR_CODEC_MALFORMED', 'wrong DNS response id');
   return responseCode === 0 ? hosts : [];
 }
 

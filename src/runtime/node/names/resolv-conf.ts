@@ -4,11 +4,11 @@ import type { Address } from '../../network/transport.ts';
 /**
  * The first name server of a resolv.conf.
  *
- * Only the first one is taken: the lookup falls back to the system's resolver, which tries them all.
+ * One server is enough, because the lookup also uses the system resolver, which tries them all.
  *
  * @param text - the file's content
- * @returns its address, port 53 unless one is attached (`10.0.0.2:5353`, `[::1]:5353`); a scope
- * (`fe80::1%eth0`) stays at the host; null when there is no usable server
+ * @returns its address, or null if there is no usable server. The port is 53 unless specified
+ * (`10.0.0.2:5353`, `[::1]:5353`), and the host keeps its scope (`fe80::1%eth0`).
  */
 export function firstNameServer(text: string): Address | null {
   const server = /^[ \t]*nameserver[ \t]+(\S+)/m.exec(text)?.[1];

@@ -13,14 +13,14 @@ import type { SystemLookup } from './system-lookup.ts';
 import { askSystem, systemLookup } from './system-lookup.ts';
 
 /*
- * Names as every program on the machine sees them, and whole.
+ * Resolves names like any other program on the machine, but completes truncated answers.
  *
- * The system's answer decides. But it can be cut: over UDP to one packet, by musl to 48 addresses, by Consul to three. So
- * a kind with three addresses or more is asked for again over TCP, and the longer answer counts if it holds all that
- * the system found. Otherwise it speaks of something else, such as a name that `/etc/hosts` gives another meaning.
+ * The system's answer takes priority, but it may be truncated: by UDP to one packet, by musl to 48 addresses,
+ * by Consul to three. So a record type with three or more addresses is queried again over TCP. We use the TCP
+ * answer only if it includes all the system's addresses, because `/etc/hosts`, for example, may override the name.
  *
- * The name server is also asked when the system is silent: then a server swallows questions for one kind of address, and the
- * other kind can be had. And one that only the options name is asked for what the system does not know.
+ * We also query over TCP when the system times out, because a server that drops queries for one record type may
+ * answer the other. A server from a custom `dnsConfigPath` is also queried for names the system cannot resolve.
  */
 
 /** How {@link nodeResolver} looks names up. */
@@ -32,25 +32,25 @@ export interface NodeResolverOptions {
    */
   readonly timeoutMs?: number;
   /**
-   * The resolv.conf whose first name server is asked over TCP; false asks the system only.
+   * The resolv.conf whose first name server is queried over TCP, or false to use only the system resolver.
    *
    * @defaultValue '/etc/resolv.conf'
    */
   readonly dnsConfigPath?: string | false;
   /**
-   * Milliseconds for the questions over TCP, within `timeoutMs`.
+   * Milliseconds for the TCP queries, which count towards `timeoutMs`.
    *
    * @defaultValue 2000
    */
   readonly dnsTimeoutMs?: number;
   /**
-   * Told of questions over TCP that failed.
+   * Logs failed TCP queries.
    *
    * @defaultValue silent
    */
   readonly logger?: Logger;
   /**
-   * Asks the system.
+   * The system resolver.
    *
    * @defaultValue `getaddrinfo`
    */
@@ -58,10 +58,10 @@ export interface NodeResolverOptions {
 }
 
 /**
- * Looks names up; see the head of the file.
+ * Creates a resolver that uses the system resolver and completes truncated answers over TCP.
  *
- * IP literals are answered without asking. A lookup that takes longer than `timeoutMs` fails with
- * `ERR_NAME_LOOKUP`; the system cannot be stopped, and its late answer is ignored.
+ * IP literals need no query. A lookup that exceeds `timeoutMs` fails with `ERR_NAME_LOOKUP`. The system
+ * lookup cannot be cancelled, so its late answer is ignored.
  */
 export function nodeResolver(options: NodeResolverOptions = {}): Resolver {
   const { timeoutMs = 5_000, dnsTimeoutMs = 2_000, logger = silentLogger } = options;
@@ -76,7 +76,7 @@ export function nodeResolver(options: NodeResolverOptions = {}): Resolver {
         return;
       }
       if (host === '') {
-        // The system would give the local host.
+        // The system would resolve an empty name to the local host.
         process.nextTick(done, lookupFailed(host, new Error('the name is empty')), []);
         return;
       }
@@ -103,14 +103,14 @@ export function nodeResolver(options: NodeResolverOptions = {}): Resolver {
 interface Completion {
   readonly host: string;
   readonly records: readonly AddressRecord[];
-  /** What the system knows. */
+  /** Addresses from the system resolver. */
   readonly found: readonly string[];
   readonly dnsConfigPath: string;
   readonly timeoutMs: number;
   readonly logger: Logger;
 }
 
-/** @param done - gets what was found, and what the name server adds to it */
+/** @param done - receives the system's addresses plus any that the name server adds */
 function complete(o: Completion, done: (hosts: readonly string[]) => void): void {
   const { host, records, found, dnsConfigPath, timeoutMs, logger } = o;
   readFile(dnsConfigPath, 'utf8', (readError, text) => {
@@ -151,5 +151,5 @@ function lookupFailed(host: string, cause: unknown): TransportError {
 
 const SYSTEM_CONFIG_PATH = '/etc/resolv.conf';
 const RECORDS = ['A', 'AAAA'] as const;
-/** Fewer addresses of one kind were not cut. */
+/** An answer with fewer addresses of one type is assumed to be complete. */
 const LEAST_CUT_ADDRESSES = 3;

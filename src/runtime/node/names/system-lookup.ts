@@ -2,12 +2,11 @@ import { lookup } from 'node:dns';
 
 import { TimeoutError } from '../../errors.ts';
 
-/** Kinds of addresses to ask for: both together, or one alone. */
+/** The address family to look up; 0 means both. */
 export type Family = 0 | 4 | 6;
 
 /**
- * Asks the system, as every program on the machine does: `/etc/hosts`, the search list, DNS and what else it is told
- * to ask.
+ * Queries the system resolver: `/etc/hosts`, the search list, DNS and any other configured source.
  */
 export type SystemLookup = (
   host: string,
@@ -15,7 +14,7 @@ export type SystemLookup = (
   done: (cause: unknown, addresses: readonly string[]) => void,
 ) => void;
 
-/** `getaddrinfo`, in the thread pool; a question cannot be taken back. */
+/** Runs `getaddrinfo` in the thread pool. It cannot be cancelled. */
 export const systemLookup: SystemLookup = (host, family, done) => {
   try {
     lookup(host, { family, all: true, verbatim: true }, (cause, found) => {
@@ -27,12 +26,12 @@ export const systemLookup: SystemLookup = (host, family, done) => {
 };
 
 /**
- * The system's answer, within a time.
+ * Queries the system resolver with a timeout.
  *
- * Both kinds of addresses are asked for together. If that fails for another reason than that there is no such name, each
- * kind is asked for alone: with musl a name server that fails on IPv6 addresses hides the IPv4 ones too.
+ * It first asks for both families. On any failure except an unknown name, it retries each family
+ * separately, because with musl a name server that fails on IPv6 queries hides the IPv4 addresses too.
  *
- * @param done - called once, with addresses or with why there are none; a `TimeoutError` means silence
+ * @param done - called once with the addresses or an error, which is a `TimeoutError` if no answer came
  */
 export function askSystem(
   ask: SystemLookup,

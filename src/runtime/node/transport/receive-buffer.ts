@@ -3,28 +3,28 @@ import type { Socket } from 'node:dgram';
 import type { Logger } from '../../logger.ts';
 
 /*
- * Packets wait in the system until the loop comes to them. A burst of gossip in a large ring must not overflow that buffer.
+ * The kernel buffers packets until the event loop reads them. A large cluster's gossip bursts must fit.
  */
 
 type Buffered = Pick<Socket, 'getRecvBufferSize' | 'setRecvBufferSize'>;
 
-/** Asks for a large buffer, and for half as much as long as the system refuses. @returns the bytes that it has then */
+/** Requests a large buffer, halving the size until the system accepts it. @returns the size granted */
 export function enlargeReceiveBuffer(udp: Buffered): number {
   for (let size = WANTED_BYTES; size >= LEAST_BYTES; size /= 2) {
     try {
       udp.setRecvBufferSize(size);
       break;
     } catch {
-      // the next smaller one
+      // Try the next smaller size.
     }
   }
   return udp.getRecvBufferSize();
 }
 
 /**
- * Says that the system grants less than we want. Once in a process, as all of its sockets get the same.
+ * Logs that the buffer is smaller than requested. Only once per process, as all sockets have the same limit.
  *
- * Linux grants no more than `net.core.rmem_max`, without an error.
+ * Linux silently caps the size at `net.core.rmem_max`.
  */
 export function tellShortBuffer(grantedBytes: number, logger: Logger): void {
   if (grantedBytes >= WANTED_BYTES || hasTold) return;

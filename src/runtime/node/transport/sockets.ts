@@ -14,9 +14,8 @@ import {
 } from '../../network/transport-errors.ts';
 
 /*
- * One port number for both protocols. With port 0 the system picks a free TCP port and the same UDP
- * port is tried; somebody else may hold it, so that is repeated a few times. Either both sockets are
- * handed over or neither stays open.
+ * TCP and UDP share one port number. With port 0, the system picks a free TCP port and we try the same UDP
+ * port, retrying a few times if it is taken. Either both sockets are returned or neither stays open.
  */
 
 /** A TCP listener and a UDP socket on one port. */
@@ -34,7 +33,7 @@ const PORT_ATTEMPTS = 10;
  * Binds both sockets exclusively: no other process, nor another worker of a cluster, shares them.
  *
  * @param host - canonical IP literal; `::` serves IPv4 too
- * @param port - 0 for any that is free on both protocols
+ * @param port - 0 for any port that is free on both protocols
  */
 export function bindSocketPair(host: string, port: number, done: BindDone): void {
   let attemptsLeft = port === 0 ? PORT_ATTEMPTS : 1;
@@ -72,8 +71,8 @@ function bindUdp(
 ): void {
   const udp = createSocket({
     type: host.includes(':') ? 'udp6' : 'udp4',
-    // Only IP literals come here. Answering at once keeps sends out of the thread pool, and binding
-    // within the tick that opened the listener: nothing can arrive before both stand.
+    // Only IP literals reach this. Answering synchronously keeps sends out of the thread pool, and binds
+    // in the same tick as the listener, so nothing can arrive before both sockets are ready.
     lookup: (literal, options, answer) => {
       answer(null, literal, typeof options === 'number' ? options : 4);
     },
@@ -108,20 +107,20 @@ function bindError(cause: Error, target: BindTarget): GossipError {
   }
 }
 
-/** Whether the limit on open files, of this process or the machine, is the reason for a failure. */
+/** Whether an error was caused by the process or system limit on open files. */
 export function lacksDescriptors(error: unknown): boolean {
   const code = systemCode(error);
   return code === 'EMFILE' || code === 'ENFILE';
 }
 
-/** The system's name for a failure (`ECONNREFUSED`), if it has one. */
+/** Returns an error's system code, such as `ECONNREFUSED`, if it has one. */
 export function systemCode(error: unknown): string | null {
   if (typeof error !== 'object' || error === null || !('code' in error)) return null;
   return typeof error.code === 'string' ? error.code : null;
 }
 
 /**
- * Canonical text of an address as a socket shows it: mapped IPv4 becomes IPv4, a zone is dropped.
+ * Canonicalises an address reported by a socket: mapped IPv4 becomes IPv4, and any zone is dropped.
  *
  * IPv4 text from the system is canonical already and is the common case on every packet.
  */

@@ -17,26 +17,25 @@ import type {
 } from '../../network/transport.ts';
 
 /*
- * One TCP connection behind the stream port.
+ * Implements `StreamConnection` over one TCP connection.
  *
  * Invariant: once `#failure` is set, or the socket has closed, the only call that still goes to the
  * handler is `onClose`, once. The first failure is the one reported.
  *
- * Dropping a connection resets it, so that the peer cannot mistake a cut stream for an ended one. The
- * exception is a stream that we have ended ourselves: its shutdown may be under way, and libuv refuses
- * to reset then.
+ * Dropping a connection resets it, so that the peer cannot mistake a truncated stream for a complete one.
+ * The exception is a stream that we have already ended, because libuv cannot reset during a shutdown.
  */
 
-/** `write` says "hold" from here on; Node's own mark differs between its versions. */
+/** `write` returns false at this queue size. Node's own high-water mark varies between versions. */
 const HIGH_WATER_BYTES = 64 * 1024;
 const MAX_TIMEOUT_MS = 0x7fff_ffff;
 
-/** What a stream needs of the transport it belongs to. */
+/** The part of the transport that a stream uses. */
 export interface StreamOwner {
   readonly limits: StreamLimits;
-  /** Runs a handler; false when it threw, which has been counted then. */
+  /** Runs a handler. If it throws, counts the error and returns false. */
   guard(run: () => void): boolean;
-  /** The stream has closed and its handler knows. */
+  /** Called after the stream has closed and its handler has been notified. */
   forget(stream: NodeStream): void;
 }
 
@@ -76,7 +75,7 @@ export class NodeStream implements StreamConnection {
     return stream;
   }
 
-  /** A stream that fails at once, since the transport cannot dial now. */
+  /** Creates a stream that fails immediately, for when the transport cannot dial. */
   static failed(
     owner: StreamOwner,
     to: Address,
@@ -90,7 +89,7 @@ export class NodeStream implements StreamConnection {
     return stream;
   }
 
-  /** Takes over an accepted socket; the handler follows with {@link NodeStream.hear}. */
+  /** Wraps an accepted socket. Call {@link NodeStream.hear} next to attach the handlers. */
   static accept(owner: StreamOwner, socket: Socket, remote: Address): NodeStream {
     const stream = new NodeStream(owner, socket, remote, DEAF);
     stream.#isOpen = true;
@@ -177,8 +176,8 @@ export class NodeStream implements StreamConnection {
       this.#fail(streamTooLong(this.remote, { sizeBytes: this.#receivedBytes, limitBytes }));
       return;
     }
-    // Every read has memory of its own, so the view may be kept; a plain array, since `slice` of a
-    // Buffer does not copy.
+    // Each read has its own memory, so the handler may keep the view. Use a plain array, because
+    // a Buffer's `slice` does not copy.
     const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
     this.#tell(() => this.#handlers.onData(bytes));
   }
@@ -223,10 +222,10 @@ export class NodeStream implements StreamConnection {
   }
 }
 
-/** Stands in until an accepted stream has its own handler. */
+/** A placeholder until an accepted stream gets its handlers. */
 const DEAF: StreamHandlers = { onData: () => undefined, onClose: () => undefined };
 
-/** Dialling is for addresses; names belong to the resolver. */
+/** Only IP addresses can be dialled. Names must go through the resolver first. */
 function refuseName(name: string, _options: unknown, answer: (error: Error, address: '') => void) {
   process.nextTick(answer, new Error(`${JSON.stringify(name)} is not an IP address`), '');
 }

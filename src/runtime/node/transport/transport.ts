@@ -26,18 +26,18 @@ import type { StreamOwner } from './stream.ts';
 import { NodeStream } from './stream.ts';
 
 /*
- * UDP and TCP behind the transport port.
+ * Implements `Transport` over UDP and TCP.
  *
  *   idle -> binding -> open -> closing -> closed        a failed bind goes back to idle
  *
- * Whatever the network or a handler does stays a value or a counter: no event of a socket is left
- * without a listener, and every handler runs guarded. `closed` is reached when the sockets and every
- * stream are gone and each stream's handler has heard so.
+ * Network and handler failures become error values or counters, never exceptions: every socket event has a
+ * listener, and every handler call is guarded. The transport is `closed` once all sockets and streams
+ * have closed and each stream's handler has been notified.
  */
 
-/** Collaborators of a {@link NodeTransport}. */
+/** Options for a {@link NodeTransport}. */
 export interface NodeTransportOptions {
-  /** Hears of handlers that threw. Default: nobody. */
+  /** Logs handler exceptions and socket problems. Silent by default. */
   readonly logger?: Logger;
 }
 
@@ -109,7 +109,7 @@ export class NodeTransport implements Transport {
       process.nextTick(answer, sendFailed(to, IPV4_ONLY));
       return;
     }
-    // A socket of the IPv6 family takes IPv4 destinations in mapped form only.
+    // An IPv6 socket accepts IPv4 destinations only in mapped form.
     const isMapped = this.#isIpv6 && !isToIpv6;
     try {
       udp.send(bytes, to.port, isMapped ? `::ffff:${to.host}` : to.host, (cause) => {
@@ -143,7 +143,7 @@ export class NodeTransport implements Transport {
     if (this.#phase === 'closing') return;
     const wasBinding = this.#phase === 'binding';
     this.#phase = 'closing';
-    if (!wasBinding) this.#tearDown(); // otherwise the end of the binding does
+    if (!wasBinding) this.#tearDown(); // otherwise the bind callback does it
   }
 
   counters(): Record<string, number> {
@@ -159,7 +159,7 @@ export class NodeTransport implements Transport {
     return addressUnavailable({ address: bindAddress, port: bindPort, protocol: 'tcp' });
   }
 
-  /** Wires sockets that have just been bound; nothing has arrived on them yet. */
+  /** Attaches listeners to newly bound sockets, before anything has arrived on them. */
   #adopt(pair: SocketPair | null, handlers: TransportHandlers, limits: StreamLimits): void {
     if (pair === null) return;
     this.#pair = pair;
@@ -180,7 +180,7 @@ export class NodeTransport implements Transport {
 
   #packetArrived(chunk: Buffer, from: RemoteInfo, handlers: TransportHandlers): void {
     if (this.#phase !== 'open') return;
-    // dgram gives every datagram memory of its own, so the view is the handler's to keep.
+    // dgram allocates each datagram separately, so the handler may keep the view.
     const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
     const sender: Address = { host: peerHost(from.address), port: from.port };
     this.#guard(() => handlers.onPacket(bytes, sender));
@@ -232,7 +232,7 @@ export class NodeTransport implements Transport {
     if (this.#phase !== 'closing' || this.#isFinishing) return;
     if (this.#openSockets > 0 || this.#streams.size > 0) return;
     this.#isFinishing = true;
-    // Handles end in the closing phase of a loop turn; two turns on, it has passed.
+    // Handles are released in the event loop's close phase, which has passed after two turns.
     setImmediate(() => setImmediate(() => this.#finish()));
   }
 
@@ -260,13 +260,13 @@ export class NodeTransport implements Transport {
   #closedError(): GossipError {
     return this.#phase === 'closing' || this.#phase === 'closed'
       ? new StateError('ERR_CLOSED', 'the transport is closed')
-      : new TransportError('ERR_TRANSPORT', 'the transport does not listen yet');
+      : new TransportError('ERR_TRANSPORT', 'the transport is not listening yet');
   }
 }
 
 const IPV4_ONLY = "this node listens on IPv4 only; bindAddress '::' listens on both families";
 
-/** Drops a connection that no handler knows. */
+/** Drops a connection that has no handler. */
 function discard(socket: Socket): void {
   socket.on('error', () => undefined);
   socket.resetAndDestroy();

@@ -8,8 +8,8 @@ import { ConfigError } from '../../errors.ts';
 import type { Link, LinkHandlers } from '../../network/link.ts';
 
 /*
- * WebSockets on an HTTP server that has other users, through the package `ws`. It is loaded when the first server is
- * served, so that nobody else needs it.
+ * Serves WebSockets on a shared HTTP server. The `ws` package is loaded on first use, so programs that
+ * serve no WebSockets do not need it.
  */
 
 /** A server that WebSockets are attached to. */
@@ -17,19 +17,19 @@ export type HttpServer = Server | SecureServer;
 /** The request with which a WebSocket was opened. */
 export type HttpRequest = IncomingMessage;
 
-/** How to serve. */
+/** Options for {@link serveWebSockets}. */
 export interface WebSocketOptions {
   readonly server: HttpServer;
-  /** Requests for other paths are left to others. */
+  /** Requests for other paths are left to other listeners. */
   readonly path: string;
-  /** Most bytes of a message; a larger one ends its link with code 1009. */
+  /** Maximum message size. A larger message closes its link with code 1009. */
   readonly maxMessageBytes: number;
-  /** @returns the status with which a request is refused, or null */
+  /** @returns an HTTP status to reject the request, or null to accept it */
   readonly refusal: (request: IncomingMessage) => number | null;
   readonly accept: (link: Link, request: IncomingMessage) => LinkHandlers;
 }
 
-/** Serves until the returned function is called; links stay open then. @throws ConfigError without the package `ws` */
+/** Returns a function that stops serving but leaves links open. @throws ConfigError if `ws` is missing */
 export async function serveWebSockets(options: WebSocketOptions): Promise<() => void> {
   const { server, path, maxMessageBytes: maxPayload, refusal, accept } = options;
   const { WebSocketServer } = await import('ws').catch(() => {

@@ -1,4 +1,4 @@
-/* The part of the package `ws` that is used here. It brings no types, and is not installed everywhere. */
+/* Types for the parts of `ws` that we use. The package is optional and ships no types. */
 
 declare module 'ws' {
   import type { EventEmitter } from 'node:events';
