@@ -57,7 +57,7 @@ test('a service stands for the hosts and ports of its records', async (t) => {
   assert.deepEqual(await asking.next(), found);
   answers.shift();
   assert.deepEqual(await asking.next(), found, 'the last list stays');
-  assert.match(asking.warnings.join(), /no answer about the service "_gossip.*ESERVFAIL/);
+  assert.match(asking.warnings.join(), /cannot look up the service "_gossip.*ESERVFAIL/);
   await asking.end();
 });
 

@@ -76,7 +76,7 @@ describe('the advertised address', () => {
 
 describe('a link-local IPv6 address', () => {
   it('is refused with the reason wherever one can be given', async () => {
-    const why = /link-local IPv6 address leads nowhere/;
+    const why = /link-local IPv6 address is not reachable/;
     const ring = new Ring();
     const { member } = await ring.spawn();
     for (const host of ['fe80::1%eth0', 'fe80::1']) {
