@@ -2,21 +2,21 @@ import type { Terminal } from '../runtime/index.ts';
 import type { Session } from './connect.ts';
 import type { Options } from './options.ts';
 
-/** What a command works with. */
+/** The inputs of a command. */
 export interface CommandContext {
   readonly options: Options;
   readonly terminal: Terminal;
-  /** Connects to a member, once. @throws Failure */
+  /** Connects to a member on first use. @throws Failure */
   readonly session: () => Promise<Session>;
 }
 
 /** One command. */
 export interface Command {
-  /** What it shows, for the help. */
+  /** Description for the help text. */
   readonly summary: string;
-  /** Words that may follow, for the help. */
+  /** Positional arguments, for the help text. */
   readonly words?: string;
-  /** How many of them, at least and at most; none if left out. */
+  /** Minimum and maximum number of positional arguments; none by default. */
   readonly wordCount?: readonly [number, number];
   /** @returns the exit code. @throws Failure */
   readonly run: (context: CommandContext) => Promise<number>;

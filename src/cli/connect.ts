@@ -11,7 +11,7 @@ import type { Secrets } from './keys.ts';
 import { readSecrets } from './keys.ts';
 import type { Options } from './options.ts';
 
-/** A member that answers, and the way to speak to it. */
+/** A reachable member and the settings needed to talk to it. */
 export interface Session {
   readonly visitor: Visitor;
   readonly wire: WireName;
@@ -21,13 +21,13 @@ export interface Session {
   readonly nodes: readonly PushPullNode[];
 }
 
-/** Makes the ports of a visitor; each has its own. Left out: the real ones. */
+/** Creates separate runtime ports for each visitor. Omitted ports default to the real ones. */
 export type MakeRuntime = () => RuntimeOptions;
 
 /**
- * Finds a member that answers, and the wire that it speaks.
+ * Finds a reachable member and detects its wire format.
  *
- * @throws Failure that says of each address why it did not
+ * @throws Failure with the reason why each address failed
  */
 export async function connect(
   options: Options,
@@ -70,14 +70,14 @@ async function tryWires(
       await visitor.close();
       if (!(error instanceof GossipError)) throw error;
       errors.push(error);
-      // Nobody is there, in whatever language.
+      // Nothing is listening, so another wire format would not help.
       if (error.code === 'ERR_DIAL_FAILED') break;
     }
   }
   return explain(seed, errors, secrets);
 }
 
-/** The one reason that helps most: a wrong wire fails in ways that say nothing of the right one. */
+/** Picks the most useful error, since errors from the wrong wire format are misleading. */
 function explain(seed: Address, errors: readonly GossipError[], { keys, label }: Secrets): string {
   const where = formatAddress(seed);
   const has = (...codes: readonly string[]): boolean =>
@@ -97,12 +97,12 @@ function explain(seed: Address, errors: readonly GossipError[], { keys, label }:
       : `${where}: the members do not use this key, or use none`;
   }
   if (has('ERR_TIMEOUT')) {
-    return `${where}: a process listens there and does not answer: it is stopped or busy, or no member`;
+    return `${where}: a process listens there and does not answer: it is stopped, busy or not a member`;
   }
   const told = errors.find(({ code }) => code === 'ERR_REMOTE');
   if (told !== undefined) return told.message;
   const wire = errors.length === 1 ? ', wire (--wire)' : '';
-  return `${where}: what listens there is no member, or has another label (--label)${wire} or key (--key-file)`;
+  return `${where}: the process there is not a member, or has another label (--label)${wire} or key (--key-file)`;
 }
 
 /** A key of 16 or 24 bytes fits one wire only. */
@@ -148,7 +148,7 @@ async function addressesOf(
   } catch {
     throw new Failure(
       EXIT.usage,
-      `${JSON.stringify(target)} is no address: HOST, HOST:PORT or [IPv6]:PORT`,
+      `${JSON.stringify(target)} is not an address: HOST, HOST:PORT or [IPv6]:PORT`,
     );
   }
   return new Promise((resolve) => {
@@ -159,10 +159,10 @@ async function addressesOf(
   });
 }
 
-/** Where members and this command find their seeds. */
+/** The environment variable that lists seeds, for members and for the CLI. */
 export const SEEDS_VARIABLE = 'NETWORKDB_SEEDS';
 const DEFAULT_PORT = 7946;
 const DEFAULT_SEED = `127.0.0.1:${DEFAULT_PORT}`;
-/** Milliseconds for an answer of one member. */
+/** Timeout for one member's answer. */
 const TIMEOUT_MS = 3_000;
 const MAX_SHOWN_FAILURES = 5;

@@ -1,16 +1,16 @@
-/** How a command ends: documented in `docs/cli.md`. */
+/** Exit codes, documented in `docs/cli.md`. */
 export const EXIT = {
   /** Nothing is wrong. */
   fine: 0,
-  /** The cluster has a problem, or what was asked for is not there. */
+  /** The cluster has a problem, or the requested item does not exist. */
   problem: 1,
-  /** The command was typed wrongly. */
+  /** The arguments are invalid. */
   usage: 2,
   /** No member answers. */
   noAnswer: 3,
 } as const;
 
-/** Why a command cannot be done: one line for the operator. */
+/** A failed command, with a short message for the operator. */
 export class Failure extends Error {
   readonly exitCode: number;
 

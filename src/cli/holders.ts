@@ -5,13 +5,13 @@ import type { Session } from './connect.ts';
 import { EXIT, Failure } from './failure.ts';
 import { answersQuestions } from './survey.ts';
 
-/** A member that answers questions. */
+/** A member that supports queries. */
 export interface Holder {
   readonly name: string;
   readonly address: Address;
 }
 
-/** Members that answer questions, the one that was asked first in front. @throws Failure when there is none */
+/** Returns the members that support queries, seed first. @throws Failure when there are none */
 export function holdersOf({ nodes, seed }: Session): readonly Holder[] {
   const holders = nodes.filter(answersQuestions).map(({ name, address, port }) => {
     return { name, address: { host: hostFromBytes(address) ?? '', port } };
@@ -47,7 +47,7 @@ export async function findOnNetwork(session: Session, network: string): Promise<
   );
 }
 
-/** Entries of a table as one member has them; the first line says whether it is on the network. */
+/** Fetches one member's copy of a table. The first line says whether the member is on the network. */
 export function askEntries(
   { visitor }: Session,
   { address }: Holder,
@@ -56,7 +56,7 @@ export function askEntries(
   return visitor.ask(address, { table: '', ...about, ask: 'entries' });
 }
 
-/** A value as people read it: its text, or hex digits where it is none. */
+/** Formats a value as text, or as hex if it is binary. */
 export function valueShown(value: unknown): string {
   if (typeof value === 'string') return value;
   const { hex } = (value ?? {}) as { hex?: unknown };

@@ -4,17 +4,17 @@ import { parseKeyFile } from '../memberlist/index.ts';
 import { EXIT, Failure } from './failure.ts';
 import type { Options } from './options.ts';
 
-/** What the members must have in common with whoever asks. */
+/** The keys and label that a client must share with the cluster. */
 export interface Secrets {
   readonly keys: readonly Uint8Array[];
   readonly label: string;
 }
 
 /**
- * Reads the keys from a file or from standard input. Any file will do that a member reads, and an environment file with
- * a line such as `CLUSTER_KEY=…`.
+ * Reads keys from a file or standard input. Accepts a member's key file, or an environment file
+ * with a line such as `CLUSTER_KEY=…`.
  *
- * @throws Failure that names the line and never shows it
+ * @throws Failure with the line number, never the line's content
  */
 export async function readSecrets(
   { keyFile, label }: Options,
@@ -48,12 +48,12 @@ async function read(path: string, terminal: Terminal, files: FileStore): Promise
   });
 }
 
-/** The value behind the name of a variable with a key; nothing of other variables. Base64 ends in `=` too, with nothing behind. */
+/** Extracts the value of a key variable and drops other variables. Base64 padding is not an assignment. */
 function valueOfVariable(line: string): string {
   const [, name, value] = /^\s*(?:export\s+)?([A-Za-z_]\w*)=([^=].*)$/.exec(line) ?? [];
   if (name === undefined || value === undefined) return line;
   return /key/i.test(name) ? value : '';
 }
 
-/** Of both wires; which one the cluster speaks is not known yet. */
+/** Covers both wire formats, because the cluster's format is not known yet. */
 const KEY_LENGTHS = [16, 24, 32];

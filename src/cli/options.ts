@@ -4,10 +4,10 @@ import type { WireName } from '../codec/index.ts';
 import { WIRE_NAMES } from '../codec/index.ts';
 import { EXIT, Failure } from './failure.ts';
 
-/** What was typed. */
+/** The parsed command line. */
 export interface Options {
   readonly command: string | null;
-  /** What stands behind the command. */
+  /** Positional arguments after the command. */
   readonly words: readonly string[];
   readonly seeds: readonly string[];
   readonly keyFile: string | null;
@@ -28,13 +28,13 @@ const OPTIONS = {
   version: { type: 'boolean' },
 } as const;
 
-/** Reads what was typed. @throws Failure */
+/** Parses the command line. @throws Failure */
 export function readOptions(args: readonly string[]): Options {
   if (args.some((arg) => /^--?key(s|=|$)/.test(arg))) {
     const why = 'other users of the machine can read arguments';
     throw new Failure(
       EXIT.usage,
-      `a key is no argument, since ${why}: give --key-file PATH, or - for standard input`,
+      `do not pass a key as an argument, since ${why}: give --key-file PATH, or - for standard input`,
     );
   }
   const { values, positionals } = parse(args);
@@ -44,7 +44,7 @@ export function readOptions(args: readonly string[]): Options {
     throw new Failure(EXIT.usage, `--wire is ${WIRE_NAMES.join(' or ')}`);
   }
   const seeds = values.seed?.flatMap((text) => text.split(/[\s,]+/)).filter((text) => text !== '');
-  // An unset variable of a script must not lead to another cluster.
+  // An unset shell variable must not make a script fall back to another cluster.
   if (seeds?.length === 0) throw new Failure(EXIT.usage, '--seed is empty: name a member');
   return {
     command,

@@ -3,18 +3,18 @@ import type { Terminal } from '../runtime/index.ts';
 import type { Session } from './connect.ts';
 import type { Surveyed } from './survey.ts';
 
-/** What one member found when it tried to reach another. */
+/** The result of one member probing another. */
 interface Trial {
   /** Round trip over UDP; null when no packet was answered. */
   readonly udpMs: number | null;
   readonly hasTcp: boolean;
   /** The largest packet that was answered; null for none. */
   readonly packetBytes: number | null;
-  /** The largest that members send. */
+  /** The largest packet that members send. */
   readonly maxPacketBytes: number;
 }
 
-/** Two members, and what each found of the other; null for one that tells nothing. */
+/** Two members and their probes of each other; null if that member did not report. */
 export interface Pair {
   readonly a: string;
   readonly b: string;
@@ -22,14 +22,13 @@ export interface Pair {
   readonly fromB: Trial | null;
 }
 
-/** What is wrong between two members; null for nothing. */
+/** A fault on the path between two members. */
 export type PairFault = 'no path' | 'UDP blocked' | 'TCP blocked' | 'TCP one way' | 'small packets';
 
 /**
- * Lets members try to reach each other, a few members at a time.
+ * Asks members to probe each other, a few members at a time.
  *
- * @param surveyed - those to be tried: at most 50
- * @throws Failure when none of them answers questions
+ * @param surveyed - the members to probe, at most 50
  */
 export async function tryPaths(
   { visitor }: Session,
@@ -52,7 +51,7 @@ export async function tryPaths(
           });
         }
       } catch {
-        // It told less than all; what the others found still counts.
+        // Keep the partial answer and the other members' results.
       }
       found.set(name, trials);
     }
@@ -67,7 +66,7 @@ export async function tryPaths(
   );
 }
 
-/** The members whose paths are tried. @param words - names; none for all, of which 50 are taken. @throws Failure */
+/** Selects up to 50 members to probe. @param words - member names; empty for all. @throws Failure */
 export function chooseForPaths(
   surveyed: readonly Surveyed[],
   words: readonly string[] = [],
@@ -81,7 +80,7 @@ export function chooseForPaths(
   return wanted.slice(0, MAX_MEMBERS);
 }
 
-/** Says that there are more members than were tried. */
+/** Prints a note if the limit left some members unprobed. */
 export function tellUntried(
   surveyed: readonly Surveyed[],
   tried: readonly Surveyed[],
@@ -93,7 +92,7 @@ export function tellUntried(
   terminal.tell(`note: ${text}`);
 }
 
-/** What is wrong between the two. */
+/** Returns the fault between two members, or null if the path is healthy. */
 export function faultOf({ fromA, fromB }: Pair): PairFault | null {
   const trials = [fromA, fromB].filter((trial) => trial !== null);
   const hasUdp = trials.some(({ udpMs }) => udpMs !== null);
@@ -112,6 +111,6 @@ function numberOr(value: unknown): number | null {
   return typeof value === 'number' ? value : null;
 }
 
-/** Members that try their paths at once. */
+/** Number of members that probe concurrently. */
 const ABREAST = 4;
 const MAX_MEMBERS = 50;

@@ -17,7 +17,6 @@ import { tables } from './commands/tables.ts';
 import { top } from './commands/top.ts';
 import { watch } from './commands/watch.ts';
 
-/** What can be typed behind `networkdb`. */
 const COMMANDS: ReadonlyMap<string, Command> = new Map([
   ['members', members],
   ['doctor', doctor],
@@ -32,7 +31,7 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map([
 ]);
 
 /**
- * Does what was typed.
+ * Runs the command line.
  *
  * @param makeRuntime - ports in place of the real ones, for tests
  * @returns the exit code

@@ -5,25 +5,25 @@ import type { Address, Terminal } from '../runtime/index.ts';
 import { formatAddress, hostFromBytes, printable } from '../runtime/index.ts';
 import type { Session } from './connect.ts';
 
-/** What is known of one member. */
+/** The survey result for one member. */
 export interface Surveyed {
   readonly name: string;
   readonly address: Address;
-  /** As the seed has it. */
+  /** The state according to the seed. */
   readonly state: NodeState;
   /** Round trip of a packet from here in milliseconds; null when none was answered. */
   readonly roundTripMs: number | null;
-  /** Whether it announces that it answers questions. */
+  /** Whether the member advertises support for queries. */
   readonly canAnswer: boolean;
-  /** What it tells of itself: the first line of its status. */
+  /** The first line of its status answer, which describes the member itself. */
   readonly status: AnswerLine | null;
   /** The other lines. */
   readonly lines: readonly AnswerLine[];
-  /** Why it told nothing, though it could. */
+  /** Why its status is missing, if the query failed or was skipped. */
   readonly silence: string | null;
 }
 
-/** Asks every member how it is, many at a time. Members of Go are only pinged. */
+/** Fetches the status of all members concurrently. Go members are only pinged. */
 export async function survey(session: Session): Promise<readonly Surveyed[]> {
   const surveyed: Surveyed[] = [];
   const endsAt = session.visitor.now() + LIMIT_MS;
@@ -35,7 +35,7 @@ export async function survey(session: Session): Promise<readonly Surveyed[]> {
   return surveyed;
 }
 
-/** Whether a member is there and answers questions. */
+/** Whether a member is alive or suspect and supports queries. */
 export function answersQuestions(node: PushPullNode): boolean {
   return (node.state === 'alive' || node.state === 'suspect') && announcesAnswers(node);
 }
@@ -52,7 +52,7 @@ async function visit({ visitor }: Session, node: PushPullNode, endsAt: number): 
   const known = { name, address, state, canAnswer, status: null, lines: [], silence: null };
   if (!isMember || address.host === '') return { ...known, roundTripMs: null };
   if (visitor.now() > endsAt) return { ...known, roundTripMs: null, silence: NOT_ASKED };
-  // The better of two: the first one may wait for our own work, or get lost.
+  // Take the faster of two pings: the first may be lost or delayed by our own work.
   const place = { name, endpoint: address };
   const pings = [await visitor.ping(place, PING_MS), await visitor.ping(place, PING_MS)];
   const answered = pings.filter((pingMs) => pingMs !== null);
@@ -68,7 +68,7 @@ async function visit({ visitor }: Session, node: PushPullNode, endsAt: number): 
   }
 }
 
-/** Says why members that could tell more did not, each reason once. */
+/** Prints why members did not report their status, grouped by reason. */
 export function tellSilence(surveyed: readonly Surveyed[], terminal: Terminal): void {
   const byReason = new Map<string, string[]>();
   for (const { name, address, silence } of surveyed) {
@@ -82,11 +82,11 @@ export function tellSilence(surveyed: readonly Surveyed[], terminal: Terminal): 
   }
 }
 
-/** Silence of a member that had no turn. */
+/** The reason given for a member that the survey skipped. */
 export const NOT_ASKED = 'not asked, since the others took more than 10 s';
-/** Members that are asked at once. */
+/** Number of members queried concurrently. */
 const ABREAST = 128;
-/** After this no other member is asked: many that do not answer would take minutes. */
+/** No query starts after this deadline. Many unresponsive members would otherwise take minutes. */
 const LIMIT_MS = 10_000;
 const STATUS_MS = 5_000;
 const PING_MS = 500;

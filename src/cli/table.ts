@@ -4,7 +4,7 @@ import { printable } from '../runtime/index.ts';
 /** One column of a table. */
 export interface Column<Row> {
   readonly title: string;
-  /** The text of a cell; null for what is not known. */
+  /** The text of a cell; null if unknown. */
   readonly cell: (row: Row) => string | number | null;
   readonly isNumber?: boolean;
   /** Whether a cell needs attention. */
@@ -12,8 +12,8 @@ export interface Column<Row> {
 }
 
 /**
- * Lays out rows for people. What comes from others is escaped. Where the terminal is too narrow, long texts are cut, and the last
- * columns left out.
+ * Formats rows as a table with escaped cells. If the terminal is too narrow, truncates long cells
+ * and drops the last columns.
  */
 export function tableText<Row>(
   columns: readonly Column<Row>[],
@@ -44,7 +44,7 @@ export function tableText<Row>(
   return `${[head, ...lines].join('\n')}\n`;
 }
 
-/** Makes the widths fit into a line: long texts are cut, then the last columns left out, then the first ones cut further. */
+/** Fits the widths into a line: truncates long cells, drops the last columns, then truncates further. */
 function narrow(widths: number[], width: number): void {
   const excess = (): number =>
     widths.reduce((sum, each) => sum + each, (widths.length - 1) * GAP.length) - width;

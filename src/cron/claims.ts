@@ -3,15 +3,15 @@ import { json } from '../networkdb/index.ts';
 import type { Clock } from '../runtime/index.ts';
 
 /*
- * Which runs of a task have been taken, and by which member.
+ * Tracks which member has claimed each run of a task.
  *
- * Each member has one entry for each task, with the last runs that it took. An entry for each run would leave a tombstone
- * for each, and one entry for all members would lose one of two claims made at once. Entries vanish with the member that
- * wrote them, but the runs that it took must stay taken for members whose clocks are slower: so what was heard is
- * remembered here.
+ * Each member keeps one entry per task, listing its latest runs. An entry per run would leave a
+ * tombstone per run, and a shared entry would lose one of two concurrent claims. Entries disappear
+ * with their owner, but its runs must stay claimed for members with slower clocks, so received
+ * claims are cached here.
  */
 
-/** Characters of the name of a task: it is part of a key. */
+/** Maximum characters in a task name, which is part of an entry key. */
 export const MAX_TASK_LENGTH = 200;
 
 /** The entry of one member for one task. */
@@ -26,7 +26,7 @@ export interface Run {
   readonly task: string;
   /** When it is due by the clock of this member, in milliseconds since 1970. */
   readonly dueAt: number;
-  /** Runs of other members that are due within less than so many milliseconds are the same one. */
+  /** Two runs count as the same if their due times differ by less than this many milliseconds. */
   readonly sameMs: number;
 }
 
@@ -35,7 +35,7 @@ export class Claims {
   readonly #localName: string;
   readonly #clock: Clock;
   readonly #table: Table<Claim>;
-  /** Runs by task and member; of both the one heard of last is last. */
+  /** Runs by task and member. Both maps keep the most recently updated key last. */
   readonly #runs = new Map<string, Map<string, readonly number[]>>();
   readonly #listeners = new Set<() => void>();
   #isOver = false;
@@ -48,7 +48,7 @@ export class Claims {
     void this.#follow();
   }
 
-  /** Whether a member has taken the run. */
+  /** Whether any member has claimed the run. */
   isTaken({ task, dueAt, sameMs }: Run): boolean {
     for (const runs of this.#runs.get(task)?.values() ?? []) {
       if (runs.some((run) => Math.abs(run - dueAt) < sameMs)) return true;
@@ -56,7 +56,7 @@ export class Claims {
     return false;
   }
 
-  /** The member that took the latest run of a task; of several the first by name, so that all members agree. */
+  /** The member that claimed the task's latest run. Ties go to the lowest name, so all members agree. */
   holder(task: string): string | undefined {
     let holder: string | undefined;
     let latest = -Infinity;
@@ -67,7 +67,7 @@ export class Claims {
     return holder;
   }
 
-  /** Takes a run for this member. @throws what `Table.set` throws */
+  /** Claims a run for this member. @throws any error from `Table.set` */
   take({ task, dueAt }: Run): void {
     const former = this.#runs.get(task)?.get(this.#localName) ?? [];
     const claim = { task, runs: [dueAt, ...former].slice(0, MAX_RUNS) };
@@ -75,7 +75,7 @@ export class Claims {
     this.#note(this.#localName, claim);
   }
 
-  /** Waits until a member has taken the run. @returns false after so many milliseconds, or when the node is closed */
+  /** Waits until a member claims the run. @returns false on timeout or when the node closes */
   taken(run: Run, withinMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       const end = (isTaken: boolean): void => {
@@ -97,12 +97,12 @@ export class Claims {
     try {
       for await (const change of this.#table.watch({ overflow: 'resync' })) {
         if (change.kind === 'resync') continue;
-        // What a member took before it went is told together with its end if both came at once.
+        // If a member claims a run just before it leaves, the claim may arrive only in the delete event.
         this.#note(change.owner, change.kind === 'delete' ? change.previous : change.value);
         this.#tell();
       }
     } catch {
-      // The process is dead: in a simulation.
+      // The simulated process crashed.
     }
     this.#isOver = true;
     this.#tell();
@@ -119,7 +119,7 @@ export class Claims {
   }
 }
 
-/** Puts an entry at the end; of too many the first goes. */
+/** Moves an entry to the end and evicts the oldest if the map exceeds `max`. */
 function putLast<V>(map: Map<string, V>, key: string, value: V, max: number): void {
   map.delete(key);
   map.set(key, value);
@@ -135,8 +135,8 @@ function checkClaim(value: unknown): Claim {
   return { task, runs };
 }
 
-/** Runs that a member tells of for each task. Clocks may differ by so many periods before a run is doubled. */
+/** Runs published per task. Clocks may differ by this many periods before a run is duplicated. */
 const MAX_RUNS = 8;
-/** Members remembered for each task: those that took runs last. */
+/** Number of recent claimants remembered per task. */
 const MAX_MEMBERS = 8;
 const MAX_TASKS = 4096;

@@ -5,29 +5,30 @@ import type { Run } from './claims.ts';
 import { Claims, MAX_TASK_LENGTH } from './claims.ts';
 
 /*
- * One member for each run of a task that all members have scheduled.
+ * Elects one member for each run of a task that all members have scheduled.
  *
  *   due ──> taken already? ──> no run
  *     └──> took the latest run, and on time ──> takes it at once, runs
  *     └──> else waits (1 + rank) steps for a claim ──> claimed ──> no run
  *                                                 └──> none ──> takes it, runs
  *
- * So one member runs a task for as long as it lives, and when it is gone the next in rank takes over one step later. The
- * ranks are those of `membersFor`, without the member that is waited for: members that do not agree yet on whether it is
- * alive still agree on the rest. A member that is late was blocked, and another may have taken over: it waits too.
+ * One member keeps running a task while it lives. When it is gone, the next in rank takes over one
+ * step later. Ranks come from `membersFor` and exclude the previous runner, so members agree on
+ * them even if they disagree on whether it is alive. A late member also waits, because another may
+ * have taken over while it was blocked.
  */
 
-/** How to coordinate. */
+/** Options of {@link cronCoordinator}. */
 export interface CronOptions {
   /**
-   * Milliseconds that a member waits for each one before it. Longer than clocks differ and claims travel, and shorter than
-   * the shortest period of a task.
+   * Milliseconds that a member waits for each member ranked before it. Must exceed clock skew plus
+   * gossip delay, and be shorter than the shortest task period.
    *
    * @defaultValue 500
    */
   readonly stepMs?: number | undefined;
   /**
-   * How many members the network has when all are up: where not more than half of them are there, nothing runs.
+   * The full size of the network. Tasks run only while more than half this many members are present.
    *
    * @defaultValue each side of a partition runs all tasks
    */
@@ -37,15 +38,15 @@ export interface CronOptions {
 /** How to run a task. */
 export interface CronRunOptions {
   /**
-   * Shortest time between two runs of the schedule, in milliseconds. A member that was blocked for up to half of it still
-   * knows which run it is late for.
+   * Shortest interval between two scheduled runs, in milliseconds. A member blocked for up to half
+   * this interval still knows which run it is late for.
    *
    * @defaultValue 1000
    */
   readonly everyMs?: number | undefined;
 }
 
-/** Decides which member runs a task. It is a `RunCoordinator` of node-cron, and ends with its node. */
+/** Decides which member runs a task. Implements node-cron's `RunCoordinator` and stops with its node. */
 export class CronCoordinator {
   readonly #network: Network;
   readonly #clock: Clock;
@@ -63,10 +64,10 @@ export class CronCoordinator {
   }
 
   /**
-   * What node-cron asks for each run of a task with `distributed: true`.
+   * Called by node-cron for each run of a task with `distributed: true`.
    *
    * @param key - name of the task, a colon, and when the run is due as an ISO date
-   * @throws StateError `ERR_ARGUMENT_INVALID` for another key, or a name of more than 200 characters
+   * @throws StateError `ERR_ARGUMENT_INVALID` for a malformed key or a name over 200 characters
    */
   async shouldRun(key: string): Promise<boolean> {
     const [, task, date = ''] = /^(.*):(\d{4}-\d\d-\d\dT[\d:.]+Z)$/s.exec(key) ?? [];
@@ -77,12 +78,12 @@ export class CronCoordinator {
   }
 
   /**
-   * Runs the job if this member is the one for it. For schedulers that cannot ask: call this where they would call the job,
-   * at all members.
+   * Runs the job if this member is elected. With a scheduler that has no coordinator hook, call this
+   * on every member in place of the job.
    *
-   * @param task - a name that is the same at all members, of at most 200 characters
-   * @returns what the job returns; undefined when another member runs it
-   * @throws what the job throws; StateError `ERR_ARGUMENT_INVALID`
+   * @param task - a name of at most 200 characters, the same on all members
+   * @returns the job's result; undefined when another member runs it
+   * @throws any error from the job; StateError `ERR_ARGUMENT_INVALID`
    */
   async run<T>(
     task: string,
@@ -96,13 +97,13 @@ export class CronCoordinator {
       const text = 'run takes the name of a task, a function, and everyMs of 1000 or more';
       throw new StateError('ERR_ARGUMENT_INVALID', text, { task, everyMs });
     }
-    // Schedulers call at a full second or somewhat later; their timers can be early by a millisecond or two.
+    // Schedulers fire on or just after a whole second, but timers can be a millisecond or two early.
     const dueAt = Math.floor((this.#now() + EARLY_MS) / SECOND_MS) * SECOND_MS;
     const isOurs = await this.#elect({ task, dueAt, sameMs: everyMs / 2 });
     return isOurs ? await job() : undefined;
   }
 
-  /** Takes the run if it falls to this member. A node that has left or is closed takes none. */
+  /** Claims the run if this member is elected. A node that has left or closed never claims. */
   async #elect(run: Run): Promise<boolean> {
     const { task } = run;
     if (typeof task !== 'string' || task === '' || task.length > MAX_TASK_LENGTH) {
@@ -125,7 +126,7 @@ export class CronCoordinator {
     const { localName } = this.#network;
     const holder = this.#claims.holder(run.task);
     if (holder === localName && !isLate) return this.#members(run).includes(localName);
-    // Ranks are looked up anew for each turn, as members come and go. One that has missed its turn gets another.
+    // Recompute ranks each turn, because membership changes. A member that missed its turn gets another.
     for (let turn = 0; ; turn += 1) {
       if (await this.#isTaken(run, this.#stepMs)) return false;
       const ranks = this.#members(run).filter((name) => name === localName || name !== holder);
@@ -134,10 +135,10 @@ export class CronCoordinator {
     }
   }
 
-  /** Whether another member has taken the run, or takes it within so many milliseconds. */
+  /** Whether another member has claimed the run or does so within `withinMs`. */
   async #isTaken(run: Run, withinMs: number): Promise<boolean> {
     if (withinMs > 0 && (await this.#claims.taken(run, withinMs))) return true;
-    // After a block, timers run before claims that arrived in time.
+    // After an event loop stall, timers fire before pending claims are read.
     await new Promise<void>((resolve) => {
       this.#clock.afterPendingInput(resolve);
     });
@@ -154,9 +155,9 @@ export class CronCoordinator {
 }
 
 /**
- * Makes the members of a network run each task once, not once each. All of them need the same options.
+ * Runs each task once per network instead of once per member. All members need the same options.
  *
- * @param network - of a node that has joined its cluster: before that it is alone, and runs everything
+ * @param network - join the cluster first: until then the node is alone and runs every task
  * @throws ConfigError `ERR_CONFIG_INVALID`; StateError `ERR_ARGUMENT_INVALID`
  */
 export function cronCoordinator(network: Network, options: CronOptions = {}): CronCoordinator {

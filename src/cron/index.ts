@@ -1,5 +1,5 @@
 /*
- * `networkdb/cron`: scheduled tasks of which one member runs each.
+ * `networkdb/cron`: runs each scheduled task on one member only.
  */
 
 export type { CronCoordinator, CronOptions, CronRunOptions } from './coordinator.ts';

@@ -8,36 +8,36 @@ import { Timeline } from './timeline.ts';
 /** Settings of {@link diagnostics}. */
 export interface DiagnosticsOptions {
   /**
-   * Host names by which browsers may open the page and its JSON, without a port, such as `ops.example.com`. Without this option
-   * only a browser on the same machine may.
+   * Host names, without a port, under which browsers may open the page and its JSON, such as
+   * `ops.example.com`. By default only a browser on the same machine has access.
    */
   readonly hosts?: readonly string[];
 }
 
-/** What the handler reads of a request; those of `node:http` and Express fit. */
+/** The request fields that the handler reads. Compatible with `node:http` and Express. */
 export interface DiagnosticsRequest {
   readonly method?: string | undefined;
   readonly url?: string | undefined;
-  /** The whole path, where a framework cuts its beginning off `url`. */
+  /** The full path, if a framework strips the mount point from `url`. */
   readonly originalUrl?: string | undefined;
   readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>;
   readonly socket: { readonly remoteAddress?: string | undefined };
 }
 
-/** What the handler uses of a response. */
+/** The response methods that the handler calls. */
 export interface DiagnosticsResponse {
   writeHead(status: number, headers: Record<string, string>): unknown;
   end(body: string): unknown;
 }
 
-/** Answers a request, completely and at once. */
+/** Sends the complete response synchronously. */
 export type DiagnosticsHandler = (
   request: DiagnosticsRequest,
   response: DiagnosticsResponse,
 ) => void;
 
 /**
- * Makes a request handler for your own HTTP server that shows the cluster. It only reads.
+ * Creates a read-only request handler that shows the cluster on your own HTTP server.
  *
  * | path           | answer                                                                       |
  * | -------------- | ---------------------------------------------------------------------------- |
@@ -46,7 +46,7 @@ export type DiagnosticsHandler = (
  * | `ready`        | 200 when the node is in its networks and holds their tables, else 503        |
  * | `metrics`      | metrics for Prometheus                                                       |
  *
- * The page and the JSON are only for this machine and the `hosts`. They know no users: put your own login before them.
+ * The page and the JSON are restricted to this machine and `hosts`. Add your own authentication.
  *
  * @throws StateError with `ERR_ARGUMENT_INVALID`
  */
@@ -93,7 +93,7 @@ export function diagnostics(db: NetworkDB, options: DiagnosticsOptions = {}): Di
   };
 }
 
-/** What keeps a node from being ready; null when it is. */
+/** Returns why the node is not ready, or null if it is. */
 function missingOf(db: NetworkDB): string | null {
   if (!db.isOpen) return 'the node is closed';
   if (db.localMember.state === 'left') return 'the node has left its cluster';
@@ -109,7 +109,7 @@ interface Answer {
   readonly location?: string;
 }
 
-/** What follows the last slash of a path. */
+/** Returns the last segment of the path. */
 function lastPart(url: string): string {
   const path = url.replace(/[?#].*$/s, '');
   return path.slice(path.lastIndexOf('/') + 1);
@@ -134,10 +134,10 @@ function checkedHosts(options: DiagnosticsOptions): ReadonlySet<string> {
 }
 
 /**
- * Why somebody may not read the page; null if they may.
+ * Returns why access is denied, or null if it is allowed.
  *
- * The name in the request counts, since any web page can make a browser send requests to an address, but not under that
- * address's name. Names of this machine count only for requests that come from here, and not through a proxy.
+ * Checks the `Host` header to stop DNS rebinding: any web page can point its own name at this
+ * address. Loopback names are accepted only for local requests that did not come through a proxy.
  */
 function refusalOf(request: DiagnosticsRequest, hosts: ReadonlySet<string>): string | null {
   const { host } = request.headers;
@@ -150,7 +150,7 @@ function refusalOf(request: DiagnosticsRequest, hosts: ReadonlySet<string>): str
   return `${shown} is not in the option hosts of diagnostics()`;
 }
 
-/** The name in a `Host` header, in lower case; null if it is none. */
+/** Returns the lower-case name in a `Host` header, or null if the header is invalid. */
 function hostOf(header: unknown): string | null {
   const found = /^(\[[\da-f:.]+\]|[\w.-]+)(?::\d+)?$/i.exec(String(header));
   return found?.[1]?.toLowerCase() ?? null;

@@ -3,8 +3,8 @@ import { VERSION } from '../runtime/index.ts';
 import { limitsOf } from './report.ts';
 
 /*
- * Metrics in the text format of Prometheus. Their names stay, whatever the counters inside are called. Each is there from the
- * start, with the value 0, so that the first event is seen as a change.
+ * Metrics in the Prometheus text format. Their names are stable even if internal counters are
+ * renamed. Every metric starts at 0, so the first event shows up as a change.
  */
 
 /** All metrics of a node. */
@@ -62,7 +62,7 @@ function family(
   return [`# HELP ${name} ${help}`, `# TYPE ${name} ${type}`, ...lines];
 }
 
-/** A name that ends in a dot stands for all counters that begin with it. */
+/** A name ending in a dot matches all counters with that prefix. */
 function sumOf(counters: Readonly<Record<string, number>>, counted: string): number {
   if (!counted.endsWith('.')) return counters[counted] ?? 0;
   const parts = Object.entries(counters).filter(([name]) => name.startsWith(counted));

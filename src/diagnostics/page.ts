@@ -2,8 +2,8 @@ import { duration, printable } from '../runtime/index.ts';
 import type { ClusterReport } from './report.ts';
 
 /*
- * The page is plain HTML that reloads itself every two seconds. It runs no script, so nothing that a member publishes can
- * run either.
+ * The page is plain HTML that reloads every two seconds. Scripts are disabled, so data published by
+ * a member cannot run as code.
  */
 
 /** The whole page. */
@@ -81,12 +81,12 @@ ${body.join('\n')}
 </tbody></table></section>`;
 }
 
-/** A text as HTML shows it. Names come from other members. */
+/** Escapes text for HTML. Names come from other members and are untrusted. */
 function escaped(text: string): string {
   return printable(text).replace(/[&<>"']/g, (sign) => `&#${sign.charCodeAt(0)};`);
 }
 
-/** Share of a limit from which on it needs attention. */
+/** A limit is highlighted when usage exceeds this fraction. */
 const NEARLY = 0.9;
 
 /** The style sheet of the page, for light and dark screens. */

@@ -9,7 +9,7 @@ export interface ClusterReport {
   readonly node: string;
   /** 0 is healthy. */
   readonly healthScore: number;
-  /** Known nodes by state, also those that are gone. */
+  /** Known nodes by state, including dead and departed ones. */
   readonly states: Readonly<Record<'alive' | 'suspect' | 'dead' | 'left', number>>;
   /** Suspects first, then by name; at most 1,000. */
   readonly members: readonly {
@@ -27,20 +27,20 @@ export interface ClusterReport {
     readonly table: string;
     readonly entries: number;
   }[];
-  /** Limits of which more than half is used. */
+  /** Limits that are more than half used. */
   readonly limits: readonly LimitInUse[];
-  /** What happened lately, the newest first; at most 200 events. */
+  /** The latest 200 events at most, newest first. */
   readonly timeline: readonly Happening[];
 }
 
-/** An option of `limits`, and how far it is used. */
+/** One of the `limits` options and its current usage. */
 export interface LimitInUse {
   readonly limit: string;
   readonly used: number;
   readonly allowed: number;
 }
 
-/** Reads everything at once. */
+/** Takes a snapshot of the node's view. */
 export function reportOf(db: NetworkDB, timeline: Timeline): ClusterReport {
   const { states, suspects, healthScore } = db.stats().membership;
   const isSuspect = (name: string): boolean => Object.hasOwn(suspects, name);
@@ -65,7 +65,7 @@ export function reportOf(db: NetworkDB, timeline: Timeline): ClusterReport {
   };
 }
 
-/** Every limit on what adds up, used or not. */
+/** Returns the usage of every cumulative limit, including unused ones. */
 export function limitsOf(db: NetworkDB): readonly LimitInUse[] {
   const { membership, tables } = db.stats();
   return Object.entries({ ...membership.limits, ...tables.limits }).map(([limit, use]) => {

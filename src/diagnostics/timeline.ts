@@ -2,7 +2,7 @@ import type { Member } from '../memberlist/index.ts';
 import type { NetworkDB } from '../networkdb/index.ts';
 import { formatAddress, printable } from '../runtime/index.ts';
 
-/** One thing that happened in the cluster. */
+/** An event in the cluster. */
 export interface Happening {
   readonly agoMs: number;
   /** Name of the event, or the code of a warning. */

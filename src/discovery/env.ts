@@ -7,15 +7,15 @@ import { together } from './together.ts';
 import { readableSeeds, splitSeeds, withoutSecrets } from './written-seeds.ts';
 
 /**
- * Addresses from an environment variable, with commas or blanks between them.
+ * Reads addresses from an environment variable, separated by commas or whitespace.
  *
- * An entry is a host name, which stands for all its addresses, an IP address, either with `:port` if wanted, `srv:` and the
- * name of a service, or `etcd:` and the URL of an etcd; several of these are the members of one. An entry that is none of
- * these is a warning, and the others count.
+ * An entry is a host name (meaning all its addresses) or an IP address, with an optional `:port`;
+ * `srv:NAME`; or `etcd:URL`. Several etcd URLs name the members of one etcd cluster. Invalid entries
+ * are skipped with a warning.
  *
- * @param name - the variable; it is read when the node joins. Without it the node is the first of its cluster
+ * @param name - the variable, read when the node joins. If it is unset, the node starts a new cluster
  * @throws StateError with `ERR_ARGUMENT_INVALID`
- * @throws ConfigError with `ERR_CONFIG_INVALID` at the join, when no entry can be read or the etcd is named wrongly
+ * @throws ConfigError with `ERR_CONFIG_INVALID` on join, if no entry is valid or an etcd URL is invalid
  */
 export function env(name: string): Seeds {
   if (typeof (name as unknown) !== 'string' || name === '') {

@@ -5,14 +5,14 @@ import { readText } from './file.ts';
 import { withoutSecrets } from './written-seeds.ts';
 
 /*
- * An etcd by its URL, for where no code can say more:
+ * Configures etcd from a URL alone, for environment variables and the command line:
  *
  *     etcd:https://user:password@etcd.internal:2379/shop?discovery.heartbeat=10&kv.cacertfile=/run/secrets/ca.pem
  *
- * The path stands in front of all keys, and the options are those of Docker's daemon.
+ * The path is the key prefix. The options match those of the Docker daemon.
  */
 
-/** Seeds from one etcd with several members, each by its URL. @throws as {@link openEtcd} */
+/** Returns seeds from an etcd cluster, given its members' URLs. @throws as {@link openEtcd} */
 export async function etcdSeeds(
   urls: readonly string[],
   onDoubt: (doubt: string) => void,
@@ -22,9 +22,9 @@ export async function etcdSeeds(
 }
 
 /**
- * The store that URLs name, and how nodes register there.
+ * Returns the store and heartbeat options that the URLs describe.
  *
- * @param onDoubt - hears that every user of the machine can read the key file
+ * @param onDoubt - called if the key file is world-readable
  * @throws ConfigError with `ERR_CONFIG_INVALID`; TransportError with `ERR_FILE`
  */
 export async function openEtcd(
@@ -62,12 +62,12 @@ export async function openEtcd(
   return { store, heartbeat: parseDiscoveryOptions(Object.fromEntries(options)) };
 }
 
-/** Null for what is no URL of a server: `etcd:2379` is one of the protocol `etcd:`. */
+/** Returns null unless the URL is HTTP or HTTPS. `etcd:2379` would otherwise parse as a URL. */
 function parseUrl(text: string): URL | null {
   return /^https?:/i.test(text) && URL.canParse(text) ? new URL(text) : null;
 }
 
-/** @throws ConfigError for a `%` that stands for itself, as in a password; it does not show the text */
+/** @throws ConfigError for an unescaped `%`. The error hides the text, which may be a password */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
@@ -77,7 +77,7 @@ function decoded(text: string): string {
   }
 }
 
-/** As it stands there: `+` is a plus, which whole seconds may begin with. */
+/** Parses the query but keeps `+` literal, because a number of seconds may start with it. */
 function queryOf({ search }: URL): readonly (readonly [string, string])[] {
   const pairs = search
     .slice(1)

@@ -2,10 +2,10 @@ import type { JoinTarget, Seeds } from '../memberlist/index.ts';
 import { StateError, Validator } from '../runtime/index.ts';
 
 /**
- * Looks for members again and again, with a function of yours.
+ * Polls your function for seed addresses.
  *
- * @param ms - milliseconds between two looks; shorter while the node has found nobody
- * @param find - returns all addresses it knows. What it throws is a warning, and the last list stays
+ * @param ms - polling interval in milliseconds; shortened until the node has found a peer
+ * @param find - returns all known addresses. If it throws, the node warns and keeps the last list
  * @throws ConfigError with `ERR_CONFIG_INVALID`
  */
 export function every(

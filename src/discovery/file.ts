@@ -7,7 +7,7 @@ import { readableSeeds, splitSeeds } from './written-seeds.ts';
 /** How to follow a file. */
 export interface FileOptions {
   /**
-   * Milliseconds between two looks into the file.
+   * Milliseconds between reads of the file.
    *
    * @defaultValue 5000
    */
@@ -15,9 +15,9 @@ export interface FileOptions {
 }
 
 /**
- * Addresses from a text file: one on a line, or with commas between them; `#` begins a comment.
+ * Reads addresses from a text file, one per line or comma-separated. `#` starts a comment.
  *
- * The file may change and may come later. A line that is no address is a warning that names it, and the others count.
+ * The file may change or appear later. Invalid entries are skipped with a warning that names the line.
  *
  * @throws ConfigError with `ERR_CONFIG_INVALID`; StateError with `ERR_ARGUMENT_INVALID`
  */
@@ -40,7 +40,7 @@ export function file(path: string, options: FileOptions = {}): Seeds {
 }
 
 /**
- * @param onDoubt - hears that every user of the machine can read the file
+ * @param onDoubt - called if the file is world-readable
  * @throws TransportError with `ERR_FILE`
  */
 export function readText(path: string, onDoubt?: (doubt: string) => void): Promise<string> {

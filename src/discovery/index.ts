@@ -1,5 +1,5 @@
 /*
- * The folder's door for the rest of src/: all that users are offered, and what only the command line needs.
+ * Entry point for the rest of src/: the public API plus the functions that the CLI needs.
  */
 
 export * from './public.ts';

@@ -4,18 +4,18 @@ import { canonicalHost, checkFields, formatAddress, StateError } from '../runtim
 import { nodeServices } from '../runtime/node/index.ts';
 import { checkInterval, every } from './every.ts';
 
-/** How to ask for the records of a service. */
+/** Options of {@link srv}. */
 export interface SrvOptions {
   /**
-   * Milliseconds between two questions.
+   * Milliseconds between DNS queries.
    *
    * @defaultValue 30000
    */
   readonly everyMs?: number;
   /**
-   * IP addresses of the name servers to ask, with `:port` if wanted: Consul's is at `127.0.0.1:8600`.
+   * IP addresses of name servers, with an optional `:port`. Consul listens on `127.0.0.1:8600`.
    *
-   * @defaultValue those of the system
+   * @defaultValue the system's name servers
    */
   readonly servers?: readonly string[];
 }
@@ -40,7 +40,7 @@ export function srv(name: string, options: SrvOptions = {}): Seeds {
 function serverAddress(server: string): string {
   const address = parseJoinTarget(server, DNS_PORT);
   if (canonicalHost(address.host) !== null) return formatAddress(address);
-  const text = `a name server is given by its IP address, not as ${JSON.stringify(server)}`;
+  const text = `a name server must be an IP address, not ${JSON.stringify(server)}`;
   throw new StateError('ERR_ARGUMENT_INVALID', text, { server });
 }
 

@@ -1,9 +1,9 @@
 import type { JoinTarget, Seeds } from '../memberlist/index.ts';
 
 /**
- * Several sources as one: whenever any of them has a new list, the latest lists of all.
+ * Merges sources. Whenever one yields a list, yields the latest lists of all of them combined.
  *
- * One that fails is a warning and is started again, while the others go on.
+ * A source that fails is restarted with a warning, while the others keep running.
  */
 export function together(sources: readonly Seeds[]): Seeds {
   const [only] = sources;
@@ -45,7 +45,7 @@ export function together(sources: readonly Seeds[]): Seeds {
         }
       }
     } finally {
-      await ended; // those that clean up are waited for
+      await ended; // wait for the sources to clean up
     }
   };
 }

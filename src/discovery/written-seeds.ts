@@ -1,17 +1,14 @@
 import type { Seeker } from '../memberlist/index.ts';
 import { parseJoinTarget } from '../memberlist/index.ts';
 
-/** One entry of a list that somebody wrote. */
+/** One entry of a seed list in text form. */
 export interface WrittenSeed {
   readonly text: string;
-  /** From 1. */
+  /** Starts at 1. */
   readonly line: number;
 }
 
-/**
- * Splits a list that people write: entries stand on lines of their own or with commas or blanks between them, and
- * `#` begins a comment.
- */
+/** Splits a seed list on newlines, commas, semicolons and whitespace. `#` starts a comment. */
 export function splitSeeds(text: string): readonly WrittenSeed[] {
   const lines = text.split('\n');
   return lines.flatMap((line, at) => {
@@ -20,7 +17,7 @@ export function splitSeeds(text: string): readonly WrittenSeed[] {
   });
 }
 
-/** The entries that are addresses or names; of each other one the node is told where it stands. */
+/** Returns the valid addresses and host names. Warns about other entries with their line numbers. */
 export function readableSeeds(
   seeds: readonly WrittenSeed[],
   source: string,
@@ -32,13 +29,13 @@ export function readableSeeds(
       return [text];
     } catch {
       const shown = JSON.stringify(withoutSecrets(text));
-      node.warn(`${source}, line ${line}: ${shown} is no address`, { source, line });
+      node.warn(`${source}, line ${line}: ${shown} is not an address`, { source, line });
       return [];
     }
   });
 }
 
-/** For messages: somebody may have written a URL with a password, with or without its `etcd:` and `//`. */
+/** Strips credentials from a URL for use in messages, even if `etcd:` or `//` is missing. */
 export function withoutSecrets(text: string): string {
   return text.replace(/^((?:etcd:)?(?:https?:)?\/*).*@/i, '$1');
 }

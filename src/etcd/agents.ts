@@ -4,21 +4,21 @@ import type { Rpc } from './grpc/api.ts';
 import { Lease } from './lease.ts';
 
 /*
- * What stands in etcd about agents: JSON with a version, under `agents/`. Those that are down vanish after a day, so that the
- * list does not grow with everybody that ever came.
+ * Agent records in etcd: versioned JSON under `agents/`. Records of agents that are down expire
+ * after a day, so the list does not grow forever.
  */
 
-/** What has become of an agent. */
+/** The recorded status of an agent. */
 export interface RecordedAgent {
   readonly id: string;
   readonly status: 'up' | 'down';
-  /** Name of the member that it is connected to, or was. */
+  /** Name of the member that it is or was last connected to. */
   readonly gateway: string;
-  /** Milliseconds since 1970 at which it came. */
+  /** When it connected, in milliseconds since 1970. */
   readonly since: number;
 }
 
-/** Records them, in as few transactions as etcd takes. @throws TransportError with `ERR_STORE_…` */
+/** Writes agent records in batched transactions. @throws TransportError with `ERR_STORE_…` */
 export async function recordAgents(
   parts: { readonly rpc: Rpc; readonly clock: Clock; readonly prefix: string },
   agents: readonly RecordedAgent[],
@@ -36,7 +36,7 @@ export async function recordAgents(
   }
 }
 
-/** Null for what is no record of this version. */
+/** Returns null unless the text is a valid record of this version. */
 export function decodeAgent(text: string): Omit<RecordedAgent, 'id'> | null {
   let value: unknown;
   try {
@@ -52,5 +52,5 @@ export function decodeAgent(text: string): Omit<RecordedAgent, 'id'> | null {
 
 const VERSION = 1;
 const FORGET_MS = 86_400_000;
-/** etcd takes 128 operations in a transaction. */
+/** etcd allows at most 128 operations per transaction. */
 const MAX_OPERATIONS = 100;

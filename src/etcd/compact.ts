@@ -4,17 +4,18 @@ import type { StoreParts } from './follow.ts';
 import { hasEnded, isRefused, retryMs } from './follow.ts';
 
 /*
- * The compactor of Kubernetes' API server, so that both can run beside each other: of all that know `compact_rev_key` one
- * a round writes it, and that one drops the history that is older than one interval.
+ * Follows the compaction protocol of the Kubernetes API server, so both can share an etcd. In each
+ * round one compactor writes `compact_rev_key` and drops the history older than one interval.
  *
- * The version of the key is the number of rounds. Whoever expects the right one takes the round; the others learn it.
- * So when the one that compacts is gone, another takes over within two intervals. The first round only remembers.
+ * The key's version counts the rounds. The compactor that expects the current version wins the
+ * round and the others read the new version, so a failed compactor is replaced within two
+ * intervals. The first round only records the revision.
  */
 
-/** Clusters that this process compacts already, with the end of that. */
+/** This process's running compactors by cluster id. Each promise resolves when its compactor stops. */
 const running = new Map<bigint, Promise<void>>();
 
-/** Compacts until the signal; where another call of this process does so already, waits for its end first. */
+/** Compacts until aborted. First waits for any other compactor of this process and cluster to stop. */
 export async function compactEvery(
   parts: StoreParts,
   everyMs: number,
@@ -38,7 +39,7 @@ export async function compactEvery(
   }
 }
 
-/** The id of the cluster, which is the same at all its endpoints; null when the signal came first. */
+/** Returns the cluster id, which all endpoints share, or null if aborted. */
 async function clusterOf(parts: StoreParts, signal: AbortSignal): Promise<bigint | null> {
   for (let tries = 0; !signal.aborted; tries += 1) {
     try {
@@ -60,7 +61,7 @@ async function runRounds(
   signal: AbortSignal,
 ): Promise<void> {
   let round = 0n;
-  /** What was current one interval ago. */
+  /** The revision one interval ago. */
   let revision = 0n;
   while (!signal.aborted) {
     await sleep(clock, everyMs, signal).catch(() => undefined);
@@ -75,7 +76,7 @@ async function runRounds(
       );
       const old = revision;
       revision = header?.revision ?? 0n;
-      // Without the key, since somebody has deleted it, the count begins anew.
+      // If the key was deleted, the count restarts at 0.
       round = succeeded ? round + 1n : (responses[0]?.range?.kvs[0]?.version ?? 0n);
       if (succeeded && old > 0n) await rpc.call('compact', { revision: old }, signal);
     } catch (error) {

@@ -2,13 +2,13 @@ import { TransportError, utf8 } from '../runtime/index.ts';
 import type { Response, Rpc } from './grpc/api.ts';
 import { DELETED } from './grpc/api.ts';
 
-/** Texts under a prefix by the rest of their keys, in the order of the keys, as they were at one revision. */
+/** The values under a prefix at one revision, in key order, with the prefix stripped from the keys. */
 export interface Listing {
   readonly revision: bigint;
   readonly values: Map<string, string>;
 }
 
-/** The keys that begin with a prefix, as etcd wants them: the first one, and the first that is none of them. */
+/** Returns the half-open etcd key range that covers a prefix. */
 export function rangeOf(prefix: string): {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
@@ -21,9 +21,9 @@ export function rangeOf(prefix: string): {
 }
 
 /**
- * Reads all that is under a prefix, in one call.
+ * Reads every key under a prefix in one call.
  *
- * @param isStale - also from a server that has lost its majority
+ * @param isStale - accept an answer from a server that has lost quorum
  * @throws TransportError with `ERR_STORE_…`
  */
 export async function list(
@@ -40,7 +40,7 @@ export async function list(
   return { revision: header?.revision ?? 0n, values };
 }
 
-/** Applies the events of a watch to what was listed. @throws TransportError with `ERR_STORE_FAILED` */
+/** Applies watch events to a listing. @throws TransportError with `ERR_STORE_FAILED` */
 export function apply(
   values: Map<string, string>,
   prefix: string,
@@ -65,5 +65,5 @@ function text(bytes: Uint8Array): string {
   return decoder.decode(bytes);
 }
 
-/** Keys under one prefix that are read; a cluster has a few for each of its nodes. */
+/** Maximum keys read under one prefix. A cluster has a few keys per node. */
 const MAX_KEYS = 65_536;

@@ -30,27 +30,27 @@ import { resolveOptions } from './options.ts';
 import type { SeedParts } from './seeds.ts';
 import { registeredSeeds } from './seeds.ts';
 
-/** What ends an iteration or a task. */
+/** Options for cancelling an iteration or a task. */
 export interface EndOptions {
   readonly signal?: AbortSignal;
 }
 
-/** How to lead. */
+/** Options of {@link Etcd.lead}. */
 export interface LeadOptions extends EndOptions {
   /** Name of the candidate, as `nodes()` shows it. Default: the node that joined with `seeds()` of this store. */
   readonly as?: string;
   /**
-   * Milliseconds after which the office of a silent leader is free; 2000 or more.
+   * Milliseconds after which an unresponsive leader loses its office; 2000 or more.
    *
    * @defaultValue 15000
    */
   readonly ttlMs?: number;
 }
 
-/** How to compact. */
+/** Options of {@link Etcd.compact}. */
 export interface CompactOptions extends EndOptions {
   /**
-   * Milliseconds between two rounds. History is kept for one to two of them.
+   * Milliseconds between rounds. History is kept for one to two intervals.
    *
    * @defaultValue 300000
    */
@@ -58,9 +58,9 @@ export interface CompactOptions extends EndOptions {
 }
 
 /**
- * What a cluster keeps in etcd: who is there, who leads, and a list of all nodes.
+ * A cluster's state in etcd: live nodes, leaders and the list of all nodes.
  *
- * Everything here goes on after outages, restarts and compactions. Only a server that refuses us ends it.
+ * Long-running calls survive outages, restarts and compactions. They give up only if etcd refuses us.
  */
 export class Etcd implements AsyncDisposable {
   readonly #parts: SeedParts;
@@ -74,7 +74,7 @@ export class Etcd implements AsyncDisposable {
   }
 
   /**
-   * For `db.join()`: registers the node for as long as it lives, and finds all others that did the same.
+   * Seeds for `db.join()`. Keeps the node registered while it runs and finds the other registered nodes.
    *
    * @throws ConfigError with `ERR_CONFIG_INVALID`
    */
@@ -88,9 +88,9 @@ export class Etcd implements AsyncDisposable {
   }
 
   /**
-   * All values under a prefix of etcd's keys by the rest of their keys, now and after every change.
+   * Yields all values under a key prefix, now and after every change. Keys have the prefix stripped.
    *
-   * @param prefix - as it stands in etcd, with nothing in front; not empty
+   * @param prefix - a non-empty etcd key prefix; the store's own prefix is not added
    * @throws StateError with `ERR_ARGUMENT_INVALID` or `ERR_CLOSED`
    * @throws TransportError with `ERR_STORE_REFUSED` or `ERR_STORE_FAILED`, before anything was yielded
    */
@@ -101,9 +101,9 @@ export class Etcd implements AsyncDisposable {
   }
 
   /**
-   * Leads whenever it can, one term after the other. A term lasts as long as the body of the loop, unless it is lost.
+   * Yields a term each time this process is elected. The term ends with the loop body or when it is lost.
    *
-   * @param office - what is led; of each there is one leader
+   * @param office - the name of the election; each office has one leader
    * @throws StateError with `ERR_ARGUMENT_INVALID` or `ERR_CLOSED`; ConfigError; TransportError with `ERR_STORE_REFUSED`
    */
   lead(office: string, options: LeadOptions = {}): AsyncIterable<Term> {
@@ -116,9 +116,9 @@ export class Etcd implements AsyncDisposable {
   }
 
   /**
-   * All nodes that ever registered and were not forgotten, as they were at one moment.
+   * Returns a snapshot of all nodes that have registered and have not been forgotten.
    *
-   * @param options - `stale`: also from a server without a majority, which may be behind
+   * @param options - `stale`: accept a possibly outdated answer from a server without quorum
    * @throws TransportError with `ERR_STORE_…`; StateError with `ERR_CLOSED`
    */
   async nodes(options: { readonly stale?: boolean } = {}): Promise<NodeList> {
@@ -128,8 +128,8 @@ export class Etcd implements AsyncDisposable {
   }
 
   /**
-   * Records what has become of agents, for `nodes()`. Gateways of `networkdb/gateway` call it when they are given this store.
-   * Those that are down are forgotten after a day.
+   * Records the status of agents for `nodes()`. A `networkdb/gateway` gateway calls this when given
+   * the store. Agents that are down expire after a day.
    *
    * @throws TransportError with `ERR_STORE_…`; StateError with `ERR_CLOSED`
    */
@@ -144,7 +144,7 @@ export class Etcd implements AsyncDisposable {
   }
 
   /**
-   * Takes a node that is down off the list.
+   * Removes a node from the list if it is down.
    *
    * @returns whether it was on the list and down
    * @throws TransportError with `ERR_STORE_…`; StateError with `ERR_CLOSED` or `ERR_ARGUMENT_INVALID`
@@ -163,10 +163,10 @@ export class Etcd implements AsyncDisposable {
   }
 
   /**
-   * Drops the history of all keys that is older than one interval, again and again, until the signal.
+   * Periodically drops all key history older than one interval, until the signal aborts.
    *
-   * It affects every user of this etcd. One compactor works per process and cluster, and of all those of a cluster one at a
-   * time, those of Kubernetes included.
+   * This affects every user of the etcd. A process runs one compactor per etcd cluster, and only one
+   * compactor in the cluster is active at a time, including those of Kubernetes.
    *
    * @throws ConfigError with `ERR_CONFIG_INVALID`; StateError with `ERR_CLOSED`; TransportError with `ERR_STORE_REFUSED`
    */
@@ -182,7 +182,7 @@ export class Etcd implements AsyncDisposable {
     }
   }
 
-  /** Ends everything that this store does. Nodes that joined with it stay in their cluster. Idempotent. */
+  /** Stops all of the store's tasks. Nodes that joined through it stay in their cluster. Idempotent. */
   close(): void {
     this.#isClosed = true;
     for (const task of this.#tasks) task.abort(closed());
@@ -206,7 +206,7 @@ export class Etcd implements AsyncDisposable {
     }
   }
 
-  /** A signal that ends with the caller's and with the store. */
+  /** Returns a signal that aborts when the caller's signal does or the store closes. */
   #begin(outer: AbortSignal | undefined): { signal: AbortSignal; end: () => void } {
     this.#assertOpen();
     const task = new AbortController();
@@ -229,9 +229,9 @@ export class Etcd implements AsyncDisposable {
 }
 
 /**
- * A store in an etcd of version 3.4 or later. Nothing is sent before it is used.
+ * Creates a store backed by etcd 3.4 or later. It connects on first use.
  *
- * @param url - `http://host:port` or `https://host:port`; a list, where the cluster has several members
+ * @param url - `http://host:port` or `https://host:port`, or a list with one URL per etcd member
  * @throws ConfigError with `ERR_CONFIG_INVALID`, listing every problem
  */
 export function etcd(url: string | readonly string[], options: EtcdOptions = {}): Etcd {
@@ -253,7 +253,7 @@ export function etcd(url: string | readonly string[], options: EtcdOptions = {})
 
 function checkName(argument: string, value: unknown, hint = ''): asserts value is string {
   if (typeof value === 'string' && value !== '' && isWellFormed(value)) return;
-  const text = `${argument} must be text that is not empty${hint}`;
+  const text = `${argument} must be a non-empty string${hint}`;
   throw new StateError('ERR_ARGUMENT_INVALID', text, { argument, value });
 }
 

@@ -3,24 +3,24 @@ import { GossipError, randomFraction, sleep } from '../runtime/index.ts';
 import type { Rpc } from './grpc/api.ts';
 import { apply, list, rangeOf } from './directory.ts';
 
-/** What the parts of a store have in common. */
+/** Dependencies shared by the store's modules. */
 export interface StoreParts {
   readonly rpc: Rpc;
   readonly clock: Clock;
   readonly random: Random;
-  /** With which all keys of this store begin. */
+  /** The prefix of all keys in this store. */
   readonly prefix: string;
-  /** Hears of failures after which we go on. */
+  /** Called for failures that will be retried. */
   readonly onProblem: (error: unknown) => void;
 }
 
 /**
- * All that is under a prefix, now and after every change, until the signal ends it.
+ * Yields everything under a prefix, now and after every change, until aborted.
  *
- * A watch tells of changes. When it ends, since the server restarted, the majority was lost or the history was
- * compacted, the prefix is listed anew; nothing is yielded if nothing has changed meanwhile.
+ * A watch delivers the changes. If it ends (server restart, lost quorum or compaction), the prefix
+ * is listed again, and the result is yielded only if it has changed.
  *
- * @throws TransportError with `ERR_STORE_REFUSED` or `ERR_STORE_FAILED` when the first listing fails for good
+ * @throws TransportError with `ERR_STORE_REFUSED` or `ERR_STORE_FAILED` if the first listing fails permanently
  */
 export async function* follow(
   { rpc, clock, random, onProblem }: Omit<StoreParts, 'prefix'>,
@@ -48,12 +48,12 @@ export async function* follow(
   }
 }
 
-/** Asked again after a wait, where the compiler takes the first answer for the last one. */
+/** Reads `aborted` after an await, where TypeScript would wrongly keep an earlier narrowing. */
 export function hasEnded(signal: AbortSignal): boolean {
   return signal.aborted;
 }
 
-/** Whether trying again cannot help: somebody has to change something. */
+/** Whether the error is permanent, so retrying cannot help. */
 export function isRefused(error: unknown): boolean {
   return codeOf(error) === null || codeOf(error) === 'ERR_STORE_REFUSED';
 }
@@ -62,7 +62,7 @@ function codeOf(error: unknown): string | null {
   return error instanceof GossipError ? error.code : null;
 }
 
-/** A pause that grows from about 0.2 to 5 s, drawn so that not all come back at once. */
+/** Exponential backoff from about 0.2 to 5 s, with jitter so that clients do not retry together. */
 export function retryMs(random: Random, tries: number): number {
   const meanMs = Math.min(FIRST_RETRY_MS * 2 ** tries, MAX_RETRY_MS);
   return meanMs * (0.5 + randomFraction(random));

@@ -1,7 +1,7 @@
 import type { ConfigProblem } from '../runtime/index.ts';
 import { ConfigError, Validator } from '../runtime/index.ts';
 
-/** How often a node says that it lives, and how long it is believed. */
+/** How often a node renews its registration, and when the registration expires. */
 export interface HeartbeatOptions {
   /**
    * Milliseconds between two heartbeats.
@@ -10,15 +10,15 @@ export interface HeartbeatOptions {
    */
   readonly heartbeatMs?: number;
   /**
-   * Milliseconds after which a silent node counts as down; above `heartbeatMs`, better twice as long. etcd counts
-   * in whole seconds, from 2 up.
+   * Milliseconds after which a silent node counts as down. Must exceed `heartbeatMs`; twice as long
+   * is safer. etcd counts in whole seconds, with a minimum of 2.
    *
    * @defaultValue three times `heartbeatMs`, or 60000
    */
   readonly ttlMs?: number;
 }
 
-/** Both values, each from the other where one is given. @throws ConfigError with `ERR_CONFIG_INVALID` */
+/** Derives a missing value from the other one. @throws ConfigError with `ERR_CONFIG_INVALID` */
 export function resolveHeartbeat(options: HeartbeatOptions): Required<HeartbeatOptions> {
   const validator = new Validator();
   const { heartbeatMs, ttlMs } = options;
@@ -39,7 +39,7 @@ export function resolveHeartbeat(options: HeartbeatOptions): Required<HeartbeatO
 /**
  * Reads Docker's text options `discovery.heartbeat` and `discovery.ttl`, both in whole seconds, as its daemon does.
  *
- * Options that do not begin with `discovery.` belong to others and are passed over.
+ * Ignores options that do not start with `discovery.`.
  *
  * @throws ConfigError with `ERR_CONFIG_INVALID`, listing every problem
  */
@@ -67,12 +67,12 @@ export function parseDiscoveryOptions(
   return { heartbeatMs: heartbeat * 1_000, ttlMs: ttl * 1_000 };
 }
 
-/** As Go reads an integer: a sign and leading zeros are fine, blanks, fractions and units are not. */
+/** Follows Go's integer syntax: allows a sign and leading zeros, but no spaces, fractions or units. */
 function isSeconds(text: unknown): boolean {
   return typeof text === 'string' && /^\+?\d{1,7}$/.test(text) && Number(text) > 0;
 }
 
 const HEARTBEAT = 'discovery.heartbeat';
 const TTL = 'discovery.ttl';
-/** Docker's. */
+/** Docker's default. */
 const DEFAULT_HEARTBEAT_MS = 20_000;

@@ -1,5 +1,5 @@
 /*
- * `networkdb/etcd`: what needs a majority to agree, and a registry of nodes, in an etcd that is there already.
+ * `networkdb/etcd`: leader election and a node registry on top of an existing etcd.
  */
 
 export type { RecordedAgent } from './agents.ts';

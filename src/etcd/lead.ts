@@ -4,18 +4,18 @@ import type { StoreParts } from './follow.ts';
 import { follow, hasEnded, isRefused, retryMs } from './follow.ts';
 import { Lease } from './lease.ts';
 
-/** A time in which this process leads. */
+/** A period during which this process is the leader. */
 export interface Term {
   /**
-   * The fencing token: later terms have larger ones. Give it to what the leader writes to, and let that refuse smaller ones
-   * than it has seen: a process that was frozen learns only afterwards that it leads no more.
+   * The fencing token, which increases with each term. Send it with every write and have the receiver
+   * reject older tokens, because a paused process may not know yet that it has lost leadership.
    */
   readonly revision: bigint;
-  /** Aborts when the term is over, before anybody else can lead. */
+  /** Aborts when the term ends, before another candidate can be elected. */
   readonly signal: AbortSignal;
 }
 
-/** Leads whenever it can: one term after the other, until the signal. */
+/** Campaigns until aborted, and yields each term that it wins. */
 export async function* lead(
   parts: StoreParts,
   { office, as, ttlMs }: { readonly office: string; readonly as: string; readonly ttlMs: number },
@@ -54,13 +54,13 @@ export async function* lead(
   }
 }
 
-/** Waits until nobody leads. */
+/** Waits until there is no leader. */
 async function vacancy(parts: StoreParts, key: string, signal: AbortSignal): Promise<void> {
   for await (const held of follow(parts, key, signal)) if (!held.has('')) return;
   signal.throwIfAborted();
 }
 
-/** Takes the office if it is still free. @returns the revision at which that happened, null when another was faster */
+/** Takes the office if it is still free. @returns the revision, or null if another candidate won */
 async function take(
   { rpc }: StoreParts,
   { key, as, lease }: { readonly key: string; readonly as: string; readonly lease: Lease },
@@ -77,7 +77,7 @@ async function take(
   return succeeded ? (header?.revision ?? 0n) : null;
 }
 
-/** Renews the lease, and ends the term before it can be over. */
+/** Renews the lease, and ends the term before the lease can expire. */
 async function keep(
   { rpc, clock, onProblem }: StoreParts,
   o: {
@@ -90,7 +90,7 @@ async function keep(
 ): Promise<void> {
   const { signal } = term;
   const { lease, ttlMs, key, revision } = o;
-  // A lease lives on when somebody deletes its key, and then others can lead.
+  // Deleting the key frees the office but leaves the lease alive, so check the key too.
   const isOurs = { key: utf8(key), target: COMPARE.createRevision, createRevision: revision };
   let timer = clock.schedule(0, () => undefined);
   const arm = (): void => {
@@ -106,7 +106,7 @@ async function keep(
       const isAlive = await lease.renew(signal);
       const { succeeded } = await rpc.call('txn', { compare: [isOurs] }, signal);
       if (isAlive && succeeded) arm();
-      else term.abort(new Error(isAlive ? 'the key was deleted' : 'the lease is over'));
+      else term.abort(new Error(isAlive ? 'the key was deleted' : 'the lease has expired'));
     } catch (error) {
       if (!hasEnded(signal)) onProblem(error);
     }
@@ -114,5 +114,5 @@ async function keep(
   timer.cancel();
 }
 
-/** Part of the TTL that the leader has to stop its work in. */
+/** Fraction of the TTL reserved for the leader to stop its work. */
 const MARGIN = 0.2;

@@ -2,10 +2,10 @@ import type { Clock } from '../runtime/index.ts';
 import type { Rpc } from './grpc/api.ts';
 
 /**
- * A lease of etcd: keys that were written under it vanish when it is not renewed in time.
+ * An etcd lease. Its keys are deleted unless it is renewed in time.
  *
- * The server counts from when it hears of a renewal, we from when we sent it. So by our clock the lease is over
- * before it is by the server's.
+ * We count the TTL from sending a renewal and the server counts from receiving it, so the lease
+ * expires here first.
  */
 export class Lease {
   readonly id: bigint;
@@ -32,12 +32,12 @@ export class Lease {
     return new Lease(rpc, clock, id, since + Number(ttl) * 1_000);
   }
 
-  /** When it may be over, by our clock. */
+  /** The earliest time it can expire, on the local clock. */
   get expiresAt(): number {
     return this.#expiresAt;
   }
 
-  /** Begins its time anew. @returns false when it is over: its keys are gone */
+  /** Restarts the TTL. @returns false if the lease has expired and its keys are gone */
   async renew(signal: AbortSignal): Promise<boolean> {
     const since = this.#clock.now();
     const { ttl } = await this.#rpc.call('leaseKeepAlive', { id: this.id }, signal);
@@ -46,7 +46,7 @@ export class Lease {
     return true;
   }
 
-  /** Ends it, and its keys vanish at once. A failure matters little: it ends by itself. */
+  /** Revokes the lease and deletes its keys. Ignores failures, because the lease expires anyway. */
   async revoke(): Promise<void> {
     const stop = new AbortController();
     const timer = this.#clock.schedule(REVOKE_LIMIT_MS, () => {
@@ -57,5 +57,5 @@ export class Lease {
   }
 }
 
-/** Whoever leaves does not wait for a server that is away. */
+/** Keeps an unreachable server from delaying shutdown. */
 const REVOKE_LIMIT_MS = 800;

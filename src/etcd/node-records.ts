@@ -1,6 +1,5 @@
 /*
- * What stands in etcd about a node until somebody removes it: JSON with a version. A sample of each version is kept in
- * test/golden/.
+ * Node records in etcd: versioned JSON, kept until removed. test/golden/ has a sample of each version.
  */
 
 /** One node as it is recorded. */
@@ -8,7 +7,7 @@ export interface NodeRecord {
   readonly role: 'member';
   /** `host:port`, `[v6]:port`. */
   readonly address: string;
-  /** Milliseconds since 1970 at its last start. */
+  /** When it last started, in milliseconds since 1970. */
   readonly since: number;
 }
 
@@ -16,7 +15,7 @@ export function encodeNode(record: NodeRecord): string {
   return JSON.stringify({ version: VERSION, ...record });
 }
 
-/** Null for what is no record of this version. */
+/** Returns null unless the text is a valid record of this version. */
 export function decodeNode(text: string): NodeRecord | null {
   let value: unknown;
   try {

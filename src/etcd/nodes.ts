@@ -19,22 +19,22 @@ export interface NodeInfo {
   readonly leads: readonly string[];
   /** `host:port`, `[v6]:port`; empty for an agent. */
   readonly address: string;
-  /** For an agent: name of the member that it is connected to, or was. */
+  /** For an agent, the name of the member that it is or was last connected to. */
   readonly gateway?: string;
-  /** Its last start; null where nobody recorded it. */
+  /** When it last started; null if not recorded. */
   readonly since: Date | null;
 }
 
 /**
- * How far a list can be relied on: `strict` is what a majority had agreed on when it was asked; `stale` is what one server
- * of the store had; `eventual` is what this node has heard by gossip, and other nodes may have heard something else.
+ * The consistency of a node list. `strict` is a quorum read. `stale` is the state of one etcd server.
+ * `eventual` is this node's gossip view, which may differ from that of other nodes.
  */
 export type Consistency = 'strict' | 'stale' | 'eventual';
 
-/** Nodes by name. As text it is a table like that of `docker node ls`. */
+/** Nodes ordered by name. Prints as a table like `docker node ls`. */
 export class NodeList extends Array<NodeInfo> {
   readonly consistency: Consistency;
-  /** Keys of the store whose records are not ours. */
+  /** Keys whose records could not be parsed. */
   readonly unreadable: readonly string[];
 
   constructor(
@@ -48,7 +48,7 @@ export class NodeList extends Array<NodeInfo> {
     this.unreadable = unreadable;
   }
 
-  /** What `map` and `filter` make of it are ordinary arrays. */
+  /** Makes `map` and `filter` return ordinary arrays. */
   static override get [Symbol.species](): ArrayConstructor {
     return Array;
   }
@@ -73,7 +73,7 @@ export class NodeList extends Array<NodeInfo> {
   }
 
   static {
-    // How the console shows it.
+    // Makes `console.log` print the table.
     Object.defineProperty(this.prototype, inspect.custom, {
       value(this: NodeList): string {
         return this.toString();
@@ -89,8 +89,8 @@ function notes(consistency: Consistency): readonly string[] {
 }
 
 /**
- * The list of nodes as this node knows it by gossip, without a store: eventually consistent. Nodes that are gone are not
- * on it, and nobody leads.
+ * Lists the nodes known through gossip, without a store. The list is eventually consistent, omits
+ * departed nodes and has no leaders.
  */
 export function nodes(db: { members(): readonly Member[] }): NodeList {
   const members = db.members().map((member): NodeInfo => {

@@ -7,24 +7,24 @@ import type { ClientOptions } from './grpc/client.ts';
 /** How to talk to etcd. */
 export interface EtcdOptions {
   /**
-   * With which all keys begin; it ends with a slash. Clusters that share an etcd need one each.
+   * The prefix of all keys, ending in a slash. Clusters that share an etcd need different prefixes.
    *
    * @defaultValue 'networkdb/'
    */
   readonly prefix?: string;
-  /** User and password, where etcd asks for them. Over `http:` they are sent to this machine only. */
+  /** Credentials, if etcd requires them. Over `http:` they are sent only to this machine. */
   readonly user?: string;
   readonly password?: string;
   /** PEM of the authority that signed the server's certificate. Default: those that Node trusts. */
   readonly ca?: string;
-  /** PEM of the client's certificate and of its key, where etcd asks for one. */
+  /** The client certificate and key in PEM, if etcd requires them. */
   readonly cert?: string;
   readonly key?: string;
-  /** Hears of failures after which the store goes on. Default silent. */
+  /** Logs failures that the store retries. Silent by default. */
   readonly logger?: Logger;
 }
 
-/** What the options come to. */
+/** Validated options with defaults applied. */
 export interface ResolvedOptions extends ClientOptions {
   readonly prefix: string;
 }
@@ -71,7 +71,7 @@ export function resolveOptions(
   return { endpoints: origins, prefix, user, password, ca, cert, key };
 }
 
-/** Null for what is no URL of a server and nothing more. */
+/** Returns null unless the text is a bare HTTP or HTTPS origin. */
 function parseUrl(text: unknown): URL | null {
   if (typeof text !== 'string' || !URL.canParse(text)) return null;
   const url = new URL(text);
@@ -80,7 +80,7 @@ function parseUrl(text: unknown): URL | null {
   return /^https?:$/.test(url.protocol) && isBare ? url : null;
 }
 
-/** Without what may be a password. */
+/** Strips credentials from a URL. */
 function shown(url: unknown): unknown {
   return typeof url === 'string' ? url.replace(/\/\/[^/]*@/, '//') : url;
 }

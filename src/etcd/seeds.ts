@@ -10,17 +10,17 @@ import { Lease } from './lease.ts';
 import type { NodeRecord } from './node-records.ts';
 import { encodeNode } from './node-records.ts';
 
-/** What seeds need beside the store. */
+/** The store's dependencies plus a wall clock. */
 export interface SeedParts extends StoreParts {
   /** Milliseconds since 1970. */
   readonly today: () => number;
 }
 
 /**
- * Registers this node under a lease for as long as it lives, and finds those that did the same.
+ * Keeps this node registered under a lease and finds the other registered nodes.
  *
- *     live/NAME    address, under the lease: gone when the node is
- *     nodes/NAME   record for the list of nodes: stays until somebody removes it
+ *     live/NAME    address, under the lease: expires with the node
+ *     nodes/NAME   record for the node list: kept until removed
  */
 export function registeredSeeds(parts: SeedParts, heartbeat: Required<HeartbeatOptions>): Seeds {
   return async function* (node, signal) {
@@ -49,7 +49,7 @@ function warn(node: Seeker, error: unknown): void {
   node.warn(`${text}; the cluster goes on without it`, { error });
 }
 
-/** All others. A foreign record is told and passed over. */
+/** Returns the other nodes' addresses. Skips invalid records with a warning. */
 function seedsOf(
   addresses: ReadonlyMap<string, string>,
   prefix: string,
@@ -61,13 +61,13 @@ function seedsOf(
     try {
       seeds.push({ name, ...parseJoinTarget(text, node.port) });
     } catch {
-      node.warn(`etcd: the value of ${JSON.stringify(prefix + name)} is no address`, { name });
+      node.warn(`etcd: the value of ${JSON.stringify(prefix + name)} is not an address`, { name });
     }
   }
   return seeds;
 }
 
-/** Keeps the node registered until the signal: renews, registers anew what was lost, and signs off at the end. */
+/** Renews the lease and restores lost records until aborted, then deregisters the node. */
 async function register(
   parts: SeedParts,
   { heartbeatMs, ttlMs }: Required<HeartbeatOptions>,
@@ -77,10 +77,12 @@ async function register(
   const { clock, random, onProblem } = parts;
   const since = parts.today();
   if (ttlMs < 2 * heartbeatMs) {
-    node.warn(`a ttl of ${ttlMs} ms forgives no lost heartbeat: make it twice heartbeatMs or more`);
+    node.warn(
+      `a ttl of ${ttlMs} ms expires after one lost heartbeat: make it twice heartbeatMs or more`,
+    );
   }
   let lease: Lease | null = null;
-  /** The address that stands in the records; null when they have to be written. */
+  /** The address in the stored records; null if they need to be written. */
   let written: string | null = null;
   let checkAt = 0;
   for (let tries = 0; !signal.aborted;) {
@@ -128,7 +130,7 @@ function recordsOf(prefix: string, name: string, node: NodeRecord): readonly Rec
   ];
 }
 
-/** Renewing a lease succeeds even if somebody has deleted its keys, so they are looked after once per TTL. */
+/** A lease renews even if its keys were deleted, so missing keys are rewritten once per TTL. */
 async function write(
   rpc: Rpc,
   { key, value, isLeased }: Record,

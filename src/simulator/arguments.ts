@@ -2,14 +2,14 @@ import { canonicalHost, checkFields, StateError } from '../runtime/index.ts';
 import type { CutMode } from './network/links.ts';
 
 /*
- * What calls of the simulator take. A fault that hits nobody, or a wait that is over at once, makes a test pass for
- * nothing; so whatever a call cannot take is refused before anything is done. All throw `ERR_ARGUMENT_INVALID`.
+ * Argument checks for the simulator. A fault that affects no host, or a wait that ends immediately,
+ * lets a test pass vacuously, so calls reject bad arguments up front with `ERR_ARGUMENT_INVALID`.
  */
 
-/** Both ways between two hosts, or from the first to the second alone. */
+/** Both directions between two hosts, or only from the first to the second. */
 export type CutDirection = 'both' | 'oneWay';
 
-/** Refuses `value` with a sentence, unless it is what the call takes. @throws StateError with `ERR_ARGUMENT_INVALID` */
+/** Rejects `value` unless `holds` is true. @throws StateError with `ERR_ARGUMENT_INVALID` */
 export function checkArgument(
   holds: boolean,
   argument: string,
@@ -21,81 +21,70 @@ export function checkArgument(
   throw new StateError('ERR_ARGUMENT_INVALID', text, { argument, value });
 }
 
-/** A time that passes: finite, 0 or more. */
+/** Requires a finite duration of 0 or more. */
 export function checkDuration(argument: string, value: unknown): void {
   checkArgument(isFrom(value, 0), argument, value, 'milliseconds, 0 or more and finite');
 }
 
-/** A number above 0. */
 export function checkAboveZero(argument: string, value: unknown): void {
   checkArgument(isFrom(value, Number.MIN_VALUE), argument, value, 'a finite number above 0');
 }
 
-/** A rate of a clock. */
 export function checkClockRate(rate: unknown): void {
   const isRate = typeof rate === 'number' && rate >= SLOWEST && rate <= FASTEST;
   checkArgument(isRate, 'rate', rate, `a number from ${SLOWEST} to ${FASTEST}`);
 }
 
-/** A function. */
 export function checkFunction(argument: string, value: unknown): void {
   checkArgument(typeof value === 'function', argument, value, 'a function');
 }
 
-/** Text with something in it. */
+/** Requires a non-empty string. */
 export function checkText(argument: string, value: unknown): void {
-  checkArgument(
-    typeof value === 'string' && value !== '',
-    argument,
-    value,
-    'text that is not empty',
-  );
+  checkArgument(typeof value === 'string' && value !== '', argument, value, 'a non-empty string');
 }
 
-/** Options with known fields only; those of `checks` that are there must pass. */
+/** Requires an object with only known fields. */
 export function checkOptions(what: string, options: unknown, known: readonly string[]): void {
   checkObject(`${what}: options`, options);
   checkFields(what, options as object, known);
 }
 
-/** An object, and no list. */
+/** Requires an object that is not an array. */
 export function checkObject(argument: string, value: unknown): void {
   const isPlain = typeof value === 'object' && value !== null && !Array.isArray(value);
   checkArgument(isPlain, argument, value, 'an object');
 }
 
-/** How a cut works. */
 export function checkCut(direction: unknown, mode: unknown): void {
   checkDirection(direction);
   checkMode(mode);
 }
 
-/** Which ways. */
 export function checkDirection(direction: unknown): void {
   const holds = DIRECTIONS.includes(direction as CutDirection);
   checkArgument(holds, 'direction', direction, shownChoices(DIRECTIONS));
 }
 
-/** Which traffic. */
 export function checkMode(mode: unknown): void {
   checkArgument(MODES.includes(mode as CutMode), 'mode', mode, shownChoices(MODES));
 }
 
-/** The canonical text of a host's address. */
+/** Validates a host address and returns its canonical form. */
 export function hostGiven(argument: string, value: unknown): string {
   const host = typeof value === 'string' ? canonicalHost(value) : null;
   checkArgument(host !== null, argument, value, 'the address of a host');
   return host ?? '';
 }
 
-/** Hosts to be parted from each other: two at least that differ. */
+/** Requires two different hosts. */
 export function checkTwoHosts(a: string, b: string): void {
-  checkArgument(a !== b, 'b', b, 'another host than a: a host always reaches itself');
+  checkArgument(a !== b, 'b', b, 'a different host from a: a host always reaches itself');
 }
 
-/** What a condition has answered. A promise is no answer: it would hold at once, whatever becomes of it. */
+/** Requires a condition to return a boolean. A promise is truthy and would pass immediately. */
 export function checkAnswer(answer: unknown): void {
-  // Nobody will wait for it, so nobody would hear that it fails.
+  // Nothing awaits the promise, so prevent an unhandled rejection.
   if (answer instanceof Promise) answer.catch(() => undefined);
   const rule = 'a function that returns true or false';
   if (typeof answer !== 'boolean') {
@@ -104,15 +93,15 @@ export function checkAnswer(answer: unknown): void {
   }
 }
 
-/** Groups of which one at least names a host. */
+/** Requires at least one non-empty group. */
 export function checkSomeGroup(groups: readonly (readonly string[])[]): void {
   const holds = groups.some((group) => group.length > 0);
   if (holds) return;
-  const text = 'groups part nobody from anybody: none of them names a host';
+  const text = 'groups separate no hosts: none of them names a host';
   throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'groups' });
 }
 
-/** Groups that part some of these hosts from others; those in no group are one more. */
+/** Requires the groups to separate some hosts. Unlisted hosts form one more group. */
 export function checkParted(
   groups: readonly (readonly string[])[],
   hosts: readonly string[],
@@ -121,11 +110,11 @@ export function checkParted(
   const [first = [], ...others] = groups.filter((group) => group.length > 0);
   const holds = others.length > 0 || hosts.some((host) => !first.includes(host));
   if (holds) return;
-  const text = 'groups part nobody from anybody: all hosts of the world are in one group';
+  const text = 'groups separate no hosts: all hosts of the world are in one group';
   throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'groups' });
 }
 
-/** Groups of hosts, none of which stands in two. */
+/** Requires disjoint groups. */
 export function checkGroups(groups: readonly (readonly string[])[]): void {
   const seen = new Set<string>();
   for (const [at, group] of groups.entries()) {
@@ -136,7 +125,6 @@ export function checkGroups(groups: readonly (readonly string[])[]): void {
   }
 }
 
-/** A list. */
 export function checkList(argument: string, value: unknown): void {
   checkArgument(Array.isArray(value), argument, value, 'an array');
 }
@@ -160,6 +148,6 @@ function shown(value: unknown): string {
 const DIRECTIONS: readonly CutDirection[] = ['both', 'oneWay'];
 const MODES: readonly CutMode[] = ['all', 'packets', 'streams'];
 
-/** Beyond these, the sums of a virtual day lose more than a microsecond, or overflow. */
+/** Outside this range, a virtual day accumulates over a microsecond of rounding error, or overflows. */
 const SLOWEST = 1e-6;
 const FASTEST = 1e6;

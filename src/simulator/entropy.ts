@@ -1,7 +1,7 @@
 import type { Entropy, Random } from '../runtime/index.ts';
 
 /**
- * Entropy that repeats with its seed, for runs that must be replayed. Never for real keys.
+ * Deterministic entropy for reproducible runs. Never use it for real keys.
  *
  * @param random - drawn from once per four bytes
  */

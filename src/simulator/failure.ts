@@ -2,32 +2,30 @@ import { CheckError } from './checkers/checker.ts';
 import type { Trace } from './trace.ts';
 
 /*
- * What an error of a simulation says on top of its message: where in the scenario the call was made that failed, and
- * which moment of which run it was.
+ * Adds context to simulation errors: the failing call in the scenario, the seed and the virtual time.
  *
- * It goes into the stack, and there in lines that begin as frames do: of an error a TAP report shows the message and
- * the frames alone.
+ * The context is formatted as stack frames, because a TAP report shows only an error's message and frames.
  */
 
-/** Frames of the stack at this moment, those of the caller's callers; read only when they are needed. */
+/** Captures the stack above the caller. The returned function formats it on demand. */
 export function callSite(): () => string {
   const { stack } = new Error();
   return () => {
     const lines = (stack ?? '').split('\n');
     const first = lines.findIndex((line) => line.startsWith(FRAME));
-    // This function and the one that asked are not what anybody looks for.
+    // Skip this function and its caller.
     return lines.slice(first + 2).join('\n');
   };
 }
 
-/** Gives an error the frames of the call that it is the failure of. @returns the same error */
+/** Replaces an error's frames with those of the failed call. @returns the same error */
 export function failedAt<E extends Error>(error: E, site: () => string): E {
   const head = (error.stack ?? '').split('\n').filter((line) => !line.startsWith(FRAME));
   Reflect.set(error, 'stack', [...head, site()].join('\n'));
   return error;
 }
 
-/** The finding that there are still problems when all should agree. */
+/** Builds the error for a cluster that did not converge in time. */
 export function notConverged(
   boundMs: number,
   problems: readonly string[],
@@ -42,7 +40,7 @@ export function notConverged(
   return failedAt(error, site);
 }
 
-/** What a simulation puts on the error that ends it. */
+/** Details attached to the error that ends a simulation. */
 export interface SimulationNote {
   readonly seed: number;
   readonly virtualTimeMs: number;
@@ -50,7 +48,7 @@ export interface SimulationNote {
   readonly trace: string;
 }
 
-/** The same error, with what it takes to find the fault again; what is no error becomes the cause of one. */
+/** Attaches the details needed to reproduce the failure. Wraps a thrown value that is not an Error. */
 export function withSimulation(
   thrown: unknown,
   o: { readonly seed: number; readonly now: number; readonly trace: Trace },
@@ -71,7 +69,7 @@ export function withSimulation(
   return Object.assign(error, { simulation: note });
 }
 
-/** With what is below a microsecond left out, which clocks with a skew have. */
+/** Rounds to microseconds, because skewed clocks produce longer fractions. */
 function shownMs(ms: number): number {
   return Number(ms.toFixed(3));
 }

@@ -1,6 +1,6 @@
 import type { Clock, FileStore, GossipError } from '../runtime/index.ts';
 
-/** Files that live in memory; share one between the lives of a process, as a disk would be. */
+/** An in-memory disk. Reuse it across restarts of a process to keep its files. */
 export class MemoryFiles {
   readonly #texts = new Map<string, string>();
 
@@ -9,12 +9,12 @@ export class MemoryFiles {
     return this.#texts.get(path) ?? null;
   }
 
-  /** Sets a file from outside. */
+  /** Writes a file directly, bypassing any process. */
   set(path: string, text: string): void {
     this.#texts.set(path, text);
   }
 
-  /** The port for a process whose calls back come through its clock. */
+  /** Returns a file store that schedules its callbacks on the given clock. */
   store(clock: Clock): FileStore {
     return {
       read: (path, done) => {

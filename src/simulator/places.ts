@@ -5,12 +5,12 @@ import type { SimNode, SimProcess } from './process.ts';
 import type { TraceOptions } from './trace.ts';
 
 /*
- * What calls of a world are given, and the words and addresses for it.
+ * Argument types of `World` methods, and helpers that format them.
  */
 
-/** How a world is made. */
+/** Options for creating a world. */
 export interface WorldOptions {
-  /** Decides everything that is random; any integer. */
+  /** Seeds all randomness; any integer. */
   readonly seed: number;
   /** Options of every node that `spawn` starts. */
   readonly config: NetworkDBOptions;
@@ -25,9 +25,9 @@ export interface WorldOptions {
 export interface UntilOptions {
   /** Virtual milliseconds after which the wait fails. Default 60000. */
   readonly withinMs?: number;
-  /** Says in the failure what did not come true. */
+  /** Describes the condition in the timeout error. */
   readonly what?: string;
-  /** Whether the scenario may end before it; else a wait that nobody has awaited fails the simulation. Default false. */
+  /** Lets the scenario end while this wait is pending, which otherwise fails the simulation. Default false. */
   readonly mayOutlast?: boolean;
 }
 
@@ -36,14 +36,14 @@ export type Place = SimProcess | string;
 
 const SOURCE_LENGTH = 80;
 
-/** The source of a condition, on one line, for whoever reads that it did not hold. */
+/** Returns a condition's source code on one line, for error messages. */
 export function sourceOf(condition: () => boolean): string {
   const source = String(condition).replaceAll(/\s+/g, ' ');
   const isLong = source.length > SOURCE_LENGTH;
   return `the condition ${isLong ? `${source.slice(0, SOURCE_LENGTH - 1)}…` : source}`;
 }
 
-/** What was given to be noted, as text: the trace of a test that fails must not fail itself. */
+/** Converts a note to text, even if it is not valid JSON, so that tracing does not fail a test. */
 export function textOf(given: unknown): string {
   if (typeof given === 'string') return given;
   try {
@@ -54,7 +54,7 @@ export function textOf(given: unknown): string {
   }
 }
 
-/** Where a newcomer joins: at the oldest of those that are open, or as it was told. */
+/** Returns the given join targets, or the oldest open node by default. */
 export function joinTargets(
   join: readonly (SimNode | string)[] | false | undefined,
   nodes: readonly SimNode[],
@@ -65,14 +65,14 @@ export function joinTargets(
   return oldest === undefined ? [] : [targetOf(oldest)];
 }
 
-/** What is to be joined, as `NetworkDB.join` takes it. */
+/** Formats a target for `NetworkDB.join`. */
 function targetOf(target: SimNode | string): string {
   if (typeof target === 'string') return target;
   const { host, port } = target.db.localMember;
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
-/** An endpoint of a record: `host:port`, or `[v6]:port`. */
+/** Parses `host:port` or `[v6]:port`. */
 export function addressOf(endpoint: string): Address {
   const at = endpoint.lastIndexOf(':');
   return {
@@ -81,7 +81,7 @@ export function addressOf(endpoint: string): Address {
   };
 }
 
-/** A place as the trace has it. */
+/** Returns the name of a place for the trace. */
 export function placeName(place: Place): string {
   return typeof place === 'string' ? place : place.name;
 }

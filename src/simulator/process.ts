@@ -13,11 +13,10 @@ import { createMemoryRuntime } from './runtime.ts';
 import type { Trace } from './trace.ts';
 
 /*
- * One simulated process: an address, a disk, and the ports that the code under test is given in place of
- * the real ones. The code itself is the real one.
+ * A simulated process has an address, a disk and simulated runtime ports. The code it runs is real.
  */
 
-/** What a process is made of; the world fills it in. */
+/** The dependencies of a process, supplied by the world. */
 export interface ProcessParts {
   readonly name: string;
   readonly host: string;
@@ -40,7 +39,7 @@ export class SimProcess {
   readonly host: string;
   /** Its ports: give them to the code under test as the `runtime` option. */
   readonly runtime: MemoryRuntime;
-  /** What it has written to disk; outlives it when it is started again. */
+  /** Its disk, which survives restarts. */
   readonly files: MemoryFiles;
   /** The network that it is on. @internal */
   readonly network: MemoryNetwork;
@@ -77,29 +76,29 @@ export class SimProcess {
     return this.#isRunning;
   }
 
-  /** Kills it: no farewell, no more timers; peers are reset, its port is free. @throws as {@link SimProcess.pause} */
+  /** Kills it without a leave: stops timers, resets peers, frees its port. @throws as {@link SimProcess.pause} */
   crash(): void {
     this.#assertRunning('crash()');
     this.halt();
   }
 
-  /** What a crash does to the process itself; at the end of the world all that happens. @internal */
+  /** Stops the process itself. Used by `crash` and when the simulation ends. @internal */
   halt(): void {
     this.#isRunning = false;
     this.note('crashes');
     this.runtime.crash();
   }
 
-  /** Timers of `sleep` and `every`: they are the scenario's, and end with the process. @internal */
+  /** Number of `sleep` and `every` timers, which belong to the scenario and end with the process. @internal */
   get ownTimers(): number {
     return this.#ownTimers;
   }
 
   /**
-   * Freezes it for so many milliseconds, as a blocked event loop does: input and timers wait.
+   * Freezes it for `durationMs`, like a blocked event loop: input and timers wait.
    *
-   * @throws StateError with `ERR_ARGUMENT_INVALID`; with `ERR_CLOSED` when it has crashed or ended: a fault that
-   * hits nobody would make a test pass for nothing
+   * @throws StateError with `ERR_ARGUMENT_INVALID`; with `ERR_CLOSED` if it has crashed or ended,
+   * because a fault with no effect would let a test pass vacuously
    */
   pause(durationMs: number): void {
     checkDuration('durationMs', durationMs);
@@ -111,7 +110,7 @@ export class SimProcess {
   }
 
   /**
-   * Its clock runs so many times as fast as the world's from now on; 1 is right.
+   * Sets its clock speed relative to the world's; 1 means no drift.
    *
    * @param rate - from a millionth to a million
    * @throws as {@link SimProcess.pause}
@@ -124,7 +123,7 @@ export class SimProcess {
     this.runtime.setClockRate(rate);
   }
 
-  /** Its clock jumps on by so many milliseconds. @throws as {@link SimProcess.pause} */
+  /** Moves its clock forward by `ms`. @throws as {@link SimProcess.pause} */
   jumpClock(ms: number): void {
     checkDuration('ms', ms);
     this.#assertRunning('jumpClock()');
@@ -134,7 +133,7 @@ export class SimProcess {
   }
 
   /**
-   * Waits by this process's own clock; never ends when the process is killed meanwhile.
+   * Sleeps on this process's clock. Never resolves if the process is killed first.
    *
    * @throws as {@link SimProcess.pause}
    */
@@ -147,9 +146,9 @@ export class SimProcess {
   }
 
   /**
-   * Calls again and again, every so many milliseconds; returns what ends it. It ends with the process.
+   * Calls `run` every `intervalMs` until the process ends. Returns a function that cancels it.
    *
-   * @param run - what it throws, or rejects with while the process runs, fails the simulation; the next call
+   * @param run - fails the simulation if it throws or rejects while the process runs. The next call
    * does not wait for its promise
    * @throws as {@link SimProcess.pause}
    */
@@ -169,7 +168,7 @@ export class SimProcess {
     };
   }
 
-  /** A timer that is told apart from those of the code under test. @returns what cancels it */
+  /** Schedules a timer that is counted separately from the tested code's. @returns a cancel function */
   #schedule(delayMs: number, run: () => void): () => void {
     let isPending = true;
     const done = (): void => {
@@ -187,7 +186,7 @@ export class SimProcess {
     };
   }
 
-  /** A line of this process in the trace. */
+  /** Adds a trace line for this process. */
   note(text: string): void {
     this.#guard?.();
     this.#trace.add('process', this.name, text);
@@ -197,12 +196,12 @@ export class SimProcess {
     if (this.#isRunning) this.#fail?.(error);
   };
 
-  /** Whether none of its code can run, for a while. @internal */
+  /** Whether the process is paused. @internal */
   get standsStill(): boolean {
     return this.#isRunning && this.network.clock.now() < this.#pausedUntil;
   }
 
-  /** Waits until it does not stand still; never done when it is killed meanwhile. @internal */
+  /** Waits for a pause to end. Never resolves if the process is killed first. @internal */
   protected async awake(): Promise<void> {
     while (this.standsStill) {
       await new Promise<void>((resolve) => {
@@ -213,11 +212,11 @@ export class SimProcess {
 
   #assertRunning(call: string): void {
     if (this.#isRunning) return;
-    const text = `${this.name} runs no more: ${call} would hit nobody`;
+    const text = `${this.name} is no longer running: ${call} would have no effect`;
     throw new StateError('ERR_CLOSED', text, { process: this.name });
   }
 
-  /** It has ended in order; for the world. @internal */
+  /** Marks the process as having exited normally. @internal */
   ended(): void {
     this.#isRunning = false;
     this.note('ends');
@@ -241,23 +240,23 @@ export class SimNode extends SimProcess {
     this.#checks = parts.checks ?? null;
   }
 
-  /** The node: the very class that services use. */
+  /** The node, a real `NetworkDB` instance. */
   get db(): NetworkDB {
     if (this.#db === null) throw new StateError('ERR_CLOSED', `${this.name} has not started yet`);
     return this.#db;
   }
 
-  /** Its node while it is open: neither on its way up, nor closed or closing. @internal */
+  /** The node if it is open; null while it is starting, closing or closed. @internal */
   get openDb(): NetworkDB | null {
     return this.#db?.isOpen === true ? this.#db : null;
   }
 
-  /** Port of its node, as the others know it; null until it has one. @internal */
+  /** The node's advertised port; null until it is bound. @internal */
   get port(): number | null {
     return this.#port;
   }
 
-  /** Binds the node's sockets; for the world. @internal */
+  /** Creates the node and binds its sockets. @internal */
   async open(): Promise<void> {
     const base = { ...this.config, nodeName: this.name, bindAddress: this.host };
     const db = await NetworkDB.create({ ...base, runtime: this.runtime });
@@ -283,9 +282,7 @@ export class SimNode extends SimProcess {
     });
   }
 
-  /**
-   * Says good-bye, closes and ends, once it does not stand still; done at once when the process is killed meanwhile.
-   */
+  /** Waits for any pause to end, then leaves the cluster and exits. Resolves early if killed while leaving. */
   async stop(): Promise<void> {
     if (this.standsStill) await this.awake();
     if (!this.isRunning) return;
@@ -293,7 +290,7 @@ export class SimNode extends SimProcess {
     await this.close();
   }
 
-  /** Closes without a good-bye and ends, once it does not stand still; `db.close()` ends it too. */
+  /** Waits for any pause to end, then exits without leaving the cluster. `db.close()` also ends the process. */
   async close(): Promise<void> {
     if (this.standsStill) await this.awake();
     if (!this.isRunning) return;
@@ -302,8 +299,7 @@ export class SimNode extends SimProcess {
   }
 
   /**
-   * Kills it, see {@link SimProcess.crash}. What is asked of `db` from now on throws or rejects with `ERR_CLOSED`, and
-   * what waits for an answer of it is rejected so.
+   * Kills the process; see {@link SimProcess.crash}. Pending and later calls on `db` fail with `ERR_CLOSED`.
    */
   override crash(): void {
     super.crash();
@@ -338,7 +334,7 @@ export class SimNode extends SimProcess {
     });
   }
 
-  /** Its node is closed: by `close()`, by `stop()`, or by code that called `db.close()`. */
+  /** Runs when the node closes through `close()`, `stop()` or `db.close()`. */
   #closed(): void {
     if (!this.isRunning) return;
     const { timers = 0, ...held } = this.runtime.held();

@@ -8,7 +8,7 @@ import type { MemoryNetwork } from './network/network.ts';
 import { MemoryNames, MemoryResolver } from './network/names.ts';
 import type { MemoryTransport } from './network/transport.ts';
 
-/** All that one simulated process is given in place of the real ports. */
+/** The simulated runtime ports of one process. */
 export interface MemoryRuntime {
   readonly clock: Clock;
   readonly random: Random;
@@ -19,38 +19,38 @@ export interface MemoryRuntime {
   readonly logger: Logger;
   /** Kills the process: its timers stop, its transport falls silent, its address is free. */
   crash(): void;
-  /** Freezes the process for so many milliseconds, as a blocked event loop does. */
+  /** Freezes the process for `durationMs`, like a blocked event loop. */
   pause(durationMs: number): void;
-  /** Its clock runs so many times as fast as the world's from now on; 1 is right. */
+  /** Sets its clock speed relative to the world's; 1 means no drift. */
   setClockRate(rate: number): void;
-  /** Its clock jumps on by so many milliseconds. */
+  /** Moves its clock forward by `ms`. */
   jumpClock(ms: number): void;
-  /** What it holds of the world, by name: timers, streams, ports. @internal */
+  /** Counts the timers, streams and ports that it holds. @internal */
   held(): Readonly<Record<string, number>>;
 }
 
-/** What a simulated process is made of. */
+/** Options of {@link createMemoryRuntime}. */
 export interface MemoryRuntimeOptions {
   readonly network: MemoryNetwork;
   /** IP literal of the host it runs on. */
   readonly host: string;
-  /** Any integer; choices and entropy of the process follow from it. */
+  /** Seeds the process's random choices and entropy; any integer. */
   readonly seed: number;
   readonly logger?: Logger;
-  /** Its disk; default an empty one. */
+  /** Its disk; empty by default. */
   readonly files?: MemoryFiles;
-  /** The name service it asks; default an empty one of its own. */
+  /** Its name service; by default a private, empty one. */
   readonly names?: MemoryNames;
   /**
-   * Whether its clock tells of pauses and jumps, so that nothing need tick to notice them: a quiet ring costs less.
-   * Default false, as it is with real clocks.
+   * Whether the clock reports pauses and jumps, so that no timer has to poll for them and an idle
+   * cluster is cheaper to simulate. Default false, like a real clock.
    */
   readonly tellsStalls?: boolean;
-  /** Hears what a listener of events throws; default nobody, and it is only logged. @internal */
+  /** Receives errors thrown by event listeners. By default they are only logged. @internal */
   readonly onListenerThrow?: (error: unknown) => void;
 }
 
-/** The ports of one process on a simulated network. Its own fields are ports and nothing else: what an option takes. */
+/** Creates the runtime of a simulated process. Its own fields are all ports, so it fits the `runtime` option. */
 export function createMemoryRuntime(options: MemoryRuntimeOptions): MemoryRuntime {
   return new ProcessRuntime(options);
 }
@@ -64,7 +64,7 @@ class ProcessRuntime implements MemoryRuntime {
   readonly files: FileStore;
   readonly logger: Logger;
   readonly onListenerThrow: ((error: unknown) => void) | undefined;
-  /** Where the clock is one that obeys. */
+  /** Null unless the clock is virtual. */
   readonly #view: ClockView | null;
 
   constructor(options: MemoryRuntimeOptions) {
@@ -73,7 +73,7 @@ class ProcessRuntime implements MemoryRuntime {
     this.clock = clock instanceof VirtualClock ? clock.view({ tellsStalls }) : clock;
     this.#view = this.clock instanceof ClockView ? this.clock : null;
     this.random = new SeededRandom(seed);
-    // Entropy has a generator of its own, so that one more nonce changes no choice.
+    // Entropy has its own generator, so an extra nonce does not affect random choices.
     this.entropy = seededEntropy(new SeededRandom(new SeededRandom(~seed).uint32()));
     this.transport = network.transport({ host });
     this.resolver = new MemoryResolver(this.clock, options.names ?? new MemoryNames());

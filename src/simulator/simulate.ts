@@ -9,32 +9,29 @@ import { readNodeConfig } from './spawn-options.ts';
 import type { Trace, TraceOptions } from './trace.ts';
 import { World } from './world.ts';
 
-/** What to simulate. Every field may be left out. */
+/** Options of {@link simulate}. */
 export interface SimulateOptions {
-  /** Decides everything that is random: the same seed gives the same run. Any integer; default 1. */
+  /** Seeds all randomness: the same seed gives the same run. Any integer; default 1. */
   readonly seed?: number;
   /** Nodes that are started and joined before the scenario begins. Default 0. */
   readonly nodes?: number;
-  /** Options of every node, as of `NetworkDB.create`; without `nodeName`, `bindAddress` and `runtime`. */
+  /** `NetworkDB.create` options for every node, except `nodeName`, `bindAddress` and `runtime`. */
   readonly config?: NetworkDBOptions;
   /** Settings of every link. */
   readonly network?: Partial<LinkSettings>;
-  /** What to keep of the run. */
+  /** Controls what the trace records. */
   readonly trace?: TraceOptions;
   /**
-   * Whether checkers watch every change inside every node, and end the simulation with a `CheckError` when one breaks
-   * a rule of the membership or of the tables, a cap or a close; and whether `world.converge()` can be asked
-   * for. Default false: it costs time.
+   * Checks every state change in every node. A broken membership or table invariant, an exceeded cap or
+   * a leak on close fails the simulation with a `CheckError`. Required by `world.converge()`. Default
+   * false, because it is slower.
    */
   readonly checks?: boolean;
-  /**
-   * Virtual milliseconds that the scenario may take, at least 1: one that would need more fails when so many have
-   * passed. Default one day.
-   */
+  /** The scenario fails after this many virtual milliseconds; at least 1. Default one day. */
   readonly maxVirtualMs?: number;
 }
 
-/** How a simulation went. */
+/** The result of a simulation. */
 export interface SimulationResult<T> {
   /** What the scenario returned. */
   readonly value: T;
@@ -42,26 +39,26 @@ export interface SimulationResult<T> {
   /** Virtual milliseconds that passed. */
   readonly virtualMs: number;
   readonly trace: Trace;
-  /** What passed through the network, by counter. */
+  /** The network's traffic counters. */
   readonly network: Readonly<Record<string, number>>;
 }
 
 /**
  * Runs a scenario in virtual time: real nodes, real bytes, a simulated network, one seed.
  *
- * While the scenario waits (for `world.sleep`, `world.until`, or any promise of a node) time moves on from one
- * pending call to the next; it stands still while code runs. Code under test must take time, randomness and
- * sockets from the `runtime` it is given; real timers and I/O would make runs differ. When the scenario has
- * ended all processes are killed.
+ * While the scenario awaits `world.sleep`, `world.until` or a node's promise, time jumps from one
+ * scheduled call to the next. It does not advance while code runs. Code under test must take time,
+ * randomness and sockets from its `runtime`, because real timers and I/O are not reproducible. All
+ * processes are killed when the scenario ends.
  *
  * @returns the scenario's value and the record of the run
  * @throws ConfigError with `ERR_CONFIG_INVALID`, listing every option that is unknown or out of range
- * @throws what the scenario, a process or a listener of a node's events throws, with `simulation` on it: the seed, the
- * virtual time and the last lines of the trace, which stand at the end of its stack too
+ * @throws any error from the scenario, a process or an event listener. Its `simulation` property and
+ * the end of its stack give the seed, the virtual time and the last trace lines
  * @throws TimeoutError with `ERR_TIMEOUT` after `maxVirtualMs`, or when nothing is pending that could end the wait
- * @throws StateError with `ERR_CLOSED` when the scenario ended while `until`, `converge`, `spawn` or the like was under
- * way: an await is missing; with `ERR_ARGUMENT_INVALID` when `network.setLink` or `setBandwidth` named a host on which no
- * process ever ran
+ * @throws StateError with `ERR_CLOSED` if the scenario ended without awaiting a call such as `until`,
+ * `converge` or `spawn`; with `ERR_ARGUMENT_INVALID` if `network.setLink` or `setBandwidth` named a
+ * host that never ran a process
  */
 export async function simulate<T>(
   options: SimulateOptions,
@@ -87,7 +84,7 @@ export async function simulate<T>(
   }
 }
 
-/** Moves time on for as long as the run waits. */
+/** Advances virtual time until the scenario settles. */
 async function drive<T>(world: World, run: () => Promise<T>, maxVirtualMs: number): Promise<T> {
   const running = run();
   const scenario = { isOver: false };
@@ -96,7 +93,7 @@ async function drive<T>(world: World, run: () => Promise<T>, maxVirtualMs: numbe
   };
   running.then(end, end);
   await nodeTurns(() => {
-    // First, since what a check found in the last step would be passed over.
+    // Check this first, or a failure in the final step would be missed.
     if (world.failure !== null) throw world.failure.error;
     if (scenario.isOver) return false;
     if (world.step(maxVirtualMs)) return true;

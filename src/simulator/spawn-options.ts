@@ -6,31 +6,31 @@ import { MemoryFiles } from './files.ts';
 import { SimNode } from './process.ts';
 
 /*
- * How processes of a world are started, and the checks of it: all is refused before anything happens.
+ * Options for starting processes. They are validated before anything starts.
  */
 
 /** How to start one node. */
 export interface SpawnOptions {
-  /** Name of the process and of its node; no other process of that name may run. Default `n1`, `n2` and so on. */
+  /** Name of the process and its node, unique among running processes. Default `n1`, `n2` and so on. */
   readonly name?: string;
   /** Address of its host. Default `10.0.0.1` and so on. */
   readonly host?: string;
-  /** On top of the world's `config`; without `nodeName`, `bindAddress` and `runtime`, which are the world's to give. */
+  /** Overrides the world's `config`. The world itself sets `nodeName`, `bindAddress` and `runtime`. */
   readonly config?: NetworkDBOptions;
   /**
-   * Nodes to join, or targets as `NetworkDB.join` takes them: addresses, and names that `world.names` knows; `false`
-   * for none. Default: the oldest node that runs.
+   * Nodes, addresses or names from `world.names` to join; `false` for none. Defaults to the oldest
+   * running node.
    */
   readonly join?: readonly (SimNode | string)[] | false;
-  /** Its disk, to be found again by a later life; default an empty one. */
+  /** Its disk, which survives restarts; empty by default. */
   readonly files?: MemoryFiles;
 }
 
-/** How to start a process of one's own. */
+/** How to start a custom process. */
 export interface StartOptions {
   /** Address of its host. Default `10.0.0.1` and so on. */
   readonly host?: string;
-  /** Its disk, that of an earlier life for example; default an empty one. */
+  /** Its disk, for example from before a restart; empty by default. */
   readonly files?: MemoryFiles;
 }
 
@@ -38,7 +38,7 @@ export const START_FIELDS: readonly string[] = ['host', 'files'];
 export const SPAWN_MANY_FIELDS: readonly string[] = ['config', 'join', 'files'];
 export const SPAWN_FIELDS: readonly string[] = ['name', 'host', 'config', 'join', 'files'];
 
-/** @throws StateError with `ERR_ARGUMENT_INVALID`; what `config` holds is for {@link checkNodeConfig} */
+/** @throws StateError with `ERR_ARGUMENT_INVALID`; {@link checkNodeConfig} checks the fields of `config` */
 export function checkSpawn(what: string, options: SpawnOptions, known: readonly string[]): void {
   checkOptions(what, options, known);
   const { name, host, config, join, files } = options;
@@ -56,14 +56,14 @@ export function checkSpawn(what: string, options: SpawnOptions, known: readonly 
   checkArgument(holds, 'join', join, 'an array of nodes and addresses, or false');
 }
 
-/** What a node is to be made with. @throws ConfigError with `ERR_CONFIG_INVALID`, listing every problem */
+/** Validates a node's options. @throws ConfigError with `ERR_CONFIG_INVALID`, listing every problem */
 export function checkNodeConfig(config: NetworkDBOptions): void {
   const validator = new Validator();
   readNodeConfig(validator, config);
   validator.throwIfAny();
 }
 
-/** Records every problem of a node's configuration, each with `config.` in front. */
+/** Records every problem in a node's options, with paths prefixed by `config.`. */
 export function readNodeConfig(validator: Validator, config: NetworkDBOptions): void {
   const { nodeName, bindAddress, runtime, ...rest } = config;
   for (const [field, value] of Object.entries({ nodeName, bindAddress, runtime })) {
@@ -81,7 +81,7 @@ export function readNodeConfig(validator: Validator, config: NetworkDBOptions): 
 }
 
 const GIVEN = {
-  nodeName: 'a node is called as its process is (`name` of spawn)',
+  nodeName: 'a node is named after its process (`name` of spawn)',
   bindAddress: 'a node listens on the host of its process (`host` of spawn)',
   runtime: 'a node gets the ports of its process',
 } as const;

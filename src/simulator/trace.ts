@@ -4,14 +4,13 @@ import { nodeSha256 } from '../runtime/node/index.ts';
 import { checkArgument, checkOptions } from './arguments.ts';
 
 /*
- * What happened in a run, in order. Two things are kept apart: the hash, which covers everything including
- * each packet's bytes and never forgets, and the lines for people, of which the newest are kept.
+ * The ordered record of a run. The hash covers the whole run, including every packet's bytes. Of the
+ * readable lines, only the newest are kept.
  */
 
 /**
- * What a line is about: what becomes of a `process` and what it notes; how a node sees another `member`; faults and
- * settings of the `network` and the name service; a `log` line of a node; a `note` of the scenario; a `packet`, a
- * `stream` or an `entry` of a table, if they are kept.
+ * The kind of a trace line: `process` lifecycle and notes, a `member` event, a `network` or name service
+ * change, a node's `log` line, a scenario's `note` and, if enabled, a `packet`, `stream` or table `entry`.
  */
 export type TraceKind =
   'process' | 'member' | 'network' | 'log' | 'note' | 'packet' | 'stream' | 'entry';
@@ -21,36 +20,33 @@ export interface TraceLine {
   /** Virtual milliseconds since the start. */
   readonly atMs: number;
   readonly kind: TraceKind;
-  /** The process it happened in; empty for what happened to the network. */
+  /** The process it happened in; empty for network events. */
   readonly process: string;
   readonly text: string;
 }
 
-/** Which lines to take; every field that is left out lets all pass. */
+/** Selects trace lines. An omitted field matches every line. */
 export interface TraceFilter {
-  /** Lines of this process; none for a name that no process bore. */
+  /** Only lines of this process. An unknown name matches nothing. */
   readonly process?: string;
   readonly kinds?: readonly TraceKind[];
   readonly fromMs?: number;
   readonly toMs?: number;
-  /** Only lines whose text has this in it. */
+  /** Only lines that contain this text. */
   readonly text?: string;
 }
 
-/** What to keep of a run. */
+/** Controls what the trace records. */
 export interface TraceOptions {
   /** Lines kept; older ones are forgotten. Default 100000. */
   readonly maxLines?: number;
   /** A line for every packet too; the hash covers them anyway. Default false. */
   readonly packets?: boolean;
-  /** A line for every stream that opens: joins, push/pulls, bulk syncs, what is too large for a packet. Default false. */
+  /** A line for every stream opened: joins, push/pulls, bulk syncs and oversized messages. Default false. */
   readonly streams?: boolean;
-  /**
-   * A line for every entry that a node of the world writes or deletes, or takes over from another node. Default
-   * false.
-   */
+  /** A line for every entry that a node writes, deletes or accepts from a peer. Default false. */
   readonly writes?: boolean;
-  /** Log lines of the processes from this level on; `none` keeps none. Default `info`. */
+  /** The minimum level of log lines to keep; `none` disables them. Default `info`. */
   readonly logLevel?: 'debug' | 'info' | 'warn' | 'error' | 'none';
 }
 
@@ -60,7 +56,7 @@ const KINDS: readonly TraceKind[] = [
   ...(['note', 'packet', 'stream', 'entry'] as const),
 ];
 const UNHASHED_BYTES = 65_536;
-/** Time, length, and of each endpoint the length of its host and its port; hosts are IP literals. */
+/** Time, payload length, and each endpoint's host length and port. Hosts are IP literals. */
 const PACKET_HEAD_BYTES = 8 + 4 + 2 * 3;
 
 const encoder = new TextEncoder();
@@ -78,7 +74,7 @@ export class Trace {
   readonly hasWrites: boolean;
   readonly #logLevel: number;
   readonly #hash: RunningHash = nodeSha256();
-  /** What is to be hashed next: one call for many packets, since the call costs more than the hash. */
+  /** Buffers hash input, because a call per packet costs more than the hashing. */
   readonly #unhashed = new Uint8Array(UNHASHED_BYTES);
   readonly #unhashedView = new DataView(this.#unhashed.buffer);
   #unhashedLength = 0;
@@ -94,13 +90,13 @@ export class Trace {
     this.#logLevel = LEVELS.indexOf(options.logLevel ?? 'info');
   }
 
-  /** Notes something. */
+  /** Records a line. */
   add(kind: TraceKind, who: string, text: string): void {
     this.#hashed(`${this.#now()} ${kind} ${who} ${text}\n`);
     this.#keep(kind, who, text);
   }
 
-  /** Notes a packet as it is sent. */
+  /** Records a packet as it is sent. */
   addPacket(from: Address, to: Address, bytes: Uint8Array): void {
     this.#packetCount += 1;
     this.#hashPacket(from, to, bytes);
@@ -109,12 +105,12 @@ export class Trace {
     this.#keep('packet', '', text);
   }
 
-  /** Notes a stream as it opens. */
+  /** Records a stream as it opens. */
   addStream(from: Address, to: Address): void {
     this.add('stream', '', `${from.host}:${from.port} > ${to.host}:${to.port}`);
   }
 
-  /** A logger whose lines go here. */
+  /** Returns a logger that writes to this trace. */
   logger(who: string): Logger {
     const at = (level: (typeof LEVELS)[number]) => {
       if (LEVELS.indexOf(level) < this.#logLevel) return () => undefined;
@@ -130,22 +126,19 @@ export class Trace {
     return this.#packetCount;
   }
 
-  /**
-   * SHA-256 in hex over everything that has happened so far, each packet's bytes included. Equal for two runs of one
-   * seed.
-   */
+  /** The hex SHA-256 of the run so far, including packet bytes. The same seed gives the same hash. */
   get hash(): string {
     this.#flush();
     return this.#hash.digest();
   }
 
-  /** The lines that were kept, oldest first. @throws StateError with `ERR_ARGUMENT_INVALID` for a filter that is none */
+  /** Returns the kept lines, oldest first. @throws StateError with `ERR_ARGUMENT_INVALID` for a bad filter */
   lines(filter: TraceFilter = {}): readonly TraceLine[] {
     checkFilter(filter);
     return this.#lines.filter((line) => matches(line, filter)).map((line) => Object.freeze(line));
   }
 
-  /** The same as text, a line each. @throws as {@link Trace.lines} */
+  /** Formats the kept lines as text. @throws as {@link Trace.lines} */
   toText(filter: TraceFilter = {}): string {
     return this.lines(filter)
       .map((line) => {
@@ -155,7 +148,7 @@ export class Trace {
       .join('\n');
   }
 
-  /** A line as UTF-8. */
+  /** Adds a line to the hash as UTF-8. */
   #hashed(text: string): void {
     const mostBytes = 3 * text.length;
     if (this.#unhashedLength + mostBytes > UNHASHED_BYTES) this.#flush();
@@ -163,7 +156,7 @@ export class Trace {
     else this.#unhashedLength += this.#writeText(text);
   }
 
-  /** Bytes written. Most lines are short and plain, for which a loop is quicker than the encoder. */
+  /** Returns the bytes written. Most lines are short ASCII, where a loop is faster than the encoder. */
   #writeText(text: string): number {
     const bytes = this.#unhashed;
     const start = this.#unhashedLength;
@@ -175,7 +168,7 @@ export class Trace {
     return text.length;
   }
 
-  /** Time, both endpoints and the bytes, each of a length that is told or known. */
+  /** Hashes the time, both endpoints and the bytes. Every field has a fixed or prefixed length. */
   #hashPacket(from: Address, to: Address, bytes: Uint8Array): void {
     const headBytes = PACKET_HEAD_BYTES + from.host.length + to.host.length;
     if (this.#unhashedLength + headBytes + bytes.length > UNHASHED_BYTES) this.#flush();
@@ -213,7 +206,7 @@ export class Trace {
   }
 }
 
-/** Where two runs part. */
+/** The point where two runs diverge. */
 export interface TraceDifference {
   /** Index among the kept lines. */
   readonly index: number;
@@ -222,10 +215,10 @@ export interface TraceDifference {
 }
 
 /**
- * The first line in which two traces differ; null when all kept lines are equal. The hashes may differ all the same:
- * packets are lines only with the option `packets`.
+ * Returns the first line where two traces differ, or null if all kept lines match. The hashes may
+ * still differ, because packets have lines only with the `packets` option.
  *
- * @throws StateError with `ERR_ARGUMENT_INVALID` for what is no trace: of a result it is `result.trace`
+ * @throws StateError with `ERR_ARGUMENT_INVALID` unless both are traces, such as `result.trace`
  */
 export function compareTraces(left: Trace, right: Trace): TraceDifference | null {
   checkTrace('left', left);
@@ -240,7 +233,7 @@ export function compareTraces(left: Trace, right: Trace): TraceDifference | null
 }
 
 function checkTrace(argument: string, value: unknown): void {
-  checkArgument(value instanceof Trace, argument, value, 'a Trace, as `trace` of a result is');
+  checkArgument(value instanceof Trace, argument, value, 'a Trace, such as `result.trace`');
 }
 
 function checkFilter(filter: TraceFilter): void {
@@ -276,7 +269,7 @@ function shownFields(fields: LogFields): string {
   return parts.length === 0 ? '' : ` (${parts.join(', ')})`;
 }
 
-/** Errors and odd values without stacks, which differ between versions of Node. */
+/** Formats a value without stack traces, which differ between Node versions. */
 function shown(value: unknown): string {
   if (value instanceof Error) return JSON.stringify(value.message);
   if (value instanceof Uint8Array) return `${value.length} bytes`;

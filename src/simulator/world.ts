@@ -47,11 +47,11 @@ import { Waits } from './time/waits.ts';
 /**
  * The simulated world that a scenario acts in.
  *
- * Only `simulate` moves its time: in one that was made by hand whatever waits does so for ever.
+ * Only `simulate` advances its time. In a world constructed directly, waits never end.
  */
 export class World {
   readonly seed: number;
-  /** For the scenario's own choices; apart from the network's and the nodes', so that one more draw changes no other. */
+  /** Randomness for the scenario. Drawing from it does not affect the network or the nodes. */
   readonly random: Random;
   readonly trace: Trace;
   /** The name service that every process asks. */
@@ -63,18 +63,18 @@ export class World {
       this.#assertOpen();
     },
   );
-  /** The network below, for faults that have no method here. */
+  /** The underlying network, for faults that have no method here. */
   readonly network: MemoryNetwork;
-  /** What watches every node, if the simulation has `checks`. @internal */
+  /** The checkers, if the `checks` option is on. @internal */
   readonly checks: Checks | null;
   readonly #clock: VirtualClock;
   readonly #config: NetworkDBOptions;
   readonly #processes: SimProcess[] = [];
   readonly #waits: Waits;
-  /** Calls under way that the scenario should have awaited, in words. */
+  /** Descriptions of pending calls that the scenario must await. */
   readonly #calls = new Set<{ readonly text: string }>();
   #started = 0;
-  /** Whom {@link World.hasOneView} found without all members last. */
+  /** The last node that {@link World.hasOneView} found with a different member list. */
   #lagging: SimNode | null = null;
   #failure: { readonly error: unknown } | null = null;
   #isOver = false;
@@ -119,17 +119,17 @@ export class World {
     return this.#clock.now();
   }
 
-  /** Every process that runs, in the order of their starts. */
+  /** All running processes, in start order. */
   get processes(): readonly SimProcess[] {
     return this.#processes.filter((each) => each.isRunning);
   }
 
-  /** Those that hold a node of the cluster. */
+  /** The running processes that hold a cluster node. */
   get nodes(): readonly SimNode[] {
     return this.processes.filter((each) => each instanceof SimNode);
   }
 
-  /** The running node of a name. @throws StateError with `ERR_MEMBER_UNKNOWN` */
+  /** Returns the running node with this name. @throws StateError with `ERR_MEMBER_UNKNOWN` */
   node(name: string): SimNode {
     const found = this.nodes.find((node) => node.name === name);
     if (found !== undefined) return found;
@@ -140,9 +140,9 @@ export class World {
    * Starts a process with a `NetworkDB` in it, and joins it to the cluster.
    *
    * @returns when it has joined
-   * @throws StateError with `ERR_ARGUMENT_INVALID`, also when a process of that name runs, ConfigError with
-   * `ERR_CONFIG_INVALID`: nothing has happened; what `NetworkDB.create` and `join` throw: no process stays when it
-   * could not be made, a lonely one when it could not join
+   * @throws StateError with `ERR_ARGUMENT_INVALID` (also for a name in use) or ConfigError with
+   * `ERR_CONFIG_INVALID`, before anything starts
+   * @throws any error from `NetworkDB.create`, which ends the process, or from `join`, which leaves it running
    */
   async spawn(options: SpawnOptions = {}): Promise<SimNode> {
     this.#assertOpen();
@@ -167,7 +167,7 @@ export class World {
     }
   }
 
-  /** Starts so many nodes one after the other, all joined. */
+  /** Starts and joins `count` nodes, one after another. */
   async spawnMany(
     count: number,
     options: Omit<SpawnOptions, 'name' | 'host'> = {},
@@ -182,10 +182,10 @@ export class World {
   }
 
   /**
-   * Starts a node anew under its name, on its host and disk: a new process that knows nothing but its
-   * disk. A former life that still runs is killed first: the given one or, if it has ended, a later one.
+   * Restarts a node as a new process with the same name, host and disk. First kills the given process,
+   * or its successor, if it is still running.
    *
-   * @throws as {@link World.spawn}; a wrong argument kills nobody
+   * @throws as {@link World.spawn}; arguments are checked before anything is killed
    */
   async restart(node: SimNode, options: SpawnOptions = {}): Promise<SimNode> {
     this.#assertOpen();
@@ -207,14 +207,14 @@ export class World {
   }
 
   /**
-   * Starts a process that runs code of the scenario's: a service under test, for example, which makes
-   * its own `NetworkDB` with `self.runtime`.
+   * Starts a process that runs custom code, such as a service under test that creates its own
+   * `NetworkDB` with `self.runtime`.
    *
-   * A member that it runs belongs to the cluster, and checkers do not judge it.
+   * Such a member is part of the cluster, but the checkers ignore it.
    *
-   * @param main - what the process does; when it throws while the process runs, the simulation fails
-   * @param options - where it runs, and on which disk: that of an earlier life, for a restart
-   * @throws StateError with `ERR_ARGUMENT_INVALID`, also when a process of that name runs
+   * @param main - the entry point. If it throws while the process runs, the simulation fails
+   * @param options - its host and disk. Pass an earlier process's disk to simulate a restart
+   * @throws StateError with `ERR_ARGUMENT_INVALID`, also for a name in use
    */
   start(
     name: string,
@@ -236,7 +236,7 @@ export class World {
     return started;
   }
 
-  /** Lets so many virtual milliseconds pass. @throws StateError with `ERR_ARGUMENT_INVALID` */
+  /** Waits for `durationMs` of virtual time. @throws StateError with `ERR_ARGUMENT_INVALID` */
   async sleep(durationMs: number): Promise<void> {
     this.#assertOpen();
     checkDuration('durationMs', durationMs);
@@ -246,10 +246,10 @@ export class World {
   }
 
   /**
-   * Lets time pass until the condition holds. It is asked now, and whenever time is about to move on.
+   * Waits until the condition holds. It is evaluated now and whenever time is about to advance.
    *
-   * @param condition - returns true or false, at once: a promise is refused
-   * @throws TimeoutError with `ERR_TIMEOUT` when it does not within `withinMs`; whatever the condition throws
+   * @param condition - must return a boolean, not a promise
+   * @throws TimeoutError with `ERR_TIMEOUT` after `withinMs`; any error from the condition
    * @throws StateError with `ERR_ARGUMENT_INVALID`
    */
   async until(condition: () => boolean, options: UntilOptions = {}): Promise<void> {
@@ -264,29 +264,29 @@ export class World {
   }
 
   /**
-   * Whether all running nodes have each other as members, and nobody else but members that processes of the
-   * scenario's own run: all the same ones of those.
+   * Whether all running nodes have the same member list: each other, plus only members that custom
+   * processes run.
    */
   hasOneView(): boolean {
     const { nodes } = this;
     const names = [...nodes.map(({ name }) => name), ...this.#guestsOf(nodes)];
     const hasAll = ({ openDb }: SimNode): boolean => openDb?.hasMembers(names) ?? false;
-    // Asked again at every move of time, and mostly no: who lacked somebody last time is asked first.
+    // This runs on every time step and is usually false, so check the last lagging node first.
     if (this.#lagging !== null && this.#lagging.isRunning && !hasAll(this.#lagging)) return false;
     this.#lagging = nodes.find((node) => !hasAll(node)) ?? null;
     return this.#lagging === null;
   }
 
   /**
-   * Waits until all nodes that run agree on who is there and on what the tables hold, and nothing waits to be
-   * sent. Nobody agrees as long as a link between running processes is cut. Ask for it when nobody writes.
+   * Waits until all running nodes agree on members and tables, and their send queues are empty. A cut
+   * link between running processes prevents convergence. Call it after writes have stopped.
    *
-   * With it a calm begins in which what is held must not grow, until the next write or change: see docs/simulator.md.
+   * Afterwards, held state must not grow until the next write or change; see docs/simulator.md.
    *
-   * @param options - `withinMs`: default a bound that follows from the configuration, see docs/simulator.md
+   * @param options - `withinMs`: defaults to a bound derived from the configuration; see docs/simulator.md
    * @returns virtual milliseconds that it took
-   * @throws CheckError with `ERR_CHECK_FAILED`, listing what they do not agree about
-   * @throws StateError with `ERR_ARGUMENT_INVALID`, also in a simulation without `checks` and where no node runs
+   * @throws CheckError with `ERR_CHECK_FAILED`, listing the disagreements
+   * @throws StateError with `ERR_ARGUMENT_INVALID`, also if `checks` is off or no node is running
    */
   async converge(options: { readonly withinMs?: number } = {}): Promise<number> {
     this.#assertOpen();
@@ -342,7 +342,7 @@ export class World {
     });
   }
 
-  /** Undoes {@link World.cut}, in that direction and of that mode alone; harmless where nothing is cut. @throws as it does */
+  /** Undoes {@link World.cut} for this direction and mode only, if it is cut. @throws as {@link World.cut} */
   mend(a: Place, b: Place, direction: CutDirection = 'both', mode: CutMode = 'all'): void {
     const [from, to] = this.#twoHosts(a, b);
     checkCut(direction, mode);
@@ -353,7 +353,7 @@ export class World {
   }
 
   /**
-   * Holds back what is sent between two places for so long; then it arrives in its order.
+   * Holds back traffic between two places for `durationMs`, then delivers it in order.
    *
    * @throws as {@link World.cut}
    */
@@ -368,10 +368,9 @@ export class World {
   }
 
   /**
-   * Splits the places: each reaches those of its own group only; those in no group are one more.
+   * Restricts places to their own group. Unlisted places form one more group.
    *
-   * @throws StateError with `ERR_ARGUMENT_INVALID`, also for a host in two groups, and for groups that part nobody from
-   * anybody
+   * @throws StateError with `ERR_ARGUMENT_INVALID`, also if groups overlap or separate no hosts
    */
   partition(groups: readonly (readonly Place[])[], mode: CutMode = 'all'): void {
     this.#assertOpen();
@@ -390,7 +389,7 @@ export class World {
     });
   }
 
-  /** Ends partitions, cuts and clogs; settings of links stay, those of `network.setLink` too. */
+  /** Ends partitions, cuts and clogs. Keeps link settings, including those from `network.setLink`. */
   heal(): void {
     this.#assertOpen();
     this.network.heal();
@@ -402,7 +401,7 @@ export class World {
     this.network.setLinks(changes);
   }
 
-  /** A line of the scenario's in the trace. */
+  /** Adds a note to the trace. */
   note(text: string): void {
     this.#assertOpen();
     this.trace.add('note', '', textOf(text));
@@ -413,14 +412,13 @@ export class World {
     this.#failure ??= { error };
   }
 
-  /** What ended it, if anything did. @internal */
+  /** The error that ended the simulation, if any. @internal */
   get failure(): { readonly error: unknown } | null {
     return this.#failure;
   }
 
   /**
-   * The scenario has ended well: nothing that it should have awaited may be under way, and no setting may be for a
-   * host that nobody ever ran on.
+   * Checks that a successful scenario awaited all its calls and configured no host that never ran a process.
    *
    * @throws StateError with `ERR_CLOSED` or `ERR_ARGUMENT_INVALID` @internal
    */
@@ -435,12 +433,12 @@ export class World {
     }
     const hosts = new Set(this.#processes.map(({ host }) => host));
     for (const [host, setting] of this.network.settled) {
-      const text = `${setting} was for nobody: no process ever ran on ${host}`;
+      const text = `${setting} had no effect: no process ever ran on ${host}`;
       if (!hosts.has(host)) throw new StateError('ERR_ARGUMENT_INVALID', text, { host });
     }
   }
 
-  /** Nothing can happen in it any more. @internal */
+  /** Marks the simulation as over. @internal */
   end(): void {
     this.#isOver = true;
   }
@@ -450,14 +448,14 @@ export class World {
    *
    * @param limitMs - time never passes it
    * @returns false when nothing is pending
-   * @throws TimeoutError with `ERR_TIMEOUT` when nothing is left to be done until the limit; time stands there then
+   * @throws TimeoutError with `ERR_TIMEOUT` if the next call is past the limit; time stops at the limit
    * @internal
    */
   step(limitMs: number): boolean {
     const next = this.#clock.nextTime() ?? Infinity;
     if (next > this.now) {
       this.checks?.look();
-      // Whoever's condition holds goes on before time does, and so does what a check has found.
+      // Handle failed checks and satisfied conditions before time advances.
       if (this.#failure !== null || this.#waits.look()) return true;
     }
     if (next > limitMs && next !== Infinity) {
@@ -468,12 +466,12 @@ export class World {
     return this.#clock.runNext();
   }
 
-  /** Calls that are still to run. @internal */
+  /** Number of pending calls. @internal */
   get pendingCount(): number {
     return this.#clock.pendingCount;
   }
 
-  /** @throws StateError with `ERR_ARGUMENT_INVALID`: a cut that cuts nothing would make a test pass for nothing */
+  /** @throws StateError with `ERR_ARGUMENT_INVALID`, since a cut with no effect would let a test pass vacuously */
   #hostOf(place: Place): string {
     if (typeof place === 'string') {
       const address = canonicalHost(place);
@@ -481,12 +479,12 @@ export class World {
       const found = this.#processes.findLast(isIt);
       if (found !== undefined) return found.host;
     } else if (this.#isOurs(place)) return place.host;
-    const shown = typeof place === 'string' ? place : 'what was given';
-    const text = `${shown} is no process of this world, nor the address of one`;
+    const shown = typeof place === 'string' ? place : 'the argument';
+    const text = `${shown} is not a process of this world, nor the address of one`;
     throw new StateError('ERR_ARGUMENT_INVALID', text, { place: shown });
   }
 
-  /** The first link between running processes that is cut, as a problem. */
+  /** Describes the first cut link between running processes, if any. */
   #cutLinks(): readonly string[] {
     if (!this.network.hasCuts) return [];
     const { processes } = this;
@@ -497,7 +495,7 @@ export class World {
     return [];
   }
 
-  /** Members that processes of the scenario's own run, as the first node knows them. */
+  /** Returns the members run by custom processes, according to the first node. */
   #guestsOf(nodes: readonly SimNode[]): readonly string[] {
     const first = nodes.find(({ openDb }) => openDb !== null);
     if (first === undefined || this.processes.length === nodes.length) return [];
@@ -506,7 +504,7 @@ export class World {
     return others.filter((member) => this.#isGuest(member)).map(({ name }) => name);
   }
 
-  /** Whether somebody listens there who is none of the nodes. */
+  /** Whether a process other than a spawned node listens at the address. */
   #isGuest({ host, port }: Address): boolean {
     if (!this.network.isBound({ host, port })) return false;
     const isIts = (node: SimNode): boolean =>
@@ -516,7 +514,7 @@ export class World {
 
   #checkNameIsFree(name: string, besides?: SimProcess): void {
     const isTaken = this.processes.some((each) => each.name === name && each !== besides);
-    checkArgument(!isTaken, 'name', name, 'a name that no process bears which runs');
+    checkArgument(!isTaken, 'name', name, 'a name that no running process has');
   }
 
   #assertOpen(): void {
@@ -544,7 +542,7 @@ export class World {
     return place instanceof SimProcess && place.network === this.network;
   }
 
-  /** Changes the network, and tells of it with the names of places in place of the network's own words. */
+  /** Changes the network, and traces the change with process names instead of addresses. */
   #change(text: string, make: () => void): void {
     this.#tell(text);
     this.network.onChange = () => undefined;
@@ -563,7 +561,7 @@ export class World {
     this.trace.add('network', '', text);
   }
 
-  /** The next of `n1`, `n2` and so on that nobody bears who runs. */
+  /** Returns the next of `n1`, `n2` and so on that no running process uses. */
   #freeName(from: number): string {
     const taken = new Set(this.processes.map(({ name }) => name));
     let at = from;

@@ -16,11 +16,11 @@ import { Requests } from './requests.ts';
 import type { NamespaceListener, Servers } from './servers.ts';
 
 /*
- * One namespace of a socket.io server. The base class tells the other servers what is done here, and does here what they
- * tell. It would wait for answers of a server that is gone until the time is over, so requests are ours.
+ * The base class forwards local operations to the other servers and applies theirs. We handle requests
+ * ourselves, because it would wait for a departed server until the timeout.
  */
 
-/** What is used of a `Namespace` of socket.io. */
+/** The parts of a socket.io `Namespace` that the adapter uses. */
 export interface Namespace {
   readonly name: string;
   readonly server: { readonly opts: { readonly connectionStateRecovery?: unknown } };
@@ -30,7 +30,7 @@ type WithoutSender<M> = M extends Message ? Omit<M, 'uid' | 'nsp'> : never;
 type Content = WithoutSender<Message>;
 type Acknowledge = (error: Error | null, values: readonly unknown[]) => void;
 
-/** See the head of the file. */
+/** The adapter for one namespace of a socket.io server. */
 export class NamespaceAdapter extends ClusterAdapter implements NamespaceListener {
   readonly server: object;
   /** The name of the node, by which the others know this server. */
@@ -39,13 +39,13 @@ export class NamespaceAdapter extends ClusterAdapter implements NamespaceListene
   readonly #servers: Servers;
   readonly #requests: Requests;
 
-  /** @throws ConfigError `ERR_CONFIG_INVALID`; what {@link Servers.open} throws */
+  /** @throws ConfigError `ERR_CONFIG_INVALID`; any error from {@link Servers.open} */
   constructor(namespace: Namespace, network: Network, servers: Servers) {
     super(namespace);
     const { name, server } = namespace;
     const { connectionStateRecovery: value } = server.opts;
     if (value !== undefined && value !== false) {
-      const rule = 'left out, as networkdb/socket.io has no such thing';
+      const rule = 'left out, as networkdb/socket.io does not support it';
       throw new ConfigError([{ path: 'connectionStateRecovery', value, rule }]);
     }
     const processId = this.uid;
@@ -151,9 +151,9 @@ export class NamespaceAdapter extends ClusterAdapter implements NamespaceListene
     this.#requests.end(error);
   }
 
-  /** The base class serves the clients of this server once this is fulfilled, so it waits for nobody. */
+  /** Resolves without waiting for peers, because the base class delivers to local clients only afterwards. */
   protected override async doPublish(message: ClusterMessage): Promise<Offset> {
-    // What has no form in JSON: the local clients cannot get it either, and socket.io says so.
+    // A message that is not JSON-serializable also fails for local clients, and socket.io reports that.
     this.#servers.publish(message as Message).catch(() => undefined);
     return Promise.resolve('');
   }
@@ -165,7 +165,7 @@ export class NamespaceAdapter extends ClusterAdapter implements NamespaceListene
     await this.#servers.send(server, response);
   }
 
-  /** Asks all other servers. @returns what they answer, in one list */
+  /** Sends a request to all other servers. @returns their combined answers */
   async #ask(
     timeoutMs: number | undefined,
     requestOf: (requestId: string) => Content,
@@ -180,7 +180,7 @@ export class NamespaceAdapter extends ClusterAdapter implements NamespaceListene
   }
 }
 
-/** Sets do not travel. */
+/** Converts sets to arrays for JSON. */
 function encodeOptions({ rooms, except = new Set(), flags = {} }: BroadcastOptions): {
   rooms: string[];
   except: string[];
@@ -189,5 +189,5 @@ function encodeOptions({ rooms, except = new Set(), flags = {} }: BroadcastOptio
   return { rooms: [...rooms], except: [...except], flags };
 }
 
-/** For the answers of other servers, as with other adapters. */
+/** Default request timeout, the same as in other adapters. */
 const TIMEOUT_MS = 5_000;

@@ -9,19 +9,20 @@ import { Servers } from './servers.ts';
 /** How to connect servers. */
 export interface SocketIoAdapterOptions {
   /**
-   * Servers of one name hear each other. Two on one node need two names. It is also the name of a table and of a channel in the
-   * network.
+   * Servers with the same name are connected. Two servers on one node need different names. The adapter
+   * also uses it as a table name and a channel name in the network.
    *
    * @defaultValue 'socket.io'
    */
   readonly name?: string | undefined;
 }
 
-/** The servers of each node, by name: a second one of the same name is refused. */
+/** Each node's servers by name, used to reject duplicates. */
 const known = new WeakMap<Network, Map<string, Servers>>();
 
 /**
- * Connects the socket.io servers on a network, so that each reaches the clients of all: for `io.adapter(createAdapter(network))`.
+ * Connects the socket.io servers on a network, so that each can reach all clients. Use it as
+ * `io.adapter(createAdapter(network))`.
  *
  * `io.close()` ends it. Close the server before its node.
  *
@@ -38,7 +39,7 @@ export function createAdapter(
   const ofNode = known.get(network) ?? new Map<string, Servers>();
   const servers = ofNode.get(name) ?? new Servers(network, name);
   known.set(network, ofNode.set(name, servers));
-  // Called with `new`, which an arrow function refuses.
+  // socket.io calls this with `new`, so it cannot be an arrow function.
   return function (namespace: unknown): Adapter {
     return new NamespaceAdapter(namespace as Namespace, network, servers);
   };

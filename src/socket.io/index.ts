@@ -1,5 +1,5 @@
 /*
- * `networkdb/socket.io`: an adapter for servers of socket.io, which needs the package `socket.io-adapter`.
+ * `networkdb/socket.io`: a socket.io server adapter. Requires the `socket.io-adapter` package.
  */
 
 export type { SocketIoAdapterOptions } from './create-adapter.ts';

@@ -6,15 +6,15 @@ import { MessageType } from 'socket.io-adapter';
 import type { TableCodec } from '../networkdb/index.ts';
 
 /*
- * What socket.io servers tell each other, as bytes:
+ * The wire format of messages between socket.io servers:
  *
  *   length of the text (4) | text | binary parts
  *
- * The text is JSON, `[message, [path, length]...]`. Clients get what socket.io itself makes JSON of, so those of another
- * server get the same. Binary data is cut out of the message, and put back at its path.
+ * The text is JSON: `[message, [path, length]...]`. socket.io also sends JSON to clients, so local and
+ * remote clients receive the same data. Binary values are extracted and later restored at their paths.
  */
 
-/** The answer of a server without the namespace that a request is for. */
+/** The response of a server that does not have the requested namespace. */
 interface NoNamespace {
   readonly type: MessageType.ADAPTER_CLOSE;
   readonly uid: string;
@@ -22,7 +22,7 @@ interface NoNamespace {
   readonly data: { readonly requestId: string };
 }
 
-/** A message; `uid` names the member that it is from, and does not travel: the channel tells it. */
+/** A message between servers. `uid` names the sender; it is not encoded, since the channel provides it. */
 export type Message =
   Extract<ClusterMessage, { readonly data: unknown }> | ClusterResponse | NoNamespace;
 
@@ -34,7 +34,7 @@ interface Part {
   readonly bytes: Buffer;
 }
 
-/** Reads and writes messages. It checks the shape that `socket.io-adapter` takes for granted. */
+/** The message codec. It validates the shape that `socket.io-adapter` assumes. */
 export const messages: TableCodec<Message> = {
   encode(message) {
     const parts: Part[] = [];
@@ -62,9 +62,9 @@ export const messages: TableCodec<Message> = {
 };
 
 /**
- * The value with null for each binary part; copied only where something has changed. Goes where `JSON.stringify` goes.
+ * Replaces binary parts with null, copying only objects that change. Traverses like `JSON.stringify`.
  *
- * @param path - of the value; the same list for all
+ * @param path - the path to `value`; one array is reused throughout
  */
 function cutOut(value: unknown, path: (string | number)[], parts: Part[]): unknown {
   if (typeof value !== 'object' || value === null) return value;
@@ -115,7 +115,7 @@ function isRequest({ requestId }: Fields): boolean {
   return typeof requestId === 'string';
 }
 
-/** Whom it is for, and with which flags. */
+/** Checks the target rooms and flags. */
 function hasOptions({ opts }: Fields): boolean {
   if (!isFields(opts) || !Array.isArray(opts['rooms']) || !Array.isArray(opts['except'])) {
     return false;

@@ -2,29 +2,29 @@ import type { Clock } from '../runtime/index.ts';
 import { TimeoutError } from '../runtime/index.ts';
 
 /*
- * What this server has asked the others:
+ * The possible outcomes of a request:
  *
- *   each server ──> answers                               ──> waited for no longer
- *             ├───> is gone, or has no such namespace     ──> neither waited for nor counted
- *             └───> neither of it until the time is over  ──> an error, unless the cluster suspects that it is gone
+ *   each server ──> answers                            ──> done
+ *             ├───> is gone, or has no such namespace  ──> neither awaited nor counted
+ *             └───> times out                          ──> an error, unless its member is suspect
  */
 
-/** What is used of the `Network`. */
+/** The parts of `Network` that requests use. */
 export interface NodeView {
   readonly clock: Clock;
   isSuspect(member: string): boolean;
 }
 
-/** What came of a request. */
+/** The result of a request. */
 export interface Answers {
   readonly values: readonly unknown[];
   /** Why some are missing. */
   readonly error: Error | null;
 }
 
-/** Calls back about a request. */
+/** The callbacks of a request. */
 interface Asker {
-  /** A server has answered, or will not: then without a value. */
+  /** Called with a server's answer, or with an empty list if it will not answer. */
   readonly hear: (values: readonly unknown[]) => void;
   /** A client of a server has acknowledged. */
   readonly acknowledge?: (value: unknown) => void;
@@ -35,25 +35,25 @@ interface Asker {
 interface Request extends Asker {
   /** Servers that can answer. */
   readonly asked: Set<string>;
-  /** Those of them that have not. */
+  /** Servers that have not answered yet. */
   readonly waiting: Set<string>;
   readonly end: (error: Error | null) => void;
 }
 
-/** See the head of the file. */
+/** Tracks this server's pending requests to other servers. */
 export class Requests {
   readonly #node: NodeView;
   readonly #processId: string;
   readonly #open = new Map<string, Request>();
   #count = 0;
 
-  /** @param processId - part of the ids: a process can get answers to its predecessor of the same name */
+  /** @param processId - prefixes request ids, since a restarted process can receive its predecessor's answers */
   constructor(node: NodeView, processId: string) {
     this.#node = node;
     this.#processId = processId;
   }
 
-  /** Asks servers, and waits until all have answered. @param send - sends the request of this id */
+  /** Sends a request and waits for all answers. @param send - sends the request with the given id */
   async collect(
     servers: ReadonlySet<string>,
     timeoutMs: number,
@@ -75,24 +75,24 @@ export class Requests {
     });
   }
 
-  /** Hears servers, and acknowledgements of their clients, until the time is over. @returns the id for the request */
+  /** Receives server answers and client acknowledgements until the timeout. @returns the request id */
   follow(servers: ReadonlySet<string>, timeoutMs: number, asker: Asker): string {
     return this.#add(servers, timeoutMs, asker).id;
   }
 
-  /** A server answers. */
+  /** Handles a server's answer. */
   answered(server: string, id: string, values: readonly unknown[]): void {
     const request = this.#open.get(id);
     if (request?.waiting.delete(server) === true) request.hear(values);
   }
 
-  /** A client of a server acknowledges. */
+  /** Handles an acknowledgement from another server's client. */
   acknowledged(server: string, id: string, value: unknown): void {
     const request = this.#open.get(id);
     if (request?.asked.has(server) === true) request.acknowledge?.(value);
   }
 
-  /** A server has nothing to answer to a request; or to any, when it is gone. */
+  /** Stops waiting for a server in one request, or in all requests if `id` is omitted. */
   without(server: string, id?: string): void {
     for (const request of id === undefined ? [...this.#open.values()] : [this.#open.get(id)]) {
       if (request?.waiting.delete(server) !== true) continue;
@@ -101,7 +101,7 @@ export class Requests {
     }
   }
 
-  /** Nothing will be answered any more. */
+  /** Fails all pending requests. */
   end(error: Error): void {
     for (const request of [...this.#open.values()]) request.end(error);
   }
@@ -122,7 +122,7 @@ export class Requests {
         if (this.#open.delete(id)) asker.end?.(error);
       },
     };
-    // After a pause of this process its timers run before the answers that came in time.
+    // After an event loop stall, timers fire before pending answers are read.
     let timer = this.#node.clock.schedule(timeoutMs, () => {
       timer = this.#node.clock.afterPendingInput(() => {
         request.end(this.#timeoutError(request));
@@ -132,7 +132,7 @@ export class Requests {
     return { id, request };
   }
 
-  /** Null when only servers are missing that the cluster does not hear of either. */
+  /** Returns null if every missing server is suspect. */
   #timeoutError({ asked, waiting }: Request): TimeoutError | null {
     const missing = [...waiting].filter((server) => !this.#node.isSuspect(server));
     if (missing.length === 0) return null;

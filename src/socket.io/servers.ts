@@ -7,30 +7,30 @@ import type { Message } from './message.ts';
 import { messages } from './message.ts';
 
 /*
- * The socket.io servers of one name on a network. Each has an entry in a table for as long as it is open. Entries vanish with
- * their member, so the membership tells which servers there are, and nothing else has to beat or time out.
+ * Each open socket.io server has a table entry. Entries disappear with their member, so cluster
+ * membership tracks the servers and no extra heartbeat or timeout is needed.
  *
  *   table ───▶ others, gone ──┐
  *   channel ─▶ messages ──────┴─▶ the adapter of each namespace
  *
- * A server that is asked for a namespace that it does not have says so. So nobody needs to know who has which.
+ * A server replies explicitly when it lacks a requested namespace, so namespaces need not be tracked.
  */
 
 type Heard = ChannelMessage<Message>;
 
-/** What a namespace hears. */
+/** Receives the events of one namespace. */
 export interface NamespaceListener {
-  /** Whose namespace it is. */
+  /** The server that owns the namespace. */
   readonly server: object;
-  /** Another server tells or answers something. */
+  /** Handles a message from another server. */
   hear(message: Message): void;
   /** Another server is gone. */
   gone(server: string): void;
-  /** Nothing more will be heard. */
+  /** No more messages will arrive. */
   end(error: Error): void;
 }
 
-/** See the head of the file. */
+/** Tracks and connects the socket.io servers that share a name on a network. */
 export class Servers {
   readonly #network: Network;
   readonly #name: string;
@@ -54,9 +54,9 @@ export class Servers {
   }
 
   /**
-   * A namespace is open.
+   * Registers a namespace.
    *
-   * @param processId - tells the others a new process from its predecessor of the same name
+   * @param processId - lets peers distinguish a restarted process from its predecessor
    * @throws StateError `ERR_ARGUMENT_INVALID` for a second server; `ERR_NETWORK_NOT_JOINED`, `ERR_LEFT`, `ERR_CLOSED`
    */
   open(namespace: string, listener: NamespaceListener, processId: string): void {
@@ -69,7 +69,7 @@ export class Servers {
     this.#namespaces.set(namespace, listener);
   }
 
-  /** And closed. */
+  /** Unregisters a namespace. */
   close(namespace: string, listener: NamespaceListener): void {
     if (this.#namespaces.get(namespace) !== listener) return;
     this.#namespaces.delete(namespace);
@@ -79,21 +79,21 @@ export class Servers {
     try {
       this.#table.delete(this.#network.localName);
     } catch {
-      // The node has left or is closed: so the entry is gone.
+      // The node has left or closed, so the entry is already gone.
     }
   }
 
   /**
-   * Tells all other servers.
+   * Sends a message to all other servers.
    *
-   * @returns when it is on its way; nobody has to wait for it
-   * @throws StateError `ERR_TABLE_CODEC`: it has no form in JSON
+   * @returns resolves once the message is sent; awaiting it is optional
+   * @throws StateError `ERR_TABLE_CODEC` if the message is not JSON-serializable
    */
   async publish(message: Message): Promise<void> {
     await this.#sent(this.#channel.publish(message));
   }
 
-  /** Tells one. */
+  /** Sends a message to one server. */
   async send(server: string, message: Message): Promise<void> {
     await this.#sent(this.#channel.send(server, message));
   }
@@ -116,13 +116,13 @@ export class Servers {
         void this.#hear({ ...message, uid: from });
       }
     } catch (error) {
-      // This process stood still for so long that it missed messages. It hears the next ones.
+      // The process stalled long enough to miss messages. Resume with the next ones.
       const hasMissed = error instanceof GossipError && error.code === 'ERR_WATCH_OVERFLOW';
       if (hasMissed && !signal.aborted) void this.#listen(this.#channel.watch({ signal }), signal);
     }
   }
 
-  /** What a listener of the user throws is an unhandled rejection, as with any event, and ends nothing here. */
+  /** An error from a user's listener becomes an unhandled rejection and does not stop the receive loop. */
   async #hear(message: Message): Promise<void> {
     const namespace = this.#namespaces.get(message.nsp);
     if (namespace !== undefined) {
@@ -145,7 +145,7 @@ export class Servers {
         }
       }
     } catch {
-      // The server is closed, or the process is dead: in a simulation.
+      // The server closed, or the simulated process crashed.
     }
     if (signal.aborted) return;
     // The node was closed first: this server is alone.
@@ -162,7 +162,7 @@ export class Servers {
     for (const namespace of [...this.#namespaces.values()]) namespace.gone(server);
   }
 
-  /** Lost sessions are told by the event `messagesLost`, and a node that is closed has nobody to tell. */
+  /** Ignores delivery errors: `messagesLost` reports lost sessions, and a closed node has no peers. */
   async #sent(sending: Promise<void>): Promise<void> {
     try {
       await sending;
@@ -174,7 +174,7 @@ export class Servers {
   }
 }
 
-/** What a server without the namespace answers too. */
+/** Message types that a server answers even if it lacks the namespace. */
 const REQUESTS: readonly MessageType[] = [
   MessageType.BROADCAST,
   MessageType.FETCH_SOCKETS,

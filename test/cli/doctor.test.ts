@@ -9,7 +9,7 @@ import { recordingTerminal, runCommand } from '../support/command.ts';
 import { Ring } from '../support/ring.ts';
 
 /*
- * What `networkdb doctor` and `networkdb reach` find, in simulated clusters with staged faults.
+ * Tests `networkdb doctor` and `networkdb reach` on simulated clusters with injected faults.
  */
 
 const KEY = '07'.repeat(32);
@@ -56,7 +56,7 @@ test('with UDP blocked between two of five members, reach and doctor name the pa
   await cluster.close();
 });
 
-test('reach tells a path for small packets alone, and a way that is open in one direction', async () => {
+test('reach reports a small path MTU and one-way TCP', async () => {
   const cluster = new Cluster();
   await cluster.spawnJoinedDbs(3, { encryption });
   cluster.network.dropPacket = (from, to, bytes) =>
@@ -102,7 +102,7 @@ test('five staged faults are found, each with its fix', async () => {
   cluster.runFor(10_000);
   const found = await findings(cluster);
   const expected: readonly [problem: RegExp, fix: RegExp][] = [
-    [/^the event loop of d2 stands still: up to 2 s|3 s/, /worker thread/],
+    [/^the event loop of d2 stalls: up to 2 s|3 s/, /worker thread/],
     [/d3 is the name of .* and of 10\.1\.0\.6/, /nodeName of its own/],
     [/WARN_FOREIGN_TRAFFIC.*10\.1\.0\.7.* key/, /at the sender/],
     [/WARN_FOREIGN_TRAFFIC.*10\.1\.0\.7.* label/, /at the sender/],
@@ -118,7 +118,7 @@ test('five staged faults are found, each with its fix', async () => {
   await cluster.close();
 });
 
-test("beside members of Go's wire alone doctor looks from here, and reach says why it cannot", async () => {
+test('doctor pings Go members from this machine, and reach explains why it cannot probe them', async () => {
   const ring = new Ring();
   await ring.spawnJoined(3, { wire: 'memberlist' });
   const healthy = await runCommand(ring, ['doctor', '-s', '10.0.0.1']);
@@ -133,7 +133,7 @@ test("beside members of Go's wire alone doctor looks from here, and reach says w
   await ring.close();
 });
 
-test('of more than 50 members 50 try their paths, and the command says so', () => {
+test('at most 50 members are probed, and the command says so', () => {
   const surveyed = Array.from({ length: 52 }, (_, at): Surveyed => {
     const address = { host: `10.0.0.${at}`, port: 7946 };
     const told = { status: null, lines: [], silence: null, roundTripMs: 1, canAnswer: true };

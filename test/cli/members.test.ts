@@ -9,7 +9,7 @@ import { Ring } from '../support/ring.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * `networkdb members` beside simulated clusters, through the same bytes that real ones exchange.
+ * Tests `networkdb members` against simulated clusters, using the real wire format.
  */
 
 const KEY = '07'.repeat(32);
@@ -20,7 +20,7 @@ interface Shown {
   readonly members: readonly Record<string, unknown>[];
 }
 
-test('members of ours tell how they are, and none of them knows of the visit', async () => {
+test('members report their status, and the command does not join the cluster', async () => {
   const cluster = new Cluster();
   const nodes = await cluster.spawnJoinedDbs(3, { encryption });
   const [first] = nodes;
@@ -56,7 +56,7 @@ test('members of ours tell how they are, and none of them knows of the visit', a
   await cluster.close();
 });
 
-test('a member that is gone is suspected by name, and the exit code says that something is wrong', async () => {
+test('an unreachable member is listed with its accusers, and the exit code is 1', async () => {
   const cluster = new Cluster();
   const nodes = await cluster.spawnJoinedDbs(4, { encryption });
   const lost = nodes[3];
@@ -72,7 +72,7 @@ test('a member that is gone is suspected by name, and the exit code says that so
   await cluster.close();
 });
 
-test("members of Go's wire are found without being told the wire, and show dashes", async () => {
+test('the memberlist wire is detected, and unknown fields show dashes', async () => {
   const ring = new Ring();
   await ring.spawnJoined(2, { wire: 'memberlist' });
   const { output, exitCode } = await runCommand(ring, ['members', '-s', '10.0.0.1']);
@@ -82,7 +82,7 @@ test("members of Go's wire are found without being told the wire, and show dashe
   await ring.close();
 });
 
-test('without a key members answer their own machine alone, and the command says so', async () => {
+test('without a key, members answer only their own machine, and the command says so', async () => {
   const cluster = new Cluster();
   await cluster.spawnJoinedDbs(2);
   const result = await runCommand(cluster, ['members', '-s', '10.1.0.1']);
@@ -92,7 +92,7 @@ test('without a key members answer their own machine alone, and the command says
   await cluster.close();
 });
 
-test('what was typed or configured wrongly gives one line that names the cause, and an exit code', async () => {
+test('a usage or configuration error prints its cause on one line and sets the exit code', async () => {
   const cluster = new Cluster();
   await cluster.spawnDb({ encryption });
   await cluster.spawnDb({ label: 'prod' });
@@ -104,11 +104,11 @@ test('what was typed or configured wrongly gives one line that names the cause, 
     [['members', '-s', '10.1.0.2'], '', 3, /another label, none was given/],
     [['members', '-s', '10.1.0.2', '-l', 'test'], '', 3, /another label, it is not "test"/],
     [['members', '-s', '10.1.0.77'], '', 3, /10\.1\.0\.77:7946/],
-    [['members', '-s', 'a:b'], '', 2, /"a:b" is no address/],
+    [['members', '-s', 'a:b'], '', 2, /"a:b" is not an address/],
     [['members', '-s', ' '], '', 2, /--seed is empty/],
     [['members', '-s', '10.1.0.1', '--wire', 'memberlist'], '', 3, /wire \(--wire\)/],
     [['members', '--key-file', 'missing'], '', 2, /there is no file missing/],
-    [['members', '--key', KEY], '', 2, /a key is no argument/],
+    [['members', '--key', KEY], '', 2, /do not pass a key as an argument/],
     [['members', '--seeed', 'x'], '', 2, /Unknown option '--seeed'/],
     [['members', 'x'], '', 2, /type: networkdb members/],
     [['memebrs'], '', 2, /there is no command "memebrs"/],
@@ -124,7 +124,7 @@ test('what was typed or configured wrongly gives one line that names the cause, 
   await cluster.close();
 });
 
-test('a key is found in each file that a member has, and in an environment file', async () => {
+test('keys are read from every key file format and from an environment file', async () => {
   const cluster = new Cluster();
   await cluster.spawnDb({ encryption, label: 'prod' });
   const files = [
@@ -139,7 +139,7 @@ test('a key is found in each file that a member has, and in an environment file'
   await cluster.close();
 });
 
-test('seeds come from the variable that members read, too', async () => {
+test('the command reads seeds from NETWORKDB_SEEDS', async () => {
   const ring = new Ring();
   await ring.spawnJoined(2);
   process.env['NETWORKDB_SEEDS'] = '10.0.0.2';
@@ -152,23 +152,20 @@ test('seeds come from the variable that members read, too', async () => {
   await ring.close();
 });
 
-slow(
-  'of 2,000 members that do not answer the command still tells who they are, in time',
-  async () => {
-    const ring = new Ring();
-    const peer = await RawPeer.start(ring, { host: '10.0.9.9' });
-    const nodes = Array.from({ length: 2_000 }, (_, at) => {
-      const address = Uint8Array.of(10, 5, at >> 8, at & 255);
-      return peer.node({ name: `m${at}\u001b[2J`, address });
-    });
-    peer.onRequest = () => peer.pushPull(nodes, false);
-    const began = ring.clock.now();
-    const { output, told, exitCode } = await runCommand(ring, ['members', '-s', '10.0.9.9']);
-    assert.ok(ring.clock.now() - began < 20_000);
-    assert.equal(output.split('\n').length, 2_002);
-    assert.ok(!output.includes('\u001b') && output.includes('m7\\u{1b}[2J'));
-    assert.match(told[0] ?? '', /and \d+ more: not asked/);
-    assert.equal(exitCode, 0);
-    await ring.settle(peer.close());
-  },
-);
+slow('2,000 unresponsive members are still listed in time', async () => {
+  const ring = new Ring();
+  const peer = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const nodes = Array.from({ length: 2_000 }, (_, at) => {
+    const address = Uint8Array.of(10, 5, at >> 8, at & 255);
+    return peer.node({ name: `m${at}\u001b[2J`, address });
+  });
+  peer.onRequest = () => peer.pushPull(nodes, false);
+  const began = ring.clock.now();
+  const { output, told, exitCode } = await runCommand(ring, ['members', '-s', '10.0.9.9']);
+  assert.ok(ring.clock.now() - began < 20_000);
+  assert.equal(output.split('\n').length, 2_002);
+  assert.ok(!output.includes('\u001b') && output.includes('m7\\u{1b}[2J'));
+  assert.match(told[0] ?? '', /and \d+ more: not asked/);
+  assert.equal(exitCode, 0);
+  await ring.settle(peer.close());
+});

@@ -8,7 +8,7 @@ import { loadReleased } from '../support/released.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * The command line beside members of the first release, which know nothing of it.
+ * Tests the CLI against members of the first release, which predates it.
  */
 
 const KEY = '07'.repeat(32);

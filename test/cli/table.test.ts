@@ -10,13 +10,13 @@ const COLUMNS = [
 ];
 const pipe = { columns: null, hasColour: false };
 
-test('what would move the cursor is escaped', () => {
+test('control characters are escaped', () => {
   const text = tableText(COLUMNS, [{ name: '\u001b[2J\n<script>' }], pipe);
   assert.equal(text.split('\n').length, 3);
   assert.ok(text.includes('\\u{1b}[2J\\u{a}<script>'));
 });
 
-test('a narrow terminal cuts long texts, then leaves out the last columns', () => {
+test('a narrow terminal truncates long cells, then drops the last columns', () => {
   const columns = [...COLUMNS, { title: 'LAST', cell: () => 'last' }];
   const rows = [{ name: 'a-name-of-many-characters' }];
   const within = (width: number): string => {
@@ -30,7 +30,7 @@ test('a narrow terminal cuts long texts, then leaves out the last columns', () =
   assert.equal(within(1), '…  …');
 });
 
-test('colours mark what is bad, where the terminal has them', () => {
+test('problems are coloured if the terminal supports it', () => {
   const columns = [{ title: 'NAME', cell: () => 'x', isBad: () => true }];
   assert.ok(
     tableText(columns, [{}], { ...pipe, hasColour: true }).includes('\u001b[31mx\u001b[0m'),
@@ -38,7 +38,7 @@ test('colours mark what is bad, where the terminal has them', () => {
   assert.ok(!tableText(columns, [{}], pipe).includes('\u001b'));
 });
 
-test('times are told in the unit that people would use', () => {
+test('durations are shown in a readable unit', () => {
   const day = 86_400_000;
   const told = [0, 999, 1_000, 119_999, 120_000, 7_200_000, 3 * day].map(duration);
   assert.deepEqual(told, ['0 ms', '999 ms', '1 s', '119 s', '2 min', '2 h', '3 d']);

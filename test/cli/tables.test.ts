@@ -8,7 +8,7 @@ import { Ring } from '../support/ring.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * `networkdb tables`, `get`, `watch`, `keys` and `top` beside simulated clusters.
+ * Tests `networkdb tables`, `get`, `watch`, `keys` and `top` against simulated clusters.
  */
 
 const KEY = '07'.repeat(32);
@@ -30,7 +30,7 @@ async function shop(): Promise<Cluster> {
   return cluster;
 }
 
-test('tables shows entries and members of each, also where the asked member is not on it', async () => {
+test('tables shows entry and member counts, even if the seed is not on the network', async () => {
   const cluster = await shop();
   const { output, exitCode, told } = await runCommand(cluster, ['tables', ...withKey], typed);
   assert.deepEqual([exitCode, told], [0, []]);
@@ -69,7 +69,7 @@ test('get reads a table or the value of a key from a member that has it', async 
   await cluster.close();
 });
 
-test('watch tells what is there, then changes, and says when its member ends', async () => {
+test('watch prints current entries, then changes, and reports when its member closes', async () => {
   const cluster = await shop();
   const [, second, third] = cluster.dbs;
   assert.ok(second !== undefined && third !== undefined);
@@ -90,7 +90,7 @@ test('watch tells what is there, then changes, and says when its member ends', a
   await cluster.close();
 });
 
-test('keys shows fingerprints, and tells when members differ', async () => {
+test('keys shows fingerprints and reports differences between members', async () => {
   const cluster = await shop();
   const same = await runCommand(cluster, ['keys', ...withKey], typed);
   assert.match(same.output, /^d1 +[0-9a-f]{8} +-$/m);
@@ -117,7 +117,7 @@ slow('top shows totals and rates within 100 columns and 30 lines', async () => {
   await cluster.close();
 });
 
-test('members of Go have no tables that could be read', async () => {
+test('table commands fail against Go members', async () => {
   const ring = new Ring();
   await ring.spawnJoined(2, { wire: 'memberlist' });
   for (const args of [['tables'], ['get', 'a', 'b'], ['watch']]) {
@@ -128,7 +128,7 @@ test('members of Go have no tables that could be read', async () => {
   await ring.close();
 });
 
-test('rotate-key gives the cluster a new key, and the former one still opens the command', async () => {
+test('rotate-key installs a new key, and the command still works with the old one', async () => {
   const cluster = await shop();
   const { output, exitCode, told } = await runCommand(cluster, ['rotate-key', ...withKey], typed);
   const [, fingerprint = ''] =

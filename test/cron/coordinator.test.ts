@@ -10,7 +10,7 @@ import { PERIOD_MS, Schedule } from './schedule.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * A task every second on all members of a cluster: each run must begin once, whatever happens to the members.
+ * All members schedule a task every second. Each run must start exactly once despite churn and faults.
  */
 
 async function scheduled(world: World, options = {}): Promise<Schedule> {
@@ -30,7 +30,7 @@ slow('while one member is killed, one leaves and one joins, each run begins once
         (name, at, all) => all.indexOf(name) === at,
       );
       const kill = async (): Promise<void> => {
-        // Right after a run began, its claim may not have left: it is repeated, as it was interrupted.
+        // A crash right after a run starts can lose its claim, and the interrupted run is then repeated.
         await world.sleep(50 + below(900));
         world.node(killed!).crash();
       };
@@ -52,7 +52,7 @@ slow('while one member is killed, one leaves and one joins, each run begins once
   }
 });
 
-test('a member that was blocked does not repeat what another has taken over', async () => {
+test('a stalled member does not repeat a run that another has taken over', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const schedule = await scheduled(world);
     for (const blockedMs of [300, 700, 900, 2_500]) {
@@ -65,7 +65,7 @@ test('a member that was blocked does not repeat what another has taken over', as
   });
 });
 
-test('a run stays taken for slower clocks when its member has left', async () => {
+test('a run stays claimed for slower clocks after its member leaves', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const schedule = await scheduled(world);
     const holder = world.node(schedule.holder);
@@ -79,33 +79,30 @@ test('a run stays taken for slower clocks when its member has left', async () =>
   });
 });
 
-slow(
-  'in a partition each side runs the task, or with a majority asked for the larger one',
-  async () => {
-    for (const [options, sides] of [
-      [{}, 2],
-      [{ majorityOf: 5 }, 1],
-    ] as const) {
-      await simulate({ nodes: 5 }, async (world) => {
-        const schedule = await scheduled(world, options);
-        world.partition([
-          ['n1', 'n2'],
-          ['n3', 'n4', 'n5'],
-        ]);
-        // The smaller side needs some twenty seconds to know that it is one.
-        await world.sleep(60_000);
-        const counts = [...schedule.counts().values()];
-        assert.deepEqual(new Set(counts.slice(-10)), new Set([sides]));
-        assert.ok(!counts.includes(0));
-        world.heal();
-        await world.sleep(90_000);
-        assert.deepEqual(new Set([...schedule.counts().values()].slice(-10)), new Set([1]));
-      });
-    }
-  },
-);
+slow('both sides of a partition run the task, or only the larger one with majorityOf', async () => {
+  for (const [options, sides] of [
+    [{}, 2],
+    [{ majorityOf: 5 }, 1],
+  ] as const) {
+    await simulate({ nodes: 5 }, async (world) => {
+      const schedule = await scheduled(world, options);
+      world.partition([
+        ['n1', 'n2'],
+        ['n3', 'n4', 'n5'],
+      ]);
+      // The smaller side takes about twenty seconds to detect that it is a minority.
+      await world.sleep(60_000);
+      const counts = [...schedule.counts().values()];
+      assert.deepEqual(new Set(counts.slice(-10)), new Set([sides]));
+      assert.ok(!counts.includes(0));
+      world.heal();
+      await world.sleep(90_000);
+      assert.deepEqual(new Set([...schedule.counts().values()].slice(-10)), new Set([1]));
+    });
+  }
+});
 
-test('a job runs at one member, and the others go without', async () => {
+test('a job runs on one member, and the others skip it', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const coordinators = await Promise.all(
       world.nodes.map(async ({ db }) => cronCoordinator(await db.joinNetwork('prod'))),
@@ -132,7 +129,7 @@ test('a job runs at one member, and the others go without', async () => {
   });
 });
 
-test('a node that has left or is closed runs nothing, also if it is closed while it waits', async () => {
+test('a node that has left or closed runs nothing, even if it closes while waiting', async () => {
   const cluster = new Cluster({ seed: 1 });
   const [first, second] = await cluster.spawnJoinedDbs(2);
   const coordinators = [];
@@ -148,7 +145,7 @@ test('a node that has left or is closed runs nothing, also if it is closed while
   await cluster.close();
 });
 
-test('what others write into the table does no harm', async () => {
+test('junk in the cron table does no harm', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const schedule = await scheduled(world);
     const junk = world.node('n1').db.network('prod')!.table('cron', json());
@@ -163,7 +160,7 @@ test('what others write into the table does no harm', async () => {
   });
 });
 
-test('options, keys and tasks that cannot be meant are refused', async () => {
+test('invalid options, keys and task names are rejected', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const network = await world.node('n1').db.joinNetwork('prod');
     const misuse = { code: 'ERR_ARGUMENT_INVALID' };

@@ -3,8 +3,8 @@ import { cronCoordinator } from '../../src/cron/index.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
 
 /*
- * A task that the members of a simulated cluster have scheduled, as node-cron does it: each asks at every full period of
- * its own clock. What began to run is kept.
+ * Schedules a task on simulated members as node-cron does: each calls `shouldRun` at every full period
+ * of its own clock. Records the runs that start.
  */
 
 /** A run that began. */
@@ -26,7 +26,7 @@ export class Schedule {
     this.#options = options;
   }
 
-  /** A member joins the network and has the task from now on. */
+  /** Joins the network and schedules the task on this member. */
   async start(node: SimNode): Promise<void> {
     this.#arm(node, cronCoordinator(await node.db.joinNetwork('prod'), this.#options));
   }
@@ -36,7 +36,7 @@ export class Schedule {
     return this.fires.at(-1)?.member ?? '';
   }
 
-  /** How often each run began, from the first to the last but two: those may still be under way. */
+  /** Counts the starts of each run, except the last two, which may still be in progress. */
   counts(): Map<number, number> {
     const due = this.fires.map(({ dueAt }) => dueAt);
     const counts = new Map<number, number>();

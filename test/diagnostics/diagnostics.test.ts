@@ -62,7 +62,7 @@ async function withCluster(
   });
 }
 
-test('the page shows members, tables and what happened, and names as text', async () => {
+test('the page shows members, tables and events, and escapes names', async () => {
   await withCluster(async (handler, world, db) => {
     const lost = world.nodes[3]!;
     lost.crash();
@@ -86,7 +86,7 @@ test('the page shows members, tables and what happened, and names as text', asyn
   });
 });
 
-test('a suspect stands first, with those that get no answer from it', async () => {
+test('a suspect is listed first, with its accusers', async () => {
   await withCluster(async (handler, world, db) => {
     const paused = world.nodes[3]!;
     paused.pause(60_000);
@@ -154,7 +154,7 @@ test('a node is ready once it holds the tables of its networks, until it leaves'
   });
 });
 
-test('every metric is there from the start, and those that dashboard and alerts ask for exist', async () => {
+test('every metric exists from the start, including those that the dashboard and alerts use', async () => {
   await simulate({ seed: 3, nodes: 1 }, ({ nodes }) => {
     const { body } = get(diagnostics(nodes[0]!.db), '/metrics');
     const names = new Set(
@@ -188,7 +188,7 @@ test('the counters behind the metrics exist', () => {
   assert.deepEqual(missing, []);
 });
 
-test('no alert waits for the health score, which falls to 0 between the stalls of a blocked process', () => {
+test('no alert depends on the health score, which drops to 0 between stalls', () => {
   const alerts = readFileSync('docs/monitoring/alerts.yaml', 'utf8');
   assert.equal(alerts.match(/^ +expr:/gm)?.length, 3);
   assert.ok(!alerts.includes('networkdb_health_score'));

@@ -14,7 +14,7 @@ function fromEnvironment(text: string): Asking {
   return new Asking(env(VARIABLE));
 }
 
-test('a look that fails is a warning, and the last list stays', async () => {
+test('a failed poll warns and keeps the last list', async () => {
   const answers = [['a'], new Error('away'), ['b']];
   const asking = new Asking(
     every(7_000, () => {
@@ -32,7 +32,7 @@ test('a look that fails is a warning, and the last list stays', async () => {
   await asking.end();
 });
 
-test('an address file may have any ending of lines, a mark in front, blanks, comments and too many commas', async () => {
+test('a seed file may have any line endings, a BOM, whitespace, comments and extra commas', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'seeds-'));
   const path = join(folder, 'peers.txt');
   const asking = new Asking(file(path));
@@ -48,7 +48,7 @@ test('an address file may have any ending of lines, a mark in front, blanks, com
     writeFileSync(path, '10.0.0.5\n10.0.0.6:port\n\n10.0.0.7');
     assert.deepEqual(await asking.next(), ['10.0.0.5', '10.0.0.7']);
     const utf16 = Buffer.from('\ufeff10.0.0.8\r\n10.0.0.9\r\n', 'utf16le');
-    assert.equal(asking.warnings[1], `${path}, line 2: "10.0.0.6:port" is no address`);
+    assert.equal(asking.warnings[1], `${path}, line 2: "10.0.0.6:port" is not an address`);
     writeFileSync(path, utf16);
     assert.deepEqual(await asking.next(), ['10.0.0.8', '10.0.0.9']);
   } finally {
@@ -57,14 +57,14 @@ test('an address file may have any ending of lines, a mark in front, blanks, com
   }
 });
 
-test('a variable holds names and addresses, and one that is no address does not hide the others', async () => {
+test('a variable lists names and addresses, and an invalid entry is skipped', async () => {
   const asking = fromEnvironment(' app, 10.0.0.5:7946 consul:x ,');
   assert.deepEqual(await asking.next(), ['app', '10.0.0.5:7946']);
   assert.equal(await asking.next(), null);
-  assert.deepEqual(asking.warnings, [`${VARIABLE}, line 1: "consul:x" is no address`]);
+  assert.deepEqual(asking.warnings, [`${VARIABLE}, line 1: "consul:x" is not an address`]);
 });
 
-test('a variable with nothing readable in it is refused by its name; one that is not set is told', async () => {
+test('a variable with no valid entry is rejected by name, and an unset one warns', async () => {
   const wrong = fromEnvironment('consul:x');
   await assert.rejects(wrong.next(), {
     code: 'ERR_CONFIG_INVALID',
@@ -75,7 +75,7 @@ test('a variable with nothing readable in it is refused by its name; one that is
   assert.deepEqual(missing.warnings, [`the variable ${VARIABLE} is not set: there are no seeds`]);
 });
 
-test('wrong arguments of a source are refused at once', () => {
+test('seed sources reject invalid arguments immediately', () => {
   assert.throws(() => every(0, () => []), { code: 'ERR_CONFIG_INVALID' });
   assert.throws(() => every(1_000, ['a'] as never), { code: 'ERR_ARGUMENT_INVALID' });
   assert.throws(() => file(''), { code: 'ERR_ARGUMENT_INVALID' });

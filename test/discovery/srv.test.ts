@@ -11,14 +11,14 @@ import { env, srv } from '../../src/discovery/index.ts';
 import { Asking } from '../support/seeker.ts';
 
 /*
- * Services from DNS, against a name server of our own on loopback.
+ * Tests SRV discovery against a mock name server on loopback.
  */
 
 const NAME = '_gossip._tcp.api.internal';
 const NO_SUCH_NAME = 3;
 const SERVER_FAILED = 2;
 
-/** A name server that answers with what `records` returns: answers, or the code of a refusal. */
+/** Starts a name server that replies with the records or the error code that `records` returns. */
 async function nameServer(t: TestContext, records: () => Answer[] | number): Promise<string> {
   const socket = createSocket('udp4');
   socket.on('message', (bytes, from) => {
@@ -39,7 +39,7 @@ function record(target: string, port: number): Answer {
   return { type: 'SRV', name: NAME, data: { target, port } };
 }
 
-test('a service stands for the hosts and ports of its records', async (t) => {
+test('a service resolves to the hosts and ports of its SRV records', async (t) => {
   const answers = [
     NO_SUCH_NAME,
     [record('a.internal', 7946), record('b.internal', 7000)],
@@ -61,16 +61,16 @@ test('a service stands for the hosts and ports of its records', async (t) => {
   await asking.end();
 });
 
-test('a variable may name services beside addresses', async (t) => {
+test('a variable with an empty srv: entry still yields its addresses', async (t) => {
   process.env['NETWORKDB_TEST_SRV'] = 'srv:,10.0.0.5';
   t.after(() => delete process.env['NETWORKDB_TEST_SRV']);
   const asking = new Asking(env('NETWORKDB_TEST_SRV'));
   assert.deepEqual(await asking.next(), ['10.0.0.5']);
-  assert.match(asking.warnings.join(), /line 1: "srv:" is no address/);
+  assert.match(asking.warnings.join(), /line 1: "srv:" is not an address/);
   await asking.end();
 });
 
-test('wrong arguments of a service are refused at once', () => {
+test('srv rejects invalid arguments immediately', () => {
   const refused = { code: 'ERR_ARGUMENT_INVALID' };
   assert.throws(() => srv(''), refused);
   assert.throws(() => srv('http://x'), refused);

@@ -19,7 +19,7 @@ import { encode } from '../../src/etcd/grpc/protobuf.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * The client against servers of the test's own that behave in ways in which an etcd does not.
+ * Tests the client against mock servers that do not behave like etcd.
  */
 
 function store(t: TestContext, url: string | string[]): Etcd {
@@ -59,22 +59,22 @@ async function answering(
   return { url: await listen(t, server), calls };
 }
 
-test('an endpoint that is no etcd is named as such, and no redirect is followed', async (t) => {
+test('an endpoint that is not etcd is reported, and redirects are not followed', async (t) => {
   const web = await listen(
     t,
     createHttpServer((_, response) => response.end('hello')),
   );
-  await refused(store(t, web).nodes(), /speaks no HTTP\/2: this is no etcd/);
+  await refused(store(t, web).nodes(), /does not speak HTTP\/2: this is not etcd/);
   const other = await answering(t, new Uint8Array(0));
   const moved = createHttp2Server((_, response) => {
     const location = other.url;
     response.writeHead(301, { 'content-type': 'text/html', location }).end('<p>over there</p>');
   });
-  await refused(store(t, await listen(t, moved)).nodes(), /no etcd.*HTTP 301 with text\/html/);
+  await refused(store(t, await listen(t, moved)).nodes(), /not etcd.*HTTP 301 with text\/html/);
   assert.deepEqual(other.calls, []);
   const junk = await answering(t, Uint8Array.of(255, 255));
-  await refused(store(t, junk.url).nodes(), /cannot be read: this is no etcd/);
-  // As an etcd without TLS does it.
+  await refused(store(t, junk.url).nodes(), /cannot be read: this is not etcd/);
+  // This is how etcd without TLS reacts to a handshake.
   const plain = await listen(
     t,
     createServer((socket) => socket.once('data', () => socket.destroy())),
@@ -83,13 +83,13 @@ test('an endpoint that is no etcd is named as such, and no redirect is followed'
   await assert.rejects(sealed.nodes(), { message: /it may want http:\/\// });
 });
 
-test('an answer above the limit is refused before it is kept', async (t) => {
+test('an oversized response is rejected before it is buffered', async (t) => {
   const huge = await answering(t, new Uint8Array(17 * 1024 * 1024));
   const message = /17825797 bytes is more than the 16777216 allowed/;
   await assert.rejects(store(t, huge.url).nodes(), { code: 'ERR_STORE_FAILED', message });
 });
 
-slow('a server that says nothing is left for the next one within the time of a call', async (t) => {
+slow('a call fails over from a silent server within its timeout', async (t) => {
   const silent = await listen(
     t,
     createServer(() => undefined),
@@ -107,7 +107,7 @@ slow('a server that says nothing is left for the next one within the time of a c
   assert.equal(found?.stdout, 'nodes 0\n', 'and ends without a close');
 });
 
-test('records of nodes are written as the kept sample, which is read', () => {
+test('node records encode to and decode from the golden sample', () => {
   const sample = JSON.stringify(JSON.parse(readFileSync('test/golden/etcd-node-1.json', 'utf8')));
   const record = { role: 'member', address: '10.0.0.5:7946', since: 1_797_580_800_000 } as const;
   assert.equal(encodeNode(record), sample);
@@ -117,7 +117,7 @@ test('records of nodes are written as the kept sample, which is read', () => {
   }
 });
 
-test('a list of nodes is a table as text, and no name can move the cursor', () => {
+test('a node list prints as a table with control characters escaped', () => {
   const since = new Date(Date.UTC(2026, 11, 18, 9, 30));
   const node = { role: 'member', status: 'up', address: '10.0.0.5:7946', since } as const;
   const list = new NodeList(

@@ -9,7 +9,7 @@ import { simulate } from '../../src/simulator/index.ts';
 import { FakeEtcd } from '../support/fake-etcd.ts';
 
 /*
- * Nodes that know nothing but an etcd, in virtual time; test/etcd/with-etcd/ has the same with a real one.
+ * Tests nodes against a fake etcd in virtual time. test/etcd/with-etcd/ uses a real one.
  */
 
 function storeOf(fake: FakeEtcd, { runtime }: SimNode, problems: unknown[] = []): Etcd {
@@ -39,7 +39,7 @@ test('five nodes that start together find each other within 2 s', async () => {
   });
 });
 
-test('a heartbeat writes nothing, a node that leaves is off the register at once, and one that dies after its ttl', async () => {
+test('heartbeats write nothing; a node is deregistered on leave, or a ttl after a crash', async () => {
   await simulate({}, async (world) => {
     const fake = new FakeEtcd(world.network.clock);
     const options = { heartbeatMs: 10_000, ttlMs: 30_000 };
@@ -74,7 +74,7 @@ test('a heartbeat writes nothing, a node that leaves is off the register at once
   });
 });
 
-test('an outage is no cluster outage, and afterwards all are registered again, even where the disk was lost', async () => {
+test('the cluster survives an etcd outage, and nodes register again even if etcd lost its data', async () => {
   await simulate({}, async (world) => {
     const fake = new FakeEtcd(world.network.clock);
     const nodes = [await spawn(world, fake), await spawn(world, fake)];
@@ -99,7 +99,7 @@ test('an outage is no cluster outage, and afterwards all are registered again, e
   });
 });
 
-test('a node starts while etcd is away, and finds the others when it is back', async () => {
+test('a node starts while etcd is down, and finds the others when it is back', async () => {
   await simulate({}, async (world) => {
     const fake = new FakeEtcd(world.network.clock);
     fake.isAway = true;
@@ -111,15 +111,15 @@ test('a node starts while etcd is away, and finds the others when it is back', a
   });
 });
 
-test('a ttl that forgives no lost heartbeat is told', async () => {
+test('a ttl too short to survive a lost heartbeat causes a warning', async () => {
   await simulate({}, async (world) => {
     const fake = new FakeEtcd(world.network.clock);
     const { warnings } = await spawn(world, fake, { heartbeatMs: 10_000, ttlMs: 15_000 });
-    assert.match(warnings[0]?.message ?? '', /a ttl of 15000 ms forgives no lost heartbeat/);
+    assert.match(warnings[0]?.message ?? '', /a ttl of 15000 ms expires after one lost heartbeat/);
   });
 });
 
-test('a key that somebody deletes is written again within a ttl', async () => {
+test('a deleted key is restored within a ttl', async () => {
   await simulate({}, async (world) => {
     const fake = new FakeEtcd(world.network.clock);
     await spawn(world, fake, { ttlMs: 6_000 });
@@ -131,7 +131,7 @@ test('a key that somebody deletes is written again within a ttl', async () => {
   });
 });
 
-test('a foreign record is named and does not hide the others', async () => {
+test('an invalid record is reported and does not hide the others', async () => {
   await simulate({}, async (world) => {
     const fake = new FakeEtcd(world.network.clock);
     fake.put('networkdb/live/backup', 'see the wiki');
@@ -140,14 +140,14 @@ test('a foreign record is named and does not hide the others', async () => {
     await spawn(world, fake);
     const { warnings, store } = await spawn(world, fake);
     await world.until(() => world.hasOneView(), { withinMs: 2_000 });
-    assert.match(warnings[0]?.message ?? '', /"networkdb\/live\/backup" is no address/);
+    assert.match(warnings[0]?.message ?? '', /"networkdb\/live\/backup" is not an address/);
     const list = await store.nodes();
     assert.equal(list.length, 2);
     assert.deepEqual(list.unreadable, ['networkdb/nodes/backup', 'networkdb/nodes/old']);
   });
 });
 
-test('of several candidates one leads; the next takes over at once when it gives up, and after the ttl when it is gone', async () => {
+test('one candidate leads; the next takes over when it resigns, or a ttl after it crashes', async () => {
   await simulate({}, async (world) => {
     const fake = new FakeEtcd(world.network.clock);
     const terms: { name: string; revision: bigint; from: number; to: number }[] = [];
@@ -182,7 +182,7 @@ test('of several candidates one leads; the next takes over at once when it gives
   });
 });
 
-test('a leader that cannot renew its lease stops before the lease is over', async () => {
+test('a leader that cannot renew its lease stops before the lease expires', async () => {
   await simulate({}, async (world) => {
     const fake = new FakeEtcd(world.network.clock);
     const node = await world.spawn({ join: false });
@@ -209,12 +209,12 @@ test('a leader that cannot renew its lease stops before the lease is over', asyn
   });
 });
 
-test('of two compactors one works a round; when it is gone the other takes over within two, also after the key was deleted', async () => {
+test('one compactor runs per round, fails over within two rounds, and survives deletion of its key', async () => {
   await simulate({}, async (world) => {
     const fake = new FakeEtcd(world.network.clock, 7n);
     const everyMs = 10_000;
     const nodes = [await world.spawn({ join: false }), await world.spawn({ join: false })];
-    // In one process a second compactor of a cluster waits: so the clusters seem to be two.
+    // A process runs one compactor per cluster, so give each a different cluster id.
     for (const [at, node] of nodes.entries()) {
       const rpc = fake.connect();
       const store = new Etcd({
@@ -260,7 +260,7 @@ test('of two compactors one works a round; when it is gone the other takes over 
   });
 });
 
-test('a second compactor in the process waits for the end of the first', async () => {
+test('a second compactor in the process waits for the first to stop', async () => {
   await simulate({}, async (world) => {
     const fake = new FakeEtcd(world.network.clock, 99n);
     const node = await world.spawn({ join: false });

@@ -7,7 +7,7 @@ import { etcd, parseDiscoveryOptions } from '../../src/etcd/index.ts';
 import type { ConfigError } from '../../src/index.ts';
 import { Asking } from '../support/seeker.ts';
 
-/** What is wrong with a configuration, as `path: rule`. */
+/** Returns the configuration problems as `path: rule`. */
 function problemsOf(run: () => unknown): string[] {
   try {
     run();
@@ -48,7 +48,7 @@ test("Docker's options are read as its daemon reads them", () => {
   assert.match(found.join('\n'), /^discovery\.hartbeat: .*\ndiscovery\.ttl: whole seconds/);
 });
 
-test('a ttl must be above the heartbeat, and each gives the other', () => {
+test('the ttl must exceed the heartbeat, and each defaults from the other', () => {
   const store = etcd('http://127.0.0.1:2379');
   assert.deepEqual(
     problemsOf(() => store.seeds({ heartbeatMs: 5_000, ttlMs: 5_000 })),
@@ -60,7 +60,7 @@ test('a ttl must be above the heartbeat, and each gives the other', () => {
   assert.throws(() => store.lead('jobs'), { message: /join with seeds\(\) of this store first/ });
 });
 
-test('wrong options of a store are refused at once, all of them, and without secrets', () => {
+test('invalid store options are rejected immediately, without showing secrets', () => {
   const secret = { user: 'root', password: 'geheim' };
   const cases: [string | string[], EtcdOptions, RegExp][] = [
     ['127.0.0.1:2379', {}, /^url\[0\]: http/],
@@ -88,7 +88,7 @@ test('wrong options of a store are refused at once, all of them, and without sec
   );
 });
 
-test('a variable that names an etcd wrongly is refused with the reason, and shows no password', async () => {
+test('an invalid etcd URL in a variable is rejected with the reason but not the password', async () => {
   const cases: [string, RegExp][] = [
     ['etcd:127.0.0.1', /etcd:http:\/\/host:port.*"127.0.0.1"/],
     ['etcd:localhost:2379', /etcd:http:\/\/host:port.*"localhost:2379"/],
@@ -110,5 +110,5 @@ test('a variable that names an etcd wrongly is refused with the reason, and show
   process.env['NETWORKDB_TEST_ETCD'] = '10.0.0.1,http://root:geheim@10.0.0.1:2379';
   const asking = new Asking(env('NETWORKDB_TEST_ETCD'));
   assert.deepEqual(await asking.next(), ['10.0.0.1']);
-  assert.match(asking.warnings.join(), /"http:\/\/10.0.0.1:2379" is no address/);
+  assert.match(asking.warnings.join(), /"http:\/\/10.0.0.1:2379" is not an address/);
 });

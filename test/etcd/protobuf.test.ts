@@ -6,7 +6,7 @@ import protobuf from 'protobufjs';
 import { decode, encode } from '../../src/etcd/grpc/protobuf.ts';
 
 /*
- * Our table-driven codec against the reflection of protobufjs, which is given the schema as text.
+ * Compares our table-driven codec with protobufjs, which parses the same schema.
  */
 
 const inner = { id: [1, 'long'], name: [2, 'text'] } as const;
@@ -26,7 +26,7 @@ const outer = root.lookupType('Outer');
 
 const ID = -8_766_398_394_317_279_060n;
 
-test('messages are written and read as protobufjs does it, with whole 64-bit numbers', () => {
+test('encoding and decoding match protobufjs and keep all 64 bits', () => {
   const message = {
     id: ID,
     data: new Uint8Array([1, 255]),
@@ -49,7 +49,7 @@ test('messages are written and read as protobufjs does it, with whole 64-bit num
   );
 });
 
-test('what is missing has its default, and bytes that are no message are refused', () => {
+test('missing fields get defaults, and malformed bytes are rejected', () => {
   const empty = { id: 0n, data: new Uint8Array(0), flag: false, count: 0, one: null, many: [] };
   assert.deepEqual(decode(shape, new Uint8Array(0)), empty);
   for (const junk of [[8], [8, 255, 255, 255, 255, 255, 255, 255, 255, 255, 255, 1], [42, 5, 8]]) {

@@ -6,8 +6,8 @@ import type { World } from '../../src/simulator/index.ts';
 import { compareTraces, simulate, SimProcess } from '../../src/simulator/index.ts';
 
 /*
- * A fault that hits nobody and an option that nobody reads make a test pass for nothing. What is wrong on purpose is
- * handed over as JavaScript would: without types.
+ * A fault with no effect or an ignored option lets a test pass vacuously. These tests pass invalid
+ * arguments without type checks, as JavaScript callers can.
  */
 
 const untyped = (value: unknown): never => value as never;
@@ -55,7 +55,7 @@ test('simulate lists every option that is unknown, of the wrong type or out of r
   assert.equal(hasBegun, false);
 });
 
-/** Calls by what they are, each with something that it cannot take. */
+/** Labelled calls, each with an invalid argument. */
 const [A, B] = ['10.0.0.1', '10.0.0.2'];
 const WRONG_CALLS: readonly (readonly [string, (world: World) => unknown])[] = [
   ['sleep(-1)', (w) => w.sleep(-1)],
@@ -139,11 +139,11 @@ const WRONG_CALLS: readonly (readonly [string, (world: World) => unknown])[] = [
   ['compareTraces of results', async (w) => compareTraces(untyped({ trace: w.trace }), w.trace)],
 ];
 
-test('calls refuse what they cannot take, and nothing has happened then', async () => {
+test('calls reject invalid arguments without side effects', async () => {
   await simulate({ seed: 2, nodes: 2, checks: true }, async (world) => {
     const [lines, packets] = [world.trace.lines().length, world.trace.packetCount];
     for (const [what, call] of WRONG_CALLS) {
-      // Some throw at once, some reject, as their kind does.
+      // Synchronous methods throw and asynchronous ones reject.
       const refused = (async () => call(world))();
       await assert.rejects(refused, (error: unknown) => {
         assert.ok(error instanceof StateError, `${what}: ${String(error)}`);
@@ -164,7 +164,7 @@ test('calls refuse what they cannot take, and nothing has happened then', async 
   });
 });
 
-test('a process of another world is no place in this one', async () => {
+test('a process from another world is rejected', async () => {
   const { value: stranger } = await simulate({ nodes: 1 }, (world) => world.node('n1'));
   await simulate({ nodes: 2 }, async (world) => {
     assert.ok(stranger instanceof SimProcess);
@@ -182,7 +182,7 @@ test('a node whose configuration is refused leaves no process behind', async () 
   });
 });
 
-test('a node whose configuration is wrong is refused before the life before it is killed', async () => {
+test('restart rejects an invalid configuration before it kills the node', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const node = world.node('n2');
     const lines = world.trace.lines().length;
@@ -196,12 +196,12 @@ test('a node whose configuration is wrong is refused before the life before it i
   });
 });
 
-test('what a process cannot suffer any more, since it has ended, is refused', async () => {
+test('faults and timers on an ended process are rejected', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const [crashed, closed] = [world.node('n2'), world.node('n3')];
     crashed.crash();
     await closed.close();
-    const closedError = { code: 'ERR_CLOSED', message: /runs no more/ } as const;
+    const closedError = { code: 'ERR_CLOSED', message: /is no longer running/ } as const;
     for (const node of [crashed, closed]) {
       assert.throws(() => node.crash(), closedError);
       assert.throws(() => node.pause(5), closedError);
@@ -209,12 +209,12 @@ test('what a process cannot suffer any more, since it has ended, is refused', as
       assert.throws(() => node.jumpClock(5), closedError);
       assert.throws(() => node.every(5, () => undefined), closedError);
       await assert.rejects(node.sleep(5), closedError);
-      world.cut('n1', node); // its host may be run on again
+      world.cut('n1', node); // another process may use its host later
     }
   });
 });
 
-test('a name is free again when its process has ended, and names by default pass over those taken', async () => {
+test('a name is free again once its process ends, and default names skip those in use', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const first = world.start('svc', () => undefined);
     first.crash();
@@ -226,7 +226,7 @@ test('a name is free again when its process has ended, and names by default pass
   });
 });
 
-test('a world that is over refuses whatever would wait or happen in it', async () => {
+test('a finished world rejects all waits and actions', async () => {
   const { value: world } = await simulate({ nodes: 2, checks: true }, (it) => it);
   const calls: readonly ((it: World) => unknown)[] = [
     (it) => it.sleep(5),

@@ -9,7 +9,7 @@ import type { World } from '../../src/simulator/index.ts';
 import { CheckError, simulate } from '../../src/simulator/index.ts';
 import { slow } from '../support/slow.ts';
 
-test('under checks a cluster fails, heals, writes and closes without a finding', async () => {
+test('a cluster passes the checks while it fails, heals, writes and closes', async () => {
   const { value } = await simulate({ seed: 5, nodes: 4, checks: true }, async (world) => {
     for (const { name, db } of world.nodes) {
       const table = (await db.joinNetwork('prod')).table('t', json<number>());
@@ -32,7 +32,7 @@ test('under checks a cluster fails, heals, writes and closes without a finding',
   assert.ok(isEnough, JSON.stringify(value.counts));
 });
 
-test('what does not agree in time is a finding that says who and what', async () => {
+test('a convergence timeout lists the nodes and their disagreements', async () => {
   const run = simulate({ seed: 6, nodes: 2, checks: true }, async (world) => {
     world.cut('n1', 'n2');
     await world.sleep(120_000);
@@ -64,7 +64,7 @@ test('a broken rule inside a node ends the simulation with its history', async (
   });
 });
 
-test('a watch that outlives a close would be found', async () => {
+test('a timer that outlives a close is detected', async () => {
   const run = simulate({ seed: 8, checks: true }, async (world) => {
     const node = await world.spawn();
     node.runtime.clock.schedule(1_000, () => undefined);
@@ -74,7 +74,7 @@ test('a watch that outlives a close would be found', async () => {
 });
 
 slow(
-  'with an agreement begins a calm in which nothing grows, and any write or change ends it',
+  'convergence starts a calm period without growth, and any write or change ends it',
   async () => {
     const grown = { kind: 'size', life: 'n1', what: 'things', sort: 'held', cap: 9 } as const;
     type Disturb = (world: World, table: Table<number>) => unknown;
@@ -122,7 +122,7 @@ slow(
       },
     ];
     for (const change of changes) await inCalm(change);
-    // Who has declared a calm says when it is over.
+    // A declared calm period must be ended explicitly.
     const declared = inCalm(({ checks }, table) => {
       checks?.calm(true);
       checks?.tell({ ...grown, atMs: 1, size: 1 });
@@ -132,7 +132,7 @@ slow(
   },
 );
 
-test('without the option nobody watches, and there is no bound to wait for', async () => {
+test('without the checks option there are no checkers, and converge() is rejected', async () => {
   await simulate({ seed: 9, nodes: 2 }, async (world) => {
     assert.equal(world.checks, null);
     await assert.rejects(world.converge(), { code: 'ERR_ARGUMENT_INVALID' });
@@ -143,7 +143,7 @@ test('without the option nobody watches, and there is no bound to wait for', asy
   );
 });
 
-test('where no node of the world runs nobody is judged, and converge() is refused', async () => {
+test('converge() is rejected when no spawned node is running', async () => {
   await simulate({ seed: 9, checks: true }, async (world) => {
     const refused = { code: 'ERR_ARGUMENT_INVALID', message: /a node that spawn\(\) has started/ };
     await assert.rejects(world.converge(), refused);
@@ -154,7 +154,7 @@ test('where no node of the world runs nobody is judged, and converge() is refuse
   });
 });
 
-test('an agreement while a clog still has something to bring begins no calm', async () => {
+test('convergence starts no calm period while clogged traffic is pending', async () => {
   await simulate({ seed: 12, nodes: 3, checks: true }, async (world) => {
     const grown = { kind: 'size', life: 'n1', what: 'things', sort: 'held', cap: 9 } as const;
     const grow = (size: number): void => world.checks?.tell({ ...grown, atMs: world.now, size });
@@ -170,7 +170,7 @@ test('an agreement while a clog still has something to bring begins no calm', as
     grow(2);
     assert.throws(() => grow(3), /nothing grows in the calm/);
   }).catch((error: unknown) => {
-    // What a checker finds fails the simulation as well.
+    // A checker's error also fails the simulation.
     assert.match(String(error), /there were 2 things; .* has 3 things/);
   });
 });
@@ -179,7 +179,7 @@ test('the bound grows with every interval that it waits for', () => {
   const size = { nodes: 5, gone: 0 };
   const bound = (options: object): number =>
     convergenceBoundMs(resolveNetworkDBConfig(options), size);
-  // Patience with the wrongly dead is the protobuf wire's alone, and would hide what the other wire adds.
+  // Only the protobuf wire extends suspicions, which would mask the term that the other wire adds.
   const base = bound({ suspicion: { secondChance: false } });
   for (const options of [
     { pushPull: { intervalMs: 60_000 } },
@@ -193,7 +193,7 @@ test('the bound grows with every interval that it waits for', () => {
   assert.ok(base < 600_000, `${base}`);
 });
 
-test('as long as a link is cut nobody agrees, and when it is mended the waiting ends', async () => {
+test('a cut link prevents convergence until it is restored', async () => {
   await simulate({ seed: 10, nodes: 3, checks: true }, async (world) => {
     world.cut('n1', 'n2', 'oneWay', 'packets');
     await assert.rejects(world.converge({ withinMs: 500 }), (error: unknown) => {
@@ -207,7 +207,7 @@ test('as long as a link is cut nobody agrees, and when it is mended the waiting 
     assert.ok((await converging) >= 300);
     world.node('n3').crash();
     await world.converge();
-    world.cut('n1', '10.0.0.3'); // where nobody runs nothing is cut off
+    world.cut('n1', '10.0.0.3'); // a cut to a host with no running process does not count
     assert.equal(await world.converge(), 0);
   });
 });

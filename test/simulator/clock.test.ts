@@ -60,7 +60,7 @@ describe('virtual time', () => {
     assert.deepEqual([clock.now(), ticks], [185, 8]);
   });
 
-  it('counts what is pending and steps through it', () => {
+  it('counts pending calls and steps through them', () => {
     const clock = new VirtualClock();
     const timer = clock.schedule(1, () => undefined);
     clock.schedule(2, () => undefined);
@@ -73,7 +73,7 @@ describe('virtual time', () => {
     assert.equal(clock.runNext(), false);
   });
 
-  it('lets an error out with the virtual time on it, and can go on', () => {
+  it('rethrows an error with the virtual time attached, and can continue', () => {
     const clock = new VirtualClock();
     const bug = new TypeError('a bug');
     clock.schedule(7, () => {
@@ -96,7 +96,7 @@ describe('virtual time', () => {
     assert.throws(() => clock.runFor(5), { code: 'ERR_INTERNAL' });
   });
 
-  it('stops everything of one view and nothing of another', () => {
+  it('stops one view without affecting another', () => {
     const clock = new VirtualClock();
     const [dying, living] = [clock.view(), clock.view()];
     const ran: string[] = [];
@@ -109,7 +109,7 @@ describe('virtual time', () => {
     assert.deepEqual(ran, ['living deferred', 'living']);
   });
 
-  it('runs what a jump makes due in the order in which it was due', () => {
+  it('runs calls in due order after a jump', () => {
     const clock = new VirtualClock();
     const view = clock.view();
     const ran: number[] = [];

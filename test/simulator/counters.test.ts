@@ -7,7 +7,7 @@ import { MemoryNames, MemoryResolver } from '../../src/simulator/network/names.t
 import { Fabric } from '../../src/simulator/network/fabric.ts';
 
 /*
- * A fault that is asked for and hits nothing proves nothing: the network and the name service count what they did.
+ * A fault with no effect proves nothing, so the network and the name service count their effects.
  */
 
 const [FROM, TO] = [
@@ -31,7 +31,7 @@ function sent(change: (fabric: Fabric) => void): Record<string, number> {
   return { ...counters.snapshot(), lateCount };
 }
 
-test('packets that are held back out of order, by jitter or by a clog are counted', () => {
+test('reordered, jittered and clogged packets are counted', () => {
   const plain = sent(() => undefined);
   for (const name of ['packets.reordered', 'packets.jittered', 'packets.clogged']) {
     assert.equal(plain[name], undefined, name);
@@ -47,7 +47,7 @@ test('packets that are held back out of order, by jitter or by a clog are counte
   assert.equal(clogged['streams.clogged'], 1);
 });
 
-test('lookups that fail and those that come too late are counted, lookups of addresses are not', () => {
+test('failed and late lookups are counted, but IP literals are not', () => {
   const clock = new VirtualClock();
   const names = new MemoryNames();
   names.set('ring', ['10.0.0.1']);
@@ -72,7 +72,7 @@ test('lookups that fail and those that come too late are counted, lookups of add
   });
 });
 
-test('a simulation tells what was held back', async () => {
+test('a simulation result counts delayed packets', async () => {
   const { network } = await simulate(
     { nodes: 2, network: { jitterMs: 5, reorderRate: 0.5 } },
     async (world) => {

@@ -7,8 +7,8 @@ import type { SimulationResult, World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 
 /*
- * How processes, scenarios and worlds end: what is asked of a dead process is refused, what nobody awaited is named,
- * and what a listener throws is not lost.
+ * How processes, scenarios and worlds end: calls on a dead process fail, and missing awaits and
+ * listener errors are reported.
  */
 
 const CLOSED = { code: 'ERR_CLOSED' } as const;
@@ -18,7 +18,7 @@ const run = async <T>(
   options: object = {},
 ): Promise<SimulationResult<T>> => simulate({ seed: 3, nodes: 3, ...options }, scenario);
 
-test('timers of the scenario itself are no leak of a node that closes, and others still are', async () => {
+test("a scenario's timers do not count as leaks on close, but other timers do", async () => {
   await run(
     async (world) => {
       const [a, b, c] = world.nodes;
@@ -46,7 +46,7 @@ test('timers of the scenario itself are no leak of a node that closes, and other
   await assert.rejects(leaking, /leaks: .* n2 leaves 1 timers behind/);
 });
 
-test('a node that the scenario closes through its db has ended like any other, for the checkers too', async () => {
+test('db.close() ends the process, also for the checkers', async () => {
   await run(
     async (world) => {
       const [first, second] = world.nodes;
@@ -66,7 +66,7 @@ test('a node that the scenario closes through its db has ended like any other, f
   );
 });
 
-test('while a node closes nothing is asked of it', async () => {
+test('the world does not call into a closing node', async () => {
   await run(
     async (world) => {
       const { db } = world.node('n1');
@@ -82,7 +82,7 @@ test('while a node closes nothing is asked of it', async () => {
   );
 });
 
-test('whatever is asked of the db of a dead process is refused, and says when it died', async () => {
+test('calls on the db of a crashed process fail with the time of the crash', async () => {
   await run(async (world) => {
     const node = world.node('n1');
     const { db } = node;
@@ -147,7 +147,7 @@ test('a spawn whose process is killed while it joins is rejected', async () => {
   });
 });
 
-test('what a dead process of a service was waiting for stays undone, and runs none of its code', async () => {
+test('a crashed service never resumes from a pending wait', async () => {
   await run(async (world) => {
     const ran: string[] = [];
     const service = world.start('svc', async (self) => {
@@ -160,7 +160,7 @@ test('what a dead process of a service was waiting for stays undone, and runs no
   });
 });
 
-test('what a listener throws fails the simulation, of nodes and of members that a process runs', async () => {
+test("a listener's error fails the simulation, in nodes and in custom processes", async () => {
   const failing = run(async (world) => {
     world.node('n1').db.on('fail', ({ name }) => {
       assert.equal(name, 'never');
@@ -199,7 +199,7 @@ test('what a listener throws fails the simulation, of nodes and of members that 
   await assert.rejects(unreadable, /of the table/);
 });
 
-test('a wait that nobody has awaited is named when the scenario ends, unless it may outlast it', async () => {
+test('a wait still pending when the scenario ends is reported, unless it has mayOutlast', async () => {
   const missing = 'is an await missing?';
   for (const [scenario, said] of [
     [
@@ -231,7 +231,7 @@ test('a wait that nobody has awaited is named when the scenario ends, unless it 
   });
 });
 
-test('a wait that fails says where it was asked for and what it waited for', async () => {
+test('a failed wait reports its call site and its condition', async () => {
   const askHere = async (world: World): Promise<void> =>
     world.until(() => world.nodes.length === 4, { withinMs: 50 });
   await assert.rejects(run(askHere), ({ message, stack = '' }: Error) => {
@@ -258,7 +258,7 @@ test('a wait that fails says where it was asked for and what it waited for', asy
   });
 });
 
-test('the stack of what fails tells seed and time, and ends with the last of the trace', async () => {
+test("an error's stack gives the seed, the time and the last trace lines", async () => {
   const scenario = async (world: World): Promise<void> => {
     world.note('shortly before');
     await world.sleep(1_234.000_01);
@@ -272,7 +272,7 @@ test('the stack of what fails tells seed and time, and ends with the last of the
   });
 });
 
-test('a setting for a host that nobody ever runs on fails the simulation, one for a host to come does not', async () => {
+test('a setting for a host that is never used fails the simulation, but a later host is fine', async () => {
   const nobody = { code: 'ERR_ARGUMENT_INVALID', message: /no process ever ran on 10\.0\.0\.99/ };
   const lossy = run((world) => {
     world.network.setLink('10.0.0.1', '10.0.0.99', { lossRate: 1 });
@@ -289,7 +289,7 @@ test('a setting for a host that nobody ever runs on fails the simulation, one fo
   });
 });
 
-test('the hash can be read at any time, and covers what happens later too', async () => {
+test('the hash can be read at any time and still covers later events', async () => {
   const live = async (sleepMs: number) =>
     run(async (world) => {
       const before = world.trace.hash;
@@ -304,7 +304,7 @@ test('the hash can be read at any time, and covers what happens later too', asyn
   assert.equal(short.trace.hash, short.trace.hash);
 });
 
-test('a world that is over cannot be changed any more', async () => {
+test('a finished world cannot be changed', async () => {
   const { value, trace } = await run((world) => world);
   const node = trace.lines().length;
   const calls: readonly (() => unknown)[] = [

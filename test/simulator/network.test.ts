@@ -45,7 +45,7 @@ const numbers = (node: TestNode): number[] =>
   node.packets.map(({ bytes }) => ((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0));
 
 describe('the simulated network', () => {
-  it('delivers after the latency of the link, its own over the common one', async () => {
+  it("delivers after the link's latency, which overrides the default", async () => {
     const world = new World({ latencyMs: 5 });
     const [a, b] = [await world.start(A), await world.start(B)];
     world.network.setLink(B, A, { latencyMs: 20 });
@@ -59,7 +59,7 @@ describe('the simulated network', () => {
     assert.equal(a.packets.length, 1);
   });
 
-  it('loses and doubles about the share it was told to', async () => {
+  it('loses and duplicates packets at about the configured rates', async () => {
     const world = new World({ lossRate: 0.3, duplicateRate: 0.2 });
     const [a, b] = [await world.start(A), await world.start(B)];
     world.burst(a, b, 5000);
@@ -90,7 +90,7 @@ describe('the simulated network', () => {
     }
   });
 
-  it('is unheard where nobody listens', async () => {
+  it('counts a packet to a closed port as unheard', async () => {
     const world = new World();
     const a = await world.start(A);
     a.transport.sendPacket({ host: B, port: 7946 }, pattern(5));
@@ -98,7 +98,7 @@ describe('the simulated network', () => {
     assert.equal(world.network.counters()['packets.unheard'], 1);
   });
 
-  it('moves copies, so neither side sees what the other does to its array', async () => {
+  it('copies bytes, so sender and receiver never share an array', async () => {
     const world = new World({ duplicateRate: 1 });
     const [a, b] = [await world.start(A), await world.start(B)];
     const bytes = Uint8Array.of(1, 2, 3);
@@ -113,7 +113,7 @@ describe('the simulated network', () => {
     assert.deepEqual([...(b.packets[1]?.bytes ?? [])], [1, 2, 3]);
   });
 
-  it('cuts one direction or both, also for what is under way, and heals', async () => {
+  it('cuts one or both directions, including packets in flight, and heals', async () => {
     const world = new World({ latencyMs: 10 });
     const [a, b] = [await world.start(A), await world.start(B)];
     world.burst(a, b, 1);
@@ -135,7 +135,7 @@ describe('the simulated network', () => {
     assert.equal(a.packets.length, 2);
   });
 
-  it('partitions into groups, those not named being one more', async () => {
+  it('partitions into groups, with unlisted hosts in one more', async () => {
     const world = new World();
     const nodes = await Promise.all([A, B, C, '10.0.0.4'].map((host) => world.start(host)));
     world.network.partition([[A, B]]);
@@ -170,7 +170,7 @@ describe('the simulated network', () => {
     assert.deepEqual([...(b.accepted.at(-1)?.bytes ?? [])], [4]);
   });
 
-  it('refuses a dial to nobody after one round trip', async () => {
+  it('refuses a dial to a closed port after one round trip', async () => {
     const world = new World({ latencyMs: 30 });
     const a = await world.start(A);
     const log = a.dial({ host: B, port: 1 });
@@ -255,7 +255,7 @@ describe('the simulated network', () => {
     assert.deepEqual(numbers(b), [0, 2]);
   });
 
-  it('refuses settings that make no sense, all at once', () => {
+  it('reports all invalid settings together', () => {
     const settings = { lossRate: 2, latencyMs: -1, jitterMs: Number.NaN };
     assert.throws(
       () => new World(settings),

@@ -11,12 +11,12 @@ import type { TestNode } from '../support/transport-harness.ts';
 import { pattern, TestRing } from '../support/transport-harness.ts';
 
 /*
- * What becomes of what waits for a process that stands still, when it ends before it wakes.
+ * Tests the buffered input of a paused process that ends before it resumes.
  */
 
 const PAUSE_MS = 6_000;
 
-/** Three nodes; the first stands still while a fourth joins through it, so that its streams wait there. */
+/** Pauses the first of three nodes while a fourth joins through it, so that the join is buffered. */
 async function pausedWhileOneJoins(
   end: (paused: SimNode, world: World) => unknown,
 ): Promise<{ readonly heard: readonly string[]; readonly trace: string; readonly db: NetworkDB }> {
@@ -38,19 +38,19 @@ async function pausedWhileOneJoins(
   return { ...value, trace: trace.toText({ process: 'n1' }) };
 }
 
-test('a process that is killed while it stands still never hears what waited for it', async () => {
+test('a process killed while paused never receives its buffered input', async () => {
   const { heard, trace } = await pausedWhileOneJoins((paused) => paused.crash());
   assert.deepEqual(heard, []);
   assert.match(trace, /n1 +crashes$/, 'the last that is told of it');
 });
 
-test('a process that is not killed hears it when it wakes', async () => {
+test('a paused process receives its buffered input when it resumes', async () => {
   const { heard, trace } = await pausedWhileOneJoins(() => undefined);
   assert.ok(heard.includes('join late'), heard.join());
   assert.match(trace, /sees late/);
 });
 
-test('a node that stands still and is started again learns nothing in the life before', async () => {
+test('restarting a paused node delivers nothing to the old process', async () => {
   const { heard, trace, db } = await pausedWhileOneJoins((paused, world) =>
     world.restart(paused, { join: [world.node('n2')] }),
   );
@@ -59,7 +59,7 @@ test('a node that stands still and is started again learns nothing in the life b
   assert.equal(trace.match(/sees late/g)?.length, 1, 'the new life alone sees it');
 });
 
-test('a node that closes while it stands still hears nothing more, and has ended when it wakes', async () => {
+test('a node closed while paused emits no more events, and ends when it resumes', async () => {
   let closedAt = 0;
   const { heard, trace } = await pausedWhileOneJoins((paused, world) => {
     void paused.close().then(() => (closedAt = world.now));
@@ -69,7 +69,7 @@ test('a node that closes while it stands still hears nothing more, and has ended
   assert.ok(closedAt >= 5_000 + PAUSE_MS, `closed at ${closedAt}`);
 });
 
-test('a node that is killed while it closes has crashed, and does not end once more', async () => {
+test('a node killed while closing crashes and does not end a second time', async () => {
   const { trace } = await pausedWhileOneJoins((paused) => {
     void paused.close();
     paused.crash();
@@ -77,7 +77,7 @@ test('a node that is killed while it closes has crashed, and does not end once m
   assert.match(trace, /n1 +crashes$/);
 });
 
-describe('a transport that stands still', () => {
+describe('a paused transport', () => {
   async function waiting(handlers: (log: string[]) => StreamHandlers): Promise<{
     readonly log: string[];
     readonly clock: VirtualClock;
@@ -118,14 +118,14 @@ describe('a transport that stands still', () => {
     onClose: (error) => log.push(`close ${String(error?.fields['reason'])}`),
   });
 
-  it('hears in order what waited', async () => {
+  it('delivers buffered input in order', async () => {
     const { log, clock } = await waiting(logging);
     assert.deepEqual(log, ['open']);
     clock.runFor(200);
     assert.deepEqual(log, ['open', 'data 1', 'data 2']);
   });
 
-  it('hears no more of what waited when the first of it kills the process', async () => {
+  it('discards the remaining input when a handler kills the process', async () => {
     let kill = (): void => undefined;
     const { log, clock, transport } = await waiting((into) => ({
       ...logging(into),
@@ -139,7 +139,7 @@ describe('a transport that stands still', () => {
     assert.deepEqual(log, ['open', 'data 1']);
   });
 
-  it('closes when it wakes: streams that it drops bring nothing but their end, and nothing comes after', async () => {
+  it('closes on resume, and its streams deliver only their close event', async () => {
     const { log, clock, transport } = await waiting(logging);
     transport.close(() => log.push('closed'));
     transport.close(() => log.push('closed again'));
@@ -152,7 +152,7 @@ describe('a transport that stands still', () => {
     assert.deepEqual(log, ['open', ...ends]);
   });
 
-  it('answers every close when it is killed, once', async () => {
+  it('calls every close callback once when it is killed', async () => {
     const { log, clock, transport } = await waiting(logging);
     transport.close(() => log.push('closed'));
     clock.runFor(20);

@@ -6,7 +6,7 @@ import type { SimulateOptions, World } from '../../src/simulator/index.ts';
 import { compareTraces, simulate } from '../../src/simulator/index.ts';
 
 /*
- * What the record of a run can tell on demand: entries and streams, and which way a fault went.
+ * Tests the optional trace lines for entries and streams, and the direction of traced faults.
  */
 
 async function write(world: World): Promise<void> {
@@ -22,8 +22,8 @@ async function write(world: World): Promise<void> {
 
 const live = async (options: SimulateOptions) => simulate({ seed: 9, nodes: 2, ...options }, write);
 
-// Lamport clocks begin at the date, which is the first of January 2026 in every simulation.
-test('entries that are written, deleted and taken over have lines on demand, with checks too', async () => {
+// Lamport clocks start from the date, which is 1 January 2026 in every simulation.
+test('trace.writes records written, deleted and received entries, with or without checks', async () => {
   for (const checks of [false, true]) {
     const { trace } = await live({ checks, trace: { writes: true } });
     const lines = trace.lines({ kinds: ['entry'] }).map(({ process, text }) => [process, text]);
@@ -36,7 +36,7 @@ test('entries that are written, deleted and taken over have lines on demand, wit
   }
 });
 
-test('streams have lines on demand, and neither they nor entries have any else', async () => {
+test('trace.streams records streams; by default neither streams nor entries are recorded', async () => {
   const { trace } = await live({ trace: { streams: true } });
   const streams = trace.lines({ kinds: ['stream'] });
   assert.ok(streams.length > 0);
@@ -52,7 +52,7 @@ test('streams have lines on demand, and neither they nor entries have any else',
   });
 });
 
-test('what mends or clogs one way says which', async () => {
+test('the trace shows the direction of a one-way mend or clog', async () => {
   const { trace } = await simulate({ nodes: 2 }, (world) => {
     world.cut('n1', 'n2');
     world.mend('n1', 'n2', 'oneWay');
@@ -76,9 +76,9 @@ test('what mends or clogs one way says which', async () => {
   );
 });
 
-test('what is refused is said in a way that helps', async () => {
+test('rejected calls have helpful messages', async () => {
   await simulate({ nodes: 2, checks: true }, async (world) => {
-    const all = { message: /part nobody from anybody: all hosts/ };
+    const all = { message: /separate no hosts: all hosts/ };
     assert.throws(() => {
       world.partition([['n1', 'n2']]);
     }, all);

@@ -11,7 +11,7 @@ function world(): { clock: VirtualClock; network: MemoryNetwork } {
 }
 
 describe('the ports of a simulated process', () => {
-  it('follow from the seed, choices and entropy apart', () => {
+  it('are seeded, with separate generators for choices and entropy', () => {
     const { network } = world();
     const draw = (seed: number): string => {
       const { random, entropy } = createMemoryRuntime({ network, host: '10.0.0.1', seed });
@@ -27,7 +27,7 @@ describe('the ports of a simulated process', () => {
     assert.equal(first.random.uint32(), second.random.uint32());
   });
 
-  it('resolve the names they were told, literals, and nothing else', () => {
+  it('resolve only configured names and IP literals', () => {
     const { clock, network } = world();
     const { resolver } = createMemoryRuntime({ network, host: '10.0.0.1', seed: 1 });
     resolver.set('seed.internal', ['10.0.0.5', '10.0.0.5', 'fd00::5']);

@@ -7,8 +7,8 @@ import type { CheckError, SimProcess, World } from '../../src/simulator/index.ts
 import { simulate } from '../../src/simulator/index.ts';
 
 /*
- * Processes of a scenario's own that run members in the ring of the world's nodes: the checkers see the nodes from
- * inside and those from outside alone, and must neither miss nor invent anything for it.
+ * Tests custom processes whose members join the world's nodes. The checkers cannot see inside them,
+ * which must cause neither missed nor false violations.
  */
 
 const CHECKED = { nodes: 3, checks: true } as const;
@@ -42,7 +42,7 @@ async function publish(world: World): Promise<void> {
   }
 }
 
-test('a service with a node of its own in the ring is no finding: not its membership, its entries, its pauses or its end', async () => {
+test('a service with its own node passes the checks as it joins, writes, pauses and leaves', async () => {
   await simulate({ seed: 42, ...CHECKED }, async (world) => {
     await publish(world);
     const service = await serve(world, 'dispatcher');
@@ -59,7 +59,7 @@ test('a service with a node of its own in the ring is no finding: not its member
   });
 });
 
-test('a service that crashed is a finding as long as the nodes hold it, and then none', async () => {
+test('a crashed service prevents convergence until the nodes drop it', async () => {
   await simulate({ seed: 43, ...CHECKED }, async (world) => {
     await publish(world);
     const { self } = await serve(world, 'dispatcher');
@@ -76,7 +76,7 @@ test('a service that crashed is a finding as long as the nodes hold it, and then
   });
 });
 
-test('nodes that do not all hold a service have no view in common', async () => {
+test('hasOneView() is false when only some nodes see a service', async () => {
   await simulate({ seed: 44, nodes: 3 }, async (world) => {
     await serve(world, 'dispatcher');
     await world.until(() => world.hasOneView(), { withinMs: 1_000 });
@@ -88,7 +88,7 @@ test('nodes that do not all hold a service have no view in common', async () => 
   });
 });
 
-test('a name that a node bore may be borne by a service, and is not judged then', async () => {
+test("a service may reuse a node's name, which is then no longer checked", async () => {
   await simulate({ seed: 45, ...CHECKED }, async (world) => {
     await publish(world);
     const node = world.node('n3');
@@ -102,7 +102,7 @@ test('a name that a node bore may be borne by a service, and is not judged then'
   });
 });
 
-test('a member without tables is no finding either', async () => {
+test('a member without tables passes the checks', async () => {
   await simulate({ seed: 46, ...CHECKED }, async (world) => {
     world.start('plain', async ({ host, runtime }) => {
       const member = await Memberlist.create({ nodeName: 'plain', bindAddress: host, runtime });

@@ -11,7 +11,7 @@ import { slow } from '../support/slow.ts';
 const KEY = new Uint8Array(32).fill(3);
 const SEALED = { encryption: { keys: [KEY] } };
 
-/** What every node of the world holds under a key of one table, and whether all hold it. */
+/** Whether every node has this value under the key. */
 function allHold(world: World, key: string, value: string): boolean {
   return world.nodes.every(({ db }) => tableOf(db).get(key) === value);
 }
@@ -46,7 +46,7 @@ slow('a scenario is an ordinary async function in which hours pass at once', asy
   assert.ok(performance.now() - startedAt < virtualMs, 'virtual time is not real time');
 });
 
-test('a condition that holds is noticed before time moves on, and one that never does fails the wait', async () => {
+test('a true condition is noticed before time advances, and a false one times out', async () => {
   await simulate({}, async (world) => {
     let isSet = false;
     world.start('late', async (process) => {
@@ -87,7 +87,7 @@ async function liveThrough(options: SimulateOptions) {
 }
 
 slow(
-  'the same seed gives the same run, packet by packet and line by line; another seed another',
+  'the same seed gives identical packets and trace lines, and another seed does not',
   async () => {
     const options = {
       nodes: 4,
@@ -112,7 +112,7 @@ slow(
   },
 );
 
-test('a service under test runs in a process of its own, with timers and disk of its own', async () => {
+test('a service under test has its own process, timers and disk', async () => {
   const { value } = await simulate({ nodes: 1, config: SEALED }, async (world) => {
     const seen: string[] = [];
     const service = world.start('svc', async (process) => {
@@ -171,7 +171,7 @@ test('an error of the scenario or of a process carries the seed, the time and th
   );
 });
 
-test('packets alone can be cut, and what is too large for the path is lost', async () => {
+test('a cut can block only packets, and packets over the path MTU are lost', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const [a, b] = world.nodes;
     const codes: string[] = [];
@@ -199,7 +199,7 @@ test('a clogged link holds everything back and then delivers it', async () => {
   });
 });
 
-test('names are found late or not at all when the name service says so', async () => {
+test('the name service can delay or fail lookups', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const seed = world.node('n1');
     world.names.set('seeds', [seed.host]);
@@ -214,7 +214,7 @@ test('names are found late or not at all when the name service says so', async (
   });
 });
 
-test('a node is restarted by any of its lives, and the one that runs is killed', async () => {
+test('restart accepts an earlier life of a node and kills the current one', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const first = world.node('n2');
     const second = await world.restart(first);
@@ -225,7 +225,7 @@ test('a node is restarted by any of its lives, and the one that runs is killed',
   });
 });
 
-test('whatever is noted is a line of the trace', async () => {
+test('any value can be noted in the trace', async () => {
   await simulate({}, async (world) => {
     const circular: Record<string, unknown> = {};
     circular['self'] = circular;
@@ -234,7 +234,7 @@ test('whatever is noted is a line of the trace', async () => {
   });
 });
 
-test('a clock that runs fast or jumps ahead moves what it times, and nobody is lost by it', async () => {
+test('clock drift and jumps affect timers but lose no member', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const [fast, jumping] = world.nodes;
     let ticks = 0;
@@ -259,7 +259,7 @@ test('a clock that runs fast or jumps ahead moves what it times, and nobody is l
   });
 });
 
-test('a stopped node says good-bye, and what it holds on disk is there in its next life', async () => {
+test('a stopped node leaves the cluster, and its files survive a restart', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const b = world.node('n2');
     await b.stop();
@@ -300,7 +300,7 @@ test('a skewed clock shows every timer at least the time it was due at', () => {
   assert.equal(early, 0);
 });
 
-test('a scenario that needs more time than it may take fails at the limit, and one that needs as much does not', async () => {
+test('a scenario may reach maxVirtualMs but not exceed it', async () => {
   const late = simulate({ maxVirtualMs: 100 }, async (world) => world.sleep(1_000));
   await assert.rejects(late, (error: Error & { simulation?: Record<string, unknown> }) => {
     assert.match(error.message, /did not end within 100 ms/);
@@ -311,7 +311,7 @@ test('a scenario that needs more time than it may take fails at the limit, and o
   assert.equal(virtualMs, 100);
 });
 
-test('a name service that takes longer than a node waits for it fails the lookup in time', async () => {
+test('a slow lookup fails at the DNS timeout', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     world.names.set('seeds', [world.node('n1').host]);
     world.names.setDelay(60_000);
@@ -324,7 +324,7 @@ test('a name service that takes longer than a node waits for it fails the lookup
   });
 });
 
-test('a rejection in a repeated call fails the simulation, as what the process throws does', async () => {
+test('a rejection in an every() callback fails the simulation', async () => {
   const run = simulate({ seed: 4 }, async (world) => {
     world.start('svc', (self) => {
       self.every(100, async () => {
@@ -341,7 +341,7 @@ test('a rejection in a repeated call fails the simulation, as what the process t
   });
 });
 
-test('every fault and setting of the network and of the names is a line of the trace, once', async () => {
+test('every network or name service change is traced exactly once', async () => {
   const { trace } = await simulate({ nodes: 2 }, async (world) => {
     const [a, b] = ['10.0.0.1', '10.0.0.2'];
     world.cut('n1', 'n2', 'oneWay', 'packets');

@@ -6,7 +6,7 @@ import type { Socket } from 'socket.io-client';
 import type { ChatServer } from '../support/socket-io-servers.ts';
 import { heard, startServer, stopServers, untilCount } from '../support/socket-io-servers.ts';
 
-/* Three servers with a client each: what one server does reaches the clients of all. */
+/* Three servers with one client each. An operation on one server reaches all clients. */
 
 let servers: ChatServer[] = [];
 let a: ChatServer;
@@ -23,7 +23,7 @@ before(async () => {
 
 after(async () => stopServers(servers));
 
-/** What each client gets of an event until all have got `end`, which is sent behind it. */
+/** Collects each client's `news` events until all receive the `end` event that follows them. */
 async function heardBy(send: () => void): Promise<unknown[][]> {
   const clients = servers.map(({ client }) => {
     const events: unknown[] = [];
@@ -41,7 +41,7 @@ async function heardBy(send: () => void): Promise<unknown[][]> {
   return clients.map(({ events }) => events);
 }
 
-/** Waits until the servers have done what was asked: they work in order. */
+/** Waits until all servers have processed earlier messages, which they handle in order. */
 const settled = async (): Promise<unknown> => heardBy(() => undefined);
 
 test('an event reaches the clients of all servers, and all get the same', async () => {
@@ -61,7 +61,7 @@ test('an event reaches the clients of all servers, and all get the same', async 
   for (const each of elsewhere) assert.deepEqual(each, here);
 });
 
-test('rooms and exceptions count at all servers', async () => {
+test('rooms and exclusions apply on all servers', async () => {
   b.socket.data = { name: 'b' };
   a.io.in(b.socket.id).socketsJoin(['red', 'blue']);
   a.io.in(c.socket.id).socketsJoin('red');
@@ -98,7 +98,7 @@ test('clients of all servers acknowledge, with binary data too', async () => {
   assert.deepEqual(await a.io.to('nobody').timeout(10_000).emitWithAck('question'), []);
 });
 
-test('servers tell and ask each other', async () => {
+test('servers send each other events and requests', async () => {
   const told = Promise.all([b, c].map(async ({ io }) => heard(io, 'told')));
   a.io.serverSideEmit('told', 1, Buffer.from([2]));
   assert.deepEqual(await told, [
@@ -115,7 +115,7 @@ test('servers tell and ask each other', async () => {
   assert.deepEqual(replies.sort(), ['b has tea', 'c has tea']);
 });
 
-test('a namespace that only some servers have needs no waiting for the others', async () => {
+test('a request does not wait for servers that lack the namespace', async () => {
   const [ofA, ofB] = [a.io.of('/some'), b.io.of('/some')];
   const client: Socket = b.client.io.socket('/some');
   await heard(client, 'connect');
@@ -128,12 +128,12 @@ test('a namespace that only some servers have needs no waiting for the others', 
     reply(1);
   });
   assert.deepEqual(await ofA.timeout(10_000).emitWithAck('question'), [1]);
-  // What belongs to this namespace is not heard in the other.
+  // Events in this namespace do not reach the other one.
   assert.deepEqual(await heardBy(() => ofA.emit('news')), [[], [], []]);
   client.disconnect();
 });
 
-test('servers of another name on the same network hear nothing', async () => {
+test('servers with another name on the same network receive nothing', async () => {
   const other = await startServer(a, { name: 'other' });
   try {
     assert.equal(await other.io.of('/').adapter.serverCount(), 1);

@@ -31,7 +31,7 @@ const samples: [MessageType, object][] = [
 
 const JUNK = [undefined, null, 0, -1, 1e9, '', 'x', '__proto__', true, [], {}, [null]];
 
-/** The value with junk in the place of each part, one at a time. */
+/** Yields copies of the value with one part at a time replaced by junk. */
 function* damaged(value: unknown): Generator {
   if (typeof value !== 'object' || value === null) return;
   for (const [key, part] of Object.entries(value)) {
@@ -41,7 +41,7 @@ function* damaged(value: unknown): Generator {
   }
 }
 
-/** What arrives of a message; null when it is refused. */
+/** Encodes and decodes a message; null if it is rejected. */
 function readBack(message: Message): Message | null {
   try {
     return messages.decode(messages.encode(message));
@@ -50,7 +50,7 @@ function readBack(message: Message): Message | null {
   }
 }
 
-test('damaged messages of other servers are refused, or do no harm', async () => {
+test('corrupt messages from other servers are rejected or harmless', async () => {
   await simulate({ seed: 1, nodes: 1 }, async (world) => {
     const network = await world.node('n1').db.joinNetwork('chat');
     const io = new Server(createServer(), { adapter: createAdapter(network) });

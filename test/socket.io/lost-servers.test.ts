@@ -9,7 +9,7 @@ import type { SimNode, World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { createAdapter } from '../../src/socket.io/index.ts';
 
-/* Servers that are killed, frozen, closed or cut off, in virtual time. Each has one socket, called like its node. */
+/* Servers are killed, frozen, closed or cut off in virtual time. Each has one socket, named after its node. */
 
 async function serve(node: SimNode): Promise<Server> {
   const io = new Server(createServer(), {
@@ -36,7 +36,7 @@ async function serveAll(world: World): Promise<[Server, Server]> {
 const idsOf = async (io: Server): Promise<string[]> =>
   (await io.fetchSockets()).map(({ id }) => id).sort();
 
-/** Asks every 100 ms for so long. @returns the distinct answers, in order, and the longest time that one took */
+/** Fetches sockets every 100 ms. @returns the distinct answers in order, and the longest latency */
 async function askOften(world: World, io: Server, durationMs: number): Promise<[string[], number]> {
   const asked: Promise<string>[] = [];
   let longestMs = 0;
@@ -80,7 +80,7 @@ test('no request fails while a server is frozen, and it counts again afterwards'
   });
 });
 
-test('a server that is there and does not answer is an error, with its name', async () => {
+test('a live server that does not answer causes an error that names it', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
     const [first, second] = await serveAll(world);
     second.on('question', () => undefined);
@@ -126,7 +126,7 @@ test('a server whose node is closed serves its own clients', async () => {
   });
 });
 
-test('a node has one server of each name, until that is closed', async () => {
+test('a node allows one open server per name', async () => {
   await simulate({ seed: 1, nodes: 1 }, async (world) => {
     const [node] = world.nodes as [SimNode];
     const network = await node.db.joinNetwork('chat');
@@ -141,7 +141,7 @@ test('a node has one server of each name, until that is closed', async () => {
   });
 });
 
-test('options that it cannot keep are refused', async () => {
+test('invalid and unsupported options are rejected', async () => {
   await simulate({ seed: 1, nodes: 1 }, async (world) => {
     const [node] = world.nodes as [SimNode];
     const network = await node.db.joinNetwork('chat');
@@ -159,7 +159,7 @@ test('options that it cannot keep are refused', async () => {
   });
 });
 
-test('a message that is too large for the others is told to the operator', async () => {
+test('an oversized message causes a warning', async () => {
   const config = { limits: { maxStreamMessageBytes: 1_048_576 } };
   await simulate({ seed: 1, nodes: 2, config }, async (world) => {
     const [first] = await serveAll(world);

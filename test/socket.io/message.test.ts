@@ -17,7 +17,7 @@ const broadcast = (...data: unknown[]): Message => {
 };
 const sent = (message: Message): Message => messages.decode(messages.encode(message));
 
-test('binary data comes back where it was, whatever stands beside it', () => {
+test('binary data is restored at its path, even next to placeholder lookalikes', () => {
   const bytes = new Uint8Array([0, 1, 2, 3, 4, 5]);
   const view = new Uint16Array(bytes.buffer, 2, 1);
   const given = [
@@ -35,7 +35,7 @@ test('binary data comes back where it was, whatever stands beside it', () => {
   assert.deepEqual(sent(broadcast(...given)), broadcast(...expected));
 });
 
-test('the rest comes as JSON would have it, and the given value stays as it was', () => {
+test('other values round-trip as JSON, and the input is not modified', () => {
   const given = [
     new Date(0),
     undefined,
@@ -53,7 +53,7 @@ test('the rest comes as JSON would have it, and the given value stays as it was'
   assert.throws(() => messages.encode(broadcast(1n)));
 });
 
-test('what has not the shape of a message is refused', () => {
+test('malformed messages are rejected', () => {
   const requestId = '1';
   const refused: unknown[] = [
     null,

@@ -47,13 +47,13 @@ export const doctor: Command = {
   },
 };
 
-/** One thing that is wrong. */
+/** A problem and its fix. */
 export interface Finding {
   readonly problem: string;
   readonly fix: string;
 }
 
-/** Members that the others have lost. One that answers from here is there all the same. */
+/** Reports dead members, and whether they still answer this machine. */
 async function findGone({ visitor }: Session, surveyed: readonly Surveyed[]): Promise<Finding[]> {
   const gone = surveyed.filter(({ state }) => state === 'dead').slice(0, MAX_NAMED);
   return Promise.all(
@@ -63,19 +63,19 @@ async function findGone({ visitor }: Session, surveyed: readonly Surveyed[]): Pr
       if (outcome === 'answered') {
         return {
           problem: `${where} is dead to the others, and answers this machine`,
-          fix: `let UDP and TCP in at that port from the other members; if they were apart, they find each other within a minute`,
+          fix: `open that port for UDP and TCP from the other members; after a partition they reconnect within a minute`,
         };
       }
       const isRefused = outcome === 'refused';
       return {
         problem: `${where} is dead: ${isRefused ? 'nobody listens there' : 'neither the members nor this machine get an answer'}`,
-        fix: `${isRefused ? 'start it again' : 'start its machine, or let a stopped process go on (kill -CONT)'}; if it runs, set its advertiseAddress and advertisePort to where the others reach it`,
+        fix: `${isRefused ? 'start it again' : 'start its machine, or resume a stopped process (kill -CONT)'}; if it is running, set its advertiseAddress and advertisePort to an address the others can reach`,
       };
     }),
   );
 }
 
-/** Members that can answer questions, and did not answer this one. */
+/** Reports members that support queries but did not answer. */
 function findUnanswered(surveyed: readonly Surveyed[]): Finding[] {
   return surveyed
     .filter(
@@ -85,8 +85,8 @@ function findUnanswered(surveyed: readonly Surveyed[]): Finding[] {
       const where = `${name} at ${formatAddress(address)}`;
       if (silence?.includes('in time') === true && roundTripMs === null) {
         return {
-          problem: `${where} takes connections and answers nothing: its process is stopped, or its event loop is blocked`,
-          fix: `look for long synchronous work in that process (node --cpu-prof), or let it go on (kill -CONT)`,
+          problem: `${where} accepts connections but does not answer: its process is stopped, or its event loop is blocked`,
+          fix: `look for long synchronous work in that process (node --cpu-prof), or resume it (kill -CONT)`,
         };
       }
       return {
@@ -96,7 +96,7 @@ function findUnanswered(surveyed: readonly Surveyed[]): Finding[] {
     });
 }
 
-/** Faults between members. One that has the same fault with all others is named alone. */
+/** Reports path faults. A member that has the same fault with all its peers is reported once. */
 function findBadPaths(pairs: readonly Pair[], memberCount: number): Finding[] {
   const byFault = new Map<PairFault, Pair[]>();
   for (const pair of pairs) {
@@ -145,7 +145,7 @@ const PATH_FAULTS: Readonly<Record<PairFault, Finding>> = {
   },
 };
 
-/** Members of Go try no paths, but this machine can. */
+/** Go members cannot probe their paths, so use the pings from this machine instead. */
 function findFromHere(surveyed: readonly Surveyed[]): Finding[] {
   const others = surveyed.filter(
     ({ state, canAnswer, silence }) => state === 'alive' && !canAnswer && silence === null,
@@ -170,14 +170,14 @@ function findSlow(surveyed: readonly Surveyed[]): Finding[] {
       : duration(delayMs);
     return [
       {
-        problem: `the event loop of ${name} stands still: ${last}`,
+        problem: `the event loop of ${name} stalls: ${last}`,
         fix: 'find long synchronous work in that process (node --cpu-prof) and move it into a worker thread',
       },
     ];
   });
 }
 
-/** Keys and times that all members should have in common. */
+/** Reports keys and timings that differ between members. */
 function findDifferences(surveyed: readonly Surveyed[]): Finding[] {
   const answered = surveyed.filter(({ status }) => status !== null);
   const keyOf = ({ status }: Surveyed): string => {
@@ -191,7 +191,7 @@ function findDifferences(surveyed: readonly Surveyed[]): Finding[] {
   return [
     ...oddOnes(answered, keyOf).map(({ names, value, usual }) => ({
       problem: `${names} has the keys ${value || 'none'}, and most members have ${usual || 'none'}`,
-      fix: 'finish the change of the key: db.rotateKey(), or the same key file on all members',
+      fix: 'finish the key rotation: call db.rotateKey(), or give all members the same key file',
     })),
     ...oddOnes(answered, timingsOf).map(({ names, value, usual }) => ({
       problem: `${names} has another profile: ${value}; most members have ${usual}`,
@@ -206,7 +206,7 @@ interface Odd {
   readonly usual: string;
 }
 
-/** Members that differ from what most have. */
+/** Returns the members whose value differs from the most common one. */
 function oddOnes(
   surveyed: readonly Surveyed[],
   valueOf: (member: Surveyed) => string,
@@ -236,7 +236,7 @@ function findFullLimits(surveyed: readonly Surveyed[]): Finding[] {
   );
 }
 
-/** What members have warned of lately; their messages say what to do. What the paths have shown is not repeated. */
+/** Reports recent warnings, except those that the path probes already cover. */
 function findWarnings(surveyed: readonly Surveyed[]): Finding[] {
   const seen = new Map<string, Finding>();
   for (const { name, lines } of surveyed) {
@@ -257,17 +257,17 @@ function findWarnings(surveyed: readonly Surveyed[]): Finding[] {
   return [...seen.values()];
 }
 
-/** Where the message itself names no option to change. */
+/** Fixes for warnings whose message names no option to change. */
 const WARNING_FIXES: Readonly<Record<string, string>> = {
   NAME_CONFLICT: 'give each process a nodeName of its own, and restart the newer one',
   WARN_FOREIGN_TRAFFIC:
-    'do what the message says at the sender. This command leaves such a warning too, where it was typed with a wrong key or label',
+    'apply the advice in the message to the sender. Running this command with a wrong key or label also causes this warning',
 };
-/** The paths show the first two as they are now. An address that did not answer a join is no fault of the cluster. */
+/** The path probes cover the first two. An unreachable seed is not a cluster fault. */
 const PASSED_OVER = new Set(['WARN_UDP_BLOCKED', 'WARN_PATH_MTU', 'WARN_JOIN_PARTIAL']);
 const RECENT_MS = 600_000;
 const LONG_STALL_MS = 500;
 const NEAR_LIMIT = 0.8;
 const PATIENCE_MS = 1_000;
-/** Members that are named for one fault. */
+/** Maximum members listed per fault. */
 const MAX_NAMED = 10;

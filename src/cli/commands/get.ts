@@ -28,7 +28,7 @@ export const get: Command = {
     } else if (key === undefined) await terminal.write(tableText(COLUMNS, rows, terminal));
     else {
       const value = valueShown(rows[0]?.value);
-      // A program gets the very text; on a terminal it must not move the cursor.
+      // A pipe gets the exact text. On a terminal, control characters must not move the cursor.
       const isShown = terminal.columns !== null;
       await terminal.write(`${isShown ? value.replace(CONTROLS, '\uFFFD') : value}\n`);
     }
@@ -51,5 +51,5 @@ const COLUMNS: readonly Column<Entry>[] = [
   { title: 'VALUE', cell: ({ value }) => valueShown(value) },
 ];
 
-/** All but line ends and tabs. */
+/** Control characters other than newline and tab. */
 const CONTROLS = /(?![\n\t])\p{C}/gu;

@@ -13,10 +13,7 @@ export const keys: Command = {
     const rows = surveyed.filter(({ status }) => status !== null).map(describe);
     tellSilence(surveyed, terminal);
     if (rows.length === 0)
-      throw new Failure(
-        EXIT.noAnswer,
-        'no member tells of its keys: only members of networkdb can',
-      );
+      throw new Failure(EXIT.noAnswer, 'no member reports its keys: only members of networkdb can');
     if (options.isJson) await terminal.write(`${JSON.stringify({ members: rows }, null, 2)}\n`);
     else await terminal.write(tableText(COLUMNS, rows, terminal));
     const isSame =
@@ -24,7 +21,7 @@ export const keys: Command = {
       1;
     if (!isSame)
       terminal.tell(
-        'the members do not have the same keys: a change of the key is under way, or was left half done',
+        'the members do not have the same keys: a key rotation is in progress or was interrupted',
       );
     return isSame ? EXIT.fine : EXIT.problem;
   },
@@ -32,9 +29,9 @@ export const keys: Command = {
 
 interface Row {
   readonly name: string;
-  /** The key that seals what the member sends; null without keys. */
+  /** The key that encrypts outgoing messages; null without encryption. */
   readonly encrypts: string | null;
-  /** The others that open what it receives. */
+  /** Other keys that decrypt incoming messages. */
   readonly decrypts: readonly string[];
 }
 

@@ -6,7 +6,7 @@ import { survey, tellSilence } from '../survey.ts';
 import type { Column } from '../table.ts';
 import { tableText } from '../table.ts';
 
-/** `networkdb members`: who is in the cluster, and how each one is. */
+/** `networkdb members`: lists the members and their health. */
 export const members: Command = {
   summary: 'who is in the cluster, and how each member is',
   run: async ({ session, options, terminal }) => {
@@ -20,20 +20,19 @@ export const members: Command = {
   },
 };
 
-/** A member as it is shown. What only our members can tell is null for others. */
+/** One output row. Fields that only networkdb members report are null for other members. */
 interface Row {
   readonly name: string;
   readonly address: string;
   readonly state: string;
   readonly suspectedBy: readonly string[] | null;
   readonly roundTripMs: number | null;
-  /** How late its event loop runs. */
   readonly loopDelayMs: number | null;
-  /** Entries that other members of its networks have and it has not. */
+  /** Entries that it lacks compared with other members of its networks. */
   readonly missingEntries: number | null;
   readonly entries: number | null;
   readonly version: string | null;
-  /** How long its process is in the cluster. */
+  /** How long its process has been in the cluster. */
   readonly upMs: number | null;
 }
 

@@ -4,7 +4,7 @@ import type { Command } from '../command.ts';
 import { SEEDS_VARIABLE } from '../connect.ts';
 import { EXIT, Failure } from '../failure.ts';
 
-/** `networkdb nodes`: the list of nodes in an etcd, those that are down too. */
+/** `networkdb nodes`: lists the nodes registered in etcd, including those that are down. */
 export const nodes: Command = {
   summary: 'the list of nodes in an etcd, those that are down too',
   words: '[http://ETCD:2379]',
@@ -30,7 +30,7 @@ export const nodes: Command = {
   },
 };
 
-/** URLs behind `etcd:` in a list of seeds. */
+/** Returns the URLs of the `etcd:` entries in a seed list. */
 function urlsOf(seeds: string): readonly string[] {
   return splitSeeds(seeds).flatMap(({ text }) => /^etcd:(.+)$/i.exec(text)?.[1] ?? []);
 }

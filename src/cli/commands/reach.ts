@@ -75,5 +75,5 @@ const COLUMNS: readonly Column<Row>[] = [
 
 const NO_ANSWERS =
   'no member can try its paths: members of Go cannot, and without a key of the cluster only those on this machine will';
-/** Pairs without a fault that are shown. */
+/** Healthy pairs are shown only until the table has this many rows. */
 const MOST_FINE_ROWS = 20;

@@ -29,7 +29,7 @@ export const rotateKey: Command = {
   },
 };
 
-/** Asks one member to begin. Its answer ends as soon as its keys change. @returns what names the new key */
+/** Asks one member to start; its answer ends when its keys change. @returns the new key's fingerprint */
 async function order(session: Session): Promise<string> {
   const [holder] = holdersOf(session);
   let fingerprint: string | null = null;
@@ -44,11 +44,11 @@ async function order(session: Session): Promise<string> {
     if (fingerprint === null || message.includes('failed to answer'))
       throw new Failure(EXIT.problem, message);
   }
-  if (fingerprint === null) throw new Failure(EXIT.problem, 'the member told no new key');
+  if (fingerprint === null) throw new Failure(EXIT.problem, 'the member did not report a new key');
   return fingerprint;
 }
 
-/** Members that are gone, or that tell nothing, are not waited for. */
+/** Members that are gone or report no status count as done. */
 function hasOnly({ status }: Surveyed, fingerprint: string): boolean {
   const keys = status?.['keys'] as readonly { fingerprint: string }[] | undefined;
   return keys === undefined || (keys.length === 1 && keys[0]?.fingerprint === fingerprint);

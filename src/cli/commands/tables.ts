@@ -6,7 +6,7 @@ import { holdersOf } from '../holders.ts';
 import type { Column } from '../table.ts';
 import { tableText } from '../table.ts';
 
-/** `networkdb tables`: what members publish, and whether all have it. */
+/** `networkdb tables`: lists the tables and whether every member has all entries. */
 export const tables: Command = {
   summary: 'networks and tables, and whether all members have all entries',
   run: async ({ session, options, terminal }) => {
@@ -27,7 +27,7 @@ export const tables: Command = {
 interface Network {
   readonly name: string;
   readonly members: Set<string>;
-  /** Entries of each table, by member; a member without any is not there. */
+  /** Entry counts by table and member. Members with no entries are omitted. */
   readonly tables: Map<string, Map<string, number>>;
 }
 
@@ -38,7 +38,7 @@ interface Row {
   readonly entries: number;
   /** Members that are on the network and answered. */
   readonly members: number;
-  /** Entries that the member with the fewest lacks, and which one it is. */
+  /** How many entries the member furthest behind lacks, and its name. */
   readonly missing: number;
   readonly missingAt: string | null;
 }

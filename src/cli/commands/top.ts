@@ -6,7 +6,7 @@ import { survey } from '../survey.ts';
 import type { Column } from '../table.ts';
 import { tableText } from '../table.ts';
 
-/** `networkdb top`: totals and the busiest members, again every two seconds. In a pipe it shows them once. */
+/** `networkdb top`: totals and the busiest members, refreshed every two seconds. Prints once in a pipe. */
 export const top: Command = {
   summary: 'totals and the busiest members, again and again',
   run: async ({ session: connect, options, terminal }) => {
@@ -23,7 +23,7 @@ export const top: Command = {
         await terminal.write(`${JSON.stringify({ members: rows }, null, 2)}\n`);
       } else {
         const width = Math.min(terminal.columns ?? MAX_COLUMNS, MAX_COLUMNS);
-        // The cursor stands on a line of its own.
+        // Leave one line for the cursor.
         const lineCount = Math.min((terminal.rows ?? Infinity) - 1, MAX_LINES);
         const shown = rows.slice(0, lineCount - TOTAL_LINES - 1);
         const screen = totals(rows) + tableText(COLUMNS, shown, { ...terminal, columns: width });
@@ -67,7 +67,7 @@ function describe(surveyed: readonly Surveyed[], before: readonly Surveyed[]): r
   return rows.sort((a, b) => Math.sign(rank(b) - rank(a)) || (a.name < b.name ? -1 : 1));
 }
 
-/** By how much a counter of a member grows in a second, by that member's own clock. */
+/** Returns a counter's growth per second, measured by the member's own clock. */
 function rateOf(
   status: AnswerLine | null,
   before: AnswerLine | null,
@@ -109,12 +109,12 @@ const COLUMNS: readonly Column<Row>[] = [
   { title: 'OUT/S', cell: ({ packetsOut }) => packetsOut, isNumber: true },
   { title: 'KB/S', cell: ({ kilobytes }) => kilobytes, isNumber: true },
 ];
-const NOTHING_TOLD = 'no member tells of its traffic: only members of networkdb can';
+const NOTHING_TOLD = 'no member reports its traffic: only members of networkdb can';
 const EVERY_MS = 2_000;
-/** In a pipe. */
+/** Sampling interval when the output is a pipe or JSON. */
 const SAMPLE_MS = 1_000;
 const MAX_COLUMNS = 100;
 const MAX_LINES = 30;
 const TOTAL_LINES = 2;
-/** The cursor goes home, and what stands behind it vanishes. */
+/** Moves the cursor home and clears the screen. */
 const CLEAR = '\u001b[H\u001b[J';

@@ -4,7 +4,7 @@ import { EXIT, Failure } from '../failure.ts';
 import type { Holder } from '../holders.ts';
 import { findOnNetwork, holdersOf, valueShown } from '../holders.ts';
 
-/** `networkdb watch`: entries as they are, then every change, until somebody ends it. */
+/** `networkdb watch`: prints the current entries, then every change until interrupted. */
 export const watch: Command = {
   summary: 'entries as they are now, then every change',
   words: '[NETWORK [TABLE]]',

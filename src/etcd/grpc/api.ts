@@ -60,7 +60,7 @@ const responseOp: ResponseOp = {
   delete: [3, { ...answer, deleted: [2, 'long'] }],
 };
 
-/** Calls by name: the path, what is sent and what comes back. */
+/** The path, request and response of each call. */
 interface Calls {
   readonly range: readonly ['KV/Range', typeof rangeRequest, RangeResponse];
   readonly txn: readonly [
@@ -137,15 +137,15 @@ export type Call = keyof typeof CALLS;
 export type Request<C extends Call> = Input<(typeof CALLS)[C][1]>;
 export type Response<C extends Call> = Message<(typeof CALLS)[C][2]>;
 
-/** etcd as the parts of this folder see it. */
+/** The etcd client interface that the store uses. */
 export interface Rpc {
   /** @throws TransportError with `ERR_STORE_…`; the signal's reason */
   call<C extends Call>(call: C, request: Request<C>, signal?: AbortSignal): Promise<Response<C>>;
-  /** The answers to one request until the server or the signal ends them. @throws as `call` */
+  /** Yields responses until the server ends the stream or the signal aborts. @throws as `call` */
   watch(request: Request<'watch'>, signal: AbortSignal): AsyncIterable<Response<'watch'>>;
   close(): void;
 }
 
-/** Numbers of the API. */
+/** Enum values from the etcd API. */
 export const COMPARE = { equal: 0, version: 0, createRevision: 1, lease: 4 } as const;
 export const DELETED = 1;

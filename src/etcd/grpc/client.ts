@@ -7,7 +7,7 @@ import type { Failure } from './errors.ts';
 import { EndpointError, failureOf, STATUS, storeError } from './errors.ts';
 import { decode, encode } from './protobuf.ts';
 
-/** Where etcd is, and how we prove who we are. */
+/** Endpoints and credentials for etcd. */
 export interface ClientOptions extends TlsOptions {
   /** `http://host:port` or `https://host:port`, one or more. */
   readonly endpoints: readonly string[];
@@ -21,10 +21,10 @@ interface Endpoint {
 }
 
 /**
- * Calls to an etcd of one or more members.
+ * A client for an etcd cluster of one or more members.
  *
- * All go to one endpoint until it fails, then to the next one. A call takes 3 s at most. In this time several
- * endpoints are tried, unless the first one may have carried out a write.
+ * It uses one endpoint until that fails, then the next. A call times out after 3 s. Within that
+ * time it tries other endpoints, unless a write may already have been applied.
  */
 export class EtcdClient implements Rpc {
   readonly #clock: Clock;
@@ -94,7 +94,7 @@ export class EtcdClient implements Rpc {
     return this.#endpoints[this.#at % this.#endpoints.length] as Endpoint;
   }
 
-  /** One request to the present endpoint. @throws EndpointError; the signal's reason */
+  /** Sends one request to the current endpoint. @throws EndpointError; the signal's reason */
   async *#exchange<C extends Call>(
     call: C,
     request: Request<C>,
@@ -137,7 +137,7 @@ export class EtcdClient implements Rpc {
     }
   }
 
-  /** The token for this user; empty where none is needed. */
+  /** Returns the auth token, or an empty string if none is needed. */
   async #authenticate(o: Limits): Promise<string> {
     const { user: name, password = '' } = this.#options;
     if (name === undefined) return '';
@@ -159,19 +159,19 @@ interface Limits {
   readonly limitMs: number | null;
 }
 
-/** It has expired, the server has forgotten it, or it was given before passwords were needed. */
+/** Whether the token has expired, is unknown to the server, or predates enabling authentication. */
 function isTokenLost(error: unknown): boolean {
   if (!(error instanceof GrpcError)) return false;
   return error.status === STATUS.unauthenticated || /user name is empty/.test(error.message);
 }
 
-/** A server without a leader then says so at once, unless it may answer from what it has. */
+/** `hasleader` makes a leaderless server fail fast. Stale reads omit it. */
 function metadataOf(request: object, token: string): Record<string, string> {
   const isStale = 'serializable' in request && request.serializable === true;
   return { ...(isStale ? {} : { hasleader: 'true' }), ...(token === '' ? {} : { token }) };
 }
 
-/** A server that is there and cannot answer has no majority; one that is not there is left. */
+/** Classifies a timeout: a reachable server has lost quorum; an unreachable one is disconnected. */
 async function late(endpoint: string, channel: GrpcChannel): Promise<Failure> {
   const isThere = await channel.isThere();
   if (!isThere) channel.drop();

@@ -2,8 +2,7 @@ import { CodecError, TransportError } from '../../runtime/index.ts';
 import { GrpcError } from '../../runtime/node/http2/index.ts';
 
 /*
- * What went wrong with etcd, as one of four codes: nobody answers, there is no majority, we are refused, or the request
- * cannot be carried out.
+ * Maps etcd failures to four codes: unreachable, no quorum, access refused, or request failed.
  */
 
 export type StoreCode =
@@ -14,12 +13,12 @@ export interface Failure {
   readonly endpoint: string;
   readonly code: StoreCode;
   readonly text: string;
-  /** Whether the request may have been carried out all the same. */
+  /** Whether the request may have been applied despite the failure. */
   readonly isSent: boolean;
   readonly cause?: unknown;
 }
 
-/** Carries a {@link Failure} to where it is decided whether another endpoint is tried. */
+/** Carries a {@link Failure} to the code that decides whether to try another endpoint. */
 export class EndpointError extends Error {
   readonly failure: Failure;
 
@@ -39,10 +38,10 @@ export const STATUS = {
   unauthenticated: 16,
 } as const;
 
-/** Puts a failed exchange into words. @throws whatever is no failure of the other side */
+/** Classifies a failed request. @throws the error itself unless it is a gRPC or codec error */
 export function failureOf(endpoint: string, error: unknown): Failure {
   if (error instanceof CodecError) {
-    const text = `${error.message}: this is no etcd`;
+    const text = `${error.message}: this is not etcd`;
     return { endpoint, code: 'ERR_STORE_REFUSED', text, isSent: true, cause: error };
   }
   if (!(error instanceof GrpcError)) throw error;
@@ -65,7 +64,7 @@ export function failureOf(endpoint: string, error: unknown): Failure {
     return { ...told, code: 'ERR_STORE_UNREACHABLE', text };
   }
   if (status === STATUS.unimplemented) {
-    return { ...told, code: 'ERR_STORE_REFUSED', text: `this is no etcd 3.4 or later: ${text}` };
+    return { ...told, code: 'ERR_STORE_REFUSED', text: `this is not etcd 3.4 or later: ${text}` };
   }
   if (isAboutCredentials(status, message)) {
     const isMissing = /user name is empty|auth token is not provided/.test(message);
@@ -80,19 +79,19 @@ function isAboutCredentials(status: number, message: string): boolean {
   return isStatus || /authentication failed|user name is empty|permission denied/.test(message);
 }
 
-/** What Node and OpenSSL say about a connection, by parts of their codes and messages. */
+/** Patterns in Node and OpenSSL errors, and their explanations. */
 const TLS_PROBLEMS: readonly (readonly [RegExp, string])[] = [
   [/ALTNAME/, "the server's certificate is for another name"],
   [/CERT_HAS_EXPIRED/, "the server's certificate has expired"],
   [
     /SELF_SIGNED|UNABLE_TO|DEPTH_ZERO/,
-    "the server's certificate is of an unknown authority: give it as ca",
+    "the server's certificate is signed by an unknown authority: give it as ca",
   ],
   [
     /ALERT.*(CERTIFICATE|UNKNOWN_CA)|alert.*(certificate|unknown ca)/i,
     "it refuses the client's certificate",
   ],
-  [/WRONG_VERSION|wrong version|packet length too long/, 'it speaks no TLS: use http://'],
+  [/WRONG_VERSION|wrong version|packet length too long/, 'it does not speak TLS: use http://'],
 ];
 
 function connectionFailure(
@@ -105,8 +104,11 @@ function connectionFailure(
   const [, problem] = TLS_PROBLEMS.find(([pattern]) => pattern.test(about)) ?? [];
   if (problem !== undefined) return { code: 'ERR_STORE_REFUSED', text: `${problem} (${message})` };
   if (/protocol error/i.test(about)) {
-    const other = endpoint.startsWith('http:') ? ', or one that wants https://' : '';
-    return { code: 'ERR_STORE_REFUSED', text: `it speaks no HTTP/2: this is no etcd${other}` };
+    const other = endpoint.startsWith('http:') ? ', or it requires https://' : '';
+    return {
+      code: 'ERR_STORE_REFUSED',
+      text: `it does not speak HTTP/2: this is not etcd${other}`,
+    };
   }
   const isPlain = endpoint.startsWith('http:') && message.includes('at once');
   const hasNoTls = message.includes('before secure TLS connection');
@@ -118,7 +120,7 @@ function codeOf(error: Error): string {
   return 'code' in error && typeof error.code === 'string' ? error.code : '';
 }
 
-/** The error for a call that no endpoint carried out; the one that said most decides about the code. */
+/** Builds the error for a failed call. The most informative failure determines the code. */
 export function storeError(failures: readonly Failure[], isWrite: boolean): TransportError {
   const code = CODES.find((each) => failures.some((failure) => failure.code === each));
   const lines = failures.map(({ endpoint, text }) => `${endpoint}: ${text}`);

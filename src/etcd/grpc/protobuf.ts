@@ -3,11 +3,11 @@ import $protobuf from 'protobufjs/minimal.js';
 import { CodecError } from '../../runtime/index.ts';
 
 /*
- * Messages of protobuf by a table of their fields, for the few that etcd's API needs. 64-bit numbers are bigints: ids
- * of leases do not fit a number.
+ * A table-driven protobuf codec for the few etcd messages we use. 64-bit integers are bigints,
+ * because lease ids do not fit in a number.
  */
 
-/** What a field holds: one value, a message, or a list of messages. */
+/** A field type: a scalar, a message or a list of messages. */
 export type Kind = 'bytes' | 'text' | 'long' | 'int' | 'bool' | Shape | readonly [Shape];
 
 /** Fields of a message by name, each with its number. */
@@ -39,7 +39,7 @@ type InputOf<K extends Kind> = K extends keyof Scalars
       ? Input<K>
       : never;
 
-/** A message as it was read: what is missing has its default. */
+/** A decoded message. Missing fields have their default values. */
 export type Message<S extends Shape> = { readonly [Name in keyof S]: ValueOf<S[Name][1]> };
 
 /** A message to write: fields may be left out. */
@@ -71,19 +71,19 @@ function writeField(id: number, kind: unknown, value: unknown, writer: $protobuf
 }
 
 /**
- * Reads a message; fields that the table does not know are passed over.
+ * Decodes a message and skips unknown fields.
  *
  * @throws CodecError with `ERR_CODEC_MALFORMED` or `ERR_CODEC_LIMIT`
  */
 export function decode<S extends Shape>(shape: S, bytes: Uint8Array): Message<S> {
-  // Over a plain array, so that no field is a Buffer.
+  // Use a plain Uint8Array, so that no decoded field is a Buffer.
   const plain = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   const reader = new $protobuf.Reader(plain);
   try {
     return read(shape, reader, reader.len) as Message<S>;
   } catch (cause) {
     if (cause instanceof CodecError) throw cause;
-    throw new CodecError('ERR_CODEC_MALFORMED', 'an answer of etcd cannot be read', { cause });
+    throw new CodecError('ERR_CODEC_MALFORMED', 'a response from etcd cannot be read', { cause });
   }
 }
 
@@ -110,7 +110,7 @@ function read(shape: Shape, reader: $protobuf.Reader, end: number): Record<strin
     if (items.length === MAX_ITEMS) {
       throw new CodecError(
         'ERR_CODEC_LIMIT',
-        `an answer of etcd lists more than ${MAX_ITEMS} items`,
+        `a response from etcd lists more than ${MAX_ITEMS} items`,
       );
     }
     items.push(readField(kind[0], reader));
@@ -136,7 +136,7 @@ function defaultOf(kind: Kind): unknown {
   return kind === 'bool' ? false : null;
 }
 
-/** By hand: protobufjs reads a number of 53 bits where the package `long` is missing. */
+/** Decoded here because protobufjs keeps only 53 bits when the `long` package is missing. */
 function readLong(reader: $protobuf.Reader): bigint {
   let value = 0n;
   for (let shift = 0n; shift < 70n; shift += 7n) {
@@ -155,5 +155,5 @@ function halves(value: bigint): { low: number; high: number; unsigned: boolean }
 }
 
 const LENGTH = 2;
-/** An empty message takes two bytes there and a hundred times as many here. */
+/** An empty message takes two bytes on the wire but a hundred times more in memory. */
 const MAX_ITEMS = 65_536;

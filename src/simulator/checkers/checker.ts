@@ -1,26 +1,26 @@
 import { GossipError } from '../../runtime/index.ts';
 import type { Fact } from './facts.ts';
 
-/** Holds some rules against a history, fact by fact. */
+/** Checks invariants against a history, one fact at a time. */
 export interface Checker {
   readonly name: string;
   /**
-   * Something became true.
+   * Processes the next fact.
    *
-   * @throws CheckError when it must not
+   * @throws CheckError if the fact violates an invariant
    */
   see(fact: Fact): void;
 }
 
-/** A checker found something that must not be. */
+/** A checker found an invariant violation. */
 export class CheckError extends GossipError {
   /** Which checker: `membership`, `tables`, `lasting`, `sizes`, `leaks` or `convergence`. */
   readonly checker: string;
   /** The rule that does not hold. */
   readonly expected: string;
-  /** What there is instead. */
+  /** The state found instead. */
   readonly found: string;
-  /** The facts that led to it, one line each, the last one last. */
+  /** The facts that led to the violation, one per line, oldest first. */
   readonly history: readonly string[];
 
   constructor(o: {

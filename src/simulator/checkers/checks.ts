@@ -12,11 +12,11 @@ import { TablesChecker } from './tables.ts';
 import { configOf, endpointText, sizesOf, watchNode } from './watch-node.ts';
 
 /*
- * All checkers over all nodes of a world. What a node does is told at once, from inside of it; what a checker
- * says of it is kept, since nothing may throw there, and ends the simulation with the next step.
+ * Runs all checkers on all nodes of a world. Nodes report changes synchronously, from code that must
+ * not throw, so a violation is stored and fails the simulation at the next step.
  *
- * Members that processes of the scenario's own run are guests: the nodes may hold them, and nobody can see inside
- * of them. They are not judged, nor is what others hold of them.
+ * Members started by a scenario's own processes are guests. Their internal state is not visible, so
+ * neither they nor other nodes' records of them are checked.
  */
 
 /** One watched node. */
@@ -26,7 +26,7 @@ interface Watched {
   readonly endpoint: string;
 }
 
-/** A node holds somebody that may be a guest. */
+/** A node's record of a peer that may be a guest. */
 interface Meeting {
   readonly node: string;
   readonly endpoint: string | undefined;
@@ -37,7 +37,7 @@ interface Meeting {
 export interface ChecksParts {
   readonly now: () => number;
   readonly fail: (error: unknown) => void;
-  /** Whether a running process that is no watched node listens at an endpoint. */
+  /** Whether a running, unwatched process listens at the endpoint. */
   readonly isGuest: (endpoint: string) => boolean;
 }
 
@@ -54,14 +54,14 @@ export class Checks {
   readonly #counts = new Map<string, number>();
   #nextLookMs = 0;
   #isFailed = false;
-  /** The scenario has said so, and says when it is over. */
+  /** The scenario has declared a calm period and will end it explicitly. */
   #isDeclaredCalm = false;
-  /** Since all agreed. */
+  /** A calm period that began when all nodes converged. */
   #isCalmUntilDisturbed = false;
-  /** Names of nodes that ran once and do not run now, and where each listened. */
+  /** The last endpoint of each stopped node, by name. */
   readonly #gone = new Map<string, string>();
   readonly #guests = new Set<string>();
-  /** Of each life and network whether it is on it. */
+  /** The attachment state of each life on each network. */
   readonly #ownNetworks = new Map<string, string>();
   /** Where the watched nodes run. */
   #endpoints: ReadonlySet<string> = new Set();
@@ -71,18 +71,18 @@ export class Checks {
     this.#checkers = [this.membership, this.tables, this.lasting, this.sizes, new LeaksChecker()];
   }
 
-  /** Whether a node runs that is judged. */
+  /** Whether any watched node is running. */
   get isWatching(): boolean {
     return this.#watched.size > 0;
   }
 
-  /** How many facts of each kind were held against the rules. */
+  /** How many facts of each kind have been checked. */
   get counts(): Readonly<Record<string, number>> {
     return Object.fromEntries([...this.#counts].sort());
   }
 
   /**
-   * A node runs.
+   * Starts watching a node.
    *
    * @param ownNow - the node's own clock
    * @returns the id of its life
@@ -104,13 +104,13 @@ export class Checks {
     return life;
   }
 
-  /** The life of a node that runs; empty when it does not. */
+  /** Returns the life id of a node, or an empty string if it is not running. */
   lifeOf(db: NetworkDB): string {
     for (const [life, watched] of this.#watched) if (watched.db === db) return life;
     return '';
   }
 
-  /** It runs no more. */
+  /** Stops watching a life. */
   ended(life: string): void {
     const watched = this.#watched.get(life);
     if (watched === undefined) return;
@@ -120,14 +120,14 @@ export class Checks {
     this.tell({ kind: 'end', atMs: this.#parts.now(), life });
   }
 
-  /** What it has left behind after a close, by name. */
+  /** Reports the resources that a life leaked on close, by kind. */
   closed(life: string, residue: Readonly<Record<string, number>>): void {
     for (const [what, count] of Object.entries(residue)) {
       this.tell({ kind: 'residue', atMs: this.#parts.now(), life, what, count });
     }
   }
 
-  /** From now on nothing is written and nothing fails, or no longer so: whoever says it knows, and says when it ends. */
+  /** Starts or ends a calm period, in which the caller guarantees no writes and no faults. */
   calm(isCalm: boolean): void {
     this.#isDeclaredCalm = isCalm;
     this.#isCalmUntilDisturbed = false;
@@ -135,8 +135,8 @@ export class Checks {
   }
 
   /**
-   * All have agreed: from now on nothing grows, until somebody writes, joins or leaves a network, comes or goes, or the
-   * scenario changes anything. Members that nobody watches may do so unseen: beside them there is no such calm.
+   * Starts a calm period after convergence. Nothing may grow until the next write, join, leave or
+   * scenario change. Does nothing if there are guests, whose changes cannot be observed.
    */
   agreed(): void {
     if (this.#isDeclaredCalm || this.#isCalmUntilDisturbed || this.#guests.size > 0) return;
@@ -145,14 +145,14 @@ export class Checks {
     this.lookNow();
   }
 
-  /** The calm since all agreed, if there is one, is over. */
+  /** Ends the calm period that `agreed` started, if any. */
   disturbed(): void {
     if (!this.#isCalmUntilDisturbed) return;
     this.#isCalmUntilDisturbed = false;
     this.tell({ kind: 'calm', atMs: this.#parts.now(), isCalm: false, isStill: false });
   }
 
-  /** Looks at the sizes, once in a virtual second. */
+  /** Samples sizes at most once per virtual second. */
   look(): void {
     const now = this.#parts.now();
     if (now < this.#nextLookMs) return;
@@ -160,7 +160,7 @@ export class Checks {
     this.lookNow();
   }
 
-  /** Looks at the sizes. */
+  /** Samples sizes now. */
   lookNow(): void {
     const atMs = this.#parts.now();
     for (const [life, { db, config }] of this.#watched) {
@@ -169,11 +169,11 @@ export class Checks {
     }
   }
 
-  /** Tells all checkers. */
+  /** Passes a fact to all checkers. */
   tell(fact: Fact): void {
     this.#counts.set(fact.kind, (this.#counts.get(fact.kind) ?? 0) + 1);
     if (fact.kind === 'member') this.#meet(fact);
-    // The news that a guest is on a network can come before the news that it is a member.
+    // A guest's network join can arrive before its member record.
     if (fact.kind === 'attachment') this.#meet({ ...fact, endpoint: this.#gone.get(fact.node) });
     const isDisturbing = this.#disturbs(fact);
     if (this.#isCalmUntilDisturbed && isDisturbing) this.disturbed();
@@ -187,7 +187,7 @@ export class Checks {
     }
   }
 
-  /** What keeps all from agreeing and from being at rest, a line each. */
+  /** Lists disagreements between nodes or, if there are none, queues that have not drained. */
   problems(): string[] {
     const disagreements = this.disagreements();
     if (disagreements.length > 0) return disagreements;
@@ -195,7 +195,7 @@ export class Checks {
     return this.sizes.problems();
   }
 
-  /** What keeps all from agreeing, a line each, whatever still waits to be sent. */
+  /** Lists disagreements between nodes, ignoring queued messages. */
   disagreements(): string[] {
     const networks = new Map(
       [...this.#watched].map(([life, { db }]) => [life, db.isOpen ? db.networks() : []]),
@@ -223,7 +223,7 @@ export class Checks {
     this.#endpoints = new Set(ends);
   }
 
-  /** A guest, once met, is never judged: what it wrote and how often it refuted is not known. */
+  /** Exempts a guest from checks permanently, because its writes and refutations are unknown. */
   #meet({ node, endpoint, isOwn }: Meeting): void {
     if (isOwn || endpoint === undefined || this.#guests.has(node)) return;
     if (this.#endpoints.has(endpoint) || !this.#parts.isGuest(endpoint)) return;
@@ -233,14 +233,14 @@ export class Checks {
     this.tables.meet(node);
   }
 
-  /** Whether it is something that its user did to a node. */
+  /** Whether the fact comes from a user action on a node. */
   #disturbs(fact: Fact): boolean {
     if (fact.kind === 'start' || fact.kind === 'end') return true;
-    // A refutation is no change: it comes by itself where packets are lost.
+    // Refutations do not count: packet loss alone causes them.
     if (fact.kind === 'member') return fact.isOwn && fact.state === 'left';
     if (fact.kind === 'attachment') {
       if (!fact.isOwn) return false;
-      // The same is told again, at another time, with every exchange that may be a join.
+      // Any exchange that may be a join announces the same state again with a new time.
       const id = JSON.stringify([fact.life, fact.network]);
       const before = this.#ownNetworks.get(id);
       this.#ownNetworks.set(id, fact.state);

@@ -2,19 +2,19 @@ import type { NetworkDBConfig } from '../../networkdb/index.ts';
 
 /** What the bound depends on besides the configuration. */
 export interface RingSize {
-  /** Nodes that run. */
+  /** Number of running nodes. */
   readonly nodes: number;
   /** Nodes that are gone and may still be on record. */
   readonly gone: number;
 }
 
-/** A term of the bound, as reports show it. */
+/** The terms of the bound by name, for reports. */
 export type BoundTerms = Readonly<Record<string, number>>;
 
 /**
  * The terms whose sum is {@link convergenceBoundMs}, in milliseconds, by name. docs/simulator.md derives each.
  *
- * @param config - that of the slowest node
+ * @param config - the configuration of the slowest node
  */
 export function convergenceTerms(config: NetworkDBConfig, { nodes, gone }: RingSize): BoundTerms {
   const { probe, suspicion, awareness, pushPull, rejoin, limits, wire } = config.memberlist;
@@ -42,24 +42,24 @@ export function convergenceTerms(config: NetworkDBConfig, { nodes, gone }: RingS
   };
 }
 
-/** Virtual milliseconds of calm after which all that run must agree about members and tables. */
+/** Virtual milliseconds of calm after which all running nodes must agree on members and tables. */
 export function convergenceBoundMs(config: NetworkDBConfig, size: RingSize): number {
   return Object.values(convergenceTerms(config, size)).reduce((sum, ms) => sum + ms, 0);
 }
 
-/** How many times as long as usual a doubt lasts about who was declared dead wrongly. */
+/** Maximum suspicion timeout multiplier for a member that was wrongly declared dead. */
 const MOST_PATIENCE = 9;
-/** Answers of a suspect that give it the shortest doubt again. */
+/** How often a suspect's reply can extend its suspicion by the minimum timeout. */
 const MOST_LOOKS = 2;
-/** On the memberlist wire a name that has died may appear elsewhere after that long. */
+/** On the memberlist wire, a dead member's name can move to another address after this delay. */
 const TAKE_OVER_MS = 30_000;
-/** The longest pause between two calls to lost members, in ticks. */
+/** The longest pause between attempts to reconnect to lost members, in ticks. */
 const MAX_PAUSE_TICKS = 20;
-/** The random wait before the tables are exchanged with one who is back. */
+/** The longest random delay before syncing tables with a returning member. */
 const RETURN_MS = 5_000;
-/** Periodic exchanges with random members, after which what one held has reached all. */
+/** Rounds of periodic sync needed for one member's state to reach all others. */
 const EXCHANGES = 3;
-/** The wait until an owner writes anew what loses to a failed owner that it never knew. */
+/** Delay before an owner rewrites an entry that lost to a failed owner it never knew. */
 const UNHEARD_MS = 30_000;
-/** Retransmissions of the last news. */
+/** Time to retransmit the last updates. */
 const SPREADING_MS = 5_000;

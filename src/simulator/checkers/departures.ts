@@ -11,38 +11,38 @@ import type {
 import { factText } from './facts.ts';
 
 /*
- * Who may rightly be given up, with all that it published, from what nodes have said of themselves:
+ * Decides when an observer may drop a node and its entries, based on the node's own announcements:
  *
- *   off a network       who has told, at that very time, that it is off
- *   out of the cluster  who has said good-bye, at that very time or with that incarnation; who has failed and whose
- *                       address another name bears now; who has been gone for a day
- *   a former process    who has failed, and whose name another process has taken: what it published, not where it is
+ *   off a network       it announced the leave with exactly that Lamport time
+ *   out of the cluster  it announced the leave with that time or incarnation; or it failed and
+ *                       another name has its address; or it has been gone for a day
+ *   a former process    it failed and another process took its name: drop entries, not attachments
  *
- * A node that takes part may be given up rightly all the same, for a good-bye of an earlier process of the name that is
- * heard late. Each such word counts once at each observer.
+ * A delayed leave from an earlier process with the same name can also justify dropping an active
+ * node. Each such leave counts once per observer.
  */
 
 /** A node as an observer's tables see it. */
 interface Seen {
   readonly state: NodeFact['state'];
-  /** When it left the state active, by the observer's own clock; null while it is active. */
+  /** When it stopped being active, on the observer's clock; null while it is active. */
   readonly goneSinceMs: number | null;
 }
 
-/** What one process holds of others. */
+/** One process's view of the others. */
 interface View {
   readonly start: StartFact;
-  /** Networks that it has told it is on, or is not. */
+  /** For each network, whether this process last announced a join. */
   readonly own: Map<string, boolean>;
   readonly members: Map<string, MemberFact>;
   readonly nodes: Map<string, Seen>;
   /** By node and network. */
   readonly attachments: Map<string, AttachmentFact>;
-  /** Of each node the time of the good-bye that was acted on last. */
+  /** The time of the last leave applied for each node. */
   readonly farewells: Map<string, number>;
 }
 
-/** Follows who is there for whom. */
+/** Tracks which nodes each observer considers present. */
 export class Departures {
   readonly #views = new Map<string, View>();
   readonly #guests = new Set<string>();
@@ -50,12 +50,12 @@ export class Departures {
   readonly #endpoints = new Map<string, Set<string>>();
   /** How many processes of a name have run. */
   readonly #starts = new Map<string, number>();
-  /** Attachments that processes have told of themselves. */
+  /** Attachments that processes have announced for themselves. */
   readonly #announced = new Set<string>();
   /** By name. */
   readonly #farewells = new Map<string, Set<number>>();
 
-  /** @throws CheckError when somebody is given up, or taken for one that is there, for no reason */
+  /** @throws CheckError when a node is dropped or considered present without a valid reason */
   see(fact: Fact): void {
     if (fact.kind === 'start') this.#started(fact);
     else if (fact.kind === 'end') this.#views.delete(fact.life);
@@ -67,12 +67,12 @@ export class Departures {
     else if (fact.kind === 'node') this.#nodeChanged(fact);
   }
 
-  /** The name is borne by somebody whom nobody watches. */
+  /** Marks a name as used by an unwatched process. */
   meet(guest: string): void {
     this.#guests.add(guest);
   }
 
-  /** Whether what the name says of itself is known, because all its processes are watched. */
+  /** Whether all processes with this name are watched, so that all their announcements are known. */
   isWatched(name: string): boolean {
     return this.#endpoints.has(name) && !this.#guests.has(name);
   }
@@ -89,7 +89,7 @@ export class Departures {
     return isGone(view, owner, ownMs);
   }
 
-  /** Whether a process may take what an owner writes on a network: both are on it, as far as it knows. */
+  /** Whether a process may accept an owner's writes: in its view, both must be on the network. */
   mayTake(life: string, network: string, owner: string): boolean {
     const view = this.#views.get(life);
     if (view === undefined || owner === view.start.name || !this.isWatched(owner)) return true;
@@ -125,13 +125,13 @@ export class Departures {
     if (!this.isWatched(node)) return;
     if (state === 'forgotten') {
       if (held?.state !== 'joined' || isGone(view, node, fact.ownMs)) return;
-      fail(fact, 'a node that is there is not taken off a network');
+      fail(fact, 'a present node is never removed from a network');
     }
     if (!this.#announced.has(announcedId(fact))) {
-      fail(fact, `${node} has not told that it has ${state} ${network} at time ${time}`);
+      fail(fact, `${node} has not announced that it has ${state} ${network} at time ${time}`);
     }
     if (held !== undefined && held.time >= time) {
-      fail(fact, `what a node tells of a network is never older, and it was of time ${held.time}`);
+      fail(fact, `attachment times only rise, and the last was ${held.time}`);
     }
   }
 
@@ -168,7 +168,7 @@ export class Departures {
       if (!hasFailed || name === node || member.endpoint !== endpoint || !isThere(member)) continue;
       if (!this.isWatched(name) || this.#endpoints.get(name)?.has(endpoint) === true) return;
     }
-    fail(fact, `${node} has said no good-bye that is news, nor failed and lost its address`);
+    fail(fact, `${node} has neither announced a new leave, nor failed and lost its address`);
   }
 }
 
@@ -179,15 +179,15 @@ function isThere(member: MemberFact | undefined): boolean {
   return member?.state === 'alive' || member?.state === 'suspect';
 }
 
-/** Whether it has left the cluster, or is gone for so long that nothing of it is remembered. */
+/** Whether the node has left the cluster or has been gone long enough to be forgotten. */
 function isGone(view: View, node: string, ownMs: number): boolean {
   const seen = view.nodes.get(node);
   return seen?.state === 'left' || isLongGone(view, seen, ownMs);
 }
 
 /**
- * Whether a node was gone for a day at a moment of the observer's own clock. What is counted in ticks may be short by two:
- * one that was about to come when the count began, and one that follows a stall at once.
+ * Whether a node has been gone for a day on the observer's clock. Allows two ticks of slack: one may
+ * fire just after counting starts, and one right after a stall.
  */
 function isLongGone({ start }: View, seen: Seen | undefined, ownMs: number): boolean {
   if (seen === undefined || seen.goneSinceMs === null) return false;

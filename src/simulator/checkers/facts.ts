@@ -1,11 +1,10 @@
 import type { NodeState } from '../../codec/index.ts';
 
 /*
- * What checkers are fed: one plain record for each thing that became true, in the order in which it did. A checker
- * knows nothing else, so a test can feed it a history that never was.
+ * The input of the checkers: one plain record per state change, in order. A checker sees nothing
+ * else, so a test can feed it a made-up history.
  *
- * A life is one process from its start to its end. A name may have several after one another, so a life has an id
- * of its own.
+ * A life is one process from start to end. Successive lives can share a name, so each has its own id.
  */
 
 /** Where and when a fact holds. */
@@ -16,32 +15,32 @@ interface At {
   readonly life: string;
 }
 
-/** A process runs. */
+/** A process started. */
 export interface StartFact extends At {
   readonly kind: 'start';
   readonly name: string;
-  /** `host:port` under which the others know it. */
+  /** Its advertised `host:port`. */
   readonly endpoint: string;
-  /** For how long it keeps entries of an owner that has failed, by its configuration. */
+  /** How long it is configured to keep a failed owner's entries. */
   readonly keepsMs: number;
-  /** The span that it counts such time in. */
+  /** The tick length it uses to count that time. */
   readonly tickMs: number;
 }
 
-/** What holds since, or for, some time: milliseconds by the process's own clock. */
+/** A fact that also carries the time on the process's own clock, in milliseconds. */
 interface AtOwn extends At {
   readonly ownMs: number;
 }
 
-/** A process is no more, however it ended. */
+/** A process ended, for any reason. */
 export interface EndFact extends At {
   readonly kind: 'end';
 }
 
-/** A member record of a process stands like this now. */
+/** A process updated a member record. */
 export interface MemberFact extends At {
   readonly kind: 'member';
-  /** Whom the record is about. */
+  /** The member that the record describes. */
   readonly node: string;
   readonly state: NodeState;
   readonly incarnation: number;
@@ -56,14 +55,14 @@ export interface MemberForgottenFact extends At {
   readonly node: string;
 }
 
-/** Where an entry stands. */
+/** The location of an entry. */
 export interface Place {
   readonly network: string;
   readonly table: string;
   readonly key: string;
 }
 
-/** What stands there. */
+/** One version of an entry. */
 export interface Version {
   readonly owner: string;
   readonly time: number;
@@ -71,10 +70,10 @@ export interface Version {
   readonly value: Uint8Array;
 }
 
-/** A process holds an entry from now on, in place of whatever it held there. */
+/** A process stored an entry, replacing any previous version. */
 export interface EntryFact extends At, Place, Version {
   readonly kind: 'entry';
-  /** Its owner has failed, so that nobody sees it. */
+  /** Readers cannot see it, because its owner has failed. */
   readonly isHidden: boolean;
 }
 
@@ -83,13 +82,13 @@ export interface EntryForgottenFact extends AtOwn, Place, Version {
   readonly kind: 'entryForgotten';
 }
 
-/** A process holds an entry that belongs to its network from now on, in place of what it held there, or has forgotten it. */
+/** A process stored or forgot a network-owned entry. */
 export interface LastingFact extends At, Place, Version {
   readonly kind: 'lasting';
   readonly isForgotten: boolean;
 }
 
-/** All that a process holds of an owner in a network is visible, hidden or gone at once. */
+/** A process showed, hid or dropped all of an owner's entries in a network. */
 export interface OwnerFact extends AtOwn {
   readonly kind: 'owner';
   readonly network: string;
@@ -97,70 +96,67 @@ export interface OwnerFact extends AtOwn {
   readonly state: 'present' | 'hidden' | 'gone';
 }
 
-/** A process tells that it is on a network or not, or holds so of another. */
+/** A process announced its own network join or leave, or updated its record of a peer's. */
 export interface AttachmentFact extends AtOwn {
   readonly kind: 'attachment';
   readonly node: string;
   readonly network: string;
   readonly state: 'joined' | 'left' | 'forgotten';
-  /** Lamport time at which the node told it. */
+  /** Lamport time of the announcement. */
   readonly time: number;
-  /** The process tells it of itself. */
+  /** Whether this is the process's own announcement. */
   readonly isOwn: boolean;
 }
 
-/** A process says good-bye to the cluster. */
+/** A process announced that it is leaving the cluster. */
 export interface FarewellFact extends At {
   readonly kind: 'farewell';
   /** Its name. */
   readonly node: string;
-  /** Lamport time of the good-bye. */
+  /** Lamport time of the leave. */
   readonly time: number;
 }
 
-/** The tables of a process see a node of the cluster like this now. */
+/** The table layer of a process updated its record of a node. */
 export interface NodeFact extends AtOwn {
   readonly kind: 'node';
   readonly node: string;
   readonly state: 'active' | 'failed' | 'left' | 'forgotten';
-  /** Lamport time of what the node said of itself last, as far as the process has heard. */
+  /** Lamport time of the latest announcement received from the node. */
   readonly time: number;
   readonly endpoint: string;
 }
 
-/** How much a process holds of something that has a cap. */
+/** The size of a bounded collection in a process. */
 export interface SizeFact extends At {
   readonly kind: 'size';
   readonly what: string;
   readonly size: number;
   readonly cap: number;
-  /**
-   * When nothing happens any more a queue must run empty, and what is held must not grow; what is kept may still
-   * be spread.
-   */
+  /** In a calm period a `queue` must drain, `held` must not grow, and `kept` may still grow. */
   readonly sort: 'queue' | 'held' | 'kept';
 }
 
-/** Nothing is written any more, and nothing fails. */
+/** A calm period, with no writes and no faults, started or ended. */
 export interface CalmFact {
   readonly kind: 'calm';
   readonly atMs: number;
   readonly isCalm: boolean;
   /**
-   * Whether the network loses nothing either: sizes may only fall then. Else a member may be doubted, and what it published
-   * vanish and come back, so that they may rise again to what they were.
+   * Whether the network is also lossless, so sizes may only fall. Otherwise a suspected member's
+   * entries can vanish and return, and sizes may climb back to their earlier peak.
    */
   readonly isStill: boolean;
 }
 
-/** What a process has left behind after its close. */
+/** Resources that a process leaked on close. */
 export interface ResidueFact extends At {
   readonly kind: 'residue';
   readonly what: string;
   readonly count: number;
 }
 
-/** Anything a checker may be told. */
+/** Any input to a checker. */
 export type Fact =
   | StartFact
   | EndFact
@@ -233,7 +229,7 @@ export function versionText({ owner, time, isDeleted, value }: Version): string 
   return `${isDeleted ? 'deleted' : `of ${value.length} bytes`} by ${owner} at time ${time}`;
 }
 
-/** Whether an earlier fact helps to see how a later one came about. */
+/** Whether an earlier fact helps explain a later one. */
 export function isRelated(earlier: Fact, fact: Fact): boolean {
   if (earlier === fact) return true;
   if (fact.kind === 'calm' || earlier.kind === 'calm') return false;

@@ -2,14 +2,13 @@ import type { NetworkDBConfig, StoredEntry } from '../../networkdb/index.ts';
 import type { AttachmentFact, SizeFact } from './facts.ts';
 
 /*
- * Sizes that are known in the moment in which they grow: of the store when an entry comes, of a peer's networks when
- * one more is told. All others are looked at once in a virtual second (`watch-node.ts`).
+ * Sizes that are checked as they grow: the store on each new entry, and a peer's networks on each
+ * join. All other sizes are sampled once per virtual second (`watch-node.ts`).
  */
 
-/** What the caps are on. */
 type Limits = NetworkDBConfig['tables']['limits'];
 
-/** Sizes at one node that has just changed. */
+/** Reports one node's sizes after each change. */
 export class Growth {
   readonly #localName: string;
   readonly #limits: Limits;
@@ -26,13 +25,13 @@ export class Growth {
   /**
    * An entry was stored.
    *
-   * @param isNew - no live entry stood there
+   * @param isNew - the key had no live entry
    * @param occupied - live and hidden entries in memory now
    */
   stored(at: At, entry: StoredEntry, isNew: boolean, occupied: number): readonly SizeFact[] {
     const { maxEntries, maxValueBytes } = this.#limits;
     const facts = [kept(at, 'bytes of one value', entry.value.length, maxValueBytes)];
-    // Own writes are never refused; what takes the place of an entry adds none.
+    // Local writes are never rejected, and replacing an entry does not add one.
     if (isNew && !entry.isDeleted && entry.owner !== this.#localName) {
       facts.push(kept(at, 'entries with a new one of another', occupied, maxEntries));
     }

@@ -5,9 +5,9 @@ import { factText, placeText, versionText } from './facts.ts';
 import { compareVersions } from './version-order.ts';
 
 /*
- * What tables promise whose entries belong to their network, held against every change at every member: a key never goes
- * back, whoever comes and goes and however late; and nobody on the network forgets anything, be it live or deleted. After a
- * while all on the network hold the same, as `problems` tells.
+ * Checks the guarantees of network-owned tables on every change at every member. A key never reverts
+ * to an older version, regardless of churn or delay, and no member of the network forgets an entry
+ * or a tombstone. `problems` checks that all members eventually hold the same entries.
  */
 
 type Entries = Map<string, LastingFact>;
@@ -25,7 +25,7 @@ export class LastingChecker implements Checker {
     } else if (fact.kind === 'lasting') this.#changed(fact);
   }
 
-  /** What keeps those on each network from holding the same, a line each; `networks` has those of each process. */
+  /** Lists the differences between members of each network. `networks` maps each life to its networks. */
   problems(networks: ReadonlyMap<string, readonly string[]>): string[] {
     const newest = new Map<string, Entries>();
     for (const [life, joined] of networks) {
@@ -54,7 +54,8 @@ export class LastingChecker implements Checker {
     const entries = this.#entriesOf(fact.life, fact.network);
     const id = JSON.stringify([fact.table, fact.key]);
     const held = entries.get(id);
-    if (fact.isForgotten) this.#fail(fact, 'nobody on a network forgets what belongs to it');
+    if (fact.isForgotten)
+      this.#fail(fact, 'no member forgets an entry that belongs to its network');
     if (held !== undefined && compareVersions(fact, held) < 0) {
       this.#fail(fact, `a key never goes back, and it was ${versionText(held)}`);
     }

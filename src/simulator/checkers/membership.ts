@@ -4,20 +4,20 @@ import type { Fact, MemberFact, StartFact } from './facts.ts';
 import { factText } from './facts.ts';
 
 /*
- * The rules that SWIM rests on, held against every change of every record of every member:
+ * Checks SWIM's rules on every change to every member record:
  *
- *   alive      takes the place of any state of a lower incarnation, or of a gone node at another endpoint
- *   suspect    takes the place of alive, of the same incarnation or a lower one
- *   dead, left take the place of alive and suspect, of the same incarnation or a lower one
+ *   alive      replaces any state with a lower incarnation, or a gone node at another endpoint
+ *   suspect    replaces alive with the same or a lower incarnation
+ *   dead, left replace alive and suspect with the same or a lower incarnation
  *
- * Nobody holds an incarnation of a node that none of its processes has issued, nor a leave that none has
- * announced. A process that is new under its name starts with a low number while others may still hold a
- * higher one of the process before: that is why the highest counts over all of a name's lives.
+ * No record may hold an incarnation or a leave that the node never announced. A restarted process
+ * begins with a low incarnation while peers may still hold its predecessor's, so the limit is the
+ * highest incarnation across all lives of the name.
  *
- * What must be after a while is asked for with `problems`: all that run hold each other as alive, and nobody else.
+ * `problems` checks convergence: every running process sees exactly the running processes as alive.
  */
 
-/** Whether somebody listens at an endpoint whom the world runs, and whom nobody watches. */
+/** Whether a running, unwatched process listens at the endpoint. */
 export type IsGuest = (endpoint: string) => boolean;
 
 /** Checks the member records. */
@@ -26,11 +26,11 @@ export class MembershipChecker implements Checker {
   readonly #running = new Map<string, StartFact>();
   /** By life and node. */
   readonly #views = new Map<string, Map<string, MemberFact>>();
-  /** The highest incarnation that a process of the name has issued; names that nobody watches are not there. */
+  /** The highest incarnation issued under each watched name. */
   readonly #issued = new Map<string, number>();
   /** Incarnations at which processes of the name have left. */
   readonly #left = new Map<string, Set<number>>();
-  /** Names that processes have borne which nobody watches: what those issued is not known. */
+  /** Names used by unwatched processes, whose incarnations are unknown. */
   readonly #guests = new Set<string>();
 
   see(fact: Fact): void {
@@ -52,12 +52,12 @@ export class MembershipChecker implements Checker {
     }
   }
 
-  /** The name is borne by somebody whom nobody watches. */
+  /** Marks a name as used by an unwatched process. */
   meet(guest: string): void {
     this.#guests.add(guest);
   }
 
-  /** Names of members that are not watched, and of which somebody holds that they live there. */
+  /** Returns the unwatched members that some node considers alive or suspect. */
   guests(isGuest: IsGuest): ReadonlySet<string> {
     const watched = new Set([...this.#running.values()].map(({ name }) => name));
     const names = new Set<string>();
@@ -71,9 +71,9 @@ export class MembershipChecker implements Checker {
   }
 
   /**
-   * What keeps the running processes from agreeing about who is there, a line each; empty when they do.
+   * Lists the membership disagreements between running processes; empty once they have converged.
    *
-   * @param isGuest - tells members that run unwatched: they may be held as members, and are not judged
+   * @param isGuest - identifies unwatched members, which are allowed but not checked
    */
   problems(isGuest: IsGuest = () => false): string[] {
     const problems: string[] = [];
@@ -99,7 +99,7 @@ export class MembershipChecker implements Checker {
   #checkOwn(fact: MemberFact, held: MemberFact | undefined): void {
     const { node, state, incarnation } = fact;
     if (state !== 'alive' && state !== 'left') {
-      this.#fail(fact, 'nobody believes an accusation of itself');
+      this.#fail(fact, 'a node never accepts an accusation against itself');
     }
     const isHigher = held === undefined || incarnation > held.incarnation;
     const isSame = held !== undefined && incarnation === held.incarnation;
@@ -125,7 +125,7 @@ export class MembershipChecker implements Checker {
       this.#fail(fact, `${node} has not left with incarnation ${incarnation}`);
     }
     if (held === undefined) {
-      if (state !== 'alive') this.#fail(fact, 'of an unknown node only alive claims are believed');
+      if (state !== 'alive') this.#fail(fact, 'only alive claims are accepted for an unknown node');
       return;
     }
     const isGone = held.state === 'dead' || held.state === 'left';
@@ -135,13 +135,13 @@ export class MembershipChecker implements Checker {
       }
       return;
     }
-    if (isGone && state !== 'alive') this.#fail(fact, 'a gone node stays as it went', held);
+    if (isGone && state !== 'alive') this.#fail(fact, 'only alive replaces dead or left', held);
     if (state === 'alive' && incarnation <= held.incarnation) {
-      this.#fail(fact, 'alive needs a higher incarnation than what it takes the place of', held);
+      this.#fail(fact, 'alive needs a higher incarnation than the record it replaces', held);
     }
     if (incarnation < held.incarnation) this.#fail(fact, 'incarnations only rise', held);
     if (state === 'suspect' && held.state === 'suspect') {
-      this.#fail(fact, 'a suspect is not suspected anew', held);
+      this.#fail(fact, 'a suspect is not suspected again', held);
     }
   }
 

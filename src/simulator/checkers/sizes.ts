@@ -4,15 +4,14 @@ import type { Fact, SizeFact } from './facts.ts';
 import { factText } from './facts.ts';
 
 /*
- * Nothing grows above its cap (docs/limits.md), queues run empty when nothing happens any more, and what is held
- * does not grow then.
+ * No size exceeds its cap (docs/limits.md). In a calm period, queues drain and held state does not grow.
  */
 
-/** Checks how much there is of everything that has a cap. */
+/** Checks the size of every bounded collection. */
 export class SizesChecker implements Checker {
   readonly name = 'sizes';
   readonly #last = new Map<string, Map<string, SizeFact>>();
-  /** Of a life and of what is held, the most in this calm. */
+  /** The peak of each `held` size per life in the current calm period. */
   readonly #most = new Map<string, number>();
   #isCalm = false;
   #isStill = false;
@@ -21,14 +20,14 @@ export class SizesChecker implements Checker {
     if (fact.kind === 'calm') {
       this.#isCalm = fact.isCalm;
       this.#isStill = fact.isStill;
-      // What there was in the storm says nothing about what may be in the calm.
+      // Sizes from before the calm period are not a valid baseline.
       this.#last.clear();
       this.#most.clear();
     } else if (fact.kind === 'end') this.#last.delete(fact.life);
     else if (fact.kind === 'size') this.#sized(fact);
   }
 
-  /** Queues that are not empty, a line each. */
+  /** Lists the queues that are not empty. */
   problems(): string[] {
     const sizes = [...this.#last.values()].flatMap((of) => [...of.values()]);
     const waiting = sizes.filter(({ sort, size }) => sort === 'queue' && size > 0);

@@ -1,8 +1,8 @@
 import type { Version } from './facts.ts';
 
 /**
- * The order of writes to one key, told anew for the checkers: later time, then greater owner by UTF-8 bytes, then live over
- * deleted, then greater value.
+ * The checkers' own implementation of the write order: later time, then greater owner by UTF-8 bytes,
+ * then live over deleted, then greater value.
  */
 export function compareVersions(a: Version, b: Version): number {
   return (
@@ -13,7 +13,7 @@ export function compareVersions(a: Version, b: Version): number {
   );
 }
 
-/** Compares bytes, the shorter first when one is the beginning of the other. */
+/** Compares bytes lexicographically; a prefix sorts first. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);
   for (let i = 0; i < length; i += 1) {

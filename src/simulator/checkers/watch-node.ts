@@ -6,11 +6,11 @@ import type { AttachmentFact, Fact, LastingFact, SizeFact } from './facts.ts';
 import { Growth } from './growth.ts';
 
 /*
- * The one place where the facts about running nodes come from: every change of every record and entry as it
- * happens, and sizes when asked for.
+ * The only source of facts about running nodes: every change to a record or entry as it happens, and
+ * sizes on request.
  */
 
-/** Tells of all that changes inside a node, beginning with what is there. */
+/** Reports a node's current state, then every change. */
 export function watchNode(
   db: NetworkDB,
   life: string,
@@ -83,14 +83,14 @@ export function watchNode(
       },
       groupChanged: ({ network, owner, state, entries }: OwnerGroup) => {
         if (!isLasting(network)) tell({ kind: 'owner', ...at(), network, owner, state });
-        // What a file has kept while we were not on the network.
+        // These entries were kept in a file while the node was off the network.
         else if (state === 'present') for (const entry of entries) tell(lasting(entry, false));
       },
     },
   });
 }
 
-/** Sizes of what has a cap in docs/limits.md and shows in `stats()`; docs/simulator.md lists them. */
+/** Returns the capped sizes (docs/limits.md) that `stats()` exposes. docs/simulator.md lists them. */
 export function sizesOf(
   db: NetworkDB,
   at: { readonly life: string; readonly atMs: number },
@@ -105,7 +105,7 @@ export function sizesOf(
   };
   const most = (of: (network: (typeof networks)[number]) => number): number =>
     Math.max(0, ...networks.map(of));
-  // What nobody is there to hear waits.
+  // A queue cannot drain without peers.
   const spreads = membership.members > 1 ? 'queue' : 'kept';
   const publishes = networks.some(({ peers }) => peers < 2) ? 'kept' : 'queue';
   const { entries, tombstones, hidden, nodes, queued, earlyEvents, waitingBytes } = held;
@@ -113,7 +113,7 @@ export function sizesOf(
     size(spreads, 'membership broadcasts', membership.queuedBroadcasts, maxQueuedBroadcasts),
     size(spreads, 'user broadcasts', membership.queuedUserBroadcasts, maxQueuedBroadcasts),
     size('held', 'member records', membership.knownNodes, maxMembers),
-    // Own events wait in one list; those of others in two and, for two neighbours, in one each.
+    // Local events use one queue. Relayed events use two, plus one for each of two neighbours.
     size(
       publishes,
       'own events',
@@ -127,24 +127,24 @@ export function sizesOf(
       3 * limits.maxQueuedEvents,
     ),
     size(spreads, 'cluster events', queued.cluster, 2 * limits.maxQueuedEvents),
-    // Exchanges bring the entries of owners that are gone again and again.
+    // Syncs keep delivering entries of departed owners.
     size('kept', 'early events', earlyEvents, limits.maxEarlyEvents),
     size('queue', 'bytes to apply', waitingBytes, limits.maxWaitingBytes),
     size('kept', 'keys to write anew', held.waitingRewrites, MOST_REWRITES),
     size('kept', 'peers counted', Object.keys(held.peerSyncs).length, MOST_PEER_SYNCS),
-    // Own writes are never refused, so that there is no cap to hold against: that of others is held in `growth.ts`.
+    // Local writes are never rejected, so there is no cap here. `growth.ts` checks the cap on remote ones.
     size('held', 'live entries', entries - tombstones - hidden, Infinity),
     size('kept', 'tombstones', tombstones, Infinity),
     size('held', 'nodes', nodes.active + nodes.failed + nodes.left, limits.maxNodes),
   ];
 }
 
-/** Keys that wait to be written anew, beside Go. */
+/** Maximum keys waiting to be rewritten in a cluster with Go members. */
 const MOST_REWRITES = 4_096;
-/** Peers whose bulk syncs are counted one by one. */
+/** Maximum peers with their own bulk sync counters. */
 const MOST_PEER_SYNCS = 1_024;
 
-/** Options with all defaults filled in, without what a process has of its own. */
+/** Resolves the options with defaults, leaving out the process's runtime. */
 export function configOf(options: NetworkDBOptions): NetworkDBConfig {
   return resolveNetworkDBConfig({ ...options, runtime: {} });
 }
@@ -161,7 +161,7 @@ function entryOf({ network, table, key, owner, time, isDeleted, value }: StoredE
   return { network, table, key, owner, time, isDeleted, value: bytesOf(value) };
 }
 
-/** An endpoint as facts have it. */
+/** Formats an endpoint for use in facts. */
 export function endpointText({
   host,
   port,

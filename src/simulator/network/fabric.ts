@@ -5,40 +5,39 @@ import { QueuedEvent } from '../time/event-queue.ts';
 import { Links } from './links.ts';
 
 /*
- * What lies between the hosts: moves copies of bytes, late, twice or never.
+ * Carries copies of bytes between hosts, with delay, duplication and loss.
  *
- * Every decision draws from the one seeded generator at the moment of sending, in a fixed order, and
- * only when its rate is above 0. A cut is looked at twice, at sending and at arrival, so that what was
- * under way when a link was cut is lost too.
+ * Each random decision draws from one seeded generator at send time, in a fixed order, and only if
+ * its rate is above 0. Cuts are checked on both send and arrival, so packets in flight are lost too.
  */
 
-/** Sees every datagram as it is sent; the bytes are only to be read. */
+/** Observes every datagram as it is sent. Must not modify the bytes. */
 export type PacketObserver = (from: Address, to: Address, bytes: Uint8Array) => void;
 
-/** Decides over every datagram as it is sent: true loses it. */
+/** Called for every datagram as it is sent. Return true to drop it. */
 export type PacketFilter = (from: Address, to: Address, bytes: Uint8Array) => boolean;
 
 /**
- * Decides over every dial as it arrives, as a firewall does: true loses it, so that the dialler hears nothing; `refuse`
- * says that nobody listens there.
+ * Filters incoming connections like a firewall. Return true to drop the attempt silently, or
+ * `refuse` to act like a closed port.
  */
 export type DialFilter = (fromHost: string, to: Address) => boolean | 'refuse';
 
-/** Bytes of packets that wait at a host whose bandwidth is used up; what comes on top is lost. */
+/** Send queue size of a host with limited bandwidth. Further packets are dropped. */
 const UPLINK_QUEUE_BYTES = 1024 * 1024;
 
-/** Copies of packets are cut from arrays of this size; larger packets get one of their own. */
+/** Packet copies share slabs of this size. Packets over `MAX_PIECE_BYTES` get their own array. */
 const SLAB_BYTES = 65_536;
 const MAX_PIECE_BYTES = 4_096;
 
-/** Ports that dialled streams come from, below those that listeners pick. */
+/** Source ports of outgoing streams, below the range that listeners pick from. */
 const FIRST_STREAM_PORT = 32_768;
 const STREAM_PORT_COUNT = 16_384;
 
-/** Takes a packet that has arrived, a copy. */
+/** Receives a copy of a packet on arrival. */
 export type PacketDelivery = (from: Address, to: Address, bytes: Uint8Array) => void;
 
-/** A packet between two hosts, which is the event of its arrival itself: a ring has thousands in each second. */
+/** A packet in flight. It is its own arrival event, which saves thousands of allocations per second. */
 class PacketUnderWay extends QueuedEvent {
   readonly #fabric: Fabric;
   readonly #from: Address;
@@ -149,12 +148,12 @@ export class Fabric {
     }
   }
 
-  /** Clock time at which all has arrived that clogs held back so far. */
+  /** The time by which all traffic delayed by clogs so far will have arrived. */
   get heldUntil(): number {
     return this.#heldUntil;
   }
 
-  /** Milliseconds until stream bytes sent now arrive, waiting for the host's bandwidth included. */
+  /** Milliseconds until stream bytes sent now arrive, including the wait for bandwidth. */
   streamDelay(from: string, to: string, sizeBytes: number): number {
     const queuedMs = this.#uplinks.get(from)?.reserve(sizeBytes) ?? 0;
     const cloggedMs = this.links.clogDelay(from, to, this.clock.now());
@@ -171,13 +170,13 @@ export class Fabric {
     this.#heldUntil = Math.max(this.#heldUntil, this.clock.now() + delayMs);
   }
 
-  /** The port a dialler shows to its acceptor; any, as no one listens there. */
+  /** Picks the source port of an outgoing stream. Any port works, since nothing listens on it. */
   nextStreamPort(): number {
     this.#streamCount += 1;
     return FIRST_STREAM_PORT + (this.#streamCount % STREAM_PORT_COUNT);
   }
 
-  /** A copy cut out of a larger array, as a real socket's are: one of its own costs more than what is copied. */
+  /** Copies into a shared slab, as real sockets do. A separate allocation costs more than the copy. */
   #copy(bytes: Uint8Array): Uint8Array {
     if (bytes.length > MAX_PIECE_BYTES) return bytes.slice();
     if (this.#slabUsed + bytes.length > SLAB_BYTES) {
@@ -199,7 +198,7 @@ export class Fabric {
   }
 }
 
-/** Sends of one host in a row, each after the one before has left at the given rate. */
+/** Serializes one host's sends at a fixed rate. */
 class Uplink {
   readonly #clock: Clock;
   readonly #bytesPerMs: number;

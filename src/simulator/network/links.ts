@@ -1,30 +1,29 @@
 import { Validator } from '../../runtime/index.ts';
 
 /*
- * How bytes fare between two hosts. Every ordered pair of hosts is a link; a link has the network's
- * settings unless it was given its own. Cuts are kept apart from settings, so that healing a network
- * leaves its links as slow and lossy as they were made.
+ * Every ordered pair of hosts is a link, which uses the network's settings unless it has its own.
+ * Cuts are stored separately from settings, so healing a network does not reset latency or loss.
  */
 
 /** Settings of one link, in one direction. Rates are from 0 to 1. */
 export interface LinkSettings {
   /** Time every packet and stream segment takes. Default 1. */
   readonly latencyMs: number;
-  /** Up to this much more, uniformly; packets overtake each other by it, stream bytes never. Default 0. */
+  /** Maximum extra delay, uniformly distributed. Can reorder packets but not stream bytes. Default 0. */
   readonly jitterMs: number;
-  /** Share of packets that vanish. Streams lose nothing. Default 0. */
+  /** Fraction of packets that are lost. Streams are lossless. Default 0. */
   readonly lossRate: number;
-  /** Share of packets that arrive twice. Default 0. */
+  /** Fraction of packets that arrive twice. Default 0. */
   readonly duplicateRate: number;
-  /** Share of packets held back by `reorderMs`. Default 0. */
+  /** Fraction of packets delayed by `reorderMs`. Default 0. */
   readonly reorderRate: number;
-  /** How long a reordered packet is held back on top. Default 10. */
+  /** Extra delay of a reordered packet. Default 10. */
   readonly reorderMs: number;
-  /** Packets with more bytes of payload vanish, as on a path whose MTU is exceeded. Default 65507. */
+  /** Packets with a larger payload are dropped, as if they exceeded the path MTU. Default 65507. */
   readonly maxPacketBytes: number;
 }
 
-/** What a cut stops: everything, packets alone as a blocked UDP port does, or streams alone. */
+/** The traffic that a cut blocks: everything, only packets (UDP) or only streams (TCP). */
 export type CutMode = 'all' | 'packets' | 'streams';
 
 /** One of the two kinds of traffic. */
@@ -55,7 +54,7 @@ export class Links {
   readonly #cloggedUntil = new Map<string, number>();
   #common: LinkSettings = DEFAULT_LINK;
 
-  /** The settings of the link; its own over the network's. */
+  /** Returns the network's settings merged with the link's overrides. */
   settings(from: string, to: string): LinkSettings {
     if (this.#own.size === 0) return this.#common;
     const key = linkKey(from, to);
@@ -68,14 +67,14 @@ export class Links {
     return merged;
   }
 
-  /** Changes what holds for every link without a setting of its own. */
+  /** Changes the default settings of all links. */
   change(changes: Partial<LinkSettings>): void {
     checkSettings(changes);
     this.#common = { ...this.#common, ...changes };
     this.#merged.clear();
   }
 
-  /** Gives one direction between two hosts settings of its own, on top of earlier ones. */
+  /** Adds overrides for one direction between two hosts. */
   changeOne(from: string, to: string, changes: Partial<LinkSettings>): void {
     checkSettings(changes);
     const key = linkKey(from, to);
@@ -83,7 +82,7 @@ export class Links {
     this.#merged.clear();
   }
 
-  /** Whether nothing of a kind passes from one host to the other. A host always reaches itself. */
+  /** Whether this kind of traffic is blocked from one host to the other. A host always reaches itself. */
   isCut(from: string, to: string, traffic: Traffic): boolean {
     if (from === to) return false;
     const cuts = this.#cuts[traffic];
@@ -109,19 +108,19 @@ export class Links {
     for (const traffic of trafficOf(mode)) this.#cuts[traffic].delete(linkKey(from, to));
   }
 
-  /** Lets hosts reach those of their own group only; hosts that none names are one further group. */
+  /** Restricts hosts to their own group. Unlisted hosts form one more group. */
   partition(groups: readonly (readonly string[])[], mode: CutMode): void {
     const groupOf = new Map(groups.flatMap((hosts, index) => hosts.map((host) => [host, index])));
     for (const traffic of trafficOf(mode)) this.#groupOf[traffic] = groupOf;
   }
 
-  /** Holds back what is sent from one host to the other until the given time. */
+  /** Delays traffic from one host to the other until the given time. */
   clog(from: string, to: string, until: number): void {
     const key = linkKey(from, to);
     this.#cloggedUntil.set(key, Math.max(until, this.#cloggedUntil.get(key) ?? until));
   }
 
-  /** Milliseconds that what is sent now waits for a clogged link. */
+  /** Milliseconds that a clog delays traffic sent now. */
   clogDelay(from: string, to: string, now: number): number {
     if (this.#cloggedUntil.size === 0) return 0;
     const key = linkKey(from, to);
@@ -131,7 +130,7 @@ export class Links {
     return Math.max(0, until - now);
   }
 
-  /** Ends partitions, cuts and clogs; settings of links stay, and what is held back comes in its time. */
+  /** Ends partitions, cuts and clogs. Keeps link settings; delayed traffic still arrives as scheduled. */
   heal(): void {
     for (const traffic of trafficOf('all')) {
       this.#cuts[traffic].clear();
@@ -151,7 +150,7 @@ function checkSettings(changes: Partial<LinkSettings>): void {
   validator.throwIfAny();
 }
 
-/** Notes what is wrong with settings of links. @param group - the option that they stand in, '' for none */
+/** Records invalid link settings. @param group - the parent option's name, or '' for none */
 export function readLinkSettings(
   validator: Validator,
   group: string,
@@ -174,5 +173,5 @@ function ruleOf(path: string): { readonly max: number; readonly rule: string } {
 }
 
 function linkKey(from: string, to: string): string {
-  return `${from}>${to}`; // hosts are IP literals, which have no such sign
+  return `${from}>${to}`; // IP literals never contain the separator
 }

@@ -2,7 +2,7 @@ import type { Clock, Resolver } from '../../runtime/index.ts';
 import { canonicalHost, Counters, TransportError } from '../../runtime/index.ts';
 import { checkArgument, checkDuration, checkList, checkText, hostGiven } from '../arguments.ts';
 
-/** What the name service of a simulated network knows, and how it fails. */
+/** The records and faults of a simulated name service. */
 export class MemoryNames {
   readonly #hosts = new Map<string, readonly string[]>();
   readonly #tell: (text: string) => void;
@@ -12,8 +12,8 @@ export class MemoryNames {
   #isFailing = false;
 
   /**
-   * @param tell - hears of every change, a sentence each
-   * @param guard - throws when nothing may be changed any more
+   * @param tell - called with a description of each change
+   * @param guard - throws once changes are no longer allowed
    */
   constructor(tell: (text: string) => void = () => undefined, guard: () => void = () => undefined) {
     this.#tell = tell;
@@ -21,7 +21,7 @@ export class MemoryNames {
   }
 
   /**
-   * Sets what a name stands for; an empty list makes it unknown.
+   * Sets the addresses of a name. An empty list makes it unknown.
    *
    * @throws StateError with `ERR_ARGUMENT_INVALID`
    */
@@ -37,7 +37,7 @@ export class MemoryNames {
   }
 
   /**
-   * How long an answer takes from now on; a node whose `dns.timeoutMs` is shorter gives up before.
+   * Sets how long lookups take. A node with a shorter `dns.timeoutMs` times out.
    *
    * @throws StateError with `ERR_ARGUMENT_INVALID`
    */
@@ -66,12 +66,12 @@ export class MemoryNames {
     return this.#isFailing;
   }
 
-  /** The addresses of a name as things stand; none when it is unknown or the service fails. */
+  /** Returns a name's current addresses; empty if it is unknown or the service is failing. */
   find(name: string): readonly string[] {
     return this.#isFailing ? [] : (this.#hosts.get(name) ?? []);
   }
 
-  /** The same for a process that asks, and is counted; `isLate` when it has given up. @internal */
+  /** Like `find`, but counts the lookup. `isLate` means that it timed out. @internal */
   answer(name: string, isLate: boolean): readonly string[] {
     this.#counters.add('lookups.asked');
     if (isLate) this.#counters.add('lookups.late');
@@ -79,13 +79,13 @@ export class MemoryNames {
     return isLate ? [] : this.find(name);
   }
 
-  /** Lookups of names so far, a copy: `asked`, and of these `failed` by `setFailing` and `late`. @internal */
+  /** Returns a copy of the lookup counters: `asked`, including `failed` (`setFailing`) and `late`. @internal */
   counters(): Record<string, number> {
     return this.#counters.snapshot();
   }
 }
 
-/** One process's way to a {@link MemoryNames}. */
+/** One process's resolver, backed by a {@link MemoryNames}. */
 export class MemoryResolver implements Resolver {
   readonly #clock: Clock;
   readonly #names: MemoryNames;
@@ -96,12 +96,12 @@ export class MemoryResolver implements Resolver {
     this.#names = names;
   }
 
-  /** Sets what a name stands for; an empty list makes it unknown. */
+  /** Sets the addresses of a name. An empty list makes it unknown. */
   set(name: string, hosts: readonly string[]): void {
     this.#names.set(name, hosts);
   }
 
-  /** Questions without an answer yet: they are with the name service, not with who asked. @internal */
+  /** Number of pending lookups. Their timers belong to the name service, not the process. @internal */
   get asking(): number {
     return this.#asking;
   }
@@ -113,7 +113,7 @@ export class MemoryResolver implements Resolver {
     this.#lookup(host, Infinity, done);
   }
 
-  /** As the real one: a lookup that takes longer fails with `ERR_NAME_LOOKUP`, and its late answer is ignored. */
+  /** Like the real resolver, fails a slower lookup with `ERR_NAME_LOOKUP` and ignores its late answer. */
   within(timeoutMs: number): Resolver {
     return {
       lookup: (host, done) => {
@@ -137,8 +137,7 @@ export class MemoryResolver implements Resolver {
       const hosts = [...new Set(found)];
       if (hosts.length > 0) return done(null, hosts);
       const cause = isLate ? new Error(`no answer within ${timeoutMs} ms`) : undefined;
-      const hint =
-        isLate || this.#names.isFailing ? '' : ': names.set() tells what a name stands for';
+      const hint = isLate || this.#names.isFailing ? '' : ': define it with names.set()';
       const text = `no address found for ${host}${hint}`;
       done(new TransportError('ERR_NAME_LOOKUP', text, { host, cause }), []);
     });

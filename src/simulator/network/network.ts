@@ -24,16 +24,16 @@ import { MemoryTransport } from './transport.ts';
 export interface MemoryNetworkOptions extends Partial<LinkSettings> {
   /** Usually a `VirtualClock`; any clock works. */
   readonly clock: Clock;
-  /** Decides over loss, jitter and the like: the same seed gives the same run. */
+  /** Drives loss, jitter and other random faults. The same seed gives the same run. */
   readonly random: Random;
 }
 
 /**
  * Hosts, the links between them, and their faults.
  *
- * Only bytes pass, as copies. Faults act on hosts: one host may have several transports. Hosts are addresses; whatever
- * is none, and any other argument that a call cannot take, is refused with `ERR_ARGUMENT_INVALID`, settings of
- * links with `ERR_CONFIG_INVALID`.
+ * Only copies of bytes cross the network. Faults apply to hosts, which are IP addresses and may have
+ * several transports. Invalid arguments throw `ERR_ARGUMENT_INVALID`; invalid link settings throw
+ * `ERR_CONFIG_INVALID`.
  */
 export class MemoryNetwork {
   readonly clock: Clock;
@@ -72,13 +72,13 @@ export class MemoryNetwork {
     this.#tell(`link ${a} > ${b} ${JSON.stringify(changes)}`);
   }
 
-  /** Share of packets that vanish on every link that has no settings of its own. */
+  /** Sets the packet loss rate of every link that has no settings of its own. */
   setLoss(lossRate: number): void {
     this.setLinks({ lossRate });
   }
 
   /**
-   * What a host can send, packets and streams together; packets queue up to 1 MiB for it.
+   * Limits a host's combined packet and stream output. Up to 1 MiB of packets can queue.
    *
    * @param bytesPerSecond - above 0, or null for no limit
    */
@@ -92,7 +92,7 @@ export class MemoryNetwork {
     this.#tell(`bandwidth of ${at} ${limit}`);
   }
 
-  /** Cuts the link between two hosts, both ways or from `a` to `b` alone; all traffic or one kind. */
+  /** Cuts the link between two hosts, both ways or only from `a` to `b`, for all traffic or one kind. */
   cut(a: string, b: string, direction: CutDirection = 'both', mode: CutMode = 'all'): void {
     this.#guard();
     const [from, to] = twoHosts(a, b);
@@ -113,8 +113,8 @@ export class MemoryNetwork {
   }
 
   /**
-   * Holds back whatever is sent between two hosts, both ways or from `a` to `b` alone, for so many
-   * milliseconds; then it arrives in its order, as after a route that stalled.
+   * Holds back traffic between two hosts for `durationMs`, both ways or only from `a` to `b`. It then
+   * arrives in order, as after a stalled route.
    */
   clog(a: string, b: string, durationMs: number, direction: CutDirection = 'both'): void {
     this.#guard();
@@ -129,10 +129,9 @@ export class MemoryNetwork {
   }
 
   /**
-   * Splits the hosts: each reaches those of its own group only. Replaces an earlier partition of that
-   * traffic.
+   * Restricts hosts to their own group. Replaces any earlier partition of the same kind of traffic.
    *
-   * @param groups - hosts that no group names form one further group
+   * @param groups - unlisted hosts form one more group
    */
   partition(groups: readonly (readonly string[])[], mode: CutMode = 'all'): void {
     this.#guard();
@@ -148,24 +147,24 @@ export class MemoryNetwork {
     this.#fabric.links.partition(hosts, mode);
   }
 
-  /** Ends partitions, cuts and clogs; settings of links stay. */
+  /** Ends partitions, cuts and clogs. Keeps link settings. */
   heal(): void {
     this.#guard();
     this.#tell('healed');
     this.#fabric.links.heal();
   }
 
-  /** Milliseconds until all has arrived that clogs held back, healed or not. @internal */
+  /** Milliseconds until all traffic delayed by clogs has arrived, even after healing. @internal */
   get heldMs(): number {
     return Math.max(0, this.#fabric.heldUntil - this.#fabric.clock.now());
   }
 
-  /** Hosts that have settings of their own, each with the call that gave them last. @internal */
+  /** Hosts with their own settings, and the method that last set them. @internal */
   get settled(): ReadonlyMap<string, string> {
     return this.#settled;
   }
 
-  /** Asked before every fault and setting; throws when there may be none any more. @internal */
+  /** Runs before every fault or setting, and throws once changes are no longer allowed. @internal */
   set guard(guard: () => void) {
     this.#guard = guard;
   }
@@ -181,7 +180,7 @@ export class MemoryNetwork {
     return links.isCut(from, to, 'packets') || links.isCut(from, to, 'streams');
   }
 
-  /** Hears of every fault and every setting, in words. @internal */
+  /** Called with a description of every fault and setting. @internal */
   set onChange(tell: (text: string) => void) {
     this.#tell = tell;
   }
@@ -196,31 +195,33 @@ export class MemoryNetwork {
     return this.#ports.find(host, port) !== undefined;
   }
 
-  /** Sees every datagram when it is sent, lost ones too; null for nobody. */
+  /** Observes every datagram as it is sent, including lost ones; null to disable. */
   set onPacket(observer: PacketObserver | null) {
     this.#fabric.observe = observer;
   }
 
-  /** Sees both ends of every stream as its acceptor takes it; null for nobody. @internal */
+  /** Observes both addresses of every stream as it is accepted; null to disable. @internal */
   set onStream(observer: ((from: Address, to: Address) => void) | null) {
     this.#fabric.observeStream = observer;
   }
 
-  /** Loses the datagrams for which it returns true, on top of the links' loss; null for none. */
+  /** Drops datagrams for which the filter returns true, in addition to link loss; null to disable. */
   set dropPacket(filter: PacketFilter | null) {
     this.#fabric.drop = filter;
   }
 
-  /** Loses the dials for which it returns true, and refuses those for which it returns `refuse`; null for none. */
+  /** Drops a connection attempt if the filter returns true, or refuses it on `refuse`; null to disable. */
   set dropDial(filter: DialFilter | null) {
     this.#fabric.dropDial = filter;
   }
 
   /**
-   * What passed so far, a copy: packets `sent`, `bytes`, `delivered`, `duplicated`, those that came later by reason:
-   * `reordered` (copies count), `jittered`, `clogged`, and those that did not arrive: `lost`, `cut`, `tooLarge`,
-   * `dropped`, `overflowed`, `unheard`; streams `opened` (both ends count), `refused`, `bytes`, and `clogged`, pieces
-   * that a clog held back.
+   * Returns a copy of the traffic counters.
+   *
+   * - Packets: `sent`, `bytes`, `delivered`, `duplicated`.
+   * - Delayed packets: `reordered` (including duplicates), `jittered`, `clogged`.
+   * - Undelivered packets: `lost`, `cut`, `tooLarge`, `dropped`, `overflowed`, `unheard`.
+   * - Streams: `opened` (counts both ends), `refused`, `bytes`, `clogged` (delayed segments).
    */
   counters(): Record<string, number> {
     return this.#fabric.counters.snapshot();

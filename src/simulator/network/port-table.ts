@@ -1,6 +1,5 @@
 /*
- * Which endpoint is bound where. One port number stands for packets and streams alike, as the
- * transport port has it, so one table serves both.
+ * Tracks bound ports. A transport uses the same port for packets and streams, so one table serves both.
  */
 
 const FIRST_PICKED_PORT = 49_152;
@@ -11,7 +10,7 @@ export class PortTable<Endpoint> {
   readonly #hosts = new Map<string, Map<number, Endpoint>>();
 
   /**
-   * Takes a port.
+   * Binds a port.
    *
    * @param port - 0 for the lowest free one from 49152 up
    * @returns the port taken, or null when it is in use or none is free

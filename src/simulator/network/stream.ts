@@ -18,28 +18,27 @@ import type { Fabric } from './fabric.ts';
  *     data, end ------------------------> onData, onEnd
  *     onData, onEnd <-------------- data, end
  *
- * Invariant: segments arrive in the order in which they were sent, each once; a cut link holds them
- * back, as retransmission would, until it heals or an end gives up. An end closes in order when its
- * `end` has arrived and it has seen the other's; any other way resets the peer one latency later, and
- * what was under way is lost.
+ * Invariant: segments arrive exactly once and in order. A cut link delays them, as retransmission
+ * would, until it heals or one end gives up. An end closes cleanly once both `end` segments have
+ * arrived. Any other close resets the peer one latency later and loses the data in flight.
  */
 
-/** `write` says "hold" from here on. */
+/** `write` returns false once this many bytes are buffered. */
 const HIGH_WATER_BYTES = 64 * 1024;
 /** A read of a socket gives at most this much. */
 const MAX_SEGMENT_BYTES = 64 * 1024;
-/** How often a segment is tried again on a cut link. */
+/** Retry interval for a segment on a cut link. */
 const RETRY_MS = 200;
 
 /** What a stream needs of the transport it belongs to. */
 export interface StreamOwner {
   readonly host: string;
   readonly limits: StreamLimits;
-  /** The stream has closed and its handler knows. */
+  /** Called after the stream has closed and its handler has been notified. */
   forget(stream: MemoryStream): void;
 }
 
-/** Whoever listens where a stream was dialled. */
+/** The listener at a dialled address. */
 export interface StreamAcceptor {
   acceptStream(dialler: MemoryStream): void;
 }
@@ -89,7 +88,7 @@ export class MemoryStream implements StreamConnection {
     this.#handlers = handlers;
   }
 
-  /** Starts to connect to whoever `find` shows when the knock arrives. */
+  /** Starts connecting. `find` looks up the listener when the request arrives. */
   static dial(
     fabric: Fabric,
     owner: StreamOwner,
@@ -178,7 +177,7 @@ export class MemoryStream implements StreamConnection {
     return this.#isDropped;
   }
 
-  /** The end of a host that stopped: its handler hears nothing, its peer is reset. */
+  /** Closes the stream for a crashed process: resets the peer without calling the handler. */
   abandon(): void {
     this.#isSilent = true;
     this.#fail(streamClosed(this.remote, 'destroyed'));
@@ -291,7 +290,7 @@ export class MemoryStream implements StreamConnection {
     this.#watchIdle();
   }
 
-  /** One timer, moved on only when it fires: traffic costs no timers. */
+  /** Uses one timer and re-arms it only when it fires, so traffic creates no timers. */
   #watchIdle(): void {
     if (this.#isKeptOpen) return;
     const dueAt = this.#lastActivityAt + this.#owner.limits.streamIdleMs;
@@ -335,7 +334,7 @@ export class MemoryStream implements StreamConnection {
     });
   }
 
-  /** Asked anew after each handler call, which may have closed the stream. */
+  /** Check this after each handler call, because a handler may close the stream. */
   #isOver(): boolean {
     return this.#phase === 'closed';
   }
@@ -357,5 +356,5 @@ export class MemoryStream implements StreamConnection {
   }
 }
 
-/** Stands in until an accepted stream has its own handler, and where nobody listens any more. */
+/** No-op handlers, used until an accepted stream has its own and after the transport closes. */
 export const DEAF: StreamHandlers = { onData: () => undefined, onClose: () => undefined };

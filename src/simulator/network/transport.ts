@@ -46,11 +46,11 @@ const NO_LIMITS: StreamLimits = {
   dialTimeoutMs: 0,
 };
 
-/** The host that a transport stands for. */
+/** The host that a transport runs on. */
 export interface MemoryTransportOptions {
   /** IP literal; several transports may share it, on different ports. */
   readonly host: string;
-  /** What `interfaceAddresses` answers. Default: the host alone. */
+  /** The result of `interfaceAddresses`. Defaults to the host only. */
   readonly interfaces?: readonly InterfaceAddress[];
 }
 
@@ -116,7 +116,7 @@ export class MemoryTransport implements Transport, StreamAcceptor {
     this.#fabric.carryPacket(this.#bound, to, bytes, this.#deliver);
   }
 
-  /** Hands a packet to whoever listens where it was sent to; one function for all, since each packet takes it along. */
+  /** Delivers a packet to its destination's listener. Shared, to avoid a closure per packet. */
   readonly #deliver: PacketDelivery = (from, to, bytes) => {
     const target = this.#ports.find(to.host, to.port);
     if (target === undefined) this.#fabric.counters.add('packets.unheard');
@@ -140,7 +140,7 @@ export class MemoryTransport implements Transport, StreamAcceptor {
     return stream;
   }
 
-  /** Streams that are not closed, and the port that is held. @internal */
+  /** Counts open streams and bound ports. @internal */
   held(): { readonly streams: number; readonly ports: number } {
     return { streams: this.#streams.size, ports: this.#bound === null ? 0 : 1 };
   }
@@ -163,14 +163,14 @@ export class MemoryTransport implements Transport, StreamAcceptor {
     this.#finishIfGone();
   }
 
-  /** Hears nothing for so many milliseconds; what arrives meanwhile waits, as in a socket's buffer. */
+  /** Stops receiving for `durationMs`. Incoming data waits, as in a socket buffer. */
   pause(durationMs: number): void {
     this.#gate.pause(durationMs);
   }
 
   /**
-   * Ends this transport as the death of its process would: nothing is called back any more, peers
-   * are reset, the port is free, what a pause held back is gone. `close` still answers.
+   * Simulates a process crash: stops callbacks, resets peers, frees the port and discards input
+   * buffered by a pause. `close` still calls back.
    */
   crash(): void {
     if (this.#hasCrashed) return;
@@ -267,7 +267,7 @@ export class MemoryTransport implements Transport, StreamAcceptor {
     this.#answerClosers();
   }
 
-  /** The last that is called: after whatever waits while the process stands still, unless it is dead. */
+  /** Runs the `close` callbacks last, after any input buffered by a pause, unless the process crashed. */
   #answerClosers(): void {
     const answer = (): void => {
       for (const done of this.#closers.splice(0)) done();

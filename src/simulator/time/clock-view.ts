@@ -5,16 +5,16 @@ import type { EventClock } from './event-queue.ts';
 import { QueuedEvent, VIRTUAL_EPOCH_MS } from './event-queue.ts';
 
 /*
- * What one process takes for the time. By default that is virtual time itself; a skewed clock runs faster or
- * slower, a jump moves it on at once, as when a virtual machine was suspended.
+ * One process's clock. It shows virtual time by default, but can run faster or slower, or jump
+ * forward as after a virtual machine was suspended.
  *
- * Invariant: a call is due at a reading of this clock, not of the world's, and when it runs the clock shows that
- * reading or a later one. Whenever the relation between the two changes, every pending call is armed anew.
+ * Invariant: due times refer to this clock, not the world's, and a call never runs before this clock
+ * shows its due time. Every pending call is rescheduled when the rate or offset changes.
  */
 
 /**
- * A call that waits: itself the event in the queue of the world, and in a list with the others of its view. A
- * set of all, and an object for each purpose, were a cost of every timer.
+ * A scheduled call. One object serves as timer, queue event and list node, because a set and separate
+ * objects would slow down every timer.
  */
 class PendingCall extends QueuedEvent implements Timer {
   readonly #view: ClockView;
@@ -37,12 +37,12 @@ class PendingCall extends QueuedEvent implements Timer {
 
   cancel(): void {
     this.#view.cancel(this);
-    // What was cancelled may stay in the queue for long, and should not keep what it would have run.
+    // A cancelled call can stay in the queue for a long time, so release its callback.
     this.run = NOTHING;
   }
 }
 
-/** A call that waits for the end of an instant; whoever stops the view does not look for it. */
+/** A call deferred to the end of the current instant. `stop` does not dequeue it. */
 class DeferredCall extends QueuedEvent implements Timer {
   readonly #view: ClockView;
   readonly #clock: EventClock;
@@ -65,7 +65,7 @@ class DeferredCall extends QueuedEvent implements Timer {
   }
 }
 
-/** The end of a stall, before all that waited for it. */
+/** Marks the end of a stall. Fires before the calls that the stall delayed. */
 class StallEnd extends QueuedEvent {
   readonly #view: ClockView;
   readonly beganAt: number;
@@ -101,7 +101,7 @@ class PendingCalls {
     this.#size += 1;
   }
 
-  /** Harmless for one that is not there any more. */
+  /** Does nothing if the call was already removed. */
   remove(call: PendingCall): void {
     const { previous, next } = call;
     if (previous === null && next === null && this.#first !== call) return;
@@ -123,21 +123,21 @@ class PendingCalls {
   }
 }
 
-/** One process's share of a virtual clock. */
+/** One process's view of a virtual clock. */
 export class ClockView implements Clock {
   readonly #clock: EventClock;
   readonly #pending = new PendingCalls();
   #isStopped = false;
-  /** Neither stopped nor paused: what every timer looks at. */
+  /** Neither stopped nor paused. The fast path for every timer. */
   #runsFreely = true;
   #pausedUntil = -Infinity;
   /** This clock showed `shown` when the world's showed `at`, and has run at `rate` since. */
   #skew: { readonly at: number; readonly shown: number; readonly rate: number } | null = null;
 
-  /** What it has shown already: rounding must not show a call less than it was due at, which waits for ever then. */
+  /** Lower bound for `now`. If rounding showed a call less than its due time, it could wait forever. */
   #shownAtLeast = -Infinity;
 
-  /** Only of a view that tells of stalls. */
+  /** Defined only if the view reports stalls. */
   readonly onStall?: NonNullable<Clock['onStall']>;
   readonly #stallHearers: ((beganAt: number, endedAt: number) => void)[] = [];
   #stallEnd: StallEnd | null = null;
@@ -150,7 +150,7 @@ export class ClockView implements Clock {
     };
   }
 
-  /** Calls that are still to run. */
+  /** Number of pending calls. */
   get pendingCount(): number {
     return this.#pending.size;
   }
@@ -162,7 +162,7 @@ export class ClockView implements Clock {
     return Math.max(this.#shownAtLeast, skew.shown + (now - skew.at) * skew.rate);
   }
 
-  /** The date moves with this clock: one that runs fast or jumps is wrong about it, too. */
+  /** The wall time follows this clock, including its drift and jumps. */
   wallTime(): number {
     return VIRTUAL_EPOCH_MS + this.now();
   }
@@ -182,8 +182,8 @@ export class ClockView implements Clock {
   }
 
   /**
-   * Nothing scheduled through this view runs for so many milliseconds of the world's time; what falls due
-   * meanwhile runs at the end, late, as after a blocked event loop.
+   * Suspends this view's calls for `durationMs` of world time. Calls that fall due run afterwards, as
+   * after a blocked event loop.
    */
   pause(durationMs: number): void {
     this.#pausedUntil = Math.max(this.#pausedUntil, this.#clock.now() + durationMs);
@@ -200,19 +200,19 @@ export class ClockView implements Clock {
   }
 
   /**
-   * From now on this clock runs so many times as fast as the world's.
+   * Sets this clock's speed relative to the world's.
    *
-   * @param rate - from a millionth to a million; 1 is right
+   * @param rate - from a millionth to a million; 1 means no drift
    */
   setRate(rate: number): void {
     checkClockRate(rate);
     this.#shift(this.now(), rate);
   }
 
-  /** Moves this clock on at once; what falls due by it runs next. @param ms - 0 or more: clocks never go back */
+  /** Moves this clock forward. Calls that become due run next. @param ms - 0 or more */
   jump(ms: number): void {
     if (!(ms >= 0 && Number.isFinite(ms))) {
-      throw new GossipError('ERR_ARGUMENT_INVALID', `a clock jumps on by 0 ms or more, got ${ms}`);
+      throw new GossipError('ERR_ARGUMENT_INVALID', `a clock jump must be 0 ms or more, got ${ms}`);
     }
     this.#stall();
     this.#shift(this.now() + ms, this.#rate);
@@ -224,14 +224,14 @@ export class ClockView implements Clock {
 
   #shift(shown: number, rate: number): void {
     this.#skew = { at: this.#clock.now(), shown, rate };
-    // What a jump makes due at one moment runs in the order in which it was due.
+    // Calls that a jump makes due together keep their original order.
     for (const pending of [...this.#pending].sort((a, b) => a.dueAt - b.dueAt)) {
       this.#clock.dequeue(pending);
       this.#clock.enqueue((pending.dueAt - shown) / rate, 0, pending);
     }
   }
 
-  /** Tells of a stall at its end; of one that goes on when the next begins, at the end of both. */
+  /** Reports a stall when it ends. Overlapping stalls are reported as one. */
   #stall(): void {
     if (this.#stallHearers.length === 0) return;
     this.#stallEnd ??= new StallEnd(this, this.now());
@@ -240,7 +240,7 @@ export class ClockView implements Clock {
     this.#clock.enqueue(leftMs, 0, this.#stallEnd);
   }
 
-  /** Whether this process may run now; if it only stands still, the event waits for its end. */
+  /** Whether the process may run now. If it is paused, requeues the event for the end of the pause. */
   #mayRun(event: QueuedEvent): boolean {
     if (this.#isStopped) return false;
     const pausedMs = this.#pausedUntil - this.#clock.now();
@@ -252,7 +252,7 @@ export class ClockView implements Clock {
     return true;
   }
 
-  /** A call's time has come. @internal */
+  /** Runs a call that is due. @internal */
   fire(pending: PendingCall): void {
     if (!this.#runsFreely && !this.#mayRun(pending)) return;
     this.#pending.remove(pending);
@@ -260,19 +260,19 @@ export class ClockView implements Clock {
     pending.run();
   }
 
-  /** The end of an instant has come. @internal */
+  /** Runs a call deferred to the end of the instant. @internal */
   fireDeferred(call: DeferredCall): void {
     if (this.#runsFreely || this.#mayRun(call)) call.run();
   }
 
-  /** A stall is over, unless another one is not. @internal */
+  /** Reports the end of a stall, unless the process is still paused. @internal */
   fireStallEnd(end: StallEnd): void {
     if (!this.#runsFreely && !this.#mayRun(end)) return;
     this.#stallEnd = null;
     for (const hear of this.#stallHearers) hear(end.beganAt, this.now());
   }
 
-  /** A call shall not run. @internal */
+  /** Cancels a pending call. @internal */
   cancel(pending: PendingCall): void {
     this.#pending.remove(pending);
     this.#clock.dequeue(pending);

@@ -7,12 +7,11 @@ import type { EventClock, EventPhase } from './event-queue.ts';
 /*
  * Virtual time: it stands still while code runs and jumps from one pending call to the next.
  *
- * Invariant: calls run in the order of their time, those of one time in the order in which they were
- * scheduled, and `afterPendingInput` after all others of its time, also after those that were added
- * while that time was being worked off. So a run is a function of what was scheduled.
+ * Invariant: calls run in time order, with ties in scheduling order. `afterPendingInput` calls run
+ * after all others of the same instant, including those added during it. Runs are thus deterministic.
  */
 
-/** More calls than this without time moving on is a loop that would never end. */
+/** More calls than this in one instant are treated as an infinite loop. */
 const MAX_CALLS_PER_INSTANT = 5_000_000;
 
 /** A call that was scheduled on the clock itself. */
@@ -55,7 +54,7 @@ export class VirtualClock implements Clock, EventClock {
     return VIRTUAL_EPOCH_MS + this.#now;
   }
 
-  /** Calls that are still to run. */
+  /** Number of pending calls. */
   get pendingCount(): number {
     return this.#queue.size;
   }
@@ -72,7 +71,7 @@ export class VirtualClock implements Clock, EventClock {
     return call;
   }
 
-  /** What `schedule` and `afterPendingInput` do, for a call that is an event itself. @internal */
+  /** Schedules an existing event object. @internal */
   enqueue(delayMs: number, phase: EventPhase, event: QueuedEvent): void {
     if (!Number.isFinite(delayMs)) {
       throw new GossipError('ERR_ARGUMENT_INVALID', `a delay must be finite, got ${delayMs}`);
@@ -80,17 +79,17 @@ export class VirtualClock implements Clock, EventClock {
     this.#queue.add(this.#now + Math.max(0, delayMs), phase, event);
   }
 
-  /** Forgets such an event; harmless when it does not wait. @internal */
+  /** Removes an event if it is queued. @internal */
   dequeue(event: QueuedEvent): void {
     this.#queue.cancel(event);
   }
 
   /**
-   * A clock for one node: the same time, but all that was scheduled through it can be stopped at
-   * once, as when the node's process dies.
+   * Returns a clock for one node. It shows the same time, but all its calls can be stopped together, as
+   * when the process dies.
    *
-   * @param options - `tellsStalls`: the node hears of its pauses and jumps from the clock, and need not notice
-   * them by late timers as a real one must
+   * @param options - `tellsStalls`: report pauses and jumps to the node, which otherwise has to detect
+   * them from late timers
    */
   view(options: { readonly tellsStalls?: boolean } = {}): ClockView {
     return new ClockView(this, options.tellsStalls ?? false);
@@ -109,7 +108,7 @@ export class VirtualClock implements Clock, EventClock {
     return true;
   }
 
-  /** Runs everything due in the next `durationMs`, then stands at the end of it. */
+  /** Advances time by `durationMs`, running every call that falls due. */
   runFor(durationMs: number): void {
     this.runUntil(() => false, durationMs);
   }
@@ -117,8 +116,8 @@ export class VirtualClock implements Clock, EventClock {
   /**
    * Runs until the condition holds, at most for `maxMs` of virtual time.
    *
-   * @param condition - asked before the first and after every call
-   * @returns whether it holds; if not, time stands at the end of `maxMs`
+   * @param condition - evaluated before the first call and after each one
+   * @returns whether it holds; if not, time has advanced by `maxMs`
    */
   runUntil(condition: () => boolean, maxMs: number): boolean {
     const end = this.#now + maxMs;
@@ -163,7 +162,7 @@ export class VirtualClock implements Clock, EventClock {
   }
 }
 
-/** The same error, with `virtualTimeMs` on it; what is no error becomes the cause of one. */
+/** Adds `virtualTimeMs` to an error. Wraps a thrown value that is not an Error. */
 function withVirtualTime(thrown: unknown, virtualTimeMs: number): Error {
   const error =
     thrown instanceof Error && Object.isExtensible(thrown)

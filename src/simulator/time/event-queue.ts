@@ -1,44 +1,42 @@
 /*
  * Pending events of virtual time, in an array heap.
  *
- * Order is time, then phase, then insertion: a total order, so that a run depends on nothing but what
- * was scheduled. A cancelled event stays in the heap under a rank that is its own no more, and is skipped when
- * it comes up; when such husks outnumber the live ones the heap is built anew, so that many long timers
- * that are armed and cancelled (every probe does it) do not pile up.
+ * Events are totally ordered by time, phase and insertion, which makes runs deterministic. A cancelled
+ * event stays in the heap with a stale rank and is skipped at the top. The heap is rebuilt when stale
+ * entries outnumber live ones, so the long timers that every probe cancels do not pile up.
  *
- * A ring of a thousand nodes has tens of thousands of events pending, and looking into each event on the way
- * through the heap was a cache miss. So what they are ordered by stands in arrays of numbers, four children in a
- * row: half the levels, and no object is touched but the one that runs.
+ * A thousand nodes have tens of thousands of pending events, and reading each object during a sift
+ * would miss the cache. So the sort keys live in typed arrays, and the heap is 4-ary to halve its depth.
  */
 
-/** `event`: timers and deliveries. `afterInput`: what waits for all of those of its time. */
+/** 0 for timers and deliveries; 1 for events that run after those of the same instant. */
 export type EventPhase = 0 | 1;
 
-/** Something that can wait in an {@link EventQueue}, once at a time. */
+/** An event for an {@link EventQueue}. It can be queued only once at a time. */
 export abstract class QueuedEvent {
-  /** Where it stands in the order while it waits; for the queue alone. */
+  /** Its tie-break key while queued. Private to the queue. */
   rank: number = NOT_QUEUED;
 
-  /** Its time has come. */
+  /** Called when the event is due. */
   abstract fire(): void;
 }
 
-/** The date when virtual time stands at 0: the first of January 2026. */
+/** The date at virtual time 0: 1 January 2026. */
 export const VIRTUAL_EPOCH_MS = 1_767_225_600_000;
 
 /** The clock that events wait on. */
 export interface EventClock {
   now(): number;
-  /** Lets an event wait that does not yet. @param delayMs - below 0 counts as 0 @internal */
+  /** Schedules an event that is not already queued. @param delayMs - below 0 counts as 0 @internal */
   enqueue(delayMs: number, phase: EventPhase, event: QueuedEvent): void;
-  /** Forgets an event; harmless when it does not wait. @internal */
+  /** Removes an event if it is queued. @internal */
   dequeue(event: QueuedEvent): void;
 }
 
 const NOT_QUEUED = -1;
 const LEAST_COMPACTED = 1024;
 const CHILDREN = 4;
-/** What the phase weighs in a rank: more events than this are never queued. */
+/** Weight of the phase in a rank, larger than any insertion count. */
 const PHASE_RANK = 2 ** 52;
 
 /** Priority queue of events. */
@@ -55,7 +53,7 @@ export class EventQueue {
     return this.#liveCount;
   }
 
-  /** Lets an event wait that does not yet. */
+  /** Adds an event that is not already queued. */
   add(time: number, phase: EventPhase, event: QueuedEvent): void {
     const rank = phase * PHASE_RANK + this.#nextOrder;
     this.#nextOrder += 1;
@@ -66,7 +64,7 @@ export class EventQueue {
     this.#siftUp(this.#events.length - 1, time, rank, event);
   }
 
-  /** It will not be taken; harmless when it was, or never waited. */
+  /** Cancels an event if it is queued. */
   cancel(event: QueuedEvent): void {
     if (event.rank === NOT_QUEUED) return;
     event.rank = NOT_QUEUED;

@@ -1,12 +1,11 @@
 import type { Clock, StreamHandlers } from '../../runtime/index.ts';
 
 /**
- * Holds back what a frozen process would hear, and hands it over in order when it wakes.
+ * Buffers the input of a paused process and delivers it in order on resume.
  *
- * As with a real process, the kernel goes on accepting: connections stand, bytes wait, and of
- * datagrams as many wait as a socket buffer holds; more are lost. When the process wakes its due timers run
- * before what waited, which is Node's order after a blocked event loop. A process that is killed meanwhile never
- * wakes: its kernel drops what waits.
+ * As with a real process, the kernel keeps accepting connections and buffering bytes, and drops
+ * datagrams once the socket buffer is full. On resume, due timers run before buffered input, as in
+ * Node after a blocked event loop. Killing the process discards the buffer.
  */
 export class PauseGate {
   readonly #clock: Clock;
@@ -20,7 +19,7 @@ export class PauseGate {
     this.#clock = clock;
   }
 
-  /** Nothing passes for so many milliseconds; a longer pause under way stays. */
+  /** Blocks input for `durationMs`. Never shortens a pause in progress. */
   pause(durationMs: number): void {
     const until = this.#clock.now() + durationMs;
     if (until <= this.#pausedUntil) return;
@@ -31,7 +30,7 @@ export class PauseGate {
     });
   }
 
-  /** Nothing passes ever again, nor what waits. */
+  /** Blocks input permanently and discards the buffer. */
   end(): void {
     this.#hasEnded = true;
     this.#waiting.length = 0;
@@ -44,7 +43,7 @@ export class PauseGate {
     else this.#waiting.push(call);
   }
 
-  /** The same for a datagram. @returns false when it is lost: the buffer is full, or nobody will read it */
+  /** Like `run`, for a datagram. @returns false if dropped because the buffer is full or the process ended */
   runPacket(call: () => void): boolean {
     if (this.#hasEnded) return false;
     if (this.isOpen) {
@@ -58,10 +57,10 @@ export class PauseGate {
   }
 
   /**
-   * Handlers of a stream that hear everything through this gate.
+   * Wraps a stream's handlers so that all events pass through this gate.
    *
-   * @param handlers - asked for them once, when they may hear
-   * @param isDropped - whether its owner has dropped the stream, and wants of all that waits the end alone
+   * @param handlers - called once, as soon as the gate is open
+   * @param isDropped - whether the owner destroyed the stream, in which case only `onClose` is delivered
    */
   wrap(handlers: () => StreamHandlers, isDropped: () => boolean): StreamHandlers {
     let real: StreamHandlers | null = null;
@@ -82,7 +81,7 @@ export class PauseGate {
     };
   }
 
-  /** Whether whatever comes passes at once. */
+  /** Whether input is delivered immediately. */
   get isOpen(): boolean {
     if (this.#hasEnded) return false;
     return this.#clock.now() >= this.#pausedUntil && !this.#isWaking && this.#waiting.length === 0;
@@ -93,11 +92,11 @@ export class PauseGate {
     if (this.#clock.now() < this.#pausedUntil) return;
     this.#waitingPackets = 0;
     for (const call of this.#waiting.splice(0)) {
-      // Asked anew after each: what one hears may end the process.
+      // Any of these calls may end the process.
       if (!this.#hasEnded) call();
     }
   }
 }
 
-/** About what a UDP socket of default size holds of full packets. */
+/** Roughly the number of full packets that a default UDP socket buffer holds. */
 const MAX_WAITING_PACKETS = 256;

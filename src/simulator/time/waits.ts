@@ -4,8 +4,8 @@ import { checkAnswer } from '../arguments.ts';
 import { failedAt } from '../failure.ts';
 
 /*
- * Who waits for a condition. Each is asked when the wait begins and whenever time is about to move on, so that whoever's
- * condition holds goes on in the instant in which it came true.
+ * Pending waits for conditions. A condition is evaluated at the start and whenever time is about to
+ * advance, so its waiter resumes in the instant it becomes true.
  */
 
 interface Waiting {
@@ -20,10 +20,10 @@ interface Waiting {
   readonly reject: (error: unknown) => void;
 }
 
-/** How a wait is made. */
+/** Options of a wait. */
 export interface WaitParts {
   readonly withinMs: number;
-  /** What is waited for. */
+  /** Describes the condition in error messages. */
   readonly what: string;
   /** Frames of the call. */
   readonly site: () => string;
@@ -43,14 +43,14 @@ export class Waits {
   /**
    * Waits until the condition holds.
    *
-   * @throws TimeoutError with `ERR_TIMEOUT`; StateError with `ERR_ARGUMENT_INVALID` for an answer that is none; whatever
-   * the condition throws
+   * @throws TimeoutError with `ERR_TIMEOUT`; StateError with `ERR_ARGUMENT_INVALID` for a non-boolean
+   * result; any error from the condition
    */
   async until(condition: () => boolean, parts: WaitParts): Promise<void> {
     const { withinMs } = parts;
     return new Promise((resolve, reject) => {
       const until = this.#clock.now() + withinMs;
-      // So that time moves no further than to the end of the wait.
+      // Keep time from jumping past the deadline.
       const alarm = this.#clock.schedule(withinMs, () => undefined);
       const waiting = { ...parts, condition, until, alarm, resolve, reject };
       this.#waiting.add(waiting);
@@ -58,12 +58,12 @@ export class Waits {
     });
   }
 
-  /** What is waited for and must not be when the scenario ends. */
+  /** Describes the waits that must finish before the scenario ends. */
   get pending(): readonly string[] {
     return [...this.#waiting].filter((each) => !each.mayOutlast).map(({ what }) => what);
   }
 
-  /** Asks all. @returns whether a wait has ended */
+  /** Evaluates all conditions. @returns whether a wait has ended */
   look(): boolean {
     const before = this.#waiting.size;
     for (const waiting of this.#waiting) this.#look(waiting);

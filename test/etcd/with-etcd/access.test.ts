@@ -16,7 +16,7 @@ import type { CertificateFiles } from '../../support/certificates.ts';
 import { EtcdServer } from '../../support/etcd-server.ts';
 
 /*
- * Who is let in, and what is said to those who are not.
+ * Tests authentication and its error messages.
  */
 
 function store(t: TestContext, url: string, options: EtcdOptions = {}): Etcd {
@@ -39,7 +39,7 @@ function notYet(error: unknown): null {
   return null;
 }
 
-test('with client certificates only those get in that have one of the right authority', async (t) => {
+test('only client certificates from the right authority are accepted', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'networkdb-tls-'));
   t.after(() => rmSync(folder, { recursive: true }));
   const [ours, other] = [new Authority(folder, 'ours'), new Authority(folder, 'other')];
@@ -82,7 +82,7 @@ async function requirePassword(url: string, password: string): Promise<void> {
   channel.close();
 }
 
-test('with passwords a wrong one and none are refused, and a token that the server has forgotten is renewed', async (t) => {
+test('a wrong or missing password is refused, and a lost token is renewed', async (t) => {
   const server = await EtcdServer.start(t);
   const early = store(t, server.url, { user: 'root', password: 'right' });
   assert.equal((await early.nodes()).length, 0, 'no password is needed yet');

@@ -9,10 +9,10 @@ import { recordingTerminal } from '../../support/command.ts';
 import { EtcdServer } from '../../support/etcd-server.ts';
 
 /*
- * `networkdb nodes` beside a real etcd.
+ * Tests `networkdb nodes` against a real etcd.
  */
 
-test('nodes lists who has registered, also those that are down', async (t) => {
+test('nodes lists registered nodes, including those that are down', async (t) => {
   const server = await EtcdServer.start(t);
   const store = etcd(server.url, { prefix: 'shop/' });
   t.after(() => {
@@ -33,7 +33,7 @@ test('nodes lists who has registered, also those that are down', async (t) => {
   assert.deepEqual([nodes[0]?.name, nodes[0]?.status], ['n1', 'down']);
 });
 
-test('without an etcd nodes says what to type, and a wrong URL is named', async () => {
+test('nodes prints a usage hint for a missing or invalid etcd URL', async () => {
   const cases: readonly [args: string[], exitCode: number, told: RegExp][] = [
     [['nodes'], 2, /name an etcd/],
     [['nodes', 'ftp://x'], 2, /http:\/\/host:port/],

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 
-test('the example ends well: five processes know only an etcd, and outlive an outage of it', async () => {
+test('in the example, five processes find each other through etcd and survive its outage', async () => {
   const script = '.test-dist/examples/etcd-discovery/main.js';
   const { stdout } = await promisify(execFile)(process.execPath, [script], { timeout: 120_000 });
   assert.match(stdout, /5 processes run and know each other/);

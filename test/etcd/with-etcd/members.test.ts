@@ -13,7 +13,7 @@ import { nodeClock } from '../../../src/runtime/node/index.ts';
 import { EtcdServer } from '../../support/etcd-server.ts';
 
 /*
- * An etcd of three members that lose one, and then their majority; and several compactors at one etcd.
+ * Tests a three-member etcd that loses a member and then quorum, and concurrent compactors.
  */
 
 async function codeOf(asked: Promise<unknown>): Promise<string | null> {
@@ -23,7 +23,7 @@ async function codeOf(asked: Promise<unknown>): Promise<string | null> {
   );
 }
 
-test('with one of three members killed or frozen everything goes on; without a majority only stale reads do', async (t) => {
+test('calls survive the loss of one of three members; without quorum only stale reads work', async (t) => {
   const servers = await EtcdServer.startCluster(t, 3);
   const [a, b, c] = servers as [EtcdServer, EtcdServer, EtcdServer];
   const store = etcd(servers.map(({ url }) => url));
@@ -67,7 +67,7 @@ test('with one of three members killed or frozen everything goes on; without a m
   while (!(await isUp().catch(() => false))) await wait(10);
 });
 
-test('of two compactors at one etcd one compacts per interval, also after one was killed', async (t) => {
+test('two compactors compact once per interval, even after one is killed', async (t) => {
   const server = await EtcdServer.start(t);
   const everyMs = 300;
   const since = performance.now();
@@ -97,7 +97,7 @@ test('of two compactors at one etcd one compacts per interval, also after one wa
   while (rounds.count < before + 6) await work();
   assert.ok(isOnePerInterval());
 
-  // What is older than the last rounds is gone.
+  // History older than the last rounds is gone.
   const old = client.watch({ create: { key, startRevision: 2n } }, AbortSignal.timeout(10_000));
   for await (const answer of old) {
     if (!answer.canceled) continue;

@@ -13,8 +13,8 @@ import { runReal } from '../../support/drivers.ts';
 import { EtcdServer } from '../../support/etcd-server.ts';
 
 /*
- * One real etcd that is killed, frozen, emptied and compacted. What takes how long is held in virtual time by
- * test/etcd/cluster.test.ts; here it only has to happen.
+ * Kills, freezes, wipes and compacts a real etcd. These tests check outcomes only;
+ * test/etcd/cluster.test.ts checks the timing in virtual time.
  */
 
 function storeAt(t: TestContext, url: string | readonly string[]): Etcd {
@@ -39,7 +39,7 @@ async function put(server: EtcdServer, key: string, value: string): Promise<bigi
   return header?.revision ?? 0n;
 }
 
-test('nodes find each other through etcd, go on without it, and are registered when it is back with an empty disk', async (t) => {
+test('nodes find each other through etcd, survive its outage, and register again after a wipe', async (t) => {
   const server = await EtcdServer.start(t);
   const store = storeAt(t, server.url);
   const nodes = await Promise.all(['a', 'b', 'c'].map((name) => join(t, store, name)));
@@ -77,7 +77,7 @@ async function untilStatus(store: Etcd, expected: string): Promise<void> {
   }
 }
 
-test('a prefix is followed over a restart, a freeze and a compaction', async (t) => {
+test('follow survives an etcd restart and a freeze', async (t) => {
   const server = await EtcdServer.start(t);
   const store = storeAt(t, server.url);
   const seen: string[] = [];
@@ -107,14 +107,14 @@ test('a prefix is followed over a restart, a freeze and a compaction', async (t)
   await assert.rejects(store.nodes(), { code: 'ERR_CLOSED' });
 });
 
-test('a watch that begins in compacted history is cancelled, and the prefix is listed anew', async (t) => {
+test('a watch that starts in compacted history is cancelled, and the prefix is listed again', async (t) => {
   const server = await EtcdServer.start(t);
   const client = new EtcdClient(nodeClock(), { endpoints: [server.url] });
   t.after(() => client.close());
   await put(server, 'shop/a', '1');
   const cancelled: bigint[] = [];
   let isFirst = true;
-  // Between the listing and the watch somebody writes, and compacts what the watch wants to begin with.
+  // Between the listing and the watch, write and compact past the watch's start revision.
   const rpc = {
     call: client.call.bind(client),
     close: () => undefined,
@@ -142,7 +142,7 @@ test('a watch that begins in compacted history is cancelled, and the prefix is l
   assert.equal(cancelled.length, 1);
 });
 
-test('of two candidates one leads, and the other after it, with a larger fencing token', async (t) => {
+test('two candidates lead in turn, with increasing fencing tokens', async (t) => {
   const server = await EtcdServer.start(t);
   const terms: { name: string; term: Term }[] = [];
   const stops = new Map<string, AbortController>();
@@ -163,7 +163,7 @@ test('of two candidates one leads, and the other after it, with a larger fencing
   assert.notEqual(second?.name, first?.name);
   assert.ok((second?.term.revision ?? 0n) > (first?.term.revision ?? 0n));
 
-  // A leader that etcd does not hear any more stops by itself.
+  // A leader that cannot reach etcd steps down.
   server.freeze();
   await runReal(() => second?.term.signal.aborted === true);
   server.thaw();

@@ -17,46 +17,46 @@ import {
   together,
 } from './history.ts';
 
-/* Who may be given up with all that it published, and who may not. */
+/* When an owner and its entries may be dropped. */
 
 const make = (): TablesChecker => new TablesChecker();
 const one = { time: 1 } as const;
 const written = [...together('a', 'b'), entry('b', 'b', one), entry('a', 'b', one)];
 const dropped = ownerIs('a', 'b', 'gone');
-const expected = /what an owner published that has not left is not given up/;
+const expected = /entries are not dropped unless their owner has left/;
 const DAY_MS = 86_400_000;
 
-/** A process says good-bye to the cluster. */
+/** A process announces that it is leaving the cluster. */
 function saysGoodBye(node: string, time: number): Event {
   return { kind: 'farewell', life: node, node, time };
 }
 
-test('an owner that is there is given up by nobody, neither seen nor hidden, nor by itself', () => {
+test('no node may drop the visible or hidden entries of an owner that has not left', () => {
   assertRefused(make, expected, written, dropped);
   const failed = [sees('a', 'b', 'failed'), ownerIs('a', 'b', 'hidden')];
   assertRefused(make, expected, written, failed, dropped);
   assertRefused(make, expected, written, ownerIs('b', 'b', 'gone'));
 });
 
-test('what a drop took away does not come back', () => {
+test('dropped entries must not come back', () => {
   const dead = { time: 2, isDeleted: true } as const;
   const deleted = [...written, entry('b', 'b', dead), entry('a', 'b', dead)];
   assertRefused(make, expected, deleted, dropped);
-  // Nor after a leave, as long as nobody knows of a return.
+  // The same holds after a leave, until a rejoin is known.
   const left = [tellsOf('b', 'left', 2), hasOn('a', 'b', 'left', 2), dropped];
   assertRefused(make, /an owner that is not on the network/, deleted, left, entry('a', 'b', one));
 });
 
-test('who leaves a network is given up there, once that is known', () => {
+test('an owner may be dropped from a network once its leave is known', () => {
   const left = tellsOf('b', 'left', 2);
   assertRefused(make, expected, written, left, dropped);
   feed(make(), written, left, hasOn('a', 'b', 'left', 2), dropped);
-  // It is back long since: the leave is heard late.
+  // The leave arrives late, after the owner has rejoined.
   feed(make(), written, left, tellsOf('b', 'joined', 3), hasOn('a', 'b', 'left', 2), dropped);
 });
 
-test('a leave that nobody told, or that is told anew, is found', () => {
-  const untold = /b has not told that it has left prod at time/;
+test('an unannounced or replayed leave is detected', () => {
+  const untold = /b has not announced that it has left prod at time/;
   assertRefused(make, untold, written, hasOn('a', 'b', 'left', 2));
   const left = tellsOf('b', 'left', 2);
   assertRefused(make, untold, written, left, hasOn('a', 'b', 'left', 3));
@@ -65,10 +65,17 @@ test('a leave that nobody told, or that is told anew, is found', () => {
     hasOn('a', 'b', 'left', 2),
     hasOn('a', 'b', 'joined', 3),
   ];
-  assertRefused(make, /is never older/, written, left, back, hasOn('a', 'b', 'left', 2));
+  assertRefused(
+    make,
+    /attachment times only rise/,
+    written,
+    left,
+    back,
+    hasOn('a', 'b', 'left', 2),
+  );
 });
 
-test('who leaves a network gives up all that others published there, and what it has itself', () => {
+test('a node that leaves a network may drop all its entries there, local and remote', () => {
   const alone = tellsOf('a', 'left', 2);
   feed(make(), written, entry('a', 'a', { time: 2, key: 'own' }), [
     alone,
@@ -78,8 +85,8 @@ test('who leaves a network gives up all that others published there, and what it
   assertRefused(make, expected, written, alone, tellsOf('a', 'joined', 3), dropped);
 });
 
-test('a node that is there is not taken off a network', () => {
-  const refused = /is not taken off a network/;
+test('a present node must not be removed from a network', () => {
+  const refused = /is never removed from a network/;
   assertRefused(make, refused, written, hasOn('a', 'b', 'forgotten', 0));
   const failed = sees('a', 'b', 'failed', { ownMs: 1_000 });
   assertRefused(make, refused, written, failed, hasOn('a', 'b', 'forgotten', 0));
@@ -91,8 +98,8 @@ test('a node that is there is not taken off a network', () => {
   feed(make(), written, left);
 });
 
-test('a good-bye takes along what was published, each once at each observer', () => {
-  const refused = /b has said no good-bye that is news/;
+test('a cluster leave allows dropping entries once per observer', () => {
+  const refused = /b has neither announced a new leave/;
   const gone = sees('a', 'b', 'left', { time: 5 });
   assertRefused(make, refused, written, gone);
   assertRefused(make, refused, written, saysGoodBye('b', 4), gone);
@@ -101,14 +108,14 @@ test('a good-bye takes along what was published, each once at each observer', ()
   assertRefused(make, refused, once, sees('a', 'b', 'active', { time: 5 }), gone);
 });
 
-test('a good-bye that the membership knows takes along what was published', () => {
+test('a leave known to the membership layer allows dropping entries', () => {
   const left = [own('b', 2, 'left'), holds('a', 'b', 'left', 2), sees('a', 'b', 'left')];
   feed(make(), written, left, dropped);
   const failed = [holds('a', 'b', 'dead', 1), sees('a', 'b', 'left')];
-  assertRefused(make, /no good-bye/, written, failed);
+  assertRefused(make, /neither announced a new leave/, written, failed);
 });
 
-test('who has failed and has another name at its address is given up, if that one ever ran there', () => {
+test('a failed node may be dropped if another name really runs at its address', () => {
   const address = '10.0.0.2:7946';
   const refused = /nor failed and lost its address/;
   const [dead, gone] = [holds('a', 'b', 'dead', 1), sees('a', 'b', 'left')];
@@ -120,17 +127,17 @@ test('who has failed and has another name at its address is given up, if that on
   assertRefused(make, refused, start('c', address), written, alive, there, gone);
 });
 
-test('what a process published that has failed is given up once another one has its name', () => {
+test("a failed process's entries may be dropped once another process has its name", () => {
   const failed = [sees('a', 'b', 'failed'), ownerIs('a', 'b', 'hidden')];
   assertRefused(make, expected, written, failed, dropped);
   feed(make(), written, failed, start('b', '10.0.0.9:7946'), dropped);
   assertRefused(make, expected, written, start('b', '10.0.0.9:7946'), dropped);
 });
 
-test('who is gone is remembered for a day by the clock of the observer, and its entries as long as they may be', () => {
+test("a failed node must be remembered for a day on the observer's clock", () => {
   const failed = sees('a', 'b', 'failed', { ownMs: 1_000 });
   const hidden = [...written, failed, ownerIs('a', 'b', 'hidden', 1_000)];
-  const dayOn = 1_000 + DAY_MS - 10_000; // two ticks may be short
+  const dayOn = 1_000 + DAY_MS - 10_000; // two ticks of slack
   const forgotten = sees('a', 'b', 'forgotten', { ownMs: dayOn });
   feed(make(), hidden, ownerIs('a', 'b', 'gone', dayOn), forgotten);
   assertRefused(make, expected, hidden, ownerIs('a', 'b', 'gone', dayOn - 1));
@@ -140,7 +147,7 @@ test('who is gone is remembered for a day by the clock of the observer, and its 
   assertRefused(make, expected, hidden, back, ownerIs('a', 'b', 'gone', dayOn));
 });
 
-test('what came while its owner was hidden is kept for as long as its teller said', () => {
+test('an entry received while its owner is hidden expires when its sender says', () => {
   const failed = [sees('a', 'b', 'failed'), ownerIs('a', 'b', 'hidden', 1_000)];
   const two = { time: 2, isHidden: true } as const;
   const late = [entry('b', 'b', { time: 2 }), entry('a', 'b', two)];
@@ -150,7 +157,7 @@ test('what came while its owner was hidden is kept for as long as its teller sai
   assertRefused(make, /kept for 60000 ms/, written, failed, late, again, soon);
 });
 
-test('of those whom nobody watches nothing of this is asked', () => {
+test('unwatched nodes are exempt from these rules', () => {
   const there = [...together('a', 'b'), entry('a', 'guest', one)];
   feed(make(), there, sees('a', 'guest', 'left'), ownerIs('a', 'guest', 'gone'));
   const checker = make();

@@ -9,14 +9,14 @@ import { Growth } from '../../../src/simulator/checkers/growth.ts';
 import { SizesChecker } from '../../../src/simulator/checkers/sizes.ts';
 import { hasOn } from './history.ts';
 
-/* Sizes that are held against their caps in the moment in which they grow. */
+/* Sizes that are checked against their caps as they grow. */
 
 const limits = { maxEntries: 2, maxValueBytes: 4, maxNetworks: 2, maxNetworksPerNode: 2 };
 const at = { life: 'a', atMs: 1 };
 const make = (): Growth =>
   new Growth('a', { ...resolveNetworkDBConfig({}).tables.limits, ...limits });
 
-/** What the checker says to the last of the sizes, empty for nothing. */
+/** Returns the rule that the sizes violate, or an empty string. */
 function verdict(facts: readonly SizeFact[]): string {
   const checker = new SizesChecker();
   try {
@@ -40,7 +40,7 @@ function on(
   return { ...hasOn('a', node, state, 1), network, atMs: 1, ownMs: 1 } as AttachmentFact;
 }
 
-test('an entry of another above the cap is found when it comes, own writes and replacements are fine', () => {
+test('a remote entry over the cap is detected; local writes and replacements are allowed', () => {
   const growth = make();
   const over = /never more than 2 entries with a new one of another/;
   assert.equal(verdict(growth.stored(at, entryOf('b', 1), true, 2)), '');
@@ -49,13 +49,13 @@ test('an entry of another above the cap is found when it comes, own writes and r
   assert.equal(verdict(growth.stored(at, entryOf('b', 1), false, 3)), '');
 });
 
-test('a value above the cap is found when it comes', () => {
+test('an oversized value is detected when it is stored', () => {
   assert.equal(verdict(make().stored(at, entryOf('b', 4), true, 1)), '');
   assert.match(verdict(make().stored(at, entryOf('b', 5), true, 1)), /than 4 bytes of one value/);
   assert.match(verdict(make().stored(at, entryOf('a', 5), true, 1)), /than 4 bytes of one value/);
 });
 
-test('a peer on too many networks, and peers on too many, are found', () => {
+test('too many networks, per peer or in total, are detected', () => {
   const growth = make();
   const told = (fact: AttachmentFact): string => verdict(growth.attached(at, fact));
   assert.equal(told(on('b', 'one')) + told(on('b', 'two')) + told(on('b', 'two')), '');

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { Checker } from '../../../src/simulator/checkers/checker.ts';
 import type { Fact, MemberFact, SizeFact } from '../../../src/simulator/checkers/facts.ts';
 
-/* Histories made by hand, for checkers. Time passes by one millisecond from fact to fact. */
+/* Builds histories for checker tests. Facts are one millisecond apart. */
 
 /** A fact without its time. */
 type Timeless<F> = F extends unknown ? Omit<F, 'atMs' | 'ownMs'> & { ownMs?: number } : never;
@@ -24,7 +24,7 @@ export function own(life: string, incarnation: number, state: 'alive' | 'left' =
   return { ...holds(life, life.replace(/'.*/, ''), state, incarnation), isOwn: true };
 }
 
-/** A process holds another for something. */
+/** A process records another member's state. */
 export function holds(
   life: string,
   node: string,
@@ -37,7 +37,7 @@ export function holds(
 
 const PLACE = { network: 'prod', table: 't', key: 'k' } as const;
 
-/** What a write was. */
+/** The fields of a write. */
 export interface Written {
   readonly time: number;
   readonly value?: string;
@@ -70,13 +70,13 @@ export function ownerIs(
   return { kind: 'owner', life, network: PLACE.network, owner, state, ...by };
 }
 
-/** A process tells that it is on the network, or is not. */
+/** A process announces that it has joined or left the network. */
 export function tellsOf(life: string, state: 'joined' | 'left', time: number): Event {
   const node = life.replace(/'.*/, '');
   return { ...hasOn(life, node, state, time), isOwn: true } as Event;
 }
 
-/** A process holds another for one that is on the network, or is not. */
+/** A process records whether another is on the network. */
 export function hasOn(
   life: string,
   node: string,
@@ -86,7 +86,7 @@ export function hasOn(
   return { kind: 'attachment', life, node, network: PLACE.network, state, time, isOwn: false };
 }
 
-/** The tables of a process see a node so. */
+/** The table layer of a process records a node's state. */
 export function sees(
   life: string,
   node: string,
@@ -97,7 +97,7 @@ export function sees(
   return { kind: 'node', life, node, state, time: 0, endpoint, ...o };
 }
 
-/** Both are on the network, at time 1, and know it of each other. */
+/** Both processes join the network at time 1 and learn of each other. */
 export function together(first: string, second: string): Event[] {
   return [
     ...[
@@ -111,12 +111,12 @@ export function together(first: string, second: string): Event[] {
   ];
 }
 
-/** How much there is of something. */
+/** A size sample. */
 export function size(sort: SizeFact['sort'], count: number, cap = 10): Event {
   return { kind: 'size', life: 'a', what: `${sort} things`, size: count, cap, sort };
 }
 
-/** Tells a checker of a history. */
+/** Feeds a history to a checker. */
 export function feed(checker: Checker, ...events: readonly (Event | readonly Event[])[]): void {
   let atMs = 0;
   for (const event of events.flat()) {

@@ -10,20 +10,20 @@ const calm = { kind: 'calm', isCalm: true, isStill: true } as const;
 const agreed = { ...calm, isStill: false } as const;
 const storm = { kind: 'calm', isCalm: false, isStill: false } as const;
 
-test('what is within its cap is fine, one more is found', () => {
+test('a size may reach its cap but not exceed it', () => {
   feed(make(), size('queue', 10), size('held', 10));
   assertRefused(make, /never more than 10 queue things/, size('queue', 11));
   assertRefused(make, /never more than 10 held things/, size('held', 11));
 });
 
-test('what grows in the calm is found, a queue may still run', () => {
+test('held state must not grow in a calm period, but queues may', () => {
   assertRefused(make, /nothing grows in the calm/, calm, size('held', 2), size('held', 3));
   feed(make(), size('held', 2), calm, size('held', 3), size('held', 3), size('held', 1));
   feed(make(), calm, size('queue', 2), size('queue', 3));
   feed(make(), calm, size('held', 2), storm, size('held', 3));
 });
 
-test('since all agreed what is held may fall and rise again, and not above what it was', () => {
+test('after convergence, held state may shrink and regrow, but not past its peak', () => {
   const held = [agreed, size('held', 3), size('held', 1), size('held', 3)];
   feed(make(), held);
   assertRefused(make, /nothing grows in the calm, and there were 3/, held, size('held', 4));
@@ -31,7 +31,7 @@ test('since all agreed what is held may fall and rise again, and not above what 
   assertRefused(make, /there were 1 held/, calm, size('held', 3), size('held', 1), size('held', 3));
 });
 
-test('a queue that does not run empty is named', () => {
+test('a queue that does not drain is listed', () => {
   const checker = make();
   feed(checker, size('queue', 2), size('held', 5));
   assert.deepEqual(checker.problems(), ['a still has 2 queue things']);
@@ -39,7 +39,7 @@ test('a queue that does not run empty is named', () => {
   assert.deepEqual(checker.problems(), []);
 });
 
-test('what a close leaves behind is found', () => {
+test('a leak on close is detected', () => {
   const left = { kind: 'residue', life: 'a', what: 'timers' } as const;
   feed(new LeaksChecker(), { ...left, count: 0 });
   assertRefused(() => new LeaksChecker(), /nothing is left.*leaves 1 timers behind/, {

@@ -13,7 +13,7 @@ import {
   together,
 } from './history.ts';
 
-/* Each promise of the tables, with a history that breaks it and nothing else. */
+/* Each table guarantee, with a history that breaks only that guarantee. */
 
 const make = (): TablesChecker => new TablesChecker();
 const lives = together('a', 'b');
@@ -23,7 +23,7 @@ const on = new Map([
 ]);
 const dead = { time: 2, isDeleted: true } as const;
 
-test('a write, a failure, a return, a delete and its end are as they should be', () => {
+test('a valid write, failure, return, delete and reap pass', () => {
   const checker = make();
   feed(checker, lives, entry('b', 'b', { time: 1 }), entry('a', 'b', { time: 1 }));
   assert.deepEqual(checker.problems(on), []);
@@ -38,14 +38,14 @@ test('a write, a failure, a return, a delete and its end are as they should be',
   assert.deepEqual(checker.problems(on), []);
 });
 
-test('a key that goes back is found', () => {
+test('a key that reverts to an older version is detected', () => {
   const second = [...lives, entry('b', 'b', { time: 1 }), entry('b', 'b', { time: 2 })];
   const older = [entry('a', 'b', { time: 2 }), entry('a', 'b', { time: 1 })];
   assertRefused(make, /a key never goes back/, second, older);
   assertRefused(make, /a key never goes back/, second, entry('b', 'b', { time: 2 }));
 });
 
-test('of one time the lesser owner, the tombstone and the lesser value lose', () => {
+test('at equal times, the lesser owner, the tombstone and the lesser value lose', () => {
   const one = { time: 1, value: 'v' };
   const written = [...lives, entry('a', 'a', one), entry('b', 'b', one)];
   assertRefused(make, /goes back/, written, entry('b', 'a', one));
@@ -61,23 +61,23 @@ test('of one time the lesser owner, the tombstone and the lesser value lose', ()
   );
 });
 
-test('a deleted entry that comes back without a newer write is found', () => {
+test('a deleted entry resurrected without a newer write is detected', () => {
   const first = [...lives, entry('b', 'b', { time: 1 }), entry('b', 'b', dead)];
   assertRefused(make, /goes back/, first, entry('a', 'b', dead), entry('a', 'b', { time: 1 }));
 });
 
-test('a deleted entry that comes back once its tombstone is forgotten is found', () => {
+test('a deleted entry resurrected after its tombstone is reaped is detected', () => {
   const first = [...lives, entry('b', 'b', { time: 1 }), entry('b', 'b', dead)];
   const forgotten = [entry('a', 'b', dead), forgets('a', 'b', dead)];
   assertRefused(make, /goes back/, first, forgotten, entry('a', 'b', { time: 1 }));
-  // With the owner's leave goes what is remembered of its keys.
+  // The owner's leave clears the history of its keys.
   const left = [tellsOf('b', 'left', 2), hasOn('a', 'b', 'left', 2), ownerIs('a', 'b', 'gone')];
   const back = [tellsOf('b', 'joined', 3), hasOn('a', 'b', 'joined', 3)];
   feed(make(), first, forgotten, left, back, entry('a', 'b', { time: 1 }));
   feed(make(), first, forgotten, entry('a', 'b', dead));
 });
 
-test('an entry that its owner never wrote is found', () => {
+test('an entry that its owner never wrote is detected', () => {
   const expected = /did not write/;
   assertRefused(make, expected, lives, entry('a', 'b', { time: 1 }));
   const written = [...lives, entry('b', 'b', { time: 1, value: 'x' })];
@@ -86,16 +86,16 @@ test('an entry that its owner never wrote is found', () => {
   feed(make(), lives, entry('a', 'nobody watches', { time: 1 }));
 });
 
-test('a lost write of an owner that is there is found, at others and at itself', () => {
+test("a present owner's lost write is detected, on peers and on the owner", () => {
   const written = [...lives, entry('b', 'b', { time: 1 }), entry('a', 'b', { time: 1 })];
-  assertRefused(make, /is not forgotten/, written, forgets('a', 'b', { time: 1 }));
-  assertRefused(make, /is not forgotten/, written, forgets('b', 'b', { time: 1 }));
+  assertRefused(make, /are not forgotten/, written, forgets('a', 'b', { time: 1 }));
+  assertRefused(make, /are not forgotten/, written, forgets('b', 'b', { time: 1 }));
   const hidden = [...written, ownerIs('a', 'b', 'hidden', 1_000)];
   assertRefused(make, /kept for 60000 ms/, hidden, forgets('a', 'b', { time: 1 }, 49_999));
   feed(make(), hidden, forgets('a', 'b', { time: 1 }, 50_000));
 });
 
-test('who does not see what others see is named', () => {
+test('nodes that disagree on entries are listed', () => {
   const checker = make();
   feed(checker, lives, entry('b', 'b', { time: 1 }));
   assert.deepEqual(checker.problems(on), [
