@@ -25,13 +25,13 @@ import type { TableLifetime } from './store/spaces.ts';
 import { spaceOf } from './store/spaces.ts';
 
 /*
- * A network that this node is on. The handle outlives a leave only as a name: writes are refused then,
- * and reads find nothing of others.
+ * A handle to a joined network. After a leave, writes through it are rejected and reads find no
+ * entries from peers.
  */
 
 /** How to join a network. */
 export interface NetworkOptions {
-  /** Gives up waiting for the first exchange; the network stays joined. */
+  /** Aborts waiting for the initial sync. The network stays joined. */
   readonly signal?: AbortSignal | undefined;
   /** Called when the handle has left the network. */
   readonly onLeave?: (() => void) | undefined;
@@ -41,16 +41,16 @@ export interface NetworkOptions {
 export class Network {
   readonly name: string;
   /**
-   * Fulfilled when the first exchange with the members has ended, rejected with the signal's reason when
-   * that was given up. Members that could not be reached do not fail it; later rounds bring their news.
+   * Resolves when the initial sync ends, or rejects with the signal's reason if it is aborted.
+   * Unreachable members do not fail it: later sync rounds fetch their entries.
    */
   readonly synced: Promise<void>;
   readonly #engine: TableEngine;
   readonly #onLeave: (() => void) | undefined;
   #isSynced = false;
-  /** Of the tables that were opened. */
+  /** Lifetime of each opened table. */
   readonly #lifetimes = new Map<string, TableLifetime>();
-  /** Topics of presence that were opened. */
+  /** Opened presence topics. */
   readonly #topics = new Map<string, Topic>();
 
   /**
@@ -67,17 +67,17 @@ export class Network {
       settle = (reason) => {
         this.#isSynced = true;
         if (reason === null) resolve();
-        // The reader gets the signal's reason as it was given, error or not.
+        // Pass on the signal's reason unchanged, even if it is not an Error.
         // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
         else reject(reason);
       };
     });
-    // Whoever does not wait for it must not be ended by its rejection.
+    // Avoid an unhandled rejection if the caller never awaits it.
     this.synced.catch(() => undefined);
     engine.joinNetwork(name, { signal: options.signal, done: settle });
   }
 
-  /** Whether the first exchange with the members of the network has ended. */
+  /** Whether the initial sync with the network's members has ended. */
   get isSynced(): boolean {
     return this.#isSynced;
   }
@@ -92,33 +92,33 @@ export class Network {
     return this.#engine.clock;
   }
 
-  /** What it draws its choices from. @internal */
+  /** This node's random source. @internal */
   get random(): Random {
     return this.#engine.random;
   }
 
-  /** Where it logs. @internal */
+  /** This node's logger. @internal */
   get logger(): Logger {
     return this.#engine.logger;
   }
 
-  /** Whether a member does not answer, and has some time left to. @internal */
+  /** Whether a member is suspected of failure and can still refute it. @internal */
   isSuspect(member: string): boolean {
     return this.#engine.isSuspect(member);
   }
 
-  /** Tells the operator that a part that is built on networks has met a limit; at a bounded rate. @internal */
+  /** Warns that a feature built on networks has reached a limit. Rate-limited. @internal */
   warnOfLimit(message: string, fields: Readonly<Record<string, unknown>>): void {
     this.#engine.warnOfLimit(message, fields);
   }
 
   /**
-   * A table of the network; without a codec its values are bytes.
+   * Opens a table. Without a codec, its values are bytes.
    *
-   * @throws StateError `ERR_NAME_INVALID`; `ERR_TABLE_LIFETIME` where the table has another lifetime
+   * @throws StateError `ERR_NAME_INVALID`; `ERR_TABLE_LIFETIME` if the table has a different lifetime
    */
   table(name: string): Table<Uint8Array>;
-  /** A table of the network whose values the codec reads and writes. */
+  /** Opens a table whose values are encoded with `codec`. */
   table<T>(name: string, codec: TableCodec<T>, options?: TableOptions): Table<T>;
   table<T>(
     name: string,
@@ -134,7 +134,7 @@ export class Network {
     return table;
   }
 
-  /** One lifetime for each table: the first that it was opened with, or that of its entries. */
+  /** A table's lifetime is fixed by its existing entries, or else when it is first opened. */
   #checkLifetime(table: string, lifetime: TableLifetime): void {
     const other = lifetime === 'owner' ? 'network' : 'owner';
     const hasOthers = (): boolean => this.#engine.hasEntries(spaceOf(this.name, other), table);
@@ -151,12 +151,12 @@ export class Network {
   }
 
   /**
-   * A channel of the network: messages to its members, of which nothing is kept. Without a codec they are bytes.
+   * Opens a channel for sending messages to members. Messages are not stored. Without a codec, they are bytes.
    *
    * @throws StateError `ERR_NAME_INVALID`
    */
   channel(name: string): Channel<Uint8Array>;
-  /** A channel of the network whose messages the codec reads and writes. */
+  /** Opens a channel whose messages are encoded with `codec`. */
   channel<T>(name: string, codec: TableCodec<T>): Channel<T>;
   channel<T>(name: string, codec?: TableCodec<T>): Channel<T> | Channel<Uint8Array> {
     const base = { engine: this.#engine, network: this.name, name };
@@ -168,8 +168,8 @@ export class Network {
   /**
    * A list of the users, devices or processes that connect to members of this network.
    *
-   * @param codec - of the state that each of them has; the same at all members
-   * @param options - those of a topic count from its first call on
+   * @param codec - encodes each one's state; must be the same on all members
+   * @param options - fixed by the first call for a topic
    * @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`; ConfigError `ERR_CONFIG_INVALID`
    */
   presence<T>(topic: string, codec: TableCodec<T>, options: PresenceOptions = {}): Presence<T> {
@@ -202,10 +202,10 @@ export class Network {
   }
 
   /**
-   * Changes of all tables of the network, with values as bytes: what is there as creates, by table and key,
-   * then every change, without gap or doubling. `table` and `prefix` narrow it down.
+   * Watches all tables of the network, with values as bytes. Yields existing entries as creates, ordered by
+   * table and key, then every change, with no gaps or duplicates. Filter with `table` and `prefix`.
    *
-   * It goes on after a leave, and tells of a later return.
+   * The watch stays open after a leave and reports changes again after a rejoin.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
    */
@@ -221,7 +221,7 @@ export class Network {
       : this.#engine.watchAs(filter, options, entryChange);
   }
 
-  /** Names of the tables that have entries, in byte order, each with their number. */
+  /** Returns the entry count of each non-empty table, in byte order of the names. */
   tables(): ReadonlyMap<string, number> {
     return this.#engine.tables(this.name);
   }
@@ -230,7 +230,7 @@ export class Network {
    * Waits until other members hold every write that this node has made on the network so far.
    *
    * @param options - default: all members, within 30 s
-   * @returns when enough hold them; with those that do and those that do not
+   * @returns the members that have the writes and those that do not, once enough have them
    * @throws TimeoutError `ERR_TIMEOUT` with `fields.holders` and `fields.missing`; the signal's reason
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
    */
@@ -244,11 +244,11 @@ export class Network {
   }
 
   /**
-   * The active members in an order that belongs to the key, best first. Members that see the same peers get the same
-   * answer, and when one of n leaves, one key in n gets another first member.
+   * Ranks the active members for a key, best first. Members that see the same peers get the same
+   * ranking. When one of n members leaves, one key in n gets a new first member.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
-   * @remarks Rendezvous hashing. Costs a score for each member, a fraction of a millisecond for a thousand.
+   * @remarks Rendezvous hashing. Scores every member, which takes under a millisecond for a thousand.
    */
   membersFor(key: string, options?: MembersForOptions): readonly string[] {
     return membersFor(key, this.peers(), options);

@@ -47,21 +47,21 @@ import type {
 import { hasBatch } from './reading/watch-options.ts';
 import type { Watch } from './reading/watch.ts';
 
-/** Events of a {@link NetworkDB}: those of its membership, and conflicting writes. */
+/** Events of a {@link NetworkDB}: membership events, write conflicts and lost channel messages. */
 export interface NetworkDBEventMap extends MemberEventMap {
-  /** Two members wrote one key at the same Lamport time; the same one of the two stays everywhere. */
+  /** Two members wrote a key at the same Lamport time. All members keep the same winner. */
   writeConflict: [conflict: WriteConflict];
-  /** Messages of channels were lost, from this member or to it; it is told on both sides. */
+  /** Channel messages to or from this member were lost. Emitted on both sides. */
   messagesLost: [loss: MessagesLost];
 }
 
-/** What `stats()` of a {@link NetworkDB} returns. */
+/** The result of {@link NetworkDB.stats}. */
 export interface NetworkDBStats {
   readonly membership: MemberlistStats;
   readonly tables: TableStats;
 }
 
-/** Hears of every change inside a node; see `NetworkDB.watchState`. */
+/** Observes every state change in a node. See `NetworkDB.watchState`. */
 export interface NodeWatcher {
   readonly record: RecordWatcher;
   readonly presence: PresenceWatcher;
@@ -71,8 +71,8 @@ export interface NodeWatcher {
 /** How to join a network. */
 export interface JoinNetworkWait extends WaitOptions {
   /**
-   * Whether to wait for the first exchange with the members of the network. Without it the promise is
-   * fulfilled at once, and the tables fill as answers come.
+   * Whether to wait for the initial sync with the network's members. If false, the promise resolves
+   * immediately and the tables fill as replies arrive.
    *
    * @defaultValue true
    */
@@ -80,20 +80,20 @@ export interface JoinNetworkWait extends WaitOptions {
 }
 
 /**
- * Who is in the cluster, and what each member publishes.
+ * A cluster node. Tracks the members and the table entries that they publish.
  *
- * This class wires the membership to the tables, keeps the life cycle and turns callbacks into
- * promises; it owns no rules itself.
+ * This class connects the membership layer to the tables, manages the lifecycle and turns callbacks
+ * into promises. It contains no protocol logic.
  */
 export class NetworkDB implements AsyncDisposable {
-  /** The ring's keys, for rotation at run time. */
+  /** The cluster's encryption keys, for rotation at run time. */
   readonly keyring: RingKeys;
   readonly #memberlist: Memberlist;
   readonly #engine: TableEngine;
   readonly #listeners: Listeners<NetworkDBEventMap>;
   readonly #waiters: Waiters;
   readonly #file: TablesFile | null;
-  /** Those that this node is on, by name. */
+  /** Joined networks, by name. */
   readonly #networks = new Map<string, Network>();
   readonly #scheduleConflictEnd: (run: () => void) => Timer;
   readonly #nameCheckMs: number;
@@ -129,10 +129,10 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   /**
-   * Starts a node: binds its sockets; it is a cluster of one until it joins.
+   * Starts a node and binds its sockets. It is a single-node cluster until it joins.
    *
-   * With the environment variable `NETWORKDB_SEEDS` set it joins by itself, as `join(env('NETWORKDB_SEEDS'))` of
-   * `networkdb/discovery` does. The variable is ignored when ports are given in `runtime`.
+   * If the environment variable `NETWORKDB_SEEDS` is set, the node joins automatically, like
+   * `join(env('NETWORKDB_SEEDS'))` with `networkdb/discovery`. Any `runtime` override except a logger disables this.
    *
    * @throws ConfigError with `ERR_CONFIG_INVALID`, listing every problem
    * @throws TransportError with `ERR_ADDRESS_IN_USE` or `ERR_ADDRESS_UNAVAILABLE`; `ERR_FILE` for `tables.file`
@@ -189,26 +189,26 @@ export class NetworkDB implements AsyncDisposable {
     return this.#engine.clock;
   }
 
-  /** 0 is healthy; more when this node has reason to doubt itself. */
+  /** 0 is healthy. Higher values suggest that this node itself is slow or poorly connected. */
   get healthScore(): number {
     return this.#memberlist.healthScore;
   }
 
   /**
-   * Contacts members of a cluster; the node is one of them when this returns.
+   * Joins a cluster by contacting some of its members.
    *
-   * The targets are remembered, and contacted again when they are missing later. The next `join` or `setBootstrap`
-   * replaces them.
+   * The targets are remembered, and contacted again if they later go missing. The next `join` or
+   * `setBootstrap` replaces them.
    *
-   * A function yields lists of targets for as long as the node lives: see {@link Seeds} and `networkdb/discovery`. A
-   * node that finds nobody that way is the first one: that is no error, and it keeps looking.
+   * `targets` may be a function that yields lists for the node's lifetime: see {@link Seeds} and
+   * `networkdb/discovery`. Finding no peers is then not an error: the node is the first, and keeps looking.
    *
    * @param targets - `host`, `host:port`, `[v6]:port`; names are resolved to all their addresses
-   * @param wait - for a function: how long to wait for its first list, which is followed all the same
-   * @returns number of addresses that answered; for a list 1 or more unless it was empty
-   * @throws GossipError with `ERR_JOIN_FAILED` when none of a list answered; `fields.attempts` says why for each
+   * @param wait - for a function, how long to wait for its first list; it stays in use after a timeout
+   * @returns the number of addresses that answered; at least 1 for a non-empty list
+   * @throws GossipError with `ERR_JOIN_FAILED` if no target in a list answered; `fields.attempts` has the reasons
    * @throws StateError with `ERR_ARGUMENT_INVALID`, `ERR_LEFT` or `ERR_CLOSED`
-   * @throws what a function throws before its first list
+   * @throws any error that the function throws before its first list
    */
   async join(targets: readonly JoinTarget[] | Seeds, wait: WaitOptions = {}): Promise<number> {
     if (typeof targets !== 'function') {
@@ -232,10 +232,10 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   /**
-   * Changes the seeds while the node runs: those that are no members are contacted now, and again every
+   * Changes the seeds at run time. Seeds that are not members are contacted now, and again every
    * `rejoin.bootstrapIntervalMs`. They replace the targets of the last `join`.
    *
-   * @param targets - as of `join`; an empty list for none; copied
+   * @param targets - same format as for `join`; may be empty; the list is copied
    * @throws StateError with `ERR_ARGUMENT_INVALID` (nothing has changed), `ERR_LEFT` or `ERR_CLOSED`
    */
   setBootstrap(targets: readonly JoinTarget[]): void {
@@ -245,9 +245,9 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   /**
-   * Waits until the cluster has at least so many members, this one included.
+   * Waits until the cluster has at least `count` members, including this one.
    *
-   * @returns the members at that moment, by name
+   * @returns the members at that moment, sorted by name
    * @throws TimeoutError with `ERR_TIMEOUT`; the signal's reason; StateError with `ERR_CLOSED`
    */
   async waitForMembers(count: number, wait: WaitOptions = {}): Promise<readonly Member[]> {
@@ -255,17 +255,18 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   /**
-   * Replaces the key of the whole cluster, without losing a member or a write: every member adds the new key, then uses
-   * it, then removes the old one, and each step waits for everyone. If this node dies meanwhile, another one finishes.
+   * Replaces the cluster's key without losing a member or a write. Every member adds the new key, then uses
+   * it, then removes the old one. Each step waits for all members. If this node dies, another one finishes.
    *
-   * The new key travels under the old one. After a leak bring it by file instead: "Keys" in `docs/operations.md`.
+   * The new key is sent encrypted with the old one. After a leak, distribute it by file instead: see "Keys"
+   * in `docs/operations.md`.
    *
-   * @param options - default time limit 60 s
-   * @returns when all members have followed, or the time is over and the new key is in use; with the members that have not
-   * followed
-   * @throws StateError with `ERR_ROTATION_BLOCKED` when a member cannot follow, named in `fields.members`; TimeoutError
-   * with `ERR_TIMEOUT` and `fields.missing`; the signal's reason. The old key stays in use, unless the new one was in
-   * use already when the signal came
+   * @param options - the default timeout is 60 s
+   * @returns once all members have switched, or on timeout if the new key is in use; lists any members that
+   * have not switched
+   * @throws StateError with `ERR_ROTATION_BLOCKED` if the members in `fields.members` cannot switch; TimeoutError
+   * with `ERR_TIMEOUT` and `fields.missing`; the signal's reason. The old key stays in use, unless the new one
+   * was already in use when the signal aborted
    * @throws StateError with `ERR_ARGUMENT_INVALID`, `ERR_LEFT` or `ERR_CLOSED`; CryptoError with `ERR_KEY_INVALID`
    */
   async rotateKey(options: RotateKeyOptions = {}): Promise<KeyRotationResult> {
@@ -273,22 +274,22 @@ export class NetworkDB implements AsyncDisposable {
     return this.#memberlist.rotateKey(options);
   }
 
-  /** Nodes that are alive or suspect, this one included, by name. */
+  /** Returns the alive and suspect nodes, including this one, sorted by name. */
   members(): readonly Member[] {
     return this.#memberlist.members();
   }
 
-  /** Whether these are the members, all of them and nobody else. @internal */
+  /** Whether the members are exactly `names`. @internal */
   hasMembers(names: readonly string[]): boolean {
     return this.#memberlist.hasMembers(names);
   }
 
-  /** The node of a name, in whatever state; undefined when there is none. */
+  /** Returns the node with this name, in any state, or undefined. */
   member(name: string): Member | undefined {
     return this.#memberlist.member(name);
   }
 
-  /** Members that are on a network, this one included if it is, by name. */
+  /** Returns a network's members sorted by name, including this node if it has joined. */
   peers(network: string): readonly Member[] {
     const found = this.#engine.peers(network).map((name) => this.#memberlist.member(name));
     return found.filter((member) => member !== undefined);
@@ -302,7 +303,7 @@ export class NetworkDB implements AsyncDisposable {
   /**
    * Names of the networks that any member is on, whether or not this node is, in byte order.
    *
-   * Who is where is known to all members; what the tables hold is not, without joining.
+   * Every member knows which nodes are on each network. Reading its tables requires joining it.
    *
    * @throws StateError with `ERR_CLOSED`
    */
@@ -311,12 +312,12 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   /**
-   * Joins a network: its tables can be read and written, and fill with what the members publish.
+   * Joins a network, so that this node can read and write its tables and receives the members' entries.
    *
-   * @returns when the first exchange with all members of the network has ended. Members that could not
-   * be reached do not fail it: later rounds bring what they have
+   * @returns once the initial sync with all members has ended. Unreachable members do not fail it:
+   * later sync rounds fetch their entries
    * @throws StateError with `ERR_NETWORK_JOINED`, `ERR_NAME_INVALID`, `ERR_LEFT` or `ERR_CLOSED`
-   * @throws TimeoutError with `ERR_TIMEOUT` or the signal's reason: the network stays joined, and `network` gives it
+   * @throws TimeoutError with `ERR_TIMEOUT` or the signal's reason; the network stays joined, see `network()`
    */
   async joinNetwork(name: string, wait: JoinNetworkWait = {}): Promise<Network> {
     this.#assertActive();
@@ -339,10 +340,10 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   /**
-   * The handle of a network that this node is on, the one that `joinNetwork` gives; undefined when it is not on it.
+   * Returns the same handle as `joinNetwork`, or undefined if this node is not on the network.
    *
-   * It is there from the call of `joinNetwork` on, also when that ran out of time or was aborted: the first exchange
-   * goes on then, and `synced` tells when it has ended.
+   * The handle exists as soon as `joinNetwork` is called, even if that call times out or is aborted.
+   * The initial sync then continues, and `synced` resolves when it ends.
    *
    * @throws StateError with `ERR_CLOSED`
    */
@@ -352,12 +353,11 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   /**
-   * Changes of all networks this node is on, and of who is in the cluster: what is there now, then every
-   * change, without gap or doubling. Values are bytes. `network`, `table` and `prefix` narrow it down.
+   * Watches all joined networks and the cluster's nodes. Yields the current state, then every change, with
+   * no gaps or duplicates. Values are bytes. Filter with `network`, `table` and `prefix`.
    *
-   * It starts with the other nodes as `nodeJoin` by name, then the entries as creates by network, table
-   * and key. Nodes are told unless a filter leaves them out: they are in no network, have no key, and their
-   * table is called `NodeTable`.
+   * The other nodes come first as `nodeJoin`, sorted by name. The entries follow as creates, sorted by
+   * network, table and key. For filtering, node changes have no network or key, and their table is `NodeTable`.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
    * @remarks networkdb: Watch, whose node events have the same table and value.
@@ -374,13 +374,13 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   /**
-   * Says good-bye and waits until the cluster has heard it; what this node published vanishes there.
+   * Announces that this node is leaving and waits for the message to spread. Peers drop its entries.
    *
-   * The node goes on answering until `close()`. Leaving twice is the same leave. To come back, a new instance is
-   * made: the good-bye has ended what this one published.
+   * The node keeps responding until `close()`. A second call waits for the same leave. Leaving is final:
+   * create a new instance to rejoin.
    *
-   * @param wait - default time limit 5 s
-   * @throws TimeoutError with `ERR_TIMEOUT`: the good-bye is out, but not often enough to be sure
+   * @param wait - the default timeout is 5 s
+   * @throws TimeoutError with `ERR_TIMEOUT` if the message was not retransmitted often enough in time
    */
   async leave(wait: WaitOptions = {}): Promise<void> {
     this.#assertOpen();
@@ -390,9 +390,9 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   /**
-   * Ends everything at once and silently: sockets, streams, timers, watches, waits. Idempotent.
+   * Closes all sockets, streams, timers, watches and waits without notifying peers. Idempotent.
    *
-   * A leave under way is waited for first. Without a leave the others have to detect the failure.
+   * Waits for a leave in progress first. Without a leave, peers detect this node as failed.
    */
   async close(): Promise<void> {
     if (this.#death !== null) return;
@@ -407,7 +407,7 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   /**
-   * Hears an event; see {@link NetworkDBEventMap}.
+   * Adds an event listener. See {@link NetworkDBEventMap}.
    *
    * @throws StateError with `ERR_CLOSED`
    */
@@ -421,7 +421,7 @@ export class NetworkDB implements AsyncDisposable {
     return this;
   }
 
-  /** Hears an event no longer; harmless after a close. */
+  /** Removes an event listener. Safe to call after closing. */
   off<Name extends keyof NetworkDBEventMap>(
     name: Name,
     listener: Listener<NetworkDBEventMap[Name]>,
@@ -431,10 +431,10 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   /**
-   * All events as a stream, from now on, for `for await`. It holds back up to `buffer` events for a slow
-   * reader; of more the oldest are dropped, told of as `lost` and counted as `events.lost`.
+   * Streams all future events, for `for await`. Buffers up to `buffer` events for a slow reader. Beyond
+   * that the oldest are dropped, reported as `lost` and counted in `events.lost`.
    *
-   * @returns a stream that ends with `close`, its signal, or when the loop is left
+   * @returns a stream that ends on `close`, when its signal aborts, or when the loop exits
    * @throws StateError with `ERR_ARGUMENT_INVALID` or `ERR_CLOSED`
    */
   events(options: EventStreamOptions = {}): EventStream<NetworkDBEventMap> {
@@ -450,8 +450,8 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   /**
-   * Every change of its member records and entries is told from now on, beginning with the records that are
-   * there. For simulations, whose checkers hold the rules against each change. @internal
+   * Reports the current member records, then every change to records and entries. Simulations use it to
+   * check invariants. @internal
    */
   watchState(watcher: NodeWatcher): void {
     this.#memberlist.watchRecords(watcher.record);
@@ -459,31 +459,31 @@ export class NetworkDB implements AsyncDisposable {
     this.#engine.watchStore(watcher.store);
   }
 
-  /** Every entry that is stored is told from now on: own writes and those of others. For simulations. @internal */
+  /** Reports every entry stored from now on, local or remote. For simulations. @internal */
   watchEntries(stored: StoreWatcher['stored']): void {
     this.#engine.watchStore({ stored, removed: ignore, groupChanged: ignore });
   }
 
-  /** What is still there after a close, by name; all of it should be 0. @internal */
+  /** Counts leaked resources by name. All should be 0 after closing. @internal */
   leftBehind(): Readonly<Record<string, number>> {
     const { watchers, pendingSyncs, waitingBytes, queued } = this.#engine.stats();
     const events = queued.own + queued.relay;
     return { listeners: this.#listeners.size, watchers, pendingSyncs, waitingBytes, events };
   }
 
-  /** Whether it is neither closed, closing nor of a dead process. @internal */
+  /** False once closing has started or the simulated process has died. @internal */
   get isOpen(): boolean {
     return this.#closing === null && this.#death === null;
   }
 
-  /** Calls once a close has ended, whoever asked for it; for simulations, whose process ends with it. @internal */
+  /** Sets a callback for when closing finishes. Simulations use it to end the process. @internal */
   hearClosed(onClosed: () => void): void {
     this.#onClosed = onClosed;
   }
 
   /**
-   * The simulated process it ran in is dead: every call throws what `death` makes, and every promise is rejected
-   * with it. Nothing else happens: nothing is sent, and nobody is told. @internal
+   * Marks the simulated process as dead. Every call throws, and every promise rejects with, the error
+   * from `death`. Nothing is sent or emitted. @internal
    */
   abandon(death: () => StateError): void {
     this.#death = death;
@@ -528,7 +528,7 @@ export class NetworkDB implements AsyncDisposable {
     });
   }
 
-  /** While another process uses our name, correcting what it writes would be a fight without end. */
+  /** While another process uses our name, the two would correct each other's writes forever. */
   #holdCorrections(): void {
     this.#engine.setNameConflict(true);
     this.#conflictEnd?.cancel();
@@ -573,7 +573,7 @@ function checkListener(name: string, listener: unknown): void {
 }
 
 function ignore(): void {
-  // A wait that is over either way, or what nobody wants to hear.
+  // The caller does not need this result or notification.
 }
 
 const FORWARDED_EVENTS = [
@@ -588,5 +588,5 @@ const FORWARDED_EVENTS = [
 const OWN_EVENTS = ['writeConflict', 'messagesLost'] as const;
 const LEAVE_TIMEOUT_MS = 5000;
 const DISPOSE_LEAVE_MS = 1000;
-/** Corrections stay off for longer than the pause between two reports of one conflict. */
+/** Longer than the interval between two reports of the same name conflict. */
 const NAME_CONFLICT_HOLD_MS = 90_000;

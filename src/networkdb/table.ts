@@ -18,42 +18,42 @@ import type { WritersPolicy } from './events/writer.ts';
 /** Options of a table handle. */
 export interface TableOptions {
   /**
-   * `owner` refuses to overwrite or delete what another member wrote and still publishes. It binds this
-   * handle, not the cluster.
+   * `owner` rejects overwriting or deleting another member's live entry. It applies only to this
+   * handle, not to the cluster.
    *
    * @defaultValue 'any'
    */
   readonly writers?: WritersPolicy | undefined;
   /**
-   * How long entries stay: `owner` until the member that wrote them is gone, as endpoints should; `network` until somebody
-   * deletes them, as settings should, while a member of the network lives. `tables.file` keeps these beyond that. A
-   * table has one lifetime in a network. `network` does not go with `writers: 'owner'`.
+   * How long entries live. `owner`: until their writer leaves or fails, which suits endpoints. `network`:
+   * until they are deleted or the network's last member stops, which suits settings. `tables.file` preserves
+   * them after that. A table has one lifetime per network. `network` cannot be used with `writers: 'owner'`.
    *
    * @defaultValue 'owner'
    */
   readonly lifetime?: TableLifetime | undefined;
   /**
-   * Hears of each value that the codec could not read, each time it is read. Such a value counts as
-   * absent for this handle; what this throws is logged.
+   * Called on every read of a value that the codec cannot decode. This handle treats such a value as
+   * absent. Errors thrown by the callback are logged.
    *
-   * @defaultValue nobody hears of it; `stats()` counts it as `tables.unreadable`
+   * @defaultValue no callback; `stats()` counts these reads as `tables.unreadable`
    */
   readonly onUnreadable?: ((unreadable: Unreadable) => void) | undefined;
 }
 
 /** How to watch a table. */
 export interface TableWatchOptions extends WatchOptions {
-  /** Only keys that begin so. */
+  /** Watch only keys with this prefix. */
   readonly prefix?: string | undefined;
 }
 
 /** How to watch a table in batches. */
 export interface BatchTableWatchOptions extends TableWatchOptions {
-  /** Asks for arrays of changes. */
+  /** Delivers changes in arrays. */
   readonly batch: BatchOptions;
 }
 
-/** What a table handle is made of. */
+/** Dependencies of a {@link Table}. */
 export interface TableParts<T> {
   readonly engine: TableEngine;
   readonly network: string;
@@ -65,13 +65,13 @@ export interface TableParts<T> {
 /**
  * One table of a network, with typed values. Handles are light and hold no state.
  *
- * Writes take effect here at once and reach the other members by gossip; of concurrent writes to a key
- * one stays, the same at all members. Keys are at most 1024 bytes of UTF-8.
+ * Writes apply locally at once and reach other members by gossip. All members pick the same winner among
+ * concurrent writes to a key. Keys are at most 1024 bytes of UTF-8.
  */
 export class Table<T> {
   readonly name: string;
   readonly #parts: TableParts<T>;
-  /** Where its entries are. */
+  /** The space that holds its entries. */
   readonly #space: string;
   readonly #writers: WritersPolicy;
   readonly #reader: ValueReader<T>;
@@ -101,7 +101,7 @@ export class Table<T> {
   }
 
   /**
-   * Writes a key that exists; it is ours from then on.
+   * Writes an existing key and takes ownership of it.
    *
    * @throws StateError `ERR_ENTRY_NOT_FOUND`, and what {@link Table.set} throws
    */
@@ -111,11 +111,11 @@ export class Table<T> {
   }
 
   /**
-   * Writes a key, whether or not it exists. Sends nothing if it holds that value already, as ours.
+   * Writes a key, whether or not it exists. Sends nothing if this node already owns it with this value.
    *
    * @throws StateError `ERR_NETWORK_NOT_JOINED`, `ERR_NAME_INVALID`, `ERR_VALUE_TOO_LARGE`,
-   * `ERR_ENTRY_NOT_OWNED` (only with `writers: 'owner'`), `ERR_TABLE_CODEC`, `ERR_CLOSED`; nothing has
-   * changed then
+   * `ERR_ENTRY_NOT_OWNED` (only with `writers: 'owner'`), `ERR_TABLE_CODEC`, `ERR_CLOSED`; the table is
+   * left unchanged
    */
   set(key: string, value: T): void {
     const { engine, codec } = this.#parts;
@@ -133,10 +133,10 @@ export class Table<T> {
   }
 
   /**
-   * The value of a key, or undefined if there is none, or none that the codec can read.
+   * Returns a key's value, or undefined if it is absent or the codec cannot decode it.
    *
    * @throws StateError `ERR_CLOSED`
-   * @remarks Costs the length of the key, whatever the size of the table.
+   * @remarks Linear in the key length, regardless of the table size.
    */
   get(key: string): T | undefined;
   /** The value with its owner and time, or undefined if there is none. */
@@ -147,37 +147,37 @@ export class Table<T> {
     return options?.detail === true ? entry : entry?.value;
   }
 
-  /** Whether the key exists, whatever its value: `create` refuses it then. */
+  /** Whether the key exists, even with an unreadable value. If so, `create` throws. */
   has(key: string): boolean {
     return this.#parts.engine.get(this.#at(key)) !== undefined;
   }
 
   /**
-   * Entries that can be seen now, those with unreadable values included.
+   * Number of visible entries, including those with unreadable values.
    *
-   * @remarks Costs the number of owners in the network, not of entries.
+   * @remarks Linear in the number of owners in the network, not in the number of entries.
    */
   get size(): number {
     return this.#parts.engine.tableSize(this.#space, this.name);
   }
 
   /**
-   * The entries as they are at this call, in the order of their keys' UTF-8 bytes. Writes made while one
-   * goes through them do not show. Values that the codec cannot read are left out and counted.
+   * Iterates over a snapshot of the entries, in UTF-8 byte order of the keys. Later writes do not appear.
+   * Values that the codec cannot decode are skipped and counted.
    *
    * @param range - `prefix`, `from` (included), `to` (not included), `limit`, `reverse`
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
-   * @remarks Costs the length of the keys to find the first, then what one reads; tombstones and hidden
-   * entries on the way are passed over. Going through many keeps the loop from other work: pause.
+   * @remarks Finding the first entry is linear in the key length. Iteration also steps over tombstones and
+   * hidden entries. It is synchronous, so yield to the event loop during long scans.
    */
   entries(range: KeyRange = {}): Generator<TableEntry<T>, void> {
     return this.snapshot().entries(range);
   }
 
   /**
-   * Those that this node wrote, in the same order.
+   * Like `entries`, but only the entries that this node wrote.
    *
-   * @remarks Costs the number of entries that this node wrote in the network, and sorting those found.
+   * @remarks Scans all of this node's entries in the network and sorts the matches.
    */
   ownEntries(range: KeyRange = {}): Generator<TableEntry<T>, void> {
     const checked = checkRange(range);
@@ -186,20 +186,20 @@ export class Table<T> {
   }
 
   /**
-   * The table as it is at this call, for as long as one likes.
+   * Returns a point-in-time view of the table that stays valid indefinitely.
    *
-   * @remarks Costs nothing per entry; later writes copy the few index nodes on their way, once each.
+   * @remarks Has no per-entry cost. Later writes copy each index node on their path once.
    */
   snapshot(): TableSnapshot<T> {
     return new TableSnapshot(this.#parts.engine.freeze(this.#space, this.name), this.#reader);
   }
 
   /**
-   * Changes of this table: what is there as creates, by key, then every change, without gap or doubling.
+   * Watches this table. Yields existing entries as creates in key order, then every change, with no gaps
+   * or duplicates.
    *
-   * This node's own entries and writes are left out, unless `local` asks for them or the table has the lifetime `network`:
-   * then nothing is anybody's own. Several writes may have been merged into one change; a reader that is too slow is told so
-   * as `overflow` says.
+   * This node's own entries and writes are omitted, unless `local` is set or the table has the lifetime
+   * `network`. Several writes may be merged into one change. `overflow` controls what happens to a slow reader.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
    */
@@ -228,7 +228,7 @@ export class Table<T> {
 function checkParts(parts: { readonly codec: unknown; readonly options: unknown }): void {
   const { encode, decode } = (parts.codec ?? {}) as { encode?: unknown; decode?: unknown };
   if (typeof encode !== 'function' || typeof decode !== 'function') {
-    const text = 'a table codec has the functions encode and decode';
+    const text = 'a table codec must have the functions encode and decode';
     throw new StateError('ERR_ARGUMENT_INVALID', text, { codec: parts.codec });
   }
   const options = (parts.options ?? { writers: null }) as Record<keyof TableOptions, unknown>;
@@ -243,7 +243,7 @@ function checkParts(parts: { readonly codec: unknown; readonly options: unknown 
   }
   if (writers === 'owner' && lifetime === 'network') {
     refuse(
-      "writers must be 'any' with lifetime 'network': nobody could change the entries of who is gone",
+      "writers must be 'any' with lifetime 'network': otherwise a departed member's entries could never change",
     );
   }
   if (onUnreadable !== undefined && typeof onUnreadable !== 'function') {

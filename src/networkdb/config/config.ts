@@ -11,16 +11,16 @@ import { DEFAULT_TABLES_OPTIONS } from './options.ts';
 /** Replication and retention of tables. */
 export interface TableTimings {
   /**
-   * Milliseconds between exchanges of whole networks with a random peer that cannot compare tables: a member of the first
-   * release, or of Go. With all others tables are compared at each probe, and where no probe is answered in packets, in this
-   * interval. `false` leaves the comparisons at probes alone.
+   * Milliseconds between bulk syncs with a random peer that cannot compare tables (Go, or the first release).
+   * Other peers compare tables on every probe, or at this interval if no probe is answered by packet.
+   * `false` does not affect the comparisons on probes.
    *
    * @defaultValue as `pushPull.intervalMs` of the profile
    */
   readonly bulkSyncIntervalMs: number | false;
   /**
-   * Milliseconds to wait for a peer's half of an exchange before the next peer is tried; for each further chunk of
-   * it (256 KiB to 4 MiB) as long again.
+   * Milliseconds to wait for a peer's half of a bulk sync before trying the next peer. Each further chunk
+   * (256 KiB to 4 MiB) restarts the timeout.
    *
    * @defaultValue 30000
    */
@@ -32,29 +32,29 @@ export interface TableTimings {
    */
   readonly reapPeriodMs: number;
   /**
-   * Milliseconds a deleted entry, or one of a failed member, is remembered; longer than any partition
-   * after which deletes must still win.
+   * Milliseconds to keep a tombstone or a failed member's entry. Set it longer than any partition that
+   * deletes must survive.
    *
    * @defaultValue 1800000
    */
   readonly reapEntryMs: number;
   /**
-   * What becomes of an event too large for a packet: `reliable` sends it over streams, `bulk-only`
-   * leaves it to the bulk sync (as Go does), `reject` refuses the write.
+   * How to handle an event too large for a packet: `reliable` sends it over streams, `bulk-only`
+   * leaves it to the bulk sync (as Go does), `reject` rejects the write.
    *
    * @defaultValue 'reliable'
    */
   readonly oversize: OversizePolicy;
   /**
-   * Path of a file that keeps the entries of tables with the lifetime `network` when the whole cluster ends. Each process
-   * has its own; it is made if there is none. Changes are there within a second.
+   * Path of a file that preserves tables with the lifetime `network` when the whole cluster stops. Each
+   * process needs its own file, which is created if missing. Changes are written within a second.
    *
-   * @defaultValue null: they are kept while a member of the network lives
+   * @defaultValue null: the entries last as long as any member of the network runs
    */
   readonly file: string | null;
 }
 
-/** Options of a {@link NetworkDB}: those of the membership, and the tables' own. */
+/** Options of a {@link NetworkDB}: the membership options plus the table options. */
 export interface NetworkDBOptions extends Omit<MemberlistOptions, 'limits'> {
   readonly tables?: Partial<TableTimings>;
   readonly limits?: Partial<MemberlistLimits & TableLimits>;
@@ -135,7 +135,7 @@ function checkTables(tables: TablesOptions, validator: Validator): void {
   }
 }
 
-/** Each layer gets the limits it knows; what neither knows stays with the membership, which objects. */
+/** Splits the limits by layer. Unknown names go to the membership layer, which rejects them. */
 function splitLimits(limits: NetworkDBOptions['limits']): {
   readonly memberlist: Partial<MemberlistLimits>;
   readonly tables: Partial<TableLimits>;

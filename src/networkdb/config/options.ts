@@ -1,33 +1,33 @@
 /*
- * What the table engine can be told, all filled in. The facade's configuration resolves to this.
+ * The table engine's options with all defaults filled in. `config.ts` produces them.
  */
 
-/** What becomes of an event too large for a packet. */
+/** How to handle an event too large for a packet. */
 export type OversizePolicy = 'reliable' | 'bulk-only' | 'reject';
 
-/** Caps on everything that a peer can make grow. At each cap the newcomer is refused and counted. */
+/** Caps on everything that a peer can grow. At a cap, new items are rejected and counted. */
 export interface TableLimits {
   /**
-   * Entries held, without tombstones; own writes are not refused.
+   * Stored entries, excluding tombstones. Local writes are never rejected.
    *
    * @defaultValue 1000000
    */
   readonly maxEntries: number;
   /**
-   * Deleted entries remembered, own ones included. At the cap the one that would be forgotten next goes. Set it to
-   * what all members together delete within `tables.reapEntryMs`, or deleted entries may come back.
+   * Stored tombstones, including local ones. At the cap, the next one to expire is evicted. Set it to the
+   * number of deletes in the whole cluster within `tables.reapEntryMs`, or deleted entries may come back.
    *
    * @defaultValue 1000000
    */
   readonly maxTombstones: number;
   /**
-   * Networks that peers are on, all peers together.
+   * Distinct networks across all peers.
    *
    * @defaultValue 16384
    */
   readonly maxNetworks: number;
   /**
-   * Networks that one peer can be on. As many that it has left lately are remembered besides.
+   * Networks that one peer can be on. The same number of recently left networks is also remembered.
    *
    * @defaultValue 4096
    */
@@ -39,25 +39,25 @@ export interface TableLimits {
    */
   readonly maxNodes: number;
   /**
-   * Bytes of one value, own or received.
+   * Bytes in one value, local or received.
    *
    * @defaultValue 1048576
    */
   readonly maxValueBytes: number;
   /**
-   * Events waiting in one queue; the ones sent most often go first.
+   * Events waiting in one queue. The most often sent are dropped first.
    *
    * @defaultValue 65536
    */
   readonly maxQueuedEvents: number;
   /**
-   * Events kept for one node whose attachment has not arrived.
+   * Events buffered for one node whose attachment has not arrived.
    *
    * @defaultValue 256
    */
   readonly maxEarlyEventsPerOwner: number;
   /**
-   * Events kept for all such nodes.
+   * Events buffered for all such nodes.
    *
    * @defaultValue 1000
    */
@@ -80,24 +80,24 @@ export interface TableLimits {
 export interface TablesOptions {
   /** Milliseconds between retransmissions. */
   readonly gossipIntervalMs: number;
-  /** Random peers that one send goes to. */
+  /** Number of random peers per send. */
   readonly gossipNodes: number;
   /** An event is sent `retransmitMult * ceil(log10(nodes + 1))` times. */
   readonly retransmitMult: number;
-  /** Bytes of table events a second, all peers together. */
+  /** Bytes of table events per second, across all peers. */
   readonly maxBytesPerSecond: number;
-  /** Milliseconds between exchanges of whole networks with peers that cannot compare, or false for none. */
+  /** Milliseconds between bulk syncs with peers that cannot compare tables, or false to disable. */
   readonly bulkSyncIntervalMs: number | false;
-  /** Milliseconds to wait for the answer to a bulk sync, and for each further chunk of it, before another peer is tried. */
+  /** Milliseconds to wait for each chunk of a bulk sync reply before trying another peer. */
   readonly bulkSyncTimeoutMs: number;
   /** Milliseconds between two rounds of the reaper. */
   readonly reapPeriodMs: number;
   /** Milliseconds that a tombstone, or the entry of a failed node, is kept. */
   readonly reapEntryMs: number;
   readonly oversize: OversizePolicy;
-  /** Where entries that belong to networks are kept; null for nowhere. */
+  /** The file that stores network-owned entries, or null. */
   readonly file: string | null;
-  /** Whether our own names may hold a slash; Go nodes split their paths there and would cut the name. */
+  /** Whether local names may contain a slash. Go nodes split paths at slashes and would truncate the name. */
   readonly allowSlash: boolean;
   readonly limits: TableLimits;
 }
@@ -133,7 +133,7 @@ export const DEFAULT_TABLES_OPTIONS: TablesOptions = Object.freeze({
 /** Milliseconds that a failed or left node is remembered. */
 export const NODE_RETENTION_MS = 86_400_000;
 
-/** Most milliseconds of retention a peer can ask for a tombstone. */
+/** Longest tombstone retention that a peer can request, in milliseconds. */
 export const MAX_RESIDUAL_MS = 86_400_000;
 
 /** How long a left attachment is remembered: longer than any entry it could let back in. */

@@ -2,8 +2,8 @@ import type { StandingAcceptor, StandingDialler } from '../../memberlist/index.t
 import type { Address } from '../../runtime/index.ts';
 
 /*
- * Membership as the tables see it. It finds lost nodes again by itself; the tables hear of it when one returns. This folder declares what it needs; `networkdb.ts` alone wires the
- * real thing to it, and tests wire a small stand-in.
+ * The tables' interface to the membership layer, which reconnects to lost nodes and reports their
+ * return. Only `networkdb.ts` wires in the real implementation. Tests use a small fake.
  */
 
 /** A cluster node as the membership reports it. */
@@ -11,49 +11,49 @@ export interface ClusterNode {
   readonly name: string;
   readonly address: Address;
   readonly metadata: Uint8Array;
-  /** Whether the node left on purpose; only meaningful when told that it is gone. */
+  /** Whether the node left on purpose. Only meaningful in `nodeGone`. */
   readonly hasLeft: boolean;
-  /** What its process drew at its start; none or empty where that is not known. */
+  /** Random ID chosen when its process started. Missing or empty if unknown. */
   readonly startId?: Uint8Array;
 }
 
-/** Calls of the tables into the membership. */
+/** Calls from the tables to the membership layer. */
 export interface Membership {
   readonly localName: string;
   /** Nodes that are alive or suspect, the local one included. */
   memberCount(): number;
-  /** Whether a node does not answer, and has some time left to refute that. */
+  /** Whether a node is suspected of failure and can still refute it. */
   isSuspect(node: string): boolean;
-  /** Exact bytes that one best-effort message may have, so that the packet stays within its cap. */
+  /** Size of the largest best-effort message that fits in a packet. */
   packetRoomBytes(): number;
-  /** The same packet straight to each of some nodes, no receipt; unknown ones are passed over. */
+  /** Sends the same packet directly to each node, unacknowledged. Skips unknown nodes. */
   sendPackets(nodes: readonly string[], message: Uint8Array): void;
-  /** One stream to a node or an address. `done` hears whether the message was written whole. */
+  /** Sends one message over a stream. `done` reports whether it was fully written. */
   sendStream(
     node: string | Address,
     message: Uint8Array,
     done: (error: Error | null) => void,
   ): void;
-  /** Bytes that one message over a stream may have. */
+  /** Size of the largest message that a stream accepts. */
   readonly maxStreamMessageBytes: number;
-  /** Opens a stream to a node that stays open. @returns a function that gives up while there is no answer */
+  /** Opens a persistent stream to a node. @returns a function that cancels a pending attempt */
   openStream(node: string, greeting: Uint8Array, dialler: StandingDialler): () => void;
-  /** There are broadcasts never sent before: gossip within 5 ms instead of at the next tick. */
+  /** Signals new broadcasts, so that gossip runs within 5 ms instead of at the next tick. */
   nudge(): void;
 }
 
-/** Calls of the membership into the tables. */
+/** Calls from the membership layer to the tables. */
 export interface MembershipEvents {
   nodeJoined(node: ClusterNode): void;
   nodeGone(node: ClusterNode): void;
   nodeUpdated(node: ClusterNode): void;
   /** @param from - where a packet came from; undefined when it came by stream */
   message(bytes: Uint8Array, from?: Address): void;
-  /** What a node that probes us gets with the answer; mostly a few bytes. */
+  /** Returns the payload for our ack to a node's probe, usually a few bytes. */
   probedBy(node: string): Uint8Array;
-  /** A node that we have probed has answered with this. */
+  /** Receives the ack payload from a node that we probed. */
   probeAnswered(node: string, bytes: Uint8Array): void;
-  /** A node wants to open a stream that stays open. */
+  /** Handles a node's request to open a persistent stream. */
   readonly streamOffered: StandingAcceptor;
   getBroadcasts(overheadBytes: number, limitBytes: number, freshOnly: boolean): Uint8Array[];
   /** Whether there is anything to gossip to the cluster. */

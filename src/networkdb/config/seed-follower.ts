@@ -4,14 +4,14 @@ import type { Clock, Random, Waiter } from '../../runtime/index.ts';
 import { GossipError, randomFraction, sample, sleep, StateError } from '../../runtime/index.ts';
 
 /**
- * Follows a source of seeds for as long as the node lives.
+ * Follows a seed source for the lifetime of the node.
  *
- * The source proposes and the node decides: each list replaces the seeds, and none removes a member. The first
- * node of a cluster finds nobody, which is no error. While it is alone it looks again after 1 s, 2 s, 4 s and so on:
- * a source that looks by itself is not kept waiting longer, and the last list of any other is contacted again.
+ * Each list replaces the seeds but never removes a member. The first node of a cluster finds no peers,
+ * which is not an error. While alone it retries after 1 s, 2 s, 4 s and so on: a polling source has
+ * its pause capped at that delay, and for other sources the last list is contacted again.
  *
- * A source that fails before its first list was set up wrongly, and the join fails with it. After that failures
- * are warnings, and the source is started anew.
+ * A source that fails before its first list is misconfigured, so the join fails. Later failures
+ * produce a warning and restart the source.
  */
 export class SeedFollower {
   readonly #clock: Clock;
@@ -27,7 +27,7 @@ export class SeedFollower {
   #isContacting = false;
   #looksByItself = false;
 
-  /** @param join - contacts them all, and says how many answered */
+  /** @param join - contacts all targets and returns how many answered */
   constructor(
     { clock, random }: { readonly clock: Clock; readonly random: Random },
     memberlist: Memberlist,
@@ -45,10 +45,10 @@ export class SeedFollower {
   }
 
   /**
-   * Begins; once for each instance.
+   * Starts following. Call once per instance.
    *
-   * @param first - hears how many of the first list answered, or 0 when no list comes in time
-   * @param former - what must have ended before the source starts
+   * @param first - receives how many seeds of the first list answered, or 0 if no list arrives in time
+   * @param former - must resolve before the source starts
    */
   start(seeds: Seeds, first: Waiter<number>, former?: Promise<void>): void {
     this.#first = first;
@@ -56,7 +56,7 @@ export class SeedFollower {
       await former;
       while (await this.#follow(seeds, first)) await this.#sleep(RESTART_MS);
     };
-    // Each ends by itself, or with the signal's reason.
+    // Each task either finishes or rejects with the abort reason.
     this.#ended = Promise.allSettled([
       follow(),
       this.#contactAgain(),
@@ -65,9 +65,9 @@ export class SeedFollower {
     ]);
   }
 
-  /** Ends the source. @returns when it has cleaned up, at most a second later */
+  /** Stops the source. @returns once it has cleaned up, or after one second */
   async end(): Promise<void> {
-    const reason = new StateError('ERR_CLOSED', 'this source of seeds is not followed any more');
+    const reason = new StateError('ERR_CLOSED', 'this seed source is no longer in use');
     this.#stop.abort(reason);
     this.#first?.reject(reason);
     await new Promise<void>((resolve) => {
@@ -79,7 +79,7 @@ export class SeedFollower {
     });
   }
 
-  /** Takes one list after the other. @returns whether the source has to be started again */
+  /** Consumes the source's lists. @returns whether the source must be restarted */
   async #follow(seeds: Seeds, first: Waiter<number>): Promise<boolean> {
     const { signal } = this.#stop;
     try {
@@ -116,7 +116,7 @@ export class SeedFollower {
     }
   }
 
-  /** For sources that do not look by themselves: what they told last may be reachable by now. */
+  /** Retries the last list of a source that does not poll, since its seeds may be reachable by now. */
   async #contactAgain(): Promise<void> {
     for (let tries = 0; ; tries += 1) {
       await this.#sleep(this.#alonePauseMs(tries));
@@ -166,16 +166,16 @@ export class SeedFollower {
     return sleep(this.#clock, ms, this.#stop.signal);
   }
 
-  /** Drawn from three quarters to five quarters, so that nodes that start together do not ask together. */
+  /** Backoff with 25% jitter, so that nodes started together do not retry together. */
   #alonePauseMs(tries: number): number {
     const meanMs = Math.min(FIRST_PAUSE_MS * 2 ** tries, MAX_PAUSE_MS);
     return meanMs * (0.75 + randomFraction(this.#random) / 2);
   }
 
-  /** A bad target is told and left out, so that it does not hide the others. */
+  /** Warns about invalid targets and skips them, so that the valid ones are still used. */
   #usable(list: unknown): readonly JoinTarget[] {
     if (!Array.isArray(list)) {
-      const text = 'a source of seeds yields lists of addresses, even of one';
+      const text = 'a seed source must yield lists of addresses, even for a single address';
       throw new StateError('ERR_ARGUMENT_INVALID', text, { yielded: list });
     }
     const usable = (list as readonly JoinTarget[]).filter((target) => {
@@ -210,10 +210,10 @@ function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Seeds taken from one list, at random: what a registry holds may be far more than anybody needs. */
+/** Seeds sampled from one list. A registry may hold far more than a node needs. */
 const MAX_SEEDS = 64;
 const MAX_SHOWN = 8;
-/** A join waits so long for the first list; the source goes on. */
+/** How long a join waits for the first list. The source keeps running afterwards. */
 const FIRST_LIST_MS = 5_000;
 const ALONE_WARNING_MS = 30_000;
 const FIRST_PAUSE_MS = 1_000;

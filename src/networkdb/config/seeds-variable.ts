@@ -2,9 +2,9 @@ import type { RuntimeOptions, Seeds } from '../../memberlist/index.ts';
 import { nodeEnvironment } from '../../runtime/node/index.ts';
 
 /**
- * The seeds that the environment variable `NETWORKDB_SEEDS` names; null when it is not set.
+ * Returns the seeds in the environment variable `NETWORKDB_SEEDS`, or null if it is not set.
  *
- * It is ignored where ports are given: a simulated node must not look for real ones. A logger is no such port.
+ * Any runtime override except a logger disables it: a simulated node must not look for real ones.
  */
 export async function seedsFromEnvironment(runtime: RuntimeOptions = {}): Promise<Seeds | null> {
   const hasPorts = Object.keys(runtime).some((name) => name !== 'logger');

@@ -34,8 +34,8 @@ import { TableState } from './table-state.ts';
 import { Writer } from '../events/writer.ts';
 
 /*
- * Makes the parts of the engine and connects them. The state knows nothing of the rest; what it has to
- * tell goes through hooks, which is the one circle here.
+ * Creates and connects the parts of the engine. The state does not depend on the other parts. It
+ * notifies them through hooks, which form the only cycle here.
  */
 
 /** Ports of the engine. */
@@ -43,11 +43,11 @@ export interface EnginePorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly logger?: Logger;
-  /** Hears what a listener throws, if anybody does. */
+  /** Receives errors thrown by listeners. */
   readonly onListenerThrow?: ((error: unknown) => void) | undefined;
 }
 
-/** Everything that one engine is made of. */
+/** The components of one engine. */
 export interface EngineParts {
   readonly state: TableState;
   readonly slices: Slices;
@@ -71,7 +71,7 @@ export interface EngineParts {
   readonly writer: Writer;
 }
 
-/** What the parts report to the engine. */
+/** Callbacks from the parts to the engine. */
 export interface PartsHooks {
   readonly conflict: (conflict: WriteConflict) => void;
   readonly warn: HandlerParts['warn'];
@@ -79,7 +79,7 @@ export interface PartsHooks {
   readonly messagesLost: (loss: MessagesLost) => void;
 }
 
-/** Makes the parts; none of them runs yet. */
+/** Creates the parts without starting them. */
 export function buildParts(
   { clock, random }: EnginePorts,
   membership: Membership,

@@ -37,31 +37,31 @@ import { Watch } from '../reading/watch.ts';
 import type { WritersPolicy } from '../events/writer.ts';
 
 /*
- * The tables of one node: what the handles and the facade call. It owns no rules itself, they are in
- * the parts. Nothing here waits; whatever takes time calls back.
+ * One node's tables, as called by the handles and the facade. The rules are in the parts. Nothing
+ * here blocks: slow operations finish asynchronously.
  */
 
-/** Milliseconds that a farewell may take. */
+/** Timeout for announcing a leave. */
 const LEAVE_TIMEOUT_MS = 5_000;
 
 /** At most a few warnings at once, then one a minute. */
 const WARNINGS = { perSecond: 1 / 60, burst: 5 };
 
-/** What the engine reports besides changes of entries. */
+/** Callbacks for events other than entry changes. */
 export interface EngineHooks {
-  /** Two nodes wrote a key at once; told once for each. */
+  /** Two nodes wrote a key concurrently. Called once per conflict. */
   readonly writeConflict?: (conflict: WriteConflict) => void;
-  /** Messages of channels were lost, from this node or to it. */
+  /** Channel messages to or from this node were lost. */
   readonly messagesLost?: (loss: MessagesLost) => void;
-  /** Something strange that somebody should look at; told at a bounded rate. */
+  /** Something needs an operator's attention. Rate-limited. */
   readonly warning?: (warning: TableWarning) => void;
 }
 
-/** A reason to look. */
+/** A problem that needs an operator's attention. */
 export interface TableWarning {
   /**
-   * `lamport-jump`: a peer sent a time that no honest history explains; it was refused. `limit`: a cap was reached, told
-   * once a minute for each.
+   * `lamport-jump`: a peer sent an implausibly high time, which was rejected. `limit`: a cap was
+   * reached. Each cap is reported once a minute.
    */
   readonly reason: 'lamport-jump' | 'limit';
   readonly message: string;
@@ -70,23 +70,18 @@ export interface TableWarning {
 
 /** How to join a network. */
 export interface JoinNetworkOptions {
-  /** Gives up the first exchange; the network stays joined. */
+  /** Aborts the initial sync. The network stays joined. */
   readonly signal?: AbortSignal | undefined;
-  /**
-   * Called once when the first exchange with the members has ended: with null, or with why it was
-   * given up.
-   */
+  /** Called once when the initial sync ends, with null or the abort reason. */
   readonly done?: ((reason: unknown) => void) | undefined;
 }
 
 /** The table engine of one node. */
 export class TableEngine {
-  /** What the membership calls. */
+  /** Handlers that the membership layer calls. */
   readonly events: MembershipEvents;
-  /** The clock that everything here goes by. */
   readonly clock: Clock;
   readonly random: Random;
-  /** Where everything here is logged. */
   readonly logger: Logger;
   readonly #membership: Membership;
   readonly #hooks: EngineHooks;
@@ -94,7 +89,7 @@ export class TableEngine {
   readonly #warnings: RateLimit;
   readonly #parts: EngineParts;
   readonly #state: TableState;
-  /** Farewells under way: each ends in time, or with a stop. */
+  /** Pending leave announcements. Each ends by its timeout or when the engine stops. */
   readonly #farewells = new Set<(isTold: boolean) => void>();
   readonly #waiters: Waiters;
   #isClosed = false;
@@ -153,7 +148,7 @@ export class TableEngine {
     this.#parts.reaper.start();
   }
 
-  /** Ends everything at once, without a farewell; harmless when repeated. */
+  /** Stops immediately without announcing a leave. Idempotent. */
   stop(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -176,7 +171,7 @@ export class TableEngine {
   }
 
   /**
-   * Joins a network: tells the cluster, and exchanges tables with all members.
+   * Joins a network: announces it to the cluster and syncs tables with all members.
    *
    * @throws StateError `ERR_NETWORK_JOINED`, `ERR_NAME_INVALID`, `ERR_CLOSED`
    */
@@ -211,8 +206,8 @@ export class TableEngine {
   }
 
   /**
-   * Leaves a network: our entries vanish at the others, theirs here. Where there are many of ours, they
-   * vanish here over some turns of the loop.
+   * Leaves a network: peers drop our entries and we drop theirs. Cleaning up many local entries takes
+   * several event loop turns.
    *
    * @throws StateError `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
    */
@@ -227,56 +222,56 @@ export class TableEngine {
     this.#parts.publisher.networkEvent('leave', network, time);
   }
 
-  /** Writes a key that does not exist. See {@link Writer.create} for what is thrown. */
+  /** Writes a key that does not exist. See {@link Writer.create} for errors. */
   create(address: EntryAddress, value: Uint8Array): void {
     this.#checkWritable();
     this.#parts.writer.create(address, value);
   }
 
-  /** Writes a key that exists. See {@link Writer.update} for what is thrown. */
+  /** Writes a key that exists. See {@link Writer.update} for errors. */
   update(address: EntryAddress, value: Uint8Array, writers: WritersPolicy = 'any'): void {
     this.#checkWritable();
     this.#parts.writer.update(address, value, writers);
   }
 
-  /** Writes a key. See {@link Writer.set} for what is thrown. */
+  /** Writes a key. See {@link Writer.set} for errors. */
   set(address: EntryAddress, value: Uint8Array, writers: WritersPolicy = 'any'): void {
     this.#checkWritable();
     this.#parts.writer.set(address, value, writers);
   }
 
-  /** Deletes a key. See {@link Writer.delete} for what is thrown. */
+  /** Deletes a key. See {@link Writer.delete} for errors. */
   delete(address: EntryAddress, writers: WritersPolicy = 'any'): void {
     this.#checkWritable();
     this.#parts.writer.delete(address, writers);
   }
 
-  /** The entry of a key, or undefined if there is none to see. */
+  /** Returns a key's visible entry, or undefined. */
   get(address: EntryAddress): EntryView | undefined {
     this.#checkOpen();
     const entry = this.#state.store.get(address.network, address.table, address.key);
     return isVisible(entry) ? viewOf(entry) : undefined;
   }
 
-  /** The visible entries of a table as they are at this call, in the byte order of their keys. */
+  /** Iterates over a snapshot of a table's visible entries, in byte order of the keys. */
   entries(network: string, table: string, range: RadixRange = {}): Generator<EntryView, void> {
     return this.freeze(network, table).entries(range);
   }
 
-  /** Those of them that this node wrote. Costs what this node wrote in the network, no more. */
+  /** Returns this node's entries in a table. Scans only this node's entries in the network. */
   ownEntries(network: string, table: string, range: RadixRange = {}): readonly EntryView[] {
     this.#checkOpen();
     const own = this.#state.store.findGroup(network, this.localName);
     return liveWithin(own, table, range).map(viewOf);
   }
 
-  /** Visible entries of a table. Costs the number of owners in the network. */
+  /** Counts a table's visible entries. Linear in the number of owners in the network. */
   tableSize(network: string, table: string): number {
     this.#checkOpen();
     return this.#state.store.visibleCount(network, table);
   }
 
-  /** Visible entries of each table of a network, by name. */
+  /** Counts the visible entries in each table of a network, sorted by name. */
   tables(network: string): ReadonlyMap<string, number> {
     this.#checkOpen();
     const tables = new Map<string, number>();
@@ -288,12 +283,12 @@ export class TableEngine {
     return new Map([...tables].sort(([a], [b]) => (a < b ? -1 : 1)));
   }
 
-  /** Whether any can be seen; told after a close too. */
+  /** Whether a table has visible entries. Also works after closing. */
   hasEntries(network: string, table: string): boolean {
     return this.#state.store.visibleCount(network, table) > 0;
   }
 
-  /** The visible entries of a table as they are at this call, for as long as one likes. */
+  /** Returns a snapshot of a table's visible entries that stays valid indefinitely. */
   freeze(network: string, table: string): FrozenView {
     this.#checkOpen();
     return new FrozenView(this.#state.store, network, table);
@@ -307,7 +302,7 @@ export class TableEngine {
   /**
    * Watches entries, and nodes if the filter says so.
    *
-   * @param map - what the reader gets of a notice, null for nothing; must not throw
+   * @param map - converts a notice for the reader, or returns null to skip it; must not throw
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
    */
   watchAs<C>(
@@ -352,7 +347,7 @@ export class TableEngine {
     return this.#state.nodes.names(state);
   }
 
-  /** Counts a value that a table's codec could not read, and tells whoever asked to hear of it. */
+  /** Counts a value that a table's codec could not decode, and calls the listener if there is one. */
   noteUnreadable<U>(unreadable: U, hear: ((unreadable: U) => void) | undefined): void {
     this.#state.counters.add('tables.unreadable');
     try {
@@ -374,14 +369,14 @@ export class TableEngine {
     return this.#parts.channels;
   }
 
-  /** Waits until others hold what this node has written to a network. See {@link flush} for what is thrown. */
+  /** Waits until peers have this node's writes to a network. See {@link flush} for errors. */
   async flush(network: string, options: FlushOptions): Promise<FlushResult> {
     this.#checkOpen();
     const { clock } = this;
     return flush({ ...this.#parts, clock, waiters: this.#waiters }, network, options);
   }
 
-  /** Waits, for a second at most, until the messages of channels have arrived. */
+  /** Waits up to one second for channel messages to be delivered. */
   async channelsDrained(): Promise<void> {
     return this.#parts.channels.drained();
   }
@@ -392,37 +387,37 @@ export class TableEngine {
     this.logger.warn(fields, 'channels: a message could not be read');
   }
 
-  /** Whether a node does not answer, and has some time left to refute that. */
+  /** Whether a node is suspected of failure and can still refute it. */
   isSuspect(node: string): boolean {
     return this.#membership.isSuspect(node);
   }
 
-  /** Tells the operator of a limit that something built on the tables has met. */
+  /** Warns that a feature built on the tables has reached a limit. */
   warnOfLimit(message: string, fields: Readonly<Record<string, unknown>>): void {
     if (this.#warnings.tryTake()) this.#warn({ reason: 'limit', message, fields });
   }
 
-  /** While another process uses our name, what it writes is not corrected. */
+  /** Suspends corrections while another process uses our name. */
   setNameConflict(isOpen: boolean): void {
     this.#parts.ghosts.setSuspended(isOpen);
   }
 
-  /** Until the membership knows whether another process uses our name, corrections wait. */
+  /** Delays corrections until the membership layer knows whether another process uses our name. */
   holdCorrections(durationMs: number): void {
     this.#parts.ghosts.hold(durationMs);
   }
 
-  /** Tells the cluster that we are there; moves the clocks of the others, nothing more. */
+  /** Announces this node to the cluster. This only advances the peers' clocks. */
   announceJoin(): void {
     this.#checkOpen();
     this.#parts.publisher.nodeEvent('join', this.#state.networkClock.increment());
   }
 
   /**
-   * Says good-bye to the cluster, so that nobody takes us for failed.
+   * Announces that this node is leaving, so that peers do not mark it as failed.
    *
-   * @param done - called once; whether the message went out as often as it should within 5 seconds,
-   * and before a stop
+   * @param done - called once, with true if all retransmissions were sent within 5 seconds and before
+   * the engine stopped
    */
   announceLeave(done: (isTold: boolean) => void): void {
     this.#checkOpen();
@@ -447,32 +442,29 @@ export class TableEngine {
     });
   }
 
-  /** Puts back what a file has kept, before any network is joined. */
+  /** Restores an entry from the file. Call before joining any network. */
   restore(saved: SavedEntry): void {
     this.#state.restore(saved);
   }
 
-  /** What is left of deletes that lasted until there were too many. */
+  /** The record of permanent tombstones that were evicted at the limit. */
   get forgottenDeletes(): ForgottenDeletes {
     return this.#state.forgotten;
   }
 
-  /** All entries that belong to networks, deleted ones too, as they are at this call. */
+  /** Returns a snapshot of all network-owned entries, including tombstones. */
   lastingEntries(): Iterable<StoredEntry> {
     return this.#state.store.lastingEntries();
   }
 
-  /**
-   * Every change of the entries is told to it from now on, and to those that watch already before; first of all what a file
-   * has kept.
-   */
+  /** Adds a watcher after the existing ones. It receives the restored entries first, then every change. */
   watchStore(watcher: StoreWatcher): void {
     const { store } = this.#state;
     for (const entry of store.lastingEntries()) watcher.stored(entry, true, store.occupied);
     store.watcher = store.watcher === null ? watcher : bothOf(store.watcher, watcher);
   }
 
-  /** Who comes and goes is told to it from now on, beginning with what is there. @internal */
+  /** Reports the current nodes and attachments to the watcher, then every change. @internal */
   watchPresence(watcher: PresenceWatcher): void {
     this.#state.watchPresence(watcher);
   }
@@ -497,13 +489,13 @@ export class TableEngine {
     this.#hooks.warning?.(Object.freeze(warning));
   }
 
-  /** What is written after the farewell would reach nobody. */
+  /** A write after leaving would reach no peer. */
   #checkWritable(): void {
     this.#checkOpen();
     if (this.#hasLeft) throw new StateError('ERR_LEFT', 'this node has left its cluster');
   }
 
-  /** The simulated process it ran in is dead: every call throws, and nothing else happens. @internal */
+  /** Marks the simulated process as dead: every later call throws and has no effect. @internal */
   abandon(death: () => StateError): void {
     this.#death = death;
     this.#parts.channels.abandon(death());
@@ -533,7 +525,7 @@ function bothOf(first: StoreWatcher, second: StoreWatcher): StoreWatcher {
   };
 }
 
-/** What a watch without nodes can tell. */
+/** Converts a notice to an entry change. Returns null for node changes. */
 export function entryChange(notice: Notice): Change | null {
   const change = toChange(notice);
   return 'node' in change ? null : change;

@@ -17,36 +17,36 @@ export interface TableStats {
   readonly tombstones: number;
   /** Entries of failed nodes. */
   readonly hidden: number;
-  /** How far each of the `limits` is used; raise one before it is reached. A single value has its own: `maxValueBytes`. */
+  /** Usage of each of the `limits` except `maxValueBytes`. Raise a limit before it is reached. */
   readonly limits: Readonly<Record<CountedLimit, LimitUse>>;
-  /** Networks that we are on, with what is held and waits for each. */
+  /** Entry counts and queue lengths for each joined network. */
   readonly networks: Readonly<Record<string, NetworkStats>>;
   readonly nodes: Readonly<Record<'active' | 'failed' | 'left', number>>;
-  /** Messages that wait to be sent or sent again. */
+  /** Messages queued for sending or retransmission. */
   readonly queued: {
     readonly own: number;
     readonly relay: number;
     readonly cluster: number;
     readonly oversize: number;
   };
-  /** Events that wait for the attachment or node they rest on. */
+  /** Events waiting for the attachment or node that they depend on. */
   readonly earlyEvents: number;
-  /** Own entries that wait to be written anew, since nodes of Go hold another write of the same time. */
+  /** Local entries waiting to be rewritten because Go nodes hold a different write with the same time. */
   readonly waitingRewrites: number;
   readonly watchers: number;
   /** Received bytes that wait to be applied. */
   readonly waitingBytes: number;
   /** Bulk syncs that wait for their answer. */
   readonly pendingSyncs: number;
-  /** How bulk syncs with each peer went, by name: the 1,024 peers met last. */
+  /** Bulk sync results by peer name, for the 1,024 most recent peers. */
   readonly peerSyncs: Readonly<Record<string, PeerSyncStats>>;
   readonly slices: SliceCounts;
   readonly clocks: { readonly table: number; readonly network: number };
-  /** What happened since the start, by name. */
+  /** Event counts since startup, by name. */
   readonly counters: Readonly<Record<string, number>>;
 }
 
-/** Limits on what adds up. */
+/** The limits that apply to a running total. */
 export type CountedLimit = Exclude<keyof TableLimits, 'maxValueBytes'>;
 
 /** One network in {@link TableStats}. */

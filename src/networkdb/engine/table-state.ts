@@ -36,28 +36,27 @@ import { WatchHub } from '../reading/watch-hub.ts';
  *   owner leaves    entries, tombstones and attachments gone
  *   owner leaves a network   the same for that network, without touching the others
  *
- * None of it touches the entries one by one: whether one is seen follows from its owner's group, so the
- * step is as atomic as it is short. What costs time per entry, telling the watchers and freeing memory,
- * is done in slices.
+ * No step visits individual entries. An entry's visibility follows from its owner's group, which keeps
+ * each step short. Per-entry work (notifying watchers, freeing memory) runs in slices.
  *
- * Go drops the state of failed nodes up to version 29: names then stay unresolved for hours after a
- * cable was pulled for half a minute.
+ * Up to version 29, Go drops the state of failed nodes, so a 30-second outage can leave names
+ * unresolved for hours.
  */
 
 const NO_BYTES = new Uint8Array(0);
 
-/** What the rest of the engine wants to hear from the state. */
+/** Callbacks from the state to the rest of the engine. */
 export interface StateHooks {
   /** A node has become a participant of a network. */
   participantAdded(network: string, node: string): void;
   /** There are entries to sweep. */
   retired(): void;
-  /** Does the first slice of a job at once, and the rest with later turns of the loop. */
+  /** Runs the first slice of a job immediately and the rest in later event loop turns. */
   inSlices(steps: Iterator<number, void>): void;
   readonly limitReached: LimitReached;
 }
 
-/** What the state is made with. */
+/** Dependencies of {@link TableState}. */
 export interface StateBase {
   readonly localName: string;
   readonly options: TablesOptions;
@@ -80,7 +79,7 @@ export class TableState {
   /** Orders writes to tables. */
   readonly tableClock: LamportClock;
   readonly watches: WatchHub;
-  /** Hears of each cap that is reached. */
+  /** Reports each limit that is reached. */
   readonly limits: LimitWarnings;
   readonly #hooks: StateHooks;
 
@@ -106,9 +105,9 @@ export class TableState {
   }
 
   /**
-   * Stores a write that has won, and tells the watchers what readers see change.
+   * Stores a winning write and notifies watchers of the visible change.
    *
-   * @param known - what stands there, null for nothing, where the caller has just looked
+   * @param known - the current entry (null for none), if the caller has just looked it up
    */
   write(
     address: EntryAddress,
@@ -130,19 +129,19 @@ export class TableState {
     if (origin === 'local' && this.store.occupied > this.options.limits.maxEntries) {
       this.limits.reached('maxEntries', { entries: this.store.occupied });
     }
-    // What belongs to the network is nobody's own.
+    // Network-owned entries never count as local.
     const told = isLasting(network) ? 'remote' : origin;
     this.watches.tellWrite(previous, isVisible(entry) ? entry : undefined, told);
   }
 
-  /** Reaper time at which a delete is forgotten that is made now. @param time - its Lamport time */
+  /** Reaper time at which a tombstone created now expires. @param time - its Lamport time */
   tombstoneExpiry(network: string, time: number): number {
     return isLasting(network)
       ? lastingExpiry(time)
       : this.countdown.after(this.options.reapEntryMs);
   }
 
-  /** Puts back what a file has kept, unless something newer is there. It is seen when we join the network. */
+  /** Restores a saved entry unless a newer one exists. It stays hidden until we join its network. */
   restore({ address, version }: SavedEntry): void {
     const held = this.store.get(address.network, address.table, address.key);
     if (held !== undefined && compareVersions(version, held) <= 0) return;
@@ -152,10 +151,10 @@ export class TableState {
     this.#put(group, address, version, version.isDeleted ? lastingExpiry(version.time) : 0);
   }
 
-  /** A node that is not known takes part. */
+  /** Adds a previously unknown node as active. */
   admit(node: Pick<NodeRecord, 'name' | 'address' | 'metadata'>): void {
     const { name, address, metadata } = node;
-    // Not by spreading: V8 gives such an object a shape of its own, which is larger than the object.
+    // Avoid a spread: V8 would give each object its own shape, which is larger than the object.
     const record: NodeRecord = {
       name,
       address,
@@ -171,7 +170,7 @@ export class TableState {
     for (const group of this.store.groupsOfOwner(name)) this.#retire(group); // as in `activate`
   }
 
-  /** What a node says of itself has changed. */
+  /** Updates a node's address and metadata. */
   renew(record: NodeRecord, node: Pick<NodeRecord, 'address' | 'metadata'>): void {
     const previous = record.address;
     this.nodes.setAddress(record, node.address);
@@ -181,7 +180,7 @@ export class TableState {
     this.watches.tellNode('nodeUpdate', record, previous);
   }
 
-  /** A node that was failed or left takes part again. */
+  /** Reactivates a node that had failed or left. */
   activate(record: NodeRecord): void {
     const wasAway = record.state !== 'active';
     if (wasAway) this.nodes.setState(record, 'active');
@@ -193,7 +192,7 @@ export class TableState {
     }
     for (const group of this.store.groupsOfOwner(record.name)) {
       if (group.state !== 'hidden') continue;
-      // What others told of it while it was away (`overruled.ts`). What it has now comes from itself.
+      // Drop entries that peers reported while it was away (`overruled.ts`). It will send its current ones.
       if (this.attachments.peer(record.name, group.network) === undefined) {
         this.#retire(group);
         continue;
@@ -202,7 +201,7 @@ export class TableState {
     }
   }
 
-  /** An active node has vanished. */
+  /** Marks an active node as failed and hides its entries. */
   fail(record: NodeRecord): void {
     this.nodes.setState(record, 'failed');
     this.#retain(record);
@@ -216,7 +215,7 @@ export class TableState {
     }
   }
 
-  /** An active or failed node is gone for good. */
+  /** Marks an active or failed node as left and drops its state. */
   depart(record: NodeRecord): void {
     const wasActive = record.state === 'active';
     this.nodes.setState(record, 'left');
@@ -270,13 +269,13 @@ export class TableState {
     }
   }
 
-  /** We join a network: what a file has kept of it can be seen. */
+  /** Joins a network and reveals its entries restored from the file. */
   joinNetwork(network: string): void {
     this.addParticipant(network, this.localName);
     for (const group of this.store.groupsOf(spaceOf(network, 'network'))) this.#show(group);
   }
 
-  /** We are on one more network; the others refuse to see us on too many. */
+  /** Warns if this node is on more networks than its peers will accept. */
   checkOwnNetworks(): void {
     const networks = this.attachments.joinedCount;
     if (networks <= this.options.limits.maxNetworksPerNode) return;
@@ -284,11 +283,11 @@ export class TableState {
   }
 
   /**
-   * We leave a network: all its entries disappear at once, and our own come back, bit by bit, as
-   * tombstones with fresh times, so that after a quick return they take back what peers may still hold.
-   * A key that holds something by then was written after a return, and is let be.
+   * Leaves a network. All its entries disappear immediately. Local entries then gradually become
+   * tombstones with new times, so that after a quick rejoin they delete any copies that peers still
+   * hold. A key that has an entry by then was written after the rejoin and is skipped.
    *
-   * @returns the steps that make the tombstones, one each
+   * @returns a job that creates one tombstone per step
    */
   leaveNetwork(network: string): Iterator<number, void> {
     this.attachments.removeParticipant(network, this.localName);
@@ -304,7 +303,7 @@ export class TableState {
     return this.#entomb(entries, this.countdown.after(this.options.reapEntryMs));
   }
 
-  /** Who comes and goes is told to it from now on, beginning with what is there. */
+  /** Reports the current nodes and attachments to the watcher, then every change. */
   watchPresence(watcher: PresenceWatcher): void {
     const { attachments, nodes } = this;
     for (const state of ['active', 'failed', 'left'] as const) {
@@ -335,7 +334,7 @@ export class TableState {
     }
   }
 
-  /** Stores a write. Of too many tombstones, the one that would be forgotten next goes. */
+  /** Stores a write. If there are too many tombstones, evicts the next one to expire. */
   #put(
     group: OwnerGroup,
     address: EntryAddress,
@@ -376,7 +375,7 @@ export class TableState {
     const wasPresent = group.state === 'present';
     this.store.retire(group);
     this.#hooks.retired();
-    // The entries are still in the group here: the sweep comes with a later turn.
+    // The group still has its entries, because the sweep runs in a later turn.
     if (wasPresent) this.watches.tellGroup(group, 'delete');
   }
 }

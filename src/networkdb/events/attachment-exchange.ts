@@ -15,28 +15,27 @@ import { drop, handleNetworkEvent, handleNodeEvent } from './handlers.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * Who is on which network, as it rides in the full exchange of the membership. What is learnt here is
- * not passed on: everybody exchanges with somebody.
+ * Exchanges attachments (which node is on which network) in the membership push/pull. They are not
+ * relayed, because every node does its own push/pulls.
  *
- * A large cluster has hundreds of thousands of attachments. What we tell is put together from bytes
- * that are kept per peer; what we are told is read and taken over entry by entry, in slices, and what
- * changed is encoded anew in the same slices, so that the next exchange finds it ready.
+ * A large cluster has hundreds of thousands of attachments. Outgoing state is assembled from bytes
+ * cached per peer. Incoming state is merged entry by entry, in slices. The same slices re-encode the
+ * changed peers, so that the cache is ready for the next exchange.
  */
 
-/** Room for our own name, the clock and the envelope, beside the attachments. */
+/** Space reserved for the local name, the clock and the envelope. */
 const FRAME_BYTES = 1_024;
 
-/** What an attachment costs a slice. */
+/** Slice budget charged per attachment. */
 const ENTRY_BYTES = 64;
 
-/** What a peer's attachments are when they have none. */
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Our view of all attachments, for a peer.
+ * Encodes all known attachments for a peer.
  *
- * @param join - whether somebody joins the cluster; our own attachments are then stamped anew, so that a
- * peer who still remembers us as gone believes them
+ * @param join - whether a node is joining the cluster. If so, local attachments get a new time, so that
+ * a peer that still considers us gone accepts them.
  */
 export function localPushPull(state: TableState, join: boolean): Uint8Array {
   const { attachments, localName, networkClock } = state;
@@ -65,10 +64,10 @@ export function localPushPull(state: TableState, join: boolean): Uint8Array {
 }
 
 /**
- * Takes over what a peer knows, event by event; each is complete in itself.
+ * Merges a peer's attachments. Each one is applied atomically.
  *
  * @returns a generator that yields the bytes of each step
- * @throws CodecError on reaching bytes that cannot be read; what came before them stands
+ * @throws CodecError on malformed bytes; earlier entries stay applied
  */
 export function* mergePushPull(parts: HandlerParts, bytes: Uint8Array): Generator<number, void> {
   const { state } = parts;
@@ -82,7 +81,7 @@ export function* mergePushPull(parts: HandlerParts, bytes: Uint8Array): Generato
   for (let step = walk.next(); ; step = walk.next()) {
     if (step.done === true) {
       const { time, node } = step.value;
-      // A join is never passed on, so it needs no bytes of its own.
+      // A join is never relayed, so its bytes are not needed.
       handleNodeEvent(parts, { kind: 'join', time, node }, NO_BYTES);
       break;
     }

@@ -1,6 +1,6 @@
 /**
- * Where an event stands as it came. A view of it is made for those that pass it on or keep it alone: most events of a
- * bulk sync are neither, and one view of each would be a third of all garbage.
+ * The location of an event in a received buffer. A view is created only to relay or buffer the event.
+ * Most bulk sync events need neither, and a view for each would be a third of all garbage.
  */
 export class ByteRange {
   #bytes: Uint8Array;
@@ -13,12 +13,12 @@ export class ByteRange {
     this.#end = end;
   }
 
-  /** The bytes, a view. */
+  /** Returns the bytes without copying. */
   view(): Uint8Array {
     return this.#bytes.subarray(this.#start, this.#end);
   }
 
-  /** Goes to other bytes. */
+  /** Points this range at other bytes. */
   move(bytes: Uint8Array, start: number, end: number): void {
     this.#bytes = bytes;
     this.#start = start;

@@ -3,9 +3,9 @@ import { placeKey, tupleKey } from '../gossip/broadcasts.ts';
 import { networkOf } from '../store/spaces.ts';
 
 /*
- * Two nodes wrote one key at the same Lamport time, without knowing of each other. All nodes keep the
- * same one of the two writes; the other is lost, and whoever runs the service may want to know. Beside nodes
- * of Go more is needed to end alike: `reassertions.ts`.
+ * Two nodes can write the same key at the same Lamport time. All nodes pick the same winner. The other
+ * write is lost, which the operator may want to know. Converging with Go nodes takes extra work: see
+ * `reassertions.ts`.
  */
 
 /** Two concurrent writes to one key. */
@@ -17,7 +17,7 @@ export interface WriteConflict extends EntryAddress {
   readonly loser: string;
 }
 
-/** Conflicts that are remembered; one that was forgotten, and is met again, is reported again. */
+/** Number of conflicts remembered. An evicted conflict is reported again if it recurs. */
 const REMEMBERED = 1024;
 
 /** Reports each conflict once. */
@@ -29,11 +29,11 @@ export class Conflicts {
     this.#report = report;
   }
 
-  /** Two different owners' writes with one time have met; the first argument wins. */
+  /** Records that two owners wrote a key with the same time. */
   note(address: EntryAddress, winner: EntryVersion, loser: EntryVersion): void {
     const { table, key } = address;
     const id = `${winner.time}:${tupleKey(placeKey(address), tupleKey(winner.owner, loser.owner))}`;
-    // What is met again and again stays remembered.
+    // Refresh a recurring conflict so that it is not evicted.
     if (this.#seen.delete(id)) {
       this.#seen.add(id);
       return;

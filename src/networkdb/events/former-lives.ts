@@ -5,13 +5,13 @@ import type { FrozenTable } from '../store/store.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * What a process had published when another one took its name. It is dropped then, but its last writes are still on
- * their way: gossip repeats them for a second or two, and peers that have not heard of the restart tell them with their
- * bulk syncs. So the tables are remembered for a while as they stood. A write that was among them is taken only from
- * the new process itself, for it may be one of its own that came ahead of the news of it.
+ * When a node restarts, its previous process's entries are dropped, but the last writes are still in
+ * flight. Gossip repeats them for a second or two, and peers that missed the restart include them in
+ * bulk syncs. So a snapshot of the dropped entries is kept briefly. A write in the snapshot is accepted
+ * only from the new process, whose own writes may have arrived before the news of the restart.
  */
 
-/** Milliseconds that a former life is remembered. */
+/** How long the snapshot is kept. */
 const ECHO_MS = 10_000;
 
 interface FormerLife {
@@ -19,7 +19,7 @@ interface FormerLife {
   readonly timer: Timer;
 }
 
-/** Knows late writes of former processes. */
+/** Recognizes late writes from a node's previous process. */
 export class FormerLives {
   readonly #clock: Clock;
   readonly #state: TableState;
@@ -30,7 +30,7 @@ export class FormerLives {
     this.#state = state;
   }
 
-  /** Another process has the name: what the former one published is dropped. */
+  /** Drops the entries of a restarted node's previous process. */
   end(owner: string): void {
     const { store } = this.#state;
     const tables = store.groupsOfOwner(owner).flatMap((group) => store.snapshot(group));
@@ -52,7 +52,7 @@ export class FormerLives {
     return compareVersions(version, dropped) === 0;
   }
 
-  /** Forgets them all. */
+  /** Discards all snapshots. */
   stop(): void {
     for (const { timer } of this.#byOwner.values()) timer.cancel();
     this.#byOwner.clear();

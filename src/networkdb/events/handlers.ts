@@ -20,9 +20,8 @@ import { isLasting, lastingExpiry, networkOf } from '../store/spaces.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * What each event from the cluster does. Every handler runs to its end at once. Events come in any
- * order, repeated, late and forged; whatever is not news or cannot be right is dropped and counted by
- * reason, never thrown.
+ * Synchronous handlers for cluster events. Events may be reordered, duplicated, late or forged.
+ * Handlers never throw: they drop stale or invalid events and count them by reason.
  */
 
 /** Why an inbound event or message was dropped. */
@@ -42,7 +41,7 @@ export type DropReason =
   | 'waiting'
   | 'depth';
 
-/** What the handlers work on. */
+/** Dependencies of the handlers. */
 export interface HandlerParts {
   readonly state: TableState;
   readonly publisher: Publisher;
@@ -52,21 +51,21 @@ export interface HandlerParts {
   readonly collisions: Collisions;
   readonly overruled: Overruled;
   readonly comparison: Pick<TableComparison, 'standsAbove'>;
-  /** Handles kept events again, in order, as gossip. */
+  /** Replays buffered events in order, as gossip. */
   readonly replay: (events: readonly EarlyEvent[]) => void;
-  /** Something strange that somebody should look at. */
+  /** Reports a problem to the operator. */
   readonly warn: (reason: 'lamport-jump', fields: Readonly<Record<string, unknown>>) => void;
 }
 
-/** Counts something that was dropped. */
+/** Counts a dropped event or message. */
 export function drop(state: TableState, reason: DropReason): void {
   state.counters.add(`tables.dropped.${reason}`);
 }
 
 /**
- * A node came or says good-bye.
+ * Handles a node joining or leaving the cluster.
  *
- * @remarks networkdb: node event. Joins only move clocks, since the membership tells who is alive.
+ * @remarks networkdb: node event. A join only advances clocks, since the membership layer tracks liveness.
  */
 export function handleNodeEvent(parts: HandlerParts, event: NodeEvent, inner: Uint8Array): void {
   const { state, publisher } = parts;
@@ -83,9 +82,9 @@ export function handleNodeEvent(parts: HandlerParts, event: NodeEvent, inner: Ui
 }
 
 /**
- * A node joined or left a network.
+ * Handles a node joining or leaving a network.
  *
- * @remarks networkdb: network event. About ourselves nobody else decides: see `refutations.ts`.
+ * @remarks networkdb: network event. Peers cannot change our own attachments: see `refutations.ts`.
  */
 export function handleNetworkEvent(
   parts: HandlerParts,
@@ -105,7 +104,7 @@ export function handleNetworkEvent(
   if (known === undefined) {
     if (kind === 'leave') return drop(state, 'notAttached');
     if (!state.nodes.isActive(node)) {
-      // A push/pull has it in another form.
+      // A push/pull encodes attachments differently.
       const bytes = path === 'push-pull' ? encodeNetworkEvent(event) : inner;
       early.keep({ kind: 'network', node, network, inner: bytes });
       return drop(state, 'nodeUnknown');
@@ -120,13 +119,13 @@ export function handleNetworkEvent(
 }
 
 /**
- * Somebody wrote to a table.
+ * Handles a write to a table.
  *
- * @remarks networkdb: table event. The winner rule is `compareVersions`. Events of a failed owner, passed
- * on by others, are stored and stay hidden. An unknown delete leaves a tombstone too, or a late create
- * would revive what was deleted.
+ * @remarks networkdb: table event. `compareVersions` picks the winner. Relayed events of a failed owner
+ * are stored but hidden. Deleting an unknown key also leaves a tombstone, or a late create would
+ * revive the entry.
  *
- * @param event - reads another one as soon as this returns: who keeps it takes a copy
+ * @param event - reused once this returns, so copy it to keep it
  */
 export function handleTableEvent(
   parts: HandlerParts,
@@ -153,7 +152,7 @@ export function handleTableEvent(
   const time = witnessed(parts, state.tableClock, event.time, owner);
   if (time === null) return;
   if (state.attachments.joined(network) === undefined) return drop(state, 'notAttached');
-  // The time was found to be a number that can be used, so that the event is a version as it stands.
+  // The time has been validated as a number, so the event can serve as a version.
   const version = event as TableEventReader & EntryVersion;
   const attachment = state.attachments.peer(owner, network);
   if (attachment === undefined) {
@@ -171,29 +170,26 @@ export function handleTableEvent(
     return drop(state, 'stale');
   }
   const residualMs = residualOf(state, event);
-  // What has no more than a tick to live has been forgotten here already, or changes nothing.
+  // An entry that expires within one reaper tick was already reaped here, or would change nothing.
   if (held === undefined && residualMs > 0 && residualMs <= state.options.reapPeriodMs) {
     return drop(state, 'stale');
   }
   const expiresAt = residualMs === 0 ? 0 : state.countdown.after(residualMs);
-  // Only what comes with a whole sync stands together with others: see `kept-pages.ts`.
+  // Only values from a bulk sync share pages: see `kept-pages.ts`.
   const written = path === 'bulk-sync' ? version : { time, owner, isDeleted, value: event.value };
   if (!store(parts, event, written, expiresAt, held)) return;
   if (path === 'repair') state.counters.add('tables.comparisons.fetched');
-  // What the first exchange brings is known to all others. News is not: its writer may have reached nobody else.
+  // Peers already have the initial sync's entries. Still relay gossip, which may have reached only us.
   const isSynced = state.attachments.joined(network)?.isSynced === true;
   if (!isSynced && path !== 'gossip') return;
-  // A young one may have overtaken its create, which others have: Go leaves that to the next exchange. An
-  // old one was forgotten here, and would go round for ever.
+  // Relay an unknown delete only while it is young: it may have overtaken a create that peers hold (Go
+  // waits for the next sync). An old one was already reaped here and would circulate forever.
   const isUnknownDelete = held === undefined && isDeleted;
   if (isUnknownDelete && residualMs <= state.options.reapEntryMs / 6) return;
   publisher.relayWrite(event, inner.view(), path, from);
 }
 
-/**
- * Somebody wrote what belongs to the network. Where its writer is now, and whether that was us in an earlier life, makes no
- * difference.
- */
+/** Handles a write to a network-owned entry. The writer may be any node, even a departed one or this one. */
 function handleLastingEvent(
   parts: HandlerParts,
   event: TableEventReader,
@@ -216,7 +212,7 @@ function handleLastingEvent(
   }
   if (held === undefined && state.forgotten.isForgotten(network, time)) {
     if (isDeleted) return drop(state, 'stale');
-    // Somebody was away when it was deleted.
+    // The sender was offline when the entry was deleted.
     if (time <= state.forgotten.recordOf(network)) {
       writeAnew(parts, { network, table, key }, { isDeleted: true, value: '' });
       return drop(state, 'stale');
@@ -230,7 +226,7 @@ function handleLastingEvent(
   if (own.isSynced || path === 'gossip') publisher.relayWrite(event, inner.view(), path, from);
 }
 
-/** Puts a write that has won in its place. @returns whether there was room */
+/** Stores a winning write. @returns false if a limit prevented it */
 function store(
   { state }: HandlerParts,
   address: EntryAddress,
@@ -260,7 +256,7 @@ function wins(
     const [winner, loser] = isNewer ? [version, held] : [held, version];
     const isOneOwner = winner.owner === loser.owner;
     if (!isOneOwner) parts.conflicts.note(event, winner, loser);
-    // A tombstone of the time and owner of a live entry is forged, and its owner has nothing to say to it.
+    // A tombstone with the same time and owner as a live entry is forged. The owner would not respond to it.
     if (!isOneOwner || winner.isDeleted === loser.isDeleted) {
       parts.collisions.met({ address: event, winner, loser });
     }
@@ -281,7 +277,7 @@ function problemOf(event: TableEventReader, maxValueBytes: number): DropReason |
   return event.valueBytes > maxValueBytes ? 'value' : null;
 }
 
-/** Milliseconds until the entry is forgotten, 0 for never; what peers ask for is bounded. */
+/** Milliseconds until the entry expires, or 0 for never. Caps the value that the peer requested. */
 function residualOf(state: TableState, event: TableEventReader): number {
   const isOwnerFailed = state.nodes.isFailed(event.owner);
   if (event.kind !== 'delete' && !isOwnerFailed) return 0;
@@ -301,7 +297,7 @@ function hasRoomForAttachment(state: TableState, node: string, network: string):
   return !isFull;
 }
 
-/** Tombstones never take the room of live entries. What stands at the key is deleted whether or not there is room. */
+/** Tombstones do not count against `maxEntries`. Deleting a stored entry is always allowed. */
 function hasRoomForEntry(
   { limits, options, store }: TableState,
   held: StoredEntry | undefined,
@@ -314,7 +310,7 @@ function hasRoomForEntry(
     limits.reached('maxEntries');
     return false;
   }
-  // One that would be the next to be forgotten would go at once, be told again by others, and go round for ever.
+  // Reject a tombstone that would be evicted immediately. Peers would resend it, and it would circulate forever.
   const first = store.firstTombstone;
   if (held !== undefined || store.tombstoneCount < maxTombstones) return true;
   if (first !== undefined && expiresAt > first.expiresAt) return true;
@@ -322,7 +318,7 @@ function hasRoomForEntry(
   return false;
 }
 
-/** The time as a number if the clock can use it. */
+/** Returns the time as a number, or null if the clock rejects it. */
 function judged(
   parts: HandlerParts,
   clock: LamportClock,

@@ -24,22 +24,22 @@ import type { Slices } from '../store/slices.ts';
 import { SLICE_BYTES } from '../store/slices.ts';
 
 /*
- * From bytes to handlers. What came in a packet is handled at once; what a stream may carry can be
- * large, and is read event by event in slices. A message that cannot be read ends where it breaks, and
- * what was read of it before stands: every event is complete in itself.
+ * Decodes messages and calls the handlers. Packets are handled immediately. Stream messages can be
+ * large, so they are read event by event in slices. Decoding stops at malformed bytes, and the earlier
+ * events stay applied because each is self-contained.
  */
 
-/** What has up to this size is handled at once: all that fits in a packet. */
+/** Messages up to this size, which covers packets, are handled immediately. */
 const AT_ONCE_BYTES = 2_048;
 
-/** What an event costs a slice beside its bytes. */
+/** Slice budget charged per event, on top of its size. */
 const PART_BYTES = 32;
 
-/** How a message came, and where from when that is known. */
+/** How a message arrived, and its sender's address if known. */
 interface Source {
   readonly path: EventPath;
   readonly from: Address | undefined;
-  /** The node that tells, where a bulk sync says so. */
+  /** The sender's name, for a bulk sync. */
   readonly teller?: string;
 }
 
@@ -52,7 +52,7 @@ export interface InboundParts {
   readonly slices: Slices;
   readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
-  /** What came by stream has been applied whole: news, or one message of a bulk sync. */
+  /** Called when a stream message (gossip or a bulk sync chunk) has been fully applied. */
   readonly streamApplied: () => void;
 }
 
@@ -62,9 +62,9 @@ export class Inbound {
   readonly #afterMerges: (() => void)[] = [];
   /** Messages of bulk syncs that are being applied, by node. */
   readonly #bulkSyncs = new InOrder();
-  /** Where the event stands that is handled; used by one handler at a time, which ends before another begins. */
+  /** Location of the current event. Safe to reuse because handlers never overlap. */
   readonly #at = new ByteRange(new Uint8Array(0));
-  /** That event, likewise. */
+  /** The current event, also reused. */
   readonly #event = new TableEventReader();
   #waitingBytes = 0;
   #merges = 0;
@@ -74,18 +74,18 @@ export class Inbound {
     this.#parts = parts;
   }
 
-  /** Bytes that were received and wait for their slices. */
+  /** Bytes received but not yet applied. */
   get waitingBytes(): number {
     return this.#waitingBytes;
   }
 
-  /** Whether something has arrived by stream that is not all applied yet. */
+  /** Whether a stream message is still being applied. */
   get isApplyingStream(): boolean {
     return this.#streams > 0;
   }
 
   /**
-   * One message from the membership.
+   * Handles a message from the membership layer.
    *
    * @param from - where its packet came from; undefined for a stream
    */
@@ -94,13 +94,13 @@ export class Inbound {
     if (bytes.length <= AT_ONCE_BYTES) {
       this.#work(bytes, { path: 'gossip', from }, () => undefined);
     } else if (isBulkSync(bytes)) {
-      // Opened at once, so that chunks begin in the order in which they came.
+      // Decode the envelope now, so that chunks start in arrival order.
       const steps = this.#guarded(this.#open(bytes, STREAM, 0));
       while (steps.next().done !== true);
     } else this.#workStream(bytes, STREAM, () => undefined);
   }
 
-  /** What a peer told of attachments in a full exchange of the membership. */
+  /** Merges the attachments from a peer's push/pull. */
   pushPull(bytes: Uint8Array): void {
     this.#merges += 1;
     const isTaken = this.#run(bytes, mergePushPull(this.#parts.handlers, bytes), () => {
@@ -109,13 +109,13 @@ export class Inbound {
     if (!isTaken) this.#mergeEnded();
   }
 
-  /** Calls back when all attachments that were told so far are known: at once if they are. */
+  /** Calls `run` once all received attachments are merged, or immediately if they already are. */
   whenMerged(run: () => void): void {
     if (this.#merges === 0) run();
     else this.#afterMerges.push(run);
   }
 
-  /** Handles kept events again, in the order they came. */
+  /** Replays buffered events in arrival order. */
   replay(events: readonly EarlyEvent[]): void {
     const { handlers } = this.#parts;
     for (const { kind, inner } of events) {
@@ -134,17 +134,17 @@ export class Inbound {
   /**
    * Handles a message, at once or in slices.
    *
-   * @param done - runs when all of it was handled
-   * @returns false when there was no room for it to wait
+   * @param done - called when the whole message has been handled
+   * @returns false if the queue is full
    */
   #work(bytes: Uint8Array, source: Source, done: () => void): boolean {
     return this.#run(bytes, this.#open(bytes, source, 0), done);
   }
 
   /**
-   * Handles what came by stream; what it brings goes on by stream when all of it was handled.
+   * Handles a stream message. Its events are relayed by stream afterwards.
    *
-   * @param done - called once: whether all was handled, and not dropped because too much waits
+   * @param done - called once, with false if the message was dropped because the queue is full
    */
   #workStream(bytes: Uint8Array, source: Source, done: (isHandled: boolean) => void): void {
     this.#streams += 1;
@@ -160,9 +160,9 @@ export class Inbound {
   }
 
   /**
-   * Takes the steps that handle some bytes: at once for few bytes, else in slices.
+   * Runs the steps that handle a message: immediately if it is small, otherwise in slices.
    *
-   * @returns false when the bytes were dropped, since too many wait already; `done` is not called then
+   * @returns false, without calling `done`, if the queue is full
    */
   #run(bytes: Uint8Array, steps: Iterable<number>, done: () => void): boolean {
     const { handlers, slices } = this.#parts;
@@ -184,7 +184,7 @@ export class Inbound {
     return true;
   }
 
-  /** The same steps, ended by bytes that cannot be read. */
+  /** Runs the steps until they reach malformed bytes. */
   *#guarded(steps: Iterable<number>): Generator<number, void> {
     try {
       yield* steps;
@@ -198,7 +198,7 @@ export class Inbound {
     const { type, data } = decodeGossip(bytes);
     if (type !== GOSSIP_TYPE.compound) {
       this.#dispatch(type, data, source);
-      // The payload of a bulk sync has slices of its own. A good-bye may take thousands of attachments along.
+      // A bulk sync's payload is sliced separately. A leave may remove thousands of attachments.
       if (type === GOSSIP_TYPE.nodeEvent) yield SLICE_BYTES;
       else yield PART_BYTES + (type === GOSSIP_TYPE.bulkSync ? 0 : bytes.length);
       return;
@@ -211,8 +211,8 @@ export class Inbound {
   }
 
   /**
-   * One part of a compound with each step. What a step tells is told in the same object again: nobody looks at it after the
-   * next step, and one for each event would be a tenth of all garbage.
+   * Handles one part of a compound per step. The result object is reused: callers never keep it past
+   * the next step, and one per event would be a tenth of all garbage.
    */
   #openParts(data: Uint8Array, source: Source, depth: number): IterableIterator<number, void> {
     const parts = new CompoundReader(data);
@@ -240,7 +240,7 @@ export class Inbound {
     };
   }
 
-  /** What compounds are made of, without a view and a generator for each. */
+  /** Fast path for a table event in a compound. Allocates no view or generator. */
   #usualPart({ bytes, start, end }: CompoundReader, source: Source): void {
     const at = this.#at;
     at.move(bytes, start, end);
@@ -263,7 +263,7 @@ export class Inbound {
     else handleTableEvent(handlers, event, at, path, from);
   }
 
-  /** A part that cannot be read does not spoil its neighbours. */
+  /** Drops a malformed part without affecting the other parts. */
   *#openPart(part: Uint8Array, source: Source, depth: number): Generator<number, void> {
     try {
       yield* this.#open(part, source, depth);
@@ -328,6 +328,6 @@ function isBulkSync(bytes: Uint8Array): boolean {
   try {
     return decodeGossip(bytes).type === GOSSIP_TYPE.bulkSync;
   } catch {
-    return false; // It is dropped where it is handled.
+    return false; // The handler drops it later.
   }
 }

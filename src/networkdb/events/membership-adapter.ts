@@ -14,10 +14,10 @@ import type { ClusterNode, Membership, MembershipEvents } from '../config/ports.
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * The real membership behind the interface that the tables declare.
+ * Adapts `Memberlist` to the tables' `Membership` interface.
  *
- * The tables must exist before the membership, since that announces the local node while it starts:
- * until it is attached the adapter answers as a ring of one that cannot send.
+ * The tables must exist first, because the memberlist announces the local node during startup.
+ * Until it is attached, the adapter behaves as a single-node cluster that cannot send.
  */
 export class MembershipAdapter implements Membership {
   readonly localName: string;
@@ -31,7 +31,7 @@ export class MembershipAdapter implements Membership {
     this.#logger = o.logger;
   }
 
-  /** The membership runs: from here on calls reach it. */
+  /** Forwards all later calls to the running memberlist. */
   attach(memberlist: Memberlist): void {
     this.#memberlist = memberlist;
   }
@@ -65,7 +65,7 @@ export class MembershipAdapter implements Membership {
     const to = typeof node === 'string' ? this.#endpointOf(node) : node;
     try {
       if (memberlist === null || to === null) {
-        throw new StateError('ERR_MEMBER_UNKNOWN', 'there is nobody to send to', { node });
+        throw new StateError('ERR_MEMBER_UNKNOWN', 'the recipient is unknown', { node });
       }
       memberlist.sendStream(to, message, done);
     } catch (error) {
@@ -85,9 +85,7 @@ export class MembershipAdapter implements Membership {
       return this.#memberlist.standing.dial({ node, endpoint }, greeting, dialler);
     }
     const timer = this.#clock.schedule(0, () => {
-      dialler.onFailed(
-        new StateError('ERR_MEMBER_UNKNOWN', 'there is nobody to send to', { node }),
-      );
+      dialler.onFailed(new StateError('ERR_MEMBER_UNKNOWN', 'the recipient is unknown', { node }));
     });
     return () => {
       timer.cancel();
@@ -98,7 +96,7 @@ export class MembershipAdapter implements Membership {
     this.#memberlist?.nudge();
   }
 
-  /** Tells of a warning of the tables as of one of the membership: counted, logged, heard by listeners. */
+  /** Reports a table warning through the memberlist, which counts, logs and emits it. */
   warn(code: WarningCode, message: string, fields: Readonly<Record<string, unknown>>): void {
     this.#memberlist?.warn(code, message, fields);
   }
@@ -110,9 +108,9 @@ export class MembershipAdapter implements Membership {
 }
 
 /**
- * The tables' hooks in the shape in which the membership calls them.
+ * Wraps the tables' handlers as memberlist delegates.
  *
- * @param goLevel - the level of Go's NetworkDB that our metadata announces; null where no node of Go reads it
+ * @param goLevel - the Go NetworkDB level to announce in our metadata, or null if no Go node reads it
  */
 export function delegatesOf(events: MembershipEvents, goLevel: number | null): MemberlistDelegates {
   return {

@@ -20,7 +20,7 @@ import type { SyncRounds } from '../sync/sync-rounds.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * What the membership tells the tables: who came and went, what arrived, and what may ride along.
+ * Handles calls from the membership layer: node changes, incoming messages and piggybacked data.
  */
 
 /** Collaborators of {@link MembershipHandler}. */
@@ -43,7 +43,7 @@ export interface MembershipPortParts {
 
 const NO_BYTES = new Uint8Array(0);
 
-/** The membership's side of the engine. */
+/** The engine's entry point for the membership layer. */
 export class MembershipHandler implements MembershipEvents {
   readonly #parts: MembershipPortParts;
 
@@ -134,9 +134,9 @@ export class MembershipHandler implements MembershipEvents {
   }
 
   /**
-   * Failed nodes at the address of one that joins were earlier processes there, and do not come back. An active one is
-   * let be: which of the two lives the membership finds out, for word of a process that crashed can come after that of
-   * its successor.
+   * Drops failed nodes at a joining node's address: they were earlier processes and will not return.
+   * An active node is left to the failure detector, because news of a crashed process can arrive after
+   * news of its successor.
    *
    * @remarks networkdb: node reincarnation, as of Docker 2.0.0-beta.28.
    */
@@ -148,7 +148,7 @@ export class MembershipHandler implements MembershipEvents {
   }
 }
 
-/** Whether a node that is back is another process than the one that went; by its address, where nobody tells start ids. */
+/** Whether a returning node has restarted. Compares start IDs, or addresses if either ID is missing. */
 function isOtherProcess(gone: NodeRecord, { startId = NO_BYTES, address }: ClusterNode): boolean {
   if (gone.startId.length === 0 || startId.length === 0) return !sameAddress(gone.address, address);
   return compareBytes(gone.startId, startId) !== 0;

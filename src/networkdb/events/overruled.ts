@@ -9,26 +9,28 @@ import { eventOf } from '../sync/sync-content.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * Live writes that lose to one of a failed owner, which nobody sees. Members that knew the failed one hold its entry, hidden, and
- * pass over what is older. A member that never knew it cannot hold the entry; what that wrote at the same key, at a low
- * Lamport time because it had heard of nobody yet, it alone would see until the retention of the other ends. Nobody else may
- * let the older write win: one that was replaced long ago looks the same. Its owner may write it anew, so
+ * Handles a live write that loses to a failed owner's hidden entry. Members that knew the failed owner
+ * keep its entry and ignore older writes. A new member that never knew it cannot store that entry, and
+ * may write the same key at a low Lamport time. No other member would see that write until the hidden
+ * entry expires. Peers cannot just accept it, because a long-replaced write looks the same. Only the
+ * writer can fix this, by rewriting:
  *
- *   who passes over such a write     sends its owner what stands there
- *   an owner that is told so         takes it, where it knows the other owner, and agrees; or else writes anew,
- *                                    once the other owner can be taken for gone
- *   who holds it of a third one      holds what stands there instead, hidden, until its time to live is over or its owner comes: the
- *                                    writer may know of it, and does not show its own then; else its new write will win
+ *   a member that ignores the write   sends the hidden entry to the writer
+ *   the writer                        accepts the entry if it knows the owner, and otherwise rewrites
+ *                                     once the owner counts as gone
+ *   a third member with the write     stores the hidden entry instead, until it expires or its owner
+ *                                     joins; the writer either accepts it too or wins with the rewrite
  *
- * Gone is who is still not a member after the time in which news of a member reaches all, a periodic push/pull included, and
- * has failed for who tells of its write: of such alone a live entry comes with a time to live. An owner that is only not known yet
- * wins, as the later write; of two that refuse each other, and have a member between them, neither writes anew.
+ * An owner counts as gone if it is still unknown after the time that gossip and a periodic push/pull
+ * need, and the sender considers it failed (only then does a live entry carry a TTL). An owner that is
+ * merely not known yet wins as the later writer. If two nodes reject each other but share a peer,
+ * neither rewrites.
  */
 
-/** Milliseconds after which an owner of whom the membership knows nothing is taken for gone. */
+/** An owner that stays unknown for this long counts as gone. */
 const UNHEARD_MS = 30_000;
 
-/** No packet that tells of a member has room for a longer name. It is remembered for each key that waits. */
+/** No membership packet can carry a longer name. Bounds the memory used per pending key. */
 const MAX_OWNER_LENGTH = 1_400;
 
 /** Collaborators of {@link Overruled}. */
@@ -38,10 +40,10 @@ export interface OverruledParts {
   readonly forwards: OwnerNotices;
 }
 
-/** A write and its place, as an event tells it. */
+/** A received write and its address. */
 export type ToldWrite = EntryAddress & EntryVersion & Pick<TableEvent, 'residualReapSeconds'>;
 
-/** Makes members that knew a failed owner and those that did not agree. */
+/** Reconciles members that knew a failed owner with members that did not. */
 export class Overruled {
   readonly #parts: OverruledParts;
 
@@ -49,7 +51,7 @@ export class Overruled {
     this.#parts = parts;
   }
 
-  /** A write of somebody else was passed over for what is held there. */
+  /** Handles a peer's write that lost to the stored entry. */
   passedOver(told: ToldWrite, held: StoredEntry): void {
     if (told.isDeleted || held.group.state !== 'hidden' || held.owner === told.owner) return;
     const { state, forwards } = this.#parts;
@@ -57,11 +59,11 @@ export class Overruled {
     forwards.send(told.owner, id, () => eventOf(state, held));
   }
 
-  /** Somebody who is not known to be in the network has written, perhaps where we have. */
+  /** Handles a write whose owner is not known to be on the network. */
   told(told: ToldWrite): void {
     const { network, table, key, owner, time, isDeleted, residualReapSeconds } = told;
-    // Told by somebody in whose eyes its owner lives. If we never learn of that one, it may be as deaf to us: to write would be
-    // answered by a write.
+    // The sender considers the owner alive. If we never learn of the owner, it may not know us either,
+    // and each rewrite would trigger another.
     if (!isDeleted && residualReapSeconds <= 0) return;
     if (owner.length > MAX_OWNER_LENGTH) return;
     const { state, rewrites } = this.#parts;
@@ -71,7 +73,7 @@ export class Overruled {
       this.#agree(told, mine);
       return;
     }
-    // Of two owners the value never decides.
+    // The value never breaks a tie between different owners.
     const version: EntryVersion = { owner, time, isDeleted, value: '' };
     const isOverruled = (held: StoredEntry): boolean =>
       held.owner === state.localName &&
@@ -88,8 +90,8 @@ export class Overruled {
   }
 
   /**
-   * Of a third one's entry its writer knows more than we do: those that knew the failed one do not show it, nor do we. A writer
-   * of Go would not answer.
+   * Replaces a third member's entry with the hidden one, as the members that knew the failed owner did.
+   * Skips entries from Go nodes, which would never rewrite.
    */
   #agree(told: ToldWrite, held: StoredEntry): void {
     const { state } = this.#parts;

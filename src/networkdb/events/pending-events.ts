@@ -3,30 +3,30 @@ import type { TableLimits } from '../config/options.ts';
 import { copyOf } from '../store/order.ts';
 
 /*
- * Events that came before what they rest on: a write whose owner we do not know to be on the network, an
- * attachment of a node we do not know to be alive. The one is a packet away from the other, so they are
- * kept for a few seconds and handled again when the missing piece arrives. In Go they are refused, and
- * an entry written right after a join may wait for the next exchange of whole networks.
+ * Buffers events that arrive before their prerequisite: a write before its owner's attachment, or an
+ * attachment before its node is known to be alive. The prerequisite is usually one packet behind, so
+ * the event is kept for a few seconds and replayed when it arrives. Go rejects such events, so an entry
+ * written right after a join may wait for the next bulk sync.
  */
 
 /** Milliseconds that an early event is kept. */
 export const EARLY_EVENT_MS = 5_000;
 
-/** Bytes of all kept events, the names of their nodes included. */
+/** Cap on the size of all buffered events, including node names. */
 const MAX_BYTES = 8_388_608;
 
-/** A kept event. */
+/** A buffered event. */
 export interface EarlyEvent {
   readonly kind: 'network' | 'table';
   readonly node: string;
   readonly network: string;
-  /** The event as it came, a copy. */
+  /** A copy of the received bytes. */
   readonly inner: Uint8Array;
 }
 
 type FullHearer = (limit: 'maxEarlyEvents' | 'maxEarlyEventsPerOwner', node: string) => void;
 
-/** The kept events, oldest first. */
+/** The buffered events, oldest first. */
 export class EarlyEvents {
   readonly #clock: Clock;
   readonly #limits: TableLimits;
@@ -37,7 +37,7 @@ export class EarlyEvents {
   #bytes = 0;
   #timer: Timer | null = null;
 
-  /** @param onFull - hears of each limit at which an event makes room for another */
+  /** @param onFull - called whenever a limit causes an eviction */
   constructor(
     clock: Clock,
     limits: TableLimits,
@@ -54,14 +54,14 @@ export class EarlyEvents {
     return this.#due.size;
   }
 
-  /** The most events that are kept for one node. */
+  /** The largest number of events buffered for one node. */
   mostOfOneNode(): number {
     let most = 0;
     for (const { size } of this.#byNode.values()) most = Math.max(most, size);
     return most;
   }
 
-  /** Keeps an event for a while; at a bound the oldest makes room. */
+  /** Buffers an event. At a limit, evicts the oldest. */
   keep(event: EarlyEvent): void {
     const bytes = bytesOf(event);
     if (bytes > MAX_BYTES) {
@@ -88,12 +88,12 @@ export class EarlyEvents {
     this.#arm();
   }
 
-  /** Takes out the writes of a node to a network, for its attachment has arrived. */
+  /** Removes and returns a node's writes to a network, once its attachment has arrived. */
   takeWrites(node: string, network: string): readonly EarlyEvent[] {
     return this.#take(node, (event) => event.kind === 'table' && event.network === network);
   }
 
-  /** Takes out the attachments of a node, for it has come to life. */
+  /** Removes and returns a node's attachments, once it is known to be alive. */
   takeAttachments(node: string): readonly EarlyEvent[] {
     return this.#take(node, (event) => event.kind === 'network');
   }

@@ -9,26 +9,25 @@ import type { Slices } from '../store/slices.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * Traces of an earlier life. A process that restarts under its old name finds peers that remember what
- * it wrote and joined before, and only it can put that right, since only the owner may write its state.
- * So an event about ourselves that does not agree with what we hold is answered at a time later than the
- * event's: an entry with our value or a tombstone, an attachment with a join or leave. In Go such events
- * are dropped unread; the entries stay for ever, and first writes lose against them. So it is too with a write
- * of an earlier life at the very time of one of ours: of the two, members of ours keep the greater, Go the first.
+ * Refutes state left by this node's previous process. After a restart under the same name, peers still
+ * hold its old entries and attachments, and only the owner may correct them. So an event about this node
+ * that contradicts local state is answered with a later time: an entry with our value or a tombstone,
+ * an attachment with a join or leave. Go ignores such events, so the old entries stay forever and beat
+ * the first new writes. An old write with the same time as a current one is also answered, because this
+ * library keeps the greater of the two and Go keeps the first.
  *
- * Answers are bounded in rate, because a peer could invent such events. What is not answered now comes
- * again with the next exchange. While another process claims our name there are no answers at all: two
- * owners would correct each other without end. Whether there is one is not known at the start, so around a
- * join answers are held back until the membership had time to ask.
+ * Answers are rate-limited because a peer could forge such events. The next sync repeats any unanswered
+ * event. Nothing is answered while another process claims our name, or the two would correct each other
+ * forever. Around a join, answers are deferred until the membership layer has had time to check for that.
  */
 
 const ANSWERS = { perSecond: 1_000, burst: 4_000 };
 
-/** Events held back at most, and bytes of their values; further ones come again with the next exchange. */
+/** Caps on deferred events and their value bytes. The next sync repeats any that do not fit. */
 const MAX_HELD = 4_096;
 const MAX_HELD_BYTES = 8_388_608;
 
-/** What an answer costs a slice. */
+/** Slice budget charged per answer. */
 const ANSWER_BYTES = 1_024;
 
 /** Collaborators of {@link StaleStateRefuter}. */
@@ -53,12 +52,12 @@ export class StaleStateRefuter {
     this.#limit = new RateLimit(parts.clock, ANSWERS);
   }
 
-  /** No answers while another process uses our name. */
+  /** Suspends answers while another process uses our name. */
   setSuspended(isSuspended: boolean): void {
     this.#isSuspended = isSuspended;
   }
 
-  /** Holds answers back for so many milliseconds, and gives them then if nobody else uses our name. */
+  /** Defers answers for `durationMs`, then sends them unless another process uses our name. */
   hold(durationMs: number): void {
     this.#holdTimer?.cancel();
     this.#held ??= [];
@@ -70,13 +69,13 @@ export class StaleStateRefuter {
     });
   }
 
-  /** Forgets what is held back. */
+  /** Discards deferred answers. */
   stop(): void {
     this.#holdTimer?.cancel();
     this.#held = null;
   }
 
-  /** A write that claims to be ours, at a time that was judged usable. */
+  /** Answers a write attributed to this node. `time` must already be validated. */
   answerWrite(event: ReadTableEvent, time: number): void {
     if (this.#isHeld(event.value.length, () => this.answerWrite(event, time))) return;
     const { state } = this.#parts;
@@ -97,7 +96,7 @@ export class StaleStateRefuter {
     state.counters.add('tables.ghosts.entries');
   }
 
-  /** A join or leave that claims to be ours, at a time that was judged usable and witnessed. */
+  /** Answers a join or leave attributed to this node. `time` must already be validated and witnessed. */
   answerAttachment(event: NetworkEvent, time: number): void {
     if (this.#isHeld(0, () => this.answerAttachment(event, time))) return;
     const { state, publisher } = this.#parts;
@@ -132,7 +131,7 @@ export class StaleStateRefuter {
   }
 }
 
-/** Each answer may write an entry anew, and there may be thousands. */
+/** Runs one answer per step, because there may be thousands and each may rewrite an entry. */
 function* stepsOf(answers: readonly (() => void)[]): Generator<number, void> {
   for (const answer of answers) {
     answer();

@@ -9,11 +9,11 @@ import type { Publisher } from '../gossip/publisher.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * Writes of this node. Check, clock and store are one step; the event is queued after it. Whoever
- * writes a key owns it from then on, unless the table is one where everybody keeps to their own keys.
+ * Local writes. Validating, advancing the clock and storing are one step, then the event is queued.
+ * Writing a key takes ownership of it, unless the table restricts writes to the current owner.
  */
 
-/** Who may write a key that somebody has written: anybody, or only who wrote it. */
+/** Which nodes may change an existing key: any node, or only its owner. */
 export type WritersPolicy = 'any' | 'owner';
 
 /** Collaborators of {@link Writer}. */
@@ -25,7 +25,7 @@ export interface WriterParts {
 /** Local writes. */
 export class Writer {
   readonly #parts: WriterParts;
-  /** Names that were found to be fine last. */
+  /** The most recently validated names. */
   #lastNetwork: string | null = null;
   #lastTable: string | null = null;
 
@@ -34,7 +34,7 @@ export class Writer {
   }
 
   /**
-   * Writes a key that cannot be seen now.
+   * Writes a key that has no visible entry.
    *
    * @throws StateError `ERR_ENTRY_EXISTS`, and what {@link Writer.set} throws
    */
@@ -50,7 +50,7 @@ export class Writer {
   }
 
   /**
-   * Writes a key that can be seen now. The value that we hold there already is not written again.
+   * Writes a key that has a visible entry. Does nothing if we already own it with this value.
    *
    * @throws StateError `ERR_ENTRY_NOT_FOUND`, and what {@link Writer.set} throws
    */
@@ -61,10 +61,10 @@ export class Writer {
   }
 
   /**
-   * Writes a key, whether or not it exists. The value that we hold there already is not written again.
+   * Writes a key, whether or not it exists. Does nothing if we already own it with this value.
    *
    * @throws StateError `ERR_NAME_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_ENTRY_NOT_OWNED`,
-   * `ERR_VALUE_TOO_LARGE`; nothing has changed then
+   * `ERR_VALUE_TOO_LARGE`; the table is left unchanged
    */
   set(address: EntryAddress, value: Uint8Array, writers: WritersPolicy): void {
     const held = this.#visible(address, writers);
@@ -73,7 +73,7 @@ export class Writer {
   }
 
   /**
-   * Deletes a key that can be seen now; a tombstone with its last value is kept and spread.
+   * Deletes a visible entry. Stores and gossips a tombstone with its last value.
    *
    * @throws StateError `ERR_ENTRY_NOT_FOUND`, `ERR_NAME_INVALID`, `ERR_NETWORK_NOT_JOINED`,
    * `ERR_ENTRY_NOT_OWNED`
@@ -83,7 +83,7 @@ export class Writer {
     this.#put(address, 'delete', value);
   }
 
-  /** Whether we hold that value there already. */
+  /** Whether we already own the entry with this value. */
   #isOurs(held: StoredEntry | undefined, value: Uint8Array): boolean {
     if (held?.owner !== this.#parts.state.localName) return false;
     return compareKept(held.value, value) === 0;
@@ -102,7 +102,7 @@ export class Writer {
     const network = networkOf(address.network);
     const { state } = this.#parts;
     const { allowSlash } = state.options;
-    // Most writes go where the last one went.
+    // Most writes use the same network and table as the previous one.
     if (network !== this.#lastNetwork) checkName('network', network, allowSlash);
     this.#lastNetwork = network;
     if (table !== this.#lastTable) checkName('table', table, allowSlash);
@@ -131,13 +131,13 @@ export class Writer {
     const kept = isDeleted || typeof value === 'string' ? value : keepBytes(value);
     const version: EntryVersion = {
       ...{ time, owner: state.localName, isDeleted },
-      // A tombstone that is never forgotten keeps no value.
+      // A permanent tombstone keeps no value.
       value: isDeleted && lasts ? '' : kept,
     };
     const message = publisher.encodeWrite(kind, address, version);
     if (oversize === 'reject' && !isDeleted) {
       const roomBytes = publisher.packetRoomBytes();
-      // Room for the delete that may come, which is longer by its retention.
+      // A later delete must fit too, and it adds the retention time.
       checkSize(address, message.length + RESIDUAL_BYTES, roomBytes);
     }
     const expiresAt = isDeleted ? state.tombstoneExpiry(address.network, time) : 0;
@@ -146,7 +146,7 @@ export class Writer {
   }
 }
 
-/** What the retention time adds to an event, at most. */
+/** Maximum size of an event's retention field. */
 const RESIDUAL_BYTES = 6;
 
 function checkSize(address: EntryAddress, sizeBytes: number, limitBytes: number): void {

@@ -7,27 +7,27 @@ import { MAX_ACCEPTED_TIME } from '../store/lamport.ts';
 import { networkOf, spaceOf } from '../store/spaces.ts';
 
 /*
- * The text of a file with entries of tables that belong to their network:
+ * The file format for network-owned entries:
  *
  *   networkdb-tables 1                                             version of the format
  *   cluster "prod"                                                 label of the cluster, if it has one
  *   5f3a1c20 ["prod","flags","dark-mode","true","api-1",2012345]   checksum, network, table, key, value, writer, time
  *   9a02bb11 ["prod","flags","old",null,"api-2",2012399]           a deleted entry
- *   0c5e77d2 ["prod",1500000]                                      a record, as of `forgotten-deletes.ts`
+ *   0c5e77d2 ["prod",1500000]                                      a record, see `forgotten-deletes.ts`
  *
- * A value that is no text is written as {"hex":"00ff"}. `#` begins a comment. The last line of a key is not always the
- * newest write: the order of writes decides, as everywhere. What is no whole line with a right checksum is passed over,
- * so that a cut or a damage costs the lines that it hits and no others. A record stands behind all that it speaks of, and does
- * not count in a damaged file.
+ * Binary values are written as {"hex":"00ff"}. `#` starts a comment. The usual version order picks a
+ * key's newest write, regardless of line order. Incomplete lines and lines with a bad checksum are
+ * skipped, so truncation or corruption loses only the affected lines. A record follows all the entries
+ * that it covers, and is ignored in a damaged file.
  */
 
-/** An entry as a file has it. */
+/** An entry read from the file. */
 export interface SavedEntry {
   readonly address: EntryAddress;
   readonly version: EntryVersion;
 }
 
-/** What stands at the beginning of a file. */
+/** Formats the file header. */
 export function logHead(label: string): string {
   const lines = [
     "# Entries of networkdb tables with the lifetime 'network'. One process writes this file; others may read it.",
@@ -37,7 +37,7 @@ export function logHead(label: string): string {
   return `${lines.join('\n')}\n`;
 }
 
-/** The line of an entry, without its end. */
+/** Formats an entry, without a newline. */
 export function entryLine(entry: EntryAddress & EntryVersion): string {
   const { network, table, key, value, owner, time, isDeleted } = entry;
   const shown = isDeleted ? null : valueText(bytesOf(value));
@@ -45,7 +45,7 @@ export function entryLine(entry: EntryAddress & EntryVersion): string {
   return `${checksumOf(text)} ${text}`;
 }
 
-/** The line of a record, without its end. @param network - the space that it is of */
+/** Formats a record, without a newline. @param network - the record's space */
 export function recordLine(network: string, record: number): string {
   const text = JSON.stringify([networkOf(network), record]);
   return `${checksumOf(text)} ${text}`;
@@ -54,7 +54,7 @@ export function recordLine(network: string, record: number): string {
 /** Reads a file line by line. */
 export class LogReader {
   readonly #label: string;
-  /** Numbers of lines that could not be read, the first of many. */
+  /** Line numbers of the first few unreadable lines. */
   readonly damaged: number[] = [];
   readonly #records = new Map<string, number>();
   #lines = 0;
@@ -70,7 +70,7 @@ export class LogReader {
    * Reads the next line.
    *
    * @returns the entry on it, if there is one
-   * @throws SyntaxError that names the line, if the file is of another version or cluster
+   * @throws SyntaxError with the line number if the file is from another version or cluster
    */
   read(written: string): SavedEntry | null {
     this.#lines += 1;
@@ -91,15 +91,15 @@ export class LogReader {
   }
 
   /**
-   * Ends the file.
+   * Finishes reading.
    *
    * @returns its records, by space
-   * @throws SyntaxError if that was no file of entries, or one of a cluster without a label
+   * @throws SyntaxError if this is not a tables file, or it lacks this cluster's label
    */
   end(): ReadonlyMap<string, number> {
     if (!this.#hasVersion && this.#entries === 0 && this.damaged.length > 0) {
       throw new SyntaxError(
-        `line ${this.damaged[0]} belongs to no file of tables: name another file`,
+        `line ${this.damaged[0]} is not in the tables file format: choose another file`,
       );
     }
     if (this.#hasVersion && !this.#hasLabel) this.#checkLabel('', 'it');
@@ -109,7 +109,7 @@ export class LogReader {
   #readVersion(version: string): void {
     this.#hasVersion = true;
     if (version === String(VERSION)) return;
-    const text = `line ${this.#lines} is of version ${version}, and this networkdb reads version ${VERSION}`;
+    const text = `line ${this.#lines} has version ${version}, but this networkdb reads version ${VERSION}`;
     throw new SyntaxError(text);
   }
 
@@ -123,7 +123,7 @@ export class LogReader {
     const [theirs, ours] = [label, this.#label].map((text) =>
       text === '' ? 'no label' : `the label ${JSON.stringify(text)}`,
     );
-    throw new SyntaxError(`${place} is of a cluster with ${theirs}, and this one has ${ours}`);
+    throw new SyntaxError(`${place} is from a cluster with ${theirs}, but this one has ${ours}`);
   }
 }
 
@@ -165,7 +165,7 @@ function parseText(text: string): string | null {
   return typeof read === 'string' ? read : null;
 }
 
-/** A value as JSON has it: its text, or hex digits where it is none. */
+/** Converts a value for JSON: text if it is valid UTF-8, otherwise hex. */
 export function valueText(bytes: Uint8Array): string | { readonly hex: string } {
   try {
     return decoder.decode(bytes);

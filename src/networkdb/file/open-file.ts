@@ -5,10 +5,10 @@ import type { MembershipAdapter } from '../events/membership-adapter.ts';
 import { TablesFile } from './tables-file.ts';
 
 /**
- * Opens the file that `tables.file` names, puts back what it holds, and lets it hear of every change from then on.
+ * Opens `tables.file`, restores its entries and subscribes it to later changes.
  *
- * @returns null if no file is named
- * @throws GossipError with `ERR_FILE`; the engine is stopped then
+ * @returns null if no file is configured
+ * @throws GossipError with `ERR_FILE`, after stopping the engine
  */
 export async function openTablesFile(o: {
   readonly config: NetworkDBConfig;
@@ -39,7 +39,7 @@ export async function openTablesFile(o: {
     engine.stop();
     throw error;
   }
-  // The first entries have just been written.
+  // `watchStore` first replays the existing entries, which are already in the file.
   let isKnown = true;
   engine.watchStore({
     stored: (entry) => {

@@ -9,50 +9,50 @@ import type { SavedEntry } from './log-text.ts';
 import { entryLine, LogReader, logHead, recordLine } from './log-text.ts';
 
 /*
- * Keeps the entries that belong to networks in a file, for the case that all members end. Changes are appended within a
- * second. At each start, and when the file is twice as large as what it holds, it is written anew, beside the old one,
- * which stays until the new one is complete. So a power cut at any moment costs the changes of that moment alone, and what
- * people did to the file (another encoding, rights for others) ends with the start.
+ * Persists network-owned entries in case all members stop. Changes are appended within a second. At
+ * startup, and when the file reaches twice the size of its entries, a new file is written and replaces
+ * the old one once complete. A power cut therefore loses only the latest changes, and startup undoes
+ * manual changes to the file's encoding or permissions.
  *
- * Deleted entries are kept too, the newest of them. So files of different ages may come back in any order: of each key the
- * newest write wins, be it a delete, and no file can bring back what another one knows to be deleted. For older deletes
- * there is a record (`forgotten-deletes.ts`).
+ * The newest tombstones are saved too, so files of different ages can return in any order. Each key's
+ * newest write or delete wins, and no file can revive an entry that another has deleted. A record covers
+ * older deletes (`forgotten-deletes.ts`).
  *
- * A fault at the start is an error, since a service that asks for a file relies on it. Later ones are warnings: the entries
- * are in memory, with all other members, and the next attempt writes them.
+ * A failure at startup is an error, because a service that configures a file relies on it. Later
+ * failures are warnings: every member still has the entries in memory, and the write is retried.
  */
 
-/** What a file needs. */
+/** Dependencies of {@link TablesFile}. */
 export interface TablesFileParts {
   readonly clock: Clock;
   readonly files: FileStore;
   readonly path: string;
   /** Label of the cluster; empty for none. */
   readonly label: string;
-  /** The entries to be kept, as they are at the call. */
+  /** Returns a snapshot of the entries to save. */
   readonly entries: () => Iterable<StoredEntry>;
-  /** Takes an entry of the file, unless a newer one is there. */
+  /** Restores a saved entry unless a newer one exists. */
   readonly restore: (saved: SavedEntry) => void;
   readonly forgotten: ForgottenDeletes;
   readonly warn: (message: string) => void;
 }
 
-/** See the head of the file. */
+/** An append-only log of network-owned entries, with compaction. */
 export class TablesFile {
   readonly #parts: TablesFileParts;
   readonly #slices: Slices;
-  /** What has changed and is not in the file, by place. */
+  /** Unsaved changes, by `placeKey`. */
   readonly #changed = new Map<string, StoredEntry>();
-  /** What is to be told of the file as it was found. */
+  /** Problems found while opening, reported after `start`. */
   readonly #faults: string[] = [];
   #isStarted = false;
   #bytes = 0;
   #rewriteAbove = SPARE_BYTES;
-  /** It holds as much as it may: nothing is written until some of that is gone. */
+  /** The entries exceed the size limit. Nothing is written until they shrink. */
   #isFull = false;
   #isBusy = false;
   #timer: Timer | null = null;
-  /** Hears that all is written; null while open. */
+  /** Resolves `close` after the last write. Null while open. */
   #closed: (() => void) | null = null;
 
   constructor(parts: TablesFileParts) {
@@ -61,7 +61,7 @@ export class TablesFile {
   }
 
   /**
-   * Reads the file, and writes it anew. Where there is no room for that, it must be possible to add to it.
+   * Reads and rewrites the file. If the rewrite fails, the file must at least be appendable.
    *
    * @throws GossipError with `ERR_FILE`
    */
@@ -83,20 +83,20 @@ export class TablesFile {
     this.#faults.push(`${error.message}; ${GROWS}`);
   }
 
-  /** Begins to write, and tells what was wrong with the file. */
+  /** Starts writing, and reports the problems found while opening. */
   start(): void {
     this.#isStarted = true;
     if (this.#faults.length > 0 || this.#changed.size > 0 || this.#isFull) this.#arm(0);
   }
 
-  /** An entry has changed. */
+  /** Queues a changed entry for writing. */
   note(entry: StoredEntry): void {
     if (!isLasting(entry.network) || this.#isFull || this.#closed !== null) return;
     this.#changed.set(placeKey(entry), entry);
     this.#arm(DELAY_MS);
   }
 
-  /** Writes what is left to be written, and nothing more. */
+  /** Writes pending changes and stops. */
   async close(): Promise<void> {
     return new Promise((resolve) => {
       this.#timer?.cancel();
@@ -130,11 +130,11 @@ export class TablesFile {
     if (first === undefined) return;
     const others = more.length === 0 ? '' : ` and ${more.length} more`;
     this.#faults.push(
-      `the tables file ${path}: line ${first}${others} is damaged and left out; all others count. ${path}${COPY} has it as it was`,
+      `the tables file ${path}: line ${first}${others} is damaged and was skipped; all other lines were loaded. The original is in ${path}${COPY}`,
     );
   }
 
-  /** Writes the file anew at the start. What could not be read stays in a copy. */
+  /** Rewrites the file at startup, after backing it up if it is damaged. */
   async #replaceFound(text: string): Promise<GossipError | null> {
     const { files, path } = this.#parts;
     const isDamaged = this.#faults.length > 0;
@@ -168,7 +168,7 @@ export class TablesFile {
   #append(): void {
     const { files, path } = this.#parts;
     const written: [string, StoredEntry][] = [];
-    // What a power cut or a full disk has left unfinished ends with the first line end.
+    // The leading newline ends any partial line left by a power cut or a full disk.
     let text = '\n';
     for (const change of this.#changed) {
       if (text.length > BATCH_BYTES) break;
@@ -198,7 +198,7 @@ export class TablesFile {
       }
       if (!this.#isFull) return this.#goOn();
       warn(
-        `the tables file ${path} would be larger than ${MAX_BYTES} bytes: changes are kept in memory alone`,
+        `the tables file ${path} would be larger than ${MAX_BYTES} bytes: changes are kept only in memory`,
       );
       this.#changed.clear();
       if (this.#closed !== null) return this.#closed();
@@ -209,7 +209,7 @@ export class TablesFile {
     });
   }
 
-  /** Puts a new file in the place of the old one. Of too many entries nothing is written. */
+  /** Replaces the file. Writes nothing if the entries exceed the size limit. */
   #writeAll(done: (error: GossipError | null) => void): void {
     const { entries, files, forgotten, label, path } = this.#parts;
     const lines: string[] = [];
@@ -240,7 +240,7 @@ export class TablesFile {
   }
 
   #failed(error: GossipError): void {
-    this.#parts.warn(`${error.message}; what has changed is in memory alone, and written later`);
+    this.#parts.warn(`${error.message}; changes are kept in memory and will be written later`);
     if (this.#closed !== null) this.#closed();
     else this.#arm(RETRY_MS);
   }
@@ -256,7 +256,7 @@ function settler<T>(
   };
 }
 
-/** The steps up to the first that throws. */
+/** Runs the steps until one throws. */
 function* guarded(
   steps: Iterable<number>,
   fail: (error: SyntaxError) => void,
@@ -269,18 +269,18 @@ function* guarded(
   }
 }
 
-/** Behind the name of a damaged file, as it was found. */
+/** Suffix for the backup of a damaged file. */
 const COPY = '.damaged';
-/** What follows when a file cannot be written anew. */
-const GROWS = 'the file stays as it is, and grows';
-/** Milliseconds in which changes gather. */
+/** Appended to the warning when a rewrite fails. */
+const GROWS = 'the file was not compacted and keeps growing';
+/** How long changes are batched. */
 const DELAY_MS = 500;
 const RETRY_MS = 5_000;
 const FULL_MS = 60_000;
-/** Bytes that are appended at once, about. */
+/** Approximate size of one append. */
 const BATCH_BYTES = 262_144;
-/** So much more than twice of what it holds a file may have. */
+/** The file may exceed twice the size of its entries by this much. */
 const SPARE_BYTES = 65_536;
-/** Bytes of entries that a file may hold; what is read may be longer by what was replaced. */
+/** Cap on the size of the current entries. Superseded lines can make the file larger. */
 const MAX_BYTES = 33_554_432;
 const MAX_READ_BYTES = 4 * MAX_BYTES;

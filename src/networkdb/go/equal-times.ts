@@ -8,18 +8,16 @@ import type { Reassertions } from './reassertions.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * Concurrent writes beside nodes of Go. Among equal Lamport times they keep whichever write came first,
- * so where one of them is on the network the order of writes alone does not make all nodes agree: those
- * that heard the loser first keep it for good. A write at a later time is taken by everybody. So an
- * owner writes its entry once more, 1 to 2 s after it has met the other write:
+ * Resolves concurrent writes on networks with Go nodes. For equal Lamport times Go keeps the first write
+ * it receives, so a Go node that got the loser first keeps it forever. Every node accepts a later time,
+ * so one owner rewrites its entry 1 to 2 s after seeing the other write, if the key still holds either:
  *
- *   both owners are ours     the winner does it
- *   one owner is of Go       ours does it, whichever name wins
+ *   neither owner is a Go node   the winner rewrites
+ *   one owner is a Go node       the other owner rewrites, even if it lost
  *
- * if by then the key still holds one of the writes of that time. Two writes of one owner are of two of its lives;
- * whoever of us sees both sends it the lesser, and it answers as to any trace of an earlier life (`refutations.ts`). The
- * winner may never meet the losing write, since nodes of ours do not pass it on: who of us sees both
- * sends it there.
+ * This library does not relay losing writes, so the winner may never see one. Any node that sees both
+ * writes forwards the missing one. Two writes by the same owner come from before and after a restart:
+ * the lesser is forwarded to the owner, which refutes it (`refutations.ts`).
  */
 
 const DELAY_MIN_MS = 1_000;
@@ -33,14 +31,14 @@ export interface CollisionsParts {
   readonly forwards: OwnerNotices;
 }
 
-/** Two writes to one key at one time, by different owners or in two lives of one. */
+/** Two writes with the same key and time, by different owners or by one owner across a restart. */
 export interface Collision {
   readonly address: EntryAddress;
   readonly winner: EntryVersion;
   readonly loser: EntryVersion;
 }
 
-/** Makes nodes with and without our order of writes agree. */
+/** Makes Go nodes agree with the others on writes with equal times. */
 export class Collisions {
   readonly #parts: CollisionsParts;
 
@@ -48,7 +46,7 @@ export class Collisions {
     this.#parts = parts;
   }
 
-  /** Two writes have met here, perhaps not for the first time. */
+  /** Handles a collision, which may have been seen before. */
   met(collision: Collision): void {
     const { address, winner, loser } = collision;
     const { localName, nodes } = this.#parts.state;
@@ -70,7 +68,7 @@ export class Collisions {
       .some((name) => name !== localName && nodes.isForeign(name));
   }
 
-  /** The owner of ours that has to act may know its own write alone. */
+  /** Forwards the other write to the owner that must rewrite, which may not have seen it. */
   #forward({ address, winner, loser }: Collision, isForeignWinner: boolean): void {
     const actor = isForeignWinner ? loser.owner : winner.owner;
     const owners = tupleKey(winner.owner, loser.owner);

@@ -3,22 +3,21 @@ import type { BulkSync } from '../sync/bulk-sync.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * What members of ours do for those of Go on their networks, so that these are alike in a bounded time:
+ * Helps the Go nodes on our networks converge in bounded time:
  *
- *   visits      Go leaves an entry that fits no packet to its bulk syncs, each with a random peer. With every
- *               round of ours one member of Go is visited, all of them in turn.
- *   reminders   Go up to Docker 29.6 drops what it knows of a member that fails: its entries, and the networks
- *               that it is on, without which it refuses entries that it is offered. When the member is back, it
- *               is told both.
+ *   visits      Go spreads entries too large for a packet only by bulk sync with a random peer. So each
+ *               of our sync rounds also visits one Go node, round-robin.
+ *   reminders   Up to Docker 29.6, Go drops a failed member's entries and attachments, and rejects
+ *               entries without an attachment. When the member returns, we resend both.
  *
- * Each member of Go is served by one member of ours on each network, by rank among those that are there. Where
- * members disagree on who is there, one of Go is served twice or not at all, and then has Go's own rounds.
+ * On each network, every Go node is assigned by rank to one non-Go member. While members disagree on
+ * the participants, a Go node may be served twice, or not at all and rely on its own sync rounds.
  */
 
-/** Milliseconds until a return has reached everybody: a reminder of one that a peer holds for failed is refused there. */
+/** Time for news of a return to spread. A peer rejects a reminder about a node that it considers failed. */
 const SETTLE_MS = 1_500;
 
-/** Reminders that wait, at most. */
+/** Maximum number of queued reminders. */
 export const MAX_REMINDERS = 256;
 
 /** Collaborators of {@link GoPeers}. */
@@ -31,18 +30,18 @@ export interface GoPeersParts {
 interface Reminder {
   readonly peer: string;
   readonly networks: readonly string[];
-  /** Whose entries and attachments are told. */
+  /** The nodes whose entries and attachments are sent. */
   readonly owners: readonly string[];
 }
 
 const NOBODY: ReadonlySet<string> = new Set();
 
-/** Serves the members of Go that are ours to serve. */
+/** Serves the Go nodes assigned to this node. */
 export class GoPeers {
   readonly #parts: GoPeersParts;
   readonly #timers = new Set<Timer>();
   readonly #waiting: Reminder[] = [];
-  /** Members whose visit is not over: over a slow line it may outlast rounds, and a second would only send all twice. */
+  /** Visits in progress. On a slow link one may span rounds, and a second would send everything twice. */
   readonly #visited = new Set<string>();
   #isTelling = false;
   #isStopped = false;
@@ -60,9 +59,9 @@ export class GoPeers {
   }
 
   /**
-   * Exchanges tables with the next member of Go.
+   * Syncs tables with the next Go node.
    *
-   * @param met - peers with which that was just done
+   * @param met - peers that were just synced
    */
   visit(met: ReadonlySet<string>): void {
     if (this.#isStopped) return;
@@ -79,7 +78,7 @@ export class GoPeers {
     }
   }
 
-  /** Members that had failed are back: those that have forgotten them, or that they have forgotten, are told. */
+  /** Schedules reminders after failed members return, for the Go nodes on either side of the outage. */
   returned(names: readonly string[]): void {
     const { clock } = this.#parts;
     const timer = clock.schedule(SETTLE_MS, () => {
@@ -92,7 +91,7 @@ export class GoPeers {
   #remind(returned: ReadonlySet<string>): void {
     const { attachments, counters, nodes } = this.#parts.state;
     for (const [peer, networks] of this.#share(returned)) {
-      if (nodes.takesAttachments(peer)) continue; // Only older ones forget.
+      if (nodes.takesAttachments(peer)) continue; // Only older Go versions drop state.
       const known = new Set(networks.flatMap((network) => attachments.participants(network)));
       const owners = [...known].filter((name) => {
         return name !== peer && (returned.has(peer) || returned.has(name));
@@ -114,9 +113,9 @@ export class GoPeers {
   }
 
   /**
-   * The members of Go that are ours to serve, each with the networks where they are.
+   * Returns the Go nodes assigned to this node, with their networks.
    *
-   * @param except - members of ours that serve nobody just now
+   * @param except - non-Go members to exclude from the assignment
    */
   #share(except: ReadonlySet<string>): Map<string, string[]> {
     const { attachments, localName, nodes } = this.#parts.state;

@@ -9,9 +9,9 @@ import type { TablePacing } from '../gossip/table-pacing.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * Writes sent to the one member that can act on them. Nobody else may: only the owner of an entry writes it anew, and it need not
- * have met the write that makes this necessary, since members pass on what wins alone. Thousands of keys may be met in one bulk
- * sync: what fits no packet takes a stream each, and goes no faster than all else that is sent.
+ * Forwards a write to the owner that must react to it. Only an owner may rewrite its entry, and it may
+ * not have seen the conflicting write, because members relay only winners. One bulk sync can affect
+ * thousands of keys. Each write too large for a packet takes a stream and uses the shared send budget.
  */
 
 const FORWARDS = { perSecond: 100, burst: 1_000 };
@@ -25,7 +25,7 @@ export interface ForwardsParts {
   readonly pacer: TablePacing;
 }
 
-/** Sends writes to the members that have to act on them, each once in 30 s. */
+/** Forwards writes to their affected owners, each at most once in 30 s. */
 export class OwnerNotices {
   readonly #parts: ForwardsParts;
   readonly #limit: RateLimit;
@@ -37,9 +37,9 @@ export class OwnerNotices {
   }
 
   /**
-   * Sends a write to an owner, if that is here and not of Go.
+   * Sends a write to an owner, unless it is inactive or a Go node.
    *
-   * @param id - what is not sent again so soon
+   * @param id - identifies the notice for the cooldown
    */
   send(owner: string, id: string, event: () => KeptTableEvent): void {
     const { clock, membership, pacer, publisher, state } = this.#parts;

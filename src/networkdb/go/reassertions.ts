@@ -7,15 +7,15 @@ import { MAX_RECENT, Cooldown } from './cooldown.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * Own entries that are to be written once more, at a later time, since members differ about what stands at their keys; who finds that
- * is in `equal-times.ts` and `overruled.ts`. A key is written anew at most once in 30 s, so that owners who write it in turns do
- * not drive each other; what is due earlier waits. Everything that is remembered for this is bounded. What finds no room
- * is met again, for as long as nodes differ every bulk sync between them brings the writes together.
+ * Rewrites local entries with a later time when members disagree about them, as detected by
+ * `equal-times.ts` and `overruled.ts`. Rewrites of a key are spaced at least 30 s apart, so that two
+ * owners cannot trigger each other in a tight loop. All state is bounded. If the queue is full, the
+ * next bulk sync finds the disagreement again.
  */
 
-/** Keys written anew between two turns of the loop. */
+/** Keys rewritten per event loop turn. */
 const SLICE = 128;
-/** Bytes of values that wait. */
+/** Cap on the size of queued values. */
 const MAX_WAITING_BYTES = 8_388_608;
 
 /** Collaborators of {@link Reassertions}. */
@@ -25,14 +25,13 @@ export interface RewritesParts {
   readonly publisher: Publisher;
 }
 
-/** An own entry to be written anew. */
+/** A planned rewrite of a local entry. */
 export interface Rewrite {
   readonly address: EntryAddress;
-  /** What this node has written there. */
+  /** The version that this node wrote. */
   readonly mine: EntryVersion;
-  /** Milliseconds until it is done. */
   readonly delayMs: number;
-  /** Whether it is still to be done then, for what is held there by then. */
+  /** Whether the rewrite is still needed, given the entry stored when it is due. */
   readonly stands: (held: StoredEntry) => boolean;
 }
 
@@ -40,11 +39,11 @@ interface Waiting extends Omit<Rewrite, 'delayMs'> {
   readonly dueAt: number;
 }
 
-/** Writes own entries anew. */
+/** Schedules and performs rewrites of local entries. */
 export class Reassertions {
   readonly #parts: RewritesParts;
   readonly #waiting = new Map<string, Waiting>();
-  /** The keys written anew lately. */
+  /** Recently rewritten keys. */
   readonly #done = new Cooldown();
   #waitingBytes = 0;
   #timer: Timer | null = null;
@@ -54,12 +53,12 @@ export class Reassertions {
     this.#parts = parts;
   }
 
-  /** Keys that wait to be written anew. */
+  /** Number of keys waiting to be rewritten. */
   get waitingCount(): number {
     return this.#waiting.size;
   }
 
-  /** Plans one, unless one for this write or a later one of the key waits already. */
+  /** Schedules a rewrite, unless one is already queued for this or a later write of the key. */
   plan({ address, mine, delayMs, stands }: Rewrite): void {
     const { clock, state } = this.#parts;
     const place = placeKey(address);
@@ -99,7 +98,7 @@ export class Reassertions {
     });
   }
 
-  /** Writes what is due, a slice of it at most. @returns when to look again */
+  /** Performs up to one slice of due rewrites. @returns when to run again */
   #runDue(): number {
     const now = this.#parts.clock.now();
     let soonest = Infinity;

@@ -10,40 +10,39 @@ import { networkOf, spacesOf } from '../store/spaces.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * What waits to be gossiped. Events about nodes and networks go to the whole cluster, with the packets
- * of the membership. Events of tables go only to the members of their network, in one list for each
- * purpose:
+ * The gossip queues. Node and network events go to the whole cluster in membership packets. Table
+ * events go only to the members of their network, through these lists:
  *
- *   own        our writes: first to both neighbours and random members, then again to random members
- *              until they were sent often enough, whatever we hear
- *   relay      news of others that came by packet, never sent by us
- *   streamed   news of others that came by stream and goes on by stream
- *   next, previous   what a neighbour may lack: sent to it again until the event comes from there, or
- *              it was sent often enough
+ *   own              local writes: sent to both neighbours and random members, then always
+ *                    retransmitted to random members up to the limit
+ *   relay            peers' events that arrived by packet and have not been relayed yet
+ *   streamed         peers' events that arrived by stream and will be relayed by stream
+ *   next, previous   events that a neighbour may lack: retransmitted until it sends them to us or
+ *                    the limit is reached
  *
- * Invariant: an event is in one of the first three lists until it is sent for the first time, and of
- * each key only the newest that we know waits anywhere.
+ * Invariant: an event is in one of the first three lists until its first send, and only the newest
+ * event of each key is queued.
  */
 
-/** What a part of a compound costs beyond its bytes, at most: exact from 128 bytes to 16 KiB. */
+/** Maximum overhead per part of a compound. Exact for parts of 128 bytes to 16 KiB. */
 const PART_OVERHEAD_BYTES = 6;
 
-/** The same for parts of any size that a stream carries. */
+/** Maximum overhead per part of any size, for streams. */
 const LARGE_PART_OVERHEAD_BYTES = 12;
 
-/** What a compound itself costs, with room for the length of a packet's content. */
+/** Overhead of the compound itself, including a packet-sized length prefix. */
 const COMPOUND_OVERHEAD_BYTES = 5;
 
-/** What an event of a table costs a packet beyond its bytes, when it is alone in it. */
+/** Overhead of a table event that is alone in its packet. */
 export const EVENT_OVERHEAD_BYTES: number = PART_OVERHEAD_BYTES + COMPOUND_OVERHEAD_BYTES;
 
-/** An event goes to a neighbour that keeps silent at least so often: a quarter lost leaves 1 in 65,000. */
+/** Minimum sends to a silent neighbour. At 25% loss, 1 event in 65,000 is missed. */
 const NEIGHBOUR_SENDS = 8;
 
-/** Lists of events that were never sent: own writes, and those of others by the way they came. */
+/** Lists of unsent events: local writes, and peers' writes by how they arrived. */
 export type NewsList = 'own' | 'relay' | 'streamed';
 
-/** Lists of events that are sent again. */
+/** Lists of events to retransmit. */
 export type RepeatList = 'own' | Side;
 
 /** Events that were drained together, and the message that carries them. */
@@ -60,17 +59,17 @@ interface TableNews {
   readonly previous: EventList;
 }
 
-/** All that waits to be gossiped by a node. */
+/** All gossip queues of a node. */
 export class Broadcasts {
   readonly #state: TableState;
   readonly #networkEvents: BroadcastQueue;
   readonly #nodeEvents: BroadcastQueue;
   readonly #tables = new Map<string, TableNews>();
-  /** Networks with events in their lists, and some whose lists have run empty since. */
+  /** Networks with queued events. Emptied ones are removed lazily. */
   readonly #busy = new Set<string>();
   readonly #onRepeat: () => void;
 
-  /** @param onRepeat - hears of each event of a table that waits to be sent again */
+  /** @param onRepeat - called whenever a table event is queued for retransmission */
   constructor(state: TableState, onRepeat: () => void = () => undefined) {
     this.#state = state;
     this.#onRepeat = onRepeat;
@@ -78,18 +77,18 @@ export class Broadcasts {
     this.#nodeEvents = this.#newQueue();
   }
 
-  /** Queues an event about a node and a network, in place of an older one about both. */
+  /** Queues a network event, replacing any older one for the same node and network. */
   queueNetworkEvent(network: string, node: string, message: Uint8Array): void {
     this.#queueCluster(this.#networkEvents, { message, key: tupleKey(network, node) });
   }
 
-  /** Queues an event about a node. `finished` hears when it was sent as often as it should. */
+  /** Queues a node event. `finished` is called after its last transmission. */
   queueNodeEvent(message: Uint8Array, finished?: () => void): void {
     const broadcast = { message, key: null, ...(finished === undefined ? {} : { finished }) };
     this.#queueCluster(this.#nodeEvents, broadcast);
   }
 
-  /** Makes the lists of a network, or keeps those it has. */
+  /** Creates a network's lists unless they exist. */
   openNetwork(network: string): void {
     for (const space of spacesOf(network)) this.#open(space);
   }
@@ -116,7 +115,7 @@ export class Broadcasts {
   }
 
   /**
-   * Queues an event of a table, in place of all older ones of its key.
+   * Queues a table event, replacing older ones for its key.
    *
    * @param heardFrom - the neighbour that it came from, which does not need it
    */
@@ -136,7 +135,7 @@ export class Broadcasts {
     this.#busy.add(address.network);
   }
 
-  /** Networks with events of tables that wait, however many others there are. */
+  /** Returns the networks with queued table events, without scanning idle ones. */
   busyNetworks(): readonly string[] {
     for (const network of this.#busy) {
       const news = this.#tables.get(network);
@@ -146,7 +145,7 @@ export class Broadcasts {
     return [...this.#busy];
   }
 
-  /** A neighbour has sent us an event that we hold: it has it. */
+  /** Records that a neighbour has an event, because it sent us a copy. */
   heardAgain(address: EntryAddress, from: Side): void {
     const news = this.#tables.get(address.network);
     if (news === undefined) return;
@@ -157,8 +156,8 @@ export class Broadcasts {
   }
 
   /**
-   * Of two neighbours one is left, and it counts as the next one: what waits for the previous waits for it, where
-   * nothing newer does.
+   * Merges the `previous` list into `next` when only one neighbour remains. Events already in `next`
+   * take precedence.
    */
   joinSides(network: string): void {
     const news = this.#tables.get(network);
@@ -173,7 +172,7 @@ export class Broadcasts {
     }
   }
 
-  /** What came by stream was too little for one: it goes by packet. */
+  /** Moves streamed events to the packet list, when there are too few to justify a stream. */
   demoteStreamed(network: string): void {
     const news = this.#tables.get(network);
     if (news === undefined) return;
@@ -181,7 +180,7 @@ export class Broadcasts {
     for (const event of news.streamed.take(all)) news.relay.put(event);
   }
 
-  /** Events of a network that wait, for a first or a further sending; for two neighbours once. */
+  /** Counts a network's queued events. An event queued for both neighbours counts once. */
   tableLength(network: string, kind: 'own' | 'relay'): number {
     const news = this.#tables.get(network);
     if (news === undefined) return 0;
@@ -190,18 +189,18 @@ export class Broadcasts {
     return news.relay.length + news.streamed.length + repeats;
   }
 
-  /** Bytes in a list of events that were never sent. */
+  /** Size of the unsent events in a list. */
   freshBytes(network: string, list: NewsList): number {
     return this.#tables.get(network)?.[list].freshBytes ?? 0;
   }
 
-  /** Bytes of events that wait to be sent again. */
+  /** Size of the events awaiting retransmission. */
   repeatBytes(network: string, list: RepeatList): number {
     const events = this.#tables.get(network)?.[list];
     return events === undefined ? 0 : events.bytes - events.freshBytes;
   }
 
-  /** Whether events of tables wait to be sent again. */
+  /** Whether any table events await retransmission. */
   get hasRepeats(): boolean {
     return this.busyNetworks().some((network) => {
       const { own, next, previous } = this.#tables.get(network) as TableNews;
@@ -209,12 +208,12 @@ export class Broadcasts {
     });
   }
 
-  /** Whether events about nodes or networks wait. */
+  /** Whether any node or network events are queued. */
   get hasClusterNews(): boolean {
     return this.#networkEvents.length > 0 || this.#nodeEvents.length > 0;
   }
 
-  /** Events for the packets of the membership: about networks first, then about nodes. */
+  /** Takes events for a membership packet: network events first, then node events. */
   drainCluster(overheadBytes: number, limitBytes: number, freshOnly: boolean): Uint8Array[] {
     const taken: Uint8Array[] = [];
     let left = limitBytes;
@@ -230,9 +229,9 @@ export class Broadcasts {
   }
 
   /**
-   * News of a network for one packet, our own first, or null when there is none.
+   * Takes one packet of unsent events, local ones first. Returns null if there are none.
    *
-   * @param neighbours - who is to be sent it again until it is heard from there
+   * @param neighbours - the peers to retransmit to until they send the event back
    */
   drainNews(
     network: string,
@@ -259,7 +258,7 @@ export class Broadcasts {
     return asDrained(all);
   }
 
-  /** Events for one packet that were sent before, last at `sentUntil` or earlier, or null. */
+  /** Takes one packet of events last sent at or before `sentUntil`, or returns null. */
   drainRepeats(
     network: string,
     list: RepeatList,
@@ -275,7 +274,7 @@ export class Broadcasts {
     return asDrained(events);
   }
 
-  /** News for one stream, or null; it will not be sent again unless it is given back. */
+  /** Takes one stream of unsent events, or returns null. Only `giveBack` requeues them. */
   drainStream(network: string, list: NewsList, limitBytes: number): Drained | null {
     const overheadBytes = LARGE_PART_OVERHEAD_BYTES;
     const news = this.#tables.get(network);
@@ -285,10 +284,10 @@ export class Broadcasts {
   }
 
   /**
-   * A stream reached nobody: what it carried goes by packet, unless there is something newer.
+   * Requeues the events of an undeliverable stream for packets, unless newer ones are queued.
    *
-   * @param now - tells the time, which passes between two events
-   * @returns a generator that gives back one event at a time and yields its bytes
+   * @param now - returns the current time, which advances between steps
+   * @returns a generator that requeues one event per step and yields its size
    */
   *giveBack(
     network: string,
@@ -331,13 +330,13 @@ export class Broadcasts {
     return { own, relay, cluster: this.#networkEvents.length + this.#nodeEvents.length };
   }
 
-  /** Events looked at or moved so far, in the lists of a network: tests bound this, never time. */
+  /** Events visited or moved in a network's lists. Tests check this instead of elapsed time. */
   work(network: string): number {
     const news = this.#tables.get(network);
     return news === undefined ? 0 : allLists(news).reduce((sum, { work }) => sum + work, 0);
   }
 
-  /** Drops everything, for a stop. */
+  /** Drops all table queues when the engine stops. */
   clear(): void {
     this.#tables.clear();
     this.#busy.clear();
@@ -389,18 +388,18 @@ function packetBudget(roomBytes: number, which: TakeBudget['which']): TakeBudget
 function asDrained(events: readonly WaitingEvent[]): Drained | null {
   const [only] = events;
   if (only === undefined) return null;
-  // A compound of one would cost its envelope and say nothing more.
+  // A single event does not need the compound envelope.
   const message =
     events.length === 1 ? only.message : encodeCompoundMessage(events.map((e) => e.message));
   return { message, events };
 }
 
-/** Network, table and key as one text. */
+/** Combines network, table and key into one map key. */
 export function placeKey({ network, table, key }: EntryAddress): string {
   return tupleKey(network, tupleKey(table, key));
 }
 
-/** Two texts as one, without two pairs ever meeting in the same one. */
+/** Combines two strings into a collision-free map key. */
 export function tupleKey(first: string, second: string): string {
   return `${first.length}:${first}${second}`;
 }

@@ -1,44 +1,44 @@
 import type { Side } from './ring.ts';
 
 /*
- * Events of tables that wait for one kind of sending, each with the number of times it was sent.
+ * Queued table events, each with its send count.
  *
- * Idea: one queue per number of sends, oldest first; a packet takes from the queues in that order. What
- * is taken, replaced or dropped out of order is only marked, and skipped when its turn comes. So all
- * operations cost the same whether ten events wait or 100,000: no search, no sorting, no moving.
+ * There is one FIFO queue per send count, and a packet is filled from the lowest count up. Events removed
+ * out of order are only marked, then skipped later. Nothing is searched or sorted, so operations cost
+ * the same with ten events or 100,000.
  *
- * Invariants: of each key there is one event, the latest; marked ones are never more than the live ones
- * and a few, so memory stays in proportion; a take looks at no more than LOOKAHEAD events that do not fit.
+ * Invariants: each key has only its latest event; marked slots outnumber live ones by at most MARKED_MIN
+ * per queue, which bounds memory; `take` skips at most LOOKAHEAD events that do not fit.
  */
 
-/** Events that may be passed over because they do not fit into what is left of a packet. */
+/** How many events may be skipped because they do not fit in the rest of a packet. */
 const LOOKAHEAD = 16;
 
-/** Marked ones that are let be, however few live ones there are. */
+/** Marked slots tolerated before compaction, however few are live. */
 const MARKED_MIN = 64;
 
-/** An event that waits. */
+/** A queued event. */
 export interface WaitingEvent {
   readonly key: string;
-  /** In its envelope. */
+  /** The encoded event, including its envelope. */
   readonly message: Uint8Array;
   /** Times it was sent. */
   readonly sends: number;
-  /** When it was sent last; of no meaning while `sends` is 0. */
+  /** Time of the last send. Meaningless while `sends` is 0. */
   readonly sentAt: number;
   /** Neighbours that have it, null for none. */
   heardFrom: Record<Side, boolean> | null;
 }
 
-/** What may be taken. */
+/** Limits for one `take`. */
 export interface TakeBudget {
-  /** What each event costs beside its bytes. */
+  /** Overhead per event. */
   readonly overheadBytes: number;
-  /** What all of them may cost together. */
+  /** Cap on the total size, including overhead. */
   readonly limitBytes: number;
   /** Only events that were never sent, or only those last sent at this time or before. */
   readonly which: 'fresh' | { readonly sentUntil: number };
-  /** What no packet holds, since there is less room in one than there was, is dropped. Left out: nothing is. */
+  /** Drops larger events, which no longer fit because packet space has shrunk. Default: no limit. */
   readonly mostBytes?: number;
 }
 
@@ -53,7 +53,7 @@ interface Tier {
   live: number;
 }
 
-/** The list; see the head of the file. */
+/** Queues table events by send count, then by age. */
 export class EventList {
   readonly #maxEvents: number;
   readonly #onFull: () => void;
@@ -65,8 +65,8 @@ export class EventList {
   #droppedCount = 0;
 
   /**
-   * @param maxEvents - beyond it the one that was sent most often, of those the oldest, is dropped
-   * @param onFull - called for each one that is dropped so
+   * @param maxEvents - above this, the oldest of the most often sent events is evicted
+   * @param onFull - called for each eviction
    */
   constructor(maxEvents: number, onFull: () => void = () => undefined) {
     this.#maxEvents = maxEvents;
@@ -86,22 +86,22 @@ export class EventList {
     return this.#freshBytes;
   }
 
-  /** Events looked at or moved so far: tests bound this, never time. */
+  /** Events visited or moved so far. Tests check this instead of elapsed time. */
   get work(): number {
     return this.#work;
   }
 
-  /** Events dropped because too many were waiting, or no packet holds them any more. */
+  /** Events dropped because the list was full or they no longer fit in a packet. */
   get droppedCount(): number {
     return this.#droppedCount;
   }
 
-  /** The event of a key. */
+  /** Returns the queued event for a key. */
   get(key: string): WaitingEvent | undefined {
     return this.#byKey.get(key)?.event;
   }
 
-  /** Adds an event, in place of the one of the same key. */
+  /** Adds an event, replacing any with the same key. */
   put(event: WaitingEvent): void {
     this.delete(event.key);
     while (this.#tiers.length <= event.sends) this.#tiers.push({ slots: [], head: 0, live: 0 });
@@ -123,7 +123,7 @@ export class EventList {
     return true;
   }
 
-  /** Takes events out, the least often sent first, of those the oldest first. */
+  /** Removes and returns events: least often sent first, then oldest first. */
   take({ overheadBytes, limitBytes, which, mostBytes = Infinity }: TakeBudget): WaitingEvent[] {
     const taken: Slot[] = [];
     const tooLarge: Slot[] = [];
@@ -137,7 +137,7 @@ export class EventList {
         this.#work += 1;
         if (slot.isGone) continue;
         const { event } = slot;
-        // Within a queue events stand in the order in which they were sent.
+        // Each queue is ordered by send time.
         if (which !== 'fresh' && event.sentAt > which.sentUntil) break;
         if (event.message.length > left) {
           if (event.message.length > mostBytes) tooLarge.push(slot);
@@ -148,7 +148,7 @@ export class EventList {
         taken.push(slot);
       }
     }
-    // Only now, since it may move what is left.
+    // Remove after the loop, because removal may compact the queue.
     for (const slot of [...taken, ...tooLarge]) this.#remove(slot);
     this.#droppedCount += tooLarge.length;
     return taken.map(({ event }) => event);

@@ -13,28 +13,27 @@ import type { TableState } from '../engine/table-state.ts';
 /*
  * Sends table events to members of their network.
  *
- *   news       within 4 ms of being queued, all that gathered meanwhile together: to both neighbours in
- *              the ring and to random members, so that a few hops of some milliseconds reach everybody
- *   ticker     repeats: our own writes to random members, what we relay to the neighbour from which
- *              it has not come back. Each tick repeats all that waits, as fast as the pace allows; while
- *              nothing waits to be repeated it rests
- *   streams    more than 64 KiB of news at once, which would take long and overrun buffers as packets
+ *   news       batched and sent within 4 ms to both ring neighbours and to random members, so that a
+ *              few short hops reach every member
+ *   ticker     retransmits local writes to random members, and relayed events to any neighbour that
+ *              has not sent them back. Each tick covers the whole queue as pacing allows. The ticker
+ *              sleeps while there is nothing to retransmit.
+ *   streams    used for more than 64 KiB of news, which as packets would be slow and overrun buffers
  *
- * What we relay stops being sent when both neighbours have sent it to us: then they have it, and their
- * other neighbours are theirs to serve. Loss makes repeats, quiet ends them: without loss an event costs
- * each member one sending to three others. Our own writes are repeated whatever we hear, because members
- * may not all know each other yet.
+ * Relaying stops once both neighbours have sent us the event. They are then responsible for their other
+ * neighbours. Without loss, each member sends an event once, to three peers. Local writes are always
+ * retransmitted, because members may not all know each other yet.
  *
- * What came by stream goes on by stream, when the one that it came in has been applied: sent on while
- * slices of it still wait, it would drip away in packets. With nobody to send to nothing is drained, since
- * each event is sent a limited number of times.
+ * Events that arrive by stream are relayed by stream after the whole message is applied. Relaying them
+ * slice by slice would trickle them out as packets. Nothing is drained while there are no peers,
+ * because each event has a limited number of sends.
  */
 
 const PROMPT_DELAY_MS = 4;
 const STREAM_ABOVE_BYTES = 65_536;
 const LEAST_STREAM_BYTES = 16_384;
 
-/** After so many packets the loop has its turn, for there may be thousands of networks. */
+/** Yield to the event loop after this many packets, since there may be thousands of networks. */
 const TRIES_PER_TURN = 128;
 
 /** Collaborators of {@link TableGossip}. */
@@ -47,7 +46,7 @@ export interface GossipParts {
   readonly pacer: TablePacing;
   readonly ring: Ring;
   readonly streams: StreamSpread;
-  /** Whether a stream of news has arrived that is not all applied yet. */
+  /** Whether a stream message is still being applied. */
   readonly isApplyingStream: () => boolean;
 }
 
@@ -56,14 +55,14 @@ export class TableGossip {
   readonly #parts: GossipParts;
   readonly #ticker: Ticker;
   #prompt: Timer | null = null;
-  /** Goes on with the round of repeats that the last tick began. */
+  /** Continues the retransmission round that the last tick started. */
   #restOfRound: Timer | null = null;
-  /** The round repeats what was sent at this time or before. */
+  /** The round retransmits events last sent at or before this time. */
   #sentUntil = 0;
-  /** Networks that the round has not come to, and the place of the last one that it has. */
+  /** Networks remaining in the round, and the index of the last one handled. */
   #networksLeft = 0;
   #repeatAt = -1;
-  /** Packets that this turn of the loop has sent, or has found no room for. */
+  /** Packets attempted in this event loop turn. */
   #tries = 0;
   #isStarted = false;
   #turn = 0;
@@ -73,7 +72,7 @@ export class TableGossip {
     this.#ticker = new Ticker(parts, {
       intervalMs: () => parts.state.options.gossipIntervalMs,
       onTick: () => {
-        // What was sent a moment ago may still be answered. So nothing goes out twice in one round.
+        // Skip recent sends, which may still be confirmed. This also limits each event to one send per round.
         this.#sentUntil = parts.clock.now() - parts.state.options.gossipIntervalMs / 2;
         this.#networksLeft = Infinity;
         if (this.#restOfRound === null) this.#repeat();
@@ -98,12 +97,12 @@ export class TableGossip {
     this.#parts.streams.stop();
   }
 
-  /** Something was queued that was never sent, or somebody has come to whom it can be sent. */
+  /** Schedules a send, after a new event was queued or a new peer appeared. */
   newsQueued(): void {
     this.#promptIn(PROMPT_DELAY_MS);
   }
 
-  /** Something waits to be sent again. */
+  /** Wakes the retransmission ticker. */
   repeatQueued(): void {
     this.#ticker.wake();
   }
@@ -133,12 +132,12 @@ export class TableGossip {
     if (isMore) this.#promptIn(Math.max(PACKET_WINDOW_MS, pacer.msUntilCredit()));
   }
 
-  /** @returns whether something had to stay for later */
+  /** @returns whether any events were deferred */
   #sendNewsOf(network: string): boolean {
     const { broadcasts, ring, pacer } = this.#parts;
     if (ring.peerCount(network) === 0) return false;
     const isOut = (): boolean => !pacer.hasCredit();
-    // Own news first, whatever else waits.
+    // Local writes always go first.
     this.#spread(network, 'own', STREAM_ABOVE_BYTES);
     while (broadcasts.freshBytes(network, 'own') > 0) {
       if (isOut() || !this.#sendNewsPacket(network)) return true;
@@ -170,7 +169,7 @@ export class TableGossip {
     }
   }
 
-  /** @returns false when somebody has no room for a packet just now */
+  /** @returns false if a recipient is at its packet limit or nothing could be drained */
   #sendNewsPacket(network: string): boolean {
     const { broadcasts, clock, membership, pacer, random, ring, state } = this.#parts;
     this.#tries += 1;
@@ -187,12 +186,12 @@ export class TableGossip {
     const room = membership.packetRoomBytes();
     const drained = broadcasts.drainNews(network, room, neighbours, clock.now());
     if (drained === null) return false;
-    // A neighbour that has it is served too: that is how it hears that we have it.
+    // Also send to a neighbour that has the event. That acts as our acknowledgement.
     this.#send(all, drained);
     return true;
   }
 
-  /** Sends once more what is queued, the least often sent first. What one turn of the loop cannot do stays for the next. */
+  /** Retransmits queued events, least often sent first, over several event loop turns if needed. */
   #repeat(): void {
     const { broadcasts, clock } = this.#parts;
     this.#restOfRound = null;
@@ -211,13 +210,13 @@ export class TableGossip {
     });
   }
 
-  /** @returns whether something had to stay for later */
+  /** @returns whether any events were deferred */
   #repeatOf(network: string): boolean {
     const { broadcasts, random, ring, state } = this.#parts;
     const neighbours = ring.neighbours(network);
     if (neighbours.next !== null && neighbours.previous === null) broadcasts.joinSides(network);
     let isMore = false;
-    // Neighbours first: they are what makes it certain that everybody is reached.
+    // Neighbours go first, because the ring guarantees that every member is reached.
     for (const side of SIDES) {
       const name = neighbours[side];
       if (name !== null) isMore = this.#repeatList(network, side, () => [name]) || isMore;
@@ -227,7 +226,7 @@ export class TableGossip {
     return this.#repeatList(network, 'own', anybody) || isMore;
   }
 
-  /** @returns whether something had to stay for later */
+  /** @returns whether any events were deferred */
   #repeatList(network: string, list: RepeatList, choosePeers: () => readonly string[]): boolean {
     const { broadcasts, clock, membership, pacer } = this.#parts;
     const room = Math.max(1, membership.packetRoomBytes());

@@ -8,30 +8,28 @@ import type { TablePacing } from './table-pacing.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * Events too large for a packet. In Go they stay in the queue for ever and the entry spreads only when
- * whole networks are exchanged. Here the writer sends them by stream to every peer of the network, a few
- * at a time and within the send budget; whom that misses gets them by bulk sync.
+ * Sends events too large for a packet. In Go they stay queued forever and spread only by bulk sync.
+ * Here the writer streams them to every peer on the network, a few at a time and within the send
+ * budget. Bulk sync covers any peer that was missed.
  *
- * What a node of Go wrote, which does none of this, is sent so by the member of ours that has it by a bulk
- * sync first.
+ * For an event from a Go node, the first non-Go member that receives it by bulk sync does the sending.
  *
- * Two members that join a network at once do not know each other when they write, and nobody passes on what
- * a member of ours sent so. So a large event is kept for some seconds for peers that turn out to be there, and is
- * sent to one that does not ask for our tables first, as who has just joined does. And while our own join
- * spreads, peers may refuse what we write: they are sent it once more after the first exchange,
- * whose request has told them that we are a member.
+ * Large events are not relayed, and two members that join together may write before they know each
+ * other. So each event is kept for a few seconds and sent to newly discovered peers, unless they request
+ * our tables first, as a joiner does. Peers may also reject our writes until our own join reaches them.
+ * We resend after the initial sync, whose request tells them that we are a member.
  */
 
 const STREAMS_AT_ONCE = 8;
 
-/** Milliseconds in which a peer that appears is sent what was written before. */
+/** A peer that appears within this time after a write still receives it. */
 const RECENT_MS = 5_000;
 
-/** Milliseconds that a peer has to ask for our tables: what they bring it is not sent to it besides. */
+/** How long to wait for a new peer to request our tables, to avoid sending events twice. */
 const ASKING_MS = 500;
 const KEPT_MS = RECENT_MS + ASKING_MS;
 
-/** Large events kept for that, and their bytes, at most. */
+/** Caps on the number and size of recent events. */
 const MAX_RECENT = 1_024;
 const MAX_RECENT_BYTES = 8_388_608;
 
@@ -54,7 +52,7 @@ export interface OversizeParts {
   readonly state: TableState;
   readonly pacer: TablePacing;
   readonly ring: Ring;
-  /** When the latest answer to a peer was begun that carries a network, or null. */
+  /** When we last started a sync reply to this peer for this network, or null. */
   readonly answeredAt: (peer: string, network: string) => number | null;
 }
 
@@ -67,7 +65,7 @@ export class LargeEventSender {
   #bytes = 0;
   #inFlight = 0;
   #timer: Timer | null = null;
-  /** Peers that have appeared and may ask for our tables, by network and name. */
+  /** New peers that may still request our tables, by network and name. */
   readonly #newcomers = new Map<string, Timer>();
   #isStopped = false;
 
@@ -75,15 +73,15 @@ export class LargeEventSender {
     this.#parts = parts;
   }
 
-  /** Events that wait. */
+  /** Number of queued events. */
   get length(): number {
     return this.#parcels.size;
   }
 
   /**
-   * Sends an event to all peers of its network, in place of an older one of the same key.
+   * Sends an event to all peers on its network, replacing any queued event for the same key.
    *
-   * @param owner - who wrote it, and needs it not
+   * @param owner - the writer, which is skipped
    */
   send(address: EntryAddress, message: Uint8Array, owner?: string): void {
     const { ring, state } = this.#parts;
@@ -108,12 +106,12 @@ export class LargeEventSender {
     this.#pump();
   }
 
-  /** The key was written anew, in a way that fits a packet: what was large there is no news. */
+  /** Drops a key's recent event after a packet-sized write has replaced it. */
   forget(address: EntryAddress): void {
     if (this.#recent.size > 0) this.#forgetRecent(placeKey(address));
   }
 
-  /** The first exchange has ended: all members that answered know now that we are one. */
+  /** Resends recent events after the initial sync, now that peers know we are a member. */
   synced(network: string): void {
     const { attachments } = this.#parts.state;
     for (const { address, told } of this.#recent.values()) {
@@ -122,14 +120,14 @@ export class LargeEventSender {
     for (const peer of attachments.participants(network)) this.#sendRecent(network, peer);
   }
 
-  /** We have left the network: what we wrote there is no news, whoever comes. */
+  /** Drops the recent events of a network that we have left. */
   left(network: string): void {
     for (const [key, { address }] of this.#recent) {
       if (networkOf(address.network) === network) this.#forgetRecent(key);
     }
   }
 
-  /** A peer is on the network that may have been there already when we wrote. */
+  /** Schedules recent events for a new peer, which may have joined before we wrote them. */
   participantAdded(network: string, peer: string): void {
     const { clock, state } = this.#parts;
     const id = tupleKey(network, peer);
@@ -141,7 +139,7 @@ export class LargeEventSender {
     this.#newcomers.set(id, timer);
   }
 
-  /** Sends a peer what was written lately and neither went to it nor was in an answer to it. */
+  /** Sends a peer the recent events that it has not received directly or in a sync reply. */
   #sendRecent(network: string, peer: string): void {
     const { answeredAt, clock, ring, state } = this.#parts;
     if (peer === state.localName) return;

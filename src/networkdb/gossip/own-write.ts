@@ -2,16 +2,16 @@ import type { EntryAddress, EntryVersion } from '../store/entries/entry.ts';
 import type { Publisher } from './publisher.ts';
 import type { TableState } from '../engine/table-state.ts';
 
-/** Where a write of our own is kept and told. */
+/** The parts that store and publish a local write. */
 export interface OwnWriteParts {
   readonly state: TableState;
   readonly publisher: Publisher;
 }
 
 /**
- * Writes again, at a fresh time, what this node has written or should not have.
+ * Rewrites or deletes an entry with a new Lamport time.
  *
- * @param content - whether the entry is deleted by it, and its value; a tombstone keeps the last one
+ * @param content - the deleted flag and the value; a tombstone keeps the last value
  */
 export function writeAnew(
   { state, publisher }: OwnWriteParts,

@@ -19,14 +19,14 @@ import type { TablePacing } from './table-pacing.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * Turns news into queued messages: what we did is encoded, what others did is passed on in its original
- * bytes, so that fields we do not know survive.
+ * Turns events into queued messages. Local events are encoded. Peers' events are relayed in their
+ * original bytes, so that unknown fields survive.
  */
 
-/** More messages than this waiting to be relayed, and bulk-synced news is left to further syncs. */
+/** Above this relay queue length, bulk-synced events are not relayed. Later syncs spread them. */
 const MAX_RELAYED_ON_SYNC = 16_384;
 
-/** Members of a network that are told by ourselves that we join or leave it. */
+/** Maximum number of members notified directly when we join or leave a network. */
 const TOLD_BY_OURSELVES = 128;
 
 /** Collaborators of {@link Publisher}. */
@@ -58,8 +58,8 @@ export class Publisher {
   }
 
   /**
-   * It goes straight to the members as well: by gossip alone the last of a few dozen hears it after a tick or two. What we
-   * published vanishes with a leave; what we write first waits, or is refused, where our join is not known.
+   * Notifies members directly, because gossip takes a tick or two to reach a few dozen. Until then, peers
+   * keep showing our entries after a leave, and buffer or reject our writes after a join.
    */
   #tellMembers(network: string, inner: Uint8Array): void {
     const { membership, pacer, random, state } = this.#parts;
@@ -73,14 +73,14 @@ export class Publisher {
     pacer.spend(message.length * members.length);
   }
 
-  /** Passes on an event about a network. */
+  /** Relays a network event. */
   relayNetworkEvent(network: string, node: string, inner: Uint8Array): void {
     const message = wrapGossip(GOSSIP_TYPE.networkEvent, inner);
     this.#parts.broadcasts.queueNetworkEvent(network, node, message);
     this.#parts.membership.nudge();
   }
 
-  /** Tells the cluster that we came or are about to go. */
+  /** Tells the cluster that we joined or are leaving. */
   nodeEvent(kind: 'join' | 'leave', time: number, finished?: () => void): void {
     const inner = encodeNodeEvent({ kind, time, node: this.#parts.state.localName });
     const message = wrapGossip(GOSSIP_TYPE.nodeEvent, inner);
@@ -88,14 +88,14 @@ export class Publisher {
     this.#parts.membership.nudge();
   }
 
-  /** Passes on an event about a node. */
+  /** Relays a node event. */
   relayNodeEvent(inner: Uint8Array): void {
     const message = wrapGossip(GOSSIP_TYPE.nodeEvent, inner);
     this.#parts.broadcasts.queueNodeEvent(message);
     this.#parts.membership.nudge();
   }
 
-  /** The message that tells of a write of our own. */
+  /** Encodes a local write. */
   encodeWrite(
     kind: 'create' | 'update' | 'delete',
     address: EntryAddress,
@@ -109,12 +109,12 @@ export class Publisher {
     return encodeTableEventMessage(event);
   }
 
-  /** Largest message of a table that goes out in packets. */
+  /** Size of the largest table message that fits in a packet. */
   packetRoomBytes(): number {
     return this.#parts.membership.packetRoomBytes() - EVENT_OVERHEAD_BYTES;
   }
 
-  /** Spreads a write of our own. */
+  /** Publishes a local write. */
   write(address: EntryAddress, message: Uint8Array): void {
     const { broadcasts, gossip, oversize, state } = this.#parts;
     if (message.length <= this.packetRoomBytes()) {
@@ -129,11 +129,11 @@ export class Publisher {
   }
 
   /**
-   * Passes on a write of somebody else: in packets, or, when it came by stream, by stream. What fits no
-   * packet was sent to everybody by its writer, unless that is a node of Go: there it waits for bulk syncs, and who
-   * has it by one sends it to everybody in its place.
+   * Relays a peer's write the way it arrived, by packet or by stream. Oversized events are not relayed,
+   * because the writer sends them to every member. Go nodes do not, so a member that receives one of
+   * theirs by bulk sync sends it on their behalf.
    *
-   * @param from - where the packet came from that brought it
+   * @param from - the packet's source address
    */
   relayWrite(
     address: EntryAddress & { readonly owner: string },
@@ -163,7 +163,7 @@ export class Publisher {
     gossip.newsQueued();
   }
 
-  /** A packet has brought a write that we hold: its sender needs it from us no more. */
+  /** Stops retransmitting a write to the neighbour that just sent us a copy. */
   heardAgain(address: EntryAddress, from: Address): void {
     const { broadcasts, ring } = this.#parts;
     const side = ring.sideOf(address.network, from);

@@ -1,6 +1,6 @@
 import type { Clock } from '../../runtime/index.ts';
 
-/** A budget of actions: `burst` at once, refilled at `perSecond`. */
+/** A token bucket with capacity `burst`, refilled at `perSecond`. */
 export class RateLimit {
   readonly #clock: Clock;
   readonly #perMs: number;
@@ -16,7 +16,7 @@ export class RateLimit {
     this.#refilledAt = clock.now();
   }
 
-  /** Takes one action off the budget; false when there is none left. */
+  /** Takes a token. Returns false if none is left. */
   tryTake(): boolean {
     const now = this.#clock.now();
     this.#left = Math.min(this.#burst, this.#left + (now - this.#refilledAt) * this.#perMs);

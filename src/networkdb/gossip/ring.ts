@@ -6,34 +6,33 @@ import type { NodeTable } from '../store/nodes.ts';
 import { isLasting, networkOf } from '../store/spaces.ts';
 
 /*
- * The members of a network stand in a ring, in the order of their names: everybody who knows the same
- * members sees the same ring. News is sent to both neighbours besides random members, and a neighbour
- * from whom the same event came has it, so whoever has heard it from both may stop. Random choice alone
- * needs some 14 copies for each member before one in a million is left out; with the ring no member can
- * be left out unless both its neighbours fail to reach it.
+ * The members of a network form a ring in name order, so nodes with the same member list see the same
+ * ring. Events go to both neighbours and to random members. A node may stop sending an event once both
+ * neighbours have sent it. Random gossip alone needs about 14 copies per member to miss only one in a
+ * million. With the ring, a member is missed only if both neighbours fail to reach it.
  *
- * Entries that belong to the network (`spaces.ts`) have a ring of their own, of the members that hold such.
+ * Network-owned entries (`spaces.ts`) use a separate ring of the members that support them.
  */
 
-/** Who stands beside us. */
+/** This node's neighbours in the ring. */
 export interface Neighbours {
-  /** Null when there is nobody else. */
+  /** Null if there are no other members. */
   readonly next: string | null;
-  /** Null when there are fewer than three members: it would be the next one. */
+  /** Null with fewer than three members, where it would equal `next`. */
   readonly previous: string | null;
 }
 
 /** One of two neighbours. */
 export type Side = keyof Neighbours;
 
-/** Both sides, in the order in which they are served. */
+/** Both sides, in sending order. */
 export const SIDES: readonly Side[] = ['next', 'previous'];
 
 const NOBODY: Neighbours = { next: null, previous: null };
 
-/** Where we stand among the members of a network that hold a space of it. */
+/** This node's position in the ring of one space. */
 interface Place {
-  /** All members of the network, as they were when the place was found. */
+  /** The network's member list that this position was computed from. */
   readonly all: readonly string[];
   readonly members: readonly string[];
   /** Our index; less than 0 on a network that we have left. */
@@ -42,7 +41,7 @@ interface Place {
   readonly allCompare: boolean;
 }
 
-/** Finds neighbours and random members; remembers our place until members change. */
+/** Picks neighbours and random members. Caches our position until the members change. */
 export class Ring {
   readonly #attachments: Attachments;
   readonly #nodes: NodeTable;
@@ -60,12 +59,12 @@ export class Ring {
     return this.#place(network).neighbours;
   }
 
-  /** Those that hold a space, in name order, ourselves included. */
+  /** The members that hold a space, including this node, in name order. */
   members(network: string): readonly string[] {
     return this.#place(network).members;
   }
 
-  /** Whether all of them find by themselves what they lack. */
+  /** Whether all members support table comparison, and so fetch missing entries themselves. */
   allCompare(network: string): boolean {
     return this.#place(network).allCompare;
   }
@@ -76,7 +75,7 @@ export class Ring {
     return at < 0 ? members.length : members.length - 1;
   }
 
-  /** The neighbour that sends from an address, or null when it is neither. */
+  /** Returns which neighbour has this address, or null if neither does. */
   sideOf(network: string, from: Address): Side | null {
     const neighbours = this.neighbours(network);
     for (const side of SIDES) {
@@ -87,16 +86,16 @@ export class Ring {
     return null;
   }
 
-  /** The other members, the next one first, all the way round. */
+  /** The other members in ring order, starting with `next`. */
   order(network: string): readonly string[] {
     const { members, at } = this.#place(network);
     return at < 0 ? members : [...members.slice(at + 1), ...members.slice(0, at)];
   }
 
   /**
-   * Up to `count` different members, without ourselves. Costs the same in a ring of thousands.
+   * Picks up to `count` distinct peers. The cost does not depend on the ring size.
    *
-   * @param besides - also without our neighbours
+   * @param besides - `neighbours` excludes our neighbours, `all` picks from all peers
    */
   random(random: Random, network: string, count: number, besides: 'all' | 'neighbours'): string[] {
     const { members, at, neighbours } = this.#place(network);
@@ -105,7 +104,7 @@ export class Ring {
     const skipsPrevious = besides === 'neighbours' && neighbours.previous !== null;
     const first = skipsNext ? 1 : 0;
     const end = this.peerCount(network) - (skipsPrevious ? 1 : 0);
-    // Floyd's way to draw different numbers: one draw for each.
+    // Floyd's sampling algorithm: one draw per result.
     const chosen: number[] = [];
     for (let last = Math.max(first, end - count); last < end; last += 1) {
       const drawn = first + randomBelow(random, last - first + 1);

@@ -8,25 +8,23 @@ import type { Slices } from '../store/slices.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * Large backlogs of news, by stream. A stream loses nothing, so each member sends each event on just
- * once: to the next member of the ring, and to one random member. The random one makes it quick, as each
- * hop doubles those who have it; the ring makes it certain, for if everybody serves the next, all are
- * served. Whoever cannot be reached is passed over: the batch then goes to the one after it. Only when
- * a few in a row fail does it fall back to packets.
+ * Sends large backlogs by stream. Streams are reliable, so each member relays an event only once: to its
+ * successor in the ring and to one random member. The random member adds speed, since each hop doubles
+ * the coverage. The ring guarantees that every member is reached. An unreachable successor is skipped,
+ * and after a few failures in a row the batch falls back to packets.
  *
- * Each peer has a lane of batches that go one after the other, so that a slow one holds up nobody else;
- * a lane that is full counts as a failed one. A member may take a batch and die before it has sent it on.
- * So what the next one was given lately is remembered, and when it is found gone the one after it is
- * given the same.
+ * Each peer has its own queue (lane), so a slow peer delays no other. A full lane counts as a failure.
+ * A member may die after receiving a batch but before relaying it. So recent batches are kept, and are
+ * resent to the following member if the successor fails.
  */
 
-/** Bytes of news in one stream. */
+/** Maximum size of a batch. */
 export const BATCH_BYTES = 262_144;
 
-/** Bytes that wait for one peer. */
+/** Maximum bytes queued for one peer. */
 const LANE_BYTES = 4_194_304;
 
-/** Bytes of batches that are remembered, and for how long: longer than it takes to find a member gone. */
+/** Size and age limits for recent batches. The age exceeds the failure detection time. */
 const SERVED_BYTES = 4_194_304;
 const SERVED_MS = 30_000;
 
@@ -83,7 +81,7 @@ export class StreamSpread {
     this.#served = [];
   }
 
-  /** Sends one batch of a list on its way. @returns whether there was anything to send */
+  /** Sends one batch from a list. @returns whether there was anything to send */
   spread(network: string, list: NewsList): boolean {
     const { broadcasts, random, ring } = this.#parts;
     const others = ring.order(network);
@@ -96,13 +94,13 @@ export class StreamSpread {
     return true;
   }
 
-  /** A member is gone: the one after it gets what it was given lately. */
+  /** Resends a departed member's recent batches to our new successor. */
   peerGone(peer: string): void {
     const lane = this.#lanes.get(peer);
     this.#lanes.delete(peer);
     const lost = this.#served.filter((served) => served.peer === peer);
     this.#forget((served) => served.peer !== peer);
-    // What is under way to it or waits is among what it was given, or was sent by chance.
+    // Its pending batches are either in `lost` or were extra copies for a random member.
     lane?.waiting.splice(0);
     for (const { batch } of lost) this.#serve(this.#parts.ring.order(batch.network), 0, batch);
   }

@@ -1,15 +1,13 @@
 import type { Clock } from '../../runtime/index.ts';
 
 /*
- * How fast one node may send table events, whoever they go to. Credit grows with time up to a tenth of
- * a second's worth; a send is allowed while there is any and may overdraw it, so one large stream passes
- * and is paid for afterwards. Besides, no destination gets more than a few packets per short window,
- * because a receiver's socket buffer holds only so many and drops the rest.
+ * Limits a node's total send rate for table events. Credit accumulates up to 100 ms worth. Any positive
+ * credit allows a send, which may overdraw it, so a large stream goes out and is paid for afterwards.
+ * Packets per destination are also limited within a short window, so as not to overflow its socket buffer.
  *
- * A node of Go has a queue besides, of 1,024 messages for all that come by packet, and drops what comes beyond. It
- * empties the queue slowly while it holds much: each event that it passes on is compared with all that wait. So it gets
- * no more than an eighth of the queue at once, and as many packets a second; what is left over gathers, and goes by
- * stream once it is much.
+ * A Go node also queues at most 1,024 packet messages and drops the rest. It drains that queue slowly
+ * under load, because it compares each relayed event with every pending one. So it gets bursts of at most
+ * an eighth of the queue, and that many packets per second. A large backlog goes by stream.
  */
 
 /** Packets that one destination may get within {@link PACKET_WINDOW_MS}. */
@@ -18,7 +16,7 @@ export const PACKETS_PER_WINDOW = 32;
 /** Milliseconds of that window. */
 export const PACKET_WINDOW_MS = 10;
 
-/** Packets that a node of Go may get at once, and in each second after. */
+/** Burst size, and packets per second, for a Go node. */
 export const GO_PACKETS = 128;
 
 const GO_BURST_MS = 1_000;
@@ -32,7 +30,7 @@ export class TablePacing {
   readonly #bytesPerMs: number;
   readonly #isGo: (peer: string) => boolean;
   readonly #packetsTo = new Map<string, number>();
-  /** When what each node of Go was sent is made up for; the one that was sent nothing for longest first. */
+  /** When each Go node's budget is full again, least recently used first. */
   readonly #goDueAt = new Map<string, number>();
   #credit: number;
   #creditedAt: number;
@@ -40,7 +38,7 @@ export class TablePacing {
 
   /**
    * @param bytesPerSecond - above 0
-   * @param isGo - whether a peer has the queue of a node of Go
+   * @param isGo - whether a peer is a Go node
    */
   constructor(clock: Clock, bytesPerSecond: number, isGo: (peer: string) => boolean = nobody) {
     this.#clock = clock;
@@ -63,18 +61,18 @@ export class TablePacing {
     return this.#credit > 0 ? 0 : Math.ceil(-this.#credit / this.#bytesPerMs) + 1;
   }
 
-  /** Pays for bytes that are sent. */
+  /** Deducts sent bytes from the credit. */
   spend(bytes: number): void {
     this.#credit -= bytes;
   }
 
-  /** Whether there is credit for what was sent before: half of it is kept for news. */
+  /** Whether there is credit for retransmissions. Half is reserved for new events. */
   hasSpareCredit(): boolean {
     this.#refill();
     return this.#credit > (this.#bytesPerMs * BURST_MS) / 2;
   }
 
-  /** Whether each of the peers may get one packet more in this window. */
+  /** Whether every peer can take another packet in this window. */
   hasRoomFor(peers: readonly string[]): boolean {
     const now = this.#clock.now();
     if (now - this.#windowStartedAt >= PACKET_WINDOW_MS) {
@@ -88,13 +86,13 @@ export class TablePacing {
     });
   }
 
-  /** Notes a packet to a peer. */
+  /** Counts a packet sent to a peer. */
   notePacket(peer: string): void {
     this.#packetsTo.set(peer, (this.#packetsTo.get(peer) ?? 0) + 1);
     if (!this.#isGo(peer)) return;
     const now = this.#clock.now();
     const dueAt = Math.max(this.#goDueAt.get(peer) ?? 0, now) + GO_PACKET_MS;
-    this.#goDueAt.delete(peer); // it goes to the end
+    this.#goDueAt.delete(peer); // Move it to the end.
     this.#goDueAt.set(peer, dueAt);
     for (const [longestUnsent, itsDueAt] of this.#goDueAt) {
       if (itsDueAt > now) return;

@@ -5,7 +5,7 @@ import { spacesOf } from '../store/spaces.ts';
 import { toChange } from './notices.ts';
 
 /*
- * What this node tells operators of its tables: see `memberlist/questions/question.ts`.
+ * Answers operators' questions about this node's tables. See `memberlist/questions/question.ts`.
  */
 
 /** Answers questions about the networks that this node is on. */
@@ -102,5 +102,5 @@ function textOr(given: unknown, otherwise: string): string {
   return typeof given === 'string' ? given : otherwise;
 }
 
-/** Entries that one answer tells. */
+/** Maximum number of entries in one answer. */
 const MAX_ENTRIES = 100_000;

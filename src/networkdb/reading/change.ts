@@ -2,14 +2,14 @@ import type { Address } from '../../runtime/index.ts';
 import type { EntryAddress } from '../store/entries/entry.ts';
 
 /*
- * What a watch tells. Kinds follow what readers of this node see change, not what was sent: an update
- * that overtook its create is a create here.
+ * The changes that a watch yields. Their kinds reflect what local readers see, not what was sent: an
+ * update that overtakes its create is reported as a create.
  */
 
-/** What a watch of entries tells, with values of type `T`. */
+/** A change from an entry watch, with values of type `T`. */
 export type Change<T = Uint8Array> = CreateChange<T> | UpdateChange<T> | DeleteChange<T> | Resync;
 
-/** An entry can be seen now and could not before. */
+/** An entry became visible. */
 export interface CreateChange<T = Uint8Array> extends EntryAddress {
   readonly kind: 'create';
   readonly owner: string;
@@ -17,7 +17,7 @@ export interface CreateChange<T = Uint8Array> extends EntryAddress {
   readonly value: T;
 }
 
-/** The entry of a key was replaced; the owner may be another than before. */
+/** A key's entry was replaced, possibly by a different owner. */
 export interface UpdateChange<T = Uint8Array> extends EntryAddress {
   readonly kind: 'update';
   readonly owner: string;
@@ -26,15 +26,15 @@ export interface UpdateChange<T = Uint8Array> extends EntryAddress {
   readonly previous: T;
 }
 
-/** An entry can be seen no more: deleted, or its owner left or failed. */
+/** An entry is no longer visible: it was deleted, or its owner left or failed. */
 export interface DeleteChange<T = Uint8Array> extends EntryAddress {
   readonly kind: 'delete';
-  /** Who owned what was seen last. */
+  /** The owner of the last visible entry. */
   readonly owner: string;
   readonly previous: T;
 }
 
-/** Changes were lost: forget what was told; what is there now follows as creates. */
+/** Changes were lost. Discard your state: the current entries follow as creates. */
 export interface Resync {
   readonly kind: 'resync';
 }
@@ -42,35 +42,35 @@ export interface Resync {
 /** A change of one entry. */
 export type EntryChange<T = Uint8Array> = CreateChange<T> | UpdateChange<T> | DeleteChange<T>;
 
-/** The table under which changes of nodes are told, as in Docker; it has neither network nor key. */
+/** The table name for node changes, as in Docker. They have no network or key. */
 export const NODE_TABLE = 'NodeTable';
 
-/** What changes of nodes have in common. */
+/** Fields shared by all node changes. */
 export interface NodeChangeBase {
   readonly network: '';
   readonly table: typeof NODE_TABLE;
   readonly key: '';
   /** Name of the node. */
   readonly node: string;
-  /** Where it is, or was when it went. */
+  /** The node's current or last address. */
   readonly address: Address;
 }
 
-/** A node takes part in the cluster: new, or back after a failure or a leave. */
+/** A node joined the cluster, or returned after failing or leaving. */
 export interface NodeJoinChange extends NodeChangeBase {
   readonly kind: 'nodeJoin';
-  /** `{"Addr":"10.0.0.1"}` as UTF-8, as Docker has it. */
+  /** `{"Addr":"10.0.0.1"}` in UTF-8, as in Docker. */
   readonly value: Uint8Array;
 }
 
-/** A node has another address. */
+/** A node's address changed. */
 export interface NodeUpdateChange extends NodeChangeBase {
   readonly kind: 'nodeUpdate';
   readonly value: Uint8Array;
   readonly previous: Uint8Array;
 }
 
-/** A node takes part no more. */
+/** A node left or failed. */
 export interface NodeGoneChange extends NodeChangeBase {
   readonly kind: 'nodeGone';
   /** True when it left on purpose, false when it failed. */
@@ -78,8 +78,8 @@ export interface NodeGoneChange extends NodeChangeBase {
   readonly previous: Uint8Array;
 }
 
-/** A change of who is in the cluster. */
+/** A change in cluster membership. */
 export type NodeChange = NodeJoinChange | NodeUpdateChange | NodeGoneChange;
 
-/** What a watch over the whole cluster tells: changes of entries, and of nodes. */
+/** An entry or node change from a cluster-wide watch. */
 export type ClusterChange = Change | NodeChange;

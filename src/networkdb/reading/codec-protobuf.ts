@@ -2,11 +2,11 @@ import { StateError } from '../../runtime/index.ts';
 import type { TableCodec } from './codecs.ts';
 
 /*
- * Values that are protobuf messages. The type is the user's own, of protobufjs or with the same
- * functions, so that this package need not be built with the same version.
+ * A codec for protobuf messages. The user supplies the type, from protobufjs or a compatible library,
+ * so that this package does not depend on its version.
  */
 
-/** What is used of a protobufjs `Type`; its static classes have the same functions. */
+/** The methods needed from a protobufjs `Type` or static class. */
 export interface ProtobufType {
   /** Why a value cannot be encoded, or null. */
   verify(message: Record<string, unknown>): string | null;
@@ -17,14 +17,14 @@ export interface ProtobufType {
 /** Options of {@link protobuf}. */
 export interface ProtobufOptions {
   /**
-   * Bytes of an encoded value, 1 or more; longer ones are neither written nor read. The table's own
-   * limit, `limits.maxValueBytes`, holds besides.
+   * Maximum size of an encoded value, at least 1. Larger values are neither written nor read.
+   * `limits.maxValueBytes` also applies.
    *
    * @defaultValue 1048576
    */
   readonly maxBytes?: number | undefined;
   /**
-   * Whether values pass `verify` of the type, before they are encoded and after they were decoded.
+   * Whether to call the type's `verify` before encoding and after decoding.
    *
    * @defaultValue true
    */
@@ -32,15 +32,14 @@ export interface ProtobufOptions {
 }
 
 /**
- * Values are messages of a protobuf type.
+ * Creates a codec for messages of a protobuf type.
  *
  * @param type - for example `root.lookupType('Service')`, or a class made by `pbjs --target static-module`
  * @throws StateError `ERR_ARGUMENT_INVALID`
- * @remarks `T` is what you say the type is; nobody compares the two. What is read is what `decode` of the
- * type returns: an instance of the message, absent fields at their defaults on its prototype, 64-bit
- * integers as protobufjs is set up to give them. Fields that the
- * type does not know are dropped, so writing back what was read loses what a newer peer had put in.
- * `verify` checks the kinds of fields, not their meaning.
+ * @remarks `T` is not checked against the type. Reads return the result of the type's `decode`: a message
+ * instance, with defaults for absent fields on its prototype and 64-bit integers as configured in
+ * protobufjs. Unknown fields are dropped, so writing a value back loses any fields that a newer peer
+ * added. `verify` checks only field types.
  */
 export function protobuf<T extends object>(
   type: ProtobufType,
@@ -50,12 +49,12 @@ export function protobuf<T extends object>(
   checkArguments(type, maxBytes, verify);
   const checkSize = (sizeBytes: number): void => {
     if (sizeBytes <= maxBytes) return;
-    const text = `a message of ${sizeBytes} bytes, of ${maxBytes} allowed`;
+    const text = `the message has ${sizeBytes} bytes, but the limit is ${maxBytes}`;
     throw new StateError('ERR_TABLE_CODEC', text, { sizeBytes, limitBytes: maxBytes });
   };
   const check = (message: T): void => {
     const problem = verify ? type.verify(message as Record<string, unknown>) : null;
-    if (problem !== null) throw new StateError('ERR_TABLE_CODEC', `the message has: ${problem}`);
+    if (problem !== null) throw new StateError('ERR_TABLE_CODEC', `invalid message: ${problem}`);
   };
   return Object.freeze({
     encode: (value: T): Uint8Array => {
@@ -83,7 +82,7 @@ function checkArguments(type: unknown, maxBytes: unknown, verify: unknown): void
   const isSize = Number.isSafeInteger(maxBytes) && Number(maxBytes) >= 1;
   if (isType && isSize && typeof verify === 'boolean') return;
   const text = !isType
-    ? 'a protobuf type has the functions verify, encode and decode'
+    ? 'a protobuf type must have the functions verify, encode and decode'
     : isSize
       ? 'verify must be true or false'
       : 'maxBytes must be an integer of 1 or more';

@@ -1,13 +1,13 @@
 import { StateError } from '../../runtime/index.ts';
 
 /*
- * What checks the values of a JSON table: whatever the user's validation library offers. All such
- * libraries have `parse`, or follow Standard Schema (https://standardschema.dev).
+ * Validates JSON values with the user's validation library, through its `parse` method or Standard
+ * Schema (https://standardschema.dev).
  */
 
 /**
- * Checks a value: a function that returns it or throws, an object with such a `parse`, or a Standard
- * Schema that answers at once.
+ * A validator: a function that returns the value or throws, an object with such a `parse` method, or
+ * a synchronous Standard Schema.
  */
 export type Schema<T> =
   | ((value: unknown) => T)
@@ -24,9 +24,9 @@ export type Schema<T> =
     };
 
 /**
- * The check as a function that throws for what does not pass.
+ * Converts a schema to a function that throws on invalid values.
  *
- * @throws StateError `ERR_ARGUMENT_INVALID` when it is none of the known forms
+ * @throws StateError `ERR_ARGUMENT_INVALID` if the schema has an unsupported form
  */
 export function checkOf<T>(schema: Schema<T>): (value: unknown) => T {
   const given = (schema as unknown as Partial<StandardSchema<T> & { parse: unknown }> | null) ?? {};
@@ -36,7 +36,7 @@ export function checkOf<T>(schema: Schema<T>): (value: unknown) => T {
     return (value) => (schema as { parse(value: unknown): T }).parse(value);
   }
   if (typeof schema === 'function') return schema;
-  const text = 'a schema is a function, has a function parse, or is a Standard Schema';
+  const text = 'a schema must be a function, an object with a parse method, or a Standard Schema';
   throw new StateError('ERR_ARGUMENT_INVALID', text);
 }
 
@@ -45,7 +45,7 @@ type StandardSchema<T> = Extract<Schema<T>, { readonly '~standard': unknown }>;
 function standardResult<T>(standard: StandardSchema<T>['~standard'], value: unknown): T {
   const result = standard.validate(value);
   if ('then' in result) {
-    throw new StateError('ERR_TABLE_CODEC', 'the schema of a table must answer at once');
+    throw new StateError('ERR_TABLE_CODEC', 'the schema of a table must be synchronous');
   }
   if (result.issues === undefined) return result.value;
   throw new StateError('ERR_TABLE_CODEC', 'the value does not pass the schema', {

@@ -3,19 +3,19 @@ import type { Schema } from './codec-schema.ts';
 import { checkOf } from './codec-schema.ts';
 
 /*
- * Values of a table as the user sees them, and as bytes. A codec is for one table; all nodes must use
- * the same, since the bytes say nothing of it.
+ * Codecs convert between table values and bytes. All nodes must use the same codec for a table,
+ * because the bytes do not identify it.
  */
 
 /** Turns values into bytes and back. */
 export interface TableCodec<T> {
-  /** The bytes of a value; throws when it has none. */
+  /** Encodes a value. Throws if it cannot be encoded. */
   encode(value: T): Uint8Array;
-  /** The value of bytes; throws when they are none. The bytes are the codec's own to keep. */
+  /** Decodes a value. Throws on invalid bytes. The codec may keep `bytes`. */
   decode(bytes: Uint8Array): T;
 }
 
-/** Values are bytes. The default. */
+/** The default codec, for raw bytes. */
 export const bytes: TableCodec<Uint8Array> = Object.freeze({
   encode: (value: Uint8Array): Uint8Array => {
     if (value instanceof Uint8Array) return value;
@@ -24,7 +24,7 @@ export const bytes: TableCodec<Uint8Array> = Object.freeze({
   decode: (value: Uint8Array): Uint8Array => value,
 });
 
-/** Values are text, as UTF-8. */
+/** Creates a codec for UTF-8 strings. */
 export function utf8(): TableCodec<string> {
   const encoder = new TextEncoder();
   const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
@@ -38,12 +38,11 @@ export function utf8(): TableCodec<string> {
 }
 
 /**
- * Values are whatever JSON can say, as UTF-8.
+ * Creates a codec for JSON values, stored as UTF-8.
  *
- * @param schema - checks what is read, and, after a trip through JSON, what is written; what it returns
- * is the value. Without it `T` is what you promise to write, and what a peer wrote is parsed, not
- * checked against it
- * @throws StateError `ERR_ARGUMENT_INVALID` when the schema is none
+ * @param schema - validates values on read, and on write after a JSON round trip. Reads return its
+ * result. Without a schema, values are parsed but not checked against `T`
+ * @throws StateError `ERR_ARGUMENT_INVALID` if the schema has an unsupported form
  */
 export function json<T>(schema?: Schema<T>): TableCodec<T> {
   const text = utf8();
@@ -56,7 +55,7 @@ export function json<T>(schema?: Schema<T>): TableCodec<T> {
     encode: (value: T): Uint8Array => {
       const encoded = JSON.stringify(value) as string | undefined;
       if (encoded === undefined) {
-        throw new StateError('ERR_TABLE_CODEC', 'the value has no form in JSON');
+        throw new StateError('ERR_TABLE_CODEC', 'the value cannot be serialized as JSON');
       }
       if (check !== null) parse(encoded);
       return text.encode(encoded);
@@ -65,16 +64,16 @@ export function json<T>(schema?: Schema<T>): TableCodec<T> {
   });
 }
 
-/** Encodes with the codec. @throws StateError `ERR_TABLE_CODEC` with what the codec threw as cause */
+/** Encodes with the codec. @throws StateError `ERR_TABLE_CODEC`, caused by the codec's error */
 export function encodeValue<T>(codec: TableCodec<T>, value: T): Uint8Array {
   return guarded('encode', () => {
     const encoded: unknown = codec.encode(value);
     if (encoded instanceof Uint8Array) return encoded;
-    throw new TypeError(`a codec's encode must give a Uint8Array, got ${typeof encoded}`);
+    throw new TypeError(`a codec's encode must return a Uint8Array, got ${typeof encoded}`);
   });
 }
 
-/** Decodes with the codec. @throws StateError `ERR_TABLE_CODEC` with what the codec threw as cause */
+/** Decodes with the codec. @throws StateError `ERR_TABLE_CODEC`, caused by the codec's error */
 export function decodeValue<T>(codec: TableCodec<T>, value: Uint8Array): T {
   return guarded('decode', () => codec.decode(value));
 }

@@ -1,24 +1,24 @@
 import { checkFields, StateError } from '../../runtime/index.ts';
 
 /*
- * Rendezvous hashing: every member gets a score from the key and its name, and the lowest score is the best. Members that
- * agree on who is there agree on the order, without a message. A member that leaves takes nothing but its own score
- * along, so only keys for which it was the best move, and they spread over all others.
+ * Rendezvous hashing. Each member is scored from the key and its name, and the lowest score ranks first.
+ * Nodes with the same member list agree on the order without communicating. When a member leaves, only
+ * the keys for which it ranked first move, and they spread over all the others.
  */
 
-/** Which members to name, and how many must be there. */
+/** Options of `membersFor`. */
 export interface MembersForOptions {
   /**
-   * Most members to name, 1 or more.
+   * Maximum number of members to return, at least 1.
    *
    * @defaultValue all members
    */
   readonly count?: number | undefined;
   /**
-   * How many members the network has when all are up. The list is empty unless more than half of them are there, so that in
-   * a partition at most one side gets an answer, once its failures are detected.
+   * The network's size when all members are up. The result is empty unless more than half are present, so
+   * at most one side of a partition gets an answer, once the failures are detected.
    *
-   * @defaultValue any number of members will do
+   * @defaultValue no majority is required
    */
   readonly majorityOf?: number | undefined;
 }
@@ -26,7 +26,7 @@ export interface MembersForOptions {
 /**
  * The members for a key, best first.
  *
- * @param members - names in an order that is the same everywhere; it decides between equal scores
+ * @param members - names in the same order on every node; the order breaks ties
  * @throws StateError with `ERR_ARGUMENT_INVALID`
  */
 export function membersFor(
@@ -37,7 +37,7 @@ export function membersFor(
   checkOptions(key, options);
   const { count = members.length, majorityOf = 0 } = options;
   if (members.length * 2 <= majorityOf) return [];
-  // Score and position in one number: such an array is sorted ten times as fast as one of objects.
+  // Pack score and index into one number: that sorts ten times faster than objects.
   const ranks = new Float64Array(members.length);
   const seed = hash(0, key);
   for (const [at, name] of members.entries()) ranks[at] = hash(seed, name) * MAX_MEMBERS + at;
@@ -46,8 +46,8 @@ export function membersFor(
 }
 
 /**
- * 32 bits of a text. Releases must agree on them, or a cluster would disagree with itself during an upgrade: a test holds
- * examples.
+ * A 32-bit string hash. It must not change between releases, or members would disagree during an
+ * upgrade. A test pins example values.
  */
 function hash(seed: number, text: string): number {
   let bits = seed ^ text.length;
@@ -55,7 +55,7 @@ function hash(seed: number, text: string): number {
     bits = Math.imul(bits ^ text.charCodeAt(i), 0x9e3779b1);
     bits ^= bits >>> 15;
   }
-  // Names often differ in their last character alone; this spreads it over all bits.
+  // Names often differ only in the last character. Spread that difference over all bits.
   bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b);
   bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35);
   return (bits ^ (bits >>> 16)) >>> 0;
@@ -77,5 +77,5 @@ function refuse(rule: string, fields: Readonly<Record<string, unknown>>): never 
   throw new StateError('ERR_ARGUMENT_INVALID', `membersFor: ${rule}`, fields);
 }
 
-/** More than a member table takes. With 32 bits of score it fits into the 53 bits of a number. */
+/** Exceeds the member table's capacity. With a 32-bit score, it fits in a number's 53 bits. */
 const MAX_MEMBERS = 2 ** 21;

@@ -8,26 +8,26 @@ import type { StoredEntry } from '../store/entries/entry.ts';
 import { networkOf } from '../store/spaces.ts';
 
 /*
- * Changes as they wait to be read: bytes are shared with the store until a reader takes a copy.
+ * Queued changes. Their bytes are shared with the store and copied when they are read.
  */
 
-/** A node came, went or moved. */
+/** A node joined, left, failed or changed address. */
 export interface NodeNotice {
   readonly kind: 'nodeJoin' | 'nodeUpdate' | 'nodeGone';
   readonly node: string;
   readonly address: Address;
-  /** Where it was before a `nodeUpdate`. */
+  /** The address before a `nodeUpdate`. */
   readonly previousAddress: Address;
   readonly hasLeft: boolean;
 }
 
-/** A change of one entry, with values as the store has them. */
+/** An entry change, with values in their stored form. */
 export type KeptChange = EntryChange<KeptBytes>;
 
-/** What waits for a reader. */
+/** A change queued for a reader. */
 export type Notice = KeptChange | NodeNotice | { readonly kind: 'resync' };
 
-/** @param previous - what readers saw, undefined for nothing; `current` likewise */
+/** Returns the change between two visible entries, where undefined means absent. */
 export function changeBetween(
   previous: StoredEntry | undefined,
   current: StoredEntry | undefined,
@@ -38,21 +38,21 @@ export function changeBetween(
     : { ...createOf(current), kind: 'update', previous: previous.value };
 }
 
-/** The entry can be seen. */
+/** Builds the change for an entry that became visible. */
 export function createOf(entry: StoredEntry): KeptChange & { readonly kind: 'create' } {
   const { table, key, owner, time, value } = entry;
   const network = networkOf(entry.network);
   return { kind: 'create', network, table, key, owner, time, value };
 }
 
-/** The entry can be seen no more. */
+/** Builds the change for an entry that is no longer visible. */
 export function deleteOf(entry: StoredEntry): KeptChange {
   const { table, key, owner, value } = entry;
   const network = networkOf(entry.network);
   return { kind: 'delete', network, table, key, owner, previous: value };
 }
 
-/** What the reader gets: frozen, and its bytes are the reader's own. */
+/** Converts a notice to a frozen change with its own copy of the bytes. */
 export function toChange(notice: Notice): ClusterChange {
   switch (notice.kind) {
     case 'resync':

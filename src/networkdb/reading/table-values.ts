@@ -10,11 +10,11 @@ import type { RadixRange } from '../store/radix/radix.ts';
 import type { EntryView, FrozenView } from './table-view.ts';
 
 /*
- * Entries with values instead of bytes.
+ * Entries with decoded values.
  *
- * A value that the codec cannot read counts as absent wherever a table is read, and is counted and
- * reported: one bad writer must not throw into everybody's handlers or end everybody's watch. So an entry
- * that turns unreadable is told as deleted, and one that turns readable as created.
+ * A value that the codec cannot decode is treated as absent, counted and reported. One bad writer must
+ * not cause exceptions or end watches on every node. So a watch reports a delete when an entry becomes
+ * unreadable, and a create when it becomes readable.
  */
 
 /** An entry with its value. */
@@ -32,13 +32,13 @@ export interface Unreadable extends EntryAddress {
   /** The member that wrote it. */
   readonly owner: string;
   readonly bytes: Uint8Array;
-  /** `ERR_TABLE_CODEC`, with what the codec threw as its cause. */
+  /** `ERR_TABLE_CODEC`, caused by the codec's error. */
   readonly error: GossipError;
 }
 
-/** Which entries of a table, and which way; what is left out does not restrict. */
+/** A key range and direction. Omitted fields do not restrict it. */
 export interface KeyRange extends RadixRange {
-  /** At most so many, 0 or more. */
+  /** Maximum number of entries, 0 or more. */
   readonly limit?: number | undefined;
 }
 
@@ -53,14 +53,14 @@ export class ValueReader<T> {
     this.#report = report;
   }
 
-  /** The entry with its value, or undefined when that cannot be read. */
+  /** Decodes an entry, or returns undefined if it is unreadable. */
   entry(view: EntryView): TableEntry<T> | undefined {
     const { key, owner, time } = view;
     const decoded = this.#decode(view, view.value);
     return decoded === null ? undefined : Object.freeze({ key, value: decoded.value, owner, time });
   }
 
-  /** The entries with their values, without those that cannot be read. */
+  /** Decodes entries, skipping unreadable ones. */
   *entries(views: Iterable<EntryView>, limit: number = Infinity): Generator<TableEntry<T>, void> {
     if (limit <= 0) return;
     let count = 0;
@@ -73,7 +73,7 @@ export class ValueReader<T> {
     }
   }
 
-  /** The change with its values, or null when readers of values see none. */
+  /** Decodes a change, or returns null if it affects no readable value. */
   change(notice: Notice): Change<T> | null {
     const change = toChange(notice);
     switch (change.kind) {
@@ -112,7 +112,7 @@ export class ValueReader<T> {
     return Object.freeze({ kind: 'delete', ...base, previous: previous.value });
   }
 
-  /** @param isKnown - whether it was reported when it came */
+  /** @param isKnown - true for a previous value, which was already reported */
   #decode(
     at: EntryAddress & { readonly owner: string },
     bytes: Uint8Array,
@@ -136,9 +136,9 @@ interface Decoded<T> {
 }
 
 /**
- * A table as it was when the snapshot was taken, while writes, failures and leaves go on.
+ * A point-in-time view of a table, unaffected by later writes, failures and leaves.
  *
- * Taking one costs nothing per entry. Holding one keeps the entries that were replaced since in memory.
+ * Taking a snapshot has no per-entry cost. Holding it keeps replaced entries in memory.
  */
 export class TableSnapshot<T> {
   readonly #view: FrozenView;
@@ -149,12 +149,12 @@ export class TableSnapshot<T> {
     this.#reader = reader;
   }
 
-  /** Entries that could be seen, those with unreadable values included. */
+  /** Number of visible entries, including those with unreadable values. */
   get size(): number {
     return this.#view.size;
   }
 
-  /** The value of a key, or undefined if there was none or it cannot be read. Costs the key's length. */
+  /** Returns a key's value, or undefined if it is absent or unreadable. Linear in the key length. */
   get(key: string): T | undefined;
   /** The value with its owner and time. */
   get(key: string, options: { readonly detail: true }): TableEntry<T> | undefined;
@@ -164,12 +164,12 @@ export class TableSnapshot<T> {
     return options?.detail === true ? entry : entry?.value;
   }
 
-  /** Whether there was an entry to see. */
+  /** Whether the key had a visible entry. */
   has(key: string): boolean {
     return this.#view.get(key) !== undefined;
   }
 
-  /** The entries in the order of their keys' UTF-8 bytes, read as one goes along. */
+  /** Iterates lazily over the entries, in UTF-8 byte order of the keys. */
   entries(range: KeyRange = {}): Generator<TableEntry<T>, void> {
     const checked = checkRange(range);
     return this.#reader.entries(this.#view.entries(checked), checked.limit);
@@ -177,7 +177,7 @@ export class TableSnapshot<T> {
 }
 
 /**
- * Refuses a range that cannot be meant.
+ * Validates a range.
  *
  * @throws StateError with `ERR_ARGUMENT_INVALID`
  */

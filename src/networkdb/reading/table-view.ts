@@ -9,7 +9,7 @@ import type { EntryStore } from '../store/store.ts';
  * Tables as readers see them: visible entries only, and copies of the bytes.
  */
 
-/** An entry as a reader gets it; frozen, and its bytes are the reader's own. */
+/** A frozen entry with its own copy of the bytes. */
 export interface EntryView extends EntryAddress {
   readonly owner: string;
   /** Lamport time of the write. */
@@ -17,7 +17,7 @@ export interface EntryView extends EntryAddress {
   readonly value: Uint8Array;
 }
 
-/** The entry for a reader. */
+/** Copies a stored entry for a reader. */
 export function viewOf(entry: StoredEntry): EntryView {
   const { table, key, owner, time, value } = entry;
   const network = networkOf(entry.network);
@@ -25,8 +25,8 @@ export function viewOf(entry: StoredEntry): EntryView {
 }
 
 /**
- * One table at one moment. Taking it costs nothing but noting who was present, which is shared by all
- * that are taken before somebody comes or goes; holding it keeps replaced entries in memory.
+ * A snapshot of one table. Taking it only records which owners are present, and snapshots share that
+ * set until it changes. Holding it keeps replaced entries in memory.
  */
 export class FrozenView {
   /** Visible entries. */
@@ -40,7 +40,7 @@ export class FrozenView {
     this.#groups = store.presentGroups(network);
   }
 
-  /** The entry of a key, or undefined if there was none to see. */
+  /** Returns a key's visible entry, or undefined. */
   get(key: string): EntryView | undefined {
     const entry = this.#tree?.get(key);
     return entry !== undefined && this.#isVisible(entry) ? viewOf(entry) : undefined;
@@ -58,7 +58,7 @@ export class FrozenView {
   }
 }
 
-/** The live entries of a group in one table, by key: few of many are found without a walk over all. */
+/** Returns a group's live entries in one table, sorted by key, without scanning the whole table. */
 export function liveWithin(
   group: OwnerGroup | undefined,
   table: string,

@@ -2,37 +2,37 @@ import type { Clock, Timer } from '../../runtime/index.ts';
 import type { BatchSize } from './watch-options.ts';
 
 /*
- * Gathers changes into arrays. A batch is handed over when it is full, when its time is up, or when
- * nothing more will come; never empty.
+ * Collects changes into arrays. A batch is delivered when it is full, its timer expires or the watch
+ * ends. It is never empty.
  */
 
-/** What a reader of a watch looks at besides the changes. */
+/** The state of a watch's feed. */
 export interface ReadStatus {
-  /** Whether nothing more will come than what can be taken now. */
+  /** Whether no further changes will be queued. */
   readonly isEnded: boolean;
-  /** Whether there is more to take, but not in this turn of the loop. */
+  /** Whether reading is paused until a later event loop turn. */
   readonly isPaused: boolean;
-  /** When what waits came, or earlier. */
+  /** A time at or before the arrival of the oldest queued change. */
   readonly readableSince: number;
 }
 
-/** How single changes become what the reader gets. */
+/** Groups changes into the items that a watch yields. */
 export interface Gatherer<C, R> {
   /**
-   * @param take - the next change, or null when there is none to take now
-   * @returns what the reader gets, or null if that has to wait
+   * @param take - returns the next change, or null if none is available
+   * @returns the next item, or null if it is not ready
    */
   gather(take: () => C | null, status: () => ReadStatus): R | null;
-  /** The reader wants nothing more. */
+  /** Discards pending changes and timers. */
   cancel(): void;
 }
 
-/** Each change by itself. */
+/** Yields changes individually. */
 export function oneByOne<C>(): Gatherer<C, C> {
   return { gather: (take) => take(), cancel: () => undefined };
 }
 
-/** Arrays of changes. */
+/** Yields arrays of changes. */
 export class Batcher<C> implements Gatherer<C, readonly C[]> {
   readonly #clock: Clock;
   readonly #size: BatchSize;
@@ -41,7 +41,7 @@ export class Batcher<C> implements Gatherer<C, readonly C[]> {
   #dueAt = 0;
   #timer: Timer | null = null;
 
-  /** @param onTimeUp - asks to gather again */
+  /** @param onTimeUp - called when a partial batch is due; should call `gather` */
   constructor(clock: Clock, size: BatchSize, onTimeUp: () => void) {
     this.#clock = clock;
     this.#size = size;

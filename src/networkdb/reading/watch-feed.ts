@@ -13,28 +13,27 @@ import type { WatchFilter, WatchOptions } from './watch-options.ts';
 import { DEFAULT_WATCH_BUFFER } from './watch-options.ts';
 
 /*
- * What one watcher has still to read: what was there at its start, then what changed since.
+ * One watcher's unread changes: an initial snapshot, then everything that changed since.
  *
- * The start is walked lazily over frozen tables, so it costs no buffer. An entry belongs to it if its
- * group was present at the start; which groups were is noted then, because their state moves while the
- * walk goes on. Changes made meanwhile wait in a buffer with a bound, behind the start.
+ * The snapshot is read lazily from frozen tables, so it needs no buffer. It records which groups were
+ * present, because their state can change while it is read. Later changes wait in a bounded buffer.
  *
- * A reader that is too slow may start over (`overflow: 'resync'`). It does so when it has read what it began with: each time it
- * sees every entry, however fast they change.
+ * A slow reader can restart from a new snapshot (`overflow: 'resync'`). It finishes the current one
+ * first, so each pass sees every entry however fast they change.
  *
- * No gap and no doubling: each notice of the hub has a number, and a start contains exactly those up to
- * `startsAfter`, also those that the hub has not handed out yet.
+ * There are no gaps or duplicates. The hub numbers its notices, and a snapshot reflects exactly those up
+ * to `startsAfter`, including any that the hub has not delivered yet.
  */
 
-/** What a feed reads. */
+/** Selects the changes that a feed receives. */
 export interface FeedFilter extends WatchFilter {
-  /** Whether changes of nodes are wanted. */
+  /** Whether to include node changes. */
   readonly hasNodes: boolean;
-  /** Which entries of the network are wanted; all where nothing is said. */
+  /** Restricts the network's entries to one lifetime. Default: both. */
   readonly lifetime?: TableLifetime | undefined;
 }
 
-/** A filter over the whole cluster; nodes have neither network nor key, and their own table. */
+/** Builds a cluster-wide filter. Node changes have their own table and no network or key. */
 export function clusterFilter(filter: WatchFilter): FeedFilter {
   const { network, table, prefix } = (filter as WatchFilter | null) ?? {};
   const isNodeTable = table === undefined || table === NODE_TABLE;
@@ -42,7 +41,7 @@ export function clusterFilter(filter: WatchFilter): FeedFilter {
   return { network, table, prefix, hasNodes };
 }
 
-/** What a watch needs of the hub that feeds it. */
+/** The hub's interface for watches. */
 export interface WatchSource {
   readonly store: EntryStore;
   readonly nodes: NodeTable;
@@ -50,31 +49,31 @@ export interface WatchSource {
   readonly clock: Clock;
   /** Number of the newest notice. */
   readonly sequence: number;
-  /** The feed is told what happens from now on, unless it has ended already. */
+  /** Subscribes a feed, unless it has already ended. */
   attach(feed: WatchFeed): void;
-  /** The feed wants nothing more. */
+  /** Unsubscribes a feed. */
   detach(feed: WatchFeed): void;
 }
 
-/** Who reads a feed. */
+/** Callbacks from a feed to its reader. */
 export interface FeedListener {
-  /** There may be something to read, or it is over. */
+  /** The feed may have changes to read, or has ended. */
   news(): void;
-  /** What was not read is lost, and the reader drops the feed. */
+  /** Unread changes were lost. The reader must drop the feed. */
   failed(reason: unknown): void;
 }
 
-/** Stands for entries that were passed over, so that the reader can count the work. */
+/** Marks a run of skipped entries, so that the reader can count the work. */
 export const PASSED_OVER: unique symbol = Symbol('entries passed over');
 
-/** Entries passed over that count as one that is read. */
+/** This many skipped entries count as one read. */
 const PASSED_OVER_ENTRIES = 16;
 
-/** See the head of the file. */
+/** Supplies one watch with a snapshot followed by buffered changes. */
 export class WatchFeed {
   readonly #source: WatchSource;
   readonly #filter: FeedFilter;
-  /** Where the entries are that are wanted; null for everywhere. */
+  /** The watched spaces, or null for all. */
   readonly #spaces: readonly string[] | null;
   readonly #options: WatchOptions;
   readonly #limit: number;
@@ -83,7 +82,7 @@ export class WatchFeed {
   #start: Iterator<Notice | typeof PASSED_OVER> | null = null;
   #startsAfter = 0;
   #readableSince = 0;
-  /** Changes were lost since the start. */
+  /** Changes were lost since the snapshot. */
   #isStale = false;
   #isEnded = false;
 
@@ -104,34 +103,34 @@ export class WatchFeed {
     this.#restart(false);
   }
 
-  /** Changes that wait for the reader, those of the start not counted. */
+  /** Number of unread changes, excluding the initial snapshot. */
   get bufferedCount(): number {
     return this.#buffer.length;
   }
 
-  /** Whether nothing more will come than what can be read. */
+  /** Whether no further changes will be queued. */
   get isEnded(): boolean {
     return this.#isEnded;
   }
 
-  /** When the oldest of what waits came, or earlier. */
+  /** A time at or before the arrival of the oldest queued change. */
   get readableSince(): number {
     return this.#readableSince;
   }
 
-  /** Whether our own writes are wanted. */
+  /** Whether local writes are included. */
   get isLocal(): boolean {
     return this.#options.local === true;
   }
 
-  /** Whether a notice of that number, about that space (empty for a node), can be news. */
+  /** Whether this feed needs a notice with this space (empty for a node) and sequence number. */
   concerns(space: string, sequence: number): boolean {
     if (this.#isEnded || this.#isStale || sequence <= this.#startsAfter) return false;
     if (space === '') return this.#filter.hasNodes;
     return this.#spaces === null || this.#spaces.includes(space);
   }
 
-  /** Keeps a notice that {@link WatchFeed.concerns} the feed, if it matches in all else. */
+  /** Buffers a notice that passed {@link WatchFeed.concerns}, if its table and key also match. */
   push(notice: Notice): void {
     if (!this.#matches(notice)) return;
     if (this.#buffer.length >= this.#limit) {
@@ -145,7 +144,7 @@ export class WatchFeed {
     this.#listener.news();
   }
 
-  /** The next thing to read, or null when nothing waits. */
+  /** Returns the next item, or null if none is available. */
   take(): Notice | typeof PASSED_OVER | null {
     for (;;) {
       const step = this.#start?.next();
@@ -156,7 +155,7 @@ export class WatchFeed {
     }
   }
 
-  /** Nothing more will come; what waits can be read. */
+  /** Ends the feed. Queued changes can still be read. */
   end(): void {
     if (this.#isEnded) return;
     if (this.#isStale) this.#restart(true);
@@ -165,7 +164,7 @@ export class WatchFeed {
     this.#listener.news();
   }
 
-  /** Nothing more will come, and what waits is dropped. */
+  /** Ends the feed and discards queued changes. */
   drop(): void {
     this.#start = null;
     this.#isStale = false;

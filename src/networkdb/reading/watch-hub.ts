@@ -8,42 +8,41 @@ import type { EntryStore } from '../store/store.ts';
 import type { WatchFeed, WatchSource } from './watch-feed.ts';
 
 /*
- * Feeds the watchers. Everything is told after the state has changed, so a watch that starts, or starts
- * over, in the middle of it finds the new state.
+ * Delivers changes to watchers. Notices follow the state change, so a watch that starts or resyncs
+ * during delivery sees the new state.
  *
- * An owner with 60,000 entries appears or disappears for readers in one step, but its watchers are told
- * of 128 entries between two turns of the loop. What happens meanwhile waits behind, so that all is told
- * in the order in which it happened.
+ * An owner's 60,000 entries appear or disappear in one step, but watchers receive them 128 per event
+ * loop turn. Later changes queue behind them, which preserves the order.
  */
 
 /** Where a change came from: a call on this node, or the cluster. */
 export type Origin = 'local' | 'remote';
 
-/** What the hub needs. */
+/** Dependencies of {@link WatchHub}. */
 export interface WatchHubParts {
   readonly store: EntryStore;
   readonly nodes: NodeTable;
   readonly localName: string;
   readonly clock: Clock;
-  /** Does the first slice of a job at once, and the rest with later turns of the loop. */
+  /** Runs the first slice of a job immediately and the rest in later event loop turns. */
   readonly inSlices: (steps: Iterator<number, void>) => void;
 }
 
-/** Something that happened, told in as many steps as it has changes. */
+/** A group of changes, delivered one per step. */
 interface Happening {
   readonly sequence: number;
   readonly origin: Origin;
-  /** The space of it; empty for a node. */
+  /** The affected space, or empty for a node change. */
   readonly network: string;
   readonly length: number;
   readonly noticeAt: (index: number) => Notice | null;
   next: number;
 }
 
-/** Changes of which watchers have not heard yet; beyond it they are told of all of them at once. */
+/** Above this many undelivered changes, the backlog is delivered synchronously. */
 const MAX_UNTOLD = 1_048_576;
 
-/** Bytes that telling one watcher of one change counts for in a slice. */
+/** Slice budget charged per change and watcher. */
 const TELLING_BYTES = 64;
 
 /** All watchers of one node. */
@@ -67,7 +66,7 @@ export class WatchHub implements WatchSource {
     this.#inSlices = parts.inSlices;
   }
 
-  /** Watchers at present. */
+  /** Number of watchers. */
   get size(): number {
     return this.#feeds.size;
   }
@@ -84,7 +83,7 @@ export class WatchHub implements WatchSource {
     this.#feeds.delete(feed);
   }
 
-  /** One entry was replaced; nothing is told unless what readers see has changed. */
+  /** Reports a replaced entry, if the change is visible to readers. */
   tellWrite(
     previous: StoredEntry | undefined,
     current: StoredEntry | undefined,
@@ -96,13 +95,13 @@ export class WatchHub implements WatchSource {
     if (change !== null && network !== undefined) this.#tell(network, origin, 1, () => change);
   }
 
-  /** All live entries of a group appeared or disappeared. */
+  /** Reports that all live entries of a group appeared or disappeared. */
   tellGroup(group: OwnerGroup, kind: 'create' | 'delete'): void {
     const { network } = group;
     const isHeard = [...this.#feeds].some((feed) => feed.concerns(network, this.#sequence + 1));
     if (!isHeard) return;
     if (group.entries.size === 0) return;
-    // Only the list is copied at once. Entries never change, so it says what was seen at this moment.
+    // Entries are immutable, so a copy of the list is a snapshot.
     const entries = group.entries.toArray();
     this.#tell(network, 'remote', entries.length, (index) => {
       const entry = entries[index] as StoredEntry;
@@ -111,7 +110,7 @@ export class WatchHub implements WatchSource {
     });
   }
 
-  /** A node came, went or moved. */
+  /** Reports that a node joined, left, failed or changed address. */
   tellNode(
     kind: 'nodeJoin' | 'nodeUpdate' | 'nodeGone',
     record: NodeRecord,
@@ -125,7 +124,7 @@ export class WatchHub implements WatchSource {
     this.#tell('', origin, 1, () => notice);
   }
 
-  /** Ends all watches, after they were told everything. */
+  /** Delivers all pending changes, then ends every watch. */
   end(): void {
     while (this.#step());
     for (const feed of [...this.#feeds]) feed.end();
@@ -142,7 +141,7 @@ export class WatchHub implements WatchSource {
     this.#untold += length;
     if (this.#untold > MAX_UNTOLD) while (this.#step());
     if (this.#isTelling) return;
-    // A single change with nothing before it is the usual case and needs no job.
+    // The usual case, a single change with no backlog, needs no job.
     if (length === 1 && this.#happenings.length === 1) {
       this.#step();
       return;
@@ -156,7 +155,7 @@ export class WatchHub implements WatchSource {
     this.#isTelling = false;
   }
 
-  /** Tells one change; false when there is none. */
+  /** Delivers one change. Returns false if none is queued. */
   #step(): boolean {
     const happening = this.#happenings.peek();
     if (happening === undefined) return false;

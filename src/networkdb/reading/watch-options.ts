@@ -1,30 +1,30 @@
 import { checkFields, checkWait, StateError } from '../../runtime/index.ts';
 
 /*
- * How to watch: what is wanted, how much may wait, and how it is handed over.
+ * Watch options: filtering, buffering and batching.
  */
 
-/** Which entries to watch; what is left out matches all. */
+/** Selects the entries to watch. An omitted field matches everything. */
 export interface WatchFilter {
-  /** The network; matched whole. */
+  /** The exact network name. */
   readonly network?: string | undefined;
-  /** The table; matched whole. */
+  /** The exact table name. */
   readonly table?: string | undefined;
-  /** What keys begin with. */
+  /** The key prefix. */
   readonly prefix?: string | undefined;
 }
 
-/** Changes are handed over in arrays; whatever is left out has its default. */
+/** Options for delivering changes in arrays. */
 export interface BatchOptions {
   /**
-   * Most changes of one batch, 1 to 65536.
+   * Maximum number of changes per batch, 1 to 65536.
    *
    * @defaultValue 100
    */
   readonly max?: number | undefined;
   /**
-   * Milliseconds, 0 to 60000, after which what has come is handed over though it is less than `max`,
-   * counted from when the first of it could be read. With 0 a batch is what is there.
+   * Milliseconds, 0 to 60000, before a partial batch is delivered, counted from when its first change
+   * became available. With 0, each batch holds the changes available now.
    *
    * @defaultValue 100
    */
@@ -36,21 +36,20 @@ export interface WatchOptions {
   /** Ends the watch; a waiting `next` rejects with its reason. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Changes that may wait for the reader, 1 or more. What is there at the start does not count.
+   * Maximum number of unread changes, at least 1. The initial entries do not count.
    *
    * @defaultValue 65536
    */
   readonly buffer?: number | undefined;
   /**
-   * What happens beyond that: `end` ends the watch with `ERR_WATCH_OVERFLOW`, `resync` tells of the
-   * loss by a change of the kind `resync` and starts over with what is there, once the reader has read what it
-   * began with.
+   * What to do when the buffer overflows. `end` ends the watch with `ERR_WATCH_OVERFLOW`. `resync` lets
+   * the reader finish the initial entries, then yields a `resync` change followed by the current entries.
    *
    * @defaultValue 'end'
    */
   readonly overflow?: 'end' | 'resync' | undefined;
   /**
-   * Whether this node's own entries are part of the start, and its own writes are told.
+   * Whether to include this node's own entries and writes.
    *
    * @defaultValue false
    */
@@ -59,7 +58,7 @@ export interface WatchOptions {
 
 /** How to watch in batches. */
 export interface BatchWatchOptions extends WatchOptions {
-  /** Asks for arrays of changes. */
+  /** Delivers changes in arrays. */
   readonly batch: BatchOptions;
 }
 
@@ -68,7 +67,7 @@ export interface NetworkWatchOptions extends WatchOptions, Omit<WatchFilter, 'ne
 
 /** How to watch the tables of a network in batches. */
 export interface BatchNetworkWatchOptions extends NetworkWatchOptions {
-  /** Asks for arrays of changes. */
+  /** Delivers changes in arrays. */
   readonly batch: BatchOptions;
 }
 
@@ -77,21 +76,21 @@ export interface FilteredWatchOptions extends WatchOptions, WatchFilter {}
 
 /** How to watch the tables of all networks in batches. */
 export interface BatchFilteredWatchOptions extends FilteredWatchOptions {
-  /** Asks for arrays of changes. */
+  /** Delivers changes in arrays. */
   readonly batch: BatchOptions;
 }
 
-/** Whether batches are asked for; of what cannot be meant the check says so. */
+/** Whether the options request batches. `checkWatch` rejects invalid options later. */
 export function hasBatch<O extends object>(
   options: O,
 ): options is O & { readonly batch: BatchOptions } {
   return (options as { batch?: unknown } | null)?.batch !== undefined;
 }
 
-/** Changes that may wait for the reader of a watch, unless it says otherwise. */
+/** Default limit on a watch's unread changes. */
 export const DEFAULT_WATCH_BUFFER = 65_536;
 
-/** Most changes of one batch. */
+/** Maximum number of changes per batch. */
 export const MAX_BATCH = 65_536;
 
 const WATCH_FIELDS = [
@@ -101,7 +100,7 @@ const BATCH_FIELDS = ['max', 'ms'];
 const DEFAULT_BATCH = { max: 100, ms: 100 } as const;
 const MAX_BATCH_MS = 60_000;
 
-/** Batch options, filled in. */
+/** Batch options with defaults applied. */
 export interface BatchSize {
   readonly max: number;
   readonly ms: number;
@@ -113,7 +112,7 @@ export function resolveBatch({ max, ms }: BatchOptions): BatchSize {
 }
 
 /**
- * Refuses a filter and watch options that cannot be meant.
+ * Validates a filter and watch options.
  *
  * @throws StateError with `ERR_ARGUMENT_INVALID`
  */

@@ -10,42 +10,42 @@ import { PASSED_OVER, WatchFeed } from './watch-feed.ts';
 import type { BatchSize, WatchOptions } from './watch-options.ts';
 
 /*
- * One watcher, as its reader holds it: what is there at its start, then every change, in order and
- * without gap or doubling.
+ * The async iterator of one watch. It yields the initial state, then every change in order, with no
+ * gaps or duplicates.
  *
- * A reader that is served at once, each time it asks, would keep the loop to itself until it has read
- * everything; so after 128 changes the next one comes with a later turn.
+ * A fast reader with a backlog would block the event loop, so the watch yields to the loop after every
+ * 128 changes.
  *
- * Every ending goes through `#finish`: the end of the database, `return`, `throw`, disposal, an abort,
- * an overflow. It leaves no timer, no listener and no place in the hub.
+ * Every way to end goes through `#finish`: closing the database, `return`, `throw`, disposal, abort and
+ * overflow. It releases the timers, the listener and the hub subscription.
  */
 
-/** What a watch tells and to whom. */
+/** The source and settings of a watch. */
 export interface WatchParts<C> {
   readonly source: WatchSource;
   readonly filter: FeedFilter;
   readonly options: WatchOptions;
-  /** What the reader gets of a notice; null for nothing. Must not throw. */
+  /** Converts a notice for the reader, or returns null to skip it. Must not throw. */
   readonly map: (notice: Notice) => C | null;
 }
 
-/** What a watch reads. */
+/** A queue of items for a watch. */
 export interface Feed<N> {
-  /** Whether nothing more will come than what can be taken now. */
+  /** Whether no further items will be queued. */
   readonly isEnded: boolean;
   readonly bufferedCount: number;
-  /** The next one; null when there is none to take now. */
+  /** Returns the next item, or null if none is available. */
   take(): N | typeof PASSED_OVER | null;
-  /** The reader wants nothing more. */
+  /** Ends the feed and discards queued items. */
   drop(): void;
 }
 
-/** How a watch gets what its reader is given. */
+/** Connects a watch to its feed. */
 interface Reading<R> {
   readonly feed: Feed<unknown>;
   readonly gather: () => R | null;
   readonly cancel: () => void;
-  /** The watch hears its feed from now on. */
+  /** Subscribes the feed to its source. */
   readonly attach: () => void;
 }
 
@@ -55,9 +55,8 @@ interface Waiter<R> {
 }
 
 /**
- * Changes, one by one or in batches; for one reader. Leaving a `for await` loop ends it, and so does
- * `await using`. A watch that nobody reads holds its buffer, and the tables of its start, until it is
- * ended.
+ * Yields changes to one reader, singly or in batches. Exiting a `for await` loop or an `await using`
+ * scope ends it. An unread watch keeps its buffer and initial snapshot in memory until it is ended.
  */
 export class Watch<R = Change> implements AsyncIterableIterator<R, undefined>, AsyncDisposable {
   readonly #feed: Feed<unknown>;
@@ -94,7 +93,7 @@ export class Watch<R = Change> implements AsyncIterableIterator<R, undefined>, A
     attach();
   }
 
-  /** A watch of something else than entries. @internal */
+  /** Creates a watch over a custom feed. @internal */
   static over<C>(
     o: { readonly clock: Clock; readonly signal: AbortSignal | undefined },
     feedOf: (listener: FeedListener) => Feed<C> & { attach(): void },
@@ -112,12 +111,12 @@ export class Watch<R = Change> implements AsyncIterableIterator<R, undefined>, A
     });
   }
 
-  /** A watch whose reader gets each change by itself. */
+  /** Creates a watch that yields single changes. */
   static single<C>(parts: WatchParts<C>): Watch<C> {
     return Watch.#open(parts, () => oneByOne<C>());
   }
 
-  /** A watch whose reader gets arrays of changes. */
+  /** Creates a watch that yields arrays of changes. */
   static batches<C>(parts: WatchParts<C>, size: BatchSize): Watch<readonly C[]> {
     return Watch.#open<C, readonly C[]>(
       parts,
@@ -154,17 +153,17 @@ export class Watch<R = Change> implements AsyncIterableIterator<R, undefined>, A
     });
   }
 
-  /** Changes that wait for the reader, those of the start not counted. */
+  /** Number of unread changes, excluding the initial snapshot. */
   get bufferedCount(): number {
     return this.#feed.bufferedCount;
   }
 
-  /** The next change, or batch; rejects once with why the watch ended, if that was not in order. */
+  /** Returns the next change or batch. If the watch failed, rejects once with the reason. */
   next(): Promise<IteratorResult<R, undefined>> {
     if (this.#failure !== null) {
       const { reason } = this.#failure;
       this.#failure = null;
-      // The reader gets the reason as it was given, error or not.
+      // Pass on the reason unchanged, even if it is not an Error.
       // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
       return Promise.reject(reason);
     }
@@ -175,16 +174,16 @@ export class Watch<R = Change> implements AsyncIterableIterator<R, undefined>, A
     });
   }
 
-  /** Ends the watch; what was not read is dropped. */
+  /** Ends the watch and discards unread changes. */
   return(): Promise<IteratorResult<R, undefined>> {
     this.#finish();
     return Promise.resolve({ done: true, value: undefined });
   }
 
-  /** Ends the watch; what was not read is dropped. Rejects with the reason. */
+  /** Ends the watch, discards unread changes and rejects with `reason`. */
   throw(reason?: unknown): Promise<IteratorResult<R, undefined>> {
     this.#finish();
-    // The caller gets its reason back, error or not.
+    // Pass on the reason unchanged, even if it is not an Error.
     // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
     return Promise.reject(reason);
   }
@@ -201,7 +200,7 @@ export class Watch<R = Change> implements AsyncIterableIterator<R, undefined>, A
     this.#fail(this.#signal?.reason);
   };
 
-  /** Hands out what there is to those who wait, as far as this turn of the loop goes. */
+  /** Resolves pending `next` calls, within this event loop turn's budget. */
   #serve(): void {
     while (this.#waiters.length > 0 && !this.#isFinished) {
       const value = this.#gather();
@@ -241,7 +240,7 @@ export class Watch<R = Change> implements AsyncIterableIterator<R, undefined>, A
     for (const waiter of waiters) waiter.reject(reason);
   }
 
-  /** What is left after the end is for the reader alone, whether or not it ever asks for it. */
+  /** Detaches from the signal, so that it does not keep an ended, unread watch in memory. */
   #release(): void {
     removeAbortListener(this.#signal, this.#onAbort);
   }

@@ -3,12 +3,11 @@ import { sortedTexts } from './order.ts';
 import type { PresenceWatcher } from './presence-watcher.ts';
 
 /*
- * Which node is on which network. Our own attachments and those of peers are separate things: nobody
- * but us writes ours. Invariant: a node is a participant of a network if and only if it is active and
- * has an attachment there that is not leaving; a failed node keeps its attachments, a left one has none.
+ * Tracks which nodes are on which networks. Local attachments are stored separately, and only this node
+ * changes them. Invariant: a node is a participant of a network if and only if it is active and has a
+ * non-leaving attachment there. A failed node keeps its attachments. A node that left has none.
  *
- * Networks that a peer has left are remembered for a while, apart from those that it is on: they do not count as its
- * networks.
+ * Networks that a peer has left are remembered separately for a while, and do not count towards its total.
  */
 
 type ByNetwork = Map<string, Attachment>;
@@ -25,18 +24,18 @@ export interface Attachment {
 /** Our own attachment to a network. */
 export interface OwnAttachment extends Attachment {
   readonly network: string;
-  /** The first exchange has ended; until then what arrives is not relayed. */
+  /** The initial sync has ended. Until then, only events that arrive in packets are relayed. */
   isSynced: boolean;
-  /** Some peer has answered a sync, or been answered, since we joined. */
+  /** We have synced with a peer, in either direction, since joining. */
   hasMetPeers: boolean;
 }
 
-/** Attachments of ourselves and of peers, and the participants that follow from them. */
+/** Local and peer attachments, and the participants derived from them. */
 export class Attachments {
-  /** Null but in simulations. */
+  /** Set only in simulations. */
   watcher: PresenceWatcher | null = null;
   readonly #own = new Map<string, OwnAttachment>();
-  /** Of peers, by name: the networks that they are on, and those that they have left, the longest ago first. */
+  /** By peer name: its current networks, and the networks it has left, oldest first. */
   readonly #peers = new Map<string, ByNetwork>();
   readonly #left = new Map<string, ByNetwork>();
   readonly #participants = new Map<string, Set<string>>();
@@ -44,14 +43,14 @@ export class Attachments {
   readonly #networkUses = new Map<string, number>();
   readonly #encoded = new Map<string, Uint8Array>();
 
-  /** Networks that we are on. */
+  /** Number of networks that we are on. */
   get joinedCount(): number {
     let count = 0;
     for (const { isLeaving } of this.#own.values()) if (!isLeaving) count += 1;
     return count;
   }
 
-  /** Networks that peers are on. */
+  /** Number of networks that peers are on. */
   get peerNetworkCount(): number {
     return this.#networkUses.size;
   }
@@ -67,7 +66,7 @@ export class Attachments {
     return own === undefined || own.isLeaving ? undefined : own;
   }
 
-  /** The same, where there must be one. @throws StateError `ERR_NETWORK_NOT_JOINED` */
+  /** Like `joined`, but requires an attachment. @throws StateError `ERR_NETWORK_NOT_JOINED` */
   requireJoined(network: string): OwnAttachment {
     const own = this.joined(network);
     if (own !== undefined) return own;
@@ -90,7 +89,7 @@ export class Attachments {
     this.watcher?.announced(attachment.network, attachment);
   }
 
-  /** Our attachment is told anew, at another time. */
+  /** Gives our attachment a new Lamport time. */
   stampOwn(own: OwnAttachment, time: number, isLeaving: boolean = own.isLeaving): void {
     own.time = time;
     own.isLeaving = isLeaving;
@@ -101,7 +100,7 @@ export class Attachments {
     this.#own.delete(network);
   }
 
-  /** What we know of a peer on a network. */
+  /** A peer's attachment to a network, leaving or not. */
   peer(node: string, network: string): Attachment | undefined {
     return this.#peers.get(node)?.get(network) ?? this.#left.get(node)?.get(network);
   }
@@ -123,7 +122,7 @@ export class Attachments {
     return most;
   }
 
-  /** Networks that a peer has left, the longest ago first. */
+  /** Networks that a peer has left, oldest first. */
   leftBy(node: string): ReadonlyMap<string, Attachment> {
     return this.#left.get(node) ?? NONE;
   }
@@ -159,10 +158,7 @@ export class Attachments {
     return this.#left.keys();
   }
 
-  /**
-   * A peer's attachments in the form that `encode` gives them, made when they have changed and kept
-   * until they do: most of what an exchange tells is what the last one told.
-   */
+  /** Encodes a peer's attachments. Cached until they change, since most are the same in every exchange. */
   encodedPeer(
     node: string,
     encode: (attachments: Iterable<[string, Attachment]>) => Uint8Array,
@@ -189,7 +185,7 @@ export class Attachments {
     return sortedTexts(this.#participants.keys());
   }
 
-  /** What a peer can do may have changed: `participants` gives new lists of its networks. */
+  /** Invalidates the cached participant lists of a peer's networks after its features change. */
   refresh(node: string): void {
     for (const network of this.networksOf(node)) this.#sorted.delete(network);
   }
@@ -223,7 +219,7 @@ export class Attachments {
     yield* this.#left.get(node) ?? NONE;
   }
 
-  /** Forgets what a peer has to do with a network. @returns whether it had anything */
+  /** Removes a peer's attachment to a network. @returns whether it had one */
   #take(node: string, network: string): boolean {
     const wasOn = takeFrom(this.#peers, node, network);
     if (!wasOn && !takeFrom(this.#left, node, network)) return false;

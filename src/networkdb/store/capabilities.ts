@@ -1,35 +1,35 @@
 import { copyOf } from './order.ts';
 
 /*
- * What a node can do beyond the protocol that all share, said in its metadata:
+ * A node announces its optional features in its metadata:
  *
  *   [01] | f7 4e 44 | feature bits, varint of at most 5 bytes | the user's own bytes
  *
- * The byte ahead is Go's. Its NetworkDB announced nothing up to Docker 29.6, and since then one byte, a level;
- * at 1 the node's queue of relayed attachments compares Lamport times, so that an older attachment that comes
- * by bulk sync cannot evict a newer one. Without that byte our first one would be read as level 247. It stands
- * on the memberlist wire only: on the other nobody reads it. A reader takes us with and without it.
+ * The leading byte is for Go. Its NetworkDB announced nothing up to Docker 29.6, and a one-byte level since.
+ * At level 1 the attachment relay queue compares Lamport times, so an older attachment from a bulk sync
+ * cannot evict a newer one. Without this byte, Go would read our first byte as level 247. It is sent only
+ * on the memberlist wire, and the decoder accepts both forms.
  *
- * Metadata of another form is a Go node's, whose first byte is its level, or belongs to the user alone; the
- * node then has no features of ours.
+ * Any other metadata is either a Go node's, starting with its level, or purely user data. Such a node
+ * has none of our features.
  */
 
-/** What metadata says. */
+/** Decoded node metadata. */
 export interface Capabilities {
   /** Feature bits, a uint32; 0 for none. */
   readonly features: number;
-  /** The level of Go's NetworkDB whose rules the node keeps, 0 to 255; 0 when it announces none. */
+  /** The Go NetworkDB level that the node implements, 0 to 255, or 0 if it announces none. */
   readonly goLevel: number;
-  /** The user's own bytes; all of the metadata when the node is not one of ours. */
+  /** The user's bytes, or the whole metadata if the node does not run this library. */
   readonly user: Uint8Array;
-  /** Whether the node is one of ours. */
+  /** Whether the node runs this library. */
   readonly isOurs: boolean;
 }
 
 const MAGIC = [0xf7, 0x4e, 0x44] as const;
 const MAX_VARINT_BYTES = 5;
 
-/** What can be announced, a bit each. Only append: a bit that was given out keeps its meaning. */
+/** Feature bits. Append only: an assigned bit must keep its meaning. */
 export const FEATURE: {
   readonly ownOnlySync: 1;
   readonly lastingEntries: 2;
@@ -44,9 +44,9 @@ export const FEATURE: {
   lastingEntries: 2,
   /** Takes part when the key of the cluster is rotated. */
   keyRotation: 4,
-  /** Takes messages of channels over a stream that stays open. */
+  /** Accepts channel messages over a persistent stream. */
   channels: 8,
-  /** Answers questions of operators. */
+  /** Answers operators' questions. */
   questions: 16,
   /** Compares tables by sums, and fetches what it lacks: see `comparison.ts`. */
   comparison: 32,
@@ -61,13 +61,13 @@ export const LOCAL_FEATURES: number =
   FEATURE.questions |
   FEATURE.comparison;
 
-/** The level of Go's NetworkDB from which on a bulk sync may carry attachments. */
+/** The lowest Go NetworkDB level at which a bulk sync may carry attachments. */
 const GO_LEVEL_ATTACHMENTS = 1;
 
-/** The level that this version announces beside Go. */
+/** The level that this version announces to Go nodes. */
 export const LOCAL_GO_LEVEL: number = GO_LEVEL_ATTACHMENTS;
 
-/** Whether metadata is that of a node of ours; any other belongs to a node with the rules of Go. */
+/** Whether the metadata comes from this library. Any other node is treated as a Go node. */
 export function isOurMetadata(metadata: Uint8Array): boolean {
   return readFeatures(metadata) !== null;
 }
@@ -88,11 +88,11 @@ export function takesAttachments(metadata: Uint8Array): boolean {
 }
 
 /**
- * Metadata of a node of ours.
+ * Encodes node metadata.
  *
  * @param features - bits, a uint32
  * @param user - bytes that belong to the user
- * @param goLevel - Go's level, 0 to 255, put ahead where nodes of Go can read it; null elsewhere
+ * @param goLevel - the level to prefix for Go nodes, 0 to 255, or null to omit it
  */
 export function encodeCapabilities(
   features: number,
@@ -112,7 +112,7 @@ export function encodeCapabilities(
   return metadata;
 }
 
-/** Reads metadata; whatever it is, this succeeds. */
+/** Decodes any metadata. Never throws. */
 export function decodeCapabilities(metadata: Uint8Array): Capabilities {
   const read = readFeatures(metadata);
   if (read === null) {

@@ -1,19 +1,18 @@
 /*
- * Time for retention. Entries, attachments and nodes that are on their way out are kept for a span,
- * counted in ticks of the reaper and not by the clock on the wall: a process that was suspended for an
- * hour must not forget every tombstone at once, since that would bring deleted entries back.
+ * Retention of entries, attachments and nodes is measured in reaper ticks, not wall-clock time. Otherwise
+ * a process suspended for an hour would drop all tombstones at once, and deleted entries would come back.
  */
 
-/** The reaper's own time, in milliseconds that were ticked. */
+/** Reaper time: the total duration of all ticks, in milliseconds. */
 export class Countdown {
   #now = 0;
 
-  /** One tick of the reaper has passed. */
+  /** Advances by one reaper tick. */
   advance(tickMs: number): void {
     this.#now += tickMs;
   }
 
-  /** The moment that lies `spanMs` ahead; remember it as `expiresAt`. */
+  /** Returns the time `spanMs` from now, for use as `expiresAt`. */
   after(spanMs: number): number {
     return this.#now + spanMs;
   }

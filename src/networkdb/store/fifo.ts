@@ -1,7 +1,7 @@
-/** Copied to the front once so many have been taken, or taken ones would stay in memory. */
+/** Compact after this many items are taken, to release their memory. */
 const COMPACT_AT = 1024;
 
-/** First in, first out; unlike `shift` of an array, taking one never moves the others. */
+/** A queue that, unlike `Array.shift`, does not move the other items on every removal. */
 export class Fifo<T> {
   #items: T[] = [];
   #head = 0;
@@ -14,12 +14,12 @@ export class Fifo<T> {
     this.#items.push(item);
   }
 
-  /** The one that waits longest, left where it is. */
+  /** Returns the oldest item without removing it. */
   peek(): T | undefined {
     return this.#items[this.#head];
   }
 
-  /** The one that waits longest. */
+  /** Removes and returns the oldest item. */
   take(): T | undefined {
     const item = this.#items[this.#head];
     if (item === undefined) return undefined;

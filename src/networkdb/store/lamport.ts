@@ -4,22 +4,22 @@ import { StateError } from '../../runtime/index.ts';
 /*
  * Lamport time. One clock orders attachments and node events of the whole cluster, another the
  * writes to tables. Invariant: the clock is at or past every time it has accepted, so a write made
- * now beats every write seen. Numbers above 2^53 - 1 never get in, and once the clock has met the
- * cluster (it is settled) neither does a time so far ahead that no honest history explains it.
+ * now beats every write seen. Times above 2^53 - 1 are always rejected. After its first exchange with a
+ * peer the clock is settled, and also rejects times that are implausibly far ahead.
  *
- * A cluster that was restarted as a whole remembers nothing. If its clocks began at 0, packets recorded before the
- * restart would win against all that is written after it. So a clock begins at the date, in milliseconds since 2020:
- * above every time of an earlier cluster, as long as that made fewer than 1,000 writes a second on average. From there
- * it counts events alone. The date is read once, so later jumps of the wall clock do nothing.
+ * A fully restarted cluster remembers nothing. If its clocks started at 0, replayed packets from before
+ * the restart would beat all new writes. So a clock starts at the current date, in milliseconds since 2020.
+ * That exceeds every time of an earlier cluster that averaged under 1,000 writes a second. After that the
+ * clock counts only events, so wall-clock jumps have no effect.
  */
 
-/** The first of January 2020. Milliseconds since 1970 would be a hostile jump for members whose clocks begin at 0. */
+/** 1 January 2020. Members whose clocks start at 0 would reject milliseconds since 1970 as a jump. */
 const DATE_ORIGIN_MS = 1_577_836_800_000;
 
-/** A date beyond it (in 2051) is taken for wrong: members whose clocks began at 0 would refuse what is written there. */
+/** A later date (after 2051) is treated as wrong. Members whose clocks start at 0 would reject its writes. */
 const LATEST_START = 10 ** 12;
 
-/** Where the clocks of a node begin; 0 where the date is not known or cannot be right: then the cluster tells the time. */
+/** A node's initial Lamport time. 0 if the date is unknown or implausible, until peers advance it. */
 export function startOfClocks(clock: Pick<Clock, 'wallTime'>): number {
   const time = Math.floor((clock.wallTime?.() ?? 0) - DATE_ORIGIN_MS);
   return time > 0 && time <= LATEST_START ? time : 0;
@@ -28,16 +28,16 @@ export function startOfClocks(clock: Pick<Clock, 'wallTime'>): number {
 /** How far ahead of a settled clock a time may lie: 2^40 writes, decades at 1000 a second. */
 export const MAX_LAMPORT_JUMP: number = 2 ** 40;
 
-/** Where clocks end; above it plain numbers lose precision. */
+/** The largest time. Numbers above it lose precision. */
 export const MAX_LAMPORT_TIME: number = Number.MAX_SAFE_INTEGER;
 
 /**
- * Largest time that is accepted from the network. It leaves room to count on from: a clock that was
- * driven to the very end could not stamp another write.
+ * Largest time accepted from the network. It leaves headroom, because a clock at the maximum could
+ * not stamp another write.
  */
 export const MAX_ACCEPTED_TIME: number = MAX_LAMPORT_TIME - MAX_LAMPORT_JUMP;
 
-/** What a clock says about a time from the network: usable, too large, or too far ahead. */
+/** Classifies a received time: usable, out of range, or too far ahead. */
 export type TimeVerdict = 'ok' | 'unsafe' | 'jump';
 
 /** A Lamport clock over safe integers. */
@@ -45,23 +45,23 @@ export class LamportClock {
   #time: number;
   #isSettled = false;
 
-  /** @param start - time before the first event, as of {@link startOfClocks} */
+  /** @param start - time before the first event, from {@link startOfClocks} */
   constructor(start = 0) {
     this.#time = start;
   }
 
-  /** The present time. */
+  /** The current time. */
   get time(): number {
     return this.#time;
   }
 
-  /** From now on far jumps are refused; called when a first exchange with a peer has ended. */
+  /** Starts rejecting large jumps. Called after the first exchange with a peer. */
   settle(): void {
     this.#isSettled = true;
   }
 
   /**
-   * Moves one step on, for an event of our own.
+   * Advances the clock for a local event.
    *
    * @returns the new time
    * @throws StateError with `ERR_INTERNAL` when the range of safe integers is used up
@@ -76,7 +76,7 @@ export class LamportClock {
     return this.#time;
   }
 
-  /** Whether a time from the network may be used; changes nothing. */
+  /** Checks a received time without changing the clock. */
   judge(time: number | bigint): TimeVerdict {
     if (typeof time === 'bigint' || !Number.isInteger(time) || time < 0) return 'unsafe';
     if (time > MAX_ACCEPTED_TIME) return 'unsafe';
@@ -85,9 +85,9 @@ export class LamportClock {
   }
 
   /**
-   * Moves past a time that was seen. Witnessing the present time also advances.
+   * Advances past an observed time, even if it equals the current time.
    *
-   * @param time - a time that {@link LamportClock.judge} called ok
+   * @param time - a time that {@link LamportClock.judge} accepted
    */
   witness(time: number): void {
     if (time < this.#time) return;

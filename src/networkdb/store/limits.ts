@@ -3,18 +3,18 @@ import { Reminders } from '../../memberlist/index.ts';
 import type { TableLimits } from '../config/options.ts';
 
 /*
- * Whoever reaches a cap of the tables is told so here: the operator hears which option it is and what follows, once a
- * minute for each option.
+ * Warns the operator when a table limit is reached, at most once a minute per option. The warning
+ * names the option and the consequence.
  */
 
-/** What follows when a cap is reached: "… is reached:" goes before it. */
+/** The consequence of reaching each limit. Follows "… is reached:" in the message. */
 const CONSEQUENCES: Readonly<Record<keyof TableLimits, string>> = {
-  maxEntries: 'members with this limit add no further entries of others',
-  maxTombstones: 'deletions are forgotten before their time, so that deleted entries may come back',
-  maxNetworks: 'members with this limit see nobody on further networks',
+  maxEntries: 'members with this limit reject new entries from peers',
+  maxTombstones: 'deletions are forgotten early, so deleted entries may come back',
+  maxNetworks: 'members with this limit see no peers on additional networks',
   maxNetworksPerNode: 'members with this limit do not see a node on further networks',
-  maxNodes: 'entries of further members are not taken',
-  maxValueBytes: 'larger values of others are not taken',
+  maxNodes: 'entries from additional members are rejected',
+  maxValueBytes: 'larger values from peers are rejected',
   maxQueuedEvents:
     'events are no longer sent again, and members that missed them wait for a bulk sync',
   maxEarlyEventsPerOwner: 'writes of a member that is not known yet wait for a bulk sync',
@@ -23,10 +23,10 @@ const CONSEQUENCES: Readonly<Record<keyof TableLimits, string>> = {
   maxWaitingAnswers: 'some members get no answer to a bulk sync, and ask others',
 };
 
-/** Hears of a limit that was reached: the whole message, and what it is made of. */
+/** Receives the message and fields of a limit warning. */
 export type LimitReached = (message: string, fields: Readonly<Record<string, unknown>>) => void;
 
-/** Tells of limits that are reached. */
+/** Reports limits that are reached. */
 export class LimitWarnings {
   readonly #limits: TableLimits;
   readonly #reminders: Reminders;
@@ -38,7 +38,7 @@ export class LimitWarnings {
     this.#hear = hear;
   }
 
-  /** @param fields - whom or what it is about */
+  /** @param fields - context, such as the affected node or network */
   reached(name: keyof TableLimits, fields: Readonly<Record<string, unknown>> = {}): void {
     const option = `limits.${name}`;
     if (!this.#reminders.isDue('limit', option)) return;

@@ -11,23 +11,23 @@ import type { PresenceWatcher } from './presence-watcher.ts';
  *                           |                |
  *                           +--left on purpose, or replaced at its address--> left --joined--> active
  *
- * Failed and left nodes are remembered for a day. What the transitions do to entries and attachments is
- * in `table-state.ts`; here are only the records.
+ * Failed and left nodes are remembered for a day. This file holds only the records. `table-state.ts`
+ * applies the transitions to entries and attachments.
  */
 
-/** Whether the node takes part, has vanished, or has said good-bye. */
+/** Whether a node is active, has failed, or has left on purpose. */
 export type NodeState = 'active' | 'failed' | 'left';
 
-/** What is remembered of a node. */
+/** The stored state of a node. */
 export interface NodeRecord {
   readonly name: string;
   /** Changed by {@link NodeTable.setAddress} only. */
   address: Address;
   metadata: Uint8Array;
   state: NodeState;
-  /** Start id of the process that was lost last; empty when none was, or it told none. */
+  /** Start ID of its last process that failed or left. Empty if there was none or the ID is unknown. */
   startId: Uint8Array;
-  /** Whether the membership holds the node as alive, whatever the tables were told of it. */
+  /** Whether the membership layer considers the node alive, regardless of `state`. */
   isMember: boolean;
   /** Lamport time of the newest node event about it. */
   time: number;
@@ -35,12 +35,12 @@ export interface NodeRecord {
   expiresAt: number;
 }
 
-/** The node records, found by name and by address. */
+/** Node records, indexed by name and address. */
 export class NodeTable {
-  /** Null but in simulations. */
+  /** Set only in simulations. */
   watcher: PresenceWatcher | null = null;
   readonly #records = new Map<string, NodeRecord>();
-  /** Nearly always there is one: a set for each was a fifth of what a large cluster holds in memory. */
+  /** Nearly always a single record. A set per address would be a fifth of a large cluster's memory. */
   readonly #byAddress = new Map<string, NodeRecord | Set<NodeRecord>>();
   readonly #counts: Record<NodeState, number> = { active: 0, failed: 0, left: 0 };
 
@@ -69,7 +69,7 @@ export class NodeTable {
     return this.#records.get(name)?.state === 'failed';
   }
 
-  /** Whether the node is known, and by its metadata not one of ours: it goes by the rules of Go. */
+  /** Whether the node is known and does not run this library. Such a node is treated as a Go node. */
   isForeign(name: string): boolean {
     const record = this.#records.get(name);
     return record !== undefined && !isOurMetadata(record.metadata);
@@ -142,9 +142,9 @@ export class NodeTable {
     return there instanceof Set ? there : [there];
   }
 
-  /** Records that are on their way out. */
+  /** Records of failed and left nodes. */
   *inactive(): Generator<NodeRecord> {
-    if (this.#counts.active === this.#records.size) return; // nearly always, and asked every second
+    if (this.#counts.active === this.#records.size) return; // The common case.
     for (const record of this.#records.values()) if (record.state !== 'active') yield record;
   }
 

@@ -16,7 +16,7 @@ export function compareText(a: string, b: string): number {
   return a.length - b.length;
 }
 
-/** Compares bytes, the shorter first when one is the beginning of the other. */
+/** Compares bytes lexicographically. A prefix sorts first. */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const shared = Math.min(a.length, b.length);
   for (let i = 0; i < shared; i += 1) {
@@ -26,12 +26,12 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return a.length - b.length;
 }
 
-/** The bytes in memory of their own. `slice` would not do: a `Buffer` shares its memory with its slices. */
+/** Copies bytes. `slice` is not enough, because a `Buffer` shares memory with its slices. */
 export function copyOf(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }
 
-/** The texts in the order of their UTF-8 bytes, as a new array. */
+/** Returns a new array of the strings in UTF-8 byte order. */
 export function sortedTexts(texts: Iterable<string>): string[] {
   return [...texts].sort(compareText);
 }

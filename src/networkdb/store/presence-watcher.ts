@@ -1,13 +1,13 @@
 import type { Address } from '../../runtime/index.ts';
 
-/** What is told of an attachment. */
+/** An attachment as reported to a watcher. */
 export interface ToldAttachment {
   /** Lamport time of the newest join or leave. */
   readonly time: number;
   readonly isLeaving: boolean;
 }
 
-/** What is told of a node. */
+/** A node as reported to a watcher. */
 export interface ToldNode {
   readonly name: string;
   readonly address: Address;
@@ -17,17 +17,16 @@ export interface ToldNode {
 }
 
 /**
- * Hears who comes to and goes from networks and the cluster, as a node says it of itself and as it holds it of others,
- * right after it took effect and before anything follows from it. Only simulations have one; it must not throw, and
- * must not change what it is shown.
+ * Observes this node and its peers joining and leaving networks and the cluster. It is called right after
+ * each change, before any consequences. Only simulations use it. It must not throw or modify its arguments.
  */
 export interface PresenceWatcher {
-  /** We tell the others that we are on a network, or are not. */
+  /** This node announced that it is, or is not, on a network. */
   announced(network: string, attachment: ToldAttachment): void;
-  /** We say good-bye to the cluster. */
+  /** This node announced that it is leaving the cluster. */
   farewell(time: number): void;
-  /** An attachment of a peer stands like this now, or is forgotten. */
+  /** A peer's attachment changed, or was removed (null). */
   attachment(node: string, network: string, attachment: ToldAttachment | null): void;
-  /** A record of a node stands like this now, or is forgotten. */
+  /** A node record changed or was removed. */
   node(record: ToldNode, what: 'changed' | 'forgotten'): void;
 }

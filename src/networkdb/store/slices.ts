@@ -1,18 +1,18 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
 
 /*
- * Long work in short pieces. Node answers probes only between two turns of its loop, so whoever applies
- * or builds a large exchange in one go looks dead meanwhile. All such work of a node shares one line:
- * at most 128 items or 64 KiB run between two turns, job after job in rotation.
+ * Splits long work into slices. Probes are answered only between event loop turns, so a node that builds
+ * or applies a large sync in one go looks dead. All of a node's jobs share one round-robin queue, which
+ * runs at most 128 items or 64 KiB per turn.
  */
 
-/** Most items of one slice. */
+/** Maximum number of items per slice. */
 export const SLICE_ITEMS = 128;
 
 /** Bytes after which a slice ends. */
 export const SLICE_BYTES = 65_536;
 
-/** What was done, for tests and statistics. */
+/** Work counters for tests and statistics. */
 export interface SliceCounts {
   readonly slices: number;
   readonly items: number;
@@ -39,7 +39,7 @@ export class Slices {
     this.#clock = clock;
   }
 
-  /** Jobs that are not finished. */
+  /** Number of unfinished jobs. */
   get length(): number {
     return this.#jobs.length;
   }
@@ -54,9 +54,9 @@ export class Slices {
   }
 
   /**
-   * Adds a job. It begins with a later turn.
+   * Queues a job to start in a later event loop turn.
    *
-   * @param steps - each `next` handles one item and yields the bytes it was
+   * @param steps - each `next` handles one item and yields its size in bytes
    * @param done - runs after the last step, within the last slice
    */
   run(steps: Iterator<number, void>, done: () => void): void {
@@ -65,7 +65,7 @@ export class Slices {
   }
 
   /**
-   * Does the first slice of a job at once, and the rest, if there is any, with later turns.
+   * Runs the first slice of a job immediately and the rest in later event loop turns.
    *
    * @param done - runs after the last step, at once or within the last slice
    */

@@ -1,23 +1,23 @@
 /*
- * A network has two spaces of entries. Those in the first belong to the members that wrote them, and go with them. Those in
- * the second belong to the network, and last until somebody deletes them (`lifetime: 'network'`).
+ * A network has two spaces of entries. Entries in the first belong to their writers and disappear with
+ * them. Entries in the second belong to the network and last until deleted (`lifetime: 'network'`).
  *
- * The second space is called as the network with a zero byte behind it, here and on the wire. No network that users
- * join may have such a name. So one string says where an entry belongs, and whatever works by the name of a network works
- * for both spaces: index, gossip, streams. Nobody joins the second space: a member is there if it is on the network and
- * has announced `FEATURE.lastingEntries`. Nobody else is sent anything of it.
+ * The second space's name is the network name plus a zero byte, both here and on the wire. Users cannot
+ * join a network with such a name. So everything keyed by network name (index, gossip, streams) works for
+ * both spaces. A member is in the second space if it is on the network and announces
+ * `FEATURE.lastingEntries`. No other member receives those entries.
  */
 
 const LASTING_END = '\0';
 
-/** For how long an entry stays: as long as its owner, or as long as its network. */
+/** How long an entry lives: as long as its owner, or as long as its network. */
 export type TableLifetime = 'owner' | 'network';
 
-/** Reaper time of a tombstone that is never forgotten; the later ones follow, a whole number for each 65,536 events. */
+/** Base reaper time for permanent tombstones. One is added per 65,536 events, to order them by age. */
 const NEVER = 2 ** 52;
 const EVENTS_PER_STEP = 65_536;
 
-/** The name of the space in a network whose entries have a lifetime. */
+/** Returns the name of a network's space for the given lifetime. */
 export function spaceOf(network: string, lifetime: TableLifetime): string {
   return lifetime === 'network' ? network + LASTING_END : network;
 }
@@ -32,14 +32,14 @@ export function isLasting(space: string): boolean {
   return space.endsWith(LASTING_END);
 }
 
-/** The network that a space is in, as its users know it. */
+/** Returns the name of the network that a space belongs to. */
 export function networkOf(space: string): string {
   return isLasting(space) ? space.slice(0, -LASTING_END.length) : space;
 }
 
 /**
- * Reaper time of a tombstone in a space whose entries last. It must outlive every member and every file that may come back
- * with what was deleted, so that its time never comes. Only a full store forgets it, the oldest first.
+ * Returns the expiry of a network-owned tombstone. This time is never reached, because a member or file
+ * may return with the deleted entry at any point. Only a full store evicts these, oldest first.
  *
  * @param time - Lamport time of the delete
  */

@@ -10,21 +10,21 @@ import type { RadixSnapshot } from './radix/radix.ts';
 import { RadixTree } from './radix/radix.ts';
 
 /*
- * All entries, found three ways: by network and table and key (a radix tree per table, for reads and
- * ordered walks), by table (which networks have it), and by network and owner (groups, for what happens
- * to all entries of a node at once).
+ * Stores all entries in three indexes: by network, table and key (a radix tree per table, for reads and
+ * ordered walks), by table (the networks that have it), and by network and owner (groups, for changing
+ * all of a node's entries at once).
  *
- * Invariant: an entry is in its tree if and only if it is in its group, except for groups that are
- * gone. Those leave by a mark: from that moment nobody sees their entries, and `sweep` takes them out of
- * the trees a few at a time, so that a leaver with 100,000 entries does not stop the loop.
+ * Invariant: an entry is in its tree if and only if it is in its group, unless the group is gone.
+ * Marking a group as gone hides its entries immediately. `sweep` then removes them a few at a time, so
+ * that a departing node with 100,000 entries does not block the event loop.
  */
 
 type Table = RadixTree<StoredEntry>;
 
-/** Deletes that last; `forgotten-deletes.ts` stands for older ones. */
+/** Cap on permanent tombstones. `forgotten-deletes.ts` covers older ones. */
 const MAX_LASTING_TOMBSTONES = 100_000;
 
-/** One table of a network, frozen at a moment. */
+/** A snapshot of one table. */
 export interface FrozenTable {
   readonly network: string;
   readonly table: string;
@@ -32,38 +32,38 @@ export interface FrozenTable {
 }
 
 /**
- * Hears of every change of the store, right after it took effect. The tables' file and simulations have one; it must not
- * throw, and must not change what it is shown.
+ * Called right after every change to the store. Used by the tables file and by simulations. It must
+ * not throw or modify its arguments.
  */
 export interface StoreWatcher {
   /**
-   * An entry stands where another or none stood.
+   * An entry was added or replaced.
    *
-   * @param isNew - no live entry stood there
-   * @param occupied - as of {@link EntryStore.occupied}
+   * @param isNew - whether the key had no live entry before
+   * @param occupied - see {@link EntryStore.occupied}
    */
   stored(entry: StoredEntry, isNew: boolean, occupied: number): void;
-  /** An entry was forgotten. */
+  /** An entry was removed from the store. */
   removed(entry: StoredEntry): void;
-  /** A group is hidden, present or gone now. */
+  /** A group became hidden, present or gone. */
   groupChanged(group: OwnerGroup): void;
 }
 
 /** The indexes of entries. */
 export class EntryStore {
-  /** Null but with a file, and in simulations. */
+  /** Set only with a tables file or in simulations. */
   watcher: StoreWatcher | null = null;
   readonly #networks = new Map<string, Map<string, Table>>();
   readonly #networksByTable = new Map<string, Set<string>>();
   readonly #groups = new Map<string, Map<string, OwnerGroup>>();
   readonly #retired = new Set<OwnerGroup>();
   readonly #tombstones = new Tombstones();
-  /** Those in spaces whose entries last: their time is never over. */
+  /** Tombstones of network-owned entries, which never expire. */
   readonly #lastingTombstones = new Tombstones();
-  /** Kept until a group comes or changes its state. */
+  /** Cached until a group is added or changes state. */
   readonly #present = new Map<string, ReadonlySet<OwnerGroup>>();
   #size = 0;
-  /** Tombstones among them. */
+  /** Tombstones included in `#size`. */
   #heldTombstones = 0;
   /** Live entries of groups that are gone. */
   #retiredLive = 0;
@@ -73,39 +73,39 @@ export class EntryStore {
     return this.#size;
   }
 
-  /** Entries in memory without tombstones: those held, and those that are gone and wait for the sweep. */
+  /** Live entries in memory, including hidden ones and those awaiting the sweep. */
   get occupied(): number {
     return this.#size + this.#retiredLive - this.#heldTombstones;
   }
 
-  /** Tombstones in memory: those held, and those that are gone and wait for the sweep. */
+  /** Tombstones in memory, including those awaiting the sweep. */
   get tombstoneCount(): number {
     return this.#tombstones.size + this.#lastingTombstones.size;
   }
 
-  /** Of those, the one whose time is over first. */
+  /** The next tombstone to expire. */
   get firstTombstone(): StoredEntry | undefined {
     return this.#tombstones.first ?? this.#lastingTombstones.first;
   }
 
-  /** The oldest delete that lasts, if there are more of them than there may be. */
+  /** The oldest permanent tombstone, if their number exceeds the cap. */
   get surplusTombstone(): StoredEntry | undefined {
     const { first, size } = this.#lastingTombstones;
     return size > MAX_LASTING_TOMBSTONES ? first : undefined;
   }
 
-  /** Tombstones that are near their end from now on: see {@link Tombstones}. */
+  /** Yields the tombstones that have just come close to expiry. See {@link Tombstones}. */
   grownLate(lateUntil: number): Iterable<StoredEntry> {
     return this.#tombstones.grownLate(lateUntil);
   }
 
-  /** The entry in whatever state, or undefined. */
+  /** Returns the entry, even if hidden or deleted, or undefined. */
   get(network: string, table: string, key: string): StoredEntry | undefined {
     const entry = this.#networks.get(network)?.get(table)?.get(key);
     return entry === undefined || entry.group.state === 'gone' ? undefined : entry;
   }
 
-  /** The group of an owner in a network, made with `state` if there is none. */
+  /** Returns an owner's group in a network, creating it with `state` if needed. */
   group(network: string, owner: string, state: 'present' | 'hidden'): OwnerGroup {
     let owners = this.#groups.get(network);
     if (owners === undefined) {
@@ -140,7 +140,7 @@ export class EntryStore {
     return [...(this.#groups.get(network)?.values() ?? [])];
   }
 
-  /** The groups of an owner over all networks, but for entries that do not go with it. */
+  /** An owner's groups in all networks, excluding network-owned entries. */
   groupsOfOwner(owner: string): readonly OwnerGroup[] {
     const groups: OwnerGroup[] = [];
     for (const [space, owners] of this.#groups) {
@@ -150,7 +150,7 @@ export class EntryStore {
     return groups;
   }
 
-  /** The owner of a group has failed: nobody sees its entries until it is back. */
+  /** Hides a group's entries, for example while its owner is failed. */
   hide(group: OwnerGroup, hiddenUntil: number): void {
     group.state = 'hidden';
     group.failureCount += 1;
@@ -159,7 +159,7 @@ export class EntryStore {
     this.watcher?.groupChanged(group);
   }
 
-  /** The owner of a hidden group is back. */
+  /** Makes a hidden group visible again. */
   restore(group: OwnerGroup): void {
     group.state = 'present';
     this.#present.delete(group.network);
@@ -167,8 +167,8 @@ export class EntryStore {
   }
 
   /**
-   * The groups of a network whose live entries can be seen now. The set does not change any more, so
-   * that with a frozen table it tells for as long as one likes what could be seen at this moment.
+   * Returns a network's visible groups. The set is never modified, so together with a frozen table it
+   * forms a snapshot of the visible entries.
    */
   presentGroups(network: string): ReadonlySet<OwnerGroup> {
     let present = this.#present.get(network);
@@ -180,9 +180,9 @@ export class EntryStore {
   }
 
   /**
-   * Stores a write, in place of whatever stood there.
+   * Stores a write, replacing any existing entry.
    *
-   * @param expiresAt - reaper time; 0 for what does not expire
+   * @param expiresAt - reaper time, or 0 for never
    */
   put(
     group: OwnerGroup,
@@ -199,7 +199,7 @@ export class EntryStore {
       group.tombstoneCount += 1;
       this.#heldTombstones += 1;
     } else countLive(group, table, 1);
-    // Added before the replaced one goes, since a group that runs empty is dropped.
+    // Add before removing the replaced entry, because an empty group is dropped.
     group.entries.add(entry);
     this.#size += 1;
     if (replaced !== undefined) this.#ungroup(replaced);
@@ -210,7 +210,7 @@ export class EntryStore {
     return entry;
   }
 
-  /** Takes one entry out, if it is still there. */
+  /** Removes an entry if it is still stored. */
   remove(entry: StoredEntry): void {
     if (!this.#ungroup(entry)) return;
     if (this.#networks.get(entry.network)?.get(entry.table)?.get(entry.key) === entry) {
@@ -219,7 +219,7 @@ export class EntryStore {
     if (entry.group.state !== 'gone') this.watcher?.removed(entry);
   }
 
-  /** Makes a group disappear for everybody at once; its memory is freed by {@link EntryStore.sweep}. */
+  /** Marks a group as gone immediately. {@link EntryStore.sweep} frees its memory later. */
   retire(group: OwnerGroup): void {
     if (group.state === 'gone') return;
     group.state = 'gone';
@@ -232,7 +232,7 @@ export class EntryStore {
     this.watcher?.groupChanged(group);
   }
 
-  /** Frees entries of groups that are gone, one for each step that is taken. */
+  /** Frees the entries of retired groups, one per step. */
   *sweep(): Generator<undefined, void> {
     for (const group of this.#retired) {
       for (const entry of group.entries) {
@@ -243,7 +243,7 @@ export class EntryStore {
     }
   }
 
-  /** Frozen tables in path order, whole networks and tables matched only. */
+  /** Returns snapshots of the tables whose names match exactly, sorted by network and table. */
   snapshot(filter: { network?: string | undefined; table?: string | undefined }): FrozenTable[] {
     const snapshots: FrozenTable[] = [];
     for (const network of this.#matchingNetworks(filter)) {
@@ -260,14 +260,14 @@ export class EntryStore {
     return snapshots;
   }
 
-  /** The sum of what members of a space should hold alike. Costs the number of its writers. */
+  /** Checksum of the entries that all members of a space should share. Linear in the number of owners. */
   sumOf(space: string): Sum {
     const sum = noSum();
     for (const { entries } of this.presentGroups(space)) addSum(sum, entries.sum);
     return sum;
   }
 
-  /** How many entries belong to some networks, deleted ones too. Costs the number of their writers. */
+  /** Counts network-owned entries, including tombstones. Linear in the number of writers. */
   lastingCount(networks: readonly string[]): number {
     let count = 0;
     for (const network of networks) {
@@ -277,7 +277,7 @@ export class EntryStore {
     return count;
   }
 
-  /** All entries that belong to networks, in whatever state, as they are at this call. */
+  /** Returns a snapshot of all network-owned entries, including hidden and deleted ones. */
   lastingEntries(): Iterable<StoredEntry> {
     const spaces = [...this.#networks.keys()].filter(isLasting);
     const tables = spaces.flatMap((network) => this.snapshot({ network }));
@@ -288,12 +288,12 @@ export class EntryStore {
     })();
   }
 
-  /** One table as it is now, in whatever state its entries are; undefined if it has none. */
+  /** Returns a snapshot of a table, including invisible entries, or undefined if it is empty. */
   frozen(network: string, table: string): RadixSnapshot<StoredEntry> | undefined {
     return this.#networks.get(network)?.get(table)?.snapshot();
   }
 
-  /** Visible entries of one table. Costs the number of owners in the network, not of entries. */
+  /** Counts a table's visible entries. Linear in the number of owners in the network. */
   visibleCount(network: string, table: string): number {
     let count = 0;
     for (const group of this.#groups.get(network)?.values() ?? []) {
@@ -302,7 +302,7 @@ export class EntryStore {
     return count;
   }
 
-  /** The same of every table that has any. */
+  /** Counts the visible entries of every non-empty table. */
   visibleCounts(network: string): ReadonlyMap<string, number> {
     const counts = new Map<string, number>();
     for (const group of this.#groups.get(network)?.values() ?? []) {
@@ -362,7 +362,7 @@ export class EntryStore {
     return tree;
   }
 
-  /** Takes an entry off its tree, and what that leaves empty off both indexes. */
+  /** Removes an entry from its tree, and removes an emptied table from both indexes. */
   #unlink(entry: StoredEntry): void {
     const { network, table, key } = entry;
     const tables = this.#networks.get(network);
@@ -377,7 +377,7 @@ export class EntryStore {
     if (networks?.size === 0) this.#networksByTable.delete(table);
   }
 
-  /** Takes an entry off its group. @returns false when it is in none any more */
+  /** Removes an entry from its group. @returns false if it was already removed */
   #ungroup(entry: StoredEntry): boolean {
     const { group, retention, isDeleted } = entry;
     if (!group.entries.delete(entry)) return false;

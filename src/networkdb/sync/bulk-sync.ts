@@ -18,37 +18,34 @@ import type { TableState } from '../engine/table-state.ts';
  *   chunk, chunk, request(L)  ---->  applies, its clock passes L
  *   applies, done             <----  chunk, chunk, answer(more than L)
  *
- * Chunks before the last carry no Lamport time, so only a last chunk can answer a request: any message
- * from the peer with a time above L does, also in Go, unless it says that it holds less or leaves out a network of the
- * request that the peer is on. An answer that does not come is a failure here and another peer is tried; Go counts it as done. What is waited for is the next chunk, not the whole: large tables
- * over a slow line take longer than any fixed time, and asking again would only send them twice.
+ * Only the last chunk carries a Lamport time, so only it can answer a request. As in Go, any message from
+ * the peer with a time above L counts as the answer, unless it has a narrower scope or omits a requested
+ * network that the peer is on. A missing answer is a failure and another peer is tried, whereas Go counts
+ * it as done. The timeout is per chunk: large tables on a slow link can outlast any fixed timeout, and
+ * a retry would send them twice.
  *
- * Either side sends all entries of the networks, or, when the request asks for it, those that it owns
- * itself. That wish is a field of ours, and is told only to who has announced that it knows it: with all
- * others everything is exchanged.
+ * Each side sends all entries of the networks, or only its own if the request says so. That flag is our
+ * extension, and is sent only to peers that announce support for it.
  */
 
-/** Bytes of entries after which the first chunk ends: the peer applies it while the next one is under way. */
+/** Size of the first chunk. The peer applies it while the next one is in transit. */
 const FIRST_CHUNK_BYTES = 262_144;
 
-/** The same for later ones, each twice as large as the one before, at most: every chunk costs a round trip or two. */
+/** Later chunks double in size up to this, because each costs a round trip or two. */
 export const CHUNK_BYTES = 4_194_304;
 
-/** An answer may take so many times the time of a chunk, however its chunks come. */
+/** Overall deadline for an answer, as a multiple of the chunk timeout. */
 const LONGEST_ANSWER_CHUNKS = 20;
 
 const ANSWERS_AT_ONCE = 8;
 
-/** Entries that belong to a network, of which every answer tells all. Of more a joiner gets all from one member alone. */
+/** Every answer includes all network-owned entries up to this count. Above it, only one member sends them all. */
 const TOLD_BY_ALL = 1_024;
 
-/**
- * Milliseconds that a request waits for its node to appear: one that we do not know, or that does not
- * answer to the address we know.
- */
+/** How long a request is kept when its sender is unknown or is no longer at the known address. */
 const STRANGER_MS = 5_000;
 
-/** Hears how an exchange ended. */
+/** Receives the result of a sync. */
 export type SyncDone = (error: GossipError | null) => void;
 
 /** Collaborators of {@link BulkSync}. */
@@ -59,13 +56,13 @@ export interface BulkSyncParts {
   readonly slices: Slices;
 }
 
-/** What a peer is to be answered with. */
+/** The content that a peer requested. */
 interface Wanted {
   readonly networks: Set<string>;
   readonly scope: SyncScope;
 }
 
-/** An answer that was begun a moment ago, and where it went. */
+/** A recently started answer and its destination. */
 interface Given {
   readonly wanted: Wanted;
   readonly address: Address;
@@ -77,13 +74,13 @@ interface Pending {
   readonly networks: readonly string[];
   readonly scope: SyncScope;
   readonly finish: SyncDone;
-  /** The peer has sent a chunk: the time of the next begins. */
+  /** Restarts the timeout after a chunk arrives. */
   readonly moved: () => void;
 }
 
 /** Requests and answers of bulk syncs. */
 export class BulkSync {
-  /** How exchanges with each peer went. */
+  /** Sync statistics per peer. */
   readonly peerSyncs: PeerSyncs = new PeerSyncs();
   readonly #parts: BulkSyncParts;
   readonly #pending = new Map<string, Set<Pending>>();
@@ -99,12 +96,12 @@ export class BulkSync {
     this.#parts = parts;
   }
 
-  /** Peers that wait for our answer. */
+  /** Number of peers waiting for our answer. */
   get waitingAnswers(): number {
     return this.#answers.size + this.#strangers.size;
   }
 
-  /** Requests that wait for an answer. */
+  /** Number of our requests awaiting an answer. */
   get pendingCount(): number {
     let count = 0;
     for (const pending of this.#pending.values()) count += pending.size;
@@ -114,8 +111,8 @@ export class BulkSync {
   /**
    * Exchanges networks with a peer.
    *
-   * @param scope - whose entries go both ways
-   * @param done - called once, when the answer was applied or has failed to come
+   * @param scope - which entries each side sends
+   * @param done - called once, when the answer has been applied or the sync has failed
    */
   request(peer: string, networks: readonly string[], scope: SyncScope, done: SyncDone): void {
     const { clock, state } = this.#parts;
@@ -135,16 +132,16 @@ export class BulkSync {
   }
 
   /**
-   * Tells a peer of some owners, their attachments and their entries, unasked; nothing comes back.
+   * Pushes some owners' attachments and entries to a peer. There is no reply.
    *
-   * @param done - called once, when all is written or has failed to be
+   * @param done - called once, when everything is written or sending has failed
    */
   tell(
     o: {
       readonly peer: string;
       readonly networks: readonly string[];
       readonly owners: readonly string[];
-      /** These alone, whose owners' attachments stand ahead. */
+      /** Specific entries to send, each preceded by its owner's attachment. */
       readonly entries?: readonly StoredEntry[];
     },
     done: SyncDone,
@@ -156,23 +153,23 @@ export class BulkSync {
     });
   }
 
-  /** Whether a peer is being answered: it gets all that it asked for. */
+  /** Whether an answer to this peer is in progress. */
   isAnswering(peer: string): boolean {
     return this.#answering.has(peer);
   }
 
-  /** When the latest answer to a peer was begun that carries a network, among the peers answered last; or null. */
+  /** When the latest answer to a peer started, if it is still remembered and covers the network. Else null. */
   answeredAt(peer: string, network: string): number | null {
     const given = this.#given.get(peer);
     return given?.wanted.networks.has(network) === true ? given.at : null;
   }
 
-  /** Whose entries an exchange with a peer carries, when those of the sender alone would do. */
+  /** Returns `own` if the peer supports that scope, otherwise `all`. */
   ownScope(peer: string): SyncScope {
     return this.#parts.state.nodes.announces(peer, FEATURE.ownOnlySync) ? 'own' : 'all';
   }
 
-  /** A message from a peer was applied whole: it may answer us, and may want an answer. */
+  /** Handles a fully applied message, which may answer our requests and may itself be a request. */
   applied(message: BulkSyncMessage, time: number): void {
     const scope = message.ownOnly === true ? 'own' : 'all';
     const { attachments } = this.#parts.state;
@@ -190,14 +187,14 @@ export class BulkSync {
     if (!message.isRequest) return;
     for (const network of message.networks) {
       const own = attachments.joined(network);
-      // The peer may have joined just now: it speaks for nobody else.
+      // The peer may have just joined, so it may lack the other members' entries.
       const isAlone = attachments.participants(network).length <= 2;
       if (own !== undefined && isAlone) own.hasMetPeers = true;
     }
     this.#queueAnswer(message.node, message.networks, scope);
   }
 
-  /** Whether a message has all networks that its sender is on; one that has not answers another request. */
+  /** Whether a message covers every wanted network that its sender is on. If not, it answers another request. */
   #covers({ node, networks }: BulkSyncMessage, wanted: readonly string[]): boolean {
     const { attachments } = this.#parts.state;
     return wanted.every(
@@ -205,21 +202,21 @@ export class BulkSync {
     );
   }
 
-  /** A message from a peer found no room to wait: its answer will not be whole. */
+  /** Fails our requests to a peer after one of its messages was dropped from a full queue. */
   dropped(peer: string): void {
-    const text = `what ${peer} answered found no room`;
+    const text = `the answer from ${peer} was dropped because the receive queue is full`;
     this.#failAll(peer, new StateError('ERR_STREAM_LIMIT', text, { peer }));
   }
 
-  /** A peer has failed or left: waiting for it is over. */
+  /** Fails our requests to a peer that has failed or left. */
   peerGone(peer: string): void {
     const text = `${peer} went away during a bulk sync`;
     this.#failAll(peer, new StateError('ERR_MEMBER_UNKNOWN', text, { peer }));
   }
 
   /**
-   * A node has appeared: a request of its that came before it is answered now. If it has appeared
-   * elsewhere, so is one whose answer went to where the node was in an earlier life.
+   * Answers a request that arrived before its sender was known. If the node has a new address, also
+   * repeats a recent answer that went to the old one.
    */
   nodeJoined(node: string): void {
     const stranger = this.#strangers.get(node);
@@ -237,7 +234,7 @@ export class BulkSync {
     }
   }
 
-  /** Ends everything; requests that wait fail. */
+  /** Stops syncing and fails all pending requests. */
   stop(): void {
     this.#isStopped = true;
     this.#answers.clear();
@@ -248,7 +245,7 @@ export class BulkSync {
     for (const peer of [...this.#pending.keys()]) this.#failAll(peer, closed);
   }
 
-  /** A peer has spoken: what was asked of an earlier process at its address has reached it, and is not answered. */
+  /** Fails requests to earlier nodes at this peer's address, which will never answer under those names. */
   #othersThereAreGone(peer: string): void {
     const { nodes } = this.#parts.state;
     const address = nodes.get(peer)?.address;
@@ -276,7 +273,7 @@ export class BulkSync {
     this.#pumpAnswers();
   }
 
-  /** Requests that meet in the queue are served by one answer, later than all of them. */
+  /** Merges a peer's queued requests. One answer with a later time satisfies them all. */
   #joinWanted(earlier: Wanted | undefined, networks: readonly string[], scope: SyncScope): Wanted {
     const { attachments } = this.#parts.state;
     const joined = networks.filter((name) => attachments.joined(name) !== undefined);
@@ -286,7 +283,7 @@ export class BulkSync {
     };
   }
 
-  /** A joiner's stream is often faster than the news of it. */
+  /** Holds a request from an unknown node. A joiner's stream often arrives before the gossip about it. */
   #keepStranger(peer: string, networks: readonly string[], scope: SyncScope): void {
     const { clock, state } = this.#parts;
     const earlier = this.#strangers.get(peer);
@@ -299,7 +296,7 @@ export class BulkSync {
     this.#strangers.set(peer, { wanted, timer });
   }
 
-  /** A peer that asks again while it is being answered waits for the end of that: see {@link BulkSync.#serve}. */
+  /** Starts queued answers, one per peer at a time. See also {@link BulkSync.#serve}. */
   #pumpAnswers(): void {
     for (const [peer, wanted] of this.#answers) {
       if (this.#answering.size >= ANSWERS_AT_ONCE || this.#isStopped) return;
@@ -323,7 +320,7 @@ export class BulkSync {
     });
   }
 
-  /** The end of an answer comes after all that the peer has asked so far, and ends its wait for what the answer had. */
+  /** Drops a queued request that this answer covers. The last chunk's time is later, so it answers both. */
   #serve({ peer, networks, scope }: Exchange): void {
     const queued = this.#answers.get(peer);
     if (queued === undefined || (scope === 'own' && queued.scope === 'all')) return;
@@ -397,7 +394,7 @@ export class BulkSync {
     });
   }
 
-  /** Notes a request before it is sent; its time runs from when it was sent. */
+  /** Registers a request before it is sent. The timeout starts once it has been sent. */
   #register(
     { peer, networks, scope }: Exchange,
     time: number,
@@ -438,7 +435,7 @@ export class BulkSync {
     const moved = (): void => {
       if (latest !== null) startTimer();
     };
-    // Where the peer is not known to be, nothing is an answer too.
+    // The answer may omit networks that the peer is not known to be on.
     const known = networks.filter((name) => state.attachments.isParticipant(name, peer));
     const pending: Pending = { time, networks: known, scope, finish, moved };
     pendings.add(pending);
@@ -451,14 +448,14 @@ interface Exchange {
   readonly networks: readonly string[];
   readonly scope: SyncScope;
   readonly isRequest: boolean;
-  /** Those whose entries and attachments alone are told. */
+  /** Send only these owners' entries and attachments. */
   readonly owners?: readonly string[];
-  /** What is told instead. */
+  /** Specific entries to send. */
   readonly entries?: readonly StoredEntry[];
 }
 
 interface Chunk extends Exchange {
-  /** Holds what it carries. */
+  /** Holds the chunk's content. */
   readonly writer: BulkSyncWriter;
   readonly isLast: boolean;
 }

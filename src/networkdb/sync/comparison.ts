@@ -42,32 +42,33 @@ import {
  *   a list of each part with few entries ---->
  *                                       <---- entries that are not listed
  *
- * Only we fetch, from one member at a time, so that nothing is sent to us twice. The peer does the same when it probes us.
+ * Only the prober fetches, from one member at a time, so it receives nothing twice. The peer does the
+ * same when it probes us.
  *
- * Entries of failed owners are not in sums, nor is a tombstone in the last sixth of its life: members forget these at different
- * moments. Such an entry can stand above one that we are sent. Then the peer gets it in return.
+ * Sums exclude failed owners' entries and tombstones in the last sixth of their retention, because members
+ * reap those at different times. If such an entry beats one that we fetched, we send it back to the peer.
  */
 
-/** Milliseconds until a sum that differs is looked at again: most writes arrive by then. */
+/** Delay before rechecking a mismatched sum. Most in-flight writes arrive by then. */
 const AGAIN_MS = 500;
 
-/** Milliseconds without an answer after which a comparison is given up. */
+/** A comparison is abandoned after this long without an answer. */
 const PATIENCE_MS = 2_000;
 
-/** Answers in one comparison. Sixteenths of a million entries are few after five. */
+/** Maximum rounds per comparison. Five 16-way splits are enough for a million entries. */
 const MOST_ANSWERS = 12;
 
-/** Milliseconds between comparisons with one member that find nothing to fetch: twice as long each time, between these. */
+/** Bounds of the exponential backoff for a peer whose comparisons fetch nothing. */
 const FIRST_PAUSE_MS = 1_000;
 const LAST_PAUSE_MS = 30_000;
 
-/** Milliseconds between two looks at the clock of the tables. What was written before the last but one should be everywhere. */
+/** How often the table clock is sampled. Writes older than the previous sample should have spread. */
 const SETTLING_MS = 1_000;
 
-/** Members whose questions are answered at a time; others ask again. */
+/** Maximum number of requests handled concurrently. Other peers retry later. */
 const QUESTIONS_AT_ONCE = 8;
 
-/** What a range, and an entry that is looked at, cost a slice. */
+/** Slice budget charged per range and per entry examined. */
 const RANGE_BYTES = 2_048;
 const ENTRY_BYTES = 64;
 
@@ -84,7 +85,7 @@ export interface TableComparisonParts {
   readonly bulkSync: BulkSync;
 }
 
-/** How messages go: back as they came, since packets may be lost on the whole path. */
+/** A reply uses the request's transport, because the path may be dropping all packets. */
 type Way = 'packets' | 'stream';
 
 interface Session {
@@ -92,7 +93,7 @@ interface Session {
   readonly way: Way;
   readonly settled: number;
   answers: number;
-  /** Of the question that waits for its answer. */
+  /** Sequence number of the pending request. */
   number: number;
   endsAt: number;
 }
@@ -100,28 +101,28 @@ interface Session {
 interface Pause {
   readonly lengthMs: number;
   readonly endsAt: number;
-  /** Entries fetched before it, from anybody. */
+  /** Total entries fetched from all peers before the pause. */
   readonly fetched: number;
 }
 
-/** See the head of the file. */
+/** Compares table checksums with peers and fetches missing entries. */
 export class TableComparison {
   readonly #parts: TableComparisonParts;
   readonly #pauses = new Map<string, Pause>();
-  /** Members that were back lately. */
+  /** Members that recently returned from a failure. */
   readonly #returned = new Set<string>();
-  /** Members that are sent what they lack. */
+  /** Members that we are currently sending missing entries to. */
   readonly #served = new Set<string>();
-  /** Entries that stand above what we were sent. */
+  /** Local entries that beat the ones we received. */
   #above: StoredEntry[] = [];
   #session: Session | null = null;
   #timer: Timer | null = null;
-  /** Questions about our own writes, by number. */
+  /** Pending `askForOwn` requests, by sequence number. */
   readonly #asked = new Map<number, { readonly peer: string; readonly holds: () => void }>();
   #answering = 0;
   #number = 0;
   #hasHeardSums = false;
-  /** Lamport times: what is older is settled, and what will be next. */
+  /** The Lamport time up to which writes should have spread, and its next value. */
   #settled = 0;
   #nextSettled = 0;
   #settledAt = 0;
@@ -135,12 +136,12 @@ export class TableComparison {
     this.#session = null;
   }
 
-  /** Whether a member compares: nobody else is asked, and no tables are exchanged with it every so often. */
+  /** Whether a peer supports comparisons. They replace periodic bulk syncs with it. */
   isWith(peer: string): boolean {
     return this.#parts.state.nodes.announces(peer, FEATURE.comparison);
   }
 
-  /** What a member that probes us is told: the sum of all that both should hold. */
+  /** Returns the checksum of the networks shared with a peer, for our ack to its probe. */
   sumFor(peer: string): Uint8Array {
     if (!this.isWith(peer)) return NO_BYTES;
     const { hashA, hashB } = this.#sharedSum(peer);
@@ -151,7 +152,7 @@ export class TableComparison {
     return bytes;
   }
 
-  /** A member that we have probed has told its sum. */
+  /** Handles the checksum in a peer's ack. */
   heardSum(peer: string, bytes: Uint8Array): void {
     const { clock } = this.#parts;
     if (bytes.length !== SUM_BYTES || !this.isWith(peer)) return;
@@ -167,14 +168,14 @@ export class TableComparison {
     if (!isPaused) this.#beginSoon(peer);
   }
 
-  /** A member that had failed is back. What was written on its side of a partition is there. */
+  /** Schedules a comparison with a returning member, which has the writes from its side of a partition. */
   returned(peer: string): void {
     if (!this.isWith(peer)) return;
     this.#returned.add(peer);
     this.#beginSoon(peer);
   }
 
-  /** Called every so often: where no probe brings sums, one member is asked over a stream. */
+  /** Runs periodically. If no ack has carried a sum since the last round, compares with one peer by stream. */
   round(): void {
     const { random, state } = this.#parts;
     const hasHeardSums = this.#hasHeardSums;
@@ -196,9 +197,9 @@ export class TableComparison {
   }
 
   /**
-   * One message of a comparison.
+   * Handles a comparison message.
    *
-   * @throws CodecError for bytes that are none
+   * @throws CodecError if the message is malformed
    */
   message(data: Uint8Array, way: Way): void {
     const { slices, state } = this.#parts;
@@ -221,7 +222,7 @@ export class TableComparison {
         this.#goOn(session, told);
       });
     } else if (!message.spaces.some(({ name }) => this.#isShared(networkOf(name), node))) {
-      return; // We are still joining, or see the peer elsewhere: that is neither yes nor no.
+      return; // We are still joining or share no network. An empty answer would claim a match.
     } else if (this.#answering < QUESTIONS_AT_ONCE) {
       this.#answering += 1;
       const missing: StoredEntry[] = [];
@@ -234,10 +235,10 @@ export class TableComparison {
   }
 
   /**
-   * Asks a member whether it holds all that we have written to a network up to a Lamport time.
+   * Asks a member whether it has all our writes to a network up to a Lamport time.
    *
-   * @param holds - called once if it does; if no answer comes, or it lacks some, never
-   * @returns forgets the question
+   * @param holds - called once if the member confirms, otherwise never
+   * @returns a function that cancels the request
    */
   askForOwn(
     about: { readonly peer: string; readonly network: string; readonly upTo: number },
@@ -258,12 +259,12 @@ export class TableComparison {
     return () => this.#asked.delete(number);
   }
 
-  /** A member has sent an entry that is older than the one that stands there. */
+  /** Records that a stored entry beat a fetched one. */
   standsAbove(held: StoredEntry): void {
     if (!held.isCounted || held.group.state === 'hidden') this.#above.push(held);
   }
 
-  /** What a member has sent was applied. */
+  /** After applying a peer's entries, sends back the recorded entries that beat them. */
   applied(peer: string): void {
     const above = this.#above;
     this.#above = [];
@@ -275,7 +276,7 @@ export class TableComparison {
     if (this.#timer !== null || this.#isBusy()) return;
     this.#timer = clock.schedule(AGAIN_MS, () => {
       this.#timer = null;
-      // Of many that are back any will do, and not all should ask the same one.
+      // Any returned member will do. Pick at random to spread the load.
       const [returned = peer] = sample(random, [...this.#returned], 1);
       this.#returned.clear();
       this.#begin(returned, 'packets', this.#settled);
@@ -369,14 +370,14 @@ export class TableComparison {
     });
   }
 
-  /** Where the peer holds something else: sums of smaller parts, or lists. */
+  /** Describes each differing range by the sums of its parts, or by a list of its entries. */
   *#narrow({ spaces }: Comparison, told: ComparedSpace[]): Generator<number, void> {
     const { store } = this.#parts.state;
     let room = MAX_COMPARED_RANGES - 2 * PARTS;
     for (const { name, ranges } of spaces) {
       const parts = new RangeList();
       for (const { range, within } of boundsOf(ranges)) {
-        // What finds no room is left to the next comparison.
+        // Ranges that do not fit wait for the next comparison.
         const isOpen = range.kind === 'differs' && parts.ranges.length < room;
         if (isOpen) for (const part of describe(store, name, within)) parts.add(part);
         else parts.pass(within.upTo);
@@ -388,7 +389,7 @@ export class TableComparison {
     }
   }
 
-  /** Finds ranges in which a member holds something else, and what it lacks where it lists all. */
+  /** Finds the ranges whose sums differ, and the entries missing from the peer's lists. */
   *#compare(
     { node, settled, spaces }: Comparison,
     told: ComparedSpace[],
@@ -424,10 +425,10 @@ export class TableComparison {
   }
 }
 
-/** Ranges of one space, with those that are passed over as few as can be. */
+/** The ranges of one space. Merges adjacent skipped ranges. */
 class RangeList {
   readonly ranges: ComparedRange[] = [];
-  /** Whether any is not passed over. */
+  /** Whether any range was not skipped. */
   hasAny = false;
 
   add(range: ComparedRange): void {

@@ -4,31 +4,31 @@ import type { TableState } from '../engine/table-state.ts';
 import type { TableComparison } from './comparison.ts';
 
 /*
- * Waits until others hold what this node has written. Each of them is asked for the sum of our writes up to now, and again
- * after a while if it has another one.
+ * Waits until peers have this node's writes. Each peer is asked to check the sum of our writes so far,
+ * with retries until it matches.
  */
 
-/** Whom `Network.flush` waits for. */
+/** Options of `Network.flush`. */
 export interface FlushOptions extends WaitOptions {
   /**
-   * How many members of the network must hold the writes. `all`: every other member that can say so. `majority`: more than half
-   * of the members, this one counted. A number counts the others.
+   * How many members must have the writes. `all`: every other member whose version can confirm them.
+   * `majority`: more than half of the members, including this one. A number counts only other members.
    *
    * @defaultValue 'all'
    */
   readonly members?: 'all' | 'majority' | number | undefined;
 }
 
-/** What `Network.flush` has found. */
+/** The result of `Network.flush`. */
 export interface FlushResult {
-  /** Other members that hold all writes, by name. */
+  /** Names of the other members that have all the writes. */
   readonly holders: readonly string[];
-  /** The rest: they lack some, have not answered yet, or are of a version that cannot say it. */
+  /** Members that lack some writes, have not answered yet, or run a version that cannot confirm. */
   readonly missing: readonly string[];
   readonly tookMs: number;
 }
 
-/** Milliseconds until a member is asked again: twice as long each time, between these. */
+/** Bounds of the exponential backoff between retries. */
 const FIRST_PAUSE_MS = 25;
 const LAST_PAUSE_MS = 1_000;
 
@@ -43,7 +43,7 @@ export interface FlushParts {
 }
 
 /**
- * Waits until members hold all that this node has written to a network.
+ * Waits until enough members have all of this node's writes to a network.
  *
  * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`; TimeoutError `ERR_TIMEOUT` with `fields.holders` and
  * `fields.missing`; the signal's reason
@@ -116,6 +116,6 @@ function checkOptions(options: FlushOptions): void {
   const { members = 'all' } = options;
   if (members === 'all' || members === 'majority') return;
   if (Number.isInteger(members) && members > 0) return;
-  const text = "members must be 'all', 'majority' or a number from 1 on";
+  const text = "members must be 'all', 'majority' or an integer of 1 or more";
   throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'members', value: members });
 }

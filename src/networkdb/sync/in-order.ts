@@ -4,16 +4,16 @@ interface Job {
 }
 
 /**
- * What follows from jobs of one key, in the order in which the jobs began, whichever of them ends first. The chunks of
- * a bulk sync are applied side by side, and a short last one must not end the exchange before the others are in.
+ * Runs the completion callbacks of each key's jobs in start order. Bulk sync chunks are applied
+ * concurrently, and a short last chunk must not end the sync before the others are applied.
  */
 export class InOrder {
   readonly #running = new Map<string, Set<Job>>();
 
   /**
-   * A job begins.
+   * Registers a job.
    *
-   * @returns to be called once at its end, with what follows from it
+   * @returns a function to call once when the job ends, with its completion callback
    */
   begin(key: string): (follow: () => void) => void {
     const jobs = this.#running.get(key) ?? new Set<Job>();

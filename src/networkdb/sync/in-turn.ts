@@ -1,7 +1,7 @@
 /**
- * Runs steps, each when the one before has ended. However many end at once, they do not stand on each other's stack.
+ * Runs steps sequentially. Steps that finish synchronously do not grow the stack.
  *
- * @param step - begins one step; calls `next` when it has ended, at once or later, or never if it was the last
+ * @param step - starts a step and calls `next` when it ends, unless it is the last
  */
 export function inTurn(step: (next: () => void) => void): void {
   let isRunning = false;

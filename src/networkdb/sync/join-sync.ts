@@ -4,28 +4,26 @@ import type { BulkSync } from './bulk-sync.ts';
 import type { SyncScope } from './sync-content.ts';
 
 /*
- * The first exchange of a network: one member gives all that it has, each other one what it has written
- * itself. That is two tables at most, where Go fetches one from every member.
+ * The initial sync of a network. One member sends all its entries, and the others send only their own.
+ * That is at most two copies of the tables, whereas Go fetches one from every member.
  *
- * What holds when it is done: of each member that answered we hold all that it had written when it
- * answered. For every write of a live member is its own entry there, whoever else has heard of it; and what
- * it writes after its answer is sent to us as well, because our request told it that we are a member. The
- * one whole table adds what no member answers for: entries of those that have failed or that we cannot
- * reach. So a member that does not answer is as well known as a peer knows it, and when the one that was
- * asked for all fails, another is, until one has answered or all have failed. A peer that has not announced
- * that it can give its own entries alone is always asked for all.
+ * Guarantee: afterwards we have everything that each responding member had written when it answered. A
+ * live member always holds its own writes, and it sends us later ones because our request announced us.
+ * The full copy adds the entries of failed or unreachable members, as far as that peer knows them. If the
+ * request for the full copy fails, we try other members until one answers or all have failed. A peer
+ * that does not support the `own` scope is always asked for everything.
  *
- * A member that joined the network a moment ago is not known to be on it. So the other nodes of the cluster are
- * asked as well; those that are not on the network answer at once with nothing. Where they are too many for that, the
- * exchange stays open until such news has come, and asks those that it names.
+ * We may not know yet that a node has just joined the network. So the other cluster nodes are asked too,
+ * and non-members immediately send an empty answer. If there are too many to ask, the sync instead waits
+ * briefly for join announcements and asks those nodes.
  */
 
 const SYNCS_AT_ONCE = 8;
 
-/** Nodes that are asked though they were not known to be members when the exchange began. */
+/** Maximum number of nodes asked that were not known members when the sync started. */
 export const MAX_OTHERS = 32;
 
-/** Milliseconds that nodes have to answer which may not be members. */
+/** Timeout for nodes that may not be members. */
 const OTHERS_MS = 2_000;
 
 /** Milliseconds in which news of a join reaches nearly all nodes of a large cluster. */
@@ -38,7 +36,7 @@ export interface JoinSyncParts {
   readonly bulkSync: BulkSync;
 }
 
-/** One first exchange. */
+/** The initial sync of one network. */
 export class JoinSync {
   readonly #parts: JoinSyncParts;
   readonly #network: string;
@@ -46,17 +44,17 @@ export class JoinSync {
   readonly #unasked: string[] = [];
   readonly #asked = new Set<string>();
   readonly #running = new Set<string>();
-  /** Members that answered with their own entries and could give all. */
+  /** Members that sent their own entries and could be asked for a full copy. */
   readonly #answered: string[] = [];
-  /** Requests for all that run. */
+  /** Pending requests for a full copy. */
   #wholesAsked = 0;
   #hasWhole = false;
-  /** Runs while nodes that may not be members are waited for. */
+  /** Active while we wait for nodes that may not be members. */
   #patience: Timer | null = null;
   #awaitsNews = false;
   #othersLeft = MAX_OTHERS;
   #isStarted = false;
-  /** Nodes are being asked: one that fails at once does not stand on the stack of the next. */
+  /** Prevents recursion when a request fails synchronously. */
   #isAsking = false;
   #isOver = false;
 
@@ -68,7 +66,7 @@ export class JoinSync {
   }
 
   /**
-   * Begins to ask; with nobody to ask it is done at once.
+   * Starts sending requests. Finishes immediately if there are no nodes to ask.
    *
    * @param members - those known to be on the network, in the order in which they are asked
    * @param others - nodes that may be on it
@@ -87,7 +85,7 @@ export class JoinSync {
     this.#run();
   }
 
-  /** One more member has appeared. */
+  /** Includes a newly discovered member. */
   add(member: string): void {
     if (!this.#isStarted || this.#asked.has(member) || this.#othersLeft === 0) return;
     this.#othersLeft -= 1;
@@ -95,7 +93,7 @@ export class JoinSync {
     this.#run();
   }
 
-  /** Asks nobody any more and does not call back. */
+  /** Stops sending requests, without calling `done`. */
   abandon(): void {
     this.#isOver = true;
     this.#patience?.cancel();
@@ -117,7 +115,7 @@ export class JoinSync {
     for (let peer = this.#unasked.shift(); peer !== undefined; peer = this.#unasked.shift()) {
       if (!this.#asked.has(peer) && this.#isAwaited(peer)) return peer;
     }
-    // Whoever was asked for all has failed, and there is nobody left who was asked for nothing.
+    // Every node has been asked. If the full copy is still missing, ask a member that answered.
     return this.#needsWhole ? this.#answered.shift() : undefined;
   }
 
@@ -141,7 +139,7 @@ export class JoinSync {
 
   #ask(peer: string): void {
     const { bulkSync } = this.#parts;
-    // A node that may not be a member has nothing to give for the others.
+    // Only a known member can supply the full copy.
     const isForAll = this.#needsWhole && this.#isMember(peer);
     const scope = isForAll ? 'all' : bulkSync.ownScope(peer);
     this.#asked.add(peer);

@@ -9,35 +9,35 @@ import type { Sum } from '../store/entries/sums.ts';
 import { addSum, noSum } from '../store/entries/sums.ts';
 
 /*
- * All entries of a space that are present, in one order: by owner, then time, then hash. A range is a part of that order. It
- * is told by its sum, or by a list of what is in it when that is little.
+ * Orders a space's present entries by owner, then time, then hash. A range in that order is described
+ * by its sum or, if it is small, by a list of its entries.
  */
 
-/** Where an entry stands among all of its space. */
+/** An entry's position in its space. */
 export interface SpacePlace extends Place {
   readonly owner: string;
 }
 
-/** What comes after one place, up to another and with it. */
+/** The range from `after` (exclusive) to `upTo` (inclusive). */
 export interface Range {
   readonly after: SpacePlace;
   readonly upTo: SpacePlace;
 }
 
-/** The owner without a name comes last, so that it can stand for the end. */
+/** The empty owner name sorts last and marks the end. */
 export const SPACE_END: SpacePlace = Object.freeze({ owner: '', ...LAST_PLACE });
 
-/** Before all others; no name is a zero byte. */
+/** Sorts before every entry. No owner's name is a zero byte. */
 export const SPACE_START: SpacePlace = Object.freeze({ owner: '\0', ...FIRST_PLACE });
 
-/** Parts that a range is cut into. */
+/** Number of parts that a range is split into. */
 export const PARTS = 16;
 
 export function compareSpacePlaces(a: SpacePlace, b: SpacePlace): number {
   return compareOwners(a.owner, b.owner) || comparePlaces(a, b);
 }
 
-/** Entries in a range, and the sum of those that count. */
+/** Returns the number of entries in a range, and the sum of the counted ones. */
 export function measure(
   store: EntryStore,
   space: string,
@@ -67,7 +67,7 @@ export function* entriesIn(
   for (const { group, span } of partsOf(store, space, range)) yield* group.entries.entriesOf(span);
 }
 
-/** Tells what is in a range: by a list, or, where it is more, by the sums of some parts. */
+/** Describes a small range by listing its entries, and a large one by the sums of its parts. */
 export function describe(store: EntryStore, space: string, range: Range): ComparedRange[] {
   const { size } = measure(store, space, range);
   if (size <= MAX_COMPARED_IDS) return [listOf(store, space, range)];
@@ -85,7 +85,7 @@ export function describe(store: EntryStore, space: string, range: Range): Compar
       if (count >= most) tell({ owner: group.owner, time: end.upTo.time, hash: end.upTo.hash });
     }
   }
-  // The last part goes to the end of the range, whatever the other member has there.
+  // Extend to the end of the range, where the peer may have entries that we lack.
   const last = told.at(-1) as SpacePlace | undefined;
   if (last === undefined || compareSpacePlaces(last, range.upTo) < 0) tell(range.upTo);
   return told;
@@ -115,7 +115,7 @@ function isAll({ after, upTo }: Span): boolean {
   return after === FIRST_PLACE && upTo === LAST_PLACE;
 }
 
-/** The owners whose entries a range has, and which of them. */
+/** Splits a range into one span per owner. */
 function* partsOf(
   store: EntryStore,
   space: string,
@@ -135,7 +135,7 @@ function* partsOf(
   }
 }
 
-/** The first of the groups whose owner does not come before a name. */
+/** Index of the first group whose owner sorts at or after `owner`. */
 function firstAt(groups: readonly OwnerGroup[], owner: string): number {
   let [low, high] = [0, groups.length];
   while (low < high) {
@@ -146,7 +146,7 @@ function firstAt(groups: readonly OwnerGroup[], owner: string): number {
   return low;
 }
 
-/** The groups by owner; sorted once for each set, which does not change. */
+/** Caches each immutable set of groups, sorted by owner. */
 const ordered = new WeakMap<ReadonlySet<OwnerGroup>, readonly OwnerGroup[]>();
 
 function orderedGroups(groups: ReadonlySet<OwnerGroup>): readonly OwnerGroup[] {

@@ -9,18 +9,18 @@ import type { Reinstatement } from './reinstatement.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * Forgets what was kept long enough: tombstones, entries of failed nodes, attachments that were left,
- * nodes that are gone. Each tick counts for one period, however long it really took (`countdown.ts`).
- * Removing an entry touches an index, so it is done in slices; watchers heard of it long ago.
+ * Removes expired tombstones, failed nodes' entries, left attachments and departed nodes. Each tick counts
+ * as one period, however long it really took (`countdown.ts`). Removals update the indexes, so they run
+ * in slices. Watchers were already notified when the entries became invisible.
  */
 
-/** What is left of retention goes over the wire in whole seconds, which must not become none. */
+/** Entries expire a second early: remaining retention is sent in whole seconds and must not round to 0. */
 const LAST_SECOND_MS = 1_000;
 
-/** Bytes an entry's removal counts for in a slice. */
+/** Slice budget charged per removal. */
 const REMOVAL_BYTES = 128;
 
-/** Entries that are looked at and kept for the cost of one that is removed. */
+/** Checking this many unexpired entries costs as much as one removal. */
 const LOOKED_AT_ONCE = 64;
 
 /** Collaborators of {@link Reaper}. */
@@ -37,7 +37,7 @@ export interface ReaperParts {
 export class Reaper {
   readonly #parts: ReaperParts;
   readonly #ticker: Ticker;
-  /** Reaper time at which deletes that last are looked at. */
+  /** Reaper time of the next `ForgottenDeletes.settle`. */
   #settlesAt = 0;
   #isReaping = false;
   #isSweeping = false;
@@ -75,7 +75,7 @@ export class Reaper {
     });
   }
 
-  /** Frees, bit by bit, what leavers left behind. */
+  /** Frees the entries of retired groups, in slices. */
   sweep(): void {
     if (this.#isSweeping) return;
     this.#isSweeping = true;
@@ -126,7 +126,7 @@ export class Reaper {
     return this.#parts.state.countdown.leftMs(expiryOf(entry)) <= LAST_SECOND_MS;
   }
 
-  /** Our own attachments to networks that we left. */
+  /** Removes our expired attachments to networks that we left. */
   #reapOwn(): void {
     const { state, broadcasts } = this.#parts;
     const { attachments, countdown } = state;

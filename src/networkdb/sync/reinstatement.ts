@@ -3,25 +3,24 @@ import { NODE_RETENTION_MS } from '../config/options.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * Nodes that were taken for gone and are not: a farewell may be that of an earlier process of the name, heard
- * late. The tables act on it at once, for it is right most of the time; the membership, which asks the nodes
- * themselves, has the last word.
+ * Reactivates nodes that were wrongly marked as left. A leave event may be a late one from the node's
+ * previous process. The tables apply it immediately because it is usually right, but the membership
+ * layer probes the node and has the final say.
  *
- * Invariant: a node that stays a member is active here again, at the latest when a farewell would long have
- * reached the membership.
+ * Invariant: a node that remains a member becomes active again once STRAY_MS has passed.
  */
 
-/** Milliseconds by the reaper after which a farewell should have reached the membership. */
+/** Reaper time within which a real leave should also have reached the membership layer. */
 export const STRAY_MS = 10_000;
 
 /** Collaborators of {@link Reinstatement}. */
 export interface StraysParts {
   readonly state: TableState;
-  /** A node takes part again: its state has to be fetched. */
+  /** Called for a reactivated node, whose state must be fetched again. */
   readonly returned: (record: NodeRecord) => void;
 }
 
-/** Takes nodes back that were given up wrongly. */
+/** Reactivates nodes that were wrongly marked as left. */
 export class Reinstatement {
   readonly #parts: StraysParts;
 
@@ -29,7 +28,7 @@ export class Reinstatement {
     this.#parts = parts;
   }
 
-  /** One round of the reaper has passed. */
+  /** Runs on every reaper tick. */
   tick(): void {
     const { state, returned } = this.#parts;
     for (const record of [...state.nodes.inactive()]) {

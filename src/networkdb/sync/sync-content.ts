@@ -6,46 +6,45 @@ import { isLasting, spaceOf } from '../store/spaces.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * What a bulk sync carries: every entry of the networks, or those of this node alone, tombstones and
- * hidden ones too, frozen at the start and read in chunks. In each chunk the attachment of an owner stands ahead of the owner's first
- * entry, and our own attachments ahead of all: a receiver that missed the join must not refuse the
- * entries. Not so to a node of Go that does not announce that it may be sent them: with an older
- * attachment it would replace a newer one that waits to be relayed. It has them from push/pull and gossip,
- * but for those of members that had failed: these it has dropped, and they are told with the entries of such
- * members alone (`go-peers.ts`).
+ * The content of a bulk sync: all entries of the networks or only this node's, including tombstones and
+ * hidden entries. They are read in chunks from a snapshot. Each chunk starts with our own attachments,
+ * and an owner's attachment precedes its first entry, so a receiver that missed the join accepts them.
  *
- * Entries that belong to the network (`spaces.ts`) have no owner who could tell them. So a member that answers tells them
- * all, unless they are many, also to a peer that asks for its own entries: whoever joins holds what any member held that
- * answered.
+ * A Go node gets attachments only if it announces support, because otherwise an older one would replace a
+ * newer one in its relay queue. It learns them from push/pull and gossip instead. The exception is a
+ * returning member, whose attachments it has dropped: they are resent with its entries (`go-peers.ts`).
+ *
+ * Network-owned entries (`spaces.ts`) have no owner to send them. So unless there are many, every answer
+ * includes all of them, even with the `own` scope. A joiner then has whatever any responder had.
  */
 
-/** Whose entries an exchange carries: everybody's, or those of the node that sends them. */
+/** Whether a sync carries all entries or only the sender's. */
 export type SyncScope = 'all' | 'own';
 
-/** What is to be told. */
+/** Selects the content of a sync. */
 export interface SyncContent {
   readonly networks: readonly string[];
   readonly scope: SyncScope;
-  /** Owners whose entries alone are told, all of whose attachments stand ahead; null for what the scope says. */
+  /** Send only these owners' entries, preceded by their attachments. Null uses `scope`. */
   readonly owners: readonly string[] | null;
-  /** These entries instead; null for none. */
+  /** Specific entries to send, or null. */
   readonly entries: readonly StoredEntry[] | null;
-  /** Whether attachments stand ahead of the entries. */
+  /** Whether attachments precede the entries. */
   readonly tellsAttachments: boolean;
-  /** Which entries that belong to the networks are told. */
+  /** Which network-owned entries to send. */
   readonly lasting: SyncScope | 'none';
 }
 
-/** A walk over networks, to be filled into chunks. */
+/** Walks the selected entries and writes them into chunks. */
 export class SyncWalk {
   readonly #state: TableState;
   readonly #networks: readonly string[];
   readonly #tellsAttachments: boolean;
-  /** Owners whose attachments are told, with entries or without; none once they have been. */
+  /** Owners whose attachments are sent even without entries. Cleared after the first chunk. */
   #owners: readonly string[];
   readonly #entries: Iterator<StoredEntry, void>;
   #isDone = false;
-  /** Whose attachment was told last in this chunk. */
+  /** The attachment most recently handled in this chunk. */
   #toldNode: string | null = null;
   #toldNetwork = '';
 
@@ -108,7 +107,7 @@ export class SyncWalk {
 
   #tellAttachment(chunk: BulkSyncWriter, told: Set<string>, network: string, node: string): number {
     if (!this.#tellsAttachments) return 0;
-    // Entries of one owner mostly stand together.
+    // One owner's entries are usually adjacent.
     if (node === this.#toldNode && network === this.#toldNetwork) return 0;
     this.#toldNode = node;
     this.#toldNetwork = network;
@@ -125,13 +124,13 @@ export class SyncWalk {
   }
 }
 
-/** An entry as it is told to others, with what is left of its retention. */
+/** Converts an entry to an event that carries its remaining retention. */
 export function eventOf({ countdown, options }: TableState, entry: StoredEntry): KeptTableEvent {
   const { time, owner, network, table, key, value, isDeleted } = entry;
   const expiresAt = expiryOf(entry);
   const isExpiring = (isDeleted || expiresAt > 0) && !isLasting(network);
-  // What is left shrinks at ticks of the reaper only. Handed on from one to the next between ticks it would
-  // never end, so each handing on costs a tick.
+  // Retention shrinks only on reaper ticks, so an entry passed between nodes between ticks would never
+  // expire. Each hop therefore subtracts one tick.
   const leftMs = countdown.leftMs(expiresAt) - options.reapPeriodMs;
   return {
     kind: isDeleted ? 'delete' : 'create',
@@ -166,7 +165,7 @@ function allEntries(state: TableState, networks: readonly string[]): Iterable<St
   })();
 }
 
-/** Entries are replaced and never changed, so a copy of the set is frozen. */
+/** Entries are immutable, so a copy of the list is a snapshot. */
 function entriesOf(
   state: TableState,
   networks: readonly string[],

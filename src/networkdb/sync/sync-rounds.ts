@@ -8,19 +8,20 @@ import { JoinSync } from './join-sync.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
- * When whole networks are exchanged, and with whom:
- *   - on joining a network, with every member of it (`join-sync.ts`);
- *   - on meeting the first member of a network that we joined alone, likewise;
- *   - every so often, each network with one random member, or a second if the first fails, and with a
- *     member of Go where there are any (`go-peers.ts`);
- *   - after nodes came back, with one of them, after a random wait: not one exchange per pair, since
- *     after a partition half the cluster comes back at once. Members of Go that forget are told then.
+ * Schedules bulk syncs:
+ *   - on joining a network, with every member (`join-sync.ts`);
+ *   - the same again when the first peer appears on a network that we joined alone;
+ *   - periodically for each network, with one random member (a second if that fails), and with one Go
+ *     node if there are any (`go-peers.ts`);
+ *   - when nodes return, with just one of them after a random delay, because half the cluster returns at
+ *     once after a partition. Go nodes that dropped state are then sent it again.
+ * In the last two cases, peers that compare tables (`comparison.ts`) are skipped.
  */
 
 /**
- * Whoever joins asks us within this time; only who is not asked has to ask, for whole tables both ways. With something
- * to lose we wait longer to be asked, and the longer the more it is: it would go over the wire twice, and of two
- * that were alone the one that holds less should ask.
+ * How long to wait for a joiner's request before starting a full sync ourselves. The wait grows with
+ * our entry count, so that large tables are not sent twice, and so that of two lone nodes the one with
+ * fewer entries asks.
  */
 const CATCH_UP_EMPTY_MS = 50;
 const CATCH_UP_HOLDING_MS = 500;
@@ -29,8 +30,8 @@ const CATCH_UP_MAX_MS = 2_000;
 const RETURN_DELAY_MAX_MS = 5_000;
 
 /**
- * After an exchange of whole tables none is begun for so many times the time that it took, one interval at most: on a busy
- * machine or a slow line they would crowd out all else.
+ * After a full sync, pause for this multiple of its duration, up to one interval. Otherwise syncs would
+ * starve other work on a busy machine or a slow link.
  */
 const REST_FACTOR = 9;
 
@@ -42,18 +43,18 @@ export interface SyncRoundsParts {
   readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
   readonly goPeers: GoPeers;
-  /** Calls back when the attachments that peers told of are known; at once if they are. */
+  /** Calls `run` once all received attachments are merged, or immediately if they already are. */
   readonly whenMerged: (run: () => void) => void;
 }
 
-/** Decides on bulk syncs. */
+/** Schedules bulk syncs. */
 export class SyncRounds {
   readonly #parts: SyncRoundsParts;
   readonly #ticker: Ticker | null;
   readonly #returned = new Set<string>();
-  /** By network where somebody has appeared while we were alone: when we ask, if nobody has asked us. */
+  /** By network: starts a sync with our first peer unless it asks first. */
   readonly #catchUpTimers = new Map<string, Timer>();
-  /** By network, those that run: of a join, or to catch up. */
+  /** Running initial and catch-up syncs, by network. */
   readonly #exchanges = new Map<string, JoinSync>();
   readonly #joins = new Set<(reason: unknown) => void>();
   #returnTimer: Timer | null = null;
@@ -94,9 +95,9 @@ export class SyncRounds {
   /**
    * Exchanges a network with its members, so that we hold what each of them has written.
    *
-   * @param done - called once with null, or with why it was given up: only an abort or a stop does
-   * that, since members that cannot be reached are counted and left to later rounds
-   * @param asksOthers - whether nodes are asked too that are not known to be members
+   * @param done - called once, with null or the reason for an abort or stop. Unreachable members are
+   * only counted and left to later rounds
+   * @param asksOthers - whether to also ask nodes that are not known to be members
    */
   joinSync(
     network: string,
@@ -131,10 +132,7 @@ export class SyncRounds {
     });
   }
 
-  /**
-   * A node is a member of a network now. An exchange that runs there asks it as well; if it is the first that we
-   * meet there, catch up.
-   */
+  /** Adds a new member to the network's running sync, or schedules a catch-up if it is our first peer. */
   participantAdded(network: string, node: string): void {
     const { state } = this.#parts;
     const own = state.attachments.joined(network);
@@ -145,8 +143,8 @@ export class SyncRounds {
   }
 
   /**
-   * Another process has the name of one that was lost. It fetches by itself what others have, so that they only ask for what
-   * it has written: some of that may have come ahead of the news of it, and have been taken for that of its former life.
+   * Fetches a restarted node's own entries. Some may have arrived before the news of the restart and been
+   * dropped with its old state. The node fetches our entries itself.
    */
   nodeRestarted(node: string): void {
     const { bulkSync, goPeers, state } = this.#parts;
@@ -160,7 +158,7 @@ export class SyncRounds {
     goPeers.returned([node]);
   }
 
-  /** A node that had failed is back. */
+  /** Schedules a sync after a failed node returns. */
   nodeReturned(node: string): void {
     const { clock, comparison, random } = this.#parts;
     comparison.returned(node);
@@ -172,7 +170,7 @@ export class SyncRounds {
       const candidates = [...this.#returned].sort();
       const older = candidates.filter((name) => !comparison.isWith(name));
       this.#returned.clear();
-      // What the returned wrote while they were away is among what is told of them.
+      // Sync first, so that reminders to Go nodes include the writes made during the outage.
       this.#tryInTurn(
         shuffle(random, older),
         (peer) => this.#commonNetworks(peer),
@@ -201,7 +199,7 @@ export class SyncRounds {
     comparison.round();
     if (this.#isRoundRunning || this.#isStopped || clock.now() < this.#restsUntil) return;
     const { attachments } = state;
-    // Where the first exchange, or one to catch up, is under way a second one would carry the same.
+    // Skip networks with a running initial or catch-up sync, which carries the same entries.
     const isDue = (network: string): boolean => !this.#exchanges.has(network);
     const left = new Set(attachments.joinedNetworks().filter(isDue));
     const met = new Set<string>();
@@ -214,7 +212,7 @@ export class SyncRounds {
         return;
       }
       left.delete(network);
-      // Who has asked us and is being answered exchanges with us already.
+      // A peer that we are answering is already syncing with us.
       const others = this.#othersOn(network).filter((name) => !bulkSync.isAnswering(name));
       const peers = sample(random, others, 2).filter((name) => !comparison.isWith(name));
       this.#tryInTurn(
@@ -229,7 +227,7 @@ export class SyncRounds {
     });
   }
 
-  /** Exchanges with the first peer that works; `done` hears which networks that covered, and with whom. */
+  /** Tries peers in order until a sync succeeds. `done` receives the synced networks and the peer. */
   #tryInTurn(
     peers: readonly string[],
     networksOf: (peer: string) => readonly string[],
@@ -272,7 +270,7 @@ export class SyncRounds {
       .filter((name) => attachments.isParticipant(name, peer));
   }
 
-  /** Active nodes of ours that are not known to be on the network. */
+  /** Active non-Go nodes that are not known to be on the network. */
   #oursOff(network: string): readonly string[] {
     const { attachments, localName, nodes } = this.#parts.state;
     const isOff = (name: string): boolean =>

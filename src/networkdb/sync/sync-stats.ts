@@ -1,24 +1,24 @@
 /*
- * How the exchanges with each peer went. The sums over all peers are counters; these say which peer it is
- * that does not answer. Kept for the peers met last, so that names that come and go cost no memory.
+ * Bulk sync results per peer. Unlike the overall counters, they show which peer is not answering. Only
+ * the most recent peers are kept, so churn does not grow memory.
  */
 
-/** Peers remembered. */
+/** Maximum number of peers tracked. */
 export const MAX_PEER_SYNCS = 1_024;
 
-/** Exchanges of whole networks with one peer, since it was first met or remembered again. */
+/** Bulk sync results for one peer. They reset if the peer is evicted from the statistics. */
 export interface PeerSyncStats {
-  /** Requests of ours that it answered. */
+  /** Our requests that the peer answered. */
   readonly ok: number;
-  /** Requests of ours that failed: it could not be reached, or went away. */
+  /** Our requests that failed because the peer was unreachable or went away. */
   readonly failed: number;
-  /** Requests of ours that it did not answer in time (`tables.bulkSyncTimeoutMs`). */
+  /** Our requests that timed out (`tables.bulkSyncTimeoutMs`). */
   readonly timedOut: number;
-  /** Requests of its that we answered. */
+  /** The peer's requests that we answered. */
   readonly answered: number;
-  /** Requests of its whose answer could not be sent. */
+  /** The peer's requests whose answer could not be sent. */
   readonly answerFailed: number;
-  /** Milliseconds that its last answer took, from our decision to ask; null before the first. */
+  /** Total duration of our last successful request in milliseconds, or null if there was none. */
   readonly lastMs: number | null;
 }
 
@@ -30,14 +30,14 @@ const NONE: PeerSyncStats = Object.freeze({
   lastMs: null,
 });
 
-/** The figures of all peers, the longest unmet first. */
+/** Statistics for all peers, least recently synced first. */
 export class PeerSyncs {
   readonly #byPeer = new Map<string, PeerSyncStats>();
 
   /**
-   * Notes the end of an exchange.
+   * Records the result of a sync.
    *
-   * @param tookMs - of a request of ours that was answered; null for everything else
+   * @param tookMs - the duration of our successful request, otherwise null
    */
   note(peer: string, end: PeerSyncEnd, tookMs: number | null): void {
     const before = this.#byPeer.get(peer) ?? NONE;
@@ -49,7 +49,7 @@ export class PeerSyncs {
     this.#byPeer.delete(oldest);
   }
 
-  /** The figures as they are now. */
+  /** Returns a copy of the current statistics. */
   snapshot(): Readonly<Record<string, PeerSyncStats>> {
     return Object.fromEntries(this.#byPeer);
   }

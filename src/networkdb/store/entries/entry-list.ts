@@ -1,18 +1,17 @@
 /*
- * Things in no particular order, any number of them. Each knows its place, and the last one moves to a place that has
- * become free. So adding and taking out cost the same for a million as for ten, where a set stands still for many
- * milliseconds each time that it grows.
+ * An unordered list. Each item stores its index, and removal moves the last item into the gap. Adding and
+ * removing take constant time, whereas a large `Set` pauses for many milliseconds each time it grows.
  *
- * Invariant: what stands at a place has that place. A thing is in one list at most.
+ * Invariant: each item's `place` is its index. An item is in at most one list.
  */
 
-/** What may be in a list. */
+/** An item of an {@link EntryList}. */
 export interface Listed {
-  /** Where it stands; the list's alone, and less than 0 outside. */
+  /** The item's index, managed by the list. Negative when it is not in one. */
   place: number;
 }
 
-/** A list that is cheap at any size; see the head of the file. */
+/** An unordered list with constant-time insertion and removal. */
 export class EntryList<T extends Listed> implements Iterable<T> {
   readonly #places: T[] = [];
 
@@ -20,7 +19,7 @@ export class EntryList<T extends Listed> implements Iterable<T> {
     return this.#places.length;
   }
 
-  /** One of them, the one that is cheapest to take out. */
+  /** The last item, which is the cheapest to remove. */
   get last(): T | undefined {
     return this.#places[this.#places.length - 1];
   }
@@ -30,7 +29,7 @@ export class EntryList<T extends Listed> implements Iterable<T> {
     this.#places.push(item);
   }
 
-  /** @returns false for what is not here */
+  /** @returns false if the item is not in this list */
   delete(item: T): boolean {
     const { place } = item;
     if (place < 0 || this.#places[place] !== item) return false;
@@ -43,14 +42,14 @@ export class EntryList<T extends Listed> implements Iterable<T> {
     return true;
   }
 
-  /** All that are here from beginning to end of the walk, from the last to the first. Any may be taken out meanwhile. */
+  /** Iterates backwards. Items may be removed meanwhile, and every remaining item is still visited. */
   *[Symbol.iterator](): Generator<T, void> {
     for (let at = this.size - 1; at >= 0; at = Math.min(at, this.size) - 1) {
       yield this.#places[at] as T;
     }
   }
 
-  /** A copy. */
+  /** Returns a copy of the items. */
   toArray(): T[] {
     return this.#places.slice();
   }

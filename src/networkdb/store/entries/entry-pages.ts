@@ -4,63 +4,63 @@ import type { Sum } from './sums.ts';
 import { addSum, noSum } from './sums.ts';
 
 /*
- * The entries of one owner in one space, by Lamport time, in pages that know their sums. What two members lack of each other are
- * mostly an owner's latest writes, which stand together here. So a few sums find them, and each sum costs at most two pages
- * that are looked through.
+ * One owner's entries in one space, paged by Lamport time, with a checksum per page. Members usually
+ * differ in an owner's latest writes, which are adjacent here. A few sums locate them, and each sum scans
+ * at most two pages.
  *
- * A page holds what comes after the end of the one before it, up to its own end. Within a page nothing is sorted: an
- * entry is added and taken out at the cost of a search for its page.
+ * A page covers the range from the previous page's end (exclusive) to its own (inclusive). Pages are
+ * unsorted inside, so adding or removing an entry costs only the search for its page.
  */
 
-/** Where an entry stands among those of its owner: by time, and by hash where an owner wrote several at one time. */
+/** An entry's position among its owner's entries: by time, then by hash. */
 export interface Place {
   readonly time: number;
   /** uint32. */
   readonly hash: number;
 }
 
-/** What may be in pages. */
+/** An item of {@link EntryPages}. */
 export interface Paged extends Listed, Place, Readonly<Sum> {
-  /** Whether sums have it. */
+  /** Whether it is included in the sums. */
   readonly isCounted: boolean;
-  /** Sums are not to have it any more. @returns whether they had it, and may lose it */
+  /** Marks it as excluded from the sums. @returns false if it is already excluded or must stay */
   leaveSums(): boolean;
 }
 
-/** Behind every entry of an owner. */
+/** Sorts after every entry. */
 export const LAST_PLACE: Place = Object.freeze({
   time: Number.MAX_SAFE_INTEGER,
   hash: 0xffff_ffff,
 });
 
-/** Before all of them: no write has this time. */
+/** Sorts before every entry. No write has this time. */
 export const FIRST_PLACE: Place = Object.freeze({ time: -1, hash: 0 });
 
 export function comparePlaces(a: Place, b: Place): number {
   return a.time - b.time || a.hash - b.hash;
 }
 
-/** Entries after one place, up to another and with it. */
+/** The range from `after` (exclusive) to `upTo` (inclusive). */
 export interface Span {
   readonly after: Place;
   readonly upTo: Place;
 }
 
-/** Entries of a page; more are cut into two. */
+/** A page with more entries is split in two. */
 const PAGE_ENTRIES = 256;
 
 interface Page<T extends Paged> {
   readonly upTo: Place;
   readonly entries: EntryList<T>;
-  /** Of those that count. */
+  /** Sum of the counted entries. */
   readonly sum: Sum;
-  /** More than this are cut. */
+  /** The size above which this page is split. */
   most: number;
 }
 
-/** See the head of the file. */
+/** Entries paged by Lamport time, with fast sums over ranges. */
 export class EntryPages<T extends Paged> implements Iterable<T> {
-  /** Of all entries that count. */
+  /** Sum of all counted entries. */
   readonly sum: Sum = noSum();
   readonly #pages: Page<T>[] = [pageOf([], LAST_PLACE)];
   #size = 0;
@@ -78,7 +78,7 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
     if (page.entries.size > page.most) this.#cut(at);
   }
 
-  /** @returns false for what is not here */
+  /** @returns false if the entry is not present */
   delete(entry: T): boolean {
     const at = this.#pageAt(entry);
     const page = this.#pages[at] as Page<T>;
@@ -89,12 +89,12 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
     return true;
   }
 
-  /** A tombstone that is here leaves the sums. */
+  /** Excludes a stored tombstone from the sums. */
   uncount(entry: T): void {
     if (entry.leaveSums()) this.#count(this.#pages[this.#pageAt(entry)] as Page<T>, entry, -1);
   }
 
-  /** How many entries are in a part of them, and the sum of those that count. */
+  /** Returns the number of entries in a span, and the sum of the counted ones. */
   within(span: Span): { readonly size: number; readonly sum: Sum } {
     const sum = noSum();
     let size = 0;
@@ -113,7 +113,7 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
     return { size, sum };
   }
 
-  /** Ends of pieces of a part, in order, each of so many entries at most, or of one place. */
+  /** Splits a span into ordered pieces, each with at most `most` entries or a single position. */
   *ends(
     span: Span,
     most: number,
@@ -137,7 +137,7 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
     }
   }
 
-  /** The entries of a part, in no order within a page. Any may be taken out or added meanwhile. */
+  /** Iterates over a span, unordered within each page. Entries may be added or removed meanwhile. */
   *entriesOf(span: Span): Generator<T, void> {
     let { after } = span;
     while (comparePlaces(after, span.upTo) < 0) {
@@ -152,17 +152,17 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
     }
   }
 
-  /** All that are here from beginning to end of the walk. Any may be taken out meanwhile. */
+  /** Iterates over all entries. Entries may be removed meanwhile. */
   [Symbol.iterator](): Generator<T, void> {
     return this.entriesOf({ after: FIRST_PLACE, upTo: LAST_PLACE });
   }
 
-  /** A copy. */
+  /** Returns the entries in a new array. */
   toArray(): T[] {
     return this.#pages.flatMap(({ entries }) => entries.toArray());
   }
 
-  /** The pages that a part touches, and whether it has all of each. */
+  /** Yields the pages that a span overlaps, and whether it covers each one fully. */
   *#pagesOf({
     after,
     upTo,
@@ -183,7 +183,7 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
     addSum(this.sum, entry, sign);
   }
 
-  /** The first page that does not end before a place. */
+  /** Index of the first page that ends at or after `place`. */
   #pageAt(place: Place): number {
     let low = 0;
     let high = this.#pages.length - 1;
@@ -195,7 +195,7 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
     return low;
   }
 
-  /** The first page with room behind a place. */
+  /** Index of the first page that ends after `place`. */
   #pageBehind(place: Place): number {
     const at = this.#pageAt(place);
     return comparePlaces((this.#pages[at] as Page<T>).upTo, place) === 0 ? at + 1 : at;
@@ -205,7 +205,7 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
     const page = this.#pages[at] as Page<T>;
     const entries = page.entries.toArray().sort(comparePlaces);
     const middle = entries[entries.length >>> 1] as T;
-    // All that stand at one place stay together: only forged ones are many.
+    // Entries with the same position stay in one page. Only forged entries collide in large numbers.
     const first = entries.findIndex((entry) => comparePlaces(entry, middle) === 0);
     const end = entries[first - 1];
     if (end === undefined) {
@@ -221,7 +221,7 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
     );
   }
 
-  /** Puts a page that has few entries together with a neighbour that has room. */
+  /** Merges a sparse page with a neighbour if both fit. */
   #join(at: number): void {
     const from = Math.min(at, this.#pages.length - 2);
     const [one, other] = [this.#pages[from], this.#pages[from + 1]];

@@ -8,17 +8,17 @@ import { utf8Bytes, utf8Text } from '../radix/radix-text.ts';
 import { hashOf } from './sums.ts';
 
 /*
- * One entry: the newest known write to (network, table, key). Which of two writes is the newer is a
- * total order, so nodes that have seen the same writes hold the same entry, in whatever order they
- * came. An entry is replaced, never changed. Whether it is hidden, and until when, follows from its
- * owner's group, so that an owner with any number of entries fails and returns in one step.
+ * An entry is the newest known write to (network, table, key). Writes are totally ordered, so nodes that
+ * have seen the same writes hold the same entry regardless of arrival order. Entries are immutable.
+ * The owner's group determines whether an entry is hidden and until when, so an owner fails and returns
+ * in one step however many entries it has.
  */
 
-/** A write, without the place it was made to. */
+/** A write, without its address. */
 export interface EntryVersion {
   /** Lamport time of the write at its owner. */
   readonly time: number;
-  /** The node that wrote; its entries go when it goes. */
+  /** The writer. Its entries disappear when it leaves or fails. */
   readonly owner: string;
   /** True for a tombstone, which keeps the last value. */
   readonly isDeleted: boolean;
@@ -27,11 +27,11 @@ export interface EntryVersion {
 
 /** A write to be stored. */
 export interface NewVersion extends Omit<EntryVersion, 'owner'> {
-  /** Where the value stands among others that came with it, whose company it keeps. */
+  /** The value's location in a received buffer. Values received together are stored together. */
   readonly valuePlace?: BytePlace;
 }
 
-/** Where an entry stands. */
+/** Identifies an entry. */
 export interface EntryAddress {
   readonly network: string;
   readonly table: string;
@@ -39,58 +39,58 @@ export interface EntryAddress {
 }
 
 /**
- * All entries of one owner in one network, whose fate they share.
+ * All entries of one owner in one network. They share one state.
  *
  * `present`: visible unless tombstones. `hidden`: the owner has failed and may return. `gone`: the
- * owner has left, nothing of this may be seen any more, and the index is cleared bit by bit.
+ * owner has left, so the entries are invisible and are gradually removed from the index.
  */
 export interface OwnerGroup {
   readonly network: string;
   readonly owner: string;
   state: 'present' | 'hidden' | 'gone';
-  /** How often the owner has failed. Tells what was written during this failure from what was before. */
+  /** How often the owner has failed. Distinguishes writes during this failure from earlier ones. */
   failureCount: number;
-  /** Reaper time at which the live entries from before the failure are forgotten; while hidden. */
+  /** While hidden, the reaper time at which live entries from before the failure expire. */
   hiddenUntil: number;
   readonly entries: EntryPages<StoredEntry>;
   /** How many of them are tombstones. */
   tombstoneCount: number;
-  /** How many live ones each table has. */
+  /** Number of live entries per table. */
   readonly liveCounts: Map<string, number>;
 }
 
-/** What few entries have: of a tombstone, or of a write while the owner was failed. */
+/** Expiry data. Only tombstones and entries stored while their owner was failed have it. */
 export interface Retention extends Listed {
   readonly entry: StoredEntry;
   readonly isDeleted: boolean;
   readonly expiresAt: number;
   /** `failureCount` of the group at the write. */
   readonly failureCount: number;
-  /** Whether it is in the sums of its group, which it leaves near its end. */
+  /** Whether the entry is in its group's sums. A tombstone is excluded shortly before it expires. */
   isCounted: boolean;
 }
 
 const NO_PAGE = -1;
 
 /**
- * An entry as the store holds it. There may be a hundred thousand, all of which the collector copies: so an entry is the
- * leaf of its tree itself, and has by reference what its group says of all.
+ * A stored entry. The garbage collector may have to copy a hundred thousand of these, so each entry is
+ * its own tree leaf and reads shared fields from its group.
  */
 export class StoredEntry implements EntryVersion, EntryAddress, Leaf<StoredEntry>, Paged {
   readonly group: OwnerGroup;
   readonly table: string;
-  /** The key as it stands in the tree, mostly the same text. */
+  /** The key in the tree's encoding. ASCII keys are unchanged. */
   readonly text: string;
   readonly time: number;
   place: number;
-  /** What it adds to a sum. */
+  /** The entry's contribution to a sum. */
   readonly hashA: number;
   readonly hashB: number;
-  /** Null for most. */
+  /** Null for most entries. */
   readonly retention: Retention | null;
   /** The value, or the page that it is in. */
   readonly #bytes: KeptBytes;
-  /** Where in the page, {@link NO_PAGE} for a value by itself. */
+  /** The value's position in the page, or {@link NO_PAGE} for a standalone value. */
   readonly #pagePlace: number;
 
   constructor(
@@ -127,7 +127,7 @@ export class StoredEntry implements EntryVersion, EntryAddress, Leaf<StoredEntry
     return utf8Text(this.text);
   }
 
-  /** Of what is in a page a copy, made anew each time. */
+  /** A paged value is copied on every access. */
   get value(): KeptBytes {
     const bytes = this.#bytes;
     return this.#pagePlace === NO_PAGE ? bytes : pageText(bytes as Uint8Array, this.#pagePlace);
@@ -153,7 +153,7 @@ export class StoredEntry implements EntryVersion, EntryAddress, Leaf<StoredEntry
     return this.retention?.isCounted !== false;
   }
 
-  /** Only a tombstone may. */
+  /** Only tombstones can be excluded from the sums. */
   leaveSums(): boolean {
     const { retention } = this;
     if (retention?.isDeleted !== true || !retention.isCounted) return false;
@@ -166,14 +166,14 @@ export class StoredEntry implements EntryVersion, EntryAddress, Leaf<StoredEntry
   }
 
   /**
-   * Reaper time at which a tombstone, or a live entry written while its owner was failed, is forgotten; 0 for any other.
-   * What holds now is told by {@link expiryOf}.
+   * Reaper time at which a tombstone, or a live entry stored while its owner was failed, expires.
+   * Otherwise 0. Use {@link expiryOf} for the effective expiry.
    */
   get expiresAt(): number {
     return this.retention?.expiresAt ?? 0;
   }
 
-  /** Whether it was written in the failure that its owner's group is in now, or was in last. */
+  /** Whether it was stored during its owner's current or most recent failure. */
   get isOfThisFailure(): boolean {
     return this.retention?.failureCount === this.group.failureCount && this.expiresAt > 0;
   }
@@ -184,9 +184,9 @@ export class StoredEntry implements EntryVersion, EntryAddress, Leaf<StoredEntry
  * tombstone, then greater value bytes.
  *
  * @returns positive when `a` wins, negative when `b` does, zero when they are the same write
- * @remarks Networkdb in Go has the first rule only, so on equal times whichever arrived first stays
- * and nodes differ for good. Live beats tombstone because a tombstone with the time and owner of a
- * live entry was not made by its owner: old peers forge such when someone leaves a network.
+ * @remarks Go's NetworkDB has only the first rule, so on equal times the first arrival stays and nodes
+ * disagree forever. Live beats tombstone because an owner never writes both with one time: old peers
+ * fabricate such tombstones when a node leaves a network.
  */
 export function compareVersions(a: EntryVersion, b: EntryVersion): number {
   if (a.time !== b.time) return a.time - b.time;
@@ -196,7 +196,7 @@ export function compareVersions(a: EntryVersion, b: EntryVersion): number {
   return compareKept(a.value, b.value);
 }
 
-/** Reaper time at which the entry is forgotten, as things stand now; 0 for never. */
+/** Reaper time at which the entry expires in its group's current state, or 0 for never. */
 export function expiryOf(entry: StoredEntry): number {
   const { group } = entry;
   if (entry.isDeleted) return entry.expiresAt;

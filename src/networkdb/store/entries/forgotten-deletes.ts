@@ -1,27 +1,29 @@
 /*
- * In tables whose entries last, deletes are remembered for ever: a member or a file that was away for a year may still have the
- * entry. There is room for the newest of them. A record takes the place of the older ones:
+ * Deletes of network-owned entries must be remembered forever, because a member or file that was offline
+ * for a year may still have the entry. Only the newest tombstones fit. The older ones are replaced by a
+ * record, a Lamport time that means:
  *
- *   up to this time we had all that the others had, and we have forgotten deletes
+ *   up to this time we had every entry that our peers had, and we have evicted tombstones
  *
- * An entry from before that, which only somebody else has, was deleted. We had all that the others had if exchanges went on for
- * the retention of a usual delete, half an hour: `settle` is called that often. An entry that we had no room for ends that.
+ * So an older entry that only a peer has must have been deleted. We assume that we had every entry once
+ * syncs have run for one tombstone retention (half an hour), the interval at which `settle` is called.
+ * Rejecting an entry at a limit voids the record.
  */
 
 interface Space {
-  /** Time of the latest delete that was forgotten. */
+  /** Time of the newest evicted tombstone. */
   forgotten: number;
-  /** Up to then we had all that the others had. */
+  /** Up to this time we had every entry that our peers had. */
   agreed: number;
-  /** What `agreed` will be next. */
+  /** The next value of `agreed`. */
   next: number;
 }
 
-/** What is left of forgotten deletes, for each space of entries that last. */
+/** Summarizes the evicted tombstones of each network-owned space. */
 export class ForgottenDeletes {
   readonly #spaces = new Map<string, Space>();
 
-  /** Up to which time whatever we do not hold was deleted; 0 for never. */
+  /** The time up to which any entry that we lack was deleted, or 0 if there is no record. */
   recordOf(space: string): number {
     const { forgotten, agreed } = this.#spaces.get(space) ?? { forgotten: 0, agreed: 0 };
     return Math.min(forgotten, agreed);
@@ -35,29 +37,29 @@ export class ForgottenDeletes {
     }
   }
 
-  /** Whether deletes of that time are forgotten. */
+  /** Whether tombstones up to this time have been evicted. */
   isForgotten(space: string, time: number): boolean {
     return time <= (this.#spaces.get(space)?.forgotten ?? 0);
   }
 
-  /** A file has a record. */
+  /** Restores a record from the file. */
   restore(space: string, record: number): void {
     this.#spaces.set(space, { forgotten: record, agreed: record, next: 0 });
   }
 
-  /** A delete of that time is forgotten. */
+  /** Records the eviction of a tombstone. */
   forget(space: string, time: number): void {
     const known = this.#spaces.get(space);
     if (known === undefined) this.#spaces.set(space, { forgotten: time, agreed: 0, next: 0 });
     else known.forgotten = Math.max(known.forgotten, time);
   }
 
-  /** We lack an entry of others, or have left the network: what we do not hold says nothing. */
+  /** Voids the record after we reject an entry or leave the network. Absence then proves nothing. */
   drop(space: string): void {
     this.#spaces.delete(space);
   }
 
-  /** Exchanges have gone on for long enough. @param time - Lamport time now */
+  /** Advances `agreed` after a full retention period of syncs. @param time - the current Lamport time */
   settle(space: string, time: number): void {
     const known = this.#spaces.get(space);
     if (known === undefined) return;

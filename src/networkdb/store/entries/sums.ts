@@ -1,9 +1,9 @@
 import type { BytePlace, KeptBytes } from '../../../codec/index.ts';
 
 /*
- * The sum of a set of entries: a hash of each, added up in two halves modulo 2^32. Two members whose sums are equal hold the
- * same entries; what is right, a sum does not say. Hashes are added, since what is held twice would cancel out with XOR. They are
- * not secret: a member that forges entries of the same sum hides them from comparisons, and gossip spreads them all the same.
+ * A set's checksum is the sum of its entries' hashes, in two halves modulo 2^32. Members with equal sums
+ * hold the same entries. Unequal sums do not show which is right. Addition is used because duplicates would
+ * cancel under XOR. The hash is unkeyed: forged collisions evade comparisons, but gossip still spreads them.
  */
 
 /** Both halves, each as an int32. */
@@ -12,13 +12,13 @@ export interface Sum {
   hashB: number;
 }
 
-/** Adds one sum to another, or takes it away. */
+/** Adds one sum to another, or subtracts it. */
 export function addSum(to: Sum, { hashA, hashB }: Readonly<Sum>, sign: 1 | -1 = 1): void {
   to.hashA = (to.hashA + sign * hashA) | 0;
   to.hashB = (to.hashB + sign * hashB) | 0;
 }
 
-/** The sum of nothing. */
+/** The sum of the empty set. */
 export function noSum(): Sum {
   return { hashA: 0, hashB: 0 };
 }
@@ -27,24 +27,24 @@ export function isSameSum(one: Readonly<Sum>, other: Readonly<Sum>): boolean {
   return one.hashA === other.hashA && one.hashB === other.hashB;
 }
 
-/** What a hash is made of. */
+/** The fields that are hashed along with the value. */
 export interface Hashed {
   readonly owner: string;
   readonly table: string;
-  /** The key as it stands in the tree. */
+  /** The key in the tree's encoding. */
   readonly text: string;
   readonly time: number;
   readonly isDeleted: boolean;
 }
 
-/** Of a longer value so many bytes count at both ends. Only two values that one owner wrote at one time have to differ. */
+/** Bytes hashed at each end of a long value. It only has to distinguish writes with the same owner and time. */
 const VALUE_BYTES = 256;
 
-/** The two halves while a hash is made: one at a time. */
+/** Hash state, shared because only one hash is computed at a time. */
 let left = 0;
 let right = 0;
 
-/** The hash of an entry. The value of a tombstone does not count. */
+/** Hashes an entry. A tombstone's value is ignored. */
 export function hashOf(entry: Hashed, value: KeptBytes | BytePlace): Sum {
   left = 0x2545_f491;
   right = 0x2722_0a95;

@@ -2,16 +2,16 @@ import { EntryList } from './entry-list.ts';
 import type { Retention, StoredEntry } from './entry.ts';
 
 /*
- * All tombstones, by the moment at which they are forgotten. So the reaper looks at those whose time is over and at no
- * others, and a full store finds the one that has the least time left.
+ * Indexes tombstones by expiry, so that the reaper visits only expired ones and a full store can evict
+ * the next one to expire.
  */
 
-/** The tombstones of a store. Near their end they leave the sums of their groups: members forget them at different moments. */
+/** A store's tombstones. They leave the sums shortly before expiry, since members reap at different times. */
 export class Tombstones {
   readonly #byExpiry = new Map<number, EntryList<Retention>>();
-  /** The keys of that, ascending. Times are whole seconds, and a day is the longest: a few at most. */
+  /** Keys of `#byExpiry`, ascending. Bounded because times are whole seconds, at most a day ahead. */
   readonly #expiries: number[] = [];
-  /** Those that are forgotten by then are in no sum. */
+  /** Tombstones that expire by this time are excluded from the sums. */
   #lateUntil = 0;
   #size = 0;
 
@@ -19,7 +19,7 @@ export class Tombstones {
     return this.#size;
   }
 
-  /** The one that is forgotten first. */
+  /** The next tombstone to expire. */
   get first(): StoredEntry | undefined {
     const [expiry = 0] = this.#expiries;
     return this.#byExpiry.get(expiry)?.last?.entry;
@@ -48,7 +48,7 @@ export class Tombstones {
     this.#expiries.splice(this.#placeOf(expiresAt), 1);
   }
 
-  /** Those that are near their end from now on, one for each step. */
+  /** Advances the cutoff and yields the tombstones that it newly covers. */
   *grownLate(lateUntil: number): Generator<StoredEntry, void> {
     const grown = this.#expiries.filter((each) => each > this.#lateUntil && each <= lateUntil);
     this.#lateUntil = Math.max(this.#lateUntil, lateUntil);
@@ -57,7 +57,7 @@ export class Tombstones {
     }
   }
 
-  /** Where a time stands in the order, or would stand. */
+  /** Returns the index or insertion point of an expiry time. */
   #placeOf(expiresAt: number): number {
     let low = 0;
     let high = this.#expiries.length;

@@ -1,20 +1,19 @@
 import { utf8Text } from './radix-text.ts';
 
 /*
- * The nodes of the radix tree and the ways to read them; `radix.ts` tells how they hang together and
- * is the only one that changes them.
+ * Radix tree nodes and read-only traversals. `radix.ts` describes the structure and makes all changes.
  */
 
-/** A key, as its UTF-8 bytes, and its value. Never changes. The value may be the leaf itself, which is one thing less in memory. */
+/** An immutable key (as UTF-8 bytes) and value. The value may be the leaf itself, which saves an object. */
 export interface Leaf<V> {
   readonly text: string;
   readonly item: V;
 }
 
 /**
- * Where keys part after `end` bytes; changed in place only in the generation that made it. `heads` has for each child
- * the byte that it goes on with: looked up there, the way down touches one node of each level and not all that are
- * compared, which in a large tree are all out of the processor's caches.
+ * A node where keys diverge after `end` bytes. It is mutable only in the generation that created it.
+ * `heads` holds each child's next byte, so a lookup touches one node per level. Comparing the children
+ * themselves would cause a cache miss for each in a large tree.
  */
 export class Branch<V> {
   text: string;
@@ -41,10 +40,10 @@ export class Branch<V> {
   }
 }
 
-/** What hangs in the tree. */
+/** A node of the tree. */
 export type Node<V> = Leaf<V> | Branch<V>;
 
-/** What is left of a branch that leads only one way, or null. */
+/** Returns a branch's only child or leaf, or null if it has several. */
 export function onlyChild<V>(branch: Branch<V>): Node<V> | null {
   if (branch.children.length === 0) return branch.leaf;
   if (branch.children.length > 1 || branch.leaf !== null) return null;
@@ -96,7 +95,7 @@ function subtree<V>(root: Node<V> | null, prefix: string): Node<V> | null {
   return node?.text.startsWith(prefix) === true ? node : null;
 }
 
-/** Which leaves a walk visits, as UTF-8 bytes, one per character; `to` is the first that it does not. */
+/** Key bounds of a walk, as UTF-8 bytes, one per character. `to` is exclusive. */
 export interface WalkBounds {
   readonly prefix: string;
   readonly from: string;
@@ -104,11 +103,10 @@ export interface WalkBounds {
 }
 
 /**
- * Leaves in order, by a stack of nodes still to visit.
+ * Yields leaves in order, using an explicit stack.
  *
- * `from` is not before any key while it is empty; a branch below which all keys come before it is
- * skipped whole, and once a key has come after it nothing is compared with it any more. The first key
- * that does not come before `to` ends the walk.
+ * An empty `from` means no lower bound. Branches entirely before `from` are skipped, and the check stops
+ * once a key has passed it. The walk ends at the first key at or after `to`.
  */
 export function* walk<V>(
   root: Node<V> | null,
@@ -147,7 +145,7 @@ export function* walkBack<V>(
       if (node.text < from) return;
       yield [utf8Text(node.text), node.item];
     } else if (bound === null || node.text.slice(0, node.end) < bound) {
-      // All keys below begin with those bytes, so where they do not come before the bound none does.
+      // All keys below share this prefix. If it is not before the bound, no key is.
       if (node.leaf !== null) pending.push(node.leaf);
       for (const child of node.children) pending.push(child);
     }

@@ -1,10 +1,10 @@
 /*
- * Text as a string with one character per UTF-8 byte, and back. JavaScript compares strings by
- * UTF-16 unit, which puts U+E000..U+FFFF behind the pairs of U+10000 and up; compared in this form
- * they have the order of their bytes, on which all nodes must agree. ASCII text is its own form.
+ * Converts text to and from a string with one character per UTF-8 byte. JavaScript compares strings by
+ * UTF-16 unit, which puts U+E000..U+FFFF after U+10000 and up. The converted strings compare in byte
+ * order, on which all nodes must agree. ASCII is unchanged.
  *
- * Lone surrogates do not come this far, since names are checked at the edge; were one to, it is
- * written in the same pattern as other characters of its size, so that both ways still agree.
+ * Name validation rejects lone surrogates earlier. If one did get here, it would be encoded like any
+ * three-byte character and still round-trip.
  */
 
 const ASCII = /^[\0-\x7f]*$/;

@@ -6,11 +6,11 @@ import { utf8Bytes } from './radix-text.ts';
  * An ordered map from text to values: a radix tree, walked in the order of the keys' UTF-8 bytes,
  * whose snapshots cost nothing until something is written.
  *
- * Shape. A leaf holds a whole key and its value. A branch stands where keys part: all keys below it
- * agree in their first `end` bytes, which are read from `text`, any one of those keys, instead of
- * being stored again. Children are sorted by the byte at `end`; the key that ends right there, if it
- * is in the tree, is the branch's own `leaf` and comes before them. Invariant: a branch leads at
- * least two ways, so n keys need fewer than n branches, and deleting merges what is left of one.
+ * Shape. A leaf holds a whole key and its value. A branch marks where keys diverge: all keys below it
+ * share their first `end` bytes. That prefix is read from `text`, which is any one of those keys.
+ * Children are sorted by the byte at `end`. A key that ends exactly there is the branch's own `leaf` and
+ * sorts first. Invariant: a branch has at least two children, counting its own leaf, so n keys need fewer
+ * than n branches. Deleting collapses a branch that has only one left.
  *
  *            (end 3, "n1/")
  *             /          \
@@ -18,42 +18,42 @@ import { utf8Bytes } from './radix-text.ts';
  *                      /        \
  *               leaf "n1/bcd"  leaf "n1/bcx"
  *
- * Snapshots. Leaves never change. A branch carries the generation in which it was made and is changed
- * in place only within it; a snapshot ends the generation, so that later writes copy the branches on
- * their path, once each. Left out: telling whether a snapshot is still in use. The copies are few.
+ * Snapshots. Leaves are immutable. A branch is mutable only in the generation that created it. A snapshot
+ * starts a new generation, so later writes copy each branch on their path once. The copies are few, so
+ * the tree does not track whether a snapshot is still in use.
  *
- * Nothing here recurses, so the length of keys bounds no stack. A key holds its bytes one per
- * character (`radix-text.ts`); ASCII keys are that already and are kept as they are.
+ * Nothing recurses, so long keys cannot overflow the stack. Keys are stored with one byte per character
+ * (`radix-text.ts`), which leaves ASCII keys unchanged.
  */
 
-/** Which keys to walk, and which way; what is left out does not restrict. */
+/** A key range and direction. Omitted fields do not restrict it. */
 export interface RadixRange {
-  /** What the keys begin with. */
+  /** The key prefix. */
   readonly prefix?: string | undefined;
-  /** The first key, or where it would be. */
+  /** Inclusive lower bound. The key need not exist. */
   readonly from?: string | undefined;
-  /** The first key that is not part of it any more, or where it would be. */
+  /** Exclusive upper bound. The key need not exist. */
   readonly to?: string | undefined;
   /** From the last key to the first. */
   readonly reverse?: boolean | undefined;
 }
 
-/** What can be read of a tree and of its snapshots. */
+/** Read access to a tree or snapshot. */
 export interface RadixReader<V> {
   /** Number of keys. */
   readonly size: number;
   /** The value of a key, or undefined. */
   get(key: string): V | undefined;
-  /** Whether the key is there. */
+  /** Whether the key exists. */
   has(key: string): boolean;
   /** The keys that start with `prefix` and their values, in the order of the keys' UTF-8 bytes. */
   entries(prefix?: string): IterableIterator<[string, V]>;
-  /** Like `entries`, but only from the first key on that does not come before `from`. */
+  /** Like `entries`, but starts at the first key at or after `from`. */
   entriesFrom(from: string, prefix?: string): IterableIterator<[string, V]>;
   /**
-   * The keys within bounds and their values, in the order of the keys' UTF-8 bytes or against it.
+   * Iterates over the keys and values in a range, in UTF-8 byte order or in reverse.
    *
-   * @remarks The way to the first key costs its length, whatever the size of the tree.
+   * @remarks Finding the first key is linear in its length, regardless of the tree's size.
    */
   range(range: RadixRange): IterableIterator<[string, V]>;
 }
@@ -96,7 +96,7 @@ class Snapshot<V> implements RadixReader<V> {
   }
 }
 
-/** The tree that can be written; see the head of the file. */
+/** A mutable radix tree with copy-on-write snapshots. */
 export class RadixTree<V> implements RadixReader<V> {
   #root: Node<V> | null = null;
   #size = 0;
@@ -113,7 +113,7 @@ export class RadixTree<V> implements RadixReader<V> {
     return find(this.#root, utf8Bytes(key))?.item;
   }
 
-  /** Whether the key is there. */
+  /** Whether the key exists. */
   has(key: string): boolean {
     return find(this.#root, utf8Bytes(key)) !== null;
   }
@@ -127,7 +127,7 @@ export class RadixTree<V> implements RadixReader<V> {
     return this.setLeaf({ text: utf8Bytes(key), item: value });
   }
 
-  /** The same with a leaf that the caller has made. */
+  /** Like `set`, with a leaf supplied by the caller. */
   setLeaf(leaf: Leaf<V>): V | undefined {
     this.#snapshot = null;
     let parent: Branch<V> | null = null;
@@ -187,7 +187,7 @@ export class RadixTree<V> implements RadixReader<V> {
     return found.item;
   }
 
-  /** The tree as it is now; takes no time, and further ones before the next write are the same. */
+  /** Takes a snapshot in constant time. Returns the same one until the next write. */
   snapshot(): RadixSnapshot<V> {
     if (this.#snapshot === null) {
       this.#snapshot = new Snapshot<V>(this.#root, this.#size);
@@ -196,17 +196,17 @@ export class RadixTree<V> implements RadixReader<V> {
     return this.#snapshot;
   }
 
-  /** As the tree is at this call: writes made during the walk do not show in it. */
+  /** Iterates over a snapshot, so later writes do not appear. */
   entries(prefix = ''): IterableIterator<[string, V]> {
     return this.snapshot().entries(prefix);
   }
 
-  /** As the tree is at this call: writes made during the walk do not show in it. */
+  /** Iterates over a snapshot, so later writes do not appear. */
   entriesFrom(from: string, prefix = ''): IterableIterator<[string, V]> {
     return this.snapshot().entriesFrom(from, prefix);
   }
 
-  /** As the tree is at this call: writes made during the walk do not show in it. */
+  /** Iterates over a snapshot, so later writes do not appear. */
   range(range: RadixRange): IterableIterator<[string, V]> {
     return this.snapshot().range(range);
   }
@@ -224,7 +224,7 @@ export class RadixTree<V> implements RadixReader<V> {
     return undefined;
   }
 
-  /** The branch itself if it may be changed, else a copy put in its place below `parent`. */
+  /** Returns the branch if it is mutable. Otherwise replaces it with a copy under `parent`. */
   #own(branch: Branch<V>, parent: Branch<V> | null, text: string): Branch<V> {
     if (branch.generation === this.#generation) return branch;
     const { end, leaf, heads, children } = branch;
@@ -233,14 +233,14 @@ export class RadixTree<V> implements RadixReader<V> {
     return copy;
   }
 
-  /** Puts `node` where `parent` leads for `text`; as the root when there is none. */
+  /** Stores `node` in the parent's slot for `text`, or as the root if there is no parent. */
   #link(parent: Branch<V> | null, text: string, node: Node<V>): void {
     if (parent === null) this.#root = node;
     else if (node.text.length === parent.end) parent.leaf = node as Leaf<V>;
     else parent.children[childIndex(parent, text.charCodeAt(parent.end))] = node;
   }
 
-  /** Sets a branch above `node`, where the key of `leaf` leaves it after `parting` bytes. */
+  /** Inserts a branch above `node`, from which the leaf's key diverges after `parting` bytes. */
   #part(parent: Branch<V> | null, node: Node<V>, parting: number, leaf: Leaf<V>): void {
     let own: Leaf<V> | null = null;
     let children: Node<V>[];
@@ -261,7 +261,7 @@ export class RadixTree<V> implements RadixReader<V> {
     this.#size += 1;
   }
 
-  /** Takes the leaf of `text` off the last branch of `path`, and the branch out if it is spent. */
+  /** Removes the leaf for `text` from the last branch of `path`, and collapses the branch if possible. */
   #detach(path: Branch<V>[], text: string): void {
     const branch = path.at(-1);
     if (branch === undefined) {
@@ -287,7 +287,7 @@ export class RadixTree<V> implements RadixReader<V> {
   }
 }
 
-/** A copy with one item more, and no spare room, which growing in place would leave in each branch. */
+/** Returns a copy with the item inserted. Growing in place would leave spare capacity in each branch. */
 export function inserted<T>(items: readonly T[], at: number, item: T): T[] {
   return items.toSpliced(at, 0, item);
 }
