@@ -172,7 +172,10 @@ test('a function that yields no lists is refused with the reason', async () => {
     const wrong: [unknown, RegExp][] = [
       [async () => ['10.0.0.1'], /a function that yields lists/],
       [() => undefined, /a function that yields lists/],
-      [every(1_000, () => '10.0.0.1' as never), /yields lists of addresses, even of one/],
+      [
+        every(1_000, () => '10.0.0.1' as never),
+        /must yield lists of addresses, even for a single address/,
+      ],
     ];
     for (const [seeds, message] of wrong) {
       const joining = node.db.join(seeds as Seeds);

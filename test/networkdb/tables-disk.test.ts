@@ -159,7 +159,10 @@ test('while the disk is full changes stay in memory, with a warning, and are wri
   const other = await Process.start(disk);
   other.run(1_000);
   assert.deepEqual(other.live, { a: '1' });
-  assert.match(other.warnings.at(-1) ?? '', /ENOSPC: .*; the file stays as it is, and grows/);
+  assert.match(
+    other.warnings.at(-1) ?? '',
+    /ENOSPC: .*; the file was not compacted and keeps growing/,
+  );
   disk.isFull = false;
   process.run(5_000);
   assert.deepEqual((await Process.start(disk)).live, { a: '2', b: '2' });

@@ -211,10 +211,10 @@ test('a file that is not ours to use ends the start with its line and its cause,
   const cases: [text: string, cause: RegExp][] = [
     [
       own.replace('networkdb-tables 1', 'networkdb-tables 2'),
-      /line 2 is of version 2, and this networkdb reads version 1/,
+      /line 2 has version 2, but this networkdb reads version 1/,
     ],
-    [logHead('prod'), /line 3 is of a cluster with the label "prod", and this one has no label/],
-    ['{ "port": 8080 }\n', /line 1 belongs to no file of tables/],
+    [logHead('prod'), /line 3 is from a cluster with the label "prod", but this one has no label/],
+    ['{ "port": 8080 }\n', /line 1 is not in the tables file format/],
   ];
   for (const [text, cause] of cases) {
     const files = new MemoryFiles();
