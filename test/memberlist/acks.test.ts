@@ -19,7 +19,7 @@ function waiter(log: string[]): { onAck(p: Uint8Array): void; onNack(): void; on
   };
 }
 
-test('an ack is heard once, and its number forgotten', () => {
+test('an ack is delivered once and frees its sequence number', () => {
   const { clock, acks } = table();
   const log: string[] = [];
   const seq = acks.register(100, waiter(log));
@@ -30,7 +30,7 @@ test('an ack is heard once, and its number forgotten', () => {
   assert.equal(clock.pendingCount, 0);
 });
 
-test('a nack is heard and the ack still awaited', () => {
+test('a nack is delivered without ending the wait for the ack', () => {
   const { acks } = table();
   const log: string[] = [];
   const seq = acks.register(100, waiter(log));
@@ -41,7 +41,7 @@ test('a nack is heard and the ack still awaited', () => {
   assert.deepEqual(log, ['nack', 'nack', 'ack ']);
 });
 
-test('a number without an answer expires once, after its time', () => {
+test('an unanswered sequence number expires once, at its timeout', () => {
   const { clock, acks } = table();
   const log: string[] = [];
   const seq = acks.register(100, waiter(log));
@@ -53,7 +53,7 @@ test('a number without an answer expires once, after its time', () => {
   assert.equal(acks.size, 0);
 });
 
-test('an ack that was waiting when the time was over still counts', () => {
+test('an ack already queued at the timeout still counts', () => {
   const { clock, acks } = table();
   const log: string[] = [];
   const seq = acks.register(100, waiter(log));
@@ -62,13 +62,13 @@ test('an ack that was waiting when the time was over still counts', () => {
   assert.deepEqual(log, ['ack 1']);
 });
 
-test('unknown numbers are nobody’s', () => {
+test('unknown sequence numbers are ignored', () => {
   const { acks } = table();
   assert.equal(acks.ack(12, new Uint8Array(0)), false);
   assert.equal(acks.nack(12), false);
 });
 
-test('numbers begin at random, count up, wrap at 32 bits and skip that of padding and those in use', () => {
+test('sequence numbers start at random, count up, wrap at 32 bits and skip the padding number', () => {
   const { acks } = table({ uint32: () => 0xffff_fffd });
   const seqs = Array.from({ length: 4 }, () => acks.register(1000, waiter([])));
   assert.deepEqual(seqs, [0xffff_fffe, 0xffff_ffff, 1, 2]);
@@ -81,7 +81,7 @@ test('numbers begin at random, count up, wrap at 32 bits and skip that of paddin
   );
 });
 
-test('forgetting one or all of them tells nobody and leaves no timer', () => {
+test('forget and clear call no waiter and leave no timer', () => {
   const { clock, acks } = table();
   const log: string[] = [];
   acks.forget(acks.register(100, waiter(log)));

@@ -11,10 +11,10 @@ import type { RingNode } from '../support/ring.ts';
 import { Ring } from '../support/ring.ts';
 
 /*
- * Where a member listens, and what it tells the others: a member that nobody can reach must say why.
+ * Bind and advertised addresses. An unreachable member must report the reason.
  */
 
-/** What is wrong with options, as text; empty when they are taken. */
+/** Returns the validation error message, or an empty string for valid options. */
 function problem(options: MemberlistOptions): string {
   try {
     resolveMemberlistConfig(options);
@@ -30,7 +30,7 @@ function interfaces(...hosts: string[]): InterfaceAddress[] {
 }
 
 describe('the advertised address', () => {
-  it('is of a family that the member listens on', () => {
+  it('must be in an address family that the member listens on', () => {
     const refused: [string, string][] = [
       ['127.0.0.1', '::1'],
       ['0.0.0.0', 'fd00::1'],
@@ -46,7 +46,7 @@ describe('the advertised address', () => {
     }
   });
 
-  it('decides where a member listens that was not told', async () => {
+  it('determines the default bind address', async () => {
     assert.equal(chooseBindHost('fd00::1', interfaces('10.0.0.1')), '::');
     assert.equal(chooseBindHost('10.0.0.1', interfaces('fd00::1')), '0.0.0.0');
     const ring = new Ring();
@@ -58,7 +58,7 @@ describe('the advertised address', () => {
     await ring.close();
   });
 
-  it('is found by default on a machine with IPv6 alone', async () => {
+  it('is detected on an IPv6-only machine', async () => {
     const ring = new Ring();
     const options = { bindAddress: undefined } as unknown as { bindAddress: string };
     const { member } = await ring.spawn(options, { host: 'fd00::7' });
@@ -75,7 +75,7 @@ describe('the advertised address', () => {
 });
 
 describe('a link-local IPv6 address', () => {
-  it('is refused with the reason wherever one can be given', async () => {
+  it('is rejected with an explanation by options, join and ping', async () => {
     const why = /link-local IPv6 address is not reachable/;
     const ring = new Ring();
     const { member } = await ring.spawn();
@@ -132,7 +132,7 @@ describe('a machine whose address changes', () => {
     return { ring, moving, member, warnings };
   }
 
-  it('is told to the others at its new one, and not at that of a container bridge meanwhile', async () => {
+  it('advertises its new address, and never falls back to a container bridge', async () => {
     const { ring, moving, member, warnings } = await start();
     moving.unplug([bridge, loopback]);
     ring.runFor(3_000);
@@ -154,7 +154,7 @@ describe('a machine whose address changes', () => {
     await ring.close();
   });
 
-  it('is told to restart where the address was configured', async () => {
+  it('warns that it needs a restart if the address was configured', async () => {
     const { ring, moving, member, warnings } = await start({ advertiseAddress: '10.0.1.1' });
     moving.unplug([{ ...bridge, host: '10.0.2.2' }]);
     ring.runFor(10_000);
@@ -164,7 +164,7 @@ describe('a machine whose address changes', () => {
     await ring.close();
   });
 
-  it('is left alone where the address is forwarded from elsewhere', async () => {
+  it('does not warn if the advertised address is forwarded from elsewhere', async () => {
     const ring = new Ring();
     const { member } = await ring.spawn({ advertiseAddress: '10.9.9.9' });
     await ring.spawn();

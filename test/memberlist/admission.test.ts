@@ -5,7 +5,7 @@ import { AllowedNetworks, isAddressBlock } from '../../src/memberlist/config/all
 import { Ring } from '../support/ring.ts';
 
 describe('allowed networks', () => {
-  test('hold addresses by family and prefix, mapped ones as IPv4', () => {
+  test('match by family and prefix, and treat mapped addresses as IPv4', () => {
     const mixed = new AllowedNetworks(['10.0.0.0/8', '127.0.0.1/32', 'fd00::/8']);
     const v4 = new AllowedNetworks(['0.0.0.0/0']);
     const all = new AllowedNetworks(null);
@@ -25,7 +25,7 @@ describe('allowed networks', () => {
       assert.equal(networks.allows(host), allowed, host);
   });
 
-  test('are texts of address and prefix length', () => {
+  test('use CIDR notation', () => {
     for (const good of ['10.0.0.0/8', ' 10.0.0.0/8 ', '::/0', 'fd00::/8']) {
       assert.ok(isAddressBlock(good), good);
     }
@@ -34,7 +34,7 @@ describe('allowed networks', () => {
     }
   });
 
-  test('keep out members at other addresses, who may see us all the same', async () => {
+  test('exclude members at other addresses, which can still see the ring', async () => {
     const ring = new Ring();
     const strict = { allowedNetworks: ['10.0.0.0/24'] };
     const a = await ring.spawn(strict);
@@ -55,7 +55,7 @@ describe('allowed networks', () => {
     await ring.close();
   });
 
-  test('refuse an empty list and what is no block, as one error', async () => {
+  test('reject an empty list or a non-CIDR entry', async () => {
     const ring = new Ring();
     await assert.rejects(ring.spawn({ allowedNetworks: [] }), { code: 'ERR_CONFIG_INVALID' });
     await assert.rejects(ring.spawn({ allowedNetworks: ['10.0.0.1'] }), {
@@ -65,7 +65,7 @@ describe('allowed networks', () => {
 });
 
 describe('the admission delegate', () => {
-  test('keeps a member out that it does not admit, and is not asked about its own node', async () => {
+  test('can reject a member, and is not called for the local node', async () => {
     const ring = new Ring();
     const asked: string[] = [];
     const delegates = {
@@ -90,7 +90,7 @@ describe('the admission delegate', () => {
     await ring.close();
   });
 
-  test('fails a join whose merge it refuses, on the side that asked; nothing is merged', async () => {
+  test('fails the join and merges nothing if it rejects the merge on the joiner', async () => {
     const ring = new Ring();
     const heard: string[][] = [];
     const delegates = {
@@ -115,7 +115,7 @@ describe('the admission delegate', () => {
     await ring.close();
   });
 
-  test('that throws refuses, and is counted', async () => {
+  test('rejects the member if it throws, and the failure is counted', async () => {
     const ring = new Ring();
     let isArmed = false;
     const delegates = {
@@ -137,7 +137,7 @@ describe('the admission delegate', () => {
   });
 });
 
-test('the ping delegate gives the payload of acks and hears round trips of direct probes', async () => {
+test('the ping delegate supplies ack payloads and receives round-trip times of direct probes', async () => {
   const ring = new Ring();
   const heard: [string, number, string][] = [];
   const a = await ring.spawn(

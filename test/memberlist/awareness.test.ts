@@ -11,7 +11,7 @@ interface Vectors {
   }[];
 }
 
-test('the score moves by each delta within its bounds, and stretches durations', () => {
+test('the score applies each delta within its bounds and scales durations', () => {
   const awareness = new Awareness(8);
   const steps: [delta: number, score: number][] = [
     [0, 0],
@@ -36,7 +36,7 @@ test('the score moves by each delta within its bounds, and stretches durations',
   }
 });
 
-test('the score goes as Go memberlist recorded it', () => {
+test('the score matches values recorded from Go memberlist', () => {
   const { awareness: runs } = readVectors<Vectors>('memberlist-formulas.json');
   assert.ok(runs.length > 10);
   for (const { max, steps } of runs) {
@@ -49,7 +49,7 @@ test('the score goes as Go memberlist recorded it', () => {
   }
 });
 
-test('with a factor of one nothing is ever stretched', () => {
+test('a maximum multiplier of one never scales a duration', () => {
   const awareness = new Awareness(1);
   awareness.apply(5);
   assert.equal(awareness.scale(700), 700);

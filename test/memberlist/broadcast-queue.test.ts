@@ -29,7 +29,7 @@ interface Scenario {
 
 const recorded = readVectors<{ scenarios: readonly Scenario[] }>('memberlist-queue.json');
 
-/** A queue for `nodes` nodes, and the texts of the messages that finished since the last look. */
+/** Creates a queue for `nodes` nodes, with helpers that take and return messages as text. */
 function queueFor(nodes: number, retransmitMult = 4, maxQueued?: number) {
   const finished: string[] = [];
   const queue = new BroadcastQueue({
@@ -49,7 +49,7 @@ function queueFor(nodes: number, retransmitMult = 4, maxQueued?: number) {
 }
 
 for (const scenario of recorded.scenarios) {
-  test(`the queue does as Go memberlist's in the recorded scenario ${scenario.name}`, () => {
+  test(`the queue matches Go memberlist in the recorded scenario ${scenario.name}`, () => {
     const { numNodes, retransmitMult } = scenario;
     assert.equal(retransmitLimit(retransmitMult, numNodes), scenario.retransmitLimit);
     const { queue, add, get, takeFinished } = queueFor(numNodes, retransmitMult);
@@ -83,7 +83,7 @@ test('the retransmit limit has the values recorded from Go', () => {
   }
 });
 
-test('a message that was sent goes behind the newer ones of its length and before the older', () => {
+test('among messages of equal length and send count, the newest goes first', () => {
   const { add, get } = queueFor(3);
   add('old');
   assert.deepEqual(get(0, 3), ['old']);
@@ -92,7 +92,7 @@ test('a message that was sent goes behind the newer ones of its length and befor
   assert.deepEqual(get(0, 100), ['new', 'old']);
 });
 
-test('a replaced message is finished and never sent, and the new one starts afresh', () => {
+test('a replaced message finishes and is not sent again, and its replacement is fresh', () => {
   const { queue, add, get, takeFinished } = queueFor(3);
   add('one', 'a');
   get(0, 100);
@@ -103,7 +103,7 @@ test('a replaced message is finished and never sent, and the new one starts afre
   assert.deepEqual(get(0, 100), ['two!']);
 });
 
-test('keys are compared whole, and messages without one never replace each other', () => {
+test('keys must match exactly, and messages without a key never replace each other', () => {
   const { queue, add, takeFinished } = queueFor(3);
   for (const key of ['n1', 'n10', 'n', '', null, null]) add('m', key);
   assert.equal(queue.length, 6);
@@ -135,7 +135,7 @@ test('a message too long for any packet waits without holding up the others', ()
   assert.deepEqual(get(2, 5002), ['x'.repeat(5000)]);
 });
 
-test('what one call hands out never exceeds the limit, overhead of each included', () => {
+test('one call never returns more than the limit, including per-message overhead', () => {
   const { add, get } = queueFor(100);
   for (let size = 1; size <= 300; size += 1) add('y'.repeat(size));
   for (const limit of [0, 1, 2, 3, 4, 50, 299, 1400]) {
@@ -144,7 +144,7 @@ test('what one call hands out never exceeds the limit, overhead of each included
   }
 });
 
-test('beyond the cap the last in order are dropped, finished and counted', () => {
+test('above the cap, the lowest-priority messages are dropped, finished and counted', () => {
   const { queue, add, get, takeFinished } = queueFor(3, 4, 3);
   add('sent');
   get(0, 100);
@@ -173,7 +173,7 @@ test('pruning drops the most often sent, then the shortest, then the oldest', ()
   assert.equal(queue.length, 0);
 });
 
-test('a cluster of nobody still gets each message once', () => {
+test('each message is sent once even when the node count is zero', () => {
   const { queue, add, get, takeFinished } = queueFor(0);
   add('a');
   assert.deepEqual(get(0, 100), ['a']);
@@ -181,7 +181,7 @@ test('a cluster of nobody still gets each message once', () => {
   assert.equal(queue.length, 0);
 });
 
-test('finished callbacks run on a settled queue and may call back into it', () => {
+test('finished callbacks see a consistent queue and may call back into it', () => {
   const queue = new BroadcastQueue({ nodeCount: () => 1, retransmitMult: 1 });
   const lengths: number[] = [];
   const message = new Uint8Array(4);
@@ -198,7 +198,7 @@ test('finished callbacks run on a settled queue and may call back into it', () =
   assert.deepEqual([queue.length, queue.queuedBytes, queue.freshBytes], [0, 0, 0]);
 });
 
-test('an exception from a finished callback is handed to onError and stops nothing', () => {
+test('an exception in a finished callback goes to onError, and other callbacks still run', () => {
   const errors: unknown[] = [];
   const finished: string[] = [];
   const queue = new BroadcastQueue({
@@ -218,7 +218,7 @@ test('an exception from a finished callback is handed to onError and stops nothi
   assert.deepEqual(finished, ['older']);
 });
 
-test('creating in a row costs the same whether 100 or 100,000 messages are queued', () => {
+test('queueing costs the same whether 100 or 100,000 messages are queued', () => {
   const { queue } = queueFor(1000, 4, 200_000);
   const create = (count: number): number => {
     const before = queue.work;
@@ -253,7 +253,7 @@ test('filling packets and replacing cost a bounded number of steps at 100,000 me
   assert.equal(queue.length, 100_000);
 });
 
-test('what packets no longer hold is dropped, and its wait ends', () => {
+test('messages that no longer fit in a packet are dropped and finished', () => {
   const { queue, add, get, takeFinished } = queueFor(10);
   for (const message of ['a', 'bbbb', 'ccc', 'dddddd']) add(message, message[0]);
   assert.deepEqual(get(0, 4), ['bbbb']);

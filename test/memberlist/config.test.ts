@@ -5,7 +5,7 @@ import type { MemberlistConfig, MemberlistOptions } from '../../src/memberlist/i
 import { resolveMemberlistConfig } from '../../src/memberlist/index.ts';
 import { ConfigError } from '../../src/runtime/index.ts';
 
-/** Paths of everything that is wrong with some options. */
+/** Returns the paths of all invalid options. */
 function problems(options: unknown): string[] {
   try {
     resolveMemberlistConfig(options as MemberlistOptions);
@@ -41,7 +41,7 @@ test('each profile has the published numbers', () => {
   }
 });
 
-test('nothing needs to be given', () => {
+test('every option has a default', () => {
   const config = resolveMemberlistConfig({});
   assert.equal(config.nodeName, null);
   assert.equal(config.bindAddress, null);
@@ -59,12 +59,12 @@ test('nothing needs to be given', () => {
   });
 });
 
-test('one field overrides a profile and leaves its neighbours', () => {
+test('overriding one field of a profile leaves the others unchanged', () => {
   const { probe } = resolveMemberlistConfig({ profile: 'wan', probe: { timeoutMs: 2000 } });
   assert.deepEqual([probe.intervalMs, probe.timeoutMs], [5000, 2000]);
 });
 
-test('a field given as undefined does not hide its default', () => {
+test('an undefined field keeps its default', () => {
   const options = {
     bindPort: undefined,
     profile: undefined,
@@ -133,7 +133,7 @@ test('one error lists every problem with its path, value and rule', () => {
   ]);
 });
 
-test('every single bad value is refused under its own path', () => {
+test('each invalid value is reported under its own path', () => {
   const cases: [unknown, string][] = [
     ...['a\0b', 'web-1\n', ' web-1', '\ufeffweb-1', 'web\u2028', '\u001b[31mred', ' '].map(
       (nodeName): [unknown, string] => [{ nodeName }, 'nodeName'],
@@ -173,7 +173,7 @@ test('every single bad value is refused under its own path', () => {
   }
 });
 
-test('names are looked up with a time limit for TCP that leaves some for the system', () => {
+test('the DNS-over-TCP timeout must leave time for the system resolver', () => {
   const { dns } = resolveMemberlistConfig({});
   assert.deepEqual(dns, {
     tcp: true,
@@ -186,7 +186,7 @@ test('names are looked up with a time limit for TCP that leaves some for the sys
   assert.deepEqual(problems({ dns: { timeoutMs: 1000, tcpFirst: false } }), [], 'its former name');
 });
 
-test('a packet must have room for two names like ours behind the label', () => {
+test('a packet must fit the label plus two names as long as the local one', () => {
   const nodeName = 'n'.repeat(180);
   assert.deepEqual(problems({ nodeName, maxPacketBytes: 512 }), []);
   assert.deepEqual(problems({ nodeName, maxPacketBytes: 512, label: 'ring'.repeat(20) }), [
@@ -197,7 +197,7 @@ test('a packet must have room for two names like ours behind the label', () => {
   ]);
 });
 
-test('false turns periodic tasks off, and a timeout then stands alone', () => {
+test('false disables periodic tasks, and the probe interval no longer limits the timeout', () => {
   const config = resolveMemberlistConfig({
     probe: { intervalMs: false, timeoutMs: 9000 },
     gossip: { intervalMs: false },
@@ -208,7 +208,7 @@ test('false turns periodic tasks off, and a timeout then stands alone', () => {
   assert.equal(config.pushPull.intervalMs, false);
 });
 
-test('the result is frozen all the way down and shares nothing with what was given', () => {
+test('the config is deeply frozen and shares nothing with the input', () => {
   const key = new Uint8Array(32).fill(1);
   const keys = [key];
   const probe = { timeoutMs: 300 };
@@ -234,7 +234,7 @@ test('the result is frozen all the way down and shares nothing with what was giv
   for (const group of groups) assert.ok(Object.isFrozen(config[group]), group);
 });
 
-test('addresses are taken in any common form and kept in canonical form', () => {
+test('addresses are accepted in any common form and stored in canonical form', () => {
   const config = resolveMemberlistConfig({
     bindAddress: '[0::0]',
     advertiseAddress: '::ffff:10.1.2.3',

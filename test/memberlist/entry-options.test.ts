@@ -13,7 +13,7 @@ import { Ring } from '../support/ring.ts';
 import { RulesBench, suspect } from '../support/rules-bench.ts';
 
 /*
- * Options for how a node enters its ring: with which number, under whose label, and whether addresses need names.
+ * Options for joining a ring: the initial incarnation, label checks and required node names.
  */
 
 const KEY = new Uint8Array(32).fill(3);
@@ -27,7 +27,7 @@ function refuses(options: unknown): boolean {
   }
 }
 
-test('values of another kind are refused, bounds included', () => {
+test('wrong types and out-of-range values are rejected', () => {
   const wrong = [
     { initialIncarnation: -1 },
     { initialIncarnation: 1.5 },
@@ -62,7 +62,7 @@ test('the first announcement is one above the initial incarnation', async () => 
   await ring.close();
 });
 
-test('with the time as initial incarnation old accusations are stale, without it they are refuted (311)', () => {
+test('a timestamp as the initial incarnation avoids refuting old accusations (311)', () => {
   for (const [initialIncarnation, refutations] of [
     [0, 3],
     [1_700_000_000, undefined],
@@ -86,7 +86,7 @@ function wireOf(name: WireName, o: { skips?: boolean; label?: string; sealed?: b
 }
 
 for (const wire of ['protobuf', 'memberlist'] as const) {
-  test(`what lost its label on the way is taken for ours, sealed or not, and a second label is refused (${wire})`, () => {
+  test(`skipInboundLabelCheck accepts only traffic with the label stripped, encrypted or not (${wire})`, () => {
     for (const sealed of [false, true]) {
       const sender = wireOf(wire, { sealed });
       const behind = wireOf(wire, { sealed, skips: true });
@@ -115,7 +115,7 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
   });
 }
 
-test('the label is bound to what is sealed also where it was taken off', () => {
+test('encryption authenticates the label even after it is stripped', () => {
   for (const wire of ['protobuf', 'memberlist'] as const) {
     const sender = wireOf(wire, { sealed: true, label: 'other' });
     const behind = wireOf(wire, { sealed: true, skips: true });
@@ -126,7 +126,7 @@ test('the label is bound to what is sealed also where it was taken off', () => {
   }
 });
 
-test('a node behind a proxy hears its ring, and sends with the label', async () => {
+test('a node behind a proxy receives without the label and sends with it', async () => {
   const ring = new Ring();
   const behind = await ring.spawn({ label: 'ring', skipInboundLabelCheck: true });
   const proxy = await RawPeer.start(ring, { host: '10.0.9.9', label: 'ring' });
@@ -143,7 +143,7 @@ test('a node behind a proxy hears its ring, and sends with the label', async () 
   await ring.settle(proxy.close());
 });
 
-test('where names are required a join and a message need one, and the ring works with them', async () => {
+test('requireNodeNames rejects unnamed join and message targets, and accepts named ones', async () => {
   const ring = new Ring();
   const named = { requireNodeNames: true };
   const [a, b, c] = [await ring.spawn(named), await ring.spawn(named), await ring.spawn(named)];
@@ -173,7 +173,7 @@ test('where names are required a join and a message need one, and the ring works
   await ring.close();
 });
 
-test('where names are required probes without them are not answered', () => {
+test('requireNodeNames ignores probes from unnamed senders', () => {
   for (const requireNodeNames of [true, false]) {
     const { parts } = new RulesBench({ requireNodeNames, wire: 'memberlist' });
     const from = { host: '10.0.9.9', port: 7946 };

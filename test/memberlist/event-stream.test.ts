@@ -5,13 +5,13 @@ import type { MemberEvent } from '../../src/memberlist/index.ts';
 import { Cluster } from '../support/cluster.ts';
 import { Ring } from '../support/ring.ts';
 
-/** What is told of: the kind, and the name of the member or the number lost. */
+/** Formats an event as its kind plus the member name or the count of lost events. */
 function shown({ kind, detail }: MemberEvent): string {
   if (typeof detail === 'number') return `${kind} ${detail}`;
   return 'name' in detail ? `${kind} ${detail.name}` : kind;
 }
 
-test('events come in order, to each reader its own', async () => {
+test('each reader receives every event in order', async () => {
   const ring = new Ring();
   const a = await ring.spawn();
   const seen: string[][] = [[], []];
@@ -34,7 +34,7 @@ test('events come in order, to each reader its own', async () => {
   assert.equal(heard.at(-1), 'fail n3');
 });
 
-test('a slow reader loses the oldest events, is told how many, and they are counted', async () => {
+test('a slow reader loses the oldest events, and the loss is reported and counted', async () => {
   const ring = new Ring();
   const [a] = await ring.spawnJoined(1);
   const stream = a!.member.events({ buffer: 3 });
@@ -58,7 +58,7 @@ test('a slow reader loses the oldest events, is told how many, and they are coun
   await ring.close();
 });
 
-test('what waits at the close can still be read, then the stream ends', async () => {
+test('buffered events can be read after close, then the stream ends', async () => {
   const ring = new Ring();
   const a = await ring.spawn();
   const stream = a.member.events();
@@ -73,7 +73,7 @@ test('what waits at the close can still be read, then the stream ends', async ()
   assert.deepEqual(await stream.next(), { done: true, value: undefined });
 });
 
-test('a signal ends a stream with its reason, once, and leaving the loop ends it too', async () => {
+test('a stream ends on break, or rejects once with the reason on abort', async () => {
   const ring = new Ring();
   const a = await ring.spawn();
   const wanted = new AbortController();
@@ -104,7 +104,7 @@ test('a signal ends a stream with its reason, once, and leaving the loop ends it
   await ring.close();
 });
 
-test('a long backlog is read whole and in order', async () => {
+test('a long backlog is read completely and in order', async () => {
   const ring = new Ring();
   const a = await ring.spawn();
   const stream = a.member.events({ buffer: 3_000 });
@@ -119,7 +119,7 @@ test('a long backlog is read whole and in order', async () => {
   await ring.close();
 });
 
-test('a NetworkDB has the same stream, with the conflicts of its tables', async () => {
+test('NetworkDB provides the same event stream', async () => {
   const cluster = new Cluster();
   const [a, b] = [await cluster.spawnDb(), await cluster.spawnDb()];
   const stream = a.db.events({ buffer: 1 });

@@ -1,6 +1,6 @@
-// Floods in virtual time: whatever comes too often, too slowly or too large meets the cap that
-// docs/limits.md names, and a healthy ring stays whole meanwhile. What somebody with the key can still
-// do is held here too, since SECURITY.md says so.
+// Floods in virtual time. Input that is too frequent, too slow or too large hits a cap listed in
+// docs/limits.md while the ring stays intact. These tests also cover what SECURITY.md says a peer
+// with the key can still do.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -19,7 +19,7 @@ const KEY = new Uint8Array(32).fill(3);
 const OTHER_KEY = new Uint8Array(32).fill(4);
 const SEALED: MemberlistOptions = { encryption: { keys: [KEY] } };
 
-/** A ring that tells when one of its own was ever doubted to the end. */
+/** Starts a ring and records its warnings and any real member that is declared dead. */
 async function watchedRing(size: number, options: MemberlistOptions, seed = 1) {
   const ring = new Ring({ seed });
   const nodes = await ring.spawnJoined(size, options);
@@ -53,7 +53,7 @@ function isWhole(nodes: readonly RingNode[], own: ReadonlySet<string>): boolean 
 }
 
 slow(
-  'junk and foreign packets from many forged sources are counted, and told of at most 64 a minute',
+  'junk and foreign packets from many sources are counted, with at most 64 warnings a minute',
   async () => {
     const { ring, nodes, own, lost, warnings, close } = await watchedRing(4, SEALED);
     const peers: RawPeer[] = [];
@@ -82,7 +82,7 @@ slow(
   },
 );
 
-test('streams that an outsider holds open make room for members, and end in time', async () => {
+test('streams that an outsider holds open are evicted for members or time out', async () => {
   const options = limited({ maxInboundStreams: 16 }, SEALED);
   const { ring, nodes, own, lost, close } = await watchedRing(3, options);
   const [target] = nodes as [RingNode];
@@ -111,7 +111,7 @@ test('streams that an outsider holds open make room for members, and end in time
   await close(raw);
 });
 
-test('a stream that trickles is dropped when its time is over', async () => {
+test('a trickling stream is dropped at its timeout', async () => {
   const { ring, nodes, lost, close } = await watchedRing(2, {});
   const [target] = nodes as [RingNode];
   const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
@@ -132,7 +132,7 @@ test('a stream that trickles is dropped when its time is over', async () => {
   await close(raw);
 });
 
-slow('phantom members fill the table to its cap, and a death is still found', async () => {
+slow('phantom members fill the table to its cap, and a crash is still detected', async () => {
   const options = limited({ maxMembers: 64 });
   const { ring, nodes, own, lost, close } = await watchedRing(5, options);
   const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
@@ -152,7 +152,7 @@ slow('phantom members fill the table to its cap, and a death is still found', as
   const others = nodes.slice(0, 4);
   const isFound = (): boolean =>
     others.every(({ member }) => member.member(victim.member.name)?.state !== 'alive');
-  // Later than usual: it waits for its turn among the phantoms, whose silence makes the others doubt themselves.
+  // Detection is slow: the phantoms use up probe turns, and their silence worsens local health.
   assert.ok(ring.runUntil(isFound, 600_000));
   own.delete(victim.member.name);
   ring.runFor(120_000);
@@ -160,7 +160,7 @@ slow('phantom members fill the table to its cap, and a death is still found', as
   await close(raw);
 });
 
-test('phantoms lengthen a doubt by the logarithm of their number, and no further than the cap', () => {
+test('phantom members lengthen a suspicion only logarithmically, up to the member cap', () => {
   const doubtMs = (memberCount: number): number =>
     suspicionMinMs({ mult: 4, memberCount, probeIntervalMs: 1000 });
   assert.equal(doubtMs(5), 4000);
@@ -168,34 +168,31 @@ test('phantoms lengthen a doubt by the logarithm of their number, and no further
   assert.equal(expectedConfirmations(4, 65_536), expectedConfirmations(4, 5));
 });
 
-slow(
-  'accusations of everybody by somebody with the key are refuted, and nobody is lost',
-  async () => {
-    const { ring, nodes, own, lost, close } = await watchedRing(5, SEALED);
-    const raw = await RawPeer.start(ring, { host: '10.9.0.1', keys: [KEY] });
-    for (let round = 0; round < 300; round += 1) {
-      const storm = nodes.flatMap(({ member }): PacketMessage[] =>
-        ['accuser-1', 'accuser-2', 'accuser-3'].map((from) => {
-          return { type: 'suspect', node: member.name, from, incarnation: 1 + (round >> 2) };
-        }),
-      );
-      const parts = storm.map((claim) => raw.wire.encodePacketMessage(claim));
-      for (const node of nodes) raw.sendMessage(node, encodeCompound(parts));
-      ring.runFor(100);
-    }
-    ring.runFor(30_000);
-    assert.deepEqual(lost, []);
-    assert.ok(isWhole(nodes, own));
-    for (const node of nodes) {
-      assert.ok(counter(node, 'refutations') > 10);
-      assert.ok(node.member.stats().queuedBroadcasts <= 10);
-      assert.ok(node.member.healthScore <= 7);
-    }
-    await close(raw);
-  },
-);
+slow('members refute a flood of accusations from a key holder, and none fails', async () => {
+  const { ring, nodes, own, lost, close } = await watchedRing(5, SEALED);
+  const raw = await RawPeer.start(ring, { host: '10.9.0.1', keys: [KEY] });
+  for (let round = 0; round < 300; round += 1) {
+    const storm = nodes.flatMap(({ member }): PacketMessage[] =>
+      ['accuser-1', 'accuser-2', 'accuser-3'].map((from) => {
+        return { type: 'suspect', node: member.name, from, incarnation: 1 + (round >> 2) };
+      }),
+    );
+    const parts = storm.map((claim) => raw.wire.encodePacketMessage(claim));
+    for (const node of nodes) raw.sendMessage(node, encodeCompound(parts));
+    ring.runFor(100);
+  }
+  ring.runFor(30_000);
+  assert.deepEqual(lost, []);
+  assert.ok(isWhole(nodes, own));
+  for (const node of nodes) {
+    assert.ok(counter(node, 'refutations') > 10);
+    assert.ok(node.member.stats().queuedBroadcasts <= 10);
+    assert.ok(node.member.healthScore <= 7);
+  }
+  await close(raw);
+});
 
-test('deaths that somebody with the key declares are taken back by those who live', async () => {
+test('live members refute false dead messages from a key holder', async () => {
   const { ring, nodes, own, close } = await watchedRing(4, SEALED);
   const raw = await RawPeer.start(ring, { host: '10.9.0.1', keys: [KEY] });
   for (let round = 0; round < 20; round += 1) {
@@ -211,7 +208,7 @@ test('deaths that somebody with the key declares are taken back by those who liv
   await close(raw);
 });
 
-test('a member floods nobody on behalf of another: fewer bytes leave than came', async () => {
+test('a relay does not amplify traffic: it sends fewer bytes than it receives', async () => {
   const options = limited({ maxRelayedProbes: 100 });
   const { ring, nodes, own, lost, close } = await watchedRing(3, options);
   const [relay] = nodes as [RingNode];
@@ -226,7 +223,7 @@ test('a member floods nobody on behalf of another: fewer bytes leave than came',
   const noSource = { sourceAddress: new Uint8Array(0), sourcePort: 0, sourceNode: '' };
   const forged = { sourceAddress: target, sourcePort: 7946, sourceNode: 'n2' };
   for (let seq = 0; seq < 2000; seq += 1) {
-    // News is there to be taken along all the time.
+    // Keep broadcasts queued for piggybacking.
     if (seq % 50 === 0) raw.send(relay, raw.alive({ node: `phantom-${seq}` }));
     raw.send(relay, {
       ...{ type: 'indirectPing', seq, node: 'victim', target, port: 7946, wantsNack: false },
@@ -243,7 +240,7 @@ test('a member floods nobody on behalf of another: fewer bytes leave than came',
   await close(raw, victim);
 });
 
-test('relayed probes are as many at once as their cap, whoever asks', async () => {
+test('concurrent relayed probes are capped', async () => {
   const { ring, nodes, close } = await watchedRing(2, limited({ maxRelayedProbes: 5 }));
   const [relay] = nodes as [RingNode];
   const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
@@ -261,7 +258,7 @@ test('relayed probes are as many at once as their cap, whoever asks', async () =
   await close(raw);
 });
 
-test('of many pings in one packet eight are answered, and news beside one is read whole', async () => {
+test('only eight pings per packet are answered, but all piggybacked gossip is read', async () => {
   const { ring, nodes, close } = await watchedRing(2, {});
   const [target] = nodes as [RingNode];
   const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
@@ -287,7 +284,7 @@ function phantoms(raw: RawPeer, count: number): PushPullNode[] {
   });
 }
 
-test('a giant push/pull is merged in slices up to the cap, and one of too many records not at all', async () => {
+test('a huge push/pull is merged in slices up to the cap, or rejected if it has too many records', async () => {
   const { ring, nodes, own, lost, close } = await watchedRing(3, limited({ maxMembers: 3000 }));
   const [target] = nodes as [RingNode];
   const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
@@ -309,7 +306,7 @@ test('a giant push/pull is merged in slices up to the cap, and one of too many r
   await close(raw);
 });
 
-test('push/pulls beyond those served at once are refused as busy, and merging counts as serving', async () => {
+test('push/pulls above the concurrency limit, which includes merging, are rejected as busy', async () => {
   const { ring, nodes, own, lost, close } = await watchedRing(
     3,
     limited({ maxConcurrentPushPulls: 4 }),
@@ -331,7 +328,7 @@ test('push/pulls beyond those served at once are refused as busy, and merging co
   await close(raw);
 });
 
-test('requests that arrive at once hold four times the largest message, and no more', async () => {
+test('concurrent requests buffer at most four times the maximum message size', async () => {
   const options = limited({ maxStreamMessageBytes: 1_048_576 });
   const { ring, nodes, own, lost, close } = await watchedRing(3, options);
   const [target] = nodes as [RingNode];
@@ -360,7 +357,7 @@ test('requests that arrive at once hold four times the largest message, and no m
   await close(raw);
 });
 
-test('a flood of news fills the queue to its cap, and the ring goes on', async () => {
+test('a gossip flood fills the queue to its cap, and the ring stays intact', async () => {
   const options = limited({ maxQueuedBroadcasts: 64, maxMembers: 5000 });
   const { ring, nodes, own, lost, close } = await watchedRing(4, options);
   const raw = await RawPeer.start(ring, { host: '10.9.0.1' });

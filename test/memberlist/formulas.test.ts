@@ -32,14 +32,14 @@ interface Vectors {
 const vectors = readVectors<Vectors>('memberlist-formulas.json');
 const NS_PER_MS = 1e6;
 
-test('a message is sent mult times per decimal digit of the ring, as Go computes it', () => {
+test('a message is sent mult times per decimal digit of the ring size, as in Go', () => {
   assert.ok(vectors.retransmitLimit.length > 50);
   for (const { mult, n, result } of vectors.retransmitLimit) {
     assert.equal(retransmitLimit(mult, n), result, `mult ${mult}, n ${n}`);
   }
 });
 
-test('the shortest suspicion grows with the logarithm of the ring, as Go computes it', () => {
+test('the minimum suspicion timeout grows with the logarithm of the ring size, as in Go', () => {
   assert.ok(vectors.suspicionTimeout.length > 100);
   for (const { mult, n, intervalNs, resultNs } of vectors.suspicionTimeout) {
     const options = { mult, memberCount: n, probeIntervalMs: intervalNs / NS_PER_MS };
@@ -47,7 +47,7 @@ test('the shortest suspicion grows with the logarithm of the ring, as Go compute
   }
 });
 
-test('the shortest suspicion has the published values', () => {
+test('the minimum suspicion timeout has the published values', () => {
   const table: [n: number, ms: number][] = [
     [0, 4000],
     [10, 4000],
@@ -63,14 +63,14 @@ test('the shortest suspicion has the published values', () => {
   }
 });
 
-test('the time between push/pulls stretches with each doubling above 32, as Go computes it', () => {
+test('the push/pull interval grows with each doubling above 32 members, as in Go', () => {
   assert.ok(vectors.pushPullScale.length > 50);
   for (const { intervalNs, n, resultNs } of vectors.pushPullScale) {
     assert.equal(pushPullScaleMs(intervalNs / NS_PER_MS, n) * NS_PER_MS, resultNs, `n ${n}`);
   }
 });
 
-test('confirmations shorten a suspicion, as Go computes it', () => {
+test('confirmations shorten a suspicion, as in Go', () => {
   assert.ok(vectors.remainingSuspicionTime.length > 100);
   for (const v of vectors.remainingSuspicionTime) {
     if (v.k < 1 || v.confirmations > v.k) continue;
@@ -85,7 +85,7 @@ test('confirmations shorten a suspicion, as Go computes it', () => {
   }
 });
 
-test('a whole suspicion has the published lengths for one to three expected accusers', () => {
+test('the suspicion timeout has the published values for one to three expected confirmations', () => {
   const table: [k: number, totals: number[]][] = [
     [1, [24_000, 4000]],
     [2, [24_000, 11_381, 4000]],
@@ -99,7 +99,7 @@ test('a whole suspicion has the published lengths for one to three expected accu
   }
 });
 
-test('a ring too small to confirm gives no time to wait for it', () => {
+test('a ring too small to confirm a suspicion uses the minimum timeout', () => {
   assert.equal(expectedConfirmations(4, 3), 0);
   assert.equal(expectedConfirmations(4, 4), 2);
   assert.equal(expectedConfirmations(2, 100), 0);

@@ -1,5 +1,5 @@
-// Rings on the memberlist wire, in virtual time: they form, notice crashes, keep to the packet cap, and
-// treat names, ports and versions as rings of Go nodes do.
+// Rings on the memberlist wire, in virtual time. They form, detect crashes, respect the packet cap,
+// and handle names, ports and versions as Go nodes do.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -23,7 +23,7 @@ for (const [name, options] of Object.entries({
   'labelled and not compressed': { label: 'blue', compression: false },
   'padded, of protocol 1': { encryption: { keys: [keyOf(16)] }, protocolVersion: 1 },
 }) satisfies [string, MemberlistOptions][]) {
-  test(`a ring that is ${name} forms, and notices a crash`, async () => {
+  test(`a ring forms and detects a crash (${name})`, async () => {
     const ring = new Ring();
     const nodes = await ring.spawnJoined(5, { ...GO, ...options });
     const [first, ...others] = nodes;
@@ -43,7 +43,7 @@ for (const [name, options] of Object.entries({
   });
 }
 
-test('no packet is above the cap, with every overhead counted', async () => {
+test('no packet exceeds the cap, including all overhead', async () => {
   let largest = 0;
   const ring = new Ring();
   const options = {
@@ -71,7 +71,7 @@ test('no packet is above the cap, with every overhead counted', async () => {
   await ring.close();
 });
 
-test('packets to known members carry a checksum, packets to strangers none', async () => {
+test('packets to known members carry a checksum', async () => {
   const ring = new Ring();
   const first: number[] = [];
   const [a, b] = [await ring.spawn(GO), await ring.spawn(GO)];
@@ -88,7 +88,7 @@ test('packets to known members carry a checksum, packets to strangers none', asy
   await ring.close();
 });
 
-test('a dead name may appear elsewhere after 30 seconds, not before', async () => {
+test('the name of a dead member can move to another address only after 30 seconds', async () => {
   const ring = new Ring();
   // The dead are remembered for long enough to see the difference.
   const options = { ...GO, gossip: { toTheDeadMs: 600_000 } };
@@ -107,7 +107,7 @@ test('a dead name may appear elsewhere after 30 seconds, not before', async () =
   await ring.close();
 });
 
-test('rings of different wires refuse each other with advice', async () => {
+test('members with different wire formats reject each other and suggest a fix', async () => {
   const ring = new Ring();
   const go = await ring.spawn(GO);
   const ours = await ring.spawn();
@@ -146,7 +146,7 @@ test('a join with a wrong key or label fails on both sides and changes nothing',
   await ring.close();
 });
 
-test('a message of 20 MiB goes over a stream, a larger one is refused', async () => {
+test('a stream carries a 20 MiB message and rejects a larger one', async () => {
   const ring = new Ring();
   let heard = 0;
   const user = { onUserMessage: (message: Uint8Array) => (heard = message.length) };
@@ -162,7 +162,7 @@ test('a message of 20 MiB goes over a stream, a larger one is refused', async ()
   await ring.close();
 });
 
-test('options are checked by the wire', () => {
+test('option validation depends on the wire format', () => {
   const valid = resolveMemberlistConfig({ ...GO, encryption: { keys: [keyOf(24)] } });
   assert.equal(valid.limits.maxStreamMessageBytes, 20 * 1024 * 1024);
   assert.equal(resolveMemberlistConfig({}).limits.maxStreamMessageBytes, 64 * 1024 * 1024);
@@ -187,7 +187,7 @@ test('options are checked by the wire', () => {
   }
 });
 
-test('members of other delegate versions do not join each other', async () => {
+test('members with incompatible delegate versions cannot join each other', async () => {
   const ring = new Ring();
   const serf = { min: 2, max: 5, current: 4 };
   const [a, b] = [

@@ -12,7 +12,7 @@ import { Ring } from '../support/ring.ts';
 /** Members that do nothing but gossip. */
 const QUIET = { probe: { intervalMs: false }, pushPull: { intervalMs: false } } as const;
 
-/** A change of the first member in a ring at rest, and when it sends packets from then on. */
+/** Lets the ring settle, updates the first member, and records when that member sends packets. */
 function changed(
   ring: Ring,
   [node]: readonly RingNode[],
@@ -25,7 +25,7 @@ function changed(
   return { sentAt, start: ring.clock.now(), updating: node!.member.updateNode() };
 }
 
-test('fresh news leaves within 5 ms, not at the next tick', async () => {
+test('a new broadcast is sent within 5 ms, not at the next tick', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(6, { ...QUIET, gossip: { intervalMs: 10_000 } });
   const { sentAt, start, updating } = changed(ring, nodes);
@@ -36,13 +36,13 @@ test('fresh news leaves within 5 ms, not at the next tick', async () => {
   await ring.close();
 });
 
-test('without prompt news a claim waits for the round, and nothing else does', async () => {
+test('with gossip.prompt off, a claim waits for the next gossip round', async () => {
   const gossip = { intervalMs: 10_000, prompt: false };
   const ring = new Ring();
   const nodes = await ring.spawnJoined(6, { ...QUIET, gossip });
   const { sentAt, start, updating } = changed(ring, nodes);
   ring.runFor(20_000);
-  // The round is at the ticker's own time, within its interval.
+  // The round starts at the next tick, somewhere within the interval.
   const waits = sentAt.map((at) => at - start);
   assert.ok(waits.length >= 3 && waits.every((ms) => ms > 50), waits.join());
   assert.equal(new Set(waits.slice(0, 3)).size, 1, 'one packet to each of three, together');
@@ -50,7 +50,7 @@ test('without prompt news a claim waits for the round, and nothing else does', a
   await ring.close();
 });
 
-test('fresh news for several members is sealed once', async () => {
+test('a new broadcast to several members is encrypted once', async () => {
   const ring = new Ring();
   const encryption = { keys: [new Uint8Array(32).fill(1)] };
   const nodes = await ring.spawnJoined(6, { ...QUIET, gossip: { intervalMs: false }, encryption });
@@ -119,9 +119,9 @@ test('an idle ring gossips nothing', async () => {
   await ring.close();
 });
 
-test('the dead are still told news for a while, so that they can refute; the left are not', async () => {
+test('dead members receive gossip for a while so they can refute, but members that left do not', async () => {
   const ring = new Ring();
-  // Rounds of probes are so long that nobody is forgotten meanwhile.
+  // Probe rounds are long enough that no member is reaped during the test.
   const node = await ring.spawn({
     ...QUIET,
     probe: { intervalMs: 1_000_000 },
@@ -161,7 +161,7 @@ test('the dead are still told news for a while, so that they can refute; the lef
   await ring.settle(Promise.all([dead.close(), left.close()]));
 });
 
-test('a flood of fresh news is paced: 32 packets per 10 ms and member, and bytes per second', async () => {
+test('a flood of broadcasts is paced by packets per member and by bytes per second', async () => {
   let waiting = 2000;
   const flood: MemberlistDelegates = {
     user: {
@@ -203,7 +203,7 @@ test('a flood of fresh news is paced: 32 packets per 10 ms and member, and bytes
   await ring.settle(raw.close());
 });
 
-test('a pacer lets short bursts pass, then what the rate allows, and saves up no idle time', () => {
+test('a pacer allows a short burst, then enforces the rate, and idle time does not enlarge the burst', () => {
   const clock = new VirtualClock();
   const budget = new ByteBudget(clock, 10_000);
   const sendAll = (): number => {
@@ -221,7 +221,7 @@ test('a pacer lets short bursts pass, then what the rate allows, and saves up no
   assert.equal(sendAll(), 1000);
 });
 
-test('a pacer that was overdrawn passes nothing until the debt is paid', () => {
+test('an overdrawn pacer blocks until the debt is paid', () => {
   const clock = new VirtualClock();
   const budget = new ByteBudget(clock, 10_000);
   budget.spend(2000);
@@ -232,7 +232,7 @@ test('a pacer that was overdrawn passes nothing until the debt is paid', () => {
   assert.equal(budget.mayPass(), true);
 });
 
-test('with gossip off news still travels promptly and beside probes', async () => {
+test('with periodic gossip off, updates still spread by prompt sends and piggybacking', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(4, { gossip: { intervalMs: false } });
   const leaving = nodes[3]!.member.leave();

@@ -11,7 +11,7 @@ import { Ring } from '../support/ring.ts';
 const KEY = new Uint8Array(32).fill(1);
 const OTHER_KEY = new Uint8Array(32).fill(2);
 
-/** What a join that must fail says about each attempt. */
+/** Asserts that the join fails and returns its attempts. */
 async function attempts(ring: Ring, joining: Promise<number>): Promise<readonly JoinAttempt[]> {
   const error = await ring.settle(
     joining.then(
@@ -25,7 +25,7 @@ async function attempts(ring: Ring, joining: Promise<number>): Promise<readonly 
   return error.fields['attempts'] as JoinAttempt[];
 }
 
-test('every form of a join target is understood', () => {
+test('every form of join target is parsed', () => {
   const table: [string, string, number][] = [
     ['10.0.0.5', '10.0.0.5', 7000],
     ['10.0.0.5:9', '10.0.0.5', 9],
@@ -46,7 +46,7 @@ test('every form of a join target is understood', () => {
   assert.deepEqual(parseJoinTarget({ host: 'seed', port: 9 }, 7000), { host: 'seed', port: 9 });
 });
 
-test('what is no join target is refused before anything begins', async () => {
+test('an invalid join target is rejected before any seed is contacted', async () => {
   const bad = [
     '',
     ':80',
@@ -87,7 +87,7 @@ test('a join contacts every target and counts those that answered', async () => 
   await ring.close();
 });
 
-test('the node itself among the seeds is no news, whether or not it reaches itself', async () => {
+test('listing the local node as a seed causes no warning, even if it is unreachable', async () => {
   const ring = new Ring();
   const seed = await ring.spawn();
   const { member, runtime } = await ring.spawn({ nodeName: 'web-2' });
@@ -110,7 +110,7 @@ test('the node itself among the seeds is no news, whether or not it reaches itse
   await ring.close();
 });
 
-test('a seed that is busy, or has no room for a stream, is asked again until it has time', async () => {
+test('a join retries a seed that is busy or at its stream limit', async () => {
   for (const limits of [{ maxConcurrentPushPulls: 2 }, { maxInboundStreams: 8 }]) {
     const ring = new Ring();
     const seed = await ring.spawn({ limits });
@@ -125,7 +125,7 @@ test('a seed that is busy, or has no room for a stream, is asked again until it 
   }
 });
 
-test('a seed that stays busy fails the join at last, and an abort or a close ends the waiting', async () => {
+test('a join fails if the seed stays busy, and abort or close stops the retries', async () => {
   const ring = new Ring();
   const limits = { maxConcurrentPushPulls: 1, streamTimeoutMs: 60_000 };
   const seed = await ring.spawn({ limits });
@@ -153,7 +153,7 @@ test('a seed that stays busy fails the join at last, and an abort or a close end
   await ring.settle(holder.close());
 });
 
-test('a name is joined at all of its addresses', async () => {
+test('a join contacts every address of a host name', async () => {
   const ring = new Ring();
   const [a, b] = [await ring.spawn(), await ring.spawn()];
   const node = await ring.spawn();
@@ -165,7 +165,7 @@ test('a name is joined at all of its addresses', async () => {
   await ring.close();
 });
 
-/** Addresses that swallow every dial, as those of machines that are switched off do. */
+/** Returns addresses that drop every dial, like machines that are switched off. */
 function silentHosts(ring: Ring, count: number): string[] {
   const hosts = Array.from({ length: count }, (_, at) => `10.7.0.${at + 1}`);
   ring.network.dropDial = (_from, to) => to.host.startsWith('10.7.0.');
@@ -190,7 +190,7 @@ test('a join waits one second for silent addresses once a member has answered', 
   await ring.close();
 });
 
-test('a live address behind many silent ones is reached in seconds', async () => {
+test('a live address listed after many silent ones is reached in seconds', async () => {
   const ring = new Ring();
   const live = await ring.spawn();
   const node = await ring.spawn();
@@ -200,7 +200,7 @@ test('a live address behind many silent ones is reached in seconds', async () =>
   await ring.close();
 });
 
-test('a node that is among its own seeds waits for another one to answer, however slow', async () => {
+test('a node that is one of its own seeds still waits for a slow remote seed', async () => {
   const ring = new Ring();
   const far = await ring.spawn();
   const node = await ring.spawn();
@@ -214,7 +214,7 @@ test('a node that is among its own seeds waits for another one to answer, howeve
   await ring.close();
 });
 
-test('joining nobody, oneself or a ring twice is harmless', async () => {
+test('joining an empty list, the local node or the same ring twice is harmless', async () => {
   const ring = new Ring();
   const [a, b] = await ring.spawnJoined(2);
   assert.equal(await ring.settle(a!.member.join([])), 0);
@@ -225,7 +225,7 @@ test('joining nobody, oneself or a ring twice is harmless', async () => {
   await ring.close();
 });
 
-test('when nobody answers the error says why for each target', async () => {
+test('a failed join reports the reason for each target', async () => {
   const ring = new Ring();
   const node = await ring.spawn();
   const failed = await attempts(ring, node.member.join(['10.0.0.98', '10.0.0.99:5']));
@@ -236,7 +236,7 @@ test('when nobody answers the error says why for each target', async () => {
   await ring.close();
 });
 
-test('a peer that takes the stream and stays silent fails the join in the stream’s time', async () => {
+test('a join fails at the stream timeout if the peer accepts but never answers', async () => {
   const ring = new Ring();
   const node = await ring.spawn();
   const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
@@ -249,7 +249,7 @@ test('a peer that takes the stream and stays silent fails the join in the stream
   await ring.settle(raw.close());
 });
 
-test('rings that differ in label, key or encryption do not mix, and both sides say what to change', async () => {
+test('rings that differ in label, key or encryption do not mix, and both sides report the mismatch', async () => {
   const cases = [
     [{ label: 'a' }, { label: 'b' }, 'ERR_LABEL_MISMATCH'],
     [{ label: 'a' }, {}, 'ERR_LABEL_MISMATCH'],
@@ -277,7 +277,7 @@ test('rings that differ in label, key or encryption do not mix, and both sides s
   }
 });
 
-test('members that share any key join, whichever is primary', async () => {
+test('members with the same keys can join even if their primary keys differ', async () => {
   const ring = new Ring();
   const a = await ring.spawn({ label: 'x', encryption: { keys: [KEY, OTHER_KEY] } });
   const b = await ring.spawn({ label: 'x', encryption: { keys: [OTHER_KEY, KEY] } });
@@ -287,7 +287,7 @@ test('members that share any key join, whichever is primary', async () => {
   await ring.close();
 });
 
-test('a plain ring moves to encryption step by step without losing anybody', async () => {
+test('a plaintext ring migrates to encryption step by step without losing a member', async () => {
   const ring = new Ring();
   const steps = [
     {},
@@ -308,7 +308,7 @@ test('a plain ring moves to encryption step by step without losing anybody', asy
   }
 });
 
-test('an aborted join ends with the signal’s reason and leaves nothing behind', async () => {
+test('an aborted join rejects with the abort reason and leaves no timer', async () => {
   const ring = new Ring();
   const node = await ring.spawn({
     probe: { intervalMs: false },
@@ -333,7 +333,7 @@ test('an aborted join ends with the signal’s reason and leaves nothing behind'
   await ring.settle(raw.close());
 });
 
-test('a join ends in time when it is given a limit', async () => {
+test('a join times out after timeoutMs', async () => {
   const ring = new Ring();
   const node = await ring.spawn();
   const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
@@ -346,7 +346,7 @@ test('a join ends in time when it is given a limit', async () => {
   await ring.settle(raw.close());
 });
 
-test('waiting for members ends at the number, at the limit, by signal and at close', async () => {
+test('waitForMembers resolves at the count and rejects on timeout, abort or close', async () => {
   const ring = new Ring();
   const [a, b] = [await ring.spawn(), await ring.spawn()];
   assert.equal((await a.member.waitForMembers(1)).length, 1);

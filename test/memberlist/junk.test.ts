@@ -8,8 +8,8 @@ import { RawPeer } from '../support/raw-peer.ts';
 import { Ring } from '../support/ring.ts';
 
 /*
- * Whatever arrives from a network: nothing throws (an error in a handler would leave the clock's `run`
- * call), every refusal is counted by its reason, and no member is lost by it.
+ * No network input may throw or remove a member, and every rejection is counted by reason.
+ * An exception in a handler would propagate out of the clock's `run` call and fail the test.
  */
 
 const KEY = new Uint8Array(32).fill(3);
@@ -25,7 +25,7 @@ function refusals(counters: Readonly<Record<string, number>>, prefix: string): n
 }
 
 for (const [kind, options] of RINGS) {
-  test(`random and damaged datagrams do a ${kind} ring no harm`, async () => {
+  test(`a ${kind} ring survives random and corrupt datagrams`, async () => {
     const ring = new Ring();
     const nodes = await ring.spawnJoined(4, options);
     const random = new SeededRandom(7);
@@ -61,7 +61,7 @@ for (const [kind, options] of RINGS) {
   });
 }
 
-test('a damaged part does not take its neighbours with it', async () => {
+test('a corrupt part of a compound does not affect the other parts', async () => {
   const heard: Uint8Array[] = [];
   const ring = new Ring();
   const delegates = { user: { onUserMessage: (m: Uint8Array) => heard.push(m) } };
@@ -76,7 +76,7 @@ test('a damaged part does not take its neighbours with it', async () => {
   await ring.settle(raw.close());
 });
 
-test('a compound that was cut delivers its whole parts, and counts the others', async () => {
+test('a truncated compound delivers its complete parts and counts the rest', async () => {
   const heard: Uint8Array[] = [];
   const ring = new Ring();
   const delegates = { user: { onUserMessage: (m: Uint8Array) => heard.push(m) } };
@@ -91,7 +91,7 @@ test('a compound that was cut delivers its whole parts, and counts the others', 
   await ring.settle(raw.close());
 });
 
-test('compounds within compounds are followed eight deep, and 512 parts far', async () => {
+test('nested compounds are limited to eight levels and 512 parts', async () => {
   let heard = 0;
   const ring = new Ring();
   const delegates = { user: { onUserMessage: () => (heard += 1) } };
@@ -114,7 +114,7 @@ test('compounds within compounds are followed eight deep, and 512 parts far', as
   await ring.settle(raw.close());
 });
 
-test('foreign traffic is told once per source and minute, noise never', async () => {
+test('foreign traffic warns once per source per minute, and noise never warns', async () => {
   const ring = new Ring();
   const node = await ring.spawn({ encryption: { keys: [KEY] } });
   const told: string[] = [];
@@ -143,7 +143,7 @@ test('foreign traffic is told once per source and minute, noise never', async ()
 });
 
 for (const [kind, options] of RINGS) {
-  test(`random and damaged streams do a ${kind} ring no harm`, async () => {
+  test(`a ${kind} ring survives random and corrupt streams`, async () => {
     const ring = new Ring();
     const nodes = await ring.spawnJoined(3, options);
     const random = new SeededRandom(11);
@@ -180,7 +180,7 @@ for (const [kind, options] of RINGS) {
   });
 }
 
-test('random claims of a node that holds the key never break a rule’s bounds', async () => {
+test('random claims from a peer keep the member table and health score within bounds', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(3, { limits: { maxMembers: 20 } });
   const raw = await RawPeer.start(ring, { host: '10.0.9.9' });

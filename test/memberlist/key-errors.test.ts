@@ -1,4 +1,4 @@
-// Wherever a key is given, text works as bytes do, and an error about it tells its type and length alone: errors are logged.
+// A key may be text or bytes. Errors end up in logs, so they reveal only its type and length.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
@@ -14,7 +14,7 @@ import { Ring } from '../support/ring.ts';
 const KEY = Buffer.from('k3y!'.repeat(8));
 const TEXTS = [KEY.toString('hex'), KEY.toString('base64'), KEY.toString('latin1')];
 
-/** Keys in forms that are refused on either wire. */
+/** Key formats that both wires reject. */
 const WRONG: readonly unknown[] = [
   ...TEXTS.map((text) => `${text}${text.slice(0, 9)}`),
   `hex:${TEXTS[1]}`,
@@ -42,7 +42,7 @@ function errorOf(call: () => unknown): unknown {
   return assert.fail('nothing was thrown');
 }
 
-test('a configuration with a key in the wrong form or place is refused without showing it', () => {
+test('a config error for a malformed or misplaced key does not reveal the key', () => {
   const [hex, base64] = TEXTS as [string, string];
   const groups: unknown[] = [
     ...WRONG.map((key) => ({ encryption: { keys: [key] } })),
@@ -68,7 +68,7 @@ test('a configuration with a key in the wrong form or place is refused without s
   );
 });
 
-test('a key ring refuses a key in the wrong form without showing it', async () => {
+test('a keyring rejects a malformed key without revealing it', async () => {
   const ring = new Ring();
   for (const wire of ['protobuf', 'memberlist'] as const) {
     const { member } = await ring.spawn({ wire, encryption: { keys: [KEY] } });

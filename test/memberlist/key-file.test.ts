@@ -11,7 +11,7 @@ import { Ring } from '../support/ring.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * Key files as people save them, and as a cluster keeps them.
+ * Key files, both edited by hand and written by the cluster.
  */
 
 const PATH = '/etc/keys';
@@ -26,13 +26,13 @@ function keysOf(text: string | Uint8Array): string[] {
   return parseKeyFile(read, RULES).ring.map((key) => Buffer.from(key.bytes).toString('hex'));
 }
 
-/** Fingerprints of a member's keys, the one that seals first. */
+/** Returns the fingerprints of a member's keys, primary first. */
 function ringOf({ member }: RingNode): string {
   const names = member.keyring.list().map(({ fingerprint }) => fingerprint);
   return names.join();
 }
 
-test('a key file is read however people save it', () => {
+test('a key file accepts common encodings, line endings, comments and separators', () => {
   const utf16 = new Uint8Array(Buffer.from(`\ufeff${A}\r\n`, 'utf16le'));
   const cases: readonly (readonly [string | Uint8Array, readonly string[]])[] = [
     [A, [A]],
@@ -52,7 +52,7 @@ test('a key file is read however people save it', () => {
   for (const [text, keys] of cases) assert.deepEqual(keysOf(text), keys);
 });
 
-test('what is wrong in a key file is told with its line, and no key is shown', () => {
+test('a key file error names the line and reveals no key', () => {
   const rule = 'is no key: it must be 32 bytes: text of 64 hex digits or 44 base64 characters';
   const cases: readonly (readonly [string, string])[] = [
     [`# keys\n${A.slice(1)}`, `line 2 ${rule}`],
@@ -74,7 +74,7 @@ test('what is wrong in a key file is told with its line, and no key is shown', (
   }
 });
 
-test('the key file of version 1 is read as it was written', () => {
+test('the golden version 1 key file is parsed correctly', () => {
   const text = readFileSync('test/golden/key-file-1.txt', 'utf8');
   const { admitting, ring, state, usedAt } = parseKeyFile(text, { ...RULES, label: 'prod' });
   assert.deepEqual(
@@ -86,34 +86,31 @@ test('the key file of version 1 is read as it was written', () => {
   assert.equal(usedAt, 1_766_293_200_000);
 });
 
-slow(
-  'a restart takes the keys from the file, and a rotation is in the file of every member',
-  async () => {
-    const ring = new Ring();
-    const disks = [new MemoryFiles(), new MemoryFiles(), new MemoryFiles()];
-    const encryption = { keys: [A], keyFile: PATH };
-    const nodes: RingNode[] = [];
-    for (const files of disks) nodes.push(await ring.spawn({ encryption }, { files }));
-    const [first, ...others] = nodes as [RingNode, ...RingNode[]];
-    for (const { member } of others) await ring.settle(member.join([first.host]));
-    ring.runFor(1000);
-    await ring.settle(first.member.rotateKey());
-    ring.runFor(1000);
-    const rotated = ringOf(first);
-    for (const { member } of nodes) await ring.settle(member.close());
-    // All were down, and the configuration still has the first key.
-    const later: RingNode[] = [];
-    for (const files of disks) later.push(await ring.spawn({ encryption }, { files }));
-    assert.deepEqual(later.map(ringOf), [rotated, rotated, rotated]);
-    const newcomer = await ring.spawn({ encryption: { keys: [A] } });
-    await ring.settle(newcomer.member.join([(later[0] as RingNode).host]));
-    assert.equal(ringOf(newcomer), rotated, 'the file keeps what admits new members');
-    await ring.close();
-  },
-);
+slow('every member saves a rotation to its key file and loads it after a restart', async () => {
+  const ring = new Ring();
+  const disks = [new MemoryFiles(), new MemoryFiles(), new MemoryFiles()];
+  const encryption = { keys: [A], keyFile: PATH };
+  const nodes: RingNode[] = [];
+  for (const files of disks) nodes.push(await ring.spawn({ encryption }, { files }));
+  const [first, ...others] = nodes as [RingNode, ...RingNode[]];
+  for (const { member } of others) await ring.settle(member.join([first.host]));
+  ring.runFor(1000);
+  await ring.settle(first.member.rotateKey());
+  ring.runFor(1000);
+  const rotated = ringOf(first);
+  for (const { member } of nodes) await ring.settle(member.close());
+  // All were down, and the configuration still has the first key.
+  const later: RingNode[] = [];
+  for (const files of disks) later.push(await ring.spawn({ encryption }, { files }));
+  assert.deepEqual(later.map(ringOf), [rotated, rotated, rotated]);
+  const newcomer = await ring.spawn({ encryption: { keys: [A] } });
+  await ring.settle(newcomer.member.join([(later[0] as RingNode).host]));
+  assert.equal(ringOf(newcomer), rotated, 'the file keeps what admits new members');
+  await ring.close();
+});
 
 slow(
-  'a key that people write into the files is used when all have it, and was sent to nobody',
+  'a key added to the files by hand is never sent, and is used once all members have it',
   async () => {
     const ring = new Ring({ lossRate: 0.1 });
     const disks = [new MemoryFiles(), new MemoryFiles(), new MemoryFiles()];
@@ -149,7 +146,7 @@ slow(
   },
 );
 
-test('a change that cannot be read is told without showing it, and the keys stay', async () => {
+test('an invalid key file edit warns without revealing keys, and the current keys stay', async () => {
   const ring = new Ring();
   const files = new MemoryFiles();
   const { member } = await ring.spawn({ encryption: { keys: [A], keyFile: PATH } }, { files });
@@ -166,7 +163,7 @@ test('a change that cannot be read is told without showing it, and the keys stay
   await ring.close();
 });
 
-/** A disk on which nothing can be written any more. */
+/** A disk that fails every write. */
 class FullDisk extends MemoryFiles {
   override store(clock: Clock): FileStore {
     const write: FileStore['write'] = (path, _, done) => {
@@ -178,7 +175,7 @@ class FullDisk extends MemoryFiles {
   }
 }
 
-test('on a full disk a rotation goes on, and the operator hears what a restart would do', async () => {
+test('a rotation continues on a full disk and warns that a restart would load old keys', async () => {
   const ring = new Ring();
   const files = new FullDisk();
   files.set(PATH, A);
@@ -194,7 +191,7 @@ test('on a full disk a rotation goes on, and the operator hears what a restart w
   await ring.close();
 });
 
-test('what changed just before the end is in the file, with the age of the key', async () => {
+test('a rotation just before close is saved with its timestamp', async () => {
   const ring = new Ring();
   const files = new MemoryFiles();
   const { member } = await ring.spawn({ encryption: { keys: [A], keyFile: PATH } }, { files });
@@ -205,7 +202,7 @@ test('what changed just before the end is in the file, with the age of the key',
   await ring.close();
 });
 
-test('a member without a key is told where to put one', async () => {
+test('starting without a key fails with an error that says where to put one', async () => {
   const ring = new Ring();
   const start = ring.spawn({ encryption: { keyFile: PATH } }, { files: new MemoryFiles() });
   await assert.rejects(start, {

@@ -13,7 +13,7 @@ const keyOf = (n: number): Uint8Array => new Uint8Array(32).fill(n);
 const lines = (...keys: number[]): string =>
   keys.map((n) => `${n.toString(16).padStart(2, '0').repeat(32)}\n`).join('');
 
-test('every key is logged at the start, and each later one once when it is added', async () => {
+test('initial keys are logged at startup, and later keys once when added', async () => {
   const ring = new Ring();
   const files = new MemoryFiles();
   const encryption = { keys: [keyOf(1), keyOf(0xab)], keyLogFile: PATH };
@@ -47,7 +47,7 @@ test('without the option nothing is written', async () => {
   await ring.close();
 });
 
-test('a file that cannot be written is a warning, once, and its keys follow when it can', async () => {
+test('an unwritable key log warns once and catches up when it becomes writable', async () => {
   const ring = new Ring();
   const memory = new MemoryFiles();
   const runtime = createMemoryRuntime({ network: ring.network, host: '10.0.0.9', seed: 9 });
@@ -80,7 +80,7 @@ test('a file that cannot be written is a warning, once, and its keys follow when
   await ring.close();
 });
 
-test('the option is a path, or null', () => {
+test('keyLogFile must be a path or null', () => {
   const keys = [keyOf(1)];
   for (const keyLogFile of ['', 7, true, {}] as string[]) {
     assert.throws(() => resolveMemberlistConfig({ encryption: { keys, keyLogFile } }), {

@@ -7,12 +7,12 @@ import { Ring } from '../support/ring.ts';
 const OLD = new Uint8Array(32).fill(1);
 const NEXT = new Uint8Array(32).fill(2);
 
-/** `heard` per key, the primary first. */
+/** Returns `heardMembers` for each key, primary first. */
 function heard({ member }: RingNode): number[] {
   return member.keyring.list().map(({ heardMembers }) => heardMembers);
 }
 
-test('keys rotate while a lossy ring is busy, and nobody is lost', async () => {
+test('keys rotate on a lossy ring without losing a member', async () => {
   const ring = new Ring({ lossRate: 0.1 });
   const nodes = await ring.spawnJoined(6, { encryption: { keys: [OLD] } });
   let failures = 0;
@@ -42,7 +42,7 @@ test('keys rotate while a lossy ring is busy, and nobody is lost', async () => {
   await ring.close();
 });
 
-test('the list shows who still uses an old key, so that an operator knows when to remove it', async () => {
+test('the key list shows how many members still use an old key', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(4, { encryption: { keys: [OLD, NEXT] } });
   for (const { member } of nodes.slice(0, 3)) member.keyring.use(NEXT);
@@ -72,7 +72,7 @@ test('the list shows who still uses an old key, so that an operator knows when t
   await ring.close();
 });
 
-test('a member whose key was removed everywhere else is lost, and the others say why', async () => {
+test('a member fails once the others remove its key, and they warn of the mismatch', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(3, { encryption: { keys: [OLD] } });
   const codes = new Set<unknown>();
@@ -89,7 +89,7 @@ test('a member whose key was removed everywhere else is lost, and the others say
   await ring.close();
 });
 
-test('the ring refuses what would lock it', async () => {
+test('the keyring rejects removing the primary key, using an unknown key and adding an invalid one', async () => {
   const ring = new Ring();
   const { member } = await ring.spawn({ encryption: { keys: [OLD] } });
   assert.throws(() => member.keyring.remove(OLD), { code: 'ERR_KEY_PRIMARY' });

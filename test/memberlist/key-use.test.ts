@@ -1,4 +1,4 @@
-// Under which key members were heard last, with marks on records while there is one key and entries afterwards.
+// Tracks each member's last key: as a flag on its record while there is one key, then in a map.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -21,7 +21,7 @@ function counted(use: KeyUse): Record<string, number> {
   return Object.fromEntries(use.counts());
 }
 
-test('members count under the only key, each once, however they were heard', () => {
+test('with a single key, each member is counted once', () => {
   const { bench, use, records } = benchOfFive();
   const [a, b, c] = records as [MemberRecord, MemberRecord, MemberRecord];
   assert.deepEqual(counted(use), {});
@@ -31,7 +31,7 @@ test('members count under the only key, each once, however they were heard', () 
   use.heard(b.address, 'one');
   use.heard(c.address, 'one');
   assert.deepEqual(counted(use), { one: 3 });
-  // Whoever says to be another than who lives there is heard where the packet came from.
+  // A packet is attributed to its source address, even if it names another sender.
   use.heard(c.address, 'one', records[3]);
   use.heard({ host: '10.9.9.9', port: 7946 }, 'one', records[4]);
   assert.deepEqual(counted(use), { one: 3 });
@@ -39,7 +39,7 @@ test('members count under the only key, each once, however they were heard', () 
   assert.deepEqual(counted(use), { one: 2 });
 });
 
-test('with a second key each counts under the one it was heard with last', () => {
+test('with two keys, each member is counted under the key it used last', () => {
   const { use, records } = benchOfFive();
   for (const record of records) use.heard(record.address, 'one', record);
   const [a, b, c] = records as [MemberRecord, MemberRecord, MemberRecord];
@@ -53,7 +53,7 @@ test('with a second key each counts under the one it was heard with last', () =>
   assert.deepEqual(counted(use), { two: 5 });
 });
 
-test('a name that moved to another address has not been heard there', () => {
+test('a member that moves to another address is no longer counted', () => {
   const { bench, use, records } = benchOfFive();
   for (const record of records) use.heard(record.address, 'one', record);
   bench.rules.dead(dead('m2', 1, 'm2'));

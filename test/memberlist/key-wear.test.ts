@@ -1,4 +1,4 @@
-// Keys of AES-GCM wear out: what was sealed is counted, and the operator hears of it in time.
+// AES-GCM keys have a usage limit, so members count encrypted messages and warn before reaching it.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -10,7 +10,7 @@ import { RulesBench } from '../support/rules-bench.ts';
 const KEY = new Uint8Array(32).fill(7);
 const NEXT = new Uint8Array(32).fill(8);
 
-test('at half of what AES-GCM allows to a ring the operator hears of it once per key', () => {
+test('reaching half the AES-GCM usage limit warns once per key', () => {
   const bench = new RulesBench({ wire: 'memberlist', encryption: { keys: [KEY, NEXT] } });
   const { keyring, core } = bench.parts;
   const told: Warning[] = [];
@@ -31,7 +31,7 @@ test('at half of what AES-GCM allows to a ring the operator hears of it once per
   assert.equal(core.counters.get('warnings.WARN_KEY_WORN'), 2);
 });
 
-test('a ring of many wears its key out together', () => {
+test('the usage limit of a key is divided among the members', () => {
   const worn: number[] = [];
   const wear = new KeyWear({
     memberCount: () => 1000,
@@ -44,7 +44,7 @@ test('a ring of many wears its key out together', () => {
 });
 
 for (const wire of ['memberlist', 'protobuf'] as const) {
-  test(`the list shows what was sealed with each key on the ${wire} wire`, async () => {
+  test(`the key list counts the messages encrypted with each key on the ${wire} wire`, async () => {
     const ring = new Ring();
     const nodes = await ring.spawnJoined(2, { wire, encryption: { keys: [KEY] } });
     const [{ member }] = nodes as [(typeof nodes)[0], ...typeof nodes];
@@ -64,7 +64,7 @@ for (const wire of ['memberlist', 'protobuf'] as const) {
   });
 }
 
-test('secretbox keys do not wear', () => {
+test('secretbox keys have no usage limit', () => {
   const bench = new RulesBench({ encryption: { keys: [KEY] } });
   bench.parts.keyring.countSealed(bench.parts.keyring.primary, 2 ** 40);
   assert.deepEqual(bench.events, []);

@@ -1,5 +1,5 @@
-// A machine refuses connections to a port whose process has died. That shortens the doubt about killed processes, and must
-// cost nobody who lives: members that are slow, paused or unreachable, or behind a firewall that rejects.
+// A host refuses connections once the listening process has died, which shortens the suspicion.
+// This must not harm live members that are slow, paused, unreachable or behind a rejecting firewall.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -7,7 +7,7 @@ import type { RingNode } from '../support/ring.ts';
 import { Ring } from '../support/ring.ts';
 import { slow } from '../support/slow.ts';
 
-/** Names that anybody took for failed. */
+/** Records the names that any of the nodes declares dead. */
 function failures(nodes: readonly RingNode[]): string[] {
   const failed: string[] = [];
   for (const { member } of nodes) member.on('fail', ({ name }) => failed.push(name));
@@ -18,7 +18,7 @@ function isWhole(nodes: readonly RingNode[]): boolean {
   return nodes.every(({ member }) => member.hasMembers(nodes.map((node) => node.member.name)));
 }
 
-test('a killed process is known to all in a bit more than a second, on average', async () => {
+test('all members detect a killed process in under two seconds on average', async () => {
   for (const count of [5, 20]) {
     let totalMs = 0;
     const seeds = 10;
@@ -36,7 +36,7 @@ test('a killed process is known to all in a bit more than a second, on average',
   }
 });
 
-test('a firewall that rejects streams makes nobody dead, not even where packets are lost too', async () => {
+test('a firewall that rejects streams causes no false failure, even with packet loss', async () => {
   const ring = new Ring({ seed: 5 });
   const nodes = await ring.spawnJoined(6);
   const [a, b] = nodes as [RingNode, RingNode];
@@ -51,7 +51,7 @@ test('a firewall that rejects streams makes nobody dead, not even where packets 
   await ring.close();
 });
 
-test('a paused member refuses nothing and keeps its full time', async () => {
+test('a paused member refuses no connections and gets the full suspicion timeout', async () => {
   const ring = new Ring({ seed: 2 });
   const nodes = await ring.spawnJoined(5);
   const failed = failures(nodes.slice(1));
@@ -62,7 +62,7 @@ test('a paused member refuses nothing and keeps its full time', async () => {
   await ring.close();
 });
 
-test('a process that restarts at once on its port is a member again at once', async () => {
+test('a process that restarts quickly on the same port rejoins immediately', async () => {
   for (const pauseMs of [0, 300, 1_500]) {
     const ring = new Ring({ seed: 3 });
     const nodes = await ring.spawnJoined(5);
@@ -83,7 +83,7 @@ test('a process that restarts at once on its port is a member again at once', as
   }
 });
 
-slow('members that were replaced many times within seconds are soon listed no more', async () => {
+slow('member lists converge soon after many rapid replacements', async () => {
   for (const seed of [1, 8, 10]) {
     const ring = new Ring({ seed });
     const nodes = await ring.spawnJoined(6);

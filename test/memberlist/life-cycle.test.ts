@@ -9,7 +9,7 @@ import { RawPeer } from '../support/raw-peer.ts';
 import type { RingNode } from '../support/ring.ts';
 import { Ring } from '../support/ring.ts';
 
-test('a leave reaches everyone, ends within a second, and is told as a leave', async () => {
+test('a leave completes within a second and emits a leave event on every member', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(8);
   const log: string[] = [];
@@ -29,7 +29,7 @@ test('a leave reaches everyone, ends within a second, and is told as a leave', a
   await ring.close();
 });
 
-test('where nobody is left to hear it a leave ends at once', async () => {
+test('a leave completes immediately when no other member remains', async () => {
   const ring = new Ring();
   const alone = await ring.spawn();
   await ring.settle(alone.member.leave());
@@ -66,9 +66,9 @@ test('members that leave at the same moment do not wait for one another', async 
   }
 });
 
-test('an announcement ends when the last one who could hear it is gone', async () => {
+test('an announcement completes when the last other member is gone', async () => {
   const ring = new Ring();
-  // So often that it takes more than a minute and a half.
+  // With these settings the retransmits take more than 90 seconds.
   const gossip = { retransmitMult: 100, intervalMs: 60_000 };
   for (const end of ['leave', 'crash'] as const) {
     const [a, b] = await ring.spawnJoined(2, { gossip });
@@ -84,7 +84,7 @@ test('an announcement ends when the last one who could hear it is gone', async (
   await ring.close();
 });
 
-test('leaving twice is the same leave, and after it only what a left node may do is allowed', async () => {
+test('leave is idempotent, and afterwards ping works but join and updateNode fail', async () => {
   const ring = new Ring();
   const [a, b] = await ring.spawnJoined(2);
   const events: string[] = [];
@@ -100,7 +100,7 @@ test('leaving twice is the same leave, and after it only what a left node may do
   await ring.close();
 });
 
-test('a leave gives up at its time limit when nobody may hear it', async () => {
+test('a leave times out if its broadcast has not finished', async () => {
   const ring = new Ring();
   const [a] = await ring.spawnJoined(12, { gossip: { intervalMs: 200, retransmitMult: 100 } });
   const leaving = a!.member.leave({ timeoutMs: 100 });
@@ -121,7 +121,7 @@ test('a close is silent: the others detect a failure', async () => {
   await ring.close();
 });
 
-test('closing is idempotent, and waits for a leave under way', async () => {
+test('close is idempotent and waits for a leave in progress', async () => {
   const ring = new Ring();
   const [a, b] = await ring.spawnJoined(2);
   const order: string[] = [];
@@ -196,7 +196,7 @@ test('every public method of a closed member throws ERR_CLOSED', async () => {
   for (const call of immediate) assert.throws(() => call(member), closed, call.toString());
   const tested = new Set(['constructor', 'close', 'off', 'nudge', 'name', 'localMember']);
   for (const name of ['healthScore', 'memberCount', 'warn', 'countLostEvent']) tested.add(name);
-  // For simulations; what either asks is asked of members that are closed too.
+  // Simulations call these on closed members too.
   for (const name of ['watchRecords', 'abandon']) tested.add(name);
   for (const call of [...waiting, ...immediate]) {
     tested.add(/m\.(\w+)/.exec(call.toString())?.[1] ?? '');
@@ -209,7 +209,7 @@ test('every public method of a closed member throws ERR_CLOSED', async () => {
   assert.equal(member.name, 'n1');
 });
 
-test('after close nothing is pending on the clock, whatever was going on', async () => {
+test('close cancels all pending operations and timers', async () => {
   const ring = new Ring({ lossRate: 0.2 });
   const delegates: MemberlistDelegates = { user: { localState: () => new Uint8Array(500_000) } };
   const nodes: RingNode[] = [];
@@ -230,7 +230,7 @@ test('after close nothing is pending on the clock, whatever was going on', async
   ring.runFor(3);
   await Promise.all(nodes.map(async ({ member }) => ring.settle(member.close())));
   const ends = await ring.settle(Promise.all(outcomes));
-  // What ended before the close has no error; of 25 waits most are still open then.
+  // Operations that finished before the close have no error. Most of the 25 were still pending.
   const codes = ends
     .filter((end) => end instanceof Error)
     .map((e) => (e as { code?: string }).code);
@@ -239,11 +239,11 @@ test('after close nothing is pending on the clock, whatever was going on', async
     codes.every((code) => code === 'ERR_CLOSED'),
     codes.join(),
   );
-  ring.runFor(2000); // packets and resets that are under way, and retries of dials
+  ring.runFor(2000); // drain in-flight packets, resets and dial retries
   assert.equal(ring.clock.pendingCount, 0);
 });
 
-test('what arrives while the transport is still closing is not heard and arms nothing', async () => {
+test('input that arrives while the transport is closing is ignored and starts no timer', async () => {
   const ring = new Ring();
   const runtime = createMemoryRuntime({ network: ring.network, host: '10.0.0.1', seed: 5 });
   const inner = runtime.transport;
@@ -281,7 +281,7 @@ test('what arrives while the transport is still closing is not heard and arms no
   assert.equal(ring.clock.pendingCount, 0);
 });
 
-test('a listener or hook that throws is counted and harms nobody', async () => {
+test('a listener or hook that throws is counted and does not affect the others', async () => {
   const ring = new Ring();
   const fail = (): never => {
     throw new Error('listener');
@@ -305,7 +305,7 @@ test('a listener or hook that throws is counted and harms nobody', async () => {
   await ring.close();
 });
 
-test('a listener may ask the member anything, and is not called after off', async () => {
+test('a listener may call back into the member, and is not called after off', async () => {
   const ring = new Ring();
   const a = await ring.spawn();
   const sizes: number[] = [];
@@ -322,7 +322,7 @@ test('a listener may ask the member anything, and is not called after off', asyn
   await ring.close();
 });
 
-test('what is handed out is frozen and never changes', async () => {
+test('returned members are frozen snapshots', async () => {
   const ring = new Ring();
   const [a, b] = await ring.spawnJoined(2);
   const before = a!.member.member('n2')!;
@@ -335,7 +335,7 @@ test('what is handed out is frozen and never changes', async () => {
   await ring.close();
 });
 
-test('a start that fails closes what it opened and can be repeated', async () => {
+test('a failed start releases its resources and can be retried', async () => {
   const ring = new Ring();
   const a = await ring.spawn();
   await assert.rejects(ring.spawn({}, { host: a.host }), { code: 'ERR_ADDRESS_IN_USE' });
@@ -350,7 +350,7 @@ test('a start that fails closes what it opened and can be repeated', async () =>
   await ring.close();
 });
 
-test('doubts about the advertised address are told to whoever listens after the start', async () => {
+test('warnings about the advertised address reach listeners added after startup', async () => {
   const ring = new Ring();
   const cases: [string, object, string[]][] = [
     ['8.8.4.4', {}, ['WARN_PUBLIC_UNENCRYPTED']],
@@ -370,7 +370,7 @@ test('doubts about the advertised address are told to whoever listens after the 
   await ring.close();
 });
 
-test('a public address on which not everything is sealed is told at the start and every hour', async () => {
+test('a public address without enforced encryption warns at startup and every hour', async () => {
   const ring = new Ring();
   const keys = [new Uint8Array(32).fill(1)];
   const cases = [
@@ -395,7 +395,7 @@ test('a public address on which not everything is sealed is told at the start an
   await ring.close();
 });
 
-test('a name is made up where none is given, and differs between nodes', async () => {
+test('each node without a name gets a random one', async () => {
   const ring = new Ring();
   const options = { nodeName: undefined } as unknown as { nodeName: string };
   const [a, b] = [await ring.spawn(options), await ring.spawn(options)];
@@ -420,7 +420,7 @@ test('stats count the records by state', async () => {
   await ring.close();
 });
 
-test('stats show the counters of the transport beside their own, in order', async () => {
+test('stats include the transport counters, sorted by name', async () => {
   const ring = new Ring();
   const [a, b] = (await ring.spawnJoined(2, { limits: { maxInboundStreams: 1 } })) as [
     RingNode,

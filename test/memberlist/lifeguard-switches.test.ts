@@ -10,10 +10,10 @@ import { Ring } from '../support/ring.ts';
 import { alive, RulesBench, startId, suspect } from '../support/rules-bench.ts';
 
 /*
- * Each part of Lifeguard can be switched off by itself, so that what it brings can be measured.
+ * Each part of Lifeguard can be disabled separately, so that its benefit can be measured.
  */
 
-test('local health: with a factor of 1 no accusation stretches the probes', async () => {
+test('local health: with maxMult 1, an accusation does not slow probes', async () => {
   for (const [maxMult, score] of [
     [8, 1],
     [1, 0],
@@ -25,7 +25,7 @@ test('local health: with a factor of 1 no accusation stretches the probes', asyn
   }
 });
 
-/** A node whose three helpers never answer, after it has probed a dead member once. */
+/** Runs one probe in which neither the target nor the three helpers answer. */
 async function failedProbe(probe: { nacks?: boolean }): Promise<{ score: number; asks: string[] }> {
   const ring = new Ring();
   const asks: string[] = [];
@@ -48,13 +48,13 @@ async function failedProbe(probe: { nacks?: boolean }): Promise<{ score: number;
   return { score, asks };
 }
 
-test('nacks: switched off, helpers are not asked for them and a failed probe counts 1', async () => {
+test('nacks: when disabled, none are requested and a failed probe adds 1 to the score', async () => {
   assert.deepEqual(await failedProbe({}), { score: 3, asks: Array(3).fill('with nack') });
   const off = await failedProbe({ nacks: false });
   assert.deepEqual(off, { score: 1, asks: Array(3).fill('without nack') });
 });
 
-test('confirmations: with a factor of 1 a doubt nobody shares is the shortest', () => {
+test('confirmations: with maxTimeoutMult 1, an unconfirmed suspicion uses the minimum timeout', () => {
   const doubtMs = (options: MemberlistOptions): number => {
     const bench = new RulesBench(options);
     for (let i = 0; i < 5; i += 1) bench.rules.alive(alive(`a${i}`, 1));
@@ -67,7 +67,7 @@ test('confirmations: with a factor of 1 a doubt nobody shares is the shortest', 
   assert.equal(doubtMs({ suspicion: { maxTimeoutMult: 1 } }), 4_000);
 });
 
-/** How many of the pings to a silent suspect carry the suspicion, once gossip has told it often enough. */
+/** After gossip has ended, counts the pings to a silent suspect and those that carry the suspicion. */
 async function toldWithPing(suspicion: { buddySystem?: boolean }): Promise<[number, number]> {
   const ring = new Ring();
   const node = await ring.spawn({ suspicion: { mult: 100, ...suspicion } });
@@ -95,14 +95,14 @@ function messagesOf(raw: RawPeer, bytes: Uint8Array): PacketMessage[] {
   return parts.map((part) => raw.wire.decodePacketMessage(part));
 }
 
-test('buddy system: switched off, a suspect is pinged like any other member', async () => {
+test('buddy system: when disabled, a suspect is pinged like any other member', async () => {
   const [pings, told] = await toldWithPing({});
   assert.ok(pings > 5 && told === pings, `${told} of ${pings}`);
   const [plainPings, plainTold] = await toldWithPing({ buddySystem: false });
   assert.ok(plainPings > 5 && plainTold === 0, `${plainTold} of ${plainPings}`);
 });
 
-test('buddy system: switched off, a suspect still hears of it by gossip and refutes', async () => {
+test('buddy system: when disabled, a suspect still learns of the suspicion by gossip and refutes', async () => {
   const ring = new Ring();
   const off = { suspicion: { buddySystem: false } };
   const [a, b] = (await ring.spawnJoined(3, off)) as [RingNode, RingNode, RingNode];
@@ -115,7 +115,7 @@ test('buddy system: switched off, a suspect still hears of it by gossip and refu
   await ring.settle(raw.close());
 });
 
-test('with all four parts off a crash is still noticed', async () => {
+test('a crash is still detected with all four Lifeguard parts disabled', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(5, {
     awareness: { maxMult: 1 },

@@ -11,7 +11,7 @@ import { recordingLogger } from '../support/recording-logger.ts';
 import { Ring } from '../support/ring.ts';
 import { alive, RulesBench } from '../support/rules-bench.ts';
 
-/** `WARN_LIMIT limits.maxMembers` and the like. */
+/** Formats a warning, for example `WARN_LIMIT limits.maxMembers`. */
 const shown = ({ code, fields: { option } }: Warning): string =>
   typeof option === 'string' ? `${code} ${option}` : code;
 
@@ -22,7 +22,7 @@ function benchWith(options: object, delegates: MemberlistDelegates = {}): [Rules
   return [bench, told];
 }
 
-test('a full member table is told of once a minute, and counted each time', () => {
+test('a full member table warns once a minute and counts every rejection', () => {
   const [bench, told] = benchWith({ limits: { maxMembers: 3 } });
   for (let i = 0; i < 6; i += 1) bench.rules.alive(alive(`a${i}`, 1));
   assert.deepEqual(told, ['WARN_LIMIT limits.maxMembers']);
@@ -37,15 +37,15 @@ test('a full member table is told of once a minute, and counted each time', () =
   assert.equal(counters['warnings.WARN_LIMIT'], 2);
 });
 
-test('claims that a full queue drops are told of and counted', () => {
+test('a full queue warns and counts the claims it drops', () => {
   const [bench, told] = benchWith({ limits: { maxQueuedBroadcasts: 64 } });
   for (let i = 0; i < 70; i += 1) bench.rules.alive(alive(`a${i}`, 1));
   assert.deepEqual(told, ['WARN_LIMIT limits.maxQueuedBroadcasts']);
-  // The seventh is our own, told to our neighbours besides.
+  // The seventh is the local node's own claim, which is also queued for its neighbours.
   assert.equal(bench.parts.core.counters.snapshot()['claims.dropped'], 7);
 });
 
-test('a record that no packet can hold is told of by name', () => {
+test('a record too large for a packet causes a warning that names the member', () => {
   const [bench] = benchWith({});
   const warnings: Warning[] = [];
   bench.parts.core.events.listeners.on('warning', (warning) => warnings.push(warning));
@@ -57,7 +57,7 @@ test('a record that no packet can hold is told of by name', () => {
   assert.ok(Number(warnings[0].fields['sizeBytes']) > Number(warnings[0].fields['limitBytes']));
 });
 
-test('a delegate that offers more than the room it was told is told of', () => {
+test('a delegate that exceeds its byte limit causes a warning', () => {
   const getBroadcasts = (): Uint8Array[] => [new Uint8Array(3_000)];
   const [bench, told] = benchWith({}, { user: { getBroadcasts } });
   assert.deepEqual(bench.parts.sender.collectNews(1_000, false), []);
@@ -66,7 +66,7 @@ test('a delegate that offers more than the room it was told is told of', () => {
   assert.equal(bench.parts.core.counters.snapshot()['hooks.oversizedBroadcasts'], 2);
 });
 
-test('user state above 60 % of what a push/pull carries is told of by both sides', async () => {
+test('user state above 60 % of the push/pull limit warns on both sides', async () => {
   for (const [sizeBytes, expected] of [
     [12_582_912, []],
     [12_582_913, ['sent', 'received']],
@@ -89,7 +89,7 @@ test('user state above 60 % of what a push/pull carries is told of by both sides
   }
 });
 
-test('records near the cap are told of before it is reached', async () => {
+test('a member table warns before it reaches its cap', async () => {
   const ring = new Ring();
   const nodes = [];
   for (let i = 0; i < 5; i += 1) nodes.push(await ring.spawn({ limits: { maxMembers: 8 } }));
@@ -104,7 +104,7 @@ test('records near the cap are told of before it is reached', async () => {
   await ring.close();
 });
 
-test('beside Go all of a push/pull counts, records too', () => {
+test('on the memberlist wire, member records count towards the push/pull limit', () => {
   const nodes = Array.from({ length: 30_000 }, (_, i) => ({
     ...alive(`member-${i}`, 1, { metadata: new Uint8Array(400) }),
     name: `member-${i}`,
@@ -121,7 +121,7 @@ test('beside Go all of a push/pull counts, records too', () => {
   }
 });
 
-test('push/pulls and relayed probes beyond their caps are told of', async () => {
+test('exceeding the push/pull or relayed probe cap causes a warning', async () => {
   const ring = new Ring();
   const limits = { maxConcurrentPushPulls: 1, maxRelayedProbes: 1 };
   const node = await ring.spawn({ limits });
@@ -143,7 +143,7 @@ test('push/pulls and relayed probes beyond their caps are told of', async () => 
   await ring.settle(raw.close());
 });
 
-test('a hostile Lamport time is a warning like any other: heard, counted and logged', async () => {
+test('a hostile Lamport time causes a warning that is emitted, counted and logged', async () => {
   const cluster = new Cluster();
   const logger = recordingLogger();
   const host = '10.1.0.50';

@@ -13,12 +13,12 @@ import { Ring } from '../support/ring.ts';
 import { alive, dead, startId, suspect } from '../support/rules-bench.ts';
 
 /*
- * What an operator finds in the log, by level. Each case makes a thing happen and looks for its line.
+ * Log output by level. Each test triggers events and looks for their log lines.
  */
 
 const HOST = '10.0.0.50';
 
-/** A ring with one member whose lines are kept, and a raw peer beside it. */
+/** Starts one member with a recording logger, plus a raw peer. */
 async function bench(options: MemberlistOptions = {}): Promise<{
   readonly ring: Ring;
   readonly member: Memberlist;
@@ -44,7 +44,7 @@ async function bench(options: MemberlistOptions = {}): Promise<{
   };
 }
 
-test('debug: the address, streams, exchanges, probes without an answer, targets that failed', async () => {
+test('debug: the address, streams, push/pulls, unanswered probes and failed join targets', async () => {
   const { ring, member, raw, find, end } = await bench();
   assert.equal(find('listening')[0]?.level, 'debug');
   await assert.rejects(ring.settle(member.join(['10.0.7.7', '10.0.7.8'])));
@@ -60,7 +60,7 @@ test('debug: the address, streams, exchanges, probes without an answer, targets 
   await end();
 });
 
-test('info: who is suspect, who did not refute and what confirmed it, who moved', async () => {
+test('info: new suspicions, expired suspicions and address changes', async () => {
   const { ring, raw, find, end } = await bench();
   raw.send({ host: HOST }, raw.alive(), alive('b', 1));
   ring.runFor(5);
@@ -79,7 +79,7 @@ test('info: who is suspect, who did not refute and what confirmed it, who moved'
   await end();
 });
 
-test('warn: refutations, probes for another name, cut packets, junk and claims that are ignored', async () => {
+test('warn: refutations, probes for another name, truncated packets, junk and ignored claims', async () => {
   const { ring, raw, find, end } = await bench({ allowedNetworks: ['10.0.0.0/16'] });
   const to = { host: HOST };
   const origin = { sourceAddress: hostToBytes('10.0.9.9'), sourcePort: 7946, sourceNode: 'raw' };

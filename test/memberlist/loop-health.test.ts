@@ -6,13 +6,13 @@ import { VirtualClock } from '../../src/simulator/index.ts';
 import { Ring } from '../support/ring.ts';
 
 /*
- * A process whose event loop stands still must not blame others for it. In virtual time a paused
- * process runs its due timers late and hears what waited only after them: the order in which Node's
- * loop wakes, and the one that makes a naive detector accuse everybody.
+ * A process whose event loop stalls must not blame other members. In virtual time, a paused process
+ * runs its overdue timers before it reads queued input. Node wakes up in the same order, which makes
+ * a naive detector suspect every peer.
  */
 
-describe('lateness of timers', () => {
-  test('a timer that runs in time is no stall, and one below 100 ms late neither', () => {
+describe('late timers', () => {
+  test('a timer less than 100 ms late is not a stall', () => {
     const health = new LoopHealth(() => assert.fail('no stall'));
     health.observe(1000, 1000);
     health.observe(1000, 1099);
@@ -32,7 +32,7 @@ describe('lateness of timers', () => {
     assert.deepEqual(health.stalls, { count: 2, longestMs: 5000 });
   });
 
-  test('the observed clock tells of a timer that was held back', () => {
+  test('the observed clock reports a delayed timer', () => {
     const clock = new VirtualClock();
     const view = clock.view();
     const health = new LoopHealth(() => undefined);
@@ -43,9 +43,9 @@ describe('lateness of timers', () => {
   });
 });
 
-describe('a member that stands still', () => {
+describe('a stalled member', () => {
   for (const pauseMs of [600, 2000, 5000, 20_000]) {
-    test(`blames nobody after ${pauseMs} ms, and is back within 2 s of waking`, async () => {
+    test(`suspects no healthy member after ${pauseMs} ms, and is back within 2 s of waking`, async () => {
       const ring = new Ring();
       const nodes = await ring.spawnJoined(10);
       const blocked = nodes.slice(0, 3);
@@ -73,7 +73,7 @@ describe('a member that stands still', () => {
     });
   }
 
-  test('doubts its own health while it stalls again and again, and recovers', async () => {
+  test('raises its health score during repeated stalls, then recovers', async () => {
     const ring = new Ring();
     const [slow] = await ring.spawnJoined(5);
     const { member, runtime } = slow ?? assert.fail();
@@ -95,7 +95,7 @@ describe('a member that stands still', () => {
     await ring.close();
   });
 
-  test('is not watched when loopHealth is off', async () => {
+  test('counts no stalls when loopHealth is off', async () => {
     const ring = new Ring();
     const [slow] = await ring.spawnJoined(5, { awareness: { loopHealth: false } });
     const { member, runtime } = slow ?? assert.fail();
@@ -106,8 +106,8 @@ describe('a member that stands still', () => {
   });
 });
 
-describe('a clock that tells of stalls', () => {
-  /** What a ring sends through a crash and a broadcast, and the timers that wait when it is quiet. */
+describe('a clock that reports stalls', () => {
+  /** Records the packets sent during a crash and a broadcast, and the timers pending afterwards. */
   async function record(tellsStalls: boolean): Promise<{ packets: string[]; timers: number }> {
     const ring = new Ring({ seed: 5, tellsStalls, jitterMs: 3 });
     const packets: string[] = [];
@@ -123,14 +123,14 @@ describe('a clock that tells of stalls', () => {
     return { packets, timers };
   }
 
-  test('lets what ticked to notice them rest, and every packet leaves as it did', async () => {
+  test('needs fewer timers and produces identical packets', async () => {
     const [with_, without] = [await record(true), await record(false)];
     assert.ok(with_.packets.length > 500);
     assert.deepEqual(with_.packets, without.packets);
     assert.ok(with_.timers <= without.timers - 5, `${with_.timers} ${without.timers}`);
   });
 
-  test('tells of pauses that overlap once, and of jumps', async () => {
+  test('reports clock jumps, and counts overlapping pauses once', async () => {
     const ring = new Ring({ tellsStalls: true });
     const [slow] = await ring.spawnJoined(5);
     const { member, runtime } = slow ?? assert.fail();

@@ -49,7 +49,7 @@ test('every member is probed once a round, in an order that changes', () => {
   assert.ok(new Set(rounds.map((round) => round.join())).size > 4);
 });
 
-test('the gone and ourselves are not probed, suspects are', () => {
+test('suspects are probed, but dead members, left members and the local node are not', () => {
   const table = tableOf([
     record('us', { isLocal: true }),
     record('alive'),
@@ -61,7 +61,7 @@ test('the gone and ourselves are not probed, suspects are', () => {
   assert.deepEqual([...new Set(probed)].sort(), ['alive', 'suspect']);
 });
 
-test('no call is lost at the end of a round while there is someone to probe', () => {
+test('no probe turn is wasted at the end of a round', () => {
   for (let seed = 1; seed < 20; seed += 1) {
     const table = tableOf([record('us', { isLocal: true }), record('other')], seed);
     for (let i = 0; i < 20; i += 1) {
@@ -70,13 +70,13 @@ test('no call is lost at the end of a round while there is someone to probe', ()
   }
 });
 
-test('alone there is nobody to probe', () => {
+test('a lone node has no probe target', () => {
   const table = tableOf([record('us', { isLocal: true })]);
   assert.equal(table.nextProbeTarget(noEnd), null);
   assert.equal(new MemberTable(new SeededRandom(1)).nextProbeTarget(noEnd), null);
 });
 
-test('the end of a round reaps the dead and the left of old, and nobody else', () => {
+test('the end of a round reaps only old dead and left members', () => {
   const table = tableOf([
     record('us', { isLocal: true, state: 'left', stateChangedAt: 0 }),
     record('alive'),
@@ -96,7 +96,7 @@ test('the end of a round reaps the dead and the left of old, and nobody else', (
   assert.equal(table.memberCount(), 2);
 });
 
-test('reaping in the middle of a round skips nobody for good', () => {
+test('reaping in the middle of a round skips no member permanently', () => {
   const table = tableOf(
     Array.from({ length: 10 }, (_, i) => record(`n${i}`, i < 5 ? { state: 'dead' } : {})),
   );
@@ -106,7 +106,7 @@ test('reaping in the middle of a round skips nobody for good', () => {
   assert.equal(seen.size, 5);
 });
 
-test('a new node enters the order at a random place', () => {
+test('a new node enters the probe order at a random position', () => {
   const places = new Set<number>();
   for (let seed = 1; seed <= 60; seed += 1) {
     const table = tableOf(
@@ -119,7 +119,7 @@ test('a new node enters the order at a random place', () => {
   assert.equal(places.size, 8, 'any place but the last, where the displaced one went');
 });
 
-test('when very many are gone they are forgotten bit by bit, and nobody misses a probe', () => {
+test('many departed members are reaped in batches, and no live member misses a probe', () => {
   const records = Array.from({ length: 5000 }, (_, i) =>
     record(`n${i}`, i % 50 === 0 ? {} : { state: 'left' }),
   );
@@ -138,7 +138,7 @@ test('when very many are gone they are forgotten bit by bit, and nobody misses a
   assert.equal(new Set(probed).size, 100, 'the round goes on where it was');
 });
 
-test('a member is picked after a few looks, however many are gone', () => {
+test('picking a member checks few records, however many have left', () => {
   for (const members of [3, 40]) {
     const table = tableOf(
       Array.from({ length: 20_000 }, (_, i) =>
@@ -155,7 +155,7 @@ test('a member is picked after a few looks, however many are gone', () => {
   }
 });
 
-test('the death of a neighbour is no reason to look at all members', () => {
+test('the death of a neighbour does not scan all members', () => {
   let reads = 0;
   const counted = (name: string, isLocal = false): MemberRecord => {
     const made = record(name, { isLocal });
@@ -182,14 +182,14 @@ test('the death of a neighbour is no reason to look at all members', () => {
   assert.ok(reads < 500 * 100, `${reads / 500} names were read for each death`);
 });
 
-test('names that would harm a plain object are names like others', () => {
+test('names such as __proto__ work like any other name', () => {
   const table = tableOf([record('__proto__'), record('constructor')]);
   assert.equal(table.get('__proto__')?.name, '__proto__');
   assert.equal(table.get('toString'), undefined);
   assert.equal(table.size, 2);
 });
 
-test('a pick holds each wanted node at most once, and all of them in a small ring', () => {
+test('pick returns each matching node at most once, and misses none in a small ring', () => {
   for (const size of [1, 3, 9, 15, 40, 200]) {
     const records = Array.from({ length: size }, (_, i) =>
       record(`n${i}`, i % 3 === 0 ? { state: 'dead' } : {}),
@@ -206,7 +206,7 @@ test('a pick holds each wanted node at most once, and all of them in a small rin
   }
 });
 
-test('a pick is fair', () => {
+test('pick chooses uniformly', () => {
   const table = tableOf(Array.from({ length: 30 }, (_, i) => record(`n${i}`)));
   const hits = new Map<string, number>();
   for (let i = 0; i < 3000; i += 1) {

@@ -23,7 +23,7 @@ async function pair(
   return { a, b, heard };
 }
 
-test('a best-effort message of exactly the room fills a packet, and one byte more is refused', async () => {
+test('a best-effort message of packetRoomBytes fills a packet, and one more byte is rejected', async () => {
   const rings: MemberlistOptions[] = [
     {},
     { label: 'abc' },
@@ -55,7 +55,7 @@ test('a best-effort message of exactly the room fills a packet, and one byte mor
   }
 });
 
-test('a wider cap for direct packets widens those and no others', async () => {
+test('maxDirectPacketBytes applies only to direct packets', async () => {
   const ring = new Ring();
   const { a, heard } = await pair(ring, { maxDirectPacketBytes: 9000 });
   a.member.sendBestEffort('n2', new Uint8Array(8000));
@@ -68,7 +68,7 @@ test('a wider cap for direct packets widens those and no others', async () => {
   await ring.close();
 });
 
-test('an empty message arrives as one', async () => {
+test('an empty message is delivered', async () => {
   const ring = new Ring();
   const { a, heard } = await pair(ring);
   a.member.sendBestEffort('n2', new Uint8Array(0));
@@ -78,7 +78,7 @@ test('an empty message arrives as one', async () => {
   await ring.close();
 });
 
-test('a reliable message arrives whole, and nothing above its cap is sent', async () => {
+test('a reliable message arrives intact, and one above the cap is rejected', async () => {
   for (const options of [{}, { encryption: { keys: [KEY] } }]) {
     const ring = new Ring();
     const { a, heard } = await pair(ring, {
@@ -95,7 +95,7 @@ test('a reliable message arrives whole, and nothing above its cap is sent', asyn
   }
 });
 
-test('a peer refuses what is above its own cap', async () => {
+test('a receiver rejects a message above its own cap', async () => {
   const ring = new Ring();
   const a = await ring.spawn();
   const b = await ring.spawn({ limits: { maxStreamMessageBytes: 65_536 } });
@@ -106,7 +106,7 @@ test('a peer refuses what is above its own cap', async () => {
   await ring.close();
 });
 
-slow('a slow stream that moves gets its time; one that stands still does not', async () => {
+slow('a stream that makes progress gets extra time, but a stalled one times out', async () => {
   const ring = new Ring();
   const { a, b, heard } = await pair(ring, {
     probe: { intervalMs: false },
@@ -130,7 +130,7 @@ slow('a slow stream that moves gets its time; one that stands still does not', a
   await ring.close();
 });
 
-test('a peer that opens a stream and stalls is dropped in time', async () => {
+test('a peer that opens a stream and stalls is dropped at the timeout', async () => {
   const ring = new Ring();
   const node = await ring.spawn({
     limits: { streamTimeoutMs: 2000 },
@@ -149,7 +149,7 @@ test('a peer that opens a stream and stalls is dropped in time', async () => {
   await ring.settle(raw.close());
 });
 
-test('a request that ends before its message is refused at once', async () => {
+test('a truncated request is rejected immediately', async () => {
   const ring = new Ring();
   const node = await ring.spawn({ probe: { intervalMs: false } });
   const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
@@ -164,7 +164,7 @@ test('a request that ends before its message is refused at once', async () => {
   await ring.settle(raw.close());
 });
 
-test('an answer that ends before its message fails at once', async () => {
+test('a truncated response fails immediately', async () => {
   const ring = new Ring();
   const node = await ring.spawn({ probe: { intervalMs: false } });
   const transport = ring.network.transport({ host: '10.0.9.9' });
@@ -211,7 +211,7 @@ test('an answer that ends before its message fails at once', async () => {
   await ring.settle(raw.close());
 });
 
-test('nobody can be sent to who is not on record', async () => {
+test('sending to an unknown member fails', async () => {
   const ring = new Ring();
   const { member } = await ring.spawn();
   const unknown = { code: 'ERR_MEMBER_UNKNOWN' };
@@ -221,7 +221,7 @@ test('nobody can be sent to who is not on record', async () => {
   await ring.close();
 });
 
-test('sending to the dead fails where it can be noticed, and aborts by signal', async () => {
+test('a reliable send to a crashed member fails, and can be aborted', async () => {
   const ring = new Ring();
   const { a, b } = await pair(ring);
   b.runtime.crash();
@@ -266,7 +266,7 @@ test('an aborted ping leaves nothing behind', async () => {
   await ring.close();
 });
 
-test('updated metadata reaches everyone before the update ends, and is told as an update', async () => {
+test('new metadata emits an update event on every member before updateNode resolves', async () => {
   const ring = new Ring();
   let metadata = Uint8Array.of(1);
   const delegates = { user: { localMetadata: () => metadata } };
@@ -289,7 +289,7 @@ test('updated metadata reaches everyone before the update ends, and is told as a
   await ring.close();
 });
 
-test('an update alone ends at once, and one under way ends at close', async () => {
+test('updateNode resolves immediately on a lone node, and rejects on close if pending', async () => {
   const ring = new Ring();
   const alone = await ring.spawn();
   await ring.settle(alone.member.updateNode());
@@ -301,7 +301,7 @@ test('an update alone ends at once, and one under way ends at close', async () =
   await ring.close();
 });
 
-test('metadata is limited to what the announcement has room for in a packet', async () => {
+test('metadata is limited so that the announcement fits in a packet', async () => {
   const ring = new Ring();
   const sized = (size: number) => ({ user: { localMetadata: () => new Uint8Array(size) } });
   const small = { maxPacketBytes: 512, label: 'ring', encryption: { keys: [KEY] } };
@@ -323,7 +323,7 @@ test('metadata is limited to what the announcement has room for in a packet', as
   await ring.close();
 });
 
-test('messages and pings go to addresses too, members or not', async () => {
+test('messages can be sent to an address, even one that is not a member', async () => {
   const ring = new Ring();
   const { a, b, heard } = await pair(ring);
   const to = { host: b.host, port: 7946 };
@@ -343,7 +343,7 @@ test('messages and pings go to addresses too, members or not', async () => {
   await ring.settle(stranger.close());
 });
 
-test('a ping to an address is answered by whoever is there, or only by the node that is named', async () => {
+test('any node at an address answers a ping, unless the ping names another node', async () => {
   const ring = new Ring();
   const { a, b } = await pair(ring);
   const to = { host: b.host, port: 7946 };
@@ -359,7 +359,7 @@ test('a ping to an address is answered by whoever is there, or only by the node 
   await ring.close();
 });
 
-test('a target that is none is refused before anything is sent', async () => {
+test('an invalid target is rejected before anything is sent', async () => {
   const ring = new Ring();
   const { a } = await pair(ring);
   const invalid = { code: 'ERR_ARGUMENT_INVALID' };

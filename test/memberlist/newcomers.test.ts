@@ -33,7 +33,7 @@ describe('neighbours in the ring of names', () => {
   };
   const namesOf = (neighbours: Neighbours): string[] => neighbours.both().map(({ name }) => name);
 
-  test('are those next to us in the order of names, going round', () => {
+  test('are the adjacent members in name order, wrapping around', () => {
     assert.deepEqual(namesOf(tableOf('m')[1]), []);
     assert.deepEqual(namesOf(tableOf('m', 'a')[1]), ['a']);
     assert.deepEqual(namesOf(tableOf('m', 'a', 'b')[1]), ['a', 'b']);
@@ -41,7 +41,7 @@ describe('neighbours in the ring of names', () => {
     assert.deepEqual(namesOf(tableOf('z', 'm', 'x')[1]), ['x', 'z']);
   });
 
-  test('change when one of them is gone, and not when a suspect stays', () => {
+  test('change when one dies or leaves, but not when it is suspected', () => {
     const [table, neighbours, records] = tableOf('m', 'a', 'n', 'z');
     assert.deepEqual(namesOf(neighbours), ['n', 'a']);
     const enter = (name: string, state: MemberRecord['state']): void => {
@@ -64,7 +64,7 @@ describe('neighbours in the ring of names', () => {
   });
 });
 
-describe('word of newcomers', () => {
+describe('a newcomer announcement', () => {
   const next = record('n');
   const previous = record('l');
   let beside = [next, previous];
@@ -77,7 +77,7 @@ describe('word of newcomers', () => {
   const texts = (messages: readonly Uint8Array[] | undefined): string[] =>
     (messages ?? []).map((message) => new TextDecoder().decode(message));
 
-  test('is repeated to a neighbour until it comes back from there, and forgotten some time after', () => {
+  test('is repeated to a neighbour until it is echoed, and expires later', () => {
     const words = list();
     words.add('x', word('x'));
     words.heard('x', next.address);
@@ -93,7 +93,7 @@ describe('word of newcomers', () => {
     assert.equal(words.length, 0);
   });
 
-  test('goes to a silent neighbour as often as any claim, no more', () => {
+  test('is sent to a silent neighbour up to the retransmit limit', () => {
     const words = list(3);
     words.add('x', word('x'));
     words.takeFresh(ROOM, 0);
@@ -102,7 +102,7 @@ describe('word of newcomers', () => {
     assert.equal(words.length, 0);
   });
 
-  test('is told to a neighbour that came between us since', () => {
+  test('is sent to a member that has since become a neighbour', () => {
     const words = list();
     words.add('x', word('x'));
     words.takeFresh(ROOM, 0);
@@ -114,7 +114,7 @@ describe('word of newcomers', () => {
     beside = [next, previous];
   });
 
-  test('is told to a neighbour that says it when both former ones have it', () => {
+  test('is echoed to a new neighbour even if both former neighbours have it', () => {
     const words = list();
     words.add('x', word('x'));
     words.takeFresh(ROOM, 0);
@@ -129,7 +129,7 @@ describe('word of newcomers', () => {
     beside = [next, previous];
   });
 
-  test('is said once more to a neighbour that says it again, unless it speaks of itself', () => {
+  test('is resent once to a neighbour that repeats it, unless that neighbour is the newcomer', () => {
     const words = list();
     for (const name of ['x', 'n']) words.add(name, word(name));
     words.takeFresh(ROOM, 0);
@@ -143,7 +143,7 @@ describe('word of newcomers', () => {
     assert.equal(words.takeRepeat(ROOM, 300, 100), null, 'one answer ends it');
   });
 
-  test('that has gone by is said back, once, to the neighbour that says it, and to nobody else', () => {
+  test('that has expired is echoed once, only to the neighbour that sent it', () => {
     const words = list();
     const x = (): Uint8Array => word('x');
     assert.equal(words.heard('x', next.address), false);
@@ -162,7 +162,7 @@ describe('word of newcomers', () => {
     assert.equal(words.takeRepeat(ROOM, 300, 100), null);
   });
 
-  test('is known to be said to a neighbour that may lack it, or that only waits for it', () => {
+  test('distinguishes a neighbour that may lack it from one that only awaits the echo', () => {
     const words = list();
     words.add('x', word('x'));
     words.takeFresh(ROOM, 0);
@@ -175,7 +175,7 @@ describe('word of newcomers', () => {
     assert.equal(repeat.isUnheard, false);
   });
 
-  test('fills packets that hold what the same neighbours lack', () => {
+  test('shares a packet with others that the same neighbours lack', () => {
     const words = list();
     for (const name of ['x', 'y', 'z']) words.add(name, word(name.repeat(400)));
     assert.equal(words.takeFresh(ROOM, 0).length, 2);
@@ -186,7 +186,7 @@ describe('word of newcomers', () => {
     assert.equal(words.takeRepeat(ROOM, 100, 100), null);
   });
 
-  test('that no packet holds any more keeps nothing else back', () => {
+  test('that no longer fits in a packet does not block the others', () => {
     const words = list();
     words.add('x', word('x'.repeat(900)));
     words.takeFresh(ROOM, 0);
@@ -198,7 +198,7 @@ describe('word of newcomers', () => {
     assert.equal(words.length, 1);
   });
 
-  test('is dropped in part when too much waits, first what was sent', () => {
+  test('that was already sent is dropped first when the queue is full', () => {
     const words = list();
     words.add('x', word('x'));
     words.takeFresh(ROOM, 0);
@@ -209,8 +209,8 @@ describe('word of newcomers', () => {
   });
 });
 
-describe('a ring that is started', () => {
-  test('forms by gossip alone although a quarter of the packets is lost', async () => {
+describe('a forming ring', () => {
+  test('converges by gossip alone at 25 % packet loss', async () => {
     for (const seed of [1, 2]) {
       const ring = new Ring({ seed, lossRate: 0.25 });
       await ring.spawnJoined(40, QUIET);
@@ -253,7 +253,7 @@ describe('a ring that is started', () => {
     });
   }
 
-  test('is told of once where the word has gone by, and says nothing again', async () => {
+  test('echoes a recent announcement once and ignores an old one', async () => {
     const ring = new Ring();
     const node = await ring.spawn(QUIET);
     const peer = await RawPeer.start(ring, { host: '10.0.9.1', name: 'peer' });
@@ -274,7 +274,7 @@ describe('a ring that is started', () => {
     await ring.settle(peer.close());
   });
 
-  test('is followed up by exchanges only as long as it is small', async () => {
+  test('runs follow-up push/pulls only while it is small', async () => {
     const ring = new Ring();
     const config = { probe: { intervalMs: false } } as const;
     const started = ({ member }: { member: { stats(): { counters: Record<string, number> } } }) =>
@@ -287,7 +287,7 @@ describe('a ring that is started', () => {
     await ring.close();
   });
 
-  test('two rings are one when somebody joins through a member of each', async () => {
+  test('merges with another ring when a node joins through a member of each', async () => {
     const ring = new Ring();
     const nodes = [];
     for (let i = 0; i < 20; i += 1) nodes.push(await ring.spawn(QUIET));
@@ -307,7 +307,7 @@ describe('a ring that is started', () => {
     await ring.close();
   });
 
-  test('is told of a newcomer by whoever learnt of it from an exchange, when the word comes along', async () => {
+  test('relays a newcomer learned by push/pull only when its announcement arrives', async () => {
     const ring = new Ring();
     const node = await ring.spawn(QUIET);
     const seed = await RawPeer.start(ring, { host: '10.0.9.1', name: 'seed' });

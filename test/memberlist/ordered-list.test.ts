@@ -46,7 +46,7 @@ test('an ordered list agrees with a sorted array under any mix of insertions and
   );
 });
 
-test('places are next to each other going round, and positions count from the first', () => {
+test('before and after wrap around, and nth counts from the first item', () => {
   const list = new OrderedList<number>(ascending);
   assert.equal(list.after({ chunk: 0, index: 0 }), undefined);
   assert.equal(list.before({ chunk: 0, index: 0 }), undefined);

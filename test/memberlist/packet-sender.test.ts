@@ -8,7 +8,7 @@ import { Ring } from '../support/ring.ts';
 
 const KEY = new Uint8Array(32).fill(3);
 
-/** Broadcasts of all sizes, as many as fit, each time something is sent. */
+/** Returns delegates that fill every packet with broadcasts of varying sizes. */
 function chatty(): MemberlistDelegates {
   let next = 0;
   return {
@@ -82,7 +82,7 @@ test('members with long names are probed within small packets', async () => {
   await ring.close();
 });
 
-test('a message and the news beside it fill one packet exactly', async () => {
+test('a message and its piggybacked gossip fill one packet exactly', async () => {
   const ring = new Ring();
   const full: MemberlistDelegates = {
     user: {
@@ -96,7 +96,7 @@ test('a message and the news beside it fill one packet exactly', async () => {
   ring.network.onPacket = (from, _to, bytes) => {
     if (from.host === node.host) sizes.push(bytes.length);
   };
-  // News goes to members only, so the peer is one.
+  // Only members receive gossip, so make the peer a member.
   raw.send(node, raw.alive());
   ring.runFor(20);
   sizes.length = 0;
@@ -144,7 +144,7 @@ test('more than 255 tiny messages travel as several compounds, none lost', async
   await ring.close();
 });
 
-test('what the layer above offers beyond its room is left out and counted', async () => {
+test('delegate broadcasts above the byte limit are dropped and counted', async () => {
   const ring = new Ring();
   const sizes: number[] = [];
   ring.network.onPacket = (_from, _to, bytes) => sizes.push(bytes.length);
@@ -158,7 +158,7 @@ test('what the layer above offers beyond its room is left out and counted', asyn
   await ring.close();
 });
 
-test('a suspect with a long name is told in a second packet where one cannot hold both', async () => {
+test('a suspect with a long name receives the suspicion even if it does not fit with the ping', async () => {
   const ring = new Ring();
   const name = 'x'.repeat(200);
   const node = await ring.spawn({
@@ -175,7 +175,7 @@ test('a suspect with a long name is told in a second packet where one cannot hol
   await ring.settle(raw.close());
 });
 
-test('probe answers take news along to members, and a bare message travels bare', async () => {
+test('acks piggyback gossip only to members, and a single message needs no compound', async () => {
   const ring = new Ring();
   const node = await ring.spawn({ gossip: { intervalMs: false }, probe: { intervalMs: false } });
   const raw = await RawPeer.start(ring, { host: '10.0.9.9' });

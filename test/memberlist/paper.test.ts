@@ -9,8 +9,8 @@ import { alive, dead, RulesBench, suspect } from '../support/rules-bench.ts';
 /*
  * What we claim of SWIM (Das, Gupta, Motivala: "SWIM: Scalable Weakly-consistent Infection-style
  * Process Group Membership Protocol") and of Lifeguard (Dadgar, Phillips, Currey: "Lifeguard: Local
- * Health Awareness for More Accurate Failure Detection"), sentence by sentence. Each test is named
- * after the section it stands on.
+ * Health Awareness for More Accurate Failure Detection"), sentence by sentence. Each test name
+ * cites its section.
  */
 
 const NO_BYTES = new Uint8Array(0);
@@ -31,7 +31,7 @@ test('SWIM 3.1: each protocol period one random member is pinged, and an ack end
   await ring.close();
 });
 
-test('SWIM 3.1: a member that does not ack is asked through k others before it is blamed', async () => {
+test('SWIM 3.1: a member that does not ack is probed through k others before it is suspected', async () => {
   for (const k of [1, 2, 4]) {
     const ring = new Ring();
     const probe = { indirectChecks: k, streamFallback: false };
@@ -52,7 +52,7 @@ test('SWIM 3.1: a member that does not ack is asked through k others before it i
   }
 });
 
-test('SWIM 3.1: indirect probing avoids blame for a bad path between two members', async () => {
+test('SWIM 3.1: indirect probes prevent suspicion caused by a bad path between two members', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(5, { probe: { streamFallback: false } });
   let blamed = 0;
@@ -66,7 +66,7 @@ test('SWIM 3.1: indirect probing avoids blame for a bad path between two members
   await ring.close();
 });
 
-test('SWIM 4.1: membership updates ride on pings and acks, with no packets of their own', async () => {
+test('SWIM 4.1: membership updates are piggybacked on pings and acks', async () => {
   const ring = new Ring();
   const options = {
     gossip: { intervalMs: false as const },
@@ -81,7 +81,7 @@ test('SWIM 4.1: membership updates ride on pings and acks, with no packets of th
   ring.runFor(10_000);
   const idle = packets;
   packets = 0;
-  // The prompt send is ours; with it lost, only probe traffic can carry the news on.
+  // Prompt sends are not part of SWIM. Drop the first so that probes must carry the update.
   raw.send(nodes[0]!, raw.alive());
   const until = ring.clock.now() + 6;
   ring.network.dropPacket = (from) => ring.clock.now() < until && from.host !== raw.address.host;
@@ -102,7 +102,7 @@ test('SWIM 4.1: updates that were sent less often go first', async () => {
   assert.equal(first?.type === 'alive' ? first.node : '', 'new');
 });
 
-test('SWIM 4.2: a suspected member may refute, and only itself raises its incarnation', async () => {
+test('SWIM 4.2: a suspect can refute, and only a member can raise its own incarnation', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(5);
   ring.runFor(5000);
@@ -149,7 +149,7 @@ test('SWIM 4.2: a suspect that does not refute in time is declared dead', async 
   const ring = new Ring();
   const nodes = await ring.spawnJoined(3);
   nodes[2]!.runtime.crash();
-  // The machine is gone too: no port refuses anybody.
+  // The host is down too, so dials time out instead of being refused.
   ring.network.dropDial = () => true;
   const events: string[] = [];
   const { member } = nodes[0] as RingNode;
@@ -161,7 +161,7 @@ test('SWIM 4.2: a suspect that does not refute in time is declared dead', async 
   await ring.close();
 });
 
-test('SWIM 4.3: round-robin probing finds a crash within 2n - 1 periods, whoever looks', async () => {
+test('SWIM 4.3: with round-robin probing, every member detects a crash within 2n - 1 periods', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(7, { pushPull: { intervalMs: false } });
   ring.runFor(10_000);
@@ -230,7 +230,7 @@ test('Lifeguard IV-B: a suspicion starts long and shrinks with each independent 
   assert.deepEqual(lengths, [24_000, 11_381, 4000]);
 });
 
-test('Lifeguard IV-B: new confirmations are gossiped on, up to the expected number', () => {
+test('Lifeguard IV-B: new confirmations are re-gossiped, up to the expected number', () => {
   const bench = new RulesBench();
   for (let i = 0; i < 8; i += 1) bench.rules.alive(alive(`n${i}`, 1, { port: i + 1 }));
   bench.rules.suspect(suspect('n0', 1, 'n1'));
@@ -242,7 +242,7 @@ test('Lifeguard IV-B: new confirmations are gossiped on, up to the expected numb
   assert.deepEqual(passedOn, [1, 0, 1, 0]);
 });
 
-test('Lifeguard IV-C: a suspect learns of the suspicion with the next ping, whatever gossip does', async () => {
+test('Lifeguard IV-C: a suspect learns of the suspicion with the next ping, even without gossip', async () => {
   const ring = new Ring();
   const quiet = {
     gossip: { intervalMs: false as const },

@@ -32,7 +32,7 @@ function record(state: NodeState, o: Partial<MemberFacts> = {}): MemberRecord {
   return new MemberRecord(facts, 5, state, 0);
 }
 
-test('at its own endpoint a node is believed when its incarnation is newer, in any state', () => {
+test('an alive claim for the same endpoint needs a newer incarnation, in any state', () => {
   for (const state of ['alive', 'suspect', 'dead', 'left'] as const) {
     for (const id of [startId(1), startId(2), NO_ID]) {
       const judge = (incarnation: number): string =>
@@ -44,7 +44,7 @@ test('at its own endpoint a node is believed when its incarnation is newer, in a
   }
 });
 
-test('at another endpoint it depends on the state and on who started', () => {
+test('an alive claim for another endpoint is judged by state and start ID', () => {
   const table: [NodeState, claimed: Uint8Array, verdict: string][] = [
     ['alive', startId(2), 'verify'],
     ['alive', startId(1), 'conflict'],
@@ -69,14 +69,14 @@ test('at another endpoint it depends on the state and on who started', () => {
   }
 });
 
-test('a process that was replaced does not come back by old gossip', () => {
+test('old gossip does not revive a replaced process', () => {
   for (const state of ['alive', 'suspect', 'dead', 'left'] as const) {
     const claim = alive('a', 99, { startId: startId(7) });
     assert.equal(judgeAlive(record(state), claim, THERE), 'stale', state);
   }
 });
 
-test('only a claim equal in everything is our own echo', () => {
+test('a claim is an echo only if every field matches', () => {
   const ours = record('alive');
   const echo = alive('a', 5);
   assert.ok(saysTheSame(ours, echo, HERE));
@@ -88,7 +88,7 @@ test('only a claim equal in everything is our own echo', () => {
   assert.ok(!saysTheSame(ours, alive('a', 5, { startId: startId(2) }), HERE));
 });
 
-test('a refutation is greater than both our own number and the accused one', () => {
+test('a refutation exceeds both the local and the accused incarnation', () => {
   assert.equal(refutingIncarnation(1, 1), 2);
   assert.equal(refutingIncarnation(1, 7), 8);
   assert.equal(refutingIncarnation(9, 7), 10);

@@ -9,8 +9,8 @@ import type { RingNode } from '../support/ring.ts';
 import { Ring } from '../support/ring.ts';
 
 /*
- * One real member probes scripted peers. Its ticker is the only thing that moves; gossip and push/pull
- * are off, links take 1 ms.
+ * One real member probes scripted peers. Gossip and push/pull are off, so only the probe ticker runs.
+ * Link latency is 1 ms.
  */
 
 const NO_BYTES = new Uint8Array(0);
@@ -60,7 +60,7 @@ function requestsOf(helpers: readonly RawPeer[]): IndirectPingMessage[] {
   return helpers.flatMap(({ heard }) => heard.filter((message) => message.type === 'indirectPing'));
 }
 
-test('a ping says who asks, and an answer in time ends the probe', async () => {
+test('a ping identifies its sender, and a timely ack ends the probe', async () => {
   const s = await scene(2);
   const ping = untilPinged(s);
   assert.equal(ping.node, 'target');
@@ -75,7 +75,7 @@ test('a ping says who asks, and an answer in time ends the probe', async () => {
   await s.close();
 });
 
-test('without an answer in time helpers are asked, and all of them at once', async () => {
+test('after the direct timeout, all indirect pings are sent at once', async () => {
   const s = await scene(5);
   const ping = untilPinged(s);
   s.ring.runFor(490);
@@ -93,7 +93,7 @@ test('without an answer in time helpers are asked, and all of them at once', asy
   await s.close();
 });
 
-test('a relayed answer saves the target', async () => {
+test('a relayed ack keeps the target alive', async () => {
   const s = await scene(3);
   const ping = untilPinged(s);
   s.ring.runFor(700);
@@ -104,7 +104,7 @@ test('a relayed answer saves the target', async () => {
   await s.close();
 });
 
-test('a late direct answer counts until the end of the interval, and not after it', async () => {
+test('a late direct ack counts only until the end of the interval', async () => {
   for (const [delayMs, state] of [
     [990, 'alive'],
     [1010, 'suspect'],
@@ -119,7 +119,7 @@ test('a late direct answer counts until the end of the interval, and not after i
   }
 });
 
-test('silence of everyone ends in suspicion at the end of the interval', async () => {
+test('an unanswered probe ends in suspicion at the end of the interval', async () => {
   const s = await scene(3);
   untilPinged(s);
   const pingedAt = s.ring.clock.now();
@@ -129,7 +129,7 @@ test('silence of everyone ends in suspicion at the end of the interval', async (
   await s.close();
 });
 
-test('health: each nack that is missing counts, none missing counts nothing', async () => {
+test('health: each missing nack adds one to the score', async () => {
   for (const nacks of [0, 1, 2, 3]) {
     const s = await scene(3);
     const ping = untilPinged(s);
@@ -143,7 +143,7 @@ test('health: each nack that is missing counts, none missing counts nothing', as
   }
 });
 
-test('health: a failed probe without helpers that can nack counts one', async () => {
+test('health: a failed probe adds one when no helper can nack', async () => {
   const s = await scene(0);
   untilPinged(s);
   assert.ok(s.ring.runUntil(() => s.node.member.member('target')?.state === 'suspect', 2000));
@@ -151,7 +151,7 @@ test('health: a failed probe without helpers that can nack counts one', async ()
   await s.close();
 });
 
-test('health: helpers of old protocols are asked without a nack, and not counted', async () => {
+test('health: no nack is requested or expected from helpers on old protocol versions', async () => {
   const s = await scene(2);
   for (const helper of s.helpers) {
     helper.send(
@@ -166,7 +166,7 @@ test('health: helpers of old protocols are asked without a nack, and not counted
   await s.close();
 });
 
-test('health: a score stretches the next probes, and each answer lowers it by one', async () => {
+test('health: a raised score slows the next probes, and each ack lowers it by one', async () => {
   const s = await scene(3);
   untilPinged(s);
   assert.ok(s.ring.runUntil(() => s.node.member.healthScore === 3, 5000));
@@ -177,7 +177,7 @@ test('health: a score stretches the next probes, and each answer lowers it by on
   await s.close();
 });
 
-test('with a score of one a probe lasts two intervals, its direct part as long as ever', async () => {
+test('with a score of one, a probe lasts two intervals', async () => {
   const s = await scene(0, { probe: { intervalMs: 1000, timeoutMs: 500, streamFallback: false } });
   const { name: node } = s.node.member;
   s.target.send(s.node, { type: 'suspect', node, incarnation: 1, from: 'target' });
@@ -190,7 +190,7 @@ test('with a score of one a probe lasts two intervals, its direct part as long a
   await s.close();
 });
 
-test('a ping over a stream saves a member whose UDP is cut, and the operator hears it once a minute', async () => {
+test('a stream ping keeps a member with blocked UDP alive, and warns once a minute', async () => {
   const ring = new Ring();
   const options = {
     gossip: { intervalMs: false as const },
@@ -210,13 +210,13 @@ test('a ping over a stream saves a member whose UDP is cut, and the operator hea
   await ring.close();
 });
 
-test('a member that is only slow is not said to be behind a firewall', async () => {
+test('a slow member causes no firewall warning', async () => {
   const ring = new Ring();
   const [a, busy] = [await ring.spawn(), await ring.spawn()];
   await ring.settle(busy.member.join([a.host]));
   const warnings: string[] = [];
   a.member.on('warning', ({ code }) => warnings.push(code));
-  // Its buffer for packets is full now and then, while TCP sends again.
+  // Its UDP buffer overflows now and then, whereas TCP retransmits.
   ring.network.dropPacket = (_from, to) =>
     to.host === busy.host && ring.clock.now() % 15_000 < 4_000;
   ring.runFor(120_000);
@@ -225,7 +225,7 @@ test('a member that is only slow is not said to be behind a firewall', async () 
   await ring.close();
 });
 
-test('the fallback can be switched off for single members, and a function that throws switches nothing off', async () => {
+test('a function can disable the stream fallback per member, and leaves it on if it throws', async () => {
   for (const [choice, suspects] of [
     [(name: string) => name !== 'n2', ['n2']],
     [() => true, []],
@@ -251,7 +251,7 @@ test('the fallback can be switched off for single members, and a function that t
   }
 });
 
-test('without the fallback, or with streams cut too, the same member is suspected', async () => {
+test('a member with blocked UDP is suspected if the fallback is off or streams are blocked too', async () => {
   for (const kind of ['off', 'cut'] as const) {
     const ring = new Ring();
     const options: MemberlistOptions = { ...QUIET, probe: { streamFallback: kind !== 'off' } };
@@ -270,7 +270,7 @@ test('without the fallback, or with streams cut too, the same member is suspecte
   }
 });
 
-test('a direct timeout close to the interval leaves the stream its own time', async () => {
+test('the stream fallback gets enough time even if the direct timeout is close to the interval', async () => {
   const ring = new Ring({ latencyMs: 40 });
   const options: MemberlistOptions = { ...QUIET, probe: { intervalMs: 500, timeoutMs: 450 } };
   const [a, b] = [await ring.spawn(options), await ring.spawn(options)];
@@ -287,7 +287,7 @@ test('a direct timeout close to the interval leaves the stream its own time', as
   await ring.close();
 });
 
-test('the wrong process behind the address does not answer for the target', async () => {
+test('another process at the same address does not answer for the target', async () => {
   const ring = new Ring();
   const a = await ring.spawn(QUIET);
   const b = await ring.spawn(QUIET);
@@ -299,7 +299,7 @@ test('the wrong process behind the address does not answer for the target', asyn
   await ring.settle(raw.close());
 });
 
-test('a suspect is told of the doubt together with the ping, and nothing else', async () => {
+test('a ping to a suspect carries the suspicion and nothing else', async () => {
   const s = await scene(0);
   s.target.send(s.node, { type: 'suspect', node: 'target', incarnation: 1, from: 'x' });
   s.ring.runFor(10);
@@ -327,7 +327,7 @@ test('a failed probe accuses the incarnation it began with', async () => {
   await s.close();
 });
 
-test('one probe at a time: a stretched probe is followed at once by a single next one', async () => {
+test('probes never overlap, and a slowed probe causes no catch-up burst', async () => {
   const s = await scene(0, {
     probe: { intervalMs: 200, timeoutMs: 100 },
     suspicion: { mult: 100 },
@@ -341,7 +341,7 @@ test('one probe at a time: a stretched probe is followed at once by a single nex
   await s.close();
 });
 
-test('a local failure to send asks the helpers at once and does not raise our health', async () => {
+test('a local send failure falls back to indirect pings', async () => {
   const ring = new Ring();
   const node = await ring.spawn(QUIET);
   const raw = await RawPeer.start(ring, { host: '10.0.9.9', name: 'helper' });
@@ -358,7 +358,7 @@ test('a local failure to send asks the helpers at once and does not raise our he
   await ring.settle(raw.close());
 });
 
-/** A raw requester and a live helper, to look at the helper's side. */
+/** Starts a real helper between a raw requester and a raw target. */
 async function relay(ring: Ring): Promise<{
   helper: RingNode;
   asker: RawPeer;
@@ -385,7 +385,7 @@ async function relay(ring: Ring): Promise<{
   return { helper, asker, target, ask };
 }
 
-test('a helper relays an answer under the asker’s number, and no nack after it', async () => {
+test('a helper relays an ack with the original sequence number and sends no nack', async () => {
   const ring = new Ring();
   const { asker, target, ask } = await relay(ring);
   target.answerPings();
@@ -400,7 +400,7 @@ test('a helper relays an answer under the asker’s number, and no nack after it
   await ring.settle(Promise.all([asker.close(), target.close()]));
 });
 
-test('a helper nacks before the asker’s verdict, and still relays a later answer', async () => {
+test('a helper nacks before the requester times out, and still relays a later ack', async () => {
   const ring = new Ring();
   const { asker, target, ask } = await relay(ring);
   const start = ring.clock.now();
@@ -429,7 +429,7 @@ test('a helper that was not asked to nack stays silent', async () => {
   await ring.settle(Promise.all([asker.close(), target.close()]));
 });
 
-test('a helper pings nobody who cannot be pinged, and holds no more relays than its cap', async () => {
+test('a helper rejects invalid targets and caps concurrent relays', async () => {
   const ring = new Ring();
   const helper = await ring.spawn({ ...QUIET, limits: { maxRelayedProbes: 5 } });
   const asker = await RawPeer.start(ring, { host: '10.0.9.1', name: 'asker' });
@@ -459,7 +459,7 @@ test('a helper pings nobody who cannot be pinged, and holds no more relays than 
   await ring.settle(asker.close());
 });
 
-test('an answer goes to the advertised endpoint of the asker, if it can be sent to', async () => {
+test('an ack goes to the advertised endpoint of the sender if that is valid', async () => {
   const ring = new Ring();
   const node = await ring.spawn(QUIET);
   const asker = await RawPeer.start(ring, { host: '10.0.9.1' });
@@ -480,7 +480,7 @@ test('an answer goes to the advertised endpoint of the asker, if it can be sent 
   await ring.settle(Promise.all([asker.close(), advertised.close()]));
 });
 
-test('a ping of several parts is answered part by part', async () => {
+test('each ping in a compound gets its own ack', async () => {
   const ring = new Ring();
   const node = await ring.spawn(QUIET);
   const asker = await RawPeer.start(ring, { host: '10.0.9.1' });
@@ -494,7 +494,7 @@ test('a ping of several parts is answered part by part', async () => {
   await ring.settle(asker.close());
 });
 
-test('with probing off the gone are still forgotten in time', async () => {
+test('departed members are reaped even with probing off', async () => {
   const ring = new Ring();
   const node = await ring.spawn({
     ...QUIET,
@@ -511,7 +511,7 @@ test('with probing off the gone are still forgotten in time', async () => {
   await ring.settle(raw.close());
 });
 
-test('the dead stay on record for a while, then are forgotten', async () => {
+test('dead members are kept for a while, then reaped', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(4);
   nodes[3]!.runtime.crash();
@@ -525,7 +525,7 @@ test('the dead stay on record for a while, then are forgotten', async () => {
   await ring.close();
 });
 
-test('a probe of a former process says nothing of the one that has its name at the end', async () => {
+test('a failed probe of an old process does not count against its replacement', async () => {
   const { ring, node, target, close } = await scene(0, { suspicion: { mult: 4 } });
   const second = await RawPeer.start(ring, { host: '10.0.9.2', name: 'target' });
   second.answerPings();
@@ -544,7 +544,7 @@ test('a probe of a former process says nothing of the one that has its name at t
   await close();
 });
 
-test('a suspect whose answer to the last look is lost, but that has refuted, is not accused again', async () => {
+test('a suspect that has refuted is not accused again when its final ack is lost', async () => {
   const { ring, node, target, close } = await scene(0, { suspicion: { mult: 4 } });
   target.answerPings();
   target.send(node, { type: 'suspect', node: 'target', incarnation: 1, from: 'other' });

@@ -14,7 +14,7 @@ function versioned(name: string, versions: number[], state: NodeState = 'alive')
   return { name, state, versions: Uint8Array.from(versions) };
 }
 
-test('a ring is compatible when every current version lies in what all alive nodes understand', () => {
+test('a ring is compatible when all live nodes support every current version', () => {
   const both = [versioned('a', [1, 5, 2, 0, 0, 0]), versioned('b', [1, 5, 5, 0, 0, 0])];
   assert.equal(findIncompatible(both, []), null);
   assert.equal(findIncompatible(both, [versioned('c', [1, 3, 2, 0, 0, 0])])?.name, 'b');
@@ -23,14 +23,14 @@ test('a ring is compatible when every current version lies in what all alive nod
   assert.equal(findIncompatible(both, [versioned('c', [1, 5, 6, 0, 0, 0])])?.name, 'c');
 });
 
-test('the gone have no say in compatibility', () => {
+test('dead members do not affect compatibility', () => {
   const alive = versioned('a', [1, 5, 2, 0, 0, 0]);
   assert.equal(findIncompatible([alive], [versioned('b', [4, 5, 4, 0, 0, 0], 'dead')]), null);
   assert.equal(findIncompatible([versioned('b', [], 'dead')], [alive]), null);
   assert.equal(findIncompatible([], []), null);
 });
 
-test('what gossip lost, a push/pull repairs', async () => {
+test('a push/pull repairs lost gossip', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(4, { pushPull: { intervalMs: 5000 }, ...OFF });
   ring.network.dropPacket = () => true;
@@ -42,7 +42,7 @@ test('what gossip lost, a push/pull repairs', async () => {
   await ring.close();
 });
 
-test('the state of the layers above goes both ways, after the members were merged', async () => {
+test('user state is exchanged both ways and merged after the members', async () => {
   const log: string[] = [];
   const delegates = (name: string): MemberlistDelegates => ({
     user: {
@@ -65,7 +65,7 @@ test('the state of the layers above goes both ways, after the members were merge
   await ring.close();
 });
 
-test('an empty state is not handed over, and hooks that throw harm nothing', async () => {
+test('empty user state is not delivered, and hooks that throw do not break a join', async () => {
   const ring = new Ring();
   let calls = 0;
   const a = await ring.spawn({}, { delegates: { user: { mergeRemoteState: () => (calls += 1) } } });
@@ -85,7 +85,7 @@ test('an empty state is not handed over, and hooks that throw harm nothing', asy
   await ring.close();
 });
 
-/** Many records of nodes that are nowhere. */
+/** Returns records of nodes that do not exist. */
 function crowd(count: number): PushPullNode[] {
   return Array.from({ length: count }, (_, i) => ({
     name: `ghost-${i}`,
@@ -99,7 +99,7 @@ function crowd(count: number): PushPullNode[] {
   }));
 }
 
-test('a large merge is cut in slices of 128 records, with a turn of the loop between them', async () => {
+test('a large merge runs in slices of 128 records and yields between them', async () => {
   const ring = new Ring();
   let merged = 0;
   const turns: number[] = [];
@@ -119,7 +119,7 @@ test('a large merge is cut in slices of 128 records, with a turn of the loop bet
   await ring.settle(raw.close());
 });
 
-test('our own state is what it was before theirs was merged', async () => {
+test('a push/pull reply holds the state from before the merge', async () => {
   const ring = new Ring();
   const node = await ring.spawn(OFF);
   const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
@@ -152,7 +152,7 @@ test('a state with an incompatible member merges nothing at all', async () => {
   await ring.settle(raw.close());
 });
 
-test('beyond its cap a node answers that it is busy, until a stream has ended', async () => {
+test('a node at its push/pull cap answers busy until a stream ends', async () => {
   const ring = new Ring();
   const node = await ring.spawn({ ...OFF, limits: { maxConcurrentPushPulls: 2 } });
   const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
@@ -170,7 +170,7 @@ test('beyond its cap a node answers that it is busy, until a stream has ended', 
   await ring.settle(raw.close());
 });
 
-test('a failed exchange is counted and tried again at the next turn', async () => {
+test('a failed push/pull is counted and retried at the next interval', async () => {
   const ring = new Ring();
   const [a, b] = await ring.spawnJoined(2, {
     pushPull: { intervalMs: 5000 },
@@ -183,7 +183,7 @@ test('a failed exchange is counted and tried again at the next turn', async () =
   await ring.close();
 });
 
-test('an answer of another kind is an error of the peer', async () => {
+test('a reply of the wrong type fails with ERR_REMOTE', async () => {
   const ring = new Ring();
   const node = await ring.spawn(OFF);
   const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
@@ -195,7 +195,7 @@ test('an answer of another kind is an error of the peer', async () => {
   await ring.settle(raw.close());
 });
 
-test('a state that breaks the codec’s limits fails the exchange on both sides, and harms nothing', async () => {
+test('state above the codec limit fails a join in either direction, and a later join works', async () => {
   const ring = new Ring();
   const huge = new Uint8Array(20_971_521);
   let isHuge = true;

@@ -23,7 +23,7 @@ async function answerTo(visitor: Visitor, question: Question): Promise<readonly 
   return lines;
 }
 
-test('questions that nobody knows, or of a wrong form, are refused and change nothing', async () => {
+test('unknown or malformed questions are rejected and change nothing', async () => {
   const cluster = new Cluster();
   const { db } = await cluster.spawnDb({ encryption });
   const visitor = await visit(cluster, 1);
@@ -43,7 +43,7 @@ test('questions that nobody knows, or of a wrong form, are refused and change no
   await cluster.close();
 });
 
-test('an asker that falls silent is dropped, and sixteen of them leave no room for more', async () => {
+test('at most sixteen questions are open at once, and silent clients are dropped', async () => {
   const cluster = new Cluster();
   const { db } = await cluster.spawnDb({ encryption });
   await cluster.settle(db.joinNetwork('shop'));
@@ -64,7 +64,7 @@ test('an asker that falls silent is dropped, and sixteen of them leave no room f
   await Promise.race([ended, Promise.resolve()]);
 });
 
-test('askers that are refused take no place of others, and their streams end soon', () => {
+test('rejected clients use no slot, and their streams close soon', () => {
   const clock = new VirtualClock();
   const core = { counters: new Counters(), ports: { clock } } as unknown as MemberContext;
   const questions = new Questions(

@@ -1,4 +1,4 @@
-// A member that reaches others and is never reached says so; healthy members never do.
+// A member warns if it can reach others but they cannot reach it. Healthy members never warn.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -13,7 +13,7 @@ import { slow } from '../support/slow.ts';
 const MINUTE = 60_000;
 const CODES = ['WARN_UNREACHED', 'WARN_ADVERTISE_MISMATCH'];
 
-/** What members warn of about being reached, as `n1 WARN_UNREACHED packets`. */
+/** Records reachability warnings, formatted as `n1 WARN_UNREACHED packets`. */
 function listen(nodes: readonly RingNode[]): { told: string[]; warnings: Warning[] } {
   const told: string[] = [];
   const warnings: Warning[] = [];
@@ -27,7 +27,7 @@ function listen(nodes: readonly RingNode[]): { told: string[]; warnings: Warning
   return { told, warnings };
 }
 
-/** OwnerNotices packets and streams from an address to a host, as address translation does. */
+/** Forwards packets and streams from an address to a host, like NAT. */
 async function forward(ring: Ring, from: string, to: string): Promise<() => Promise<void>> {
   const transport = ring.network.transport({ host: from });
   const target = { host: to, port: 7946 };
@@ -76,7 +76,7 @@ for (const [size, minutes, options] of [
 ] satisfies [number, number, MemberlistOptions][]) {
   const wire = (options as MemberlistOptions).wire ?? 'protobuf';
   slow(
-    `a healthy, quiet ring of ${size} on the ${wire} wire is silent for ${minutes} minutes`,
+    `a healthy, idle ring of ${size} on the ${wire} wire does not warn in ${minutes} minutes`,
     async () => {
       const ring = new Ring({ seed: size, lossRate: size === 5 ? 0.2 : 0 });
       const nodes = await ring.spawnJoined(size, options);
@@ -88,7 +88,7 @@ for (const [size, minutes, options] of [
   );
 }
 
-test('a member whose advertised address leads nowhere says so within minutes, and again each minute', async () => {
+test('a member with an unreachable advertised address warns within minutes, then every minute', async () => {
   for (const wire of ['protobuf', 'memberlist'] as const) {
     const ring = new Ring();
     await ring.spawnJoined(3, { wire });
@@ -108,7 +108,7 @@ test('a member whose advertised address leads nowhere says so within minutes, an
   }
 });
 
-test('behind a forwarded address nothing is told, and it is once the forwarding ends', async () => {
+test('a forwarded address causes a warning only after the forwarding stops', async () => {
   const ring = new Ring();
   await ring.spawnJoined(3);
   const end = await forward(ring, '10.9.9.9', '10.0.0.4');
@@ -124,7 +124,7 @@ test('behind a forwarded address nothing is told, and it is once the forwarding 
   await ring.close();
 });
 
-test('a firewall that lets UDP in for nobody is told, and nothing more once it is open', async () => {
+test('a firewall that blocks inbound UDP causes warnings until it is opened', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(4);
   const { told, warnings } = listen(nodes);
@@ -140,7 +140,7 @@ test('a firewall that lets UDP in for nobody is told, and nothing more once it i
   await ring.close();
 });
 
-test('a firewall that lets no streams in is told after half an hour at most', async () => {
+test('a firewall that blocks inbound streams causes a warning within half an hour', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(4);
   const { told } = listen(nodes);
@@ -152,7 +152,7 @@ test('a firewall that lets no streams in is told after half an hour at most', as
   await ring.close();
 });
 
-test('neither partitions, nor crashes of all others, nor a leave, nor a pause make a member doubt its address', async () => {
+test('partitions, crashes, leaves and pauses cause no reachability warning', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(4);
   const { told } = listen(nodes);
@@ -175,7 +175,7 @@ test('neither partitions, nor crashes of all others, nor a leave, nor a pause ma
   await ring.close();
 });
 
-test('time counts only between answers, and only so much for each', () => {
+test('silence accumulates only between answers, by a capped amount per answer', () => {
   const clock = new VirtualClock();
   const told: string[] = [];
   let patience: number | null = 1000;
@@ -205,5 +205,5 @@ test('time counts only between answers, and only so much for each', () => {
   answer(100);
   patience = 1000;
   for (let i = 0; i < 9; i += 1) answer(100);
-  assert.equal(told.length, 3, 'where nobody has a reason to come, silence is forgotten');
+  assert.equal(told.length, 3, 'silence resets while no inbound traffic is expected');
 });

@@ -7,15 +7,15 @@ import type { RingNode } from '../support/ring.ts';
 import { Ring } from '../support/ring.ts';
 
 /*
- * A process that left comes back without being made anew. What a former life left behind is replay.test.ts
- * and upstream-bugs.test.ts; halves that find each other again are rejoin.test.ts.
+ * A process that left rejoins without restarting. For stale state from an earlier run, see
+ * replay.test.ts and upstream-bugs.test.ts. For partition healing, see rejoin.test.ts.
  */
 
 const stateAt = (node: RingNode, name: string): string | undefined =>
   node.member.member(name)?.state;
 
 for (const wire of ['protobuf', 'memberlist'] as const) {
-  test(`a member that left comes back by itself and is probed again (${wire})`, async () => {
+  test(`a member that left rejoins without seeds and is probed again (${wire})`, async () => {
     const ring = new Ring();
     const nodes = await ring.spawnJoined(5, { wire });
     const [a, , , , e] = nodes as [RingNode, RingNode, RingNode, RingNode, RingNode];
@@ -42,7 +42,7 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
   });
 }
 
-test('it leaves and comes back again and again, and each leave is a new one', async () => {
+test('a member can leave and rejoin repeatedly', async () => {
   const ring = new Ring();
   const [a, b] = (await ring.spawnJoined(3)) as [RingNode, RingNode, RingNode];
   for (let round = 0; round < 3; round += 1) {
@@ -55,7 +55,7 @@ test('it leaves and comes back again and again, and each leave is a new one', as
   await ring.close();
 });
 
-test('it comes back where all others have forgotten it, and beats what was said of it meanwhile', async () => {
+test('a member rejoins after being reaped, and overrides claims made in its absence', async () => {
   const ring = new Ring();
   const nodes = (await ring.spawnJoined(4)) as [RingNode, RingNode, RingNode, RingNode];
   const [a, , , d] = nodes;
@@ -80,7 +80,7 @@ test('it comes back where all others have forgotten it, and beats what was said 
   await ring.settle(raw.close());
 });
 
-test('coming back during the leave ends the leave, and nobody sees it gone for long', async () => {
+test('rejoining during a leave ends the leave and quickly restores the member', async () => {
   const ring = new Ring();
   const slow: MemberlistOptions = { gossip: { retransmitMult: 50 } };
   const [a, b] = (await ring.spawnJoined(4, slow)) as [RingNode, RingNode, RingNode, RingNode];
@@ -93,7 +93,7 @@ test('coming back during the leave ends the leave, and nobody sees it gone for l
   await ring.close();
 });
 
-test('whoever is dead is waited for only where nobody is left', async () => {
+test('rejoin contacts dead members only when no live one is known', async () => {
   const ring = new Ring();
   const nodes = (await ring.spawnJoined(4)) as [RingNode, RingNode, RingNode, RingNode];
   const [a, b, c, d] = nodes;
@@ -113,7 +113,7 @@ test('whoever is dead is waited for only where nobody is left', async () => {
   await ring.close();
 });
 
-test('metadata is asked for anew, and too much of it leaves the node as it was', async () => {
+test('rejoin reads the metadata again, and changes nothing if it is too large', async () => {
   const ring = new Ring();
   let metadata = Uint8Array.of(1);
   const delegates = { user: { localMetadata: () => metadata } };
@@ -130,7 +130,7 @@ test('metadata is asked for anew, and too much of it leaves the node as it was',
   await ring.close();
 });
 
-test('what cannot be is refused, and changes nothing', async () => {
+test('an invalid rejoin is rejected and changes nothing', async () => {
   const ring = new Ring();
   const [a, b] = (await ring.spawnJoined(2)) as [RingNode, RingNode];
   await assert.rejects(b.member.rejoin(), { code: 'ERR_NOT_LEFT' });
@@ -154,7 +154,7 @@ test('what cannot be is refused, and changes nothing', async () => {
   await ring.close();
 });
 
-test('where nobody answers the node is back all the same, and can join again', async () => {
+test('an unanswered rejoin still marks the node alive, and it can join later', async () => {
   const ring = new Ring();
   const [a, b] = (await ring.spawnJoined(2)) as [RingNode, RingNode];
   await ring.settle(b.member.leave());

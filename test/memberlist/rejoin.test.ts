@@ -6,8 +6,8 @@ import type { RingNode } from '../support/ring.ts';
 import { Ring } from '../support/ring.ts';
 
 /*
- * Rings that were torn find together with nothing configured: after partitions that last longer than
- * anyone is remembered as a member, after a restart of everybody, and when the seeds have moved.
+ * Split rings heal without configuration: after a partition that outlasts the member records, after
+ * all members restart, and after the seeds have moved.
  */
 
 function isWhole(nodes: readonly RingNode[]): boolean {
@@ -41,7 +41,7 @@ describe('a partition', () => {
     });
   }
 
-  test('leaves the halves apart for good when rejoining is off, as in Go', async () => {
+  test('never heals when rejoining is off, as in Go', async () => {
     const ring = new Ring();
     const off = { rejoin: { reconnectIntervalMs: false, bootstrapIntervalMs: false } } as const;
     const nodes = await ring.spawnJoined(6, off);
@@ -57,7 +57,7 @@ describe('a partition', () => {
 });
 
 describe('lost members', () => {
-  test('are tried at a rate that falls with their share', async () => {
+  test('are retried at a rate proportional to their share of the ring', async () => {
     const ring = new Ring();
     const nodes = await ring.spawnJoined(10, { rejoin: { bootstrapIntervalMs: false } });
     nodes[9]?.runtime.crash();
@@ -73,7 +73,7 @@ describe('lost members', () => {
     await ring.close();
   });
 
-  test('are looked for during a day, and then no more', async () => {
+  test('are retried for one day only', async () => {
     const ring = new Ring();
     const quiet = {
       gossip: { intervalMs: false },
@@ -94,7 +94,7 @@ describe('lost members', () => {
     await ring.close();
   });
 
-  test('that are gone for good are called less and less often, by all of the ring together', async () => {
+  test('that never return are retried less and less often across the ring', async () => {
     const ring = new Ring();
     const nodes = await ring.spawnJoined(13, { rejoin: { bootstrapIntervalMs: false } });
     const [left, gone] = [nodes.slice(0, 3), nodes.slice(3)];
@@ -118,7 +118,7 @@ describe('lost members', () => {
     await ring.close();
   });
 
-  test('hidden among many that are gone for good are found again', async () => {
+  test('are found again even among many that never return', async () => {
     const ring = new Ring();
     const nodes = await ring.spawnJoined(12, { rejoin: { bootstrapIntervalMs: false } });
     const [a, b, gone] = [nodes.slice(0, 3), nodes.slice(3, 6), nodes.slice(6)];
@@ -131,7 +131,7 @@ describe('lost members', () => {
     await ring.close();
   });
 
-  test('are taken back only if they are at their address themselves', async () => {
+  test('are reconnected only if the node at their address has the same name', async () => {
     for (const name of ['bank-2', 'shop-2']) {
       const ring = new Ring();
       const shop = await ring.spawn({ nodeName: 'shop-1' });
@@ -150,7 +150,7 @@ describe('lost members', () => {
     }
   });
 
-  test('that left on purpose are not looked for', async () => {
+  test('that left on purpose are not retried', async () => {
     const ring = new Ring();
     const nodes = await ring.spawnJoined(3, { rejoin: { bootstrapIntervalMs: false } });
     await ring.settle(nodes[2]?.member.leave() ?? assert.fail());
@@ -162,7 +162,7 @@ describe('lost members', () => {
 });
 
 describe('seeds', () => {
-  test('of the last join that are missing are contacted again', async () => {
+  test('that were unreachable at the last join are retried', async () => {
     const ring = new Ring();
     const a = await ring.spawn();
     const b = await ring.spawn();
@@ -174,10 +174,10 @@ describe('seeds', () => {
 });
 
 describe('seeds that change at run time', () => {
-  test('lead an isolated member back when the only seed it had is gone for good', async () => {
+  test('reconnect an isolated member whose only seed is gone', async () => {
     const ring = new Ring();
     const gone = await ring.spawn();
-    // A day of rounds in which nobody is there would be most of the work.
+    // Otherwise a day of empty gossip rounds would dominate the run time.
     const lost = await ring.spawn({ gossip: { intervalMs: 10_000 } });
     await ring.settle(lost.member.join([gone.host]));
     gone.runtime.crash();
@@ -189,7 +189,7 @@ describe('seeds that change at run time', () => {
     await ring.close();
   });
 
-  test('are looked for again and again, and no more when the list is empty', async () => {
+  test('are retried until the list is cleared', async () => {
     const ring = new Ring();
     const node = await ring.spawn();
     const attempts = (): number => node.member.stats().counters['rejoin.attempts'] ?? 0;
@@ -209,7 +209,7 @@ describe('seeds that change at run time', () => {
     await ring.close();
   });
 
-  test('are refused as a whole when one of them cannot be meant, and after the end', async () => {
+  test('are all rejected if one is invalid, or after leave or close', async () => {
     const ring = new Ring();
     const node = await ring.spawn();
     const seed = await ring.spawn();
@@ -227,7 +227,7 @@ describe('seeds that change at run time', () => {
 });
 
 describe('the peers file', () => {
-  test('brings a restarted process back although its seeds have moved', async () => {
+  test('reconnects a restarted process whose seeds have moved', async () => {
     const ring = new Ring();
     const disk = new MemoryFiles();
     const nodes = await ring.spawnJoined(4);
@@ -251,7 +251,7 @@ describe('the peers file', () => {
     await ring.close();
   });
 
-  test('brings a process back soon although most of the peers in it are switched off', async () => {
+  test('reconnects a process quickly even if most listed peers are down', async () => {
     const ring = new Ring();
     const live = await ring.spawn();
     const disk = new MemoryFiles();
@@ -263,7 +263,7 @@ describe('the peers file', () => {
     await ring.close();
   });
 
-  test('may have been edited: a mark, comments, a host alone, a line that is no address', async () => {
+  test('tolerates a byte order mark, comments, a missing port and an invalid address', async () => {
     const ring = new Ring();
     const disk = new MemoryFiles();
     const [first] = await ring.spawnJoined(2);
@@ -275,7 +275,7 @@ describe('the peers file', () => {
     await ring.close();
   });
 
-  test('that is damaged is reported once, and the node runs without it', async () => {
+  test('warns once if it is corrupt, and the node runs without it', async () => {
     const ring = new Ring();
     const disk = new MemoryFiles();
     for (const text of [
@@ -294,7 +294,7 @@ describe('the peers file', () => {
   });
 });
 
-test('everybody restarting at incarnation 0 within 10 s ends in one view', async () => {
+test('the ring converges after all members restart at incarnation 0 within 10 s', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(8);
   ring.runFor(5000);

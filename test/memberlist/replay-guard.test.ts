@@ -1,4 +1,4 @@
-// What was sealed counts once, for ever: a nonce is remembered, or too old to be taken.
+// An encrypted message is accepted only once: its nonce is either remembered or too old to accept.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -25,7 +25,7 @@ function guardOn(clock: Clock, seed = 1) {
   return { guard, time, nonce, toldMs, admits: (made: Uint8Array) => guard.admits(made, FROM) };
 }
 
-/** The same clock, whose date is ahead. */
+/** Wraps a clock so that its wall time is `aheadMs` ahead. */
 function ahead(clock: VirtualClock, aheadMs: number): Clock {
   return {
     now: () => clock.now(),
@@ -35,7 +35,7 @@ function ahead(clock: VirtualClock, aheadMs: number): Clock {
   };
 }
 
-test('a nonce says when it was made, where it has room and the clock knows a date', () => {
+test('a nonce carries a timestamp if it is long enough and the clock has a valid date', () => {
   const clock = new VirtualClock();
   clock.runFor(1234);
   const { nonce, time } = guardOn(clock);
@@ -56,7 +56,7 @@ test('a nonce says when it was made, where it has room and the clock knows a dat
   }
 });
 
-test('what was sealed counts once, however long ago and in whatever order it comes', () => {
+test('an encrypted message is accepted at most once, regardless of delay or order', () => {
   const clock = new VirtualClock();
   const sender = guardOn(clock, 2);
   const { admits } = guardOn(clock);
@@ -65,21 +65,21 @@ test('what was sealed counts once, however long ago and in whatever order it com
   for (let i = 0; i < 30_000; i += 1) {
     clock.runFor(randomBelow(random, 40));
     sealed.push({ nonce: sender.nonce(), at: clock.now(), timesTaken: 0 });
-    // Some arrive at once, some late, some never; some are played back after any time.
+    // Packets arrive promptly, late or never, and some are replayed after a random delay.
     const last = sealed.length - 1;
     const any = i % 3 === 0 ? randomBelow(random, sealed.length) : last - randomBelow(random, 50);
     const packet = sealed[Math.max(0, any)]!;
     const isTaken = admits(packet.nonce);
     if (isTaken) packet.timesTaken += 1;
     const isNewAndYoung = packet.timesTaken === 0 && clock.now() - packet.at < 59_000;
-    assert.ok(!isNewAndYoung, 'what is new is taken');
-    if (isTaken) assert.ok(clock.now() - packet.at <= 121_000, 'what is old is not');
+    assert.ok(!isNewAndYoung, 'new packets are accepted');
+    if (isTaken) assert.ok(clock.now() - packet.at <= 121_000, 'old packets are rejected');
   }
   assert.ok(sealed.some(({ timesTaken }) => timesTaken === 1));
   assert.ok(sealed.every(({ timesTaken }) => timesTaken <= 1));
 });
 
-test('more packets than are remembered make the time shorter, and still count once', () => {
+test('a full nonce cache shortens the window and still rejects replays', () => {
   const clock = new VirtualClock();
   const sender = guardOn(clock, 2);
   const { admits } = guardOn(clock);
@@ -98,7 +98,7 @@ test('more packets than are remembered make the time shorter, and still count on
   );
 });
 
-test('members follow the latest time, so that a clock that is ahead shuts nobody out', () => {
+test('members adopt the latest time, so a fast clock locks no member out', () => {
   const clock = new VirtualClock();
   const ours = guardOn(clock);
   const fast = guardOn(ahead(clock, 3 * 3_600_000), 2);
@@ -106,7 +106,7 @@ test('members follow the latest time, so that a clock that is ahead shuts nobody
   assert.ok(ours.admits(fast.nonce()));
   assert.deepEqual(ours.toldMs, [3 * 3_600_000]);
   assert.equal(ours.time.now(), fast.time.now());
-  // Somebody who has not heard of the new time yet has a minute to do so.
+  // A peer has one minute to learn the new time.
   clock.runFor(59_000);
   assert.ok(ours.admits(peer.nonce()));
   clock.runFor(120_000);
@@ -118,7 +118,7 @@ test('members follow the latest time, so that a clock that is ahead shuts nobody
   assert.ok(ours.admits(peer.nonce()));
 });
 
-test('what a clock that was ahead has sealed counts once more after all have restarted', () => {
+test('a message from a fast clock can be replayed once after all members restart', () => {
   const clock = new VirtualClock();
   const recorded = guardOn(ahead(clock, 3 * 3_600_000), 2).nonce();
   clock.runFor(3_600_000);
@@ -127,7 +127,7 @@ test('what a clock that was ahead has sealed counts once more after all have res
   assert.equal(restarted.admits(recorded), false);
 });
 
-test('after a quiet time what is old is refused with the first packet', () => {
+test('an old packet is rejected even if it is the first after an idle period', () => {
   const clock = new VirtualClock();
   const sender = guardOn(clock, 2);
   const { admits } = guardOn(clock);
@@ -138,7 +138,7 @@ test('after a quiet time what is old is refused with the first packet', () => {
   assert.ok(admits(sender.nonce()));
 });
 
-test('nonces without a date count once while they are remembered', () => {
+test('nonces without a timestamp are rejected as replays only while cached', () => {
   const clock = new VirtualClock();
   const { admits, nonce } = guardOn(clock);
   const go = nonce(12);
@@ -152,7 +152,7 @@ test('nonces without a date count once while they are remembered', () => {
   assert.ok(admits(go));
 });
 
-test('a set of nonces holds what was added and nothing else', () => {
+test('a nonce set contains exactly the added nonces', () => {
   const random = new SeededRandom(6);
   const set = new NonceSet();
   const model = new Set<number>();

@@ -1,6 +1,6 @@
-// Somebody who recorded sealed traffic and cannot read it plays it back: packets to anybody, requests to
-// anybody. What the members think of each other, and what their tables hold, stays what it was. That recordings cost
-// next to nothing is shown in test/strangers/.
+// An outsider without the key replays recorded packets and requests to arbitrary members.
+// Membership and table contents must not change. The tests in test/strangers/ show that rejecting
+// replays is cheap.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -14,14 +14,14 @@ import { Ring } from '../support/ring.ts';
 const KEY = new Uint8Array(32).fill(3);
 const SEALED = { encryption: { keys: [KEY] } };
 
-/** Keeps every datagram of a network until told to stop. */
+/** Records every datagram on the network until stopped. */
 function record(ring: Ring): { datagrams: Uint8Array[]; stop: () => void } {
   const datagrams: Uint8Array[] = [];
   ring.network.onPacket = (_from, _to, bytes) => datagrams.push(bytes.slice());
   return { datagrams, stop: () => (ring.network.onPacket = null) };
 }
 
-test('the whole traffic of a sealed ring, played back to anybody, moves nobody', async () => {
+test('replaying all traffic of an encrypted ring does not change its membership', async () => {
   const ring = new Ring();
   const recorded = record(ring);
   const nodes = await ring.spawnJoined(4, SEALED);
@@ -46,7 +46,7 @@ test('the whole traffic of a sealed ring, played back to anybody, moves nobody',
   await ring.settle(raw.close());
 });
 
-test('a recorded leave of somebody who is back is taken back by them', async () => {
+test('a member that has returned survives a replay of its leave', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(3, SEALED);
   const leaver = nodes[2]!;
@@ -71,7 +71,7 @@ test('a recorded leave of somebody who is back is taken back by them', async () 
   await ring.settle(raw.close());
 });
 
-test('a recorded alive of somebody gone is believed until probes find nobody there, and after two minutes not at all', async () => {
+test('a replayed alive revives a dead member until probes fail, and is ignored after two minutes', async () => {
   const ring = new Ring();
   const recorded = record(ring);
   const nodes = await ring.spawnJoined(4, SEALED);
@@ -98,7 +98,7 @@ test('a recorded alive of somebody gone is believed until probes find nobody the
   await ring.settle(raw.close());
 });
 
-test('a recorded request is refused, in an answer sealed for the request, and changes nothing', async () => {
+test('a replayed request changes nothing and gets an encrypted rejection bound to the request', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(3, SEALED);
   const [target] = nodes as [(typeof nodes)[0]];
@@ -131,7 +131,7 @@ test('a recorded request is refused, in an answer sealed for the request, and ch
   await ring.settle(keyed.close());
 });
 
-test('tables hold the same after all their traffic was played back', async () => {
+test('replaying all table traffic leaves the tables unchanged', async () => {
   const cluster = new Cluster();
   const nodes = await cluster.spawnJoinedDbs(3, SEALED);
   const recorded = record(cluster);

@@ -1,4 +1,4 @@
-// Clocks that are wrong, and members that send no time: a sealed ring forms all the same, and stays whole.
+// An encrypted ring forms and stays intact despite wrong clocks and members that send no timestamp.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -15,7 +15,7 @@ import { Ring } from '../support/ring.ts';
 const SEALED: MemberlistOptions = { encryption: { keys: [new Uint8Array(32).fill(9)] } };
 const MINUTE = 60_000;
 
-/** A ring of members on machines whose clocks are so much ahead; each joins through the one before. */
+/** Starts members whose clocks are `aheadMs` ahead. Each joins through the previous one. */
 async function ringOf(aheadMs: readonly number[]) {
   const ring = new Ring();
   const nodes: RingNode[] = [];
@@ -49,7 +49,7 @@ for (const [what, aheadMs, warned] of [
   ['a year behind, at the first member', [0, 365 * 24 * 60 * MINUTE], ['WARN_CLOCK_BEHIND 0']],
   ['twenty seconds ahead', [0, 20_000, 0], []],
 ] as const) {
-  test(`a sealed ring forms beside a clock that is ${what}, and the operator hears of minutes`, async () => {
+  test(`an encrypted ring forms with a clock that is ${what}, and warns only of large skew`, async () => {
     const { ring, nodes, warnings, lost } = await ringOf(aheadMs);
     ring.runFor(5 * MINUTE);
     assert.ok(nodes.every(({ member }) => member.memberCount === aheadMs.length));
@@ -62,7 +62,7 @@ for (const [what, aheadMs, warned] of [
   });
 }
 
-test('a machine that was asleep for ten minutes is put right by the first packet it hears', async () => {
+test('a machine that slept for ten minutes corrects its time from the first packet it receives', async () => {
   const { ring, nodes, runtimes, warnings } = await ringOf([0, 0, 0]);
   for (const runtime of runtimes.slice(0, 2)) runtime.jumpClock(10 * MINUTE);
   const isWhole = (): boolean => nodes.every(({ member }) => member.memberCount === 3);
@@ -78,7 +78,7 @@ test('a machine that was asleep for ten minutes is put right by the first packet
   await ring.close();
 });
 
-test('members that send no time and members that do agree on who is there and what tables hold', async () => {
+test('members with and without timestamps agree on membership and tables', async () => {
   const cluster = new Cluster();
   const nodes: ClusterNode[] = [];
   for (let i = 0; i < 6; i += 1) {

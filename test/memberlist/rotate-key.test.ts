@@ -8,7 +8,7 @@ import { Ring } from '../support/ring.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * The key of a whole ring is rotated from one member; all run in virtual time.
+ * One member rotates the key of the whole ring. All tests run in virtual time.
  */
 
 const CONFIGURED = new Uint8Array(32).fill(1);
@@ -16,7 +16,7 @@ const NEXT = new Uint8Array(32).fill(2);
 const OTHER = new Uint8Array(32).fill(3);
 const SEALED = { encryption: { keys: [CONFIGURED] } };
 
-/** The keys of each member's ring, which are the same if all have followed. */
+/** Returns the distinct keyrings among the members: exactly one once they all agree. */
 function ringsOf(nodes: readonly RingNode[]): Set<string> {
   const names = nodes.map(({ member }) => {
     return member.keyring
@@ -33,7 +33,7 @@ function countFailures(nodes: readonly RingNode[]): () => number {
   return () => failures;
 }
 
-slow('one member rotates the key of all, and nobody is lost on a lossy network', async () => {
+slow('one member rotates the cluster key on a lossy network without losing a member', async () => {
   const ring = new Ring({ lossRate: 0.2 });
   const nodes = await ring.spawnJoined(6, SEALED);
   const failures = countFailures(nodes);
@@ -47,7 +47,7 @@ slow('one member rotates the key of all, and nobody is lost on a lossy network',
   await ring.close();
 });
 
-test('a new member with the configured key gets the current one, until that is revoked', async () => {
+test('a new member joins with the configured key and gets the current one, until the old is revoked', async () => {
   const ring = new Ring({ lossRate: 0.2 });
   const nodes = await ring.spawnJoined(3, SEALED);
   const [first] = nodes as [RingNode];
@@ -65,7 +65,7 @@ test('a new member with the configured key gets the current one, until that is r
   await ring.close();
 });
 
-test('two members that rotate at once end with one key, after both rotations', async () => {
+test('two concurrent rotations converge on one key', async () => {
   const ring = new Ring({ lossRate: 0.2 });
   const nodes = await ring.spawnJoined(5, SEALED);
   const [a, b] = nodes as [RingNode, RingNode];
@@ -80,7 +80,7 @@ test('two members that rotate at once end with one key, after both rotations', a
   await ring.close();
 });
 
-slow('another member finishes if the one that rotates dies', async () => {
+slow('another member finishes a rotation if its initiator dies', async () => {
   for (const afterMs of [2, 10, 30, 60, 120, 200]) {
     const ring = new Ring({ lossRate: 0.1, seed: afterMs });
     const nodes = await ring.spawnJoined(5, SEALED);
@@ -99,7 +99,7 @@ slow('another member finishes if the one that rotates dies', async () => {
   }
 });
 
-slow('a member that slept through rotations comes back by itself', async () => {
+slow('a member that was paused during rotations catches up by itself', async () => {
   const ring = new Ring({ lossRate: 0.2 });
   const nodes = await ring.spawnJoined(4, SEALED);
   const [first, , , sleeper] = nodes as [RingNode, RingNode, RingNode, RingNode];
@@ -129,7 +129,7 @@ slow('two halves that each rotated agree on one key when the network heals', asy
   await ring.close();
 });
 
-test('a member that cannot follow stops the rotation, and is named', async () => {
+test('a member without rotation support blocks the rotation, and the error names it', async () => {
   const ring = new Ring();
   const isNew = (metadata: Uint8Array): boolean => metadata[0] === 1;
   const delegatesOf = (metadata: number) => ({
@@ -155,7 +155,7 @@ test('a member that cannot follow stops the rotation, and is named', async () =>
   await ring.close();
 });
 
-test('a rotation that is aborted or out of time leaves the old key in use everywhere', async () => {
+test('an aborted or timed-out rotation leaves the old key in use everywhere', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(4, SEALED);
   const [first, , , last] = nodes as [RingNode, RingNode, RingNode, RingNode];
@@ -175,7 +175,7 @@ test('a rotation that is aborted or out of time leaves the old key in use everyw
   await ring.close();
 });
 
-slow('keys rotate by themselves, once in each period', async () => {
+slow('rotateEveryMs rotates the key once per period', async () => {
   const ring = new Ring({ lossRate: 0.2 });
   const rotateEveryMs = 60_000;
   const nodes = await ring.spawnJoined(4, { encryption: { keys: [CONFIGURED], rotateEveryMs } });
@@ -190,7 +190,7 @@ slow('keys rotate by themselves, once in each period', async () => {
   await ring.close();
 });
 
-test('what cannot be rotated is refused before anything happens, and no key is shown', async () => {
+test('an invalid rotation is rejected up front without revealing the key', async () => {
   const ring = new Ring();
   const { member } = await ring.spawn(SEALED);
   const short = 'ab'.repeat(31);

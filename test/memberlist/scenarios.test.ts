@@ -19,7 +19,7 @@ function isWhole(nodes: readonly RingNode[], count: number = nodes.length): bool
   return nodes.every(({ member }) => member.memberCount === count);
 }
 
-test('fifty members form a ring within seconds, then speak of nothing but probes', async () => {
+test('fifty members form a ring within seconds, then send only probes', async () => {
   const ring = new Ring();
   const nodes: RingNode[] = [];
   for (let i = 0; i < 50; i += 1) nodes.push(await ring.spawn());
@@ -44,7 +44,7 @@ test('fifty members form a ring within seconds, then speak of nothing but probes
   await ring.close();
 });
 
-test('a crash is suspected within two rounds and dead to all within the bound, at any size', async () => {
+test('a crash is suspected within two rounds and declared dead within the bound, at any size', async () => {
   for (const [size, seed, isMachineUp] of [
     [2, 1, true],
     [3, 1, true],
@@ -73,14 +73,14 @@ test('a crash is suspected within two rounds and dead to all within the bound, a
     const took = ring.clock.now() - start;
     const maxDoubtMs = size < 4 ? 4000 : 24_000 * Math.max(1, Math.log10(size));
     assert.ok(took <= suspectedMs + maxDoubtMs + 1000, `${size}: ${took} ms`);
-    // A machine that runs refuses connections to the port of a dead process, and then the doubt is short.
+    // A running host refuses connections to the dead process, which shortens the suspicion.
     if (isMachineUp) assert.ok(took - suspectedMs < 500, `${size}: ${took - suspectedMs} ms`);
     else assert.ok(took - suspectedMs >= 3990);
     await ring.close();
   }
 });
 
-test('half of a ring crashes at once, and the rest agrees on who is left', async () => {
+test('the survivors agree on membership after half the ring crashes at once', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(12);
   ring.runFor(5000);
@@ -95,7 +95,7 @@ test('half of a ring crashes at once, and the rest agrees on who is left', async
   await ring.close();
 });
 
-test('a link cut in one direction for thirty seconds makes nobody dead', async () => {
+test('a link cut in one direction for thirty seconds causes no false failure', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(6);
   ring.runFor(5000);
@@ -110,7 +110,7 @@ test('a link cut in one direction for thirty seconds makes nobody dead', async (
   await ring.close();
 });
 
-test('a member that hears but cannot be heard for a moment refutes and stays', async () => {
+test('a member that briefly cannot send refutes the suspicion and stays', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(6);
   ring.runFor(5000);
@@ -121,7 +121,7 @@ test('a member that hears but cannot be heard for a moment refutes and stays', a
   const others = nodes.slice(0, 5);
   const isSuspected = (): boolean =>
     others.some(({ member }) => member.member('n6')?.state === 'suspect');
-  // The stream fallback vouches for it, so the streams towards it are cut as well.
+  // Cut its streams too, or the stream fallback would keep it alive.
   for (const { host } of others) ring.network.cut(deaf.host, host, 'oneWay');
   assert.ok(ring.runUntil(isSuspected, 30_000));
   ring.network.dropPacket = null;
@@ -141,7 +141,7 @@ test('a partition of twenty seconds heals by itself', async () => {
     ring.network.partition([nodes.slice(0, 4).map(({ host }) => host)]);
     ring.runFor(20_000);
     ring.network.heal();
-    // Both halves hold each other for dead; push/pull tries them while they still are told news.
+    // Each half considers the other dead, but push/pull still tries recently dead members.
     assert.ok(
       ring.runUntil(() => isWhole(nodes), 60_000),
       `seed ${seed}: ${counts(nodes).join()}`,
@@ -152,7 +152,7 @@ test('a partition of twenty seconds heals by itself', async () => {
   }
 });
 
-test('a partition that lasted until both halves were dead to each other heals by one join', async () => {
+test('one join heals a partition after both halves have reaped each other', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(6);
   const [left, right] = [nodes.slice(0, 3), nodes.slice(3)];
@@ -172,7 +172,7 @@ test('a partition that lasted until both halves were dead to each other heals by
   await ring.close();
 });
 
-/** Starts a member of a name again, elsewhere or in place, and joins it through a seed. */
+/** Restarts a member under the same name at `host` and joins it through a seed. */
 async function restart(
   ring: Ring,
   o: { nodeName: string; host: string; seed: string; options?: MemberlistOptions },
@@ -182,7 +182,7 @@ async function restart(
   return node;
 }
 
-test('members that crash and restart in place are back at once, and nobody ends up dead', async () => {
+test('members that crash and restart in place rejoin quickly and stay alive', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(6);
   ring.runFor(5000);
@@ -227,10 +227,10 @@ test('a rolling restart under the same names at new addresses replaces each proc
   await ring.close();
 });
 
-test('a whole ring that restarts at once under high old incarnations forms again', async () => {
+test('a ring re-forms after a mass restart despite high old incarnations', async () => {
   const ring = new Ring();
   let nodes = await ring.spawnJoined(8);
-  // Every member has refuted a few times, so that all start anew far below what is remembered.
+  // Raise every incarnation so that restarted members begin far below the recorded value.
   for (const { member } of nodes) {
     for (let i = 0; i < 5; i += 1) await ring.settle(member.updateNode());
   }
@@ -252,7 +252,7 @@ test('a whole ring that restarts at once under high old incarnations forms again
   await ring.close();
 });
 
-test('two live processes of one name keep apart, and both sides are told', async () => {
+test('two live processes with the same name stay separate, and both report the conflict', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(4);
   const told = new Set<string>();
@@ -274,7 +274,7 @@ test('two live processes of one name keep apart, and both sides are told', async
   await ring.close();
 });
 
-slow('a ring on lossy, slow and jittery links stays whole and learns of a leave', async () => {
+slow('a ring on lossy, slow and jittery links stays intact and learns of a leave', async () => {
   const ring = new Ring({ lossRate: 0.2, latencyMs: 20, jitterMs: 60, duplicateRate: 0.1 });
   const nodes = await ring.spawnJoined(10);
   ring.runFor(120_000);

@@ -11,7 +11,7 @@ import { slow } from '../support/slow.ts';
 
 const OFF = { suspicion: { secondChance: false } } as const;
 
-/** A bench that knows four others, called a to d; with them a doubt lasts 4 to 24 s. */
+/** Creates a bench with four other members, a to d. At this size a suspicion lasts 4 to 24 s. */
 function benchOfFive(options: MemberlistOptions = {}): RulesBench {
   const bench = new RulesBench(options);
   for (const name of ['a', 'b', 'c', 'd']) bench.rules.alive(alive(name, 1));
@@ -24,24 +24,24 @@ function ipOf(n: number): Uint8Array {
   return hostToBytes(`10.0.1.${n}`);
 }
 
-/** Milliseconds until the member that is doubted now is declared dead. */
+/** Returns the milliseconds until the suspect is declared dead. */
 function doubtMs(bench: RulesBench, name: string): number {
   const startedAt = bench.clock.now();
   assert.ok(bench.clock.runUntil(() => bench.record(name).state === 'dead', 1_000_000));
   return bench.clock.now() - startedAt;
 }
 
-test('who still accuses us of what we refuted has not heard it: we say it again, once a probe interval', () => {
+test('a stale accusation makes a member repeat its refutation, at most once per probe interval', () => {
   const bench = benchOfFive();
   bench.rules.suspect(suspect('me', 1));
   assert.deepEqual(bench.queued(), ['alive me 2']);
   bench.forget();
   bench.rules.suspect(suspect('me', 1));
-  assert.deepEqual(bench.queued(), [], 'the first word is still on its way');
+  assert.deepEqual(bench.queued(), [], 'the first refutation is still in flight');
   bench.clock.runFor(1_000);
   bench.rules.suspect(suspect('me', 1));
-  assert.deepEqual(bench.queued(), ['alive me 2'], 'no new incarnation: it is the same word');
-  assert.equal(bench.parts.core.awareness.score, 1, 'and no new reason to doubt ourselves');
+  assert.deepEqual(bench.queued(), ['alive me 2'], 'the incarnation is unchanged');
+  assert.equal(bench.parts.core.awareness.score, 1, 'the health score is unchanged');
   bench.forget();
   bench.rules.dead(dead('me', 1));
   assert.deepEqual(bench.queued(), []);
@@ -51,7 +51,7 @@ test('who still accuses us of what we refuted has not heard it: we say it again,
   assert.equal(bench.parts.core.counters.snapshot()['refutations.repeated'], 2);
 });
 
-test('without second chances an accusation that we refuted is met with silence, as in Go', () => {
+test('with secondChance off, a stale accusation is ignored, as in Go', () => {
   const bench = benchOfFive(OFF);
   bench.rules.suspect(suspect('me', 1));
   bench.forget();
@@ -60,7 +60,7 @@ test('without second chances an accusation that we refuted is met with silence, 
   assert.deepEqual(bench.queued(), []);
 });
 
-test('an accusation of ours that nobody confirms is told again, so that the accused learns of it', () => {
+test('an accuser repeats an unconfirmed suspicion so that the suspect learns of it', () => {
   const bench = benchOfFive();
   bench.rules.suspect(suspect('a', 1, 'me'));
   for (const round of [1, 2]) {
@@ -80,7 +80,7 @@ test('an accusation of ours that nobody confirms is told again, so that the accu
   assert.deepEqual(bench.queued(), [], 'and the doubt is over');
 });
 
-test('nobody repeats what others accuse, nor what is decided soon', () => {
+test('a suspicion is not repeated if another member raised it or it expires soon', () => {
   const bench = benchOfFive();
   bench.rules.suspect(suspect('a', 1, 'b'));
   bench.forget();
@@ -95,7 +95,7 @@ test('nobody repeats what others accuse, nor what is decided soon', () => {
   }
 });
 
-test('who was declared dead wrongly gets three times the time, then six, then nine times, and no more', () => {
+test('each false failure extends the suspicion timeout: three, six, then at most nine times', () => {
   const bench = benchOfFive();
   for (const [round, expectedMs] of [24_000, 72_000, 144_000, 216_000, 216_000].entries()) {
     bench.rules.suspect(suspect('a', round + 1));
@@ -108,7 +108,7 @@ test('who was declared dead wrongly gets three times the time, then six, then ni
   assert.equal(doubtMs(bench, 'a'), 24_000, 'half an hour later it is like the others');
 });
 
-test('a death that was none is held for nobody else: not a newcomer, a new process, one without a start id', () => {
+test('the extended timeout does not apply to a new process or one without a start ID', () => {
   const newcomer = benchOfFive();
   newcomer.rules.suspect(suspect('a', 1));
   assert.equal(doubtMs(newcomer, 'a'), 24_000);
@@ -132,7 +132,7 @@ test('a death that was none is held for nobody else: not a newcomer, a new proce
   }
 });
 
-test('a suspect is asked itself two to three probe timeouts before the doubt can end, and an answer gives it as long again', () => {
+test('a suspect is pinged shortly before its earliest timeout, and an ack restarts the minimum timeout', () => {
   const bench = benchOfFive();
   for (const accuser of ['b', 'c', 'd']) bench.rules.suspect(suspect('a', 1, accuser));
   bench.clock.runFor(2_499);
@@ -144,7 +144,7 @@ test('a suspect is asked itself two to three probe timeouts before the doubt can
 
   const silent = benchOfFive();
   for (const accuser of ['b', 'c', 'd']) silent.rules.suspect(suspect('a', 1, accuser));
-  assert.equal(doubtMs(silent, 'a'), 4_000, 'who is silent is found as soon as ever');
+  assert.equal(doubtMs(silent, 'a'), 4_000, 'a silent suspect gets no extra time');
 
   for (const options of [OFF, { probe: { intervalMs: false } }] as const) {
     const off = benchOfFive(options);
@@ -154,7 +154,7 @@ test('a suspect is asked itself two to three probe timeouts before the doubt can
   }
 });
 
-test('the question ends with the doubt: nobody accuses who has refuted, left, or gone', () => {
+test('the final ping is cancelled when the suspect refutes, leaves or is declared dead', () => {
   for (const end of [alive('a', 2), dead('a', 1, 'a'), dead('a', 1, 'b')]) {
     const bench = benchOfFive();
     for (const accuser of ['b', 'c', 'd']) bench.rules.suspect(suspect('a', 1, accuser));
@@ -166,7 +166,7 @@ test('the question ends with the doubt: nobody accuses who has refuted, left, or
   }
 });
 
-test('an accuser is shown the claim that refutes it, so many in a probe interval', () => {
+test('a stale accuser is sent the refutation directly, up to a limit per probe interval', () => {
   const bench = benchOfFive();
   for (let i = 0; i < 20; i += 1) bench.rules.alive(alive(`m${i}`, 1, { address: ipOf(i) }));
   bench.rules.suspect(suspect('me', 1, 'm1'));
@@ -187,7 +187,7 @@ test('an accuser is shown the claim that refutes it, so many in a probe interval
 });
 
 for (const spokeAgoMs of [300, 700, 1_200]) {
-  test(`who refuted ${spokeAgoMs} ms ago says so to one that asks and has not heard it`, async () => {
+  test(`a member that refuted ${spokeAgoMs} ms ago answers an accuser that missed the refutation`, async () => {
     const ring = new Ring();
     const nodes = await ring.spawnJoined(30);
     ring.runFor(10_000);
@@ -209,36 +209,39 @@ for (const spokeAgoMs of [300, 700, 1_200]) {
 }
 
 for (const wire of ['protobuf', 'memberlist'] as const) {
-  slow(`who missed a refutation hears it with the answer to the last look (${wire})`, async () => {
-    /** A member sleeps and is doubted; the first hears nobody when it refutes, and nobody but it afterwards. */
-    const play = async (seed: number, secondChance: boolean): Promise<string> => {
-      const ring = new Ring({ seed });
-      const nodes = await ring.spawnJoined(12, { wire, suspicion: { secondChance } });
-      const [deaf, sleeper] = nodes as [RingNode, RingNode];
-      ring.runFor(10_000);
-      const startedAt = ring.clock.now();
-      let hasAsked = false;
-      let deaths = 0;
-      deaf.member.on('fail', ({ name }) => (deaths += name === 'n2' ? 1 : 0));
-      sleeper.runtime.pause(3_500);
-      ring.network.dropPacket = (from, to): boolean => {
-        const elapsedMs = ring.clock.now() - startedAt;
-        if (elapsedMs < 3_400) return false;
-        if (from.host === deaf.host && to.host === sleeper.host) hasAsked = true;
-        return to.host === deaf.host && !(hasAsked && from.host === sleeper.host);
+  slow(
+    `a member that missed a refutation receives it in reply to its final ping (${wire})`,
+    async () => {
+      /** n2 pauses and is suspected. n1 misses the refutation, and later receives packets only from n2. */
+      const play = async (seed: number, secondChance: boolean): Promise<string> => {
+        const ring = new Ring({ seed });
+        const nodes = await ring.spawnJoined(12, { wire, suspicion: { secondChance } });
+        const [deaf, sleeper] = nodes as [RingNode, RingNode];
+        ring.runFor(10_000);
+        const startedAt = ring.clock.now();
+        let hasAsked = false;
+        let deaths = 0;
+        deaf.member.on('fail', ({ name }) => (deaths += name === 'n2' ? 1 : 0));
+        sleeper.runtime.pause(3_500);
+        ring.network.dropPacket = (from, to): boolean => {
+          const elapsedMs = ring.clock.now() - startedAt;
+          if (elapsedMs < 3_400) return false;
+          if (from.host === deaf.host && to.host === sleeper.host) hasAsked = true;
+          return to.host === deaf.host && !(hasAsked && from.host === sleeper.host);
+        };
+        ring.runFor(6_000);
+        const answered = deaf.member.stats().counters['suspicions.answered'] ?? 0;
+        await ring.close();
+        return `${deaths} dead, ${answered} answered`;
       };
-      ring.runFor(6_000);
-      const answered = deaf.member.stats().counters['suspicions.answered'] ?? 0;
-      await ring.close();
-      return `${deaths} dead, ${answered} answered`;
-    };
-    const saved: number[] = [];
-    for (let seed = 1; seed <= 10; seed += 1) {
-      const withLook = await play(seed, true);
-      assert.doesNotMatch(withLook, /1 dead/, `seed ${seed}`);
-      const without = await play(seed, false);
-      if (withLook === '0 dead, 1 answered' && without === '1 dead, 0 answered') saved.push(seed);
-    }
-    assert.ok(saved.length > 0, 'the fault is one');
-  });
+      const saved: number[] = [];
+      for (let seed = 1; seed <= 10; seed += 1) {
+        const withLook = await play(seed, true);
+        assert.doesNotMatch(withLook, /1 dead/, `seed ${seed}`);
+        const without = await play(seed, false);
+        if (withLook === '0 dead, 1 answered' && without === '1 dead, 0 answered') saved.push(seed);
+      }
+      assert.ok(saved.length > 0, 'at least one seed needs the final ping');
+    },
+  );
 }

@@ -1,4 +1,4 @@
-// Exchanges in which nothing is new: what is skipped then, and that nothing else ever is.
+// A push/pull skips work if it carries nothing new, and only then.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -19,7 +19,7 @@ import { alive, dead, RulesBench, startId, suspect } from '../support/rules-benc
 
 const MEMBERS = 250;
 
-/** A bench whose table is large enough for lists to be kept. */
+/** Creates a bench whose table is large enough for record lists to be cached. */
 function crowdedBench(): Bench {
   const bench = new RulesBench();
   for (let at = 0; at < MEMBERS; at += 1) {
@@ -30,7 +30,7 @@ function crowdedBench(): Bench {
   return bench;
 }
 
-/** What the table says, looked at record by record. */
+/** Reads the table record by record, bypassing the cache. */
 function recordsOf({ parts }: Bench): PushPullNode[] {
   return parts.core.table
     .all()
@@ -49,7 +49,7 @@ function recordsOf({ parts }: Bench): PushPullNode[] {
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Lets the codec learn what a list says, as somebody does who reads it. */
+/** Encodes and decodes a list so that the codec caches it. */
 function readOnce({ parts }: Bench, nodes: readonly PushPullNode[]): readonly PushPullNode[] {
   const { wire } = parts.core;
   const { request } = wire.streams.initiate();
@@ -69,7 +69,7 @@ function readOnce({ parts }: Bench, nodes: readonly PushPullNode[]): readonly Pu
 
 type Step = readonly [kind: string, member: number, incarnation: number];
 
-/** Whatever changes a record, by name. */
+/** Applies one named change to a record. */
 function take({ rules, parts }: Bench, [kind, member, incarnation]: Step): void {
   const name = `m${member}`;
   const own = { address: hostToBytes(`10.0.1.${member}`), startId: startId(member) };
@@ -118,7 +118,7 @@ const EACH: readonly Step[] = [
   ] as const),
 ];
 
-test('what is said is always what the table holds, whatever claims came in', () => {
+test('the outgoing records always match the table after any sequence of claims', () => {
   const random = fc.array(
     fc.tuple(
       fc.constantFrom(...EACH.map(([kind]) => kind)),
@@ -133,7 +133,7 @@ test('what is said is always what the table holds, whatever claims came in', () 
     for (const step of steps) {
       take(bench, step);
       assert.deepEqual(said.now(false), recordsOf(bench), step.join(' '));
-      // Once somebody has read a list it is kept, and must not be taken for what the next step makes of it.
+      // Reading a list caches it. The next step must invalidate that cache.
       readOnce(bench, said.now(false));
       assert.equal(said.now(false), said.now(false));
     }
@@ -143,7 +143,7 @@ test('what is said is always what the table holds, whatever claims came in', () 
   fc.assert(fc.property(random, holds), { numRuns: 8 });
 });
 
-test('of a large table the same is kept up to date with each change', () => {
+test('the records of a large table are updated incrementally', () => {
   const bench = crowdedBench();
   const { table } = bench.parts.core;
   const large = new LargeTable(table);
@@ -159,7 +159,7 @@ test('of a large table the same is kept up to date with each change', () => {
   bench.rules.close();
 });
 
-test('an exchange looks at no record of a large table', () => {
+test('a push/pull does not scan a large table', () => {
   const bench = new RulesBench();
   for (let at = 0; at <= MAX_BLOCK_RECORDS; at += 1) bench.rules.alive(alive(`m${at}`, 1));
   const said = new SaidRecords(bench.parts.core);
@@ -170,7 +170,7 @@ test('an exchange looks at no record of a large table', () => {
   bench.rules.close();
 });
 
-test('a list counts as merged for as long as the table stays as it was', () => {
+test('a list counts as merged until the table changes', () => {
   const bench = crowdedBench();
   const { core } = bench.parts;
   const merged = new MergedRecords(core);
@@ -191,7 +191,7 @@ test('a list counts as merged for as long as the table stays as it was', () => {
   bench.rules.close();
 });
 
-test('who joins is told in the order of the table', () => {
+test('a joiner receives records in table order', () => {
   const { parts } = crowdedBench();
   const names = new SaidRecords(parts.core).now(true).map(({ name }) => name);
   assert.deepEqual(
@@ -201,11 +201,11 @@ test('who joins is told in the order of the table', () => {
   assert.notDeepEqual(names, [...names].sort());
 });
 
-test('a merge says whether it had anything to do', () => {
+test('a merge reports whether it changed anything', () => {
   const bench = crowdedBench();
   const all = new SaidRecords(bench.parts.core).now(false);
   assert.equal(bench.rules.merge(all), true);
-  // The record of ourselves, in arrays of another's.
+  // Includes the local record, in arrays that are equal but not identical.
   assert.equal(bench.rules.merge(structuredClone(all)), true);
   const [first, ...rest] = all as [PushPullNode, ...PushPullNode[]];
   for (const change of [
@@ -220,7 +220,7 @@ test('a merge says whether it had anything to do', () => {
   bench.rules.close();
 });
 
-test('members that say the same again merge nothing, until somebody has news', async () => {
+test('identical push/pulls skip the merge until a member changes', async () => {
   const ring = new Ring({ seed: 3 });
   const options = {
     pushPull: { intervalMs: 2_000 },
@@ -254,7 +254,7 @@ test('members that say the same again merge nothing, until somebody has news', a
   await told;
 });
 
-test('what is known is read in as many turns as what is not', () => {
+test('cached and uncached records take the same number of turns to read', () => {
   const bench = crowdedBench();
   const metadata = new Uint8Array(100).fill(9);
   const nodes = Object.freeze(recordsOf(bench).map((node) => ({ ...node, metadata })));

@@ -82,7 +82,7 @@ function apply(ring: RulesBench, claim: string): void {
 }
 
 for (const [state, cells] of Object.entries(TABLE)) {
-  test(`what each claim does to a node that is ${state}`, () => {
+  test(`each claim has the expected effect on a node that is ${state}`, () => {
     for (const [claim, after, events, queued] of cells) {
       const ring = bench(state as State);
       apply(ring, claim);
@@ -106,7 +106,7 @@ test('a new node is stored as it was claimed', () => {
   assert.equal(ring.parts.core.table.size, 2);
 });
 
-test('the same news with a newer incarnation keeps the time of the last change of state', () => {
+test('a newer incarnation in the same state keeps the time of the last state change', () => {
   const ring = bench('alive');
   const since = ring.record('a').stateChangedAt;
   ring.clock.runFor(1000);
@@ -116,7 +116,7 @@ test('the same news with a newer incarnation keeps the time of the last change o
   assert.equal(ring.record('a').stateChangedAt, since + 1000);
 });
 
-test('changed metadata is an update, and a return elsewhere is a join only', () => {
+test('changed metadata emits update, and a return at a new address emits only join', () => {
   const ring = bench('alive');
   ring.rules.alive(alive('a', 6, { metadata: Uint8Array.of(1) }));
   assert.deepEqual(ring.events, ['update a']);
@@ -133,7 +133,7 @@ test('a suspect that refutes is a member again without a join', () => {
   assert.equal(ring.stateOf('a'), 'alive 6', 'the timer is off');
 });
 
-test('a suspect that refuted can be suspected again, with a whole new doubt', () => {
+test('a suspect that refuted can be suspected again with a full timeout', () => {
   const ring = bench('suspect');
   ring.rules.alive(alive('a', 6));
   ring.clock.runFor(3000);
@@ -145,7 +145,7 @@ test('a suspect that refuted can be suspected again, with a whole new doubt', ()
   assert.equal(ring.stateOf('a'), 'dead 6');
 });
 
-test('an unrefuted suspicion ends in death, told as ours', () => {
+test('an unrefuted suspicion ends in a dead broadcast', () => {
   const ring = bench('suspect');
   ring.clock.runFor(3999);
   assert.equal(ring.stateOf('a'), 'suspect 5');
@@ -155,7 +155,7 @@ test('an unrefuted suspicion ends in death, told as ours', () => {
   assert.deepEqual(ring.queued(), ['dead a 5']);
 });
 
-test('each independent accuser is passed on, up to the expected number, and shortens the time', () => {
+test('each independent confirmation, up to the expected number, is relayed and shortens the timeout', () => {
   const ring = new RulesBench();
   for (const name of ['b', 'c', 'd', 'e']) {
     ring.rules.alive(
@@ -181,7 +181,7 @@ test('each independent accuser is passed on, up to the expected number, and shor
   assert.deepEqual(ring.queued(), []);
 });
 
-test('a suspicion that ran out of time without all accusers is counted', () => {
+test('a suspicion that expires with too few confirmations is counted', () => {
   const ring = new RulesBench({ suspicion: { mult: 3 } });
   for (const name of ['b', 'c', 'd']) ring.rules.alive(alive(name, 1));
   ring.rules.suspect(suspect('b', 1));
@@ -190,7 +190,7 @@ test('a suspicion that ran out of time without all accusers is counted', () => {
   assert.equal(ring.parts.core.counters.get('suspicions.unconfirmed'), 1);
 });
 
-test('about ourselves every accusation that is not older is refuted with a greater incarnation', () => {
+test('the local node refutes every current accusation with a higher incarnation', () => {
   const cells: [string, (ring: RulesBench) => void, string, number][] = [
     ['suspect of now', (r) => r.rules.suspect(suspect('me', 1)), 'alive 2', 1],
     ['suspect of later', (r) => r.rules.suspect(suspect('me', 8)), 'alive 9', 1],
@@ -209,7 +209,7 @@ test('about ourselves every accusation that is not older is refuted with a great
   }
 });
 
-test('a wrong alive about ourselves at our own endpoint is refuted, and our record stays ours', () => {
+test('a wrong alive claim about the local node is refuted and does not overwrite its record', () => {
   const ours = { address: hostToBytes('10.0.0.1') };
   const ring = new RulesBench();
   const { startId: ownStart } = ring.record('me');
@@ -229,7 +229,7 @@ test('a wrong alive about ourselves at our own endpoint is refuted, and our reco
   assert.equal(ring.asked.length, 0);
 });
 
-test('our name elsewhere is a conflict when somebody answers there, whatever the incarnations', () => {
+test('the local name at another address is a conflict if that address answers', () => {
   for (const incarnation of [1, 50]) {
     const ring = new RulesBench();
     ring.rules.suspect(suspect('me', 10));
@@ -247,7 +247,7 @@ test('our name elsewhere is a conflict when somebody answers there, whatever the
   }
 });
 
-test('what is left of our former self elsewhere is no conflict', () => {
+test('the local name at an old address that does not answer is not a conflict', () => {
   const ring = new RulesBench();
   ring.rules.alive(alive('me', 50));
   ring.asked[0]!.answer(false);
@@ -255,7 +255,7 @@ test('what is left of our former self elsewhere is no conflict', () => {
   assert.equal(ring.stateOf('me'), 'alive 1');
 });
 
-test('an accusation of the last incarnation cannot be refuted; the operator hears it once a minute', () => {
+test('an accusation at the maximum incarnation cannot be refuted and warns once a minute', () => {
   const ring = new RulesBench();
   ring.rules.suspect(suspect('me', MAX_INCARNATION));
   ring.rules.suspect(suspect('me', MAX_INCARNATION));
@@ -269,7 +269,7 @@ test('an accusation of the last incarnation cannot be refuted; the operator hear
   assert.equal(ring.events.length, 2);
 });
 
-test('numbers near the end of the incarnations are counted', () => {
+test('incarnations near the maximum are counted', () => {
   const ring = new RulesBench();
   ring.rules.alive(alive('a', MAX_INCARNATION - 65_536));
   assert.equal(ring.parts.core.counters.get('claims.highIncarnation'), 0);
@@ -320,7 +320,7 @@ test('a live name at a new endpoint is a conflict while the old one answers', ()
   assert.deepEqual(ring.queued(), []);
 });
 
-test('one question at a time is asked about a name, and a conflict is told once a minute', () => {
+test('only one check runs per name, and a conflict is reported once a minute', () => {
   const ring = bench('alive');
   ring.rules.alive(alive('a', 9, THERE));
   ring.rules.alive(alive('a', 9, THERE));
@@ -335,7 +335,7 @@ test('one question at a time is asked about a name, and a conflict is told once 
   assert.equal(ring.events.length, 2);
 });
 
-test('news of the old process while it is being asked does not save it', () => {
+test('gossip about the old process during the check does not prevent its replacement', () => {
   const ring = bench('alive');
   ring.rules.alive(alive('a', 1, THERE));
   ring.rules.alive(alive('a', 6));
@@ -343,7 +343,7 @@ test('news of the old process while it is being asked does not save it', () => {
   assert.equal(ring.record('a').address.host, '10.0.0.3');
 });
 
-test('an answer about a name that has moved on meanwhile changes nothing', () => {
+test('a check result is ignored if the process has changed in the meantime', () => {
   const ring = bench('alive');
   ring.rules.alive(alive('a', 1, THERE));
   ring.rules.alive(alive('a', 6, { startId: startId(3) }));
@@ -352,7 +352,7 @@ test('an answer about a name that has moved on meanwhile changes nothing', () =>
   assert.equal(ring.stateOf('a'), 'alive 6');
 });
 
-test('a gone name at a new endpoint is replaced at once, at any incarnation', () => {
+test('a dead or left name at a new endpoint is replaced immediately, at any incarnation', () => {
   for (const state of ['dead', 'left'] as const) {
     const ring = bench(state);
     ring.rules.alive(alive('a', 1, THERE));
@@ -377,7 +377,7 @@ test('old gossip about a replaced process does not bring it back', () => {
   assert.deepEqual(ring.asked, []);
 });
 
-test('without start ids a live or dead name does not move, and a left one does', () => {
+test('without start IDs, only a member that has left can move to a new address', () => {
   const none = { address: hostToBytes('10.0.0.3'), startId: new Uint8Array(0) };
   for (const state of ['alive', 'suspect', 'dead'] as const) {
     const ring = bench(state);
@@ -408,7 +408,7 @@ test('both byte forms of one address are the same address, and the latest form i
   );
 });
 
-test('claims nobody could use are refused and counted, and never stored nor passed on', () => {
+test('malformed claims are rejected and counted, and never stored or relayed', () => {
   const bad = [
     { address: hostToBytes('0.0.0.0') },
     { address: hostToBytes('224.0.0.1') },
@@ -431,7 +431,7 @@ test('claims nobody could use are refused and counted, and never stored nor pass
   }
 });
 
-test('metadata that no packet can hold is stored but not gossiped, and older news of it is dropped', () => {
+test('metadata too large for a packet is stored but not gossiped, and older claims are dropped', () => {
   const ring = bench('alive');
   ring.rules.suspect(suspect('a', 5));
   ring.rules.alive(alive('a', 6, { metadata: new Uint8Array(60_000) }));
@@ -449,7 +449,7 @@ test('the table takes no more nodes than its cap', () => {
   assert.equal(ring.stateOf('a'), 'alive 2', 'known ones go on');
 });
 
-test('leaving marks ourselves as left, tells it, and hears nothing about ourselves any more', () => {
+test('leave marks the local node as left, broadcasts it and ignores later claims about the node', () => {
   const ring = new RulesBench();
   let isTold = false;
   ring.rules.leave(() => {
@@ -468,7 +468,7 @@ test('leaving marks ourselves as left, tells it, and hears nothing about ourselv
   assert.equal(isTold, true);
 });
 
-test('a push/pull suspects what the other side holds for dead, and believes it about leaving', () => {
+test('a push/pull merges dead members as suspect and left members as left', () => {
   const ring = bench('alive');
   const base = alive('x', 1);
   const record = (name: string, state: 'alive' | 'suspect' | 'dead' | 'left', incarnation = 5) => {
@@ -509,7 +509,7 @@ test('a merge applies records in their order', () => {
   assert.deepEqual(second.events, ['suspect a']);
 });
 
-test('announcing again tells of changed metadata only', () => {
+test('announcing again emits update only if the metadata changed', () => {
   const ring = new RulesBench();
   ring.rules.announce(Uint8Array.of(1));
   assert.equal(ring.stateOf('me'), 'alive 2');

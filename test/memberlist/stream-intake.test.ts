@@ -26,7 +26,7 @@ function sealed(message: StreamMessage, name: WireName = 'protobuf'): Uint8Array
   return joinBytes([...chunks, ...request.finish()]);
 }
 
-/** An intake that notes what it is told, and how much its reader is given between two turns. */
+/** Creates an intake that records its callbacks and the most bytes read in one turn. */
 function bench(name: WireName = 'protobuf') {
   const clock = new VirtualClock();
   const reader = wire(name).createStreamReader();
@@ -82,7 +82,7 @@ test('a large push/pull is read in pieces of 16 KiB, a large message in pieces o
   }
 });
 
-test('an end that arrives while bytes wait to be read waits too', () => {
+test('the end of a stream is handled after the buffered bytes', () => {
   const { intake, told, turn } = bench();
   intake.push(sealed(pushPull));
   intake.end();
@@ -91,7 +91,7 @@ test('an end that arrives while bytes wait to be read waits too', () => {
   assert.deepEqual(told, ['pushPull']);
 });
 
-test('a stream that ends too early is told as cut once, junk as what it is, and after a stop nothing', () => {
+test('truncation and junk are each reported once, and nothing is reported after stop', () => {
   const bytes = sealed(pushPull);
   const cut = bench();
   cut.intake.push(bytes.subarray(0, bytes.length - 1));
@@ -114,7 +114,7 @@ test('a stream that ends too early is told as cut once, junk as what it is, and 
 });
 
 for (const name of ['protobuf', 'memberlist'] as const) {
-  test(`what arrives in one burst on the ${name} wire is read over many turns, 64 KiB in each`, () => {
+  test(`a burst on the ${name} wire is read over many turns of 64 KiB each`, () => {
     const message: StreamMessage = { type: 'user', payload: noise(2_000_000) };
     const bytes = sealed(message, name);
     const { intake, told, turn, largestBytes } = bench(name);

@@ -5,7 +5,7 @@ import { Reminders } from '../../src/memberlist/events/warning-throttle.ts';
 import { ADMITTED_BYTES, StreamRoom } from '../../src/memberlist/streams/stream-room.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
 
-test('where room runs out the stream that has been silent longest goes, and none that has spoken', () => {
+test('at the stream limit, the oldest silent stream is evicted and active streams are kept', () => {
   const room = new StreamRoom<string>({ maxStreams: 3, maxBytes: 100 });
   for (const name of ['a', 'b', 'c']) assert.equal(room.enter(name), null);
   room.proved('a');
@@ -20,7 +20,7 @@ test('where room runs out the stream that has been silent longest goes, and none
   assert.equal(room.enter('h'), null);
 });
 
-test('bytes count once, as they arrived or as they inflated, until the stream is closed', () => {
+test('a stream is charged the larger of its received and inflated size until it closes', () => {
   const room = new StreamRoom<string>({ maxStreams: 9, maxBytes: 100 });
   room.enter('a');
   room.enter('b');
@@ -39,7 +39,7 @@ test('bytes count once, as they arrived or as they inflated, until the stream is
   assert.equal(room.heldBytes, 0);
 });
 
-test('the first 64 KiB of a stream have room, whatever the others hold', () => {
+test('the first 64 KiB of a stream is always admitted', () => {
   const room = new StreamRoom<string>({ maxStreams: 9, maxBytes: 100 });
   for (const name of ['a', 'b', 'c']) room.enter(name);
   assert.equal(room.hold('a', ADMITTED_BYTES + 101), false);
@@ -48,7 +48,7 @@ test('the first 64 KiB of a stream have room, whatever the others hold', () => {
   assert.equal(room.hold('c', 1), true);
 });
 
-test('many subjects are told no more often than few, and do not silence other kinds', () => {
+test('reminders are capped per kind, and one kind does not suppress another', () => {
   const clock = new VirtualClock();
   const reminders = new Reminders(clock);
   let told = 0;

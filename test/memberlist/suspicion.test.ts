@@ -25,7 +25,7 @@ function suspicion(o: Partial<Omit<SuspicionInit, 'from' | 'onExpire' | 'reminde
   return { clock, doubt, expiries };
 }
 
-test('a suspect whose port refuses us has little time once another one accuses it', () => {
+test('a refused connection shortens the timeout once a second member confirms', () => {
   const { clock, doubt, expiries } = suspicion();
   doubt.refused();
   clock.runFor(300);
@@ -41,7 +41,7 @@ test('a suspect whose port refuses us has little time once another one accuses i
   );
 });
 
-test('where nobody else is left, a refused connection is enough', () => {
+test('a refused connection is enough when no other member can confirm', () => {
   const refusal = { leftMs: 100, needsWitness: false };
   const { clock, doubt, expiries } = suspicion({ refusal, expected: 0 });
   clock.runFor(50);
@@ -50,7 +50,7 @@ test('where nobody else is left, a refused connection is enough', () => {
   assert.equal(expiries[0]?.at, 150);
 });
 
-test('a suspect that answers somebody has its full time again, whatever its port says', () => {
+test('an ack restores the full timeout after a refused connection', () => {
   const { clock, doubt, expiries } = suspicion({ expected: 1 });
   doubt.confirm('other');
   doubt.refused();
@@ -62,7 +62,7 @@ test('a suspect that answers somebody has its full time again, whatever its port
   assert.equal(expiries[0]?.at, 500);
 });
 
-test('each independent accuser shortens the doubt, logarithmically', () => {
+test('each independent confirmation shortens the timeout logarithmically', () => {
   const lengths = [2000, 1250, 810, 500];
   for (const [accusers, length] of lengths.entries()) {
     const { clock, doubt, expiries } = suspicion();
@@ -88,14 +88,14 @@ test('the first accuser and repeated ones do not count', () => {
   assert.equal(expiries.length, 1);
 });
 
-test('accusers beyond the expected number are no news', () => {
+test('confirmations beyond the expected number are ignored', () => {
   const { doubt } = suspicion({ expected: 1 });
   assert.equal(doubt.confirm('second'), true);
   assert.equal(doubt.confirm('third'), false);
   assert.equal(doubt.confirmations, 1);
 });
 
-test('where nobody is expected to confirm the doubt is short from the start', () => {
+test('the timeout starts at its minimum when no confirmations are expected', () => {
   const { clock, doubt, expiries } = suspicion({ expected: 0 });
   assert.equal(doubt.confirm('second'), false);
   clock.runFor(499);
@@ -104,7 +104,7 @@ test('where nobody is expected to confirm the doubt is short from the start', ()
   assert.deepEqual(expiries, [{ at: 500, confirmations: 0 }]);
 });
 
-test('a confirmation that comes when the shortened time is over ends the doubt at once, and once', () => {
+test('a confirmation after the shortened deadline expires the suspicion promptly, exactly once', () => {
   const { clock, doubt, expiries } = suspicion();
   clock.runFor(1000);
   doubt.confirm('second');
@@ -117,7 +117,7 @@ test('a confirmation that comes when the shortened time is over ends the doubt a
   assert.equal(expiries.length, 1);
 });
 
-test('a doubt that was ended says nothing and leaves no timer', () => {
+test('a cancelled suspicion never expires and leaves no timer', () => {
   const { clock, doubt, expiries } = suspicion();
   doubt.confirm('second');
   doubt.cancel();
@@ -126,14 +126,14 @@ test('a doubt that was ended says nothing and leaves no timer', () => {
   assert.deepEqual(expiries, []);
 });
 
-test('input that is waiting when the time is over is heard before the verdict', () => {
+test('input queued at the deadline is processed before the suspicion expires', () => {
   const { clock, doubt, expiries } = suspicion({ expected: 0 });
   clock.schedule(500, () => clock.schedule(0, () => doubt.cancel()));
   clock.runFor(10_000);
   assert.deepEqual(expiries, []);
 });
 
-/** A doubt whose suspect is asked 200 ms ahead; tests answer by hand. */
+/** Creates a suspicion that pings its suspect 200 ms before the deadline. Tests supply the ack. */
 function lookedAt(o: { expected?: number; aheadMs?: number; lostMs?: () => number } = {}): {
   readonly clock: VirtualClock;
   readonly doubt: Suspicion;
@@ -154,7 +154,7 @@ function lookedAt(o: { expected?: number; aheadMs?: number; lostMs?: () => numbe
   return { ...made, looks };
 }
 
-test('the suspect itself is asked before the earliest end; an answer gives it the shortest doubt from there on', () => {
+test('the suspect is pinged before the earliest deadline, and an ack restarts the minimum timeout', () => {
   const { clock, doubt, expiries, looks } = lookedAt();
   for (const name of ['second', 'third', 'fourth']) doubt.confirm(name);
   clock.runFor(299);
@@ -171,7 +171,7 @@ test('the suspect itself is asked before the earliest end; an answer gives it th
   assert.deepEqual(expiries, [{ at: 850, confirmations: 3 }]);
 });
 
-test('who answers both looks and does not refute is dead after less than three times the shortest doubt', () => {
+test('a suspect that acks both pings but never refutes dies within three minimum timeouts', () => {
   const { clock, doubt, expiries, looks } = lookedAt({ expected: 0 });
   for (const at of [0, 1]) {
     assert.ok(clock.runUntil(() => looks.length > at, 10_000));
@@ -183,7 +183,7 @@ test('who answers both looks and does not refute is dead after less than three t
   doubt.cancel();
 });
 
-test('a long doubt has a look before its earliest end and one before its end, wherever confirmations move that', () => {
+test('a long suspicion pings before both its earliest and its actual deadline', () => {
   const alone = lookedAt();
   alone.clock.runFor(10_000);
   assert.deepEqual(
@@ -208,7 +208,7 @@ test('a long doubt has a look before its earliest end and one before its end, wh
   assert.equal(ended.expiries[0]!.at, 600, 'confirmations are not delayed by it');
 });
 
-test('an answer never shortens a doubt, and the question ends with it', () => {
+test('an ack never shortens a suspicion, and the ping ends with the suspicion', () => {
   const long = lookedAt();
   long.clock.runFor(300);
   long.looks[0]!.answer();
@@ -221,7 +221,7 @@ test('an answer never shortens a doubt, and the question ends with it', () => {
   cancelled.clock.runFor(400);
   cancelled.doubt.cancel();
   for (const { clock, expiries, looks } of [short, cancelled]) {
-    assert.equal(looks[0]!.hasEnded, true, 'nobody asks again whom nobody doubts');
+    assert.equal(looks[0]!.hasEnded, true, 'the ping is cancelled');
     assert.equal(clock.pendingCount, 0);
     clock.runFor(10_000);
     assert.ok(expiries.length <= 1);
@@ -229,7 +229,7 @@ test('an answer never shortens a doubt, and the question ends with it', () => {
   assert.equal(cancelled.expiries.length, 0);
 });
 
-test('a doubt shorter than the look ahead asks at once, and a look moves with time lost in stalls', () => {
+test('a suspicion shorter than the lead time pings immediately, and stalls delay the ping', () => {
   const tiny = lookedAt({ aheadMs: 800 });
   tiny.clock.runFor(0);
   assert.equal(tiny.looks.length, 1);

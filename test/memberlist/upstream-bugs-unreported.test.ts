@@ -20,18 +20,18 @@ import { Ring } from '../support/ring.ts';
 import { RulesBench, suspect } from '../support/rules-bench.ts';
 
 /*
- * Faults of Go's memberlist that were found by reading and measuring it, each shown not to happen here.
+ * Bugs found by reading and measuring Go's memberlist. Each test shows that this library avoids one.
  *
- * Held elsewhere, since that is where the mechanism is tested:
+ * Covered in other files:
  *
- *   any other junk crashes nobody                                         junk.test.ts
- *   what streams may inflate to                            codec/stream.test.ts, codec/go-stream.test.ts
- *   checksum and lengths count in the packet budget                       packet-sender.test.ts
+ *   other junk causes no crash                        junk.test.ts
+ *   inflated stream size is limited                   codec/stream.test.ts, codec/go-stream.test.ts
+ *   checksum and lengths count in the packet budget   packet-sender.test.ts
  */
 
 const KEY = new Uint8Array(32).fill(3);
 
-test('helpers that heard nothing say so before the verdict, so a dead member costs no health', async () => {
+test('nacks arrive before the probe deadline, so a dead member does not hurt local health', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(6);
   const watchers = nodes.slice(0, 5).map(({ member }) => member);
@@ -49,7 +49,7 @@ test('helpers that heard nothing say so before the verdict, so a dead member cos
 test('members started together do not probe together', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(8);
-  ring.runFor(20_000); // all news has been told, so that a ping stands alone behind its checksum
+  ring.runFor(20_000); // let gossip finish, so that each ping directly follows its checksum
   const start = ring.clock.now();
   const phases = new Map<string, number>();
   ring.network.onPacket = (from, _to, bytes) => {
@@ -63,7 +63,7 @@ test('members started together do not probe together', async () => {
   await ring.close();
 });
 
-test('a refutation replaces the older news about us', () => {
+test('a refutation replaces older queued claims about the local node', () => {
   const bench = new RulesBench();
   bench.rules.announce(new Uint8Array(0));
   bench.rules.suspect(suspect('me', 2));
@@ -71,7 +71,7 @@ test('a refutation replaces the older news about us', () => {
   assert.deepEqual(bench.queued(), ['alive me 8']);
 });
 
-test('a forged accusation of the last incarnation does not silence a member for good', async () => {
+test('a forged accusation at the maximum incarnation does not exclude a member permanently', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(4);
   const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
@@ -86,7 +86,7 @@ test('a forged accusation of the last incarnation does not silence a member for 
   await ring.settle(raw.close());
 });
 
-test('every plain packet has its checksum, pings and acks too', async () => {
+test('every plaintext packet has a checksum, including pings and acks', async () => {
   const ring = new Ring();
   const first: (number | undefined)[] = [];
   ring.network.onPacket = (_from, _to, bytes) => first.push(bytes[0]);
@@ -97,7 +97,7 @@ test('every plain packet has its checksum, pings and acks too', async () => {
   await ring.close();
 });
 
-test('counters of bytes are bytes', async () => {
+test('byte counters match the bytes on the network', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(3, { encryption: { keys: [KEY] }, label: 'ring' });
   ring.runFor(60_000);
@@ -110,7 +110,7 @@ test('counters of bytes are bytes', async () => {
   await ring.close();
 });
 
-test('neither a ring without keys, nor pruning an unused queue, nor a leave after the end crashes', async () => {
+test('an empty keyring, pruning an unused queue and leave after close do not crash', async () => {
   const ring = new Ring();
   const plain = await ring.spawn();
   const sealed = await RawPeer.start(ring, { host: '10.0.9.9', keys: [KEY] });
@@ -128,7 +128,7 @@ test('neither a ring without keys, nor pruning an unused queue, nor a leave afte
   await ring.settle(sealed.close());
 });
 
-test('a plain stream has a limit as a whole, and compounds nest so deep only', async () => {
+test('plaintext streams have a total size limit, and compounds have a depth limit', async () => {
   const ring = new Ring();
   let heard = 0;
   const delegates = { user: { onUserMessage: () => (heard += 1) } };
@@ -149,7 +149,7 @@ test('a plain stream has a limit as a whole, and compounds nest so deep only', a
   await ring.settle(raw.close());
 });
 
-test('acks go to nobody but one host, and their numbers cannot be counted up', async () => {
+test('acks go only to unicast addresses, and sequence numbers start at random', async () => {
   const ring = new Ring();
   const { member, host } = await ring.spawn();
   const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
@@ -180,7 +180,7 @@ test('acks go to nobody but one host, and their numbers cannot be counted up', a
   assert.ok([...firstNumbers].every((seq) => seq > 1_000));
 });
 
-test('of two updates in a row both promises end', async () => {
+test('two consecutive updates both resolve', async () => {
   const ring = new Ring();
   let count = 0;
   const delegates = { user: { localMetadata: () => Uint8Array.of((count += 1)) } };
@@ -192,7 +192,7 @@ test('of two updates in a row both promises end', async () => {
   await ring.close();
 });
 
-test('a factor of zero for local health is refused, and one stretches nothing', async () => {
+test('awareness.maxMult rejects zero, and a value of one disables scaling', async () => {
   assert.throws(() => resolveMemberlistConfig({ awareness: { maxMult: 0 } }), {
     code: 'ERR_CONFIG_INVALID',
   });
@@ -201,7 +201,7 @@ test('a factor of zero for local health is refused, and one stretches nothing', 
   assert.equal(bench.parts.core.awareness.score, 0);
 });
 
-test('a join with another label is told why', async () => {
+test('a join with the wrong label reports the reason', async () => {
   const ring = new Ring();
   await ring.spawn({ label: 'blue' });
   const red = await ring.spawn({ label: 'red' });
@@ -212,7 +212,7 @@ test('a join with another label is told why', async () => {
   await ring.close();
 });
 
-test('a wrong padding inside a good seal crashes nobody, and what follows is heard', async () => {
+test('bad padding in an authentic envelope is dropped, and later packets are processed', async () => {
   const ring = new Ring();
   const key = new Uint8Array(16).fill(5);
   const node = await ring.spawn({ wire: 'memberlist', encryption: { keys: [key] } });
@@ -228,10 +228,10 @@ test('a wrong padding inside a good seal crashes nobody, and what follows is hea
   const seal = (plaintext: Uint8Array, nonce: number): Uint8Array => {
     const secret = { key, nonce: new Uint8Array(12).fill(nonce), bound: new Uint8Array(0) };
     const sealed = sealEnvelope(1, plaintext, secret);
-    sealed[0] = 0; // padded, says the version; nothing else differs
+    sealed[0] = 0; // version 0 means padded; nothing else differs
     return sealed;
   };
-  // No block of 16, no padding, more than there is, and nothing but padding.
+  // Not a 16-byte block, no padding, padding longer than the data, and only padding.
   const bad = [
     new Uint8Array(0),
     new Uint8Array(15).fill(15),
@@ -256,7 +256,7 @@ test('a wrong padding inside a good seal crashes nobody, and what follows is hea
   await ring.settle(raw.close());
 });
 
-test('one packet inflates to a mebibyte in all, however its bytes are spread', async () => {
+test('a packet inflates to at most 1 MiB in total across all its parts', async () => {
   const ring = new Ring();
   const heard: number[] = [];
   const delegates = { user: { onUserMessage: (bytes: Uint8Array) => heard.push(bytes.length) } };
@@ -277,13 +277,13 @@ test('one packet inflates to a mebibyte in all, however its bytes are spread', a
   await ring.settle(raw.close());
 });
 
-test('a stream that holds nothing once it is opened or inflated crashes nobody', async () => {
+test('a stream that is empty after decryption or decompression is rejected', async () => {
   const ring = new Ring();
   const key = new Uint8Array(16).fill(5);
   const sealed = await ring.spawn({ wire: 'memberlist', encryption: { keys: [key] } });
   const plain = await ring.spawn({ wire: 'memberlist' });
   const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
-  const frame = Uint8Array.of(10, 0, 0, 0, 29); // the mark and length of an envelope around no bytes
+  const frame = Uint8Array.of(10, 0, 0, 0, 29); // type byte and length of an empty envelope
   const secret = { key, nonce: new Uint8Array(12).fill(1), bound: frame };
   const empty = sealEnvelope(1, new Uint8Array(0), secret);
   assert.equal(empty.length, 29);
@@ -299,7 +299,7 @@ test('a stream that holds nothing once it is opened or inflated crashes nobody',
   await ring.settle(raw.close());
 });
 
-test('an empty list of allowed networks is refused, since it could mean all or none', () => {
+test('an empty list of allowed networks is rejected as ambiguous', () => {
   assert.throws(() => resolveMemberlistConfig({ allowedNetworks: [] }), {
     code: 'ERR_CONFIG_INVALID',
   });

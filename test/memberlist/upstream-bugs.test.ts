@@ -12,10 +12,10 @@ import { alive, dead, RulesBench, startId, suspect } from '../support/rules-benc
 import { slow } from '../support/slow.ts';
 
 /*
- * What users of Go's memberlist have reported, each shown not to happen here. Numbers are those of its
- * tracker. What it has besides and nobody reported is in upstream-bugs-unreported.test.ts.
+ * Bugs reported against Go's memberlist, with their upstream tracker numbers. Each test shows that
+ * this library avoids one. For unreported bugs, see upstream-bugs-unreported.test.ts.
  *
- * Held elsewhere, since that is where the mechanism is tested:
+ * Covered in other files:
  *
  *   names without a domain, answers cut to a packet (147)    runtime/node/names/resolver.test.ts
  *   load in rings of thousands (243)                         broadcast-queue.test.ts: steps, not time
@@ -25,7 +25,7 @@ import { slow } from '../support/slow.ts';
 
 const note = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-test('a queue that ran empty loses no message to an earlier one of its length (263, 324)', () => {
+test('a queue that was emptied does not confuse messages of equal length (263, 324)', () => {
   const finished: string[] = [];
   const queue = new BroadcastQueue({ nodeCount: () => 100, retransmitMult: 1 });
   const add = (text: string, key: string): void => {
@@ -54,7 +54,7 @@ test('a replaced message is finished, once (323)', () => {
   assert.deepEqual(finished, ['old', 'new']);
 });
 
-test('members tell their state, and the gone can be asked for (266)', async () => {
+test('members expose their state, and dead and left members can be listed (266)', async () => {
   const ring = new Ring();
   const [a, b, c, d] = await ring.spawnJoined(4);
   await ring.settle(b!.member.leave());
@@ -69,7 +69,7 @@ test('members tell their state, and the gone can be asked for (266)', async () =
   await ring.close();
 });
 
-test('a listener may ask for the members (237)', async () => {
+test('a listener may call members() (237)', async () => {
   const ring = new Ring();
   const { member } = await ring.spawn();
   const seen: string[][] = [];
@@ -80,7 +80,7 @@ test('a listener may ask for the members (237)', async () => {
   await ring.close();
 });
 
-test('halves of a long partition find each other again, with nothing configured (222)', async () => {
+test('a long partition heals without configuration (222)', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(6);
   const hosts = nodes.map(({ host }) => host);
@@ -112,7 +112,7 @@ test('a node that left comes back without a restart (140, 217)', async () => {
   await ring.close();
 });
 
-test('a process that moved under its name is taken in before its old self is declared dead (157)', async () => {
+test('a process at a new address is accepted before its predecessor is declared dead (157)', async () => {
   const ring = new Ring();
   const [a, b, old] = await ring.spawnJoined(3);
   old!.runtime.crash();
@@ -127,7 +127,7 @@ test('a process that moved under its name is taken in before its old self is dec
   await ring.close();
 });
 
-test('old news of a high incarnation does not keep fresh processes out (311)', async () => {
+test('stale claims with a high incarnation do not lock out restarted processes (311)', async () => {
   const ring = new Ring();
   const nodes = await ring.spawnJoined(5);
   const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
@@ -150,7 +150,7 @@ test('old news of a high incarnation does not keep fresh processes out (311)', a
   await ring.settle(raw.close());
 });
 
-test('a probe timeout that leaves no time for others to ask is refused (149)', () => {
+test('a probe timeout that leaves no time for indirect probes is rejected (149)', () => {
   for (const timeoutMs of [1_000, 1_500]) {
     assert.throws(() => resolveMemberlistConfig({ probe: { timeoutMs } }), {
       code: 'ERR_CONFIG_INVALID',
@@ -159,7 +159,7 @@ test('a probe timeout that leaves no time for others to ask is refused (149)', (
   assert.equal(resolveMemberlistConfig({ probe: { timeoutMs: 999 } }).probe.timeoutMs, 999);
 });
 
-test('the cap of a packet holds for direct messages too (348)', async () => {
+test('the packet cap applies to direct messages too (348)', async () => {
   const ring = new Ring();
   const [a, b] = await ring.spawnJoined(2, { label: 'ring', maxPacketBytes: 600 });
   const sizes: number[] = [];
@@ -174,7 +174,7 @@ test('the cap of a packet holds for direct messages too (348)', async () => {
   await ring.close();
 });
 
-test('a host without a private address starts, with its other address or with loopback (282)', async () => {
+test('a host without a private address advertises its public or loopback address (282)', async () => {
   const ring = new Ring();
   for (const host of ['8.8.4.4', '127.0.0.9']) {
     const { member } = await ring.spawn({ bindAddress: '0.0.0.0' }, { host });
@@ -183,7 +183,7 @@ test('a host without a private address starts, with its other address or with lo
   await ring.close();
 });
 
-test('bound to all addresses a node tells a real one, and nonsense to bind to is refused (9241)', () => {
+test('a wildcard bind advertises a real address, and an invalid bind address is rejected (9241)', () => {
   const interfaces = ['fe80::1', '10.0.0.7', 'fd00::7', '127.0.0.1'].map((host) => {
     return { host, prefixBits: 24, isInternal: host === '127.0.0.1' };
   });
@@ -196,7 +196,7 @@ test('bound to all addresses a node tells a real one, and nonsense to bind to is
   }
 });
 
-test('beside the bridge of a container engine the address of the default route is told', () => {
+test('the address with the default route is preferred over a container bridge', () => {
   const bridge = { host: '172.17.0.1', prefixBits: 16, isInternal: false };
   const card = { host: '192.168.7.5', prefixBits: 24, isInternal: false };
   const told = (hasDefaultRoute: boolean): string => {
@@ -230,7 +230,7 @@ test('too much metadata is a typed error before anything runs, and the port stay
   await ring.close();
 });
 
-test('the left are forgotten, and accusations of unknown nodes leave no record (253)', async () => {
+test('members that left are reaped, and accusations of unknown nodes leave no record (253)', async () => {
   const ring = new Ring();
   const [a, b] = await ring.spawnJoined(3);
   await ring.settle(b!.member.leave());
@@ -245,7 +245,7 @@ test('the left are forgotten, and accusations of unknown nodes leave no record (
   assert.equal(bench.parts.core.table.size, 1);
 });
 
-slow('what few retransmissions miss still reaches everyone (209, 247)', async () => {
+slow('an update that gossip misses still reaches every member (209, 247)', async () => {
   let missedByGossip = 0;
   for (let seed = 1; seed <= 8; seed += 1) {
     const ring = new Ring({ lossRate: 0.6, seed });
@@ -266,10 +266,10 @@ slow('what few retransmissions miss still reaches everyone (209, 247)', async ()
     );
     await ring.close();
   }
-  assert.ok(missedByGossip > 0, 'gossip alone is no promise, or this shows nothing');
+  assert.ok(missedByGossip > 0, 'gossip must miss at least once for the test to be meaningful');
 });
 
-test('a leave ends soon in a ring that is large and busy (8435)', async () => {
+test('a leave completes quickly in a large, busy ring (8435)', async () => {
   const ring = new Ring();
   const fill = (overhead: number, limit: number, freshOnly: boolean): Uint8Array[] =>
     freshOnly ? [] : [new Uint8Array(limit - overhead)];
@@ -288,7 +288,7 @@ test('a leave ends soon in a ring that is large and busy (8435)', async () => {
   await ring.close();
 });
 
-test('a former self elsewhere does not take the name back (157, 311)', () => {
+test('a replaced process at an old address cannot take its name back (157, 311)', () => {
   const bench = new RulesBench();
   bench.rules.alive(alive('a', 900));
   bench.rules.dead(dead('a', 900));

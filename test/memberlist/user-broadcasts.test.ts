@@ -15,11 +15,11 @@ const hears = (heard: string[]): object => ({
   },
 });
 
-/** Which broadcasts arrive in five seconds in which claims about members never end. */
+/** Returns the user broadcasts delivered during a five-second flood of membership claims. */
 async function heardInFlood(gossip: { userBroadcastShare?: number }): Promise<Set<string>> {
   const ring = new Ring();
   const heard: string[] = [];
-  // The cap makes claims wait: what is sent at all is then a question of who goes first.
+  // The rate cap creates a backlog, so priority decides which messages are sent.
   const options = {
     gossip: { maxBytesPerSecond: 10_000, ...gossip },
     probe: { intervalMs: false },
@@ -30,13 +30,13 @@ async function heardInFlood(gossip: { userBroadcastShare?: number }): Promise<Se
   await ring.settle(b.member.join([a.host]));
   const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
   for (let step = 1; step <= 250; step += 1) {
-    // All live where `b` does, so that whoever is chosen, `b` hears it.
+    // All of them share the address of `b`, so `b` receives the gossip for any target.
     const claims = Array.from({ length: 100 }, (_, i) =>
       alive(`crowd-${i}`, step, { address: hostToBytes(b.host), metadata: new Uint8Array(40) }),
     );
     raw.send(a, ...claims);
     if (step === 100) {
-      // Larger than what a packet full of claims has left.
+      // Both exceed the space left in a packet full of claims.
       a.member.broadcast(note('small'.padEnd(200, '.')));
       a.member.broadcast(note('large'.padEnd(1_300, '.')));
     }
@@ -47,15 +47,15 @@ async function heardInFlood(gossip: { userBroadcastShare?: number }): Promise<Se
   return new Set(heard.map((text) => text.slice(0, 5)));
 }
 
-slow('with a share of 0 claims about members starve broadcasts, as in Go (299)', async () => {
+slow('with a share of 0, membership claims starve user broadcasts, as in Go (299)', async () => {
   assert.deepEqual([...(await heardInFlood({ userBroadcastShare: 0 }))], []);
 });
 
-test('with the default share broadcasts of all sizes get through the same flood (299)', async () => {
+test('with the default share, user broadcasts of any size get through a flood of claims (299)', async () => {
   assert.deepEqual([...(await heardInFlood({}))].sort(), ['large', 'small']);
 });
 
-test('the share is that of the packets which the layer above fills first, no more', () => {
+test('the share is the fraction of packets that user broadcasts fill first', () => {
   for (const [userBroadcastShare, expected] of [
     [0, 0],
     [0.25, 100],
@@ -76,7 +76,7 @@ test('the share is that of the packets which the layer above fills first, no mor
   }
 });
 
-test('a turn that is not needed is kept, and never more than one', () => {
+test('at most one unused turn is carried over', () => {
   let isTalking = false;
   const getBroadcasts = (overhead: number, limit: number): Uint8Array[] => {
     return isTalking && limit > 900 ? [new Uint8Array(limit - overhead)] : [];
@@ -93,7 +93,7 @@ test('a turn that is not needed is kept, and never more than one', () => {
   assert.ok(turns.filter(Boolean).length <= 4, turns.join(' '));
 });
 
-test('a broadcast reaches the members, and tells when it has been sent often enough', async () => {
+test('a broadcast reaches the members and calls finished after its last retransmit', async () => {
   const ring = new Ring();
   const heard: string[] = [];
   const nodes: RingNode[] = [];
@@ -104,7 +104,7 @@ test('a broadcast reaches the members, and tells when it has been sent often eno
   let finished = 0;
   const bytes = note('hello');
   member.broadcast(bytes, { finished: () => (finished += 1) });
-  bytes.fill(0); // the caller's bytes are its own again
+  bytes.fill(0); // the caller may reuse its buffer
   assert.equal(member.stats().queuedUserBroadcasts, 1);
   assert.ok(
     ring.runUntil(() => heard.length > 0, 20),
@@ -118,7 +118,7 @@ test('a broadcast reaches the members, and tells when it has been sent often eno
   await ring.close();
 });
 
-test('of one key the latest is sent, plain ones stand beside each other', async () => {
+test('a keyed broadcast replaces the previous one, and unkeyed broadcasts coexist', async () => {
   const ring = new Ring();
   const { member } = await ring.spawn();
   const gone: string[] = [];
@@ -140,7 +140,7 @@ test('of one key the latest is sent, plain ones stand beside each other', async 
   assert.deepEqual(gone.sort(), ['new', 'old', 'other', 'plain', 'plain']);
 });
 
-test('a broadcast of exactly the room is sent, and what cannot be sent is refused', async () => {
+test('a broadcast at the size limit is sent, and oversized or invalid ones are rejected', async () => {
   const ring = new Ring();
   const heard: string[] = [];
   const options = { label: 'ring', maxPacketBytes: 600 };
@@ -173,7 +173,7 @@ test('a broadcast of exactly the room is sent, and what cannot be sent is refuse
   await ring.close();
 });
 
-test('what is told is what the bytes were at the call, of a Buffer that is used again too', async () => {
+test('bytes are copied at the call, so a Buffer can be reused', async () => {
   const ring = new Ring();
   const heard: string[] = [];
   const used = Buffer.from('0');

@@ -13,7 +13,7 @@ import { Ring } from '../support/ring.ts';
 
 const FROM = { host: '10.0.0.2', port: 7946 };
 
-/** A compound of user messages, each its number in two bytes. */
+/** Builds a compound of user messages that each hold their two-byte index. */
 function userMessages(first: number, count: number): Uint8Array {
   return encodeCompound(
     Array.from({ length: count }, (_, i) =>
@@ -52,7 +52,7 @@ test('a claim that arrives behind a flood of user messages overtakes all but one
   assert.equal(counters['messages.slices'], 8, 'the rest came 128 at a time');
 });
 
-test('what waits is bounded, the oldest make room, and the operator is told once', async () => {
+test('a full message queue drops the oldest and warns once', async () => {
   const { log, counters } = await flood({});
   const handed = log.filter((entry) => typeof entry === 'number');
   assert.equal(handed.length, 128 + 1024);
@@ -68,14 +68,14 @@ test('what waits is bounded, the oldest make room, and the operator is told once
   assert.equal(wider.log.length, 5001);
 });
 
-test('newest first, if that is wanted', async () => {
+test('lifo order delivers the newest queued message first', async () => {
   const { log } = await flood({ userMessageOrder: 'lifo' });
   const handed = log.filter((entry) => typeof entry === 'number');
   assert.deepEqual(handed.slice(0, 3), [0, 1, 2], 'what need not wait comes as it came');
   assert.deepEqual(handed.slice(128, 131), [4999, 4998, 4997]);
 });
 
-/** A hand-off by itself, and the sizes of what it has handed over. */
+/** Creates a standalone handoff that records the sizes of delivered messages. */
 function handoffAlone(): { handoff: UserHandoff; handed: number[]; clock: VirtualClock } {
   const clock = new VirtualClock();
   const handed: number[] = [];
@@ -89,7 +89,7 @@ function handoffAlone(): { handoff: UserHandoff; handed: number[]; clock: Virtua
   return { handoff: new UserHandoff(core), handed, clock };
 }
 
-test('where no more comes than a turn hands over, nothing waits', () => {
+test('messages within the per-turn limit are delivered without queueing', () => {
   const { handoff, handed, clock } = handoffAlone();
   for (let turn = 0; turn < 50; turn += 1) {
     for (let i = 0; i < 128; i += 1) handoff.push(new Uint8Array(1), FROM);
@@ -102,7 +102,7 @@ test('where no more comes than a turn hands over, nothing waits', () => {
   assert.equal(handed.length, 128 * 51 + 1);
 });
 
-test('what waits is bounded in bytes too, and nothing is handed over after the end', () => {
+test('the queue is also bounded in bytes, and nothing is delivered after stop', () => {
   const { handoff, handed, clock } = handoffAlone();
   for (let i = 0; i < 128; i += 1) handoff.push(new Uint8Array(1), FROM);
   for (let i = 1; i <= 40; i += 1) handoff.push(new Uint8Array(1_000_000 + i), FROM);

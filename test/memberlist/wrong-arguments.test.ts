@@ -10,13 +10,13 @@ import { Cluster } from '../support/cluster.ts';
 import { Ring } from '../support/ring.ts';
 
 /*
- * What plain JavaScript can hand over although the types forbid it: refused at once by code, or counted as a failed
- * hook; never an error of the engine's own, a promise that hangs, or one that nobody hears.
+ * Plain JavaScript can pass values that the types forbid. Each is rejected with an error code or
+ * counted as a failed hook. None may cause a native error, a hang or an unhandled rejection.
  */
 
 const WRONG = { code: 'ERR_ARGUMENT_INVALID' };
 
-test('a wait that cannot be kept is refused before a ping begins, and a close stays quiet', async () => {
+test('an invalid timeout is rejected before the ping starts, and close raises no error', async () => {
   const ring = new Ring();
   const { member } = await ring.spawn();
   for (const timeoutMs of [NaN, '5', -1]) {
@@ -27,7 +27,7 @@ test('a wait that cannot be kept is refused before a ping begins, and a close st
   await ring.close();
 });
 
-test('a return to targets that are no list is refused, and the node can still return', async () => {
+test('rejoin rejects targets that are not an array, and a later rejoin works', async () => {
   const ring = new Ring();
   const [, b] = await ring.spawnJoined(2);
   await ring.settle(b!.member.leave());
@@ -36,7 +36,7 @@ test('a return to targets that are no list is refused, and the node can still re
   await ring.close();
 });
 
-test('messages that are no bytes are refused', async () => {
+test('messages that are not a Uint8Array are rejected', async () => {
   const ring = new Ring();
   const [a] = await ring.spawnJoined(2);
   for (const message of ['text', null, 5, new Uint16Array(4)] as unknown as Uint8Array[]) {
@@ -46,7 +46,7 @@ test('messages that are no bytes are refused', async () => {
   await ring.close();
 });
 
-test('delegates that give no bytes count as failed hooks, and joins go on without them', async () => {
+test('delegates that do not return bytes count as failed hooks, and joins still succeed', async () => {
   const ring = new Ring();
   const wrong = {
     user: { localState: () => 'x', getBroadcasts: () => 5 },
@@ -63,7 +63,7 @@ test('delegates that give no bytes count as failed hooks, and joins go on withou
   await ring.close();
 });
 
-test('a logger that lacks a level is refused, and one that throws ends nothing', async () => {
+test('a logger that lacks a level is rejected, and one that throws is harmless', async () => {
   const ring = new Ring();
   const seed = await ring.spawn();
   for (const logger of [{}, 5, { info: () => undefined }]) {
@@ -84,13 +84,13 @@ test('a logger that lacks a level is refused, and one that throws ends nothing',
   await ring.close();
 });
 
-test('options that are nothing are refused as a configuration', async () => {
+test('null options are rejected as an invalid configuration', async () => {
   const nothing = NetworkDB.create(null as unknown as NetworkDBOptions);
   await assert.rejects(nothing, { code: 'ERR_CONFIG_INVALID' });
   await assert.rejects(Memberlist.create(null as never), { code: 'ERR_CONFIG_INVALID' });
 });
 
-test('a codec that gives no bytes is refused, and nothing is stored', async () => {
+test('a codec that does not return bytes fails the write, and nothing is stored', async () => {
   const cluster = new Cluster();
   const { db } = await cluster.spawnDb();
   const network = await cluster.settle(db.joinNetwork('prod'));

@@ -7,7 +7,7 @@ import { createMemoryRuntime } from '../../src/simulator/index.ts';
 import { Cluster } from '../support/cluster.ts';
 import { MovingTransport } from '../support/moving-transport.ts';
 
-test('a machine that gets another address keeps what it published, and writes on', async () => {
+test('a node whose address changes keeps its entries and can still write', async () => {
   const cluster = new Cluster();
   const others = await cluster.spawnJoinedDbs(3);
   const host = '10.2.0.1';
@@ -39,7 +39,7 @@ test('a machine that gets another address keeps what it published, and writes on
   await cluster.close();
 });
 
-test('two processes of a machine that gets another address find each other there', async () => {
+test('two processes on one machine find each other after its address changes', async () => {
   const cluster = new Cluster();
   const start = async (seed: number) => {
     const runtime = createMemoryRuntime({ network: cluster.network, host: '10.2.0.1', seed });

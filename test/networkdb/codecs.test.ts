@@ -8,7 +8,7 @@ import { json, protobuf } from '../../src/networkdb/index.ts';
 import { encode } from '../support/fake-membership.ts';
 
 /*
- * Codecs of tables that check: JSON with a schema of any library, and protobuf.
+ * Table codecs that validate values: JSON with any schema library, and protobuf.
  */
 
 interface Service {
@@ -43,18 +43,18 @@ const schemas: Readonly<Record<string, Schema<Service>>> = {
 };
 
 for (const [what, schema] of Object.entries(schemas)) {
-  test(`json checks with ${what} what is read and what is written`, () => {
+  test(`json validates reads and writes with ${what}`, () => {
     const codec = json(schema);
     assert.deepEqual(codec.decode(encode('{"port":1,"more":2}')), { port: 1 });
     assert.deepEqual(codec.encode({ port: 1 }), encode('{"port":1}'));
     assert.throws(() => codec.decode(encode('{"port":"1"}')));
     assert.throws(() => codec.encode({ port: '1' as unknown as number }));
-    // It is the value after its trip through JSON that readers will check.
+    // Validation runs after a JSON round trip, because readers will see that value.
     assert.throws(() => codec.encode({ port: NaN }));
   });
 }
 
-test('a Standard Schema tells its issues, and may not keep the reader waiting', () => {
+test('a Standard Schema reports its issues and must be synchronous', () => {
   const issues = [{ message: 'no' }];
   const refusing = json({ '~standard': { validate: () => ({ issues }) } });
   assert.throws(() => refusing.decode(encode('1')), { ...isRefused, fields: { issues } });
@@ -62,7 +62,7 @@ test('a Standard Schema tells its issues, and may not keep the reader waiting', 
   assert.throws(() => slow.decode(encode('1')), isRefused);
 });
 
-test('what is no schema and no protobuf type is refused at once', () => {
+test('an invalid schema or protobuf type is rejected immediately', () => {
   const odd = <T>(value: unknown): T => value as T;
   const isInvalid = { code: 'ERR_ARGUMENT_INVALID' };
   for (const schema of [null, 5, {}, { parse: 1 }]) {
@@ -89,7 +89,7 @@ interface Message {
 
 const reflected = root.lookupType('Service');
 
-test('protobuf messages of a reflected type go there and back', () => {
+test('protobuf messages of a reflected type round-trip', () => {
   const codec = protobuf<Message>(reflected);
   const bytes = codec.encode({ name: 'api', port: 8080, tags: ['x', 'y'] });
   assert.deepEqual([...bytes], [...encode('\n\u0003api'), 16, 144, 63, 26, 1, 120, 26, 1, 121]);
@@ -99,7 +99,7 @@ test('protobuf messages of a reflected type go there and back', () => {
   assert.deepEqual([empty.name, empty.port, empty.tags], ['', 0, []]);
 });
 
-test('a message that does not verify is not written, nor is one beyond its size', () => {
+test('a message that fails verification or exceeds maxBytes is rejected', () => {
   const message = (port: unknown): Message => ({ name: 'api', port, tags: [] }) as never;
   assert.throws(() => protobuf<Message>(reflected).encode(message('x')), isRefused);
   protobuf<Message>(reflected, { verify: false }).encode(message(5));
@@ -111,13 +111,13 @@ test('a message that does not verify is not written, nor is one beyond its size'
   assert.throws(() => small.decode(tooLong), { ...isRefused, fields: sizes });
 });
 
-test('bytes that are no message of the type are refused', () => {
+test('bytes that do not decode as the type are rejected', () => {
   const codec = protobuf<Message>(reflected);
   assert.throws(() => codec.decode(encode('{"name":"api"}')));
   assert.throws(() => codec.decode(new Uint8Array([10, 200])));
 });
 
-test('fields that the type does not know are dropped', () => {
+test('unknown protobuf fields are dropped', () => {
   const newer = root.lookupType('Newer');
   const bytes = newer.encode({ name: 'api', port: 1, weight: 5 }).finish();
   const codec = protobuf<Message>(reflected);

@@ -1,4 +1,4 @@
-// Members compare sums and fetch what they lack, without gossip and without whole tables.
+// Members compare checksums and fetch missing entries, without gossip or full table transfers.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -13,7 +13,7 @@ function counter(nodes: readonly FakeNode[], name: string): number {
   return nodes.reduce((sum, { engine }) => sum + (engine.stats().counters[name] ?? 0), 0);
 }
 
-/** Nothing reaches some nodes while something is done, and for long enough that gossip gives up. */
+/** Drops all traffic to `nodes` while `act` runs and until its gossip has ended. */
 function deaf(cluster: FakeCluster, nodes: readonly FakeNode[], act: () => void): void {
   const names = new Set(nodes.map(({ localName }) => localName));
   const real = { packet: cluster.packet.bind(cluster), stream: cluster.stream.bind(cluster) };
@@ -34,7 +34,7 @@ function agree(nodes: readonly FakeNode[]): boolean {
   return others.every((other) => other === first);
 }
 
-/** Looks ten times a second, since a look reads all entries. */
+/** Polls only ten times a second, because each check reads all entries. */
 function agreeWithin(cluster: FakeCluster, nodes: readonly FakeNode[], ms: number): boolean {
   for (let passed = 0; passed < ms; passed += 100) {
     if (agree(nodes)) return true;
@@ -47,7 +47,7 @@ function killAll(nodes: readonly FakeNode[]): void {
   for (const node of nodes) node.kill();
 }
 
-test('a member fetches what it lacks, and nothing else', () => {
+test('a member fetches only the entries it lacks', () => {
   for (const count of [1, 40, 300]) {
     const cluster = new FakeCluster({ seed: count });
     const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
@@ -73,7 +73,7 @@ test('a member fetches what it lacks, and nothing else', () => {
   }
 });
 
-test('writes on both sides of a partition reach all', () => {
+test('writes on both sides of a partition reach every member', () => {
   const cluster = new FakeCluster();
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   const [a, , , d] = nodes;
@@ -92,7 +92,7 @@ test('writes on both sides of a partition reach all', () => {
   killAll(nodes);
 });
 
-test('tombstones cause no traffic when their time comes', () => {
+test('expiring tombstones cause no traffic', () => {
   const cluster = new FakeCluster({ tables: { reapEntryMs: 120_000 } });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e', 'f']);
   for (const { engine, localName } of nodes) {
@@ -110,7 +110,7 @@ test('tombstones cause no traffic when their time comes', () => {
   killAll(nodes);
 });
 
-test('who missed a delete hears of it although the tombstone is in no sum any more', () => {
+test('a missed delete is repaired even after its tombstone has left the checksums', () => {
   const cluster = new FakeCluster({ tables: { reapEntryMs: 120_000 } });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const [a, , c] = nodes as [FakeNode, FakeNode, FakeNode];
@@ -125,11 +125,11 @@ test('who missed a delete hears of it although the tombstone is in no sum any mo
   killAll(nodes);
 });
 
-test('what a member refuses is offered less and less often', () => {
+test('entries that a member rejects are offered less and less often', () => {
   const { limits } = DEFAULT_TABLES_OPTIONS;
   const limited = new FakeCluster({ tables: { limits: { ...limits, maxEntries: 10 } } });
   const [c, d] = limited.startOn('prod', ['c', 'd']) as [FakeNode, FakeNode];
-  // Own writes are not refused, those of others are.
+  // The limit applies only to remote writes.
   for (let i = 0; i < 30; i += 1) c.engine.set(at(`c${i}`), encode('x'));
   limited.clock.runFor(300_000);
   const begun = counter([c, d], 'tables.comparisons.begun');
@@ -139,7 +139,7 @@ test('what a member refuses is offered less and less often', () => {
   killAll([c, d]);
 });
 
-test('constant writes are no reason to compare all the time', () => {
+test('constant writes do not trigger constant comparisons', () => {
   const cluster = new FakeCluster({ delayMs: 20 });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const write = (seconds: number): void => {
@@ -157,7 +157,7 @@ test('constant writes are no reason to compare all the time', () => {
   killAll(nodes);
 });
 
-test('members of the first release are told by gossip what a comparison brought', () => {
+test('entries fetched by a comparison are gossiped to members on the first release', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: 3_600_000 } });
   const nodes = cluster.startAll(['a', 'b', 'c', 'old']);
   const [a, b, , old] = nodes as [FakeNode, FakeNode, FakeNode, FakeNode];
@@ -171,7 +171,7 @@ test('members of the first release are told by gossip what a comparison brought'
   killAll(nodes);
 });
 
-test('where no probe brings sums, they are compared over streams', () => {
+test('checksums are compared over streams when probes do not carry them', () => {
   const cluster = new FakeCluster();
   const nodes = cluster.startOn('prod', ['a', 'b']);
   const [a, b] = nodes as [FakeNode, FakeNode];
@@ -182,7 +182,7 @@ test('where no probe brings sums, they are compared over streams', () => {
   killAll(nodes);
 });
 
-test('ranges out of order, and messages in the name of others, change nothing', () => {
+test('unordered ranges, unknown senders and unsolicited answers change nothing', () => {
   const cluster = new FakeCluster();
   const nodes = cluster.startOn('prod', ['a', 'b']);
   const [a] = nodes as [FakeNode, FakeNode];

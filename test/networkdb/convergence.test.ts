@@ -6,10 +6,10 @@ import { encode, FakeCluster, view } from '../support/fake-membership.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * Random joins, leaves, writes, crashes and partitions on lossy links, then quiet. After it every node
- * must show exactly the networks that it is on, and all members of a network the same entries, each
- * owned by a node that is up and on that network. What is asserted does not depend on who won: that is
- * what the order of writes is for. A failure names the seed that repeats it.
+ * Random joins, leaves, writes, crashes and partitions on lossy links, followed by a quiet period.
+ * Each node must then show only the networks it has joined. All members of a network must hold the
+ * same entries, each owned by a live member. The assertions do not depend on which write won.
+ * A failure reports its seed.
  */
 
 const NETWORKS = ['n1', 'n10', 'n2'];
@@ -90,7 +90,7 @@ function check(world: World): void {
   }
 }
 
-/** @returns how many entries there were in the end, so that an idle run does not pass as a good one */
+/** @returns the final entry count, so that the caller can detect runs that did nothing */
 function run(seed: number): number {
   const cluster = new FakeCluster({ seed, loss: 0.1, detectMs: 700 });
   const world: World = { cluster, random: new SeededRandom(seed + 1), nextName: 0 };
@@ -111,7 +111,7 @@ function run(seed: number): number {
   return entries;
 }
 
-slow('whatever happened, in the quiet after it all members of a network agree', () => {
+slow('all members of a network converge after random operations and faults', () => {
   let entries = 0;
   for (let seed = 1; seed <= 12; seed += 1) entries += run(seed);
   assert.ok(entries > 100, `only ${entries} entries in all runs`);

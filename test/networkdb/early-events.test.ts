@@ -1,4 +1,4 @@
-// Events kept for an owner that is not known yet: how much of them, and for how long.
+// Size and time limits for events that are buffered until their owner is known.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -23,7 +23,7 @@ function bench() {
   return { clock, events, keep, state };
 }
 
-test('they are bounded by bytes, names of their owners among them', () => {
+test('early events are bounded in bytes, including owner names', () => {
   const { clock, events, keep, state } = bench();
   for (let i = 0; i < 20; i += 1) keep('other', MB);
   assert.deepEqual(state(), { kept: 8, dropped: 12 });

@@ -6,8 +6,8 @@ import { MAX_PEER_SYNCS, PeerSyncs } from '../../src/networkdb/sync/sync-stats.t
 import { decode, encode, FakeCluster, FIRST_FEATURES, view } from '../support/fake-membership.ts';
 
 /*
- * The engine among others of its kind, in virtual time over encoded bytes: what users rely on, and what
- * Go's NetworkDB is known to lose.
+ * Several engines exchange encoded messages in virtual time. The tests cover the guarantees that
+ * users rely on, and cases where Go's NetworkDB loses data.
  */
 
 const at = (key: string, network = 'prod'): { network: string; table: string; key: string } => ({
@@ -16,7 +16,7 @@ const at = (key: string, network = 'prod'): { network: string; table: string; ke
   key,
 });
 
-test('a write is at the other member within a few milliseconds', () => {
+test('a write reaches the other member within a few milliseconds', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
@@ -45,7 +45,7 @@ test('a node that is not on the network never sees its entries', () => {
   assert.deepEqual(view(c), {});
 });
 
-test('a write right after joining loses nothing, though the join has not been heard', () => {
+test('a write right after joining is not lost, even if it overtakes the join', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   const late = cluster.start('late');
@@ -56,7 +56,7 @@ test('a write right after joining loses nothing, though the join has not been he
   for (const node of nodes) assert.deepEqual(view(node), { k: 'early bird' });
 });
 
-test('the event of an unknown attachment waits for it and is then applied', () => {
+test('an event is buffered until its attachment is known, then applied', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const [a, b] = cluster.startAll(['a', 'b']);
   assert.ok(a && b);
@@ -90,7 +90,7 @@ test('the event of an unknown attachment waits for it and is then applied', () =
   cluster.stream = realStream;
 });
 
-test('equal Lamport times end alike everywhere and raise one conflict', () => {
+test('writes with equal Lamport times converge and raise one conflict', () => {
   const cluster = new FakeCluster();
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
   const [a, b] = nodes;
@@ -108,7 +108,7 @@ test('equal Lamport times end alike everywhere and raise one conflict', () => {
   assert.equal(b.conflicts.length, 1);
 });
 
-test('networks whose names begin alike stay apart', () => {
+test('networks whose names share a prefix stay separate', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startAll(['a', 'b']);
   assert.ok(a && b);
@@ -146,7 +146,7 @@ test('the entries of a failed node are hidden and come back with it', () => {
   assert.deepEqual(b.engine.peers('prod'), ['a', 'b', 'c']);
 });
 
-test('what changed during a partition is everywhere after it', () => {
+test('changes made during a partition reach every member after it heals', () => {
   const cluster = new FakeCluster();
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
   const [a, b, c] = nodes;
@@ -164,7 +164,7 @@ test('what changed during a partition is everywhere after it', () => {
   for (const node of nodes) assert.deepEqual(view(node), { left: 'l', right: 'r' });
 });
 
-test('a graceful leaver takes its entries along, everywhere', () => {
+test('a graceful leave removes the entries of that node everywhere', () => {
   const cluster = new FakeCluster();
   const [a, b, c] = cluster.startOn('prod', ['a', 'b', 'c']);
   assert.ok(a && b && c);
@@ -202,7 +202,7 @@ test('a restart under the same name leaves no ghosts and its first writes win', 
   }
 });
 
-test('another name at the same address is the earlier life of the node', () => {
+test('a new name at the address of a failed node replaces that node', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
@@ -218,7 +218,7 @@ test('another name at the same address is the earlier life of the node', () => {
   assert.equal(b.engine.stats().entries, 0);
 });
 
-test('leaving and coming back at once ends with what was written last', () => {
+test('leaving and rejoining a network immediately keeps only the later writes', () => {
   const cluster = new FakeCluster({ seed: 5 });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const [a] = nodes;
@@ -233,7 +233,7 @@ test('leaving and coming back at once ends with what was written last', () => {
   for (const node of nodes) assert.deepEqual(view(node), { k: 'second' });
 });
 
-test('five nodes agree in spite of one packet in ten being lost', () => {
+test('five nodes converge at 10 % packet loss', () => {
   const cluster = new FakeCluster({ loss: 0.1, seed: 7 });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   for (const node of nodes) {
@@ -245,7 +245,7 @@ test('five nodes agree in spite of one packet in ten being lost', () => {
   for (const node of nodes) assert.equal(Object.keys(view(node)).length, 200);
 });
 
-test('a burst of 2,500 entries is at five nodes within a second', () => {
+test('a burst of 2,500 entries reaches five nodes within about a second', () => {
   const cluster = new FakeCluster();
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   const [a] = nodes;
@@ -285,7 +285,7 @@ test('a late joiner gets 5,000 entries in slices of at most 128', () => {
   }
 });
 
-test('an exchange larger than a chunk arrives whole before the join is done', () => {
+test('a multi-chunk sync arrives completely before the join finishes', () => {
   const cluster = new FakeCluster({ tables: { oversize: 'bulk-only' } });
   const a = cluster.start('a');
   a.engine.joinNetwork('prod');
@@ -321,7 +321,7 @@ test('a value too large for a packet reaches every member by stream', () => {
   }
 });
 
-test('members that join a network at once get large values of each other', () => {
+test('members that join a network simultaneously receive large values from each other', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   cluster.startOn('prod', ['d', 'e']);
   const nodes = cluster.startAll(['a', 'b', 'c']);
@@ -339,7 +339,7 @@ test('members that join a network at once get large values of each other', () =>
   }
 });
 
-test('large values that a joiner has from a bulk sync are not sent to it besides', () => {
+test('large values that a joiner got by bulk sync are not sent again', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
@@ -355,7 +355,7 @@ test('large values that a joiner has from a bulk sync are not sent to it besides
   assert.equal(after['tables.sent.bytes'], before['tables.sent.bytes']);
 });
 
-test('a large value that its writer took along on leaving is not sent to members that come later', () => {
+test('a large value is not sent to later members after its writer has left', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
@@ -377,14 +377,14 @@ test('a large value that its writer took along on leaving is not sent to members
   assert.deepEqual([...types], [GOSSIP_TYPE.bulkSync]);
 });
 
-test('a large value written at once on coming back to a network is at all members', () => {
+test('a large value written right after rejoining a network reaches all members', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
   const [a] = nodes;
   assert.ok(a);
   a.engine.leaveNetwork('prod');
   cluster.clock.runFor(1_000);
-  // The news of the return takes its time; the value does not.
+  // Delay the rejoin announcement so that the value overtakes it.
   const send = a.sendStream.bind(a);
   a.nudge = () => undefined;
   a.sendStream = (node, message, done) => {
@@ -401,7 +401,7 @@ test('a large value written at once on coming back to a network is at all member
   }
 });
 
-test('no packet is larger than its room', () => {
+test('no packet exceeds the size limit', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
@@ -414,7 +414,7 @@ test('no packet is larger than its room', () => {
   assert.ok(a.sent.largestPacket > 1_300 && a.sent.largestPacket <= 1_398);
 });
 
-test('nothing is drained while there is nobody to send to', () => {
+test('events stay queued while there is no peer', () => {
   const cluster = new FakeCluster();
   const a = cluster.start('a');
   a.engine.joinNetwork('prod');
@@ -475,7 +475,7 @@ test('a sync that is not answered is a failure, and the next peer is tried', () 
   assert.equal(ofB.answered + ofC.answered, counters['tables.sync.answered']);
 });
 
-test('figures are kept of the 1,024 peers met last', () => {
+test('sync statistics are kept for the 1,024 most recent peers', () => {
   const syncs = new PeerSyncs();
   for (let i = 0; i < 3_000; i += 1) {
     syncs.note(`n${i}`, 'failed', null);
@@ -488,7 +488,7 @@ test('figures are kept of the 1,024 peers met last', () => {
   assert.equal(kept['n0'], undefined);
 });
 
-test('tombstones and hidden entries are forgotten after their time', () => {
+test('tombstones and hidden entries are reaped after reapEntryMs', () => {
   const cluster = new FakeCluster({ tables: { reapEntryMs: 30_000 } });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
@@ -508,7 +508,7 @@ test('tombstones and hidden entries are forgotten after their time', () => {
   assert.equal(b.engine.stats().entries, 0);
 });
 
-test('what is forgotten does not live on by going round in frequent exchanges', () => {
+test('frequent syncs do not keep reaped entries alive', () => {
   const tables = { reapEntryMs: 30_000, bulkSyncIntervalMs: 1_000 };
   const cluster = new FakeCluster({ tables });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
@@ -528,7 +528,7 @@ test('what is forgotten does not live on by going round in frequent exchanges', 
   for (const node of nodes.slice(1)) assert.equal(node.engine.stats().entries, 0);
 });
 
-test('a farewell is done when it went out, and at once when nobody is there', () => {
+test('a leave announcement completes once sent, or immediately without peers', () => {
   const cluster = new FakeCluster();
   const [a] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a);
@@ -547,7 +547,7 @@ test('a farewell is done when it went out, and at once when nobody is there', ()
   assert.ok(isAloneTold);
 });
 
-test('after a stop nothing runs any more and calls are refused', () => {
+test('stop cancels all timers, and later calls are rejected', () => {
   const cluster = new FakeCluster();
   const node = cluster.start('a');
   node.engine.joinNetwork('prod');

@@ -26,12 +26,12 @@ function assertHolds(pages: EntryPages<StoredEntry>, expected: ReadonlySet<Store
   assert.deepEqual(new Set(pages), expected);
 }
 
-test('pages hold what was added and not taken out, and know the sum of every part', () => {
+test('pages track added and deleted entries and the checksum of every range', () => {
   const random = new SeededRandom(3);
   const pages = new EntryPages<StoredEntry>();
   const held = new Set<StoredEntry>();
   for (let step = 0; step < 6_000; step += 1) {
-    // It grows, shrinks to little, and grows again; most times are new ones.
+    // The set grows, nearly empties and grows again. Most timestamps are new.
     const grows = step < 2_500 || step > 4_800;
     if (held.size === 0 || randomBelow(random, 10) < (grows ? 8 : 2)) {
       const time = randomBelow(random, 4) === 0 ? randomBelow(random, step + 1) : step;
@@ -72,7 +72,7 @@ test('pages hold what was added and not taken out, and know the sum of every par
   }
 });
 
-test('a walk meets all that stay, whatever is taken out and added on the way', () => {
+test('page iteration visits every remaining entry once despite concurrent deletes and adds', () => {
   const pages = new EntryPages<StoredEntry>();
   const entries = Array.from({ length: 2_000 }, (_, at) => entryAt(at, `${at}`));
   for (const entry of entries) pages.add(entry);
@@ -91,7 +91,7 @@ test('a walk meets all that stay, whatever is taken out and added on the way', (
   for (const entry of entries) assert.ok(gone.has(entry) || seen.has(entry), entry.key);
 });
 
-test('thousands of writes of one time cost no more than others', () => {
+test('thousands of identical writes are all stored and form a single range', () => {
   const pages = new EntryPages<StoredEntry>();
   const entry = entryAt(5, 'forged');
   const copies = Array.from({ length: 3_000 }, () => entryAt(5, 'forged'));
@@ -100,7 +100,7 @@ test('thousands of writes of one time cost no more than others', () => {
   assert.equal([...pages.ends({ after: FIRST_PLACE, upTo: LAST_PLACE }, 10)].length, 1);
 });
 
-test('a hash tells owner, table, key, time, kind and value apart, in whatever form the value is kept', () => {
+test('the hash covers owner, table, key, time, kind and value, but not how the value is stored', () => {
   const one = { owner: 'a', table: 't', text: 'k', time: 2 ** 40 + 1, isDeleted: false };
   const bytes = Uint8Array.from({ length: 700 }, (_, i) => i & 255);
   const changed = bytes.slice();

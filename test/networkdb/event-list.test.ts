@@ -5,7 +5,7 @@ import type { TakeBudget } from '../../src/networkdb/gossip/event-list.ts';
 import { EventList } from '../../src/networkdb/gossip/event-list.ts';
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
 
-/* The lists that events wait in: order, room, bounds, and what an operation costs however many wait. */
+/* Event queues: ordering, packet budgets, caps, and the cost per operation at any length. */
 
 const put = (
   list: EventList,
@@ -29,7 +29,7 @@ const fresh = (limitBytes: number): TakeBudget => ({
 const keysOf = (list: EventList, budget: TakeBudget): string[] =>
   list.take(budget).map(({ key }) => key);
 
-test('news is taken oldest first, and what does not fit is passed over', () => {
+test('fresh events are taken oldest first, skipping any that do not fit', () => {
   const list = new EventList(100);
   put(list, 'a', { size: 40 });
   put(list, 'large', { size: 90 });
@@ -40,7 +40,7 @@ test('news is taken oldest first, and what does not fit is passed over', () => {
   assert.equal(list.bytes, 0);
 });
 
-test('what no packet holds any more is dropped, and does not stand in the way of others', () => {
+test('events that no longer fit in a packet are dropped and do not block others', () => {
   const list = new EventList(100);
   for (let i = 0; i < 40; i += 1) put(list, `large ${i}`, { size: 90 });
   put(list, 'again', { size: 90, sends: 1 });
@@ -51,7 +51,7 @@ test('what no packet holds any more is dropped, and does not stand in the way of
   assert.deepEqual([list.length, list.bytes, list.droppedCount], [0, 0, 41]);
 });
 
-test('repeats are taken least often sent first, and not before their time', () => {
+test('retransmits are taken least-sent first, and only when due', () => {
   const list = new EventList(100);
   put(list, 'new');
   put(list, 'twice', { sends: 2, at: 5 });
@@ -63,7 +63,7 @@ test('repeats are taken least often sent first, and not before their time', () =
   assert.equal(list.freshBytes, 10);
 });
 
-test('of each key the latest stays', () => {
+test('only the latest event per key is kept', () => {
   const list = new EventList(100);
   put(list, 'k', { size: 10 });
   put(list, 'k', { size: 20, sends: 1 });
@@ -74,7 +74,7 @@ test('of each key the latest stays', () => {
   assert.equal(list.bytes, 0);
 });
 
-test('at its cap the list drops what was sent most often, of that the oldest', () => {
+test('a full list drops the most-sent event, oldest first', () => {
   const list = new EventList(3);
   put(list, 'often', { sends: 3 });
   put(list, 'a');
@@ -85,7 +85,7 @@ test('at its cap the list drops what was sent most often, of that the oldest', (
   assert.deepEqual(keysOf(list, fresh(1_000)), ['b', 'c', 'd']);
 });
 
-test('an operation costs the same whether 100 or 100,000 events wait', () => {
+test('an operation costs the same whether 100 or 100,000 events are queued', () => {
   const costOf = (count: number): { put: number; take: number } => {
     const list = new EventList(200_000);
     for (let i = 0; i < count; i += 1) put(list, `k${i}`, { size: 250 });
@@ -102,7 +102,7 @@ test('an operation costs the same whether 100 or 100,000 events wait', () => {
   assert.equal(many.take, few.take);
 });
 
-test('draining a long list costs a few steps for each event, also when many were replaced', () => {
+test('draining a long list costs a few steps per event, even after many deletes', () => {
   const list = new EventList(200_000);
   const count = 20_000;
   for (let i = 0; i < count; i += 1) put(list, `k${i}`, { size: 250 });
@@ -111,7 +111,7 @@ test('draining a long list costs a few steps for each event, also when many were
   assert.ok(list.work < count * 8, `${list.work} steps for ${count} events`);
 });
 
-test('after random operations the counts are those of what is there', () => {
+test('length and byte count stay correct under random operations', () => {
   const random = new SeededRandom(5);
   const list = new EventList(50);
   const model = new Map<string, number>();

@@ -19,7 +19,7 @@ import type { FakeNode } from '../support/fake-membership.ts';
 import { encode, FakeCluster } from '../support/fake-membership.ts';
 import { slow } from '../support/slow.ts';
 
-/* Joining a network: what is fetched from whom, what is held when the join is done, and in what pieces. */
+/* The initial sync on joining a network: peer selection, completeness and chunking. */
 
 const OFF = { bulkSyncIntervalMs: false } as const;
 const EMPTY = encodeCompoundMessage([]);
@@ -52,7 +52,7 @@ function joinWhole(cluster: FakeCluster, node: FakeNode): void {
   assert.ok(cluster.clock.runUntil(() => isDone, 120_000));
 }
 
-test('a joiner fetches one whole table and from the others what they wrote', () => {
+test('a joiner fetches a full table from one peer and only their own writes from the rest', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   for (const node of nodes) {
@@ -70,7 +70,7 @@ test('a joiner fetches one whole table and from the others what they wrote', () 
   killAll(cluster);
 });
 
-test('a joiner holds what only its writer knows', () => {
+test('a joiner receives entries that only their writer has', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   cluster.packet = () => undefined;
@@ -83,7 +83,7 @@ test('a joiner holds what only its writer knows', () => {
   killAll(cluster);
 });
 
-test('when the member that was asked for all fails, another is asked', () => {
+test('a failed full sync is retried with another member', () => {
   for (const failing of [0, 1, 2, 3]) {
     const cluster = new FakeCluster({ tables: OFF });
     const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'far']);
@@ -113,7 +113,7 @@ test('when the member that was asked for all fails, another is asked', () => {
   }
 });
 
-test('in spite of crashes and loss a joiner holds all that live members had written', () => {
+test('a joiner receives every write of live members despite crashes and packet loss', () => {
   for (let seed = 1; seed <= 8; seed += 1) {
     const tables = { bulkSyncTimeoutMs: 3_000 };
     const cluster = new FakeCluster({ seed, loss: 0.3, detectMs: 1_000, tables });
@@ -144,7 +144,7 @@ test('in spite of crashes and loss a joiner holds all that live members had writ
   }
 });
 
-test('an answer with less than was asked for does not count, one with more does', () => {
+test('a reply with less than was requested does not complete a sync, but one with more does', () => {
   const cluster = new FakeCluster({ tables: { ...OFF, bulkSyncTimeoutMs: 500 } });
   const self = cluster.start('self');
   const asked = new Map<string, boolean>();
@@ -172,7 +172,7 @@ test('an answer with less than was asked for does not count, one with more does'
     const inner = encodeBulkSync({ ...base, ownOnly });
     self.engine.events.message(wrapGossip(GOSSIP_TYPE.bulkSync, inner));
   };
-  // Each gets the opposite of what it asked for: only the one that gets more is content.
+  // Answer each request with the opposite scope. Only the reply that covers more is accepted.
   for (const [node, wantsOwn] of asked) answer(node, !wantsOwn);
   assert.equal(self.engine.stats().pendingSyncs, 1);
   cluster.clock.runFor(600);
@@ -180,7 +180,7 @@ test('an answer with less than was asked for does not count, one with more does'
   killAll(cluster);
 });
 
-test('an answer may take longer than its time as long as the next chunk comes in time', () => {
+test('each chunk of a reply restarts the sync timeout', () => {
   const cluster = new FakeCluster({ tables: { ...OFF, bulkSyncTimeoutMs: 1_000 } });
   const self = cluster.start('self');
   let asked = 0;
@@ -217,7 +217,7 @@ test('an answer may take longer than its time as long as the next chunk comes in
   killAll(cluster);
 });
 
-/** A node that has asked `p`, on its network and never answered by itself, and what it is answered. */
+/** Starts a node with a pending sync request to `p`. The test supplies the reply through `answer`. */
 function asking(tables: Partial<TablesOptions> = {}) {
   const cluster = new FakeCluster({ tables: { ...OFF, ...tables } });
   const [self, peer] = cluster.startOn('prod', ['self', 'p']);
@@ -243,7 +243,7 @@ function asking(tables: Partial<TablesOptions> = {}) {
   return { cluster, self, ends, answer };
 }
 
-test('a join is done when all chunks are applied, though the last one is the shortest', () => {
+test('a join waits until all chunks are applied, even if the last one is the shortest', () => {
   const { cluster, ends, answer } = asking();
   answer(
     0,
@@ -255,7 +255,7 @@ test('a join is done when all chunks are applied, though the last one is the sho
   killAll(cluster);
 });
 
-test('an answer of which a chunk found no room does not count', () => {
+test('a sync fails if one of its chunks exceeds the buffer limit', () => {
   const limits = { ...DEFAULT_TABLES_OPTIONS.limits, maxWaitingBytes: 4_096 };
   const { cluster, self, answer } = asking({ limits });
   const before = self.engine.stats().counters['tables.sync.ok'];
@@ -270,7 +270,7 @@ test('an answer of which a chunk found no room does not count', () => {
   killAll(cluster);
 });
 
-test('an answer whose chunks never end is given up', () => {
+test('a reply with endless chunks times out', () => {
   const cluster = new FakeCluster({ tables: { ...OFF, bulkSyncTimeoutMs: 1_000 } });
   const [self, peer] = cluster.startAll(['self', 'p']);
   assert.ok(self && peer);
@@ -296,14 +296,14 @@ test('an answer whose chunks never end is given up', () => {
   assert.equal(isDone, false);
   cluster.clock.runFor(500);
   self.engine.events.message(message);
-  // Less than the next chunk may take.
+  // Less than the per-chunk timeout.
   cluster.clock.runFor(600);
   assert.equal(isDone, true);
   assert.equal(self.engine.stats().counters['tables.sync.timedOut'], 1);
   killAll(cluster);
 });
 
-test('who is being answered is not asked by a round that comes meanwhile', () => {
+test('a periodic sync skips a peer that is still receiving a reply', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: 2_000 } });
   const [holder] = cluster.startOn('prod', ['holder']);
   assert.ok(holder);
@@ -311,7 +311,7 @@ test('who is being answered is not asked by a round that comes meanwhile', () =>
   cluster.clock.runFor(1_000);
   const real = cluster.stream.bind(cluster);
   const asked: string[] = [];
-  // A line on which the answer takes longer than it is until the next round.
+  // On this slow link the reply outlasts the sync interval.
   cluster.stream = (from, to, bytes, done) => {
     const { type, data } = decodeGossip(bytes);
     if (type === GOSSIP_TYPE.bulkSync && decodeBulkSync(data).isRequest) asked.push(from.localName);
@@ -328,7 +328,7 @@ test('who is being answered is not asked by a round that comes meanwhile', () =>
   killAll(cluster);
 });
 
-test('a node that joins the network right after it has answered with nothing is not waited for', () => {
+test('a peer that joins the network right after its empty reply is asked again without delay', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const [self, peer] = cluster.startAll(['self', 'p']);
   assert.ok(self && peer);
@@ -357,7 +357,7 @@ test('a node that joins the network right after it has answered with nothing is 
   const inner = encodeBulkSync({ ...answer, ownOnly: true });
   self.engine.events.message(wrapGossip(GOSSIP_TYPE.bulkSync, inner));
   cluster.clock.runFor(10);
-  // Now it is known to be a member, and is asked for all that it has.
+  // The peer is now a known member, so it gets a full request.
   assert.deepEqual([isDone, askedForOwn], [false, [true, false]]);
   const all = { ...answer, time: 2_000, networks: ['prod'] };
   self.engine.events.message(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(all)));
@@ -366,7 +366,7 @@ test('a node that joins the network right after it has answered with nothing is 
   killAll(cluster);
 });
 
-test('a peer that asks again while it is being answered is served by the same answer', () => {
+test('a repeated request during a reply is served by that same reply', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const [holder] = cluster.startOn('prod', ['holder']);
   assert.ok(holder);
@@ -399,12 +399,12 @@ test('a peer that asks again while it is being answered is served by the same an
   killAll(cluster);
 });
 
-test('who appears while a node that was alone catches up is asked by that exchange, and nobody twice', () => {
+test('peers that appear while a lone node catches up are each asked once', () => {
   const cluster = new FakeCluster({ tables: { ...OFF, bulkSyncTimeoutMs: 60_000 } });
   const [self] = cluster.startOn('prod', ['self']);
   assert.ok(self);
   const asked: string[] = [];
-  // Nobody answers for as long as this lasts.
+  // No peer answers during this test.
   cluster.stream = (_from, to, bytes, done) => {
     if (decodeGossip(bytes).type === GOSSIP_TYPE.bulkSync) asked.push(to as string);
     cluster.clock.schedule(1, () => {
@@ -423,7 +423,7 @@ test('who appears while a node that was alone catches up is asked by that exchan
   killAll(cluster);
 });
 
-test('the more a node holds that was alone, the longer it waits to be asked before it asks', () => {
+test('a lone node with many entries waits for the newcomer to request the sync', () => {
   const count = 5_000;
   const cluster = new FakeCluster({ tables: OFF });
   const [holder] = cluster.startOn('prod', ['holder']);
@@ -437,7 +437,7 @@ test('the more a node holds that was alone, the longer it waits to be asked befo
       const { payload } = decodeBulkSync(data);
       carried[from === holder ? 'holder' : 'late'] += payload.length;
     }
-    // The news of the newcomer is faster than its request.
+    // The newcomer's announcement arrives before its request.
     cluster.clock.schedule(120, () => {
       real(from, to, bytes, done);
     });
@@ -464,7 +464,7 @@ slow('tables of 100,000 entries on either side are exchanged in slices', () => {
       node.engine.create(at(`${node.localName}${i}`), encode('v'));
     }
   }
-  // News of the entries is not what is looked at here.
+  // Drop streamed gossip, since only bulk syncs matter here.
   const real = cluster.stream.bind(cluster);
   cluster.stream = (from, to, bytes, done) => {
     if (decodeGossip(bytes).type === GOSSIP_TYPE.bulkSync) real(from, to, bytes, done);
@@ -485,7 +485,7 @@ slow('tables of 100,000 entries on either side are exchanged in slices', () => {
   killAll(cluster);
 });
 
-slow('leaving with 100,000 entries takes slices, and at once nothing can be read', () => {
+slow('leaving with 100,000 entries hides them immediately and deletes them in slices', () => {
   const count = 100_000;
   const cluster = new FakeCluster({ tables: OFF });
   const [a] = cluster.startOn('prod', ['a']);
@@ -496,7 +496,7 @@ slow('leaving with 100,000 entries takes slices, and at once nothing can be read
   a.engine.leaveNetwork('prod');
   assert.equal([...a.engine.entries('prod', 't')].length, 0);
   assert.ok(a.engine.stats().tombstones <= 128);
-  // Back before it is done: what is written then stays.
+  // Rejoin before the leave has finished. New writes must survive.
   a.engine.joinNetwork('prod');
   a.engine.create(at('k99999'), encode('again'));
   cluster.clock.runFor(100);
@@ -509,7 +509,7 @@ slow('leaving with 100,000 entries takes slices, and at once nothing can be read
   killAll(cluster);
 });
 
-test('many attachments of a push/pull are taken over in slices, and a join waits for them', () => {
+test('many push/pull attachments are merged in slices, and a join waits for them', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const self = cluster.start('self');
   const peers = Array.from({ length: 300 }, (_, i) => `peer${i}`);

@@ -1,4 +1,4 @@
-// A writer waits until others hold what it has written.
+// A flush waits until other members have the local writes.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -19,7 +19,7 @@ async function ringOf(count: number) {
   return { cluster, nodes, network, table, tables, names };
 }
 
-test('a flush ends when all others hold what was written, deletions and lasting entries too', async () => {
+test('a flush resolves when all peers have the writes, including deletes and lasting entries', async () => {
   const { cluster, network, table, tables, names } = await ringOf(4);
   const lasting = network.table('settings', utf8(), { lifetime: 'network' });
   for (let i = 0; i < 200; i += 1) table.set(`k${i}`, 'x');
@@ -33,7 +33,7 @@ test('a flush ends when all others hold what was written, deletions and lasting 
   await cluster.close();
 });
 
-test('members that cannot be reached are missing, and named when the time is over', async () => {
+test('a flush reports unreachable members as missing, also on timeout', async () => {
   const { cluster, nodes, network, table, names } = await ringOf(4);
   const [first, , , last] = nodes;
   assert.ok(first && last);
@@ -51,7 +51,7 @@ test('members that cannot be reached are missing, and named when the time is ove
   await cluster.close();
 });
 
-test('a flush can be given up, ends with its node, and refuses what makes no sense', async () => {
+test('a flush rejects on abort, on close and on invalid options', async () => {
   const { cluster, nodes, network } = await ringOf(2);
   const [first] = nodes;
   assert.ok(first);
@@ -69,7 +69,7 @@ test('a flush can be given up, ends with its node, and refuses what makes no sen
   await cluster.close();
 });
 
-test('alone there is nobody to wait for, and without a network it is refused', async () => {
+test('a flush resolves immediately on a lone node, and rejects after leaving the network', async () => {
   const { cluster, network, table } = await ringOf(1);
   table.set('k', 'x');
   assert.deepEqual(await network.flush(), { holders: [], missing: [], tookMs: 0 });

@@ -1,4 +1,4 @@
-// A process dies and another one takes its name: what the former one had published is never shown again.
+// When a new process takes over the name of a dead one, the old entries must never reappear.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -8,7 +8,7 @@ import type { ClusterNode } from '../support/cluster.ts';
 import { Cluster } from '../support/cluster.ts';
 import { slow } from '../support/slow.ts';
 
-/** A member that reads, and what it was wrong to see. */
+/** A reading member and the stale values it has seen. */
 interface Reader {
   readonly node: ClusterNode;
   readonly table: Table<string>;
@@ -18,7 +18,7 @@ interface Reader {
 
 const hostOf = (life: number): string => `10.3.0.${life}`;
 
-/** Looks each millisecond: nobody sees a life before the one that it knows, nor before one that it has seen. */
+/** Checks every millisecond that no reader sees a run older than one it already knows or has read. */
 function follow(cluster: Cluster, readers: readonly Reader[]): void {
   const look = (): void => {
     for (const reader of readers) {
@@ -33,7 +33,7 @@ function follow(cluster: Cluster, readers: readonly Reader[]): void {
   look();
 }
 
-/** Starts `api` somewhere and publishes its life. `early`: before it joins the others. */
+/** Starts `api` on a new host and publishes its run number, before joining if `isEarly` is set. */
 async function live(
   cluster: Cluster,
   o: { life: number; seed: string; isEarly: boolean; wire: 'protobuf' | 'memberlist' },
@@ -50,26 +50,26 @@ async function live(
 
 /** After `aliveMs` the process dies, and the next one starts. */
 const plays = {
-  'what a process published is not shown again after its restart': {
+  'old entries do not reappear after a restart': {
     count: 4,
     aliveMs: 3_000,
     isEarly: false,
     wire: 'protobuf',
   },
-  // What it wrote last is still on its way when the next one is known.
-  'nor what it wrote just before it died': {
+  // Its last write is still in flight when the next process becomes known.
+  'entries written just before a crash do not reappear after a restart': {
     count: 12,
     aliveMs: 10,
     isEarly: false,
     wire: 'protobuf',
   },
-  'nor when the next one writes before it joins': {
+  'old entries do not reappear when the new process writes before it joins': {
     count: 4,
     aliveMs: 3_000,
     isEarly: true,
     wire: 'protobuf',
   },
-  'nor beside Go, where nobody tells start ids': {
+  'old entries do not reappear on the memberlist wire, which has no start IDs': {
     count: 4,
     aliveMs: 3_000,
     isEarly: false,
@@ -96,7 +96,7 @@ for (const [title, { count, aliveMs, isEarly, wire }] of Object.entries(plays)) 
       if (aliveMs > 1_000) assert.ok(readers.every(isSeen), `life ${life}`);
       node.runtime.crash();
       cluster.dbs.splice(cluster.dbs.indexOf(node), 1);
-      // Without start ids a name is free for another address once its bearer is known to be dead.
+      // Without start IDs, a name can move only after the old process is declared dead.
       if (wire === 'memberlist') cluster.runFor(60_000);
     }
     for (const { faults } of readers) assert.deepEqual([...faults], []);

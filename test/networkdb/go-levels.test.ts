@@ -1,5 +1,5 @@
-// The level that Go's NetworkDB announces in the first byte of its metadata: ours is readable for it, and
-// what ours puts into a bulk sync follows from it.
+// Go's NetworkDB announces a protocol level in its first metadata byte. Go must be able to read our
+// level, and the peer's level decides what we include in a bulk sync.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -19,7 +19,7 @@ import { MixedCluster } from '../support/go-node.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
-/** What the bulk syncs to a peer with such metadata consist of. */
+/** Returns the messages in each bulk sync sent to a peer with this metadata. */
 function syncsTo(metadata: Uint8Array): readonly (readonly GossipMessage[])[] {
   const cluster = new MixedCluster();
   const nodes = cluster.startOn('prod', ['a', 'b']);
@@ -29,7 +29,7 @@ function syncsTo(metadata: Uint8Array): readonly (readonly GossipMessage[])[] {
   }
   cluster.clock.runFor(2_000);
   cluster.toGo.length = 0;
-  // Two requests of the peer make two answers.
+  // Each request triggers one reply.
   peer.sync('a');
   peer.sync('b');
   cluster.clock.runFor(1_000);
@@ -68,7 +68,7 @@ for (const [kind, metadata, areTold] of kinds) {
   });
 }
 
-test('beside Go the level stands ahead of our bits, where Go reads level 1 and not 247', async () => {
+test('on the memberlist wire the level precedes our feature bits, so Go reads 1 and not 247', async () => {
   for (const [wire, first] of [
     ['memberlist', 1],
     ['protobuf', 0xf7],

@@ -1,5 +1,5 @@
-// What members of ours do for those of Go beside them: they remind them of whom they have forgotten, visit
-// them in turn, and send on what Go leaves to its bulk syncs. Go's side is a model of its rules.
+// Our nodes help their Go peers: they resend state that Go has dropped, sync with each Go node in turn,
+// and relay events that Go leaves to its bulk syncs. The Go side is a model.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -15,7 +15,7 @@ import { MixedCluster } from '../support/go-node.ts';
 
 const at = (key: string) => ({ network: 'prod', table: 't', key });
 const LARGE = 'L'.repeat(5_000);
-/** Longer than any wait after a return, shorter than a round of bulk syncs, which is switched off besides. */
+/** Longer than any delay after a node returns, and shorter than the bulk sync interval. */
 const SOON_MS = 10_000;
 
 interface Scene {
@@ -24,7 +24,7 @@ interface Scene {
   readonly theirs: readonly GoNode[];
 }
 
-/** Members of ours and of Go, each with a write that all have. */
+/** Starts our nodes and Go nodes, each with one fully replicated write. */
 function scene(
   names: readonly string[],
   goNames: readonly string[],
@@ -47,7 +47,7 @@ function scene(
   return { cluster, ours, theirs };
 }
 
-/** A member fails for some of ours and is back at once; the Go nodes named have forgotten it. */
+/** A member fails and immediately returns on `ours`, while the Go nodes in `theirs` forget it. */
 function failAndReturn(
   about: { name: string; clusterNode: Parameters<FakeNode['engine']['events']['nodeJoined']>[0] },
   o: { ours: readonly FakeNode[]; theirs: readonly GoNode[] },
@@ -70,7 +70,7 @@ const syncsTo = ({ cluster }: Scene, to: string) =>
     .filter(({ type }) => type === GOSSIP_TYPE.bulkSync)
     .map(({ from, data }) => ({ from, ...decodeBulkSync(data) }));
 
-test('a member of ours that is back is shown again by nodes of Go that had forgotten it, each told once', () => {
+test('when one of our nodes returns, each Go node that forgot it is reminded once', () => {
   const all = scene(['a', 'b', 'c'], ['g1', 'g2', 'g3']);
   const [a, ...others] = all.ours;
   assert.ok(a !== undefined);
@@ -89,7 +89,7 @@ test('a member of ours that is back is shown again by nodes of Go that had forgo
   assert.deepEqual(told.sort(), [1, 2]);
 });
 
-test('a node of Go that is back is shown by the others of Go, and told of all that it may have forgotten', () => {
+test('when a Go node returns, it and the other Go nodes get back the entries they forgot', () => {
   const all = scene(['a', 'b'], ['g1', 'g2']);
   const [g1, g2] = all.theirs as [GoNode, GoNode];
   for (const name of ['a', 'b', 'g2']) g1.forget(name);
@@ -100,7 +100,7 @@ test('a node of Go that is back is shown by the others of Go, and told of all th
   }
 });
 
-test('nodes of Go that hide and restore are told nothing of whom they know', () => {
+test('Go nodes that hide and restore entries get no reminder', () => {
   const all = scene(['a', 'b'], ['g1'], { metadata: Uint8Array.of(1) });
   const [a, b] = all.ours as [FakeNode, FakeNode];
   failAndReturn({ name: 'a', clusterNode: a.asClusterNode() }, { ours: [b], theirs: [] });
@@ -108,7 +108,7 @@ test('nodes of Go that hide and restore are told nothing of whom they know', () 
   assert.deepEqual(syncsTo(all, 'g1'), []);
 });
 
-test('a node that stops before a reminder is due tells nobody any more', () => {
+test('stopping a node cancels its pending reminders', () => {
   const all = scene(['a', 'b'], ['g1'], { features: FIRST_FEATURES });
   const [a, b] = all.ours as [FakeNode, FakeNode];
   failAndReturn({ name: 'a', clusterNode: a.asClusterNode() }, { ours: [b], theirs: all.theirs });
@@ -120,7 +120,7 @@ test('a node that stops before a reminder is due tells nobody any more', () => {
   assert.equal(all.theirs[0]?.view()['a'], undefined);
 });
 
-test('each round visits one more node of Go, until all have been, and each has one of ours that does', () => {
+test('our nodes divide the Go nodes among them and each sync with one per round', () => {
   const intervalMs = 30_000;
   for (const [names, rounds] of [
     [['a'], 3],
@@ -135,7 +135,7 @@ test('each round visits one more node of Go, until all have been, and each has o
   }
 });
 
-test('a node of Go is visited once at a time, however long a visit takes', () => {
+test('only one sync per Go node runs at a time', () => {
   const asked: string[] = [];
   const ends = new Map<string, SyncDone>();
   const goPeers = new GoPeers({
@@ -160,7 +160,7 @@ test('a node of Go is visited once at a time, however long a visit takes', () =>
   assert.deepEqual(asked, ['g1', 'g2', 'g2']);
 });
 
-test('what a node of Go wrote that fits no packet is sent to all by the first of ours that gets it', () => {
+test('an oversized write from Go is relayed to all by the first of our nodes to receive it', () => {
   const all = scene(['a', 'b'], ['g1', 'g2']);
   const [g1, g2] = all.theirs as [GoNode, GoNode];
   g1.write('large', LARGE, []);
@@ -169,7 +169,7 @@ test('what a node of Go wrote that fits no packet is sent to all by the first of
   for (const node of all.ours) assert.equal(view(node)['large'], LARGE);
   assert.equal(g2.view()['large'], LARGE);
   const sent = all.ours.map(({ engine }) => engine.stats().counters['tables.oversize.events'] ?? 0);
-  assert.deepEqual(sent, [1, 0], 'who got it by stream does not send it again');
+  assert.deepEqual(sent, [1, 0], 'a node that received it by stream does not resend it');
   const back = all.cluster.toGo.filter(
     ({ to, bytes }) => to === 'g1' && bytes.length > LARGE.length,
   );
@@ -178,7 +178,7 @@ test('what a node of Go wrote that fits no packet is sent to all by the first of
   assert.ok(back.every(isSync), 'its writer has it');
 });
 
-test('a node of Go gets no more packets at once than its queue takes, and what is left over by stream', () => {
+test('packets to a Go node are limited to its queue size, and the rest goes by stream', () => {
   const all = scene(['a'], ['g1']);
   const [a] = all.ours as [FakeNode];
   const perBurst = 500;
@@ -198,7 +198,7 @@ test('a node of Go gets no more packets at once than its queue takes, and what i
   assert.ok(packets() - before <= 10 * 128 + 128);
 });
 
-test('one write after the other reaches a node of Go within 20 ms, however many there are', () => {
+test('each write in a long sequence reaches a Go node within 20 ms', () => {
   const all = scene(['a'], ['g1']);
   const [a] = all.ours as [FakeNode];
   for (let i = 0; i < 1_000; i += 1) {

@@ -25,7 +25,7 @@ for (const length of [0, 16, 24, 32]) {
     assert.ok(
       cluster.runUntil(() => tables.every((table) => table.get('s0') === undefined), 10_000),
     );
-    // A late one gets everything by bulk sync.
+    // A late joiner gets everything by bulk sync.
     const late = await cluster.spawnDb({ wire: 'memberlist', ...encryption });
     await cluster.settle(late.db.join([nodes[0]!.host]));
     const services = (await cluster.settle(late.db.joinNetwork('prod'))).table('services');

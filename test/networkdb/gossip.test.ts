@@ -7,7 +7,7 @@ import type { FakeNode } from '../support/fake-membership.ts';
 import { encode, FakeCluster, FIRST_FEATURES } from '../support/fake-membership.ts';
 import { slow } from '../support/slow.ts';
 
-/* Who sends what to whom: neighbours, repeats, streams that go on as streams, and failures on the way. */
+/* Table gossip: neighbours, retransmits, relaying by stream, and failures. */
 
 const NAMES = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h', 'i'];
 const OFF = { bulkSyncIntervalMs: false } as const;
@@ -27,7 +27,7 @@ const killAll = (nodes: readonly FakeNode[]): void => {
   for (const node of nodes) node.kill();
 };
 
-test('without loss a write is sent by each member to three, and again by its owner alone', () => {
+test('without loss each member sends a write to three peers, and only its owner retransmits', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   const [a, ...others] = nodes;
@@ -44,7 +44,7 @@ test('without loss a write is sent by each member to three, and again by its own
   killAll(nodes);
 });
 
-test('with a quarter of the packets lost nobody lacks anything, at under ten copies each', () => {
+test('at 25 % packet loss every member gets every write, at under ten copies each', () => {
   for (const seed of [1, 2, 3]) {
     const cluster = new FakeCluster({ seed, loss: 0.25, tables: OFF });
     const nodes = cluster.startOn('prod', NAMES);
@@ -64,7 +64,7 @@ test('with a quarter of the packets lost nobody lacks anything, at under ten cop
   }
 });
 
-test('a neighbour that nobody else reaches gets everything from us', () => {
+test('a member that only its neighbour can reach still gets the write', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   const [a, b] = nodes;
@@ -72,7 +72,7 @@ test('a neighbour that nobody else reaches gets everything from us', () => {
   const real = cluster.packet.bind(cluster);
   let lost = 0;
   cluster.packet = (from, to, bytes) => {
-    // Only every third packet from `a` arrives at `b`, and none of others.
+    // `b` receives every third packet from `a` and none from other nodes.
     const isLost = to === 'b' && (from !== a || ++lost % 3 !== 0);
     if (!isLost) real(from, to, bytes);
   };
@@ -83,7 +83,7 @@ test('a neighbour that nobody else reaches gets everything from us', () => {
   killAll(nodes);
 });
 
-test('a write that replaces one under way is sent in its place', () => {
+test('a newer write replaces one that is still queued', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   const [a, b] = nodes;
@@ -99,7 +99,7 @@ test('a write that replaces one under way is sent in its place', () => {
   killAll(nodes);
 });
 
-test('a backlog that came by stream goes on by stream, once to the next and once to another', () => {
+test('a backlog received by stream is relayed by stream to two peers', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   const [a] = nodes;
@@ -121,7 +121,7 @@ test('a backlog that came by stream goes on by stream, once to the next and once
   );
   for (const name of NAMES) assert.equal(streams.get(name), 1_000, name);
   const more = nodes.map((node, i) => node.sent.packets - (packets[i] ?? 0));
-  // The membership of the bench gossips too, about nothing here.
+  // The fake membership layer has nothing to gossip here.
   assert.deepEqual(
     more,
     NAMES.map(() => 0),
@@ -129,7 +129,7 @@ test('a backlog that came by stream goes on by stream, once to the next and once
   killAll(nodes);
 });
 
-test('what a bulk sync brought goes on by stream as well', () => {
+test('entries received by bulk sync are relayed by stream', () => {
   const cluster = new FakeCluster({
     features: FIRST_FEATURES,
     tables: { bulkSyncIntervalMs: 5_000 },
@@ -148,7 +148,7 @@ test('what a bulk sync brought goes on by stream as well', () => {
     if (from !== a || isSync) real.stream(from, to, bytes, done);
   };
   const packets = others.map((node) => node.sent.packets);
-  // Too little for the backlog of one moment to go by stream: 37 KiB.
+  // 37 KiB, which is below the threshold for streaming a backlog.
   for (let i = 0; i < 150; i += 1) a.engine.create(at(`k${i}`), new Uint8Array(200));
   assert.ok(cluster.clock.runUntil(() => nodes.every((node) => entries(node) === 150), 20_000));
   assert.ok(passedOn >= others.length - 1, `${passedOn} streams`);
@@ -161,7 +161,7 @@ test('what a bulk sync brought goes on by stream as well', () => {
   killAll(nodes);
 });
 
-test('streams pass over members that cannot be reached', () => {
+test('streams skip unreachable members', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const nodes = cluster.startOn('prod', NAMES);
   const [a] = nodes;
@@ -188,7 +188,7 @@ test('streams pass over members that cannot be reached', () => {
   killAll(nodes);
 });
 
-test('what waits for a neighbour goes to the one that is left when three become two, and ends', () => {
+test('a queued relay is delivered and cleared when a network shrinks from three members to two', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const [a, b, c] = nodes;
@@ -196,7 +196,7 @@ test('what waits for a neighbour goes to the one that is left when three become 
   const real = cluster.packet.bind(cluster);
   let isCut = true;
   cluster.packet = (from, to, bytes) => {
-    // What b passes on to a, its neighbour before it, is lost at first; and c tells a nothing.
+    // At first `a` receives nothing, neither from `c` nor relayed by `b`.
     if (!(isCut && to === 'a')) real(from, to, bytes);
   };
   c.engine.create(at('k'), encode('v'));
@@ -212,7 +212,7 @@ test('what waits for a neighbour goes to the one that is left when three become 
   killAll([a, b]);
 });
 
-slow('what a member took with it into a crash reaches those after it', () => {
+slow('a backlog still reaches every member when a relay crashes', () => {
   for (let seed = 1; seed <= 12; seed += 1) {
     const cluster = new FakeCluster({ seed, tables: OFF, detectMs: 1_000 });
     const nodes = cluster.startOn('prod', NAMES);
@@ -230,7 +230,7 @@ slow('what a member took with it into a crash reaches those after it', () => {
   }
 });
 
-test('when the only other member is gone, what it was given is taken back in slices', () => {
+test('events streamed to the only peer are requeued in slices when it fails', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
@@ -254,7 +254,7 @@ test('when the only other member is gone, what it was given is taken back in sli
   killAll([a, b]);
 });
 
-test('a stream that hangs holds up nobody, and ends with the member it goes to', () => {
+test('a backlog stuck on a hung stream is rerouted when the receiver fails', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const [a, b, c] = nodes;
@@ -263,7 +263,7 @@ test('a stream that hangs holds up nobody, and ends with the member it goes to',
   cluster.stream = (from, to, bytes, done) => {
     if (to === 'b') return;
     if (a.engine.peers('prod').includes('b')) {
-      // By chance `c` would be served too, which is not what is looked at.
+      // Keep `c` from receiving the backlog by random peer choice.
       cluster.clock.schedule(1, () => {
         done(new StateError('ERR_DIAL_FAILED', 'nobody answers'));
       });
@@ -278,7 +278,7 @@ test('a stream that hangs holds up nobody, and ends with the member it goes to',
   killAll([a, c]);
 });
 
-test('when no stream gets through, a backlog goes by packets', () => {
+test('a backlog falls back to packets when all streams fail', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const [a] = nodes;
@@ -295,7 +295,7 @@ test('when no stream gets through, a backlog goes by packets', () => {
   killAll(nodes);
 });
 
-test('own news leaves before a backlog of others', () => {
+test('local writes are sent before a backlog of relayed ones', () => {
   const cluster = new FakeCluster({ tables: { ...OFF, maxBytesPerSecond: 100_000 } });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
   const [a, b] = nodes;
@@ -317,7 +317,7 @@ test('own news leaves before a backlog of others', () => {
   killAll(nodes);
 });
 
-test('each policy for events that fit no packet does what it says', () => {
+test('each oversize policy behaves as documented', () => {
   const large = new Uint8Array(5_000);
   const write = (oversize: 'reliable' | 'bulk-only' | 'reject') => {
     const cluster = new FakeCluster({ tables: { oversize, bulkSyncIntervalMs: 30_000 } });
@@ -352,33 +352,30 @@ test('each policy for events that fit no packet does what it says', () => {
   killAll(reject.nodes);
 });
 
-slow(
-  'while the line has room, the queue does not grow, however many events a second there are',
-  () => {
-    for (const [count, perSecond] of [
-      [2, 400],
-      [2, 4_000],
-      [9, 1_000],
-    ] as const) {
-      const cluster = new FakeCluster({ tables: OFF });
-      const nodes = cluster.startOn('prod', NAMES.slice(0, count));
-      const [a] = nodes;
-      assert.ok(a);
-      const value = new Uint8Array(100);
-      const lengths: number[] = [];
-      for (let tenth = 0; tenth < 100; tenth += 1) {
-        const written = perSecond / 20;
-        for (let i = 0; i < written; i += 1) {
-          a.engine.create(at(`${tenth} ${i}`), value);
-          if (tenth > 0) a.engine.delete(at(`${tenth - 1} ${i}`));
-        }
-        cluster.clock.runFor(100);
-        lengths.push(a.engine.stats().queued.own);
+slow('the queue stays bounded at any event rate that the link can carry', () => {
+  for (const [count, perSecond] of [
+    [2, 400],
+    [2, 4_000],
+    [9, 1_000],
+  ] as const) {
+    const cluster = new FakeCluster({ tables: OFF });
+    const nodes = cluster.startOn('prod', NAMES.slice(0, count));
+    const [a] = nodes;
+    assert.ok(a);
+    const value = new Uint8Array(100);
+    const lengths: number[] = [];
+    for (let tenth = 0; tenth < 100; tenth += 1) {
+      const written = perSecond / 20;
+      for (let i = 0; i < written; i += 1) {
+        a.engine.create(at(`${tenth} ${i}`), value);
+        if (tenth > 0) a.engine.delete(at(`${tenth - 1} ${i}`));
       }
-      // An event waits for three more ticks after it was sent for the first time.
-      const most = Math.max(...lengths);
-      assert.ok(most <= perSecond, `${most} at ${perSecond} events a second to ${count} members`);
-      killAll(nodes);
+      cluster.clock.runFor(100);
+      lengths.push(a.engine.stats().queued.own);
     }
-  },
-);
+    // An event stays queued for three ticks after its first send.
+    const most = Math.max(...lengths);
+    assert.ok(most <= perSecond, `${most} at ${perSecond} events a second to ${count} members`);
+    killAll(nodes);
+  }
+});

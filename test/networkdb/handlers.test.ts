@@ -24,8 +24,8 @@ import type { FakeNode } from '../support/fake-membership.ts';
 import { encode, FakeCluster, view } from '../support/fake-membership.ts';
 
 /*
- * One node and the events it gets, as tables: what is held, relayed, told and counted after each. The
- * peers are names only; what they send is made here.
+ * Table-driven tests of one node: what it stores, relays, reports and counts for each incoming event.
+ * The peers exist only as names, and the tests build their messages.
  */
 
 const networkEvent = (event: NetworkEvent): Uint8Array =>
@@ -110,7 +110,7 @@ const gone = (self: FakeNode, name: string, hasLeft = false): void => {
 const dropped = (self: FakeNode, reason: string): number =>
   self.engine.stats().counters[`tables.dropped.${reason}`] ?? 0;
 
-test('table events that cannot be used are dropped for the reason that holds', () => {
+test('unusable table events are dropped and counted by reason', () => {
   const cases: [string, Uint8Array][] = [
     ['kind', tableEvent({ kind: 'invalid' })],
     ['name', tableEvent({ key: '' })],
@@ -138,7 +138,7 @@ test('table events that cannot be used are dropped for the reason that holds', (
   }
 });
 
-test('a far jump of the clock is refused once synced, and warned of', () => {
+test('once synced, a large clock jump is rejected with a warning', () => {
   const { self } = bench();
   self.engine.events.message(bulk([], 3));
   const before = self.engine.stats().clocks.table;
@@ -149,7 +149,7 @@ test('a far jump of the clock is refused once synced, and warned of', () => {
   self.kill();
 });
 
-test('an event is taken if and only if it wins against what is held', () => {
+test('an event is applied if and only if it beats the stored entry', () => {
   const held = { time: 10, owner: 'peer', value: encode('m') };
   const cases: [string, Partial<TableEvent>, string | undefined][] = [
     ['older', { time: 9, value: encode('z') }, 'm'],
@@ -175,7 +175,7 @@ test('an event is taken if and only if it wins against what is held', () => {
   }
 });
 
-test('a live entry takes the place of a tombstone forged with its time and owner', () => {
+test('a live entry replaces a tombstone forged with its time and owner', () => {
   const { self } = bench();
   self.engine.events.message(tableEvent({ kind: 'delete', time: 10 }));
   assert.deepEqual(view(self), {});
@@ -184,7 +184,7 @@ test('a live entry takes the place of a tombstone forged with its time and owner
   self.kill();
 });
 
-test('what is new is relayed in the bytes it came in, and what is stale is not', () => {
+test('a new event is relayed byte for byte, and a stale one is not relayed', () => {
   const { cluster, self, sent } = bench();
   const event = tableEvent({ time: 10 });
   // A field that this version does not know.
@@ -200,7 +200,7 @@ test('what is new is relayed in the bytes it came in, and what is stale is not',
   self.kill();
 });
 
-test('an unknown delete leaves a tombstone and is passed on only when synced and young', () => {
+test('a delete of an unknown key leaves a tombstone and is relayed only if it is recent', () => {
   const cases: [string, Uint8Array, number][] = [
     ['by gossip', tableEvent({ kind: 'delete' }), 1],
     ['by gossip, old', tableEvent({ kind: 'delete', residualReapSeconds: 300 }), 0],
@@ -219,7 +219,7 @@ test('an unknown delete leaves a tombstone and is passed on only when synced and
   }
 });
 
-test('network events follow the times of each node and network', () => {
+test('network events are ordered by time per node and network', () => {
   const base = { node: 'peer', network: 'prod' };
   const cases: [string, NetworkEvent, boolean, string | null][] = [
     ['a newer leave', { ...base, kind: 'leave', time: 6 }, false, null],
@@ -251,7 +251,7 @@ test('network events follow the times of each node and network', () => {
   }
 });
 
-test('an attachment that came before its node is taken when the node comes', () => {
+test('an attachment that arrives before its node is applied when the node joins', () => {
   const { self } = bench();
   self.engine.events.message(
     networkEvent({ kind: 'join', time: 1, node: 'late', network: 'prod' }),
@@ -279,7 +279,7 @@ test('early events are bounded by number and time', () => {
   self.kill();
 });
 
-test('node events move only active nodes, only forward, and never ourselves', () => {
+test('node events apply only to active remote nodes and only if newer', () => {
   const cases: [string, NodeEvent, string][] = [
     ['a leave', { kind: 'leave', time: 3, node: 'peer' }, 'peer'],
     ['a join', { kind: 'join', time: 3, node: 'peer' }, ''],
@@ -304,7 +304,7 @@ test('node events move only active nodes, only forward, and never ourselves', ()
   self.kill();
 });
 
-test('events of a failed owner are kept in silence and shown when it returns', async () => {
+test('events of a failed owner are stored hidden and appear when it returns', async () => {
   const { self } = bench();
   self.engine.events.message(tableEvent({ time: 10, key: 'old' }));
   gone(self, 'peer');
@@ -321,7 +321,7 @@ test('events of a failed owner are kept in silence and shown when it returns', a
   self.kill();
 });
 
-test('a failed node that turns out to have left loses all without a second word', () => {
+test('a failed node that turns out to have left loses its entries without a second delete', () => {
   const { self } = bench();
   self.engine.events.message(tableEvent({ time: 10 }));
   const watch = self.engine.watch();
@@ -329,12 +329,12 @@ test('a failed node that turns out to have left loses all without a second word'
   gone(self, 'peer', true);
   assert.equal(self.engine.stats().entries, 0);
   assert.deepEqual(self.engine.nodes('left'), ['peer']);
-  // The one delete of the failure; what was there at the start is gone from it too.
+  // Only the delete caused by the failure is buffered.
   assert.equal(watch.bufferedCount, 1);
   self.kill();
 });
 
-test('hidden keys can be taken over, and neither updated nor deleted', () => {
+test('a hidden key can be created again, but not updated or deleted', () => {
   const { self } = bench();
   self.engine.events.message(tableEvent({ time: 10 }));
   gone(self, 'peer');
@@ -358,7 +358,7 @@ test('hidden keys can be taken over, and neither updated nor deleted', () => {
   self.kill();
 });
 
-test('a request is answered with attachments ahead of entries, also when there is nothing', () => {
+test('a sync reply lists attachments before entries, even for an empty request', () => {
   const { cluster, self, sent } = bench();
   self.engine.events.message(tableEvent({ time: 10 }));
   self.engine.events.message(tableEvent({ kind: 'delete', time: 11, key: 'd' }));
@@ -383,7 +383,7 @@ test('a request is answered with attachments ahead of entries, also when there i
   self.kill();
 });
 
-test('a joiner whose request is faster than the news of it is answered when it appears', () => {
+test('a sync request from an unknown node is answered once the node joins', () => {
   const { cluster, self, sent } = bench();
   const body = { time: 9, isRequest: true, node: 'late', networks: ['prod'] };
   const payload = encodeCompoundMessage([
@@ -409,7 +409,7 @@ test('a joiner whose request is faster than the news of it is answered when it a
   self.kill();
 });
 
-test('attachments inside a sync are taken and never relayed', () => {
+test('attachments in a sync are applied but not relayed', () => {
   const { self } = bench();
   const before = self.engine.stats().queued.cluster;
   self.engine.events.message(
@@ -423,7 +423,7 @@ test('attachments inside a sync are taken and never relayed', () => {
   self.kill();
 });
 
-test('compounds may nest a little, and a broken part does not spoil the others', () => {
+test('compounds nest up to four levels, and a malformed part does not affect the others', () => {
   const { self } = bench();
   const wrap = (depth: number, message: Uint8Array): Uint8Array =>
     depth === 0 ? message : wrap(depth - 1, encodeCompoundMessage([message]));
@@ -438,7 +438,7 @@ test('compounds may nest a little, and a broken part does not spoil the others',
   self.kill();
 });
 
-test('a push/pull tells all attachments, stamps ours anew on joins, and is not relayed', () => {
+test('a push/pull lists all attachments, restamps local ones on a join, and is not relayed', () => {
   const { self } = bench();
   const read = (join: boolean): string[] =>
     decodeNetworkPushPull(decodeGossip(self.engine.events.localState(join)).data).networks.map(
@@ -464,7 +464,7 @@ test('a push/pull tells all attachments, stamps ours anew on joins, and is not r
   self.kill();
 });
 
-test('a push/pull may tell that a node is on a network before the node is known', () => {
+test('a push/pull may carry an attachment before its node is known', () => {
   const { self } = bench();
   const networks = [{ network: 'prod', time: 8, node: 'late', isLeaving: false }];
   const inner = encodeNetworkPushPull({ time: 50, node: 'other', networks });
@@ -475,7 +475,7 @@ test('a push/pull may tell that a node is on a network before the node is known'
   self.kill();
 });
 
-test('events about ourselves that do not agree with us are put right', () => {
+test('wrong events in the name of the local node are corrected', () => {
   const { self } = bench();
   self.engine.create({ network: 'prod', table: 't', key: 'mine' }, encode('now'));
   self.engine.events.message(tableEvent({ owner: 'self', key: 'mine', time: 70 }));
@@ -484,7 +484,7 @@ test('events about ourselves that do not agree with us are put right', () => {
   self.engine.events.message(tableEvent({ owner: 'self', key: 'ghost', time: 80 }));
   assert.equal(self.engine.stats().tombstones, 1);
   assert.equal(self.engine.stats().clocks.table, 82);
-  // Echoes of what we hold change nothing.
+  // Echoes of stored entries change nothing.
   self.engine.events.message(
     tableEvent({ owner: 'self', key: 'mine', time: 72, value: encode('now') }),
   );
@@ -495,14 +495,14 @@ test('events about ourselves that do not agree with us are put right', () => {
   self.kill();
 });
 
-test('answers are held back around a join, up to 8 MiB of values, and given when nobody objects', () => {
+test('corrections are deferred during a join, up to 8 MiB of values, and sent afterwards', () => {
   const { cluster, self } = bench();
   self.engine.holdCorrections(1_000);
   const value = new Uint8Array(1_048_576);
   for (let i = 0; i < 10; i += 1) {
     self.engine.events.message(tableEvent({ owner: 'self', key: `k${i}`, time: 80 + i, value }));
   }
-  // Large messages are read in slices, and none of them is answered yet.
+  // Large messages are read in slices. No correction has been sent yet.
   cluster.clock.runFor(500);
   assert.equal(self.engine.stats().tombstones, 0);
   assert.equal(self.engine.stats().counters['tables.ghosts.unanswered'], 2);
@@ -511,7 +511,7 @@ test('answers are held back around a join, up to 8 MiB of values, and given when
   self.kill();
 });
 
-test('what is held back is not answered when another process uses the name', () => {
+test('deferred corrections are dropped during a name conflict', () => {
   const { cluster, self } = bench();
   self.engine.holdCorrections(1_000);
   self.engine.events.message(tableEvent({ owner: 'self', key: 'twin', time: 80 }));
@@ -521,7 +521,7 @@ test('what is held back is not answered when another process uses the name', () 
   self.kill();
 });
 
-test('two writes about ourselves in one sync are each answered as what they are', () => {
+test('two wrong local entries in one sync are corrected separately', () => {
   const { cluster, self } = bench();
   self.engine.holdCorrections(1_000);
   const events = ['a', 'b'].map((key) => tableEvent({ owner: 'self', key, time: 80 }));
@@ -531,7 +531,7 @@ test('two writes about ourselves in one sync are each answered as what they are'
   self.kill();
 });
 
-test('what a sync brought stays as it came, whatever becomes of its bytes and of its neighbours', () => {
+test('synced values survive reuse of the message buffer and updates of adjacent entries', () => {
   const { cluster, self } = bench();
   const at = (i: number) => ({ network: 'prod', table: 't', key: `k${i}` });
   const valueOf = (i: number) => Uint8Array.from({ length: 4 * i }, (_, k) => i + k);
@@ -553,7 +553,7 @@ test('what a sync brought stays as it came, whatever becomes of its bytes and of
   self.kill();
 });
 
-test('attachments of ours that we do not have are answered by a leave, and denials by a join', () => {
+test('a false join of the local node is corrected by a leave, and a false leave by a join', () => {
   const { self } = bench();
   const answers = (): string[] =>
     self.engine.events.getBroadcasts(3, 1_400, true).flatMap((bytes) => {
@@ -573,7 +573,7 @@ test('attachments of ours that we do not have are answered by a leave, and denia
   self.kill();
 });
 
-test('at its caps the node refuses newcomers and counts them', () => {
+test('nodes, networks and entries above the caps are rejected and counted', () => {
   const limits = { maxEntries: 3, maxNodes: 4, maxNetworks: 2, maxNetworksPerNode: 2 };
   const base = new FakeCluster();
   const cluster = new FakeCluster({

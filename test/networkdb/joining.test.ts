@@ -8,7 +8,7 @@ import { MAX_OTHERS } from '../../src/networkdb/sync/join-sync.ts';
 import { Cluster } from '../support/cluster.ts';
 import { slow } from '../support/slow.ts';
 
-void test('a network whose join ran out of time is there all the same, and its first exchange goes on', async () => {
+void test('after joinNetwork times out, the network stays joined and its initial sync continues', async () => {
   const cluster = new Cluster();
   const [a, b] = await cluster.spawnJoinedDbs(2);
   assert.ok(a && b);
@@ -32,7 +32,7 @@ void test('a network whose join ran out of time is there all the same, and its f
   assert.throws(() => a.db.network('prod'), { code: 'ERR_CLOSED' });
 });
 
-void test('a joiner holds what a member wrote whose address was that of a process not yet known to be dead', async () => {
+void test('a joiner gets the writes of a member that reuses the address of an undetected dead process', async () => {
   const cluster = new Cluster();
   const [seed, old] = await cluster.spawnJoinedDbs(2);
   assert.ok(seed && old);
@@ -41,7 +41,7 @@ void test('a joiner holds what a member wrote whose address was that of a proces
   cluster.dbs.splice(cluster.dbs.indexOf(old), 1);
   for (const [nodeName, lateName] of [
     ['a-new', 'late'],
-    // By name it comes after the dead one, and so does word of it.
+    // This name sorts after the dead member's, so its record arrives later.
     ['z-new', 'later'],
   ] as const) {
     const anew = await cluster.spawnDb({ nodeName }, old.host);
@@ -61,7 +61,7 @@ void test('a joiner holds what a member wrote whose address was that of a proces
   await cluster.close();
 });
 
-/** Each joins the network as soon as the one before has written there. @returns what joiners lacked */
+/** Each node joins right after the previous one has written. @returns the keys that joiners lacked */
 async function joinInTurn(cluster: Cluster, dbs: readonly NetworkDB[]): Promise<string[]> {
   const lacks: string[] = [];
   for (const [at, db] of dbs.entries()) {
@@ -73,7 +73,7 @@ async function joinInTurn(cluster: Cluster, dbs: readonly NetworkDB[]): Promise<
   return lacks;
 }
 
-slow('a joiner holds what a member wrote that had joined the network a moment before', async () => {
+slow('a joiner gets the writes of a member that joined the network just before', async () => {
   for (const count of [2, 5, 12]) {
     const cluster = new Cluster({ seed: count, lossRate: 0.1 });
     const dbs = (await cluster.spawnJoinedDbs(count)).map(({ db }) => db);
@@ -82,7 +82,7 @@ slow('a joiner holds what a member wrote that had joined the network a moment be
   }
 });
 
-slow('so it is in a cluster too large to ask every node of it', async () => {
+slow('a joiner gets recent writes even in a cluster too large to ask every node', async () => {
   const cluster = new Cluster({ seed: 3 });
   const dbs = (await cluster.spawnJoinedDbs(MAX_OTHERS + 8)).map(({ db }) => db);
   assert.deepEqual(await joinInTurn(cluster, dbs.slice(0, 12)), []);

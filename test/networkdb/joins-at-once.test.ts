@@ -1,14 +1,14 @@
-// Joins that meet: of several networks by one member, and of several members to one network.
+// Concurrent joins: one member joins several networks, or several members join one network.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { utf8 } from '../../src/networkdb/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 
-/** Nothing but gossip and first exchanges brings anything. */
+/** Only gossip and initial syncs deliver entries. */
 const config = { tables: { bulkSyncIntervalMs: false } } as const;
 
-test('a member that joins several networks at once holds each of them when its join is done', async () => {
+test('a member that joins several networks at once has the entries of each when its join resolves', async () => {
   const names = ['a', 'b', 'c', 'd'];
   for (const seed of [1, 2, 3, 4, 5, 6]) {
     await simulate({ seed, nodes: 4, config, network: { latencyMs: 5 } }, async (world) => {
@@ -29,7 +29,7 @@ test('a member that joins several networks at once holds each of them when its j
   }
 });
 
-test('a member that was alone on a network asks all others there, also when a newcomer has asked it first', async () => {
+test('a formerly lone member syncs with all peers, even if a newcomer has synced with it first', async () => {
   await simulate({ nodes: 3, config }, async (world) => {
     const [first, second, newcomer] = world.nodes;
     assert.ok(first && second && newcomer);

@@ -17,8 +17,8 @@ import { encode, FakeCluster } from '../support/fake-membership.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * Messages that were changed on the way, cut, or made up: nothing is thrown, everything is either used or
- * counted, and the node works on.
+ * Corrupt, truncated and forged messages never throw. Each is either applied or counted, and the node
+ * keeps working.
  */
 
 function samples(): Uint8Array[] {
@@ -60,7 +60,7 @@ function mutated(random: SeededRandom, bytes: Uint8Array): Uint8Array {
   return copy;
 }
 
-slow('20,000 damaged messages throw nothing and leave a node that works', () => {
+slow('20,000 corrupt messages throw nothing and the node keeps working', () => {
   const seed = 20_26;
   const random = new SeededRandom(seed);
   const cluster = new FakeCluster({ seed });
@@ -90,7 +90,7 @@ slow('20,000 damaged messages throw nothing and leave a node that works', () => 
   assert.ok(a.engine.get({ network: 'prod', table: 't', key: 'after' }) !== undefined);
 });
 
-test('the largest accepted time leaves room to write on, before and after', () => {
+test('writes still replicate after the largest accepted time was witnessed', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startAll(['a', 'b']);
   assert.ok(a && b);

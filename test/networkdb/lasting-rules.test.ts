@@ -1,4 +1,4 @@
-// The rules of entries that belong to their network, held against tables alone: who is told of them, and what readers see.
+// Lasting entries belong to their network. These engine tests cover their replication and visibility.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -16,7 +16,7 @@ function flagsOf({ engine }: FakeNode): Table<string> {
   return new Network(engine, 'prod').table('flags', utf8(), LASTS);
 }
 
-/** All that a node is sent from now on. */
+/** Records every message that a node receives from now on. */
 function heardBy({ engine }: FakeNode): Uint8Array[] {
   const heard: Uint8Array[] = [];
   const { events } = engine;
@@ -28,7 +28,7 @@ function heardBy({ engine }: FakeNode): Uint8Array[] {
   return heard;
 }
 
-test('members of the first release and of Go are sent nothing of them, and work beside them', () => {
+test('first-release and Go members receive no lasting entries and keep working', () => {
   const cluster = new FakeCluster({ loss: 0.2 });
   const nodes = ['a', 'b', 'c', 'd', 'e'].map((name) => cluster.start(name));
   const [a, first, c, go, e] = nodes;
@@ -60,7 +60,7 @@ test('members of the first release and of Go are sent nothing of them, and work 
     assert.equal(engine.stats().counters['tables.dropped.type'], undefined);
 });
 
-test('a member holds every setting when its join ends, though nearly all others are as new as itself', () => {
+test('a joiner gets every lasting entry even if nearly all other members are new too', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const [admin, old] = cluster.startAll(['admin', 'old']);
   assert.ok(admin && old);
@@ -86,7 +86,7 @@ test('a member holds every setting when its join ends, though nearly all others 
   assert.equal(joined, fresh.length);
 });
 
-test('a table has one lifetime in a network, and settings have no owner to ask', () => {
+test('a table has one lifetime per network, and lasting tables reject owner-only writes', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startAll(['a', 'b']);
   assert.ok(a && b);
@@ -111,7 +111,7 @@ test('a table has one lifetime in a network, and settings have no owner to ask',
   assert.throws(() => new Network(a.engine, 'x\0'), { code: 'ERR_NAME_INVALID' });
 });
 
-test('watches tell of settings by the name of their network, and of own ones too', async () => {
+test('watches report lasting entries under their network name, including local writes', async () => {
   const cluster = new FakeCluster();
   const [a] = cluster.startAll(['a', 'b']);
   assert.ok(a);
@@ -140,7 +140,7 @@ test('watches tell of settings by the name of their network, and of own ones too
   assert.deepEqual(told, [ofFlags, ofFlags, ofFlags, ofServices]);
 });
 
-test('of two settings written at once one stays everywhere, and the conflict names the network', () => {
+test('concurrent writes to a lasting entry converge, and the conflict names the network', () => {
   const cluster = new FakeCluster();
   const nodes = cluster.startAll(['a', 'b', 'c']);
   const tables = nodes.map(flagsOf);
@@ -159,7 +159,7 @@ test('of two settings written at once one stays everywhere, and the conflict nam
   }
 });
 
-test('who leaves a network holds nothing of it, and finds the settings of the others when it is back', () => {
+test('leaving a network drops its lasting entries locally, and rejoining restores them', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startAll(['a', 'b']);
   assert.ok(a && b);
@@ -179,7 +179,7 @@ test('who leaves a network holds nothing of it, and finds the settings of the ot
   assert.equal(again.get('dark'), 'on');
 });
 
-test('a joiner gets many settings once, and not from every member', () => {
+test('a joiner does not fetch the lasting entries from every member', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const nodes = cluster.startAll(['a', 'b', 'c', 'd', 'e', 'f', 'g']);
   const [table] = nodes.map(flagsOf);
@@ -195,6 +195,6 @@ test('a joiner gets many settings once, and not from every member', () => {
   cluster.clock.runFor(5_000);
   assert.equal(joined.size, 2_000);
   const tables = (sent() - before) / (2_000 * 100);
-  // Two: from the member that is asked for all, and from the one that has written them.
+  // Two copies: one from the full sync and one from the writer.
   assert.ok(tables > 1 && tables < 4, `${tables} tables`);
 });

@@ -8,7 +8,7 @@ import { simulate } from '../../src/simulator/index.ts';
 
 const LASTS = { lifetime: 'network' } as const;
 
-/** Members forget what others left behind after ten seconds, not after half an hour. */
+/** Reaps the entries of departed members after ten seconds instead of half an hour. */
 const config = { tables: { reapEntryMs: 10_000, reapPeriodMs: 1_000 } } as const;
 
 async function flagsOf(db: NetworkDB): Promise<Table<string>> {
@@ -16,7 +16,7 @@ async function flagsOf(db: NetworkDB): Promise<Table<string>> {
   return network.table('flags', utf8(), LASTS);
 }
 
-test('settings outlive the member that wrote them, whether it leaves or is killed', async () => {
+test('lasting entries outlive their writer, whether it leaves or is killed', async () => {
   for (const end of ['stop', 'crash'] as const) {
     await simulate({ nodes: 4, checks: true, config }, async (world) => {
       const [admin] = world.nodes;
@@ -25,7 +25,7 @@ test('settings outlive the member that wrote them, whether it leaves or is kille
       flags[0]?.set('dark-mode', 'on');
       await world.sleep(1_000);
       await admin[end]();
-      // What a member leaves behind is forgotten by now.
+      // Long enough for ordinary entries to be reaped.
       await world.sleep(60_000);
       const { db } = await world.spawn({ name: 'late' });
       const late = await flagsOf(db);
@@ -39,7 +39,7 @@ test('settings outlive the member that wrote them, whether it leaves or is kille
   }
 });
 
-test('a deleted setting stays deleted though more were deleted since than members remember', async () => {
+test('a deleted lasting entry stays deleted after its tombstone is evicted', async () => {
   const limits = { maxTombstones: 5 };
   const tables = { ...config.tables, bulkSyncIntervalMs: 5_000 };
   await simulate({ nodes: 3, config: { tables, limits } }, async (world) => {
@@ -51,7 +51,7 @@ test('a deleted setting stays deleted though more were deleted since than member
     await world.sleep(60_000);
     first?.delete('old');
     await world.sleep(120_000);
-    // Its clock begins at the date, and so far ahead that its deletes are the newer ones.
+    // A new member's clock starts at the current date, so its deletes are the newest.
     const late = await world.spawn();
     const table = await flagsOf(late.db);
     for (let i = 0; i < 20; i += 1) {
@@ -70,7 +70,7 @@ test('a deleted setting stays deleted though more were deleted since than member
   });
 });
 
-test('a deleted setting stays deleted, however long a member was cut off that still has it', async () => {
+test('a deleted lasting entry stays deleted when a long-partitioned member still has it', async () => {
   await simulate({ nodes: 4, checks: true, config }, async (world) => {
     const tables = await Promise.all(world.nodes.map(({ db }) => flagsOf(db)));
     tables[0]?.set('old', 'x');

@@ -7,13 +7,13 @@ import { encode, FakeCluster } from '../support/fake-membership.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * Whoever joins or leaves a network tells its members itself, so that its first writes are taken and its entries
- * vanish everywhere at once; gossip tells the rest of the cluster, and again whoever the packet did not reach.
+ * A node that joins or leaves a network notifies the members directly, so that they accept its first
+ * writes or drop its entries immediately. Gossip covers the rest of the cluster and any lost packets.
  */
 
 const ADDRESS = { network: 'prod', table: 't', key: 'k' };
 
-slow('a leave and the end of its entries are known to all members within 5 ms', () => {
+slow('all members see a leave and drop its entries within 5 ms', () => {
   const cluster = new FakeCluster({ seed: 3 });
   const names = Array.from({ length: 40 }, (_, at) => `node${at}`);
   const nodes = cluster.startOn('prod', names);
@@ -33,7 +33,7 @@ slow('a leave and the end of its entries are known to all members within 5 ms', 
   );
 });
 
-test('a join is known to all members within 5 ms, without a tick of gossip', () => {
+test('all members see a join within 5 ms, without a gossip tick', () => {
   const cluster = new FakeCluster({ seed: 3 });
   const names = Array.from({ length: 40 }, (_, at) => `node${at}`);
   const members = cluster.startOn('prod', names);
@@ -56,7 +56,7 @@ test('a join is known to all members within 5 ms, without a tick of gossip', () 
   );
 });
 
-test('of many members 128 are told, each once', () => {
+test('a leave is sent directly to at most 128 members, once each', () => {
   const cluster = new FakeCluster({ seed: 4 });
   const [leaver] = cluster.startOn('prod', ['leaver']) as [FakeNode];
   for (let at = 0; at < 140; at += 1) {
@@ -78,7 +78,7 @@ test('of many members 128 are told, each once', () => {
   assert.equal(told.includes('leaver'), false);
 });
 
-test('whoever the packet did not reach hears of the leave by gossip', () => {
+test('members that miss the leave packet learn of it by gossip', () => {
   const cluster = new FakeCluster({ seed: 5, loss: 0.5 });
   const names = Array.from({ length: 12 }, (_, at) => `node${at}`);
   const [leaver, ...others] = cluster.startOn('prod', names) as [FakeNode, ...FakeNode[]];

@@ -13,7 +13,7 @@ import { DEFAULT_TABLES_OPTIONS } from '../../src/networkdb/index.ts';
 import type { FakeNode } from '../support/fake-membership.ts';
 import { encode, FakeCluster, view } from '../support/fake-membership.ts';
 
-/* What happens at the caps of the tables, and who is told. */
+/* Table limits and the warnings they cause. */
 
 const at = (key: string, network = 'prod'): { network: string; table: string; key: string } => ({
   network,
@@ -27,7 +27,7 @@ function clusterWith(limits: Partial<TableLimits>): FakeCluster {
   });
 }
 
-/** Options that a node has warned of, each once. */
+/** Returns the sorted option names from a node's limit warnings. */
 function warnedOf(node: FakeNode): string[] {
   const options = (node.warnings as TableWarning[]).map(({ reason, message, fields }) => {
     assert.equal(reason, 'limit');
@@ -39,7 +39,7 @@ function warnedOf(node: FakeNode): string[] {
 
 const uses = (node: FakeNode): TableStats['limits'] => node.engine.stats().limits;
 
-test('tombstones never take the room of live entries, and have a limit of their own', () => {
+test('tombstones have their own limit and do not count as live entries', () => {
   const cluster = clusterWith({ maxEntries: 20, maxTombstones: 100 });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
@@ -56,7 +56,7 @@ test('tombstones never take the room of live entries, and have a limit of their 
     assert.deepEqual(uses(node).maxTombstones, { used: 100, allowed: 100 });
     assert.deepEqual(warnedOf(node), ['limits.maxTombstones']);
   }
-  // What is forgotten is not told in turns for ever.
+  // Members must not resend evicted tombstones to each other forever.
   cluster.clock.runFor(60_000);
   const sent = [a, b].map((node) => node.engine.stats().counters['tables.sent.events']);
   cluster.clock.runFor(120_000);
@@ -68,7 +68,7 @@ test('tombstones never take the room of live entries, and have a limit of their 
   b.kill();
 });
 
-test('of too many tombstones the one with the least time left is forgotten', () => {
+test('at the tombstone limit, the one closest to expiry is evicted', () => {
   const cluster = clusterWith({ maxTombstones: 2 });
   const [a] = cluster.startOn('prod', ['a']);
   assert.ok(a);
@@ -90,7 +90,7 @@ test('of too many tombstones the one with the least time left is forgotten', () 
   a.kill();
 });
 
-test('a deletion counts even where there is no room to remember it', () => {
+test('a delete applies even if its tombstone cannot be kept', () => {
   const cluster = clusterWith({ maxTombstones: 1 });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
@@ -103,7 +103,7 @@ test('a deletion counts even where there is no room to remember it', () => {
   b.kill();
 });
 
-test('entries beyond the limit are refused by the others, and both sides are told', () => {
+test('peers reject entries above the limit, and both sides warn', () => {
   const cluster = clusterWith({ maxEntries: 5 });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
@@ -112,7 +112,7 @@ test('entries beyond the limit are refused by the others, and both sides are tol
   assert.equal(a.engine.tableSize('prod', 't'), 8);
   assert.equal(b.engine.tableSize('prod', 't'), 5);
   assert.deepEqual([warnedOf(a), warnedOf(b)], [['limits.maxEntries'], ['limits.maxEntries']]);
-  // A tombstone makes no room for a live entry, nor does a deleted entry keep any.
+  // A delete frees exactly one slot.
   a.engine.delete(at('k0'));
   a.engine.create(at('late'), encode('v'));
   cluster.clock.runFor(100);
@@ -121,7 +121,7 @@ test('entries beyond the limit are refused by the others, and both sides are tol
   b.kill();
 });
 
-test('networks that a node has left do not count, however many there were', () => {
+test('networks that a node has left do not count towards its limits', () => {
   const cluster = clusterWith({ maxNetworks: 4, maxNetworksPerNode: 3 });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
@@ -155,7 +155,7 @@ test('a node on two thousand networks at once is seen on all of them', () => {
   b.kill();
 });
 
-/** The events of many writes by a node, in messages of one each. */
+/** Builds `count` create events from `owner`, one per message. */
 const writes = (owner: string, count: number): Uint8Array[] =>
   Array.from({ length: count }, (_, i) =>
     wrapGossip(
@@ -212,7 +212,7 @@ const WAYS: Readonly<Record<keyof TableLimits, (self: FakeNode, cluster: FakeClu
 };
 
 for (const [name, reach] of Object.entries(WAYS)) {
-  test(`whoever reaches limits.${name} is told, and stats() shows what is used and allowed`, () => {
+  test(`reaching limits.${name} warns, and stats() shows the usage and the limit`, () => {
     const cluster = clusterWith({ [name]: 2 });
     const [self, peer] = cluster.startOn('prod', ['self', 'peer']);
     assert.ok(self && peer);

@@ -8,12 +8,12 @@ import { simulate } from '../../src/simulator/index.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * Which members are for a key: the rule itself on lists of names, then as nodes of a cluster answer.
+ * Assigning members to a key: first on plain lists of names, then in a cluster.
  */
 
 const names = fc.uniqueArray(fc.string({ unit: 'binary', minLength: 1 }), { minLength: 1 });
 
-test('the order is that of all releases', () => {
+test('the member order for a key is stable across releases', () => {
   const members = ['api-0', 'api-1', 'api-2', 'db', 'größe-😀'];
   const examples: Record<string, string[]> = {
     '': ['größe-😀', 'api-2', 'api-1', 'api-0', 'db'],
@@ -27,7 +27,7 @@ test('the order is that of all releases', () => {
   }
 });
 
-test('a member that leaves changes nothing about the order of the others', () => {
+test('removing a member does not change the order of the others', () => {
   fc.assert(
     fc.property(names, fc.string(), fc.nat(), (members, key, at) => {
       const leaver = members[at % members.length];
@@ -42,7 +42,7 @@ test('a member that leaves changes nothing about the order of the others', () =>
   );
 });
 
-slow('when one of n leaves, one key in n moves, and the others share them', () => {
+slow('when one of n members leaves, one key in n moves, spread evenly over the others', () => {
   fc.assert(
     fc.property(fc.integer({ min: 2, max: 20 }), fc.string(), (count, prefix) => {
       const members = Array.from({ length: count }, (_, i) => `${prefix}${i}`);
@@ -62,7 +62,7 @@ slow('when one of n leaves, one key in n moves, and the others share them', () =
   );
 });
 
-test('a minority gets an empty list, and so does one half', () => {
+test('a minority or an exact half gets an empty list', () => {
   const members = ['a', 'b', 'c'];
   const answers = [1, 3, 5, 6, 7].map((majorityOf) => membersFor('k', members, { majorityOf }));
   assert.deepEqual(
@@ -72,7 +72,7 @@ test('a minority gets an empty list, and so does one half', () => {
   assert.deepEqual(membersFor('k', []), []);
 });
 
-test('options that cannot be meant are refused', () => {
+test('invalid membersFor arguments are rejected', () => {
   const refused = { code: 'ERR_ARGUMENT_INVALID' };
   for (const options of [{ count: 0 }, { count: 1.5 }, { majorityOf: -1 }, { majority: 3 }]) {
     assert.throws(() => membersFor('k', ['a'], options), refused, JSON.stringify(options));
@@ -80,7 +80,7 @@ test('options that cannot be meant are refused', () => {
   assert.throws(() => membersFor(7 as unknown as string, ['a']), refused);
 });
 
-test('all members answer alike, and in a partition only the larger side does', async () => {
+test('all members agree, and during a partition only the majority gets a result', async () => {
   await simulate({ nodes: 5 }, async (world) => {
     const networks = await Promise.all(world.nodes.map(({ db }) => db.joinNetwork('prod')));
     const ask = (key: string): string[] =>

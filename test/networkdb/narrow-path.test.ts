@@ -5,7 +5,7 @@ import type { Table } from '../../src/networkdb/index.ts';
 import { utf8 } from '../../src/networkdb/index.ts';
 import { Cluster } from '../support/cluster.ts';
 
-test('writes are everywhere at once where paths drop full packets, those that nearly fill one too', async () => {
+test('small and nearly packet-sized writes replicate promptly on paths that drop full packets', async () => {
   const cluster = new Cluster({ maxPacketBytes: 1_252 });
   const nodes = await cluster.spawnJoinedDbs(8);
   const tables: Table<string>[] = [];

@@ -6,8 +6,8 @@ import { json, NetworkDB } from '../../src/index.ts';
 import { Cluster } from '../support/cluster.ts';
 
 /*
- * The public class over the real membership, codec and tables, in virtual time. What the parts do in
- * detail is tested beside them; here is what only their sum can show.
+ * Integration tests of the public class with the real membership, codec and tables, in virtual time.
+ * Each part has its own detailed tests.
  */
 
 interface Service {
@@ -27,7 +27,7 @@ async function servicesOf(cluster: Cluster, count: number, options = {}) {
   return { nodes, tables };
 }
 
-void test('whoever does not wait for the first exchange of a network gets it nevertheless', async () => {
+void test('the initial sync still runs with waitForSync off', async () => {
   const cluster = new Cluster();
   const { nodes } = await servicesOf(cluster, 12);
   cluster.runFor(2_000);
@@ -40,7 +40,7 @@ void test('whoever does not wait for the first exchange of a network gets it nev
   await cluster.close();
 });
 
-void test('what one node publishes is read by all others within 50 ms', async () => {
+void test('a write is readable on all other nodes within 50 ms', async () => {
   const cluster = new Cluster();
   const { tables } = await servicesOf(cluster, 5, { encryption: { keys: [KEY_A] } });
   tables[0]?.create('api-1', { port: 8080 });
@@ -48,7 +48,7 @@ void test('what one node publishes is read by all others within 50 ms', async ()
   await cluster.close();
 });
 
-void test('all know the networks that anybody is on, until nobody is', async () => {
+void test('every node lists a network until its last member leaves', async () => {
   const cluster = new Cluster();
   const nodes = await cluster.spawnJoinedDbs(3);
   const [a, b, c] = nodes.map(({ db }) => db);
@@ -73,7 +73,7 @@ void test('all know the networks that anybody is on, until nobody is', async () 
   await cluster.close();
 });
 
-void test('a write right after joining a network is lost for nobody', async () => {
+void test('a write right after joining a network reaches every member', async () => {
   const cluster = new Cluster({ lossRate: 0.05 });
   const { tables, nodes } = await servicesOf(cluster, 4);
   const late = await cluster.spawnDb();
@@ -138,7 +138,7 @@ void test('seeds and keys are replaced while nodes run', async () => {
   await cluster.close();
 });
 
-void test('entries of a crashed node vanish, and return with it', async () => {
+void test('a crash removes the entries of a node, and only new writes appear after its restart', async () => {
   const cluster = new Cluster();
   const { nodes, tables } = await servicesOf(cluster, 4, { profile: 'local' });
   tables[3]?.create('doomed', { port: 4 });
@@ -156,7 +156,7 @@ void test('entries of a crashed node vanish, and return with it', async () => {
   table.create('reborn', { port: 5 });
   const isBack = (): boolean => rest.every((t) => t.get('reborn')?.port === 5);
   assert.ok(cluster.runUntil(isBack, 10_000));
-  // What its former life had published was never withdrawn, and is gone all the same.
+  // The old process never deleted its entry, but it must stay gone.
   cluster.runFor(60_000);
   assert.deepEqual(
     [...rest, table].map((t) => t.get('doomed')),
@@ -165,7 +165,7 @@ void test('entries of a crashed node vanish, and return with it', async () => {
   await cluster.close();
 });
 
-void test('a graceful leave is known as such, and takes its entries along at once', async () => {
+void test('a graceful leave emits a leave event and removes the entries immediately', async () => {
   const cluster = new Cluster();
   const { nodes, tables } = await servicesOf(cluster, 4);
   tables[3]?.create('mine', { port: 4 });
@@ -182,7 +182,7 @@ void test('a graceful leave is known as such, and takes its entries along at onc
   await cluster.close();
 });
 
-void test('one error names everything that is wrong with the options of both layers', async () => {
+void test('one error lists the invalid options of both layers', async () => {
   const wrong = {
     nodeName: '',
     bindPort: 70_000,
@@ -211,7 +211,7 @@ void test('one error names everything that is wrong with the options of both lay
   });
 });
 
-void test('after close every call is refused with ERR_CLOSED, and closing again is harmless', async () => {
+void test('after close every call fails with ERR_CLOSED, and closing again is harmless', async () => {
   const cluster = new Cluster();
   const { nodes, tables } = await servicesOf(cluster, 2);
   const [node] = nodes;
@@ -241,7 +241,7 @@ void test('after close every call is refused with ERR_CLOSED, and closing again 
   await cluster.close();
 });
 
-void test('a close leaves no timer, not even one of a farewell that it cut short', async () => {
+void test('close leaves no timer, even when it interrupts a leave', async () => {
   const cluster = new Cluster();
   const { nodes, tables } = await servicesOf(cluster, 3);
   tables[0]?.create('k', { port: 1 });
@@ -257,7 +257,7 @@ void test('a close leaves no timer, not even one of a farewell that it cut short
   await cluster.close();
 });
 
-void test('joining a network waits for its tables, gives up on abort and stays joined', async () => {
+void test('joinNetwork waits for the tables, and rejects on abort or if already joined', async () => {
   const cluster = new Cluster();
   const { nodes, tables } = await servicesOf(cluster, 3);
   for (let i = 0; i < 500; i += 1) tables[0]?.create(`k${i}`, { port: i });
@@ -272,7 +272,7 @@ void test('joining a network waits for its tables, gives up on abort and stays j
   await cluster.close();
 });
 
-void test('two processes under one name are reported, and do not fight over entries', async () => {
+void test('two processes with the same name are reported and do not fight over entries', async () => {
   const cluster = new Cluster();
   const { nodes, tables } = await servicesOf(cluster, 3);
   tables[1]?.create('mine', { port: 2 });
@@ -302,7 +302,7 @@ void test('nodes that leave at the same moment do not wait for one another', asy
   await cluster.close();
 });
 
-void test('after a leave writes are refused with ERR_LEFT, and reads still work', async () => {
+void test('after a leave, writes fail with ERR_LEFT and reads still work', async () => {
   const cluster = new Cluster();
   const { nodes, tables } = await servicesOf(cluster, 2);
   tables[0]?.create('a', { port: 1 });
@@ -313,7 +313,7 @@ void test('after a leave writes are refused with ERR_LEFT, and reads still work'
   await cluster.close();
 });
 
-void test('arguments that cannot be meant are refused, and change nothing', async () => {
+void test('invalid arguments are rejected and change nothing', async () => {
   const cluster = new Cluster();
   const { nodes, tables } = await servicesOf(cluster, 2);
   const { db } = nodes[0] ?? assert.fail();
@@ -352,7 +352,7 @@ void test('arguments that cannot be meant are refused, and change nothing', asyn
   await cluster.close();
 });
 
-void test('beside Go names hold no slash, on our own wire they may', async () => {
+void test('names may contain a slash on the protobuf wire but not on the memberlist wire', async () => {
   const cluster = new Cluster();
   const isRefused = { code: 'ERR_NAME_INVALID' };
   const go = await cluster.spawnDb({ wire: 'memberlist' });

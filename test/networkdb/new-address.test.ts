@@ -1,5 +1,5 @@
-// A process that crashed and comes back under its name at another address, while the others still hold
-// the old one for good: its first exchange waits for nobody who answers to the old address.
+// A crashed process restarts under the same name at a new address while its peers still have the old
+// one. Its initial sync must not wait for replies that go to the old address.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 

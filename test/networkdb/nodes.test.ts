@@ -11,7 +11,7 @@ function record(name: string, host: string, state: NodeState = 'active'): NodeRe
   return { name, address, metadata, startId, state, isMember, time: 0, expiresAt: 0 };
 }
 
-test('a node is found by its address, wherever it has moved, until it is forgotten', () => {
+test('a node is found by its current address until it is removed', () => {
   const nodes = new NodeTable();
   const a = record('a', '10.0.0.1');
   const there = { host: '10.0.0.1', port: 7946 };
@@ -31,7 +31,7 @@ test('a node is found by its address, wherever it has moved, until it is forgott
   assert.equal(nodes.atAddress(there, 'b'), undefined);
 });
 
-test('of several nodes at one address an active one comes first, then a failed one', () => {
+test('an address lookup prefers active nodes, then failed ones', () => {
   const nodes = new NodeTable();
   const at = { host: '10.0.0.1', port: 7946 };
   for (const state of ['left', 'failed', 'active'] as const) {

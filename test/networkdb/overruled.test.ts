@@ -1,4 +1,4 @@
-// A live write that is older than what a failed owner left at its key: all see it, or nobody does.
+// A live write that is older than a failed owner's entry must be visible on all members or on none.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -13,7 +13,7 @@ const count = (node: FakeNode, name: string): number => node.engine.stats().coun
 const views = (nodes: readonly FakeNode[]) => nodes.map((node) => view(node));
 const timeOf = (node: FakeNode): number => node.engine.stats().clocks.table;
 
-/** What the failed one does to the keys, after it has written so often elsewhere that it is ahead. */
+/** The operation that the failing node applies to the keys once its clock is ahead. */
 type Deed = 'sets' | 'deletes';
 
 interface Scene {
@@ -24,12 +24,12 @@ interface Scene {
 }
 
 interface SceneOptions {
-  /** What the failed one writes. */
+  /** The value that the failing node writes. */
   readonly large?: Uint8Array;
   readonly maxBytesPerSecond?: number;
 }
 
-/** One writes keys and dies; one that has written them before, alone, comes when the others know of the death. */
+/** A node writes keys and crashes. A newcomer wrote the same keys earlier and has not joined yet. */
 function scene(deed: Deed, keys: readonly string[] = ['k'], options: SceneOptions = {}): Scene {
   const { large = encode('failed'), ...tables } = options;
   const cluster = new FakeCluster({ tables });
@@ -59,14 +59,14 @@ function scene(deed: Deed, keys: readonly string[] = ['k'], options: SceneOption
 }
 
 for (const [deed, name] of [
-  ['sets', 'an older write of a newcomer is seen by all where a failed one has written the key'],
-  ['deletes', 'an older write of a newcomer is seen by all where a failed one has deleted the key'],
+  ['sets', 'all members see an older write of a newcomer to a key that a failed node wrote'],
+  ['deletes', 'all members see an older write of a newcomer to a key that a failed node deleted'],
 ] as const) {
   test(name, () => {
     const { cluster, witnesses, newcomer } = scene(deed);
     cluster.join(newcomer);
     cluster.clock.runFor(3_000);
-    assert.deepEqual(views(witnesses), [{}, {}, {}], 'passed over');
+    assert.deepEqual(views(witnesses), [{}, {}, {}], 'the older write is skipped at first');
     cluster.clock.runFor(37_000);
     const all = [newcomer, ...witnesses];
     assert.deepEqual(views(all), new Array(4).fill({ k: 'new k' }));
@@ -76,7 +76,7 @@ for (const [deed, name] of [
   });
 }
 
-test('who passes over a write tells its owner, once in half a minute', () => {
+test('a node that skips a write notifies its owner at most once per 30 s', () => {
   const { cluster, witnesses, newcomer } = scene('sets');
   const [w1] = witnesses;
   assert.ok(w1);
@@ -90,7 +90,7 @@ test('who passes over a write tells its owner, once in half a minute', () => {
   assert.equal(count(w1, 'tables.rewrites.forwarded'), 1);
 });
 
-test('the failed one that comes back finds the later write', () => {
+test('a failed node that returns sees the rewritten value', () => {
   const { cluster, failed, witnesses, newcomer } = scene('sets');
   cluster.join(newcomer);
   cluster.clock.runFor(60_000);
@@ -104,7 +104,7 @@ test('the failed one that comes back finds the later write', () => {
   );
 });
 
-test('a later write of one who is not known yet wins, once it is known', () => {
+test('a later write from an unknown node wins once that node is known', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
@@ -125,7 +125,7 @@ test('a later write of one who is not known yet wins, once it is known', () => {
   assert.equal(count(a, 'tables.rewrites.written'), 0);
 });
 
-slow('what a failed one overwrote stays overwritten where its owner knew it', () => {
+slow('an entry overwritten by a failed node is not restored if its owner knew that node', () => {
   const cluster = new FakeCluster();
   const [a, b, c] = cluster.startOn('prod', ['a', 'b', 'c']);
   assert.ok(a && b && c);
@@ -143,7 +143,7 @@ slow('what a failed one overwrote stays overwritten where its owner knew it', ()
   assert.equal(count(a, 'tables.rewrites.written'), 0);
 });
 
-test('a write that its owner replaces or deletes meanwhile is let be', () => {
+test('an entry that its owner has since replaced or deleted is not rewritten', () => {
   for (const isDeleted of [false, true]) {
     const { cluster, witnesses, newcomer } = scene('sets');
     cluster.join(newcomer);
@@ -157,7 +157,7 @@ test('a write that its owner replaces or deletes meanwhile is let be', () => {
   }
 });
 
-slow('thousands of such writes wait within bounds, and all are seen', () => {
+slow('thousands of pending rewrites use bounded memory and all become visible', () => {
   const keys = Array.from({ length: 6_000 }, (_, i) => `k${i}`);
   const { cluster, witnesses, newcomer } = scene('sets', keys);
   cluster.join(newcomer);
@@ -171,7 +171,7 @@ slow('thousands of such writes wait within bounds, and all are seen', () => {
   assert.equal(newcomer.engine.stats().waitingRewrites, 0);
 });
 
-test('two that refuse each other, with a member between them, do not write in turns', () => {
+test('two nodes that reject each other do not keep rewriting through a third', () => {
   const cluster = new FakeCluster();
   const [a, between, z] = ['a', 'between', 'z'].map((name) => cluster.start(name));
   assert.ok(a && between && z);
@@ -189,7 +189,7 @@ test('two that refuse each other, with a member between them, do not write in tu
   assert.equal(count(a, 'tables.rewrites.written') + count(z, 'tables.rewrites.written'), 0);
 });
 
-test('large ones that are passed over by the hundred are sent to their owner no faster than all else', () => {
+test('forwarding many large skipped writes to their owner respects the rate limit', () => {
   const keys = Array.from({ length: 100 }, (_, i) => `k${i}`);
   const large = new Uint8Array(4_000);
   const { cluster, witnesses, newcomer } = scene('sets', keys, {
@@ -208,7 +208,7 @@ test('large ones that are passed over by the hundred are sent to their owner no 
   assert.equal(count(newcomer, 'tables.rewrites.written'), keys.length);
 });
 
-/** A failed one has written over what is of `a`; it is `e` that never knew it. */
+/** A node overwrites an entry of `a` and fails. Node `e` is partitioned and never learns of that node. */
 function strangers(deed: Deed): { cluster: FakeCluster; failed: FakeNode; nodes: FakeNode[] } {
   const cluster = new FakeCluster();
   const nodes = cluster.startOn('prod', ['a', 'b', 'e']);
@@ -234,13 +234,13 @@ function strangers(deed: Deed): { cluster: FakeCluster; failed: FakeNode; nodes:
   return { cluster, failed, nodes };
 }
 
-test('what a failed one deleted vanishes also for a member that never knew it', () => {
+test('a delete by a failed node also applies on a member that never knew that node', () => {
   const { cluster, nodes } = strangers('deletes');
   cluster.clock.runFor(90_000);
   assert.deepEqual(views(nodes), [{}, {}, {}]);
 });
 
-test('what a failed one replaced vanishes also for a member that never knew it, until it is back', () => {
+test('an overwrite by a failed node hides the key until it returns, even where it was never known', () => {
   const { cluster, failed, nodes } = strangers('sets');
   cluster.clock.runFor(90_000);
   assert.deepEqual(views(nodes), [{}, {}, {}]);
@@ -252,7 +252,7 @@ test('what a failed one replaced vanishes also for a member that never knew it, 
   assert.deepEqual(views([again, ...nodes]), new Array(4).fill({ k: 'again' }));
 });
 
-test('of a forged owner as long as a stream allows nothing is remembered', () => {
+test('an event with a huge forged owner name is not retained', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
@@ -269,7 +269,7 @@ test('of a forged owner as long as a stream allows nothing is remembered', () =>
   }
 });
 
-test('what a writer of Go has written is seen by who never knew the failed one, since it cannot be written anew', () => {
+test('an unknown owner does not hide a write from Go, because Go cannot rewrite it', () => {
   const cluster = new MixedCluster();
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   const go = cluster.startGo('go');

@@ -16,13 +16,13 @@ import type { FakeNode } from '../support/fake-membership.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * Attachments of a large cluster: told and taken over without stopping the loop, and never more than a
- * peer reads.
+ * In a large cluster, sending and merging attachments must not block the event loop or exceed the
+ * size that peers accept.
  */
 
 const NO_BYTES = new Uint8Array(0);
 
-/** Makes nodes known that exist in name only. */
+/** Registers `count` nodes that exist in name only. */
 function introduceMany(node: FakeNode, count: number, nameLength = 0): string[] {
   return Array.from({ length: count }, (_, i) => {
     const name = `node ${i}`.padEnd(nameLength, '.');
@@ -43,7 +43,7 @@ function told(node: FakeNode): readonly AttachmentEntry[] {
   return decodeNetworkPushPull(decodeGossip(node.engine.events.localState(false)).data).networks;
 }
 
-test('thousands of attachments are taken over in slices, and a join waits for them', () => {
+test('thousands of attachments are merged in slices, and a join waits for them', () => {
   const cluster = new FakeCluster();
   const [self, seed] = cluster.startAll(['self', 'seed']);
   assert.ok(self !== undefined && seed !== undefined);
@@ -70,7 +70,7 @@ test('thousands of attachments are taken over in slices, and a join waits for th
   assert.equal(told(self).length, 3_004);
 });
 
-test('what an exchange tells follows every change', () => {
+test('the push/pull state reflects every attachment change', () => {
   const cluster = new FakeCluster();
   const self = cluster.start('self');
   introduceMany(self, 2);
@@ -86,7 +86,7 @@ test('what an exchange tells follows every change', () => {
   assert.deepEqual(told(self), []);
 });
 
-slow('long names cannot make an exchange larger than peers read', () => {
+slow('long names cannot make a push/pull larger than peers accept', () => {
   const cluster = new FakeCluster();
   const self = cluster.start('self');
   const names = introduceMany(self, 45, 250);
@@ -103,7 +103,7 @@ slow('long names cannot make an exchange larger than peers read', () => {
   assert.equal(self.engine.stats().counters['tables.pushPull.truncated'], 2);
 });
 
-test('a state that finds no room to wait is dropped and counted, and a join does not wait for it', () => {
+test('state above the buffer limit is dropped and counted, and does not delay a join', () => {
   const limits = { ...DEFAULT_TABLES_OPTIONS.limits, maxWaitingBytes: 4_096 };
   const cluster = new FakeCluster({ tables: { limits } });
   const self = cluster.start('self');
@@ -116,7 +116,7 @@ test('a state that finds no room to wait is dropped and counted, and a join does
   assert.ok(isJoined);
 });
 
-test('a state that breaks off counts as far as it goes, and ends the waiting for it', () => {
+test('truncated state is merged up to the cut, and does not block a join', () => {
   const cluster = new FakeCluster();
   const self = cluster.start('self');
   const names = introduceMany(self, 300);

@@ -27,7 +27,7 @@ test('an empty tree has no keys, no entries and nothing to delete', () => {
   assert.deepEqual(keysOf(tree.snapshot()), []);
 });
 
-test('set and delete give back the previous value', () => {
+test('set and delete return the previous value', () => {
   const tree = new RadixTree<number>();
   assert.equal(tree.set('a', 1), undefined);
   assert.equal(tree.set('a', 2), 1);
@@ -39,7 +39,7 @@ test('set and delete give back the previous value', () => {
   assert.equal(tree.size, 0);
 });
 
-test('a key that starts another one, and the empty key, are keys like all others', () => {
+test('the empty key and prefixes of other keys work like any other key', () => {
   const tree = treeOf('abc', 'a', '', 'ab', 'abd');
   assert.deepEqual(keysOf(tree), ['', 'a', 'ab', 'abc', 'abd']);
   assert.equal(tree.get(''), 'value of ');
@@ -49,7 +49,7 @@ test('a key that starts another one, and the empty key, are keys like all others
   assert.deepEqual(keysOf(tree), ['a', 'abc', 'abd']);
 });
 
-test('a key that only shares its beginning with others is not found', () => {
+test('a key that only shares a prefix with others is not found', () => {
   const tree = treeOf('n1/a', 'n1/b', 'n10/a');
   for (const key of ['', 'n', 'n1', 'n1/', 'n1/c', 'n1/aa', 'n2/a', 'm1/a', 'n10/', 'x10/a']) {
     assert.equal(tree.get(key), undefined, key);
@@ -59,14 +59,14 @@ test('a key that only shares its beginning with others is not found', () => {
   assert.equal(tree.size, 3);
 });
 
-test('a value of undefined counts as there', () => {
+test('a key with an undefined value is present', () => {
   const tree = new RadixTree<undefined>();
   tree.set('a', undefined);
   assert.deepEqual([tree.size, tree.has('a'), tree.has('b')], [1, true, false]);
   assert.deepEqual([...tree.entries()], [['a', undefined]]);
 });
 
-test('a walk with a prefix meets exactly the keys that start with it', () => {
+test('a prefix scan returns exactly the keys with that prefix', () => {
   const tree = treeOf('n1/a', 'n1/b', 'n10/a', 'n1', 'm');
   assert.deepEqual(keysOf(tree, 'n1/'), ['n1/a', 'n1/b']);
   assert.deepEqual(keysOf(tree, 'n1'), ['n1', 'n1/a', 'n1/b', 'n10/a']);
@@ -75,7 +75,7 @@ test('a walk with a prefix meets exactly the keys that start with it', () => {
     assert.deepEqual(keysOf(tree, prefix), []);
 });
 
-test('a walk can begin at any key, present or not', () => {
+test('a scan can start at any key, present or not', () => {
   const tree = treeOf('a', 'ab', 'abc', 'b/1', 'b/2', 'c');
   const from = (start: string, prefix?: string) =>
     [...tree.entriesFrom(start, prefix)].map(([key]) => key);
@@ -88,7 +88,7 @@ test('a walk can begin at any key, present or not', () => {
   assert.deepEqual(from('d'), []);
 });
 
-test('keys come in the order of their UTF-8 bytes, not of their UTF-16 units', () => {
+test('keys are ordered by UTF-8 bytes, not UTF-16 code units', () => {
   const tree = treeOf('\u{1f600}', '\uff5e', 'z', '\u00e9', '\u0000', '\ue000', '\u07ff', '\u0800');
   const expected = ['\u0000', 'z', '\u00e9', '\u07ff', '\u0800', '\ue000', '\uff5e', '\u{1f600}'];
   assert.deepEqual(keysOf(tree), expected);
@@ -97,13 +97,13 @@ test('keys come in the order of their UTF-8 bytes, not of their UTF-16 units', (
   assert.deepEqual(keysOf(tree, '\u{1f600}'), ['\u{1f600}']);
 });
 
-test('characters of one size whose first bytes agree are parted within their bytes', () => {
+test('multi-byte characters that share leading bytes are kept apart', () => {
   const tree = treeOf('\u00e9a', '\u00e8b', '\u00e9', '\u{1f600}\u{1f601}', '\u{1f600}\u{1f602}');
   assert.deepEqual(keysOf(tree, '\u00e9'), ['\u00e9', '\u00e9a']);
   assert.deepEqual(keysOf(tree, '\u{1f600}'), ['\u{1f600}\u{1f601}', '\u{1f600}\u{1f602}']);
 });
 
-test('the bytes of a text are those of UTF-8, and go back to the same text', () => {
+test('text round-trips through its UTF-8 bytes', () => {
   const samples = [
     '',
     'plain',
@@ -119,7 +119,7 @@ test('the bytes of a text are those of UTF-8, and go back to the same text', () 
   assert.equal(utf8Text(utf8Bytes('a\ud83dz')), 'a\ud83dz');
 });
 
-test('a snapshot stays as it was while keys are added, replaced and deleted', () => {
+test('a snapshot is unaffected by adds, updates and deletes', () => {
   const tree = treeOf('a', 'ab', 'abc', 'b');
   const frozen = tree.snapshot();
   tree.set('ab', 'new');
@@ -136,7 +136,7 @@ test('a snapshot stays as it was while keys are added, replaced and deleted', ()
   assert.deepEqual(keysOf(frozen), ['a', 'ab', 'abc', 'b']);
 });
 
-test('snapshots without a write between them are one and the same', () => {
+test('a snapshot is reused until the next write', () => {
   const tree = treeOf('a');
   const first = tree.snapshot();
   assert.equal(tree.snapshot(), first);
@@ -146,7 +146,7 @@ test('snapshots without a write between them are one and the same', () => {
   assert.notEqual(tree.snapshot(), first);
 });
 
-test('a walk over the live tree shows the tree as it was when it began', () => {
+test('iteration sees the tree as it was when the iteration began', () => {
   const tree = treeOf('a', 'b', 'c', 'd');
   const seen: string[] = [];
   for (const [key] of tree.entries()) {
@@ -159,10 +159,10 @@ test('a walk over the live tree shows the tree as it was when it began', () => {
   assert.deepEqual(keysOf(tree), ['aa', 'bb', 'cc', 'dd']);
 });
 
-slow('keys of many kilobytes, each starting the next, are walked without recursion', () => {
+slow('a chain of thousands of nested prefixes is iterated without recursion', () => {
   const count = 12_000;
   const tree = new RadixTree<number>();
-  // The longest first: each one ends near the root then, and a write costs no walk.
+  // Insert the longest key first, so that each insert stops near the root.
   for (let length = count - 1; length >= 0; length -= 1) tree.set('x'.repeat(length), length);
   const lengths = [...tree.entries()].map(([, length]) => length);
   assert.deepEqual(lengths, [...lengths.keys()]);

@@ -1,5 +1,5 @@
-// A cluster is stopped as a whole and started again, with the same keys, names and addresses. Nobody remembers
-// anything but somebody with a recording, who plays it back.
+// A whole cluster restarts with the same keys, names and addresses but no state. An outsider then
+// replays traffic recorded before the restart.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -38,7 +38,7 @@ async function startAll(cluster: Cluster): Promise<Life> {
   };
 }
 
-test('a recording from before a restart of the whole cluster takes no live entry, and nothing of it stays', async () => {
+test('traffic replayed after a full cluster restart overwrites no live entry and leaves no trace', async () => {
   const cluster = new Cluster();
   const earlier = await startAll(cluster);
   const [, b] = earlier.tables as [Table<string>, Table<string>];
@@ -67,7 +67,7 @@ test('a recording from before a restart of the whole cluster takes no live entry
   const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
   const all = (table: Table<string>): object =>
     Object.fromEntries([...table.entries()].map(({ key, value }) => [key, value]));
-  // What nobody has written since shows up until its owner denies it.
+  // A replayed key with no newer write is visible until its owner corrects it.
   const checkLive = (): void => {
     for (const table of today.tables) assert.deepEqual({ ...all(table), ...expected }, all(table));
   };
@@ -85,7 +85,7 @@ test('a recording from before a restart of the whole cluster takes no live entry
   await cluster.settle(raw.close());
 });
 
-test('members whose dates are years apart, or unknown, agree: each write wins against what its writer saw', () => {
+test('each write beats those its writer has seen, even if wall clocks are years apart or unset', () => {
   const dates: Record<string, number> = {
     right: Date.UTC(2026, 6, 1),
     unset: 0,

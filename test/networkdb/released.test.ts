@@ -10,8 +10,8 @@ import { loadReleased } from '../support/released.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * Members of the first release and of today in one cluster, in virtual time: one after the other is replaced, as in an
- * upgrade, and all the while everybody writes. Those of today also share settings that last, and try to rotate the key.
+ * A rolling upgrade from the first release, in virtual time, while all members keep writing.
+ * Upgraded members also share lasting entries and try to rotate the key.
  */
 
 const MEMBERS = 6;

@@ -11,7 +11,7 @@ import { Counters, SeededRandom } from '../../src/runtime/index.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
 
 /*
- * How long what is gone is remembered, counted in ticks of the reaper.
+ * Retention of departed nodes and networks, measured in reaper ticks.
  */
 
 const TICK_MS = DEFAULT_TABLES_OPTIONS.reapPeriodMs;
@@ -43,7 +43,7 @@ function setUp(): { state: TableState; tickFor: (ms: number) => void } {
   return { state, tickFor };
 }
 
-test('a node that failed, or left, is forgotten after a day, and its attachments with it', () => {
+test('a failed or left node and its attachments are reaped after a day', () => {
   for (const how of ['fail', 'depart'] as const) {
     const { state, tickFor } = setUp();
     state.attach('a', 'n', 1);
@@ -51,7 +51,7 @@ test('a node that failed, or left, is forgotten after a day, and its attachments
     assert.ok(record);
     record.isMember = false;
     state[how](record);
-    // Of a failed node it is remembered where it was, in case it comes back.
+    // A failed node keeps its attachments in case it returns.
     assert.equal(state.attachments.peer('a', 'n') !== undefined, how === 'fail');
     tickFor(86_400_000 - TICK_MS);
     assert.equal(state.nodes.get('a'), record);
@@ -61,7 +61,7 @@ test('a node that failed, or left, is forgotten after a day, and its attachments
   }
 });
 
-test('a day counts from when the node went, not from an earlier time', () => {
+test('node retention counts from the latest failure', () => {
   const { state, tickFor } = setUp();
   const record = state.nodes.get('a');
   assert.ok(record);
@@ -74,7 +74,7 @@ test('a day counts from when the node went, not from an earlier time', () => {
   assert.equal(state.nodes.get('a'), record);
 });
 
-test('a left attachment is remembered for longer than any entry it could let back in', () => {
+test('a left attachment is kept longer than any entry that it guards against', () => {
   const { state, tickFor } = setUp();
   state.attach('a', 'n', 1);
   state.detach('a', 'n', 2);
@@ -84,7 +84,7 @@ test('a left attachment is remembered for longer than any entry it could let bac
   assert.equal(state.attachments.peer('a', 'n'), undefined);
 });
 
-test('a network that we left is forgotten whole', () => {
+test('a network that the local node left is reaped completely', () => {
   const { state, tickFor } = setUp();
   const attachment = { network: 'n', time: 1, isLeaving: true, isSynced: true, hasMetPeers: false };
   state.attachments.setOwn({ ...attachment, expiresAt: state.countdown.after(1_825_000) });

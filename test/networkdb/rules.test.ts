@@ -53,7 +53,7 @@ test('witnessing a time at or past the clock moves it past that time', () => {
   assert.throws(() => clock.increment(), { code: 'ERR_INTERNAL' });
 });
 
-test('clocks begin at the date, and at 0 where that is unknown or wrong', () => {
+test('clocks start at the current date, or at 0 if the date is unknown or implausible', () => {
   const cases: [number | undefined, number][] = [
     [undefined, 0],
     [0, 0],
@@ -74,7 +74,7 @@ test('clocks begin at the date, and at 0 where that is unknown or wrong', () => 
   }
 });
 
-test('hostile times are told apart before anything moves', () => {
+test('hostile times are detected without advancing the clock', () => {
   const clock = new LamportClock();
   assert.equal(clock.judge(MAX_ACCEPTED_TIME), 'ok');
   assert.equal(clock.judge(MAX_ACCEPTED_TIME + 1), 'unsafe');
@@ -87,7 +87,7 @@ test('hostile times are told apart before anything moves', () => {
   assert.equal(clock.time, 0);
 });
 
-test('text is ordered by its UTF-8 bytes, unlike UTF-16 units', () => {
+test('text is ordered by UTF-8 bytes, not UTF-16 code units', () => {
   const texts = ['', 'a', 'ab', 'b', '\u00e9', '\u07ff', '\ud7ff', '\ue000', '\uffff', '😀', '😀a'];
   for (const a of texts) {
     for (const b of texts) {
@@ -99,7 +99,7 @@ test('text is ordered by its UTF-8 bytes, unlike UTF-16 units', () => {
   }
 });
 
-test('which write wins is a total order', () => {
+test('writes are totally ordered', () => {
   const version = (
     time: number,
     owner: string,
@@ -125,7 +125,7 @@ test('which write wins is a total order', () => {
   });
 });
 
-test('names are refused when empty, too long or not well-formed', () => {
+test('empty, overlong and ill-formed names are rejected', () => {
   for (const kind of ['network', 'table', 'key'] as const) {
     const limit = MAX_NAME_BYTES[kind];
     const good = ['a', 'a/b', ' ', '😀', 'x'.repeat(limit)];
@@ -143,7 +143,7 @@ test('names are refused when empty, too long or not well-formed', () => {
   }
 });
 
-test('retention is counted in ticks and not in time', () => {
+test('retention is counted in ticks, not wall time', () => {
   const countdown = new Countdown();
   const expiresAt = countdown.after(10_000);
   countdown.advance(5_000);
@@ -152,7 +152,7 @@ test('retention is counted in ticks and not in time', () => {
   assert.equal(countdown.leftMs(expiresAt), 0);
 });
 
-test('capabilities survive the trip, and other metadata has none', () => {
+test('capabilities round-trip, and foreign metadata has none', () => {
   for (const features of [0, 1, 127, 128, 0xffff, 0xffff_ffff]) {
     for (const user of ['', 'user bytes']) {
       for (const goLevel of [null, 0, 1, 0xf7]) {
@@ -173,7 +173,7 @@ test('capabilities survive the trip, and other metadata has none', () => {
   assert.equal(decodeCapabilities(twoAhead).isOurs, false);
 });
 
-test('what is read of metadata shares no memory with it, also when that is a Buffer', () => {
+test('decoded metadata is a copy, even of a Buffer', () => {
   for (const metadata of [encodeCapabilities(1, encode('user')), encode('of Go')]) {
     const buffer = Buffer.from(metadata);
     const { user } = decodeCapabilities(buffer);
@@ -183,7 +183,7 @@ test('what is read of metadata shares no memory with it, also when that is a Buf
   }
 });
 
-test('an early event is kept as it came, also when its Buffer is used again', () => {
+test('an early event survives reuse of its Buffer', () => {
   const { limits } = DEFAULT_TABLES_OPTIONS;
   const early = new EarlyEvents(new VirtualClock(), limits, new Counters());
   const inner = Buffer.from('as it came');
@@ -194,7 +194,7 @@ test('an early event is kept as it came, also when its Buffer is used again', ()
   early.stop();
 });
 
-test('credit may be overdrawn once and is paid off with time', () => {
+test('credit may be overdrawn once and recovers over time', () => {
   const clock = new VirtualClock();
   const pacer = new TablePacing(clock, 1_000_000);
   assert.ok(pacer.hasCredit());
@@ -208,7 +208,7 @@ test('credit may be overdrawn once and is paid off with time', () => {
   assert.ok(pacer.hasCredit());
 });
 
-test('a destination has room for so many packets in a window', () => {
+test('each destination has a packet limit per window', () => {
   const clock = new VirtualClock();
   const pacer = new TablePacing(clock, 1_000_000);
   for (let i = 0; i < PACKETS_PER_WINDOW; i += 1) {
@@ -221,7 +221,7 @@ test('a destination has room for so many packets in a window', () => {
   assert.ok(pacer.hasRoomFor(['a', 'b']));
 });
 
-test('a node of Go has room for so many packets a second, whatever others of Go are sent', () => {
+test('each Go node has its own limit of packets per second', () => {
   const clock = new VirtualClock();
   const pacer = new TablePacing(clock, 1_000_000, (peer) => peer.startsWith('go'));
   const send = (peer: string): number => {
@@ -246,7 +246,7 @@ test('a node of Go has room for so many packets a second, whatever others of Go 
   assert.ok(sendFor('ours', 1_000) > 10 * GO_PACKETS);
 });
 
-test('a rate is a burst and a refill', () => {
+test('a rate limit allows a burst and then refills', () => {
   const clock = new VirtualClock();
   const limit = new RateLimit(clock, { perSecond: 2, burst: 3 });
   const take = (): number => [1, 2, 3, 4, 5].filter(() => limit.tryTake()).length;
@@ -279,7 +279,7 @@ test('long jobs take turns in slices of bounded size', () => {
   assert.equal(slices.counts().largestBytes, 80_000);
 });
 
-test('a stop drops jobs that are not finished', () => {
+test('stop drops unfinished jobs', () => {
   const clock = new VirtualClock();
   const slices = new Slices(clock);
   let isDone = false;

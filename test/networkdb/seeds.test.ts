@@ -7,10 +7,10 @@ import type { SimNode, World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 
 /*
- * A function in place of a list of seeds, in virtual time: when it is asked, what becomes of its lists, and how it ends.
+ * Seed sources (functions that yield seed lists) in virtual time: polling, joining and shutdown.
  */
 
-/** A node that has joined nobody, and what it warns of. */
+/** Starts a node without joining and records its warnings. */
 async function lonely(world: World): Promise<{ node: SimNode; warnings: Warning[] }> {
   const node = await world.spawn({ join: false });
   const warnings: Warning[] = [];
@@ -18,7 +18,7 @@ async function lonely(world: World): Promise<{ node: SimNode; warnings: Warning[
   return { node, warnings };
 }
 
-/** A source with one list, which then waits for its end. */
+/** Creates a source that yields one list and then waits for the abort. */
 function once(targets: readonly JoinTarget[], onEnd = (): void => undefined): Seeds {
   return async function* (_node, signal) {
     yield targets;
@@ -41,7 +41,7 @@ test('nodes that start together and share a registry find each other within 2 s'
   });
 });
 
-test('a node that finds nobody is the first one, and asks again after 1 s, then less and less often', async () => {
+test('a node that finds no seeds starts alone and retries after 1 s with backoff', async () => {
   await simulate({}, async (world) => {
     const { node, warnings } = await lonely(world);
     const askedAt: number[] = [];
@@ -62,7 +62,7 @@ test('a node that finds nobody is the first one, and asks again after 1 s, then 
   });
 });
 
-test('once a node has company, the source is asked at its own pace, and nobody is warned', async () => {
+test('once a node has peers, the source is polled at its own interval without warnings', async () => {
   await simulate({}, async (world) => {
     const first = await world.spawn();
     const { node, warnings } = await lonely(world);
@@ -80,7 +80,7 @@ test('once a node has company, the source is asked at its own pace, and nobody i
   });
 });
 
-test('the only list of a source is contacted again for as long as nobody answers', async () => {
+test('a single seed list is retried until a seed answers', async () => {
   await simulate({}, async (world) => {
     const { node } = await lonely(world);
     assert.equal(await node.db.join(once(['10.0.0.77'])), 0);
@@ -90,7 +90,7 @@ test('the only list of a source is contacted again for as long as nobody answers
   });
 });
 
-test('replicas that share one name, which learns of them one by one, find each other', async () => {
+test('replicas find each other through a DNS name that adds them one by one', async () => {
   await simulate({}, async (world) => {
     const running: string[] = [];
     for (let i = 0; i < 5; i += 1) {
@@ -104,7 +104,7 @@ test('replicas that share one name, which learns of them one by one, find each o
   });
 });
 
-test('a list proposes: a member that is missing from it stays a member, and new ones are contacted', async () => {
+test('a new seed list adds members but never removes any', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const { node } = await lonely(world);
     const apart = await world.spawn({ join: false });
@@ -117,7 +117,7 @@ test('a list proposes: a member that is missing from it stays a member, and new 
   });
 });
 
-test('a bad target is told once a minute and does not hide the others', async () => {
+test('an invalid target warns once a minute and does not block the others', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { node, warnings } = await lonely(world);
     const targets = ['a:b', world.node('n1').host, null as unknown as string];
@@ -133,7 +133,7 @@ test('a bad target is told once a minute and does not hide the others', async ()
   });
 });
 
-test('of a list without end 64 are contacted', async () => {
+test('at most 64 seeds of a list are contacted', async () => {
   await simulate({}, async (world) => {
     const { node, warnings } = await lonely(world);
     const many = Array.from({ length: 1_000 }, (_, i) => `10.9.${i >> 8}.${i & 255}`);
@@ -145,7 +145,7 @@ test('of a list without end 64 are contacted', async () => {
   });
 });
 
-test('a source that fails before its first list fails the join; later ones are warnings, and it starts anew', async () => {
+test('a source error fails the join before the first list, and later warns and restarts the source', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { node, warnings } = await lonely(world);
     const broken: Seeds = async function* () {
@@ -166,7 +166,7 @@ test('a source that fails before its first list fails the join; later ones are w
   });
 });
 
-test('a function that yields no lists is refused with the reason', async () => {
+test('a function that does not yield lists is rejected with an explanation', async () => {
   await simulate({}, async (world) => {
     const { node } = await lonely(world);
     const wrong: [unknown, RegExp][] = [
@@ -184,7 +184,7 @@ test('a function that yields no lists is refused with the reason', async () => {
   });
 });
 
-test('a source that takes long holds a join up for 5 s, or as long as the caller says, and counts all the same', async () => {
+test('a slow source delays a join by at most 5 s or timeoutMs, and its seeds are still used', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const slow: Seeds = async function* () {
       await world.sleep(20_000);
@@ -200,7 +200,7 @@ test('a source that takes long holds a join up for 5 s, or as long as the caller
   });
 });
 
-test('a source ends with the node, with the next join and with other seeds, and is waited for', async () => {
+test('leave, close, another join and new seeds each stop the source and wait for it', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const seed = world.node('n1').host;
     const ends: ((node: SimNode) => Promise<unknown>)[] = [
@@ -221,7 +221,7 @@ test('a source ends with the node, with the next join and with other seeds, and 
   });
 });
 
-test('a source that ignores its signal holds a close up for a second', async () => {
+test('a source that ignores its signal delays close by one second', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { node } = await lonely(world);
     const deaf: Seeds = async function* () {

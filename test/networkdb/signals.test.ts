@@ -1,4 +1,4 @@
-// Users end many things by one signal. Node warns of a memory leak at the eleventh listener, so a signal gets one only.
+// Many operations may share one signal. Node warns of a leak above ten listeners, so we add only one.
 import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
@@ -9,7 +9,7 @@ import { simulate } from '../../src/simulator/index.ts';
 const listeners = ({ signal }: AbortController): number =>
   getEventListeners(signal, 'abort').length;
 
-/** Everything that a signal can end; each call ends by it, or with the node. */
+/** Calls that stay pending until the signal aborts or the node closes. */
 const CALLS: Readonly<Record<string, (db: NetworkDB, signal: AbortSignal) => Promise<unknown>>> = {
   'a watch of a table': (db, signal) => db.network('n')!.table('t').watch({ signal }).next(),
   'a watch of a network': (db, signal) => db.network('n')!.watch({ signal }).next(),
@@ -18,7 +18,7 @@ const CALLS: Readonly<Record<string, (db: NetworkDB, signal: AbortSignal) => Pro
   'a wait for members': (db, signal) => db.waitForMembers(9, { signal }),
 };
 
-test('whatever waits for one signal, the signal has one listener, and none afterwards', async () => {
+test('a shared signal has one listener while calls are pending, and none afterwards', async () => {
   await simulate({ seed: 1, nodes: 1 }, async (world) => {
     const { db } = world.nodes[0]!;
     await db.joinNetwork('n');
@@ -34,7 +34,7 @@ test('whatever waits for one signal, the signal has one listener, and none after
   });
 });
 
-test('what ends by itself takes its listener along, and leaves those of the others', async () => {
+test('a finished call releases the signal without affecting other calls', async () => {
   await simulate({ seed: 1, nodes: 1 }, async (world) => {
     const { db } = world.nodes[0]!;
     const end = new AbortController();

@@ -38,7 +38,7 @@ function keys(store: EntryStore, filter: { network?: string; table?: string } = 
     );
 }
 
-test('entries are walked by network, table and key in byte order, whole names only', () => {
+test('entries are ordered by network, table and key bytes, and filters match whole names', () => {
   const store = new EntryStore();
   for (const network of ['n10', 'n1', '😀', '\uffff']) {
     const group = store.group(network, 'a', 'present');
@@ -79,7 +79,7 @@ test('a replaced entry leaves the group of its former owner', () => {
   assert.equal(store.get('n', 't', 'k')?.owner, 'b');
 });
 
-test('a group that retires is gone at once and its memory bit by bit', () => {
+test('a retired group disappears immediately and its memory is freed incrementally', () => {
   const store = new EntryStore();
   const leaver = store.group('n', 'a', 'present');
   for (let i = 0; i < 300; i += 1) put(store, leaver, ['t', `k${i}`], write(i));

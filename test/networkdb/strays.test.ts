@@ -6,7 +6,7 @@ import { encode, FakeCluster, view } from '../support/fake-membership.ts';
 
 const at = (key: string) => ({ network: 'prod', table: 't', key });
 
-test('news of a crashed process costs the one that has its address now nothing, and ends with the crashed one', () => {
+test('gossip about a crashed process does not affect the node that now has its address', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: 10_000 } });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
@@ -22,7 +22,7 @@ test('news of a crashed process costs the one that has its address now nothing, 
   assert.deepEqual(view(a), { k: 'v' });
 });
 
-test('the farewell of an earlier process of the name, heard late, is undone when the member stays', () => {
+test('a late leave event from an earlier process is undone if the member is still alive', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: 10_000 } });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
@@ -36,7 +36,7 @@ test('the farewell of an earlier process of the name, heard late, is undone when
   assert.deepEqual(a.engine.peers('prod'), ['a', 'b']);
 });
 
-test('a farewell that the membership hears of as well stays one', () => {
+test('a leave that the membership layer confirms is not undone', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);

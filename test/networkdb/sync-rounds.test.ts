@@ -1,4 +1,4 @@
-// Thousands of exchanges that end as soon as they begin: the next one must not begin on the stack of the last.
+// Thousands of syncs may complete synchronously. Starting each from the last must not overflow the stack.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -10,7 +10,7 @@ import { FakeCluster, FIRST_FEATURES } from '../support/fake-membership.ts';
 
 const NONE = new Uint8Array(0);
 
-test('a node alone on thousands of networks goes through all of them, round after round', () => {
+test('sync rounds keep running on a node that is alone on thousands of networks', () => {
   const cluster = new FakeCluster({
     features: FIRST_FEATURES,
     tables: { bulkSyncIntervalMs: 1_000 },
@@ -26,7 +26,7 @@ test('a node alone on thousands of networks goes through all of them, round afte
   assert.ok((counters['tables.sync.ok'] ?? 0) > 1, 'rounds go on');
 });
 
-test('thousands of members that come back at once, on no network of ours, are passed over', () => {
+test('thousands of returning members that share no network are skipped', () => {
   const cluster = new FakeCluster();
   const [node] = cluster.startOn('prod', ['a']);
   assert.ok(node !== undefined);
@@ -43,7 +43,7 @@ test('thousands of members that come back at once, on no network of ours, are pa
   assert.equal(node.engine.stats().counters['tables.sync.failed'] ?? 0, 0);
 });
 
-test('a first exchange ends although thousands of members went away while it ran', () => {
+test('an initial sync finishes even if thousands of members disappear during it', () => {
   const asked: string[] = [];
   const waiting: SyncDone[] = [];
   const gone = new StateError('ERR_MEMBER_UNKNOWN', 'gone');

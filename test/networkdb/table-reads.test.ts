@@ -7,7 +7,7 @@ import type { FakeNode } from '../support/fake-membership.ts';
 import { encode, FakeCluster } from '../support/fake-membership.ts';
 
 /*
- * What readers of a table see: order, ranges, sizes, snapshots; and who may write.
+ * Table reads (order, ranges, sizes and snapshots) and entry ownership.
  */
 
 interface Pair {
@@ -31,7 +31,7 @@ function pair(): Pair {
 const keysOf = (entries: Iterable<{ readonly key: string }>): string =>
   [...entries].map(({ key }) => key).join(' ');
 
-test('entries come in the order of their UTF-8 bytes, within bounds, forward and back', () => {
+test('entries are listed in UTF-8 byte order within a range, forward or in reverse', () => {
   const { ours } = pair();
   for (const key of ['b', 'a', 'a/2', 'a/1', '\u{1f600}', '\uffff', 'a/10']) ours.set(key, 'v');
   const cases: [KeyRange, string][] = [
@@ -55,7 +55,7 @@ test('entries come in the order of their UTF-8 bytes, within bounds, forward and
   }
 });
 
-test('a range that cannot be meant is refused', () => {
+test('an invalid range is rejected', () => {
   const { ours } = pair();
   const odd = (value: unknown): KeyRange => value as KeyRange;
   for (const range of [
@@ -74,7 +74,7 @@ test('a range that cannot be meant is refused', () => {
   }
 });
 
-test('a limit counts what is read, not what cannot be', () => {
+test('unreadable entries do not count towards a range limit', () => {
   const { a, ours } = pair();
   ours.set('a', 'v');
   a.engine.set({ network: 'n', table: 't', key: 'b' }, new Uint8Array([0xff]));
@@ -83,7 +83,7 @@ test('a limit counts what is read, not what cannot be', () => {
   assert.equal(a.engine.stats().counters['tables.unreadable'], 1);
 });
 
-test('a snapshot stays as it was while writes, failures and leaves go on', () => {
+test('a snapshot is unaffected by writes, failures and leaves', () => {
   const { cluster, a, b, ours, theirs } = pair();
   for (const key of ['k1', 'k2', 'k3']) ours.set(key, 'old');
   theirs.set('mine', 'old');
@@ -111,7 +111,7 @@ test('a snapshot stays as it was while writes, failures and leaves go on', () =>
   assert.equal(theirs.size, 0);
 });
 
-test('the size of a table counts what can be seen, whoever comes and goes', () => {
+test('the table size counts visible entries as members come and go', () => {
   const { cluster, a, b, ours, theirs } = pair();
   const sizes = (): number[] => [ours.size, theirs.size];
   for (const key of ['k1', 'k2', 'k3']) ours.set(key, 'v');
@@ -134,7 +134,7 @@ test('the size of a table counts what can be seen, whoever comes and goes', () =
   assert.deepEqual(sizes(), [0, 2]);
 });
 
-test('whoever writes a key owns it, with its time', () => {
+test('the last writer of a key becomes its owner', () => {
   const { cluster, ours, theirs } = pair();
   ours.set('k', 'one');
   cluster.clock.runFor(500);
@@ -148,7 +148,7 @@ test('whoever writes a key owns it, with its time', () => {
   assert.equal(keysOf(theirs.ownEntries()), 'k');
 });
 
-test('an equal value is not written again, unless it was somebody else who wrote it', () => {
+test('writing an equal value is a no-op unless another node owns the entry', () => {
   const { cluster, a, ours, theirs } = pair();
   ours.create('k', 'v');
   const time = ours.get('k', { detail: true })?.time;

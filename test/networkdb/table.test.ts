@@ -7,7 +7,7 @@ import type { FakeNode } from '../support/fake-membership.ts';
 import { encode, FakeCluster } from '../support/fake-membership.ts';
 
 /*
- * The handles that users hold: networks and typed tables.
+ * The public handles: networks and typed tables.
  */
 
 interface Service {
@@ -23,7 +23,7 @@ function members(): { cluster: FakeCluster; a: FakeNode; nets: readonly [Network
   return { cluster, a, nets };
 }
 
-test('values of a codec travel as its bytes', async () => {
+test('typed values replicate through their codec', async () => {
   const { cluster, nets } = members();
   const [ours, theirs] = nets.map((net) => net.table('services', json<Service>()));
   assert.ok(ours && theirs);
@@ -51,7 +51,7 @@ test('values of a codec travel as its bytes', async () => {
   await watch.return();
 });
 
-test('each misuse of a table has its code and changes nothing', () => {
+test('each misuse of a table throws its error code and changes nothing', () => {
   const { cluster, a, nets } = members();
   const table = nets[0].table('t', utf8());
   const careful = nets[1].table('t', utf8(), { writers: 'owner' });
@@ -79,7 +79,7 @@ test('each misuse of a table has its code and changes nothing', () => {
   careful.delete('own');
 });
 
-test('a value beyond its limit is refused with both sizes', () => {
+test('an oversized value is rejected with its size and the limit', () => {
   const cluster = new FakeCluster({ tables: { oversize: 'reject' } });
   const node = cluster.start('a');
   const table = new Network(node.engine, 'prod').table('t');
@@ -99,7 +99,7 @@ test('a value beyond its limit is refused with both sizes', () => {
   table.delete('k');
 });
 
-test('setting the value that we hold sends nothing', () => {
+test('setting an unchanged value sends nothing', () => {
   const { cluster, a, nets } = members();
   const table = nets[0].table('t', utf8());
   table.set('k', 'v');
@@ -115,7 +115,7 @@ test('setting the value that we hold sends nothing', () => {
   assert.equal(nets[1].table('t', utf8()).get('k'), 'w');
 });
 
-test('after leaving, writes are refused and the others see our entries go', async () => {
+test('after leaving a network, writes fail and peers drop the entries', async () => {
   const { cluster, nets } = members();
   const [ours, theirs] = nets.map((net) => net.table('t', utf8()));
   assert.ok(ours && theirs);
@@ -141,7 +141,7 @@ test('after leaving, writes are refused and the others see our entries go', asyn
   assert.deepEqual(nets[1].peers(), ['b']);
 });
 
-test('a join that is aborted says so, and the network stays joined', async () => {
+test('an aborted join rejects, and the network stays joined', async () => {
   const cluster = new FakeCluster();
   const [a] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a);
@@ -157,7 +157,7 @@ test('a join that is aborted says so, and the network stays joined', async () =>
   assert.ok(a.engine.get({ network: 'prod', table: 't', key: 'k' }) !== undefined);
 });
 
-test('a join that is under way when the node closes says so', async () => {
+test('a pending join rejects when the node closes', async () => {
   const cluster = new FakeCluster();
   cluster.startOn('prod', ['a', 'b']);
   const late = cluster.start('late');
@@ -167,7 +167,7 @@ test('a join that is under way when the node closes says so', async () => {
   await assert.rejects(network.synced, { code: 'ERR_CLOSED' });
 });
 
-test('values that the codec cannot read count as absent for every reader, and are reported', async () => {
+test('undecodable values read as absent and are reported', async () => {
   const { cluster, a, nets } = members();
   const raw = nets[0].table('t');
   const heard: Unreadable[] = [];
@@ -192,7 +192,7 @@ test('values that the codec cannot read count as absent for every reader, and ar
   assert.ok(error.cause instanceof SyntaxError);
   const address = { network: 'prod', table: 't', key: 'k' };
   assert.deepEqual(about, { ...address, owner: 'a', bytes: encode('[') });
-  // It exists all the same, and can be overwritten.
+  // The entry still exists and can be overwritten.
   assert.deepEqual([typed.has('k'), typed.size, typed.snapshot().has('k')], [true, 1, true]);
   assert.throws(() => typed.create('k', { port: 3 }), { code: 'ERR_ENTRY_EXISTS' });
   const kinds: string[] = [];
@@ -202,12 +202,12 @@ test('values that the codec cannot read count as absent for every reader, and ar
   }
   assert.deepEqual(kinds, ['create', 'update', 'delete']);
   assert.equal(watch.bufferedCount, 0);
-  // Each was reported once as it came, not again as what was before.
+  // The watch reports each bad value on arrival, and not again as a previous value.
   assert.equal(heard.length, 6);
   assert.ok(a.isUp);
 });
 
-test('codecs refuse what they cannot carry', () => {
+test('codecs reject values they cannot represent', () => {
   const roundTrip = <T>(codec: TableCodec<T>, value: T): T => codec.decode(codec.encode(value));
   assert.equal(roundTrip(utf8(), '\ufeff😀'), '\ufeff😀');
   assert.deepEqual(roundTrip(json<unknown>(), [1, null, 'x']), [1, null, 'x']);

@@ -1,4 +1,4 @@
-// The file for settings on a disk that fails: the power goes at any byte, there is no room, people have saved the file.
+// The tables file on a failing disk: power loss at any byte, and a full disk.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -13,10 +13,10 @@ import { slow } from '../support/slow.ts';
 
 const PATH = '/data/tables';
 
-/** A disk with a power supply: of what is written, only so many more characters arrive. */
+/** A disk that loses power after `left` more characters. */
 class Disk extends MemoryFiles {
   left = Infinity;
-  /** Whether there is no room; what fits is written. */
+  /** When set, writes fail with ENOSPC and appends are cut short. */
   isFull = false;
 
   override store(clock: Clock): FileStore {
@@ -45,7 +45,7 @@ class Disk extends MemoryFiles {
   }
 }
 
-/** A process that keeps entries in the file: what it holds is what a member would hold. */
+/** A minimal stand-in for a member that persists its entries in the file. */
 class Process {
   readonly #clock = new VirtualClock();
   readonly #held = new Map<string, StoredEntry>();
@@ -106,7 +106,7 @@ class Process {
 }
 
 slow(
-  'wherever the power goes, a restart finds all that had been written, and goes on writing',
+  'after a power loss at any byte, a restart recovers all completed writes and can write again',
   async () => {
     let cuts = 0;
     for (let isCut = true; isCut; cuts += 1) {
@@ -135,13 +135,13 @@ slow(
       next.run(1_000);
       const last = await Process.start(disk);
       assert.deepEqual(last.live, next.live, `cut after ${cuts} characters`);
-      assert.deepEqual(last.warnings, [], 'what was damaged is gone with the first start');
+      assert.deepEqual(last.warnings, [], 'the first restart repairs the file');
     }
     assert.ok(cuts > 500, `${cuts} cuts`);
   },
 );
 
-test('while the disk is full changes stay in memory, with a warning, and are written when there is room', async () => {
+test('on a full disk, changes stay in memory with a warning until space is available', async () => {
   const disk = new Disk();
   const process = await Process.start(disk);
   process.set('a', '1', 1);
@@ -155,7 +155,7 @@ test('while the disk is full changes stay in memory, with a warning, and are wri
     process.warnings[0] ?? '',
     /\/data\/tables: ENOSPC: .*; what has changed is in memory/,
   );
-  // A service can start with the file as it is.
+  // Another process can still start from the file.
   const other = await Process.start(disk);
   other.run(1_000);
   assert.deepEqual(other.live, { a: '1' });

@@ -1,4 +1,4 @@
-// The file that keeps settings when the whole cluster ends: power cuts, files of different ages, files that are none.
+// The tables file keeps lasting entries across a cluster restart, despite power cuts and stale or bad files.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -26,7 +26,7 @@ function contentOf(table: Table<string> | undefined): Record<string, string> {
   return Object.fromEntries([...(table?.entries() ?? [])].map(({ key, value }) => [key, value]));
 }
 
-/** What is read of a text, by key; the newest write of each. */
+/** Parses a tables file and keeps the newest write per key. */
 function read(
   text: string,
   label = '',
@@ -59,7 +59,7 @@ function line(key: string, value: string | null, time: number): string {
   return entryLine({ ...address, owner: 'a', time, isDeleted: value === null, value: value ?? '' });
 }
 
-test('a file of version 1 is read as it was meant', () => {
+test('the golden version 1 tables file is parsed correctly', () => {
   const text = readFileSync('test/golden/tables-file-1.txt', 'utf8');
   const { held, damaged, records } = read(text, 'prod');
   assert.deepEqual(damaged, []);
@@ -70,7 +70,7 @@ test('a file of version 1 is read as it was meant', () => {
   assert.ok(text.includes(`${line('dark-mode', 'on', 2_000_000_003)}\n`));
 });
 
-test('a power cut at any byte of a write costs no entry that was there, nor any that comes after', () => {
+test('a power cut at any byte of a write loses no earlier or later entry', () => {
   const before = `${logHead('')}${line('a', '1', 1)}\n${line('b', '2', 2)}\n`;
   const batch = `\n${line('a', '3', 3)}\n${line('b', null, 4)}\n`;
   const after = `\n${line('c', '5', 5)}\n`;
@@ -83,7 +83,7 @@ test('a power cut at any byte of a write costs no entry that was there, nor any 
   }
 });
 
-test('a damaged line is passed over and named, whatever stands on it', () => {
+test('a corrupt line is skipped and reported by number', () => {
   const lines = [line('a', '1', 1), line('b', '2', 2), line('c', '3', 3)];
   const damages = ['', '\0'.repeat(500), '\ufffd{[', lines[1]?.replace('"2"', '"9"') ?? ''];
   for (const damage of damages) {
@@ -91,7 +91,7 @@ test('a damaged line is passed over and named, whatever stands on it', () => {
     assert.deepEqual(held, { a: '1', c: '3' });
     assert.deepEqual(damaged, damage === '' ? [] : [4]);
   }
-  // People save files with other line ends.
+  // An editor may save the file with CRLF line endings.
   assert.deepEqual(read(`${logHead('')}${lines.join('\r\n')}\r\n`).held, {
     a: '1',
     b: '2',
@@ -113,7 +113,7 @@ async function startAgain(
   return tables;
 }
 
-test('after everything was killed the newest settings are there, in whatever order files of different ages start', async () => {
+test('the newest lasting entries survive a full cluster crash, in any restart order', async () => {
   for (let seed = 1; seed <= 8; seed += 1) {
     await simulate({ seed, nodes: 3, config, checks: true }, async (world) => {
       const nodes = [...world.nodes];
@@ -122,7 +122,7 @@ test('after everything was killed the newest settings are there, in whatever ord
       first?.set('old', 'x');
       first?.set('kept', '1');
       await world.sleep(2_000);
-      // One after the other ends, and the rest goes on: their files have different ages.
+      // Crash the nodes one at a time between writes, so that their files differ in age.
       const [early, middle, late] = shuffle(random, nodes) as [SimNode, SimNode, SimNode];
       early.crash();
       const left = await flagsOf(middle.db);
@@ -143,7 +143,7 @@ test('after everything was killed the newest settings are there, in whatever ord
   }
 });
 
-test('what only an older file has, from before the record of a newer one, was deleted, whichever starts first', async () => {
+test('an entry that predates the record of a newer file and is missing from it counts as deleted', async () => {
   const kept = line('kept', '1', 6);
   const older = [line('old', 'x', 5), kept, line('after', '2', 45)];
   const newer = [kept, line('new', '3', 50), recordLine('prod\0', 40)];
@@ -169,7 +169,7 @@ test('what only an older file has, from before the record of a newer one, was de
   assert.equal(read(damaged).records.size, 0, 'a damaged file may lack entries');
 });
 
-test('a member that ends in order has written everything, and finds it before it meets anybody', async () => {
+test('a clean close saves every entry, and a restart loads them without peers', async () => {
   await simulate({ nodes: 1, config }, async (world) => {
     const [node] = world.nodes;
     assert.ok(node);
@@ -180,7 +180,7 @@ test('a member that ends in order has written everything, and finds it before it
     const { db } = await world.restart(node);
     const again = await flagsOf(db);
     assert.equal(again.size, 4_999);
-    // What it writes now is later than what the file holds.
+    // New writes must be newer than those in the file.
     again.set('key-1', 'new');
     assert.equal(again.get('key-1'), 'new');
     db.network('prod')?.leave();
@@ -188,7 +188,7 @@ test('a member that ends in order has written everything, and finds it before it
   });
 });
 
-test('the file grows with what it holds, not with the number of changes', async () => {
+test('the file grows with its contents, not with the number of changes', async () => {
   const files = new MemoryFiles();
   let written = 0;
   await simulate({ nodes: 0 }, async (world) => {
@@ -206,7 +206,7 @@ test('the file grows with what it holds, not with the number of changes', async 
   assert.equal(read(files.get(PATH) ?? '').held['key-7'], '59'.repeat(50));
 });
 
-test('a file that is not ours to use ends the start with its line and its cause, and stays as it was', async () => {
+test('an incompatible file fails startup with the line and cause, and is left unchanged', async () => {
   const own = `${logHead('')}${line('a', '1', 1)}\n`;
   const cases: [text: string, cause: RegExp][] = [
     [

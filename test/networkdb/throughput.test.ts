@@ -7,19 +7,19 @@ import { Cluster } from '../support/cluster.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * A burst of creates on one member, in virtual time on links of 1 ms and 100 Mbit/s: when all have it, and
- * what it cost. The bounds are several times what is measured (benchmarks/networkdb/throughput.ts).
+ * Latency and cost of a burst of creates on one member, in virtual time on 1 ms, 100 Mbit/s links.
+ * The bounds are several times the values measured by benchmarks/networkdb/throughput.ts.
  */
 
 const BYTES_PER_SECOND = 12_500_000;
 
-/** How long until all had it, and copies sent for each member and event. */
+/** The time until all members have the burst, and the copies sent per member and event. */
 interface Outcome {
   readonly toAllMs: number;
   readonly copies: number;
 }
 
-/** Lets one member of a ring create so many entries in a row, in virtual time on links of 1 ms and 100 Mbit/s. */
+/** Creates `creates` entries in a row on one member and measures their replication. */
 async function burst(members: number, creates: number): Promise<Outcome> {
   const cluster = new Cluster({ seed: members });
   const dbs: NetworkDB[] = [];
@@ -50,14 +50,14 @@ for (const [members, creates, maxMs] of [
   [5, 10_000, 3_000],
   [20, 10_000, 5_000],
 ] as const) {
-  slow(`${creates} creates are at all of ${members} within ${maxMs} ms`, async () => {
+  slow(`${creates} creates reach all ${members} members within ${maxMs} ms`, async () => {
     const { toAllMs, copies } = await burst(members, creates);
     assert.ok(toAllMs <= maxMs, `${toAllMs} ms`);
     assert.ok(copies < 3, `${copies} copies for each member and event`);
   });
 }
 
-test('a burst of packets costs no more than seven copies for each member and event', async () => {
+test('a burst sent by packets costs at most seven copies per member and event', async () => {
   const { toAllMs, copies } = await burst(5, 200);
   assert.ok(toAllMs <= 200, `${toAllMs} ms`);
   assert.ok(copies <= 7, `${copies} copies`);

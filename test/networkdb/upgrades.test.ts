@@ -1,5 +1,5 @@
-// A cluster in the middle of an upgrade: a node that can more than the others stands beside them. What
-// they do not know they count and drop, or pass on untouched; nothing that they do know suffers.
+// A cluster in mid-upgrade, with one node on a future version. The older nodes count and drop unknown
+// messages, relay unknown fields unchanged, and otherwise work normally.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -25,7 +25,7 @@ import { joinBytes } from '../codec/support.ts';
 
 const utf8 = (value: string): Uint8Array => new TextEncoder().encode(value);
 
-/** Field 14 as bytes, and field 15 as a number: neither is in any schema of ours. */
+/** Field 14 as bytes and field 15 as a number. Neither is in our schemas. */
 const LATER_FIELDS = Uint8Array.of(0x72, 3, 7, 7, 7, 0x78, 0xac, 0x02);
 const ALL_FEATURES = 0xffff_ffff;
 
@@ -75,7 +75,7 @@ const attachment = wrapGossip(
   encodeNetworkEvent({ kind: 'join', time: 50, node: 'later', network: 'prod' }),
 );
 
-test('unknown feature bits are ignored: the node is a member, and tables work beside it', async () => {
+test('unknown feature bits are ignored: the node joins and tables keep working', async () => {
   const { cluster, a, b, tables, warnings } = await mixedCluster();
   const seen = decodeCapabilities(a.db.member('later')?.metadata ?? new Uint8Array(0));
   assert.equal(seen.features, ALL_FEATURES);
@@ -89,7 +89,7 @@ test('unknown feature bits are ignored: the node is a member, and tables work be
   await cluster.close();
 });
 
-test('message types from 16 up are counted and dropped, their neighbours are not', async () => {
+test('message types from 16 up are counted and dropped without affecting other parts', async () => {
   const { cluster, a, b, later, tables } = await mixedCluster();
   const { db } = a;
   const droppedTypes = (): number => db.stats().tables.counters['tables.dropped.type'] ?? 0;
@@ -117,7 +117,7 @@ test('message types from 16 up are counted and dropped, their neighbours are not
   await cluster.close();
 });
 
-test('unknown fields of a table event are passed on by nodes that do not know them', async () => {
+test('unknown fields of a table event are relayed unchanged', async () => {
   const { cluster, a, later, heard, tables } = await mixedCluster();
   later.sendBestEffort(a.db.name, attachment);
   cluster.runFor(1000);
@@ -148,7 +148,7 @@ function includes(bytes: Uint8Array, part: Uint8Array): boolean {
   return Buffer.from(bytes).includes(Buffer.from(part));
 }
 
-test('unknown fields of membership messages are passed over', () => {
+test('unknown fields of membership messages are skipped', () => {
   const alive = encodePacketMessage({
     ...{ type: 'alive', incarnation: 3, node: 'n1', port: 7946 },
     address: Uint8Array.of(10, 0, 0, 1),
@@ -160,7 +160,7 @@ test('unknown fields of membership messages are passed over', () => {
   assert.deepEqual(decodePacketMessage(extended), decodePacketMessage(alive));
 });
 
-/** The bulk syncs among some messages. */
+/** Decodes the bulk syncs among `messages`. */
 function syncsIn(messages: readonly Uint8Array[]): ReturnType<typeof decodeBulkSync>[] {
   const opened = messages.map((message) => decodeGossip(message));
   return opened
@@ -168,7 +168,7 @@ function syncsIn(messages: readonly Uint8Array[]): ReturnType<typeof decodeBulkS
     .map(({ data }) => decodeBulkSync(data));
 }
 
-test('what is ours is told to peers that announced it, and to no other', () => {
+test('the ownOnly extension is sent only to peers that announce support', () => {
   const cases = [
     { metadata: new Uint8Array(0), isTold: false },
     { metadata: utf8('of a user'), isTold: false },
@@ -209,7 +209,7 @@ test('what is ours is told to peers that announced it, and to no other', () => {
     assert.equal(requests.length, 3);
     const wishes = requests.filter(({ ownOnly }) => ownOnly === true);
     assert.equal(wishes.length, isTold ? 2 : 0);
-    // The bytes of a request that wishes for nothing are those of Go: its field is not there at all.
+    // Without ownOnly the field is omitted, so the bytes match Go's.
     for (const request of requests) {
       const { ownOnly, ...plain } = request;
       const again = encodeBulkSync({ ...plain, time: Number(plain.time) });
@@ -220,7 +220,7 @@ test('what is ours is told to peers that announced it, and to no other', () => {
   }
 });
 
-test('a request with the field of ours is answered by who does not know it, with all', () => {
+test('an ownOnly request from a peer that has not announced support gets a full reply', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const [node] = cluster.startOn('prod', ['a']);
   assert.ok(node);
@@ -243,7 +243,7 @@ test('a request with the field of ours is answered by who does not know it, with
   assert.equal(answer.isRequest, false);
 });
 
-test('a node announces what this version can', async () => {
+test('a node announces the features of this version', async () => {
   const cluster = new Cluster();
   const [a, b] = await cluster.spawnJoinedDbs(2);
   const metadata = a?.db.member(b?.db.name ?? '')?.metadata ?? new Uint8Array(0);

@@ -8,7 +8,7 @@ import { Cluster } from '../support/cluster.ts';
 import { decode, encode, FakeCluster } from '../support/fake-membership.ts';
 
 /*
- * Watches over several tables and over the whole cluster, with the nodes in it.
+ * Watches across several tables or the whole cluster, including node events.
  */
 
 const told = (change: ClusterChange | undefined): string => {
@@ -63,7 +63,7 @@ void test('a watch over everything starts with nodes, then entries, each in byte
   await cluster.close();
 });
 
-void test('nodes that come, fail, return, move and leave are told with their addresses', async () => {
+void test('node joins, leaves and failures are reported with their addresses', async () => {
   const cluster = new Cluster();
   const [a] = await cluster.spawnJoinedDbs(2);
   assert.ok(a);
@@ -101,7 +101,7 @@ void test('nodes that come, fail, return, move and leave are told with their add
   await cluster.close();
 });
 
-test('a node is told before what it brings back and takes with it, and where it moved to', async () => {
+test('node events precede the entry changes they cause, and report address changes', async () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startOn('n', ['a', 'b']);
   assert.ok(a && b);
@@ -119,7 +119,7 @@ test('a node is told before what it brings back and takes with it, and where it 
   events.nodeUpdated(a.asClusterNode());
   events.nodeUpdated({ ...a.asClusterNode(), address: { host: '10.9.9.9', port: 1 } });
   events.nodeGone(a.asClusterNode());
-  // Gone once is gone, and a node that leaves while it is failed was told already.
+  // The failure was already reported, so a later leave or move emits nothing.
   events.nodeGone(a.asClusterNode(true));
   events.nodeUpdated({ ...a.asClusterNode(), address: { host: '10.8.8.8', port: 1 } });
   assert.deepEqual(changes.map(told), [
@@ -136,7 +136,7 @@ test('a node is told before what it brings back and takes with it, and where it 
   await watch.return();
 });
 
-void test('filters leave the nodes out, whole names and prefixes narrow the entries', async () => {
+void test('filters exclude node events and select entries by whole name and prefix', async () => {
   const cluster = new Cluster();
   const [a, b] = await cluster.spawnJoinedDbs(2);
   assert.ok(a && b);

@@ -8,7 +8,7 @@ import type { FakeNode } from '../support/fake-membership.ts';
 import { FakeCluster } from '../support/fake-membership.ts';
 
 /*
- * How changes are handed over: in batches, in slices, and how a watch ends.
+ * Watch delivery: batching, slicing and termination.
  */
 
 interface Pair {
@@ -29,7 +29,7 @@ function pair(): Pair {
   return { cluster, a, b, ours, theirs };
 }
 
-/** What a promise came to, if it has. */
+/** Exposes the value of a promise once it has resolved. */
 function peek<R>(promise: Promise<R>): { value: R | undefined } {
   const seen: { value: R | undefined } = { value: undefined };
   promise.then((value) => (seen.value = value)).catch(() => undefined);
@@ -41,7 +41,7 @@ const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resol
 const keysOf = (batch: readonly Change<string>[] | undefined): string[] =>
   (batch ?? []).map((change) => ('key' in change ? change.key : change.kind));
 
-test('a batch is handed over when it is full, and when its time is up', async () => {
+test('a batch is delivered when it is full or its delay expires', async () => {
   const { cluster, ours, theirs } = pair();
   const watch = theirs.watch({ batch: { max: 3, ms: 100 } });
   const first = watch.next();
@@ -61,17 +61,17 @@ test('a batch is handed over when it is full, and when its time is up', async ()
   await watch.return();
 });
 
-test('the time of a batch counts from when its first change could be read', async () => {
+test('the batch delay starts when the first change becomes available', async () => {
   const { cluster, ours, theirs } = pair();
   const watch = theirs.watch({ batch: { max: 10, ms: 500 } });
   ours.set('k', 'v');
   cluster.clock.runFor(2_000);
-  // It has waited for its reader longer than that, so it is not held back again.
+  // The change has already waited longer than the delay, so it is delivered immediately.
   assert.deepEqual(keysOf((await watch.next()).value), ['k']);
   await watch.return();
 });
 
-test('batches hold the start too, in key order, and what is left when the node closes', async () => {
+test('batches include the initial entries in key order, and the remainder on close', async () => {
   const { cluster, b, ours, theirs } = pair();
   for (const key of ['c', 'a', 'b']) ours.set(key, 'v');
   cluster.clock.runFor(100);
@@ -85,7 +85,7 @@ test('batches hold the start too, in key order, and what is left when the node c
   assert.equal((await watch.next()).done, true);
 });
 
-test('a batch of no time is what is there', async () => {
+test('a batch with zero delay holds the changes already buffered', async () => {
   const { cluster, ours, theirs } = pair();
   const watch = theirs.watch({ batch: { ms: 0 } });
   for (const key of ['a', 'b']) ours.set(key, 'v');
@@ -96,7 +96,7 @@ test('a batch of no time is what is there', async () => {
   await watch.return();
 });
 
-test('after 128 changes a reader lets the loop have a turn, in batches too', async () => {
+test('a watch yields to the event loop after 128 changes, also in batch mode', async () => {
   const { cluster, ours, theirs } = pair();
   for (let i = 0; i < 300; i += 1) ours.set(`k${i}`, 'v');
   cluster.clock.runFor(1_000);
@@ -135,7 +135,7 @@ async function settling<R>(cluster: FakeCluster, promise: Promise<R>): Promise<R
   return promise;
 }
 
-/** Ends a watch in some way while somebody waits on it, and says what the one who waits gets. */
+/** The ways to end a watch while a read is pending. */
 const ENDINGS: Readonly<Record<string, (o: Pair & Ending) => unknown>> = {
   return: ({ watch }) => watch.return(),
   throw: ({ watch }) => assert.rejects(watch.throw(new Error('mine')), { message: 'mine' }),
@@ -179,7 +179,7 @@ for (const [how, end] of Object.entries(ENDINGS)) {
       assert.equal(getEventListeners(signal, 'abort').length, 1);
       const before = cluster.clock.pendingCount;
       await end({ ...nodes, watch, controller });
-      // The batch that was begun is still handed over by a close, and by nothing else.
+      // Only close delivers a partial batch.
       const whole = how === 'close' && batch !== undefined ? 'value' : 'done';
       assert.equal(await outcome, how === 'abort' ? 'enough' : whole);
       assert.equal(b.engine.stats().watchers, 0);
@@ -205,7 +205,7 @@ test('await using ends the watch', async () => {
   assert.equal(b.engine.stats().watchers, 0);
 });
 
-test('watch options that cannot be meant are refused', () => {
+test('invalid watch options are rejected', () => {
   const { b, theirs } = pair();
   const odd = <T>(value: unknown): T => value as T;
   const isInvalid = { code: 'ERR_ARGUMENT_INVALID' };

@@ -8,7 +8,7 @@ import type { FakeNode } from '../support/fake-membership.ts';
 import { encode, FakeCluster } from '../support/fake-membership.ts';
 
 /*
- * Owners that fail, return and leave: readers see one step, watchers hear of it in slices.
+ * When an owner fails, returns or leaves, reads change atomically and watches are notified in slices.
  */
 
 const COUNT = 3_000;
@@ -29,7 +29,7 @@ const at = (i: number): { network: string; table: string; key: string } => ({
   key: `k${String(i).padStart(5, '0')}`,
 });
 
-/** Tells `b` at once that `a` is gone or there, with nothing else done in the same turn. */
+/** Synchronously notifies `b` that `a` is gone. `find` does the opposite. */
 const lose = ({ a, b }: { a: FakeNode; b: FakeNode }, hasLeft = false): void => {
   b.engine.events.nodeGone(a.asClusterNode(hasLeft));
 };
@@ -37,7 +37,7 @@ const find = ({ a, b }: { a: FakeNode; b: FakeNode }): void => {
   b.engine.events.nodeJoined(a.asClusterNode());
 };
 
-test('an owner of 3,000 entries fails and returns in one step, and is told of in slices', () => {
+test('an owner of 3,000 entries fails and returns atomically, and watches are notified in slices', () => {
   const { cluster, a, b } = withEntries(COUNT);
   const watch = b.engine.watch();
   const { slices } = b.engine.stats();
@@ -47,7 +47,7 @@ test('an owner of 3,000 entries fails and returns in one step, and is told of in
   ] as const) {
     const told = watch.bufferedCount;
     change({ a, b });
-    // Whoever reads finds all of it, while the watch has heard of the first slice.
+    // Reads see the whole change, while the watch has only the first slice.
     assert.equal(b.engine.tableSize('n', 't'), size);
     assert.equal([...b.engine.entries('n', 't')].length, size);
     assert.equal(watch.bufferedCount - told, 128);
@@ -59,7 +59,7 @@ test('an owner of 3,000 entries fails and returns in one step, and is told of in
   assert.ok(after.slices - slices.slices >= (2 * (COUNT - 128)) / 128);
 });
 
-test('with many watchers a slice tells of fewer entries', () => {
+test('a slice covers fewer entries when there are many watchers', () => {
   const { cluster, a, b } = withEntries(COUNT);
   const watches = Array.from({ length: 64 }, () => b.engine.watch());
   const before = b.engine.stats().slices;
@@ -73,11 +73,11 @@ test('with many watchers a slice tells of fewer entries', () => {
   assert.ok(largestBytes <= 65_536);
 });
 
-test('what happens while a failure is being told is told after it', async () => {
+test('changes made while a failure is being reported are delivered after it', async () => {
   const { cluster, a, b } = withEntries(COUNT);
   const watch = b.engine.watch({}, { local: true });
   lose({ a, b });
-  // The key looks free to everybody, so it can be created; the watch has not heard of its end yet.
+  // The key already reads as free and can be created, although the watch has not seen its delete.
   const last = at(COUNT - 1);
   b.engine.create(last, encode('mine'));
   const late = b.engine.watch({}, { local: true });
@@ -90,7 +90,7 @@ test('what happens while a failure is being told is told after it', async () => 
     ['create', 'delete', 'create'],
   );
   assert.equal(heard.length, 2 * COUNT + 1);
-  // One that starts in between finds the new state, and hears nothing of what led there.
+  // A watch opened in between sees only the new state.
   const found = await readAll(cluster, late);
   assert.deepEqual(
     found.map((change) => [change.kind, 'key' in change ? change.key : '']),
@@ -98,7 +98,7 @@ test('what happens while a failure is being told is told after it', async () => 
   );
 });
 
-test('a watch that closes in the middle of a failure was told all of it', async () => {
+test('closing while a failure is being reported still delivers every change', async () => {
   const { cluster, a, b } = withEntries(COUNT);
   const watch = b.engine.watch();
   lose({ a, b });
@@ -106,7 +106,7 @@ test('a watch that closes in the middle of a failure was told all of it', async 
   assert.equal((await readAll(cluster, watch)).length, 2 * COUNT);
 });
 
-test('a node that keeps failing and returning makes no list of untold changes grow without end', () => {
+test('a flapping node cannot grow the notification backlog without bound', () => {
   const { cluster, a, b } = withEntries(COUNT);
   const watch = b.engine.watch({}, { overflow: 'resync' });
   // 400 times 3,000 changes, without a turn of the loop in between.
@@ -116,12 +116,12 @@ test('a node that keeps failing and returning makes no list of untold changes gr
   }
   const { slices } = b.engine.stats().slices;
   cluster.clock.runFor(0);
-  // Less than a cap of 1,048,576 was left to tell.
+  // The backlog is capped at 1,048,576 changes.
   assert.ok((b.engine.stats().slices.slices - slices) * 128 <= 1_048_576 + 128);
   assert.ok(watch.bufferedCount <= 65_536);
 });
 
-test('retention counts from the failure, and anew from the next one', () => {
+test('entry retention restarts at each failure of the owner', () => {
   const cluster = new FakeCluster({ tables: { reapEntryMs: 60_000 } });
   const [a, b] = cluster.startOn('n', ['a', 'b']);
   assert.ok(a && b);
@@ -144,7 +144,7 @@ test('retention counts from the failure, and anew from the next one', () => {
   assert.equal(b.engine.tableSize('n', 't'), 0);
 });
 
-test('what a failed owner is said to have written has its own retention, for that failure only', () => {
+test('an entry received while its owner is failed has its own retention, for that failure only', () => {
   const cluster = new FakeCluster({ tables: { reapEntryMs: 60_000 } });
   const [a, b] = cluster.startOn('n', ['a', 'b']);
   assert.ok(a && b);
@@ -159,7 +159,7 @@ test('what a failed owner is said to have written has its own retention, for tha
   assert.equal(b.engine.stats().hidden, 1);
   find({ a, b });
   assert.equal(b.engine.tableSize('n', 't'), 1);
-  // Older than its retention of then, and hidden anew: it is kept for a whole one.
+  // Its first retention period has passed, but the next failure starts a full new one.
   cluster.clock.runFor(30_000);
   lose({ a, b });
   cluster.clock.runFor(40_000);
@@ -168,7 +168,7 @@ test('what a failed owner is said to have written has its own retention, for tha
   assert.equal(b.engine.stats().hidden, 0);
 });
 
-test('a walk that is under way when its owners go shows them to its end', () => {
+test('an iteration in progress still returns the entries of an owner that leaves', () => {
   const { a, b } = withEntries(10);
   const table = new Network(a.engine, 'own').table('t', utf8());
   table.set('k', 'v');

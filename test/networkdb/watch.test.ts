@@ -6,7 +6,7 @@ import type { FakeNode } from '../support/fake-membership.ts';
 import { decode, encode, FakeCluster } from '../support/fake-membership.ts';
 
 /*
- * Watches: the start and the changes must add up to what readers see, whatever happens in between.
+ * A watch's initial entries plus its changes must always add up to the current table.
  */
 
 const at = (
@@ -28,7 +28,7 @@ const text = (change: Change): string => {
   }
 };
 
-/** Reads what can be read without waiting: the start, and what is buffered. */
+/** Reads `count` changes as text. They must already be available. */
 async function take(watch: AsyncIterator<Change>, count: number): Promise<string[]> {
   const seen: string[] = [];
   for (let i = 0; i < count; i += 1) {
@@ -45,7 +45,7 @@ function pair(): { cluster: FakeCluster; a: FakeNode; b: FakeNode } {
   return { cluster, a, b };
 }
 
-test('a watch starts with what is there and goes on with what changes, as readers see it', async () => {
+test('a watch yields the existing entries, then every visible change', async () => {
   const { cluster, a, b } = pair();
   a.engine.create(at('k1'), encode('1'));
   a.engine.create(at('k2'), encode('2'));
@@ -65,7 +65,7 @@ test('a watch starts with what is there and goes on with what changes, as reader
   assert.deepEqual(await take(watch, 1), ['end']);
 });
 
-test('the start is what was there when the watch was made, however late it is read', async () => {
+test('the initial entries are a snapshot from when the watch was created', async () => {
   const { cluster, a, b } = pair();
   a.engine.create(at('k1'), encode('1'));
   a.engine.create(at('k2'), encode('2'));
@@ -77,7 +77,7 @@ test('the start is what was there when the watch was made, however late it is re
   assert.deepEqual((await take(watch, 2)).sort(), ['delete k1 was 1', 'delete k2 was 2']);
 });
 
-test('own entries and writes are told on request only', async () => {
+test('local entries and writes are reported only with the local option', async () => {
   const { a, b } = pair();
   a.engine.create(at('before'), encode('1'));
   const remote = a.engine.watch();
@@ -142,7 +142,7 @@ test('filters match whole names and key prefixes', async () => {
   }
 });
 
-test('a reader that is too slow is told by an error', async () => {
+test('a slow reader gets an overflow error', async () => {
   const { cluster, a, b } = pair();
   const watch = b.engine.watch({}, { buffer: 3 });
   for (let i = 0; i < 4; i += 1) a.engine.create(at(`k${i}`), encode('v'));
@@ -152,7 +152,7 @@ test('a reader that is too slow is told by an error', async () => {
   assert.equal(b.engine.stats().watchers, 0);
 });
 
-test('or starts over with what is there, after a word of it', async () => {
+test('in resync mode, a slow reader gets a resync and then the current entries', async () => {
   const { cluster, a, b } = pair();
   const watch = b.engine.watch({}, { buffer: 3, overflow: 'resync' });
   for (let i = 0; i < 5; i += 1) {
@@ -169,7 +169,7 @@ test('or starts over with what is there, after a word of it', async () => {
   ]);
 });
 
-test('and sees every entry each time, however fast they change meanwhile', async () => {
+test('each resync delivers every entry, however fast the entries change', async () => {
   const { cluster, a, b } = pair();
   const keys = Array.from({ length: 20 }, (_, i) => `k${i}`);
   for (const key of keys) a.engine.create(at(key), encode('0'));
@@ -189,7 +189,7 @@ test('and sees every entry each time, however fast they change meanwhile', async
   await watch.return();
 });
 
-test('a resync in the middle of a departure holds nothing of the departed', async () => {
+test('a resync during a failure contains no entries of the failed node', async () => {
   const { cluster, a, b } = pair();
   for (let i = 0; i < 10; i += 1) a.engine.create(at(`k${i}`), encode('v'));
   cluster.clock.runFor(200);
@@ -200,7 +200,7 @@ test('a resync in the middle of a departure holds nothing of the departed', asyn
   assert.deepEqual(await take(watch, 2), ['resync', 'end']);
 });
 
-test('an abort ends the wait with its reason and leaves nothing behind', async () => {
+test('an abort rejects the pending read with its reason and removes the watcher', async () => {
   const { b } = pair();
   const controller = new AbortController();
   const watch = b.engine.watch({}, { signal: controller.signal });
@@ -215,7 +215,7 @@ test('an abort ends the wait with its reason and leaves nothing behind', async (
   assert.equal(b.engine.stats().watchers, 0);
 });
 
-test('leaving the loop ends the watch', async () => {
+test('breaking out of the loop ends the watch', async () => {
   const { cluster, a, b } = pair();
   a.engine.create(at('k'), encode('v'));
   cluster.clock.runFor(100);
@@ -226,7 +226,7 @@ test('leaving the loop ends the watch', async () => {
   assert.equal(b.engine.stats().watchers, 0);
 });
 
-test('what a reader does to the bytes it got changes nothing here', async () => {
+test('mutating written or returned bytes does not affect stored values', async () => {
   const { cluster, a, b } = pair();
   // A Buffer, whose slices share its memory.
   const mine = Buffer.from('v');

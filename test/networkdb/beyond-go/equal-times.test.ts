@@ -1,4 +1,4 @@
-// Correction 1: the order of writes is total, and beside nodes of Go owners write anew what collided.
+// Correction 1: writes are totally ordered. In a cluster with Go nodes, owners rewrite colliding entries.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -11,7 +11,7 @@ import { slow } from '../../support/slow.ts';
 
 const HOUR_MS = 3_600_000;
 const at = (key: string) => ({ network: 'prod', table: 't', key });
-/** A Go node that passes for one of ours is one beside which nothing is written anew. */
+/** Metadata that makes a Go node look like one of our nodes, which disables rewrites. */
 const DISGUISE = encodeCapabilities(1, new Uint8Array(0));
 
 const count = (node: FakeNode, name: string): number => node.engine.stats().counters[name] ?? 0;
@@ -22,7 +22,7 @@ interface Mixed {
   readonly cluster: MixedCluster;
   readonly nodes: readonly FakeNode[];
   readonly go: readonly GoNode[];
-  /** What every node shows for a key, ours first. */
+  /** Returns each node's value for a key: our nodes first, then the Go nodes. */
   readonly values: (key?: string) => readonly (string | undefined)[];
 }
 
@@ -38,7 +38,7 @@ function mixed(ours: readonly string[], goNames: readonly string[], metadata?: U
   return { cluster, nodes, go, values };
 }
 
-/** Sets all table clocks to one time, so that what is written next collides. */
+/** Sets all table clocks to the same time so that the next writes collide. */
 function alignClocks({ nodes, go }: Mixed): void {
   const clockOf = (node: FakeNode): number => node.engine.stats().clocks.table;
   const time = Math.max(...nodes.map(clockOf), ...go.map((node) => node.tableClock)) + 10;
@@ -50,7 +50,7 @@ function alignClocks({ nodes, go }: Mixed): void {
   for (const node of go) node.tableClock = time;
 }
 
-/** The first of ours and the first of Go write at one time; the Go node tells nobody of it. */
+/** Our first node and the first Go node write at the same Lamport time. Go does not gossip its write. */
 function collide(m: Mixed, key = 'k'): void {
   const [node] = m.nodes;
   const [go] = m.go;
@@ -64,7 +64,7 @@ for (const [name, rank] of [
   ['zulu', 'after'],
   ['alpha', 'before'],
 ] as const) {
-  test(`a write of ours and one of Go, whose name comes ${rank} it, end alike with ours`, () => {
+  test(`a collision with Go converges on our write when our name sorts ${rank} theirs`, () => {
     const apart = mixed([name, 'other'], ['go', 'go2'], DISGUISE);
     collide(apart);
     apart.cluster.clock.runFor(HOUR_MS);
@@ -79,7 +79,7 @@ for (const [name, rank] of [
     assert.equal(written(together.nodes), 1);
     together.cluster.clock.runFor(HOUR_MS);
     assert.equal(written(together.nodes), 1, 'once is enough');
-    // The writer meets the other write, or it would not have acted; who else does is chance.
+    // The writer must have seen the other write to rewrite. Other nodes see it only by chance.
     const [told, ...others] = together.nodes.map((node) => node.conflicts.length);
     assert.equal(told, 1, 'told once, however often it is met');
     assert.ok(others.every((count) => count <= 1));
@@ -87,14 +87,14 @@ for (const [name, rank] of [
 }
 
 slow(
-  'two of ours that collide beside Go: the winner alone writes anew, without a ping-pong',
+  'when two of our nodes collide in a mixed cluster, only the winner rewrites, and only once',
   () => {
     const setUp = (metadata?: Uint8Array): Mixed => {
       const m = mixed(['a', 'b', 'c'], ['go'], metadata);
       const [a, b] = m.nodes;
       assert.ok(a && b && m.go[0]);
       alignClocks(m);
-      // The Go node hears the loser only.
+      // The Go node receives only the losing write.
       m.go[0].isDeaf = (event) => event.owner === 'b';
       a.engine.set(at('k'), encode('of a'));
       b.engine.set(at('k'), encode('of b'));
@@ -113,27 +113,24 @@ slow(
   },
 );
 
-slow(
-  'many owners of ours and of Go that write one key at once end alike after a few writes',
-  () => {
-    const setUp = (metadata?: Uint8Array): Mixed => {
-      const m = mixed(['a', 'h', 'p', 'z'], ['go1', 'go2', 'go3'], metadata);
-      alignClocks(m);
-      for (const node of m.go) node.write('k', `of ${node.name}`);
-      for (const node of m.nodes) node.engine.set(at('k'), encode(`of ${node.localName}`));
-      m.cluster.clock.runFor(HOUR_MS);
-      return m;
-    };
-    assert.ok(new Set(setUp(DISGUISE).values()).size > 1);
-    const together = setUp();
-    assert.equal(new Set(together.values()).size, 1, together.values().join());
-    const [value = ''] = together.values();
-    assert.match(value, /^of [ahpz]$/);
-    assert.ok(written(together.nodes) <= 4, 'each of ours at most once');
-  },
-);
+slow('many colliding writers in a mixed cluster converge after a few rewrites', () => {
+  const setUp = (metadata?: Uint8Array): Mixed => {
+    const m = mixed(['a', 'h', 'p', 'z'], ['go1', 'go2', 'go3'], metadata);
+    alignClocks(m);
+    for (const node of m.go) node.write('k', `of ${node.name}`);
+    for (const node of m.nodes) node.engine.set(at('k'), encode(`of ${node.localName}`));
+    m.cluster.clock.runFor(HOUR_MS);
+    return m;
+  };
+  assert.ok(new Set(setUp(DISGUISE).values()).size > 1);
+  const together = setUp();
+  assert.equal(new Set(together.values()).size, 1, together.values().join());
+  const [value = ''] = together.values();
+  assert.match(value, /^of [ahpz]$/);
+  assert.ok(written(together.nodes) <= 4, 'each of ours at most once');
+});
 
-test('when nobody hears the first re-write, the next exchange brings it', () => {
+test('the next sync delivers a rewrite that gossip lost', () => {
   const m = mixed(['zulu', 'other'], ['go', 'go2']);
   let isLost = false;
   for (const node of m.go) node.isDeaf = () => isLost;
@@ -148,7 +145,7 @@ test('when nobody hears the first re-write, the next exchange brings it', () => 
   assert.equal(written(m.nodes), 1);
 });
 
-test('what was written since is let be', () => {
+test('a newer write cancels a pending rewrite', () => {
   const m = mixed(['zulu', 'other'], ['go']);
   const [zulu] = m.nodes;
   const [go] = m.go;
@@ -163,7 +160,7 @@ test('what was written since is let be', () => {
   assert.equal(written(m.nodes), 0);
 });
 
-test('a key is written anew at most once in 30 s, and what came too soon is done then', () => {
+test('a key is rewritten at most once per 30 s, and earlier rewrites are deferred', () => {
   const m = mixed(['zulu', 'other'], ['go']);
   const [go] = m.go;
   assert.ok(go);
@@ -179,7 +176,7 @@ test('a key is written anew at most once in 30 s, and what came too soon is done
   assert.deepEqual(new Set(m.values()), new Set(['of ours']));
 });
 
-test('who of us sees the losing write sends it to the winner, once', () => {
+test('a node that sees the losing write forwards it to the winner once', () => {
   const m = mixed(['zulu', 'other'], ['go']);
   const [zulu, other] = m.nodes;
   const [go] = m.go;
@@ -196,7 +193,7 @@ test('who of us sees the losing write sends it to the winner, once', () => {
   assert.equal(written(m.nodes), 1);
 });
 
-test('a deleted key that wins is deleted anew', () => {
+test('a delete that wins a collision is rewritten as a delete', () => {
   const m = mixed(['zulu', 'other'], ['go', 'go2']);
   const [zulu] = m.nodes;
   assert.ok(zulu);
@@ -210,7 +207,7 @@ test('a deleted key that wins is deleted anew', () => {
   assert.equal(written(m.nodes), 1);
 });
 
-test('without Go on the network nothing is written anew and nothing forwarded', () => {
+test('nothing is rewritten or forwarded on a network without Go nodes', () => {
   const m = mixed(['a', 'b', 'c'], []);
   alignClocks(m);
   for (const node of m.nodes) node.engine.set(at('k'), encode(`of ${node.localName}`));
@@ -220,7 +217,7 @@ test('without Go on the network nothing is written anew and nothing forwarded', 
   for (const node of m.nodes) assert.equal(count(node, 'tables.rewrites.forwarded'), 0);
 });
 
-slow('thousands of collisions at once cost bounded memory, and all of them end alike', () => {
+slow('thousands of simultaneous collisions use bounded memory and all converge', () => {
   const m = mixed(['zulu'], ['go']);
   const [zulu] = m.nodes;
   const [go] = m.go;
@@ -243,7 +240,7 @@ for (const [old, relation] of [
   ['a value before', 'lesser'],
   ['z value before', 'greater'],
 ] as const) {
-  test(`what an earlier life of ours wrote at the same time is put right beside Go, where it is the ${relation}`, () => {
+  test(`a colliding write from before a restart is corrected on Go nodes (${relation} value)`, () => {
     const m = mixed(['a', 'b', 'c'], ['go', 'go2']);
     const [a] = m.nodes;
     assert.ok(a);
@@ -261,7 +258,7 @@ for (const [old, relation] of [
   });
 }
 
-test('who of ours sees a write of two lives of another sends it there', () => {
+test('a node that sees colliding writes from two runs of an owner forwards them to that owner', () => {
   const m = mixed(['a', 'b'], ['go']);
   const [a, b] = m.nodes;
   const [go] = m.go;

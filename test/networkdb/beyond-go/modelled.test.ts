@@ -1,5 +1,5 @@
-// Corrections 2, 5, 6, 7, 8 and 10 beside a small model of Go's rules: write-after-join, healing in one
-// exchange, prompt news, names with slashes, hostile numbers, bounds.
+// Corrections 2, 5, 6, 7, 8 and 10, compared with a small model of Go's rules: write-after-join,
+// healing in one sync, prompt gossip, names with slashes, hostile numbers and limits.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -19,7 +19,7 @@ import { MixedCluster } from '../../support/go-node.ts';
 
 const at = (key: string) => ({ network: 'prod', table: 't', key });
 
-test('a write that is faster than the news of its owner is lost at Go and waits with ours', () => {
+test('a write that overtakes the join of its owner is lost in Go but buffered here', () => {
   const cluster = new MixedCluster({ tables: { bulkSyncIntervalMs: false } });
   const [a] = cluster.startOn('prod', ['a']);
   const go = cluster.startGo('go');
@@ -47,7 +47,7 @@ test('a write that is faster than the news of its owner is lost at Go and waits 
   assert.deepEqual(view(a), { k: 'v' });
 });
 
-test('a write right after a join loses nothing at any member of ours', () => {
+test('a write right after a join reaches all of our nodes', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const late = cluster.start('late');
@@ -58,7 +58,7 @@ test('a write right after a join loses nothing at any member of ours', () => {
   for (const node of nodes) assert.deepEqual(view(node), { k: 'v' });
 });
 
-test('halves that meet again make one exchange per node at most, where one per pair would be 50', () => {
+test('a healed partition needs at most one sync per node instead of one per pair', () => {
   const cluster = new FakeCluster({
     features: FIRST_FEATURES,
     tables: { bulkSyncIntervalMs: false },
@@ -94,14 +94,14 @@ test('halves that meet again make one exchange per node at most, where one per p
   for (const node of nodes) assert.equal(Object.keys(view(node)).length, 10);
 });
 
-test('a burst that takes Go half a minute of ticks is everywhere within a second', () => {
+test('a burst that takes Go half a minute reaches every node within a second', () => {
   const value = new Uint8Array(200).fill(1);
   const count = 1_000;
   const waiting = Array.from({ length: count }, (_, i) => {
     const write = { kind: 'create', time: i + 1, owner: 'a', ...at(`k${i}`), value } as const;
     return encodeTableEvent({ ...write, residualReapSeconds: 0 }).length;
   });
-  // Section 10.2: each 200 ms one packet of what was sent least, to three peers; here both others have it.
+  // Go sends one packet of its least-sent events to three peers every 200 ms. Here that is every peer.
   const clock = new VirtualClock();
   const ticker = new Ticker(
     { clock, random: new SeededRandom(1) },
@@ -129,7 +129,7 @@ test('a burst that takes Go half a minute of ticks is everywhere within a second
   assert.ok(cluster.clock.runUntil(isThere, 1_000));
 });
 
-test('a hostile time ends the clock of Go for good, and is refused by ours', () => {
+test('a hostile Lamport time permanently breaks the clock in Go but is rejected here', () => {
   const cluster = new MixedCluster({ tables: { bulkSyncIntervalMs: false } });
   const [a] = cluster.startOn('prod', ['a']);
   const go = cluster.startGo('go');
@@ -149,7 +149,7 @@ test('a hostile time ends the clock of Go for good, and is refused by ours', () 
   assert.ok(!Number.isSafeInteger(go.tableClock), 'whatever it counts on from here is lost on us');
 });
 
-test('a name with a slash is two names at Go, refused by ours beside it, and whole on our own wire', () => {
+test('a name with a slash is truncated by Go, rejected in a mixed cluster and intact on our wire', () => {
   const cluster = new MixedCluster({ tables: { allowSlash: false } });
   const [a] = cluster.startOn('prod', ['a']);
   const go = cluster.startGo('go');
@@ -178,7 +178,7 @@ test('a name with a slash is two names at Go, refused by ours beside it, and who
   );
 });
 
-test('a peer fills the memory of Go without end, and ours up to the cap', () => {
+test('a peer can add unlimited entries in Go, but only up to the cap here', () => {
   const { limits } = new FakeCluster().tables;
   const cluster = new MixedCluster({ tables: { limits: { ...limits, maxEntries: 100 } } });
   const [a] = cluster.startOn('prod', ['a']);

@@ -1,5 +1,5 @@
-// Corrections 2, 3, 4 and 7, and the order of writes, beside runs recorded from Go's NetworkDB: first what
-// a node of Go was seen to do, then what ours makes of the same messages.
+// Corrections 2, 3, 4 and 7 and the write order, compared with runs recorded from Go's NetworkDB.
+// Each test checks what the Go node did, then how our node handles the same messages.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -31,7 +31,7 @@ function ofOurs({ engine }: FakeNode, { entries }: GoState): string[] {
     .sort();
 }
 
-test('of two writes at one time Go keeps the first that came, ours the same one in any order', () => {
+test('at equal times Go keeps the first write to arrive, but our winner is independent of order', () => {
   for (const version of [DOCKER_24, MASTER]) {
     const before = replay('table-events', { until: 'peer2 updates k', version });
     const after = replay('table-events', { until: 'same time from another node', version });
@@ -48,14 +48,14 @@ test('of two writes at one time Go keeps the first that came, ours the same one 
   }
 });
 
-test('an attachment that comes before its node is lost in Go and taken with ours', () => {
+test('an attachment that arrives before its node is lost in Go but applied here', () => {
   const until = 'memberlist reports that peer joined';
   const { self, go } = replay('attachments', { until, version: MASTER });
   assert.deepEqual(go.networkNodes['w1'], ['self']);
   assert.deepEqual(self.engine.peers('w1'), ['peer', 'self']);
 });
 
-test('a tombstone forged with the time of the live entry blocks it in Docker 24 and not with ours', () => {
+test('a tombstone forged with the time of the live entry blocks it in Docker 24 but not here', () => {
   const until = 'the old create by bulk sync, with the old time';
   const { self, go } = replay('attachments', { until, version: DOCKER_24 });
   const forged = go.entries.filter(({ deleting, owner }) => deleting && owner === 'peer');
@@ -64,7 +64,7 @@ test('a tombstone forged with the time of the live entry blocks it in Docker 24 
   assert.equal(ofOurs(self, go).length, 2);
 });
 
-test('what a failed node wrote is gone for good in Docker 24, hidden and restored with ours', () => {
+test('the entries of a failed node are lost in Docker 24 but hidden and restored here', () => {
   const gone = { until: 'memberlist reports that peer is gone', version: DOCKER_24 };
   const away = replay('node-events', gone);
   assert.equal(away.go.entries.length, 0, 'dropped');
@@ -79,7 +79,7 @@ test('what a failed node wrote is gone for good in Docker 24, hidden and restore
   assert.equal(self.engine.stats().hidden, 0);
 });
 
-test('an entry of an earlier life is left alone in Go, and put right by ours', () => {
+test('an entry from before a restart is ignored in Go but corrected here', () => {
   const until = 'event in our own name';
   for (const version of [DOCKER_24, MASTER]) {
     const before = replay('table-events', { until: 'event of a network not joined', version });
@@ -89,7 +89,7 @@ test('an entry of an earlier life is left alone in Go, and put right by ours', (
   }
 });
 
-test('leaving w1 also leaves w10 in Go, and not with ours', () => {
+test('leaving w1 also leaves w10 in Go but not here', () => {
   const { self, go } = replay('network-prefix', { until: 'leave network w1', version: MASTER });
   assert.deepEqual(ofGo(go), []);
   const [left, ...others] = ofOurs(self, go);

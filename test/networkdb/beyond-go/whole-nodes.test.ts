@@ -1,5 +1,5 @@
-// Corrections 4, 5 and 9 with whole nodes: what happens under a name that two processes use, after a
-// partition that nobody configured anything for, and after an alive with a damaged version vector.
+// Corrections 4, 5 and 9 on complete nodes: two processes with the same name, a partition under the
+// default configuration, and an alive message with a corrupt version vector.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -14,7 +14,7 @@ import { encode, FakeCluster, FIRST_FEATURES, view } from '../../support/fake-me
 import { RawPeer } from '../../support/raw-peer.ts';
 import { slow } from '../../support/slow.ts';
 
-/** Two halves that both write while they are apart, and then can reach each other for ten minutes. */
+/** Writes on both sides of a partition, heals it, and returns each node's keys ten minutes later. */
 async function afterPartition(options: NetworkDBOptions): Promise<readonly (readonly string[])[]> {
   const cluster = new Cluster();
   const nodes = await cluster.spawnJoinedDbs(6, options);
@@ -34,22 +34,19 @@ async function afterPartition(options: NetworkDBOptions): Promise<readonly (read
   return seen;
 }
 
-slow(
-  'tables of two halves stay apart for good on memberlist alone, and are whole with nothing set',
-  async () => {
-    const off = { rejoin: { reconnectIntervalMs: false, bootstrapIntervalMs: false } } as const;
-    const all = Array.from({ length: 6 }, (_, i) => `by ${i}`);
-    const halves = [all.slice(0, 3), all.slice(3)] as const;
-    const expected = all.map((_, i) => halves[i < 3 ? 0 : 1]);
-    assert.deepEqual(await afterPartition(off), expected, 'as Go leaves them without its seeds');
-    assert.deepEqual(
-      await afterPartition({}),
-      all.map(() => all),
-    );
-  },
-);
+slow('partitioned tables converge by default, but never with rejoining off', async () => {
+  const off = { rejoin: { reconnectIntervalMs: false, bootstrapIntervalMs: false } } as const;
+  const all = Array.from({ length: 6 }, (_, i) => `by ${i}`);
+  const halves = [all.slice(0, 3), all.slice(3)] as const;
+  const expected = all.map((_, i) => halves[i < 3 ? 0 : 1]);
+  assert.deepEqual(await afterPartition(off), expected, 'as Go leaves them without its seeds');
+  assert.deepEqual(
+    await afterPartition({}),
+    all.map(() => all),
+  );
+});
 
-/** The rules of Go's memberlist about version vectors: those of an alive, and of every push/pull. */
+/** Models how Go's memberlist checks version vectors in alive messages and push/pulls. */
 class GoVersions {
   readonly #known: (readonly number[])[] = [];
 
@@ -60,7 +57,7 @@ class GoVersions {
     this.#known.push(versions.length > 5 ? versions : [0, 0, 0, 0, 0, 0]);
   }
 
-  /** Whether a push/pull is taken: all must speak what all understand. */
+  /** A push/pull is accepted only if every node supports every current version. */
   takesPushPull(): boolean {
     const min = Math.max(...this.#known.map(([least = 0]) => least));
     const max = Math.min(...this.#known.map(([, most = 0]) => most));
@@ -68,7 +65,7 @@ class GoVersions {
   }
 }
 
-test('one alive without versions ends all push/pulls of Go, and is ignored by ours', async () => {
+test('one alive without versions breaks all push/pulls in Go but is ignored here', async () => {
   const go = new GoVersions();
   const normal = [1, 5, 2, 0, 0, 0];
   go.alive(normal);
@@ -97,7 +94,7 @@ test('one alive without versions ends all push/pulls of Go, and is ignored by ou
       versions: Uint8Array.from(normal),
       startId: new Uint8Array(4),
     });
-    // The versions stand last, a short byte string; ours writes no others than of six bytes.
+    // The versions are the last field. Our encoder always writes six bytes, so patch them by hand.
     assert.deepEqual([...alive.subarray(-7)], [0xa6, ...normal]);
     const damaged = [...alive.subarray(0, -7), 0xa0 | length, ...normal.slice(0, length)];
     peer.sendBytes({ host: a.host }, wire.packets.seal(Uint8Array.from(damaged)));
@@ -127,7 +124,7 @@ const at = (key: string) => ({ network: 'prod', table: 't', key });
 const answers = ({ engine }: FakeNode): number =>
   engine.stats().counters['tables.ghosts.entries'] ?? 0;
 
-/** Two processes under one name, and a third node that passes on to either what the other wrote. */
+/** Starts two processes with the same name, and a third node that relays writes between them. */
 function twins() {
   const cluster = new FakeCluster({ features: FIRST_FEATURES });
   const [first, b] = cluster.startOn('prod', ['a', 'b']);
@@ -147,7 +144,7 @@ function twins() {
   return { cluster, first, second, b };
 }
 
-test('two processes under one name would correct each other without end, and let be while it is open', () => {
+test('two processes with the same name stop correcting each other while the conflict is open', () => {
   const fight = (isOpen: boolean) => {
     const { cluster, first, second, b } = twins();
     for (const node of [first, second]) node.engine.setNameConflict(isOpen);
