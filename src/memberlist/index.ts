@@ -1,5 +1,5 @@
 /*
- * The folder's door for the rest of src/: all that users are offered, and what only the layer above needs.
+ * The entry point for the rest of src/: the public API plus the internals that higher layers need.
  */
 
 export * from './public.ts';

@@ -27,7 +27,7 @@ import type { Reachability } from './events/reachability.ts';
 import type { ReplayGuard } from './keys/replay-guard.ts';
 import type { Reminders } from './events/warning-throttle.ts';
 
-/** The ports of one instance, all present. */
+/** The runtime ports of one instance, with defaults filled in. */
 export interface Ports {
   readonly clock: Clock;
   readonly random: Random;
@@ -36,13 +36,13 @@ export interface Ports {
   readonly resolver: Resolver;
   readonly files: FileStore;
   readonly logger: Logger;
-  /** Hears what a listener throws, if anybody does. */
+  /** Receives errors thrown by listeners. */
   readonly onListenerThrow?: ((error: unknown) => void) | undefined;
 }
 
 /**
- * What the parts of one member share. Built once by `memberlist.ts`; the parts hold it, and none of
- * them holds another part: what a part needs from another is a function handed to its constructor.
+ * State shared by the components of one member, built once by `wiring/assemble.ts`. A component gets
+ * anything else that it needs through its constructor.
  */
 export interface MemberContext {
   readonly ports: Ports;
@@ -50,50 +50,50 @@ export interface MemberContext {
   readonly wire: Wire;
   readonly counters: Counters;
   readonly table: MemberTable;
-  /** Claims about nodes that wait to be gossiped. */
+  /** Membership claims queued for gossip. */
   readonly queue: BroadcastQueue;
-  /** Members beside us in the ring of names. */
+  /** Our neighbours in the ring of names. */
   readonly neighbours: Neighbours;
-  /** Claims about newcomers that wait to be passed round. */
+  /** Newcomer announcements queued to go around the ring. */
   readonly newcomers: Newcomers;
-  /** Broadcasts of the user that wait to be gossiped. */
+  /** User broadcasts queued for gossip. */
   readonly userQueue: BroadcastQueue;
   readonly awareness: Awareness;
-  /** Time lost because the event loop stood still. */
+  /** Tracks time lost to event loop stalls. */
   readonly loopHealth: LoopHealth;
   readonly events: MemberEvents;
   /** Whether others reach this node at its advertised address. */
   readonly reachability: Reachability;
-  /** Tells what was sealed now from what was recorded. */
+  /** Rejects replayed messages. */
   readonly replays: ReplayGuard;
-  /** What was told to the operator in the last minute. */
+  /** Rate-limits warnings. */
   readonly reminders: Reminders;
   readonly delegates: MemberlistDelegates;
   readonly allowedNetworks: AllowedNetworks;
-  /** Bytes that a packet may have now: `maxPacketBytes`, or what the narrowest path to a member carries. */
+  /** The current packet size limit: `maxPacketBytes`, or less if the path to a member is narrower. */
   readonly path: { packetBytes: number };
   /** The local record; also in the table once the node has announced itself. */
   readonly local: MemberRecord;
 }
 
-/** The destination whose packets carry the most: what fits into those fits into all. */
+/** The kind of peer with the most packet overhead. A message that fits for it fits for every peer. */
 export const NEWEST_PEER: PacketOptions = { peerMaxVersion: PROTOCOL_VERSION.max };
 
-/** Milliseconds that one probe may take at most before local health stretches it. */
+/** Returns the maximum duration of a probe in milliseconds, before scaling by local health. */
 export function probeIntervalMs(config: MemberlistConfig): number {
   return config.probe.intervalMs === false ? DEFAULT_PROBE_INTERVAL_MS : config.probe.intervalMs;
 }
 
 /**
- * The port of a peer, from a port that somebody told about it. Go's nodes tell none when it is the port
- * that all of the ring use, and before protocol version 2 nobody believes another one.
+ * Returns the port to use for a peer, given the port in a message. Go nodes send 0 for the cluster's
+ * common port, and before protocol version 2 the common port is always assumed.
  */
 export function peerPort({ config, local }: MemberContext, told: number): number {
   if (config.wire !== 'memberlist' || (config.protocolVersion > 1 && told !== 0)) return told;
   return config.bindPort === 0 ? local.address.port : config.bindPort;
 }
 
-/** What a record says about itself, as a claim to pass on. */
+/** Builds the alive claim for a record. */
 export function aliveClaim(record: MemberRecord): AliveMessage {
   return {
     type: 'alive',
@@ -107,13 +107,13 @@ export function aliveClaim(record: MemberRecord): AliveMessage {
   };
 }
 
-/** Bytes that one message may have to be gossiped at all. */
+/** Returns the size in bytes of the largest message that can be gossiped. */
 export function broadcastRoomBytes({ path, wire }: MemberContext): number {
   const envelopeBytes = wire.packets.overheadBytes(NEWEST_PEER);
   return path.packetBytes - envelopeBytes - COMPOUND_HEADER_BYTES - COMPOUND_PART_BYTES;
 }
 
-/** Runs a hook of the layer above; what it throws is counted and logged, never passed on. */
+/** Calls a hook. If it throws, counts and logs the error and returns `fallback`. */
 export function callHook<T>(core: MemberContext, name: string, hook: () => T, fallback: T): T {
   try {
     return hook();
@@ -125,7 +125,7 @@ export function callHook<T>(core: MemberContext, name: string, hook: () => T, fa
 }
 
 /**
- * What a hook gave, if it is bytes.
+ * Returns the value if it is a Uint8Array.
  *
  * @throws StateError with `ERR_ARGUMENT_INVALID`; inside {@link callHook} that counts as a failed hook
  */

@@ -35,15 +35,15 @@ import { untilHeard } from './gossip/until-heard.ts';
 type Phase = 'open' | 'left' | 'closed';
 
 /**
- * A member of a ring: knows who is alive, and carries the data of the layer above.
+ * A cluster member. It tracks which nodes are alive and carries application data.
  *
- * This class wires the parts, keeps the life cycle and turns callbacks into promises; the rules live in
- * the parts (`claims.ts`, `probe.ts`, `gossip.ts`, `push-pull.ts`).
+ * This class manages the lifecycle and turns callbacks into promises. The protocol is implemented in
+ * `claims.ts`, `probe.ts`, `gossip.ts` and `push-pull.ts`.
  */
 export class Memberlist implements AsyncDisposable {
-  /** The ring's keys, for rotation at run time. */
+  /** The encryption keys, for rotation at run time. */
   readonly keyring: RingKeys;
-  /** Streams that stay open. @internal */
+  /** Long-lived streams. @internal */
   readonly standing: Parts['standing'];
   readonly #parts: Parts;
   readonly #config: MemberlistConfig;
@@ -53,7 +53,7 @@ export class Memberlist implements AsyncDisposable {
   #joins = 0;
   #leaving: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
-  /** Makes what every call throws, once its process is dead. */
+  /** Once the simulated process is dead, creates the error that every call throws. */
   #death: (() => StateError) | null = null;
 
   private constructor(parts: Parts, config: MemberlistConfig) {
@@ -69,7 +69,7 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * Starts a member: binds its sockets and announces itself to nobody yet.
+   * Starts a member and binds its sockets. Call `join` to connect it to a cluster.
    *
    * @throws ConfigError with `ERR_CONFIG_INVALID`, listing every problem
    * @throws TransportError with `ERR_ADDRESS_IN_USE` or `ERR_ADDRESS_UNAVAILABLE`
@@ -83,7 +83,7 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * The same with a configuration that a layer above has resolved.
+   * Like `create`, with a configuration that a higher layer has already resolved.
    *
    * @internal
    */
@@ -110,34 +110,34 @@ export class Memberlist implements AsyncDisposable {
     return this.#parts.core.local.name;
   }
 
-  /** This node as the others know it. */
+  /** This node as its peers see it. */
   get localMember(): Member {
     return toMember(this.#parts.core.local);
   }
 
-  /** 0 is healthy; up to `awareness.maxMult - 1` when this node has reason to doubt itself. */
+  /** Local health, from 0 (healthy) to `awareness.maxMult - 1`. */
   get healthScore(): number {
     return this.#parts.core.awareness.score;
   }
 
-  /** Nodes that are alive or suspect, this one included. */
+  /** The number of alive or suspect nodes, including this one. */
   get memberCount(): number {
     return this.#parts.core.table.memberCount();
   }
 
-  /** Nodes that are alive or suspect, this one included, by name. */
+  /** Returns the alive and suspect nodes, including this one, sorted by name. */
   members(): readonly Member[] {
     this.#assertOpen();
     return this.#sorted(isMember);
   }
 
-  /** Every node on record, the dead and the left ones included, by name. */
+  /** Returns all known nodes, including those that failed or left, sorted by name. */
   nodes(): readonly Member[] {
     this.#assertOpen();
     return this.#sorted(() => true);
   }
 
-  /** Whether these are the members, all of them and nobody else: `members()` without the copies. @internal */
+  /** Whether exactly these nodes are members. Avoids the copies that `members()` makes. @internal */
   hasMembers(names: readonly string[]): boolean {
     this.#assertOpen();
     const { table } = this.#parts.core;
@@ -148,7 +148,7 @@ export class Memberlist implements AsyncDisposable {
     });
   }
 
-  /** The node of a name, in whatever state; undefined when there is none. */
+  /** Returns the named node in any state, or undefined if it is unknown. */
   member(name: string): Member | undefined {
     this.#assertOpen();
     const record = this.#parts.core.table.get(name);
@@ -156,7 +156,7 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * Contacts members of a ring and merges what they know.
+   * Joins a cluster by contacting the targets and merging their state.
    *
    * @param targets - `host`, `host:port`, `[v6]:port`; names are resolved to all their addresses
    * @returns number of addresses that answered, 1 or more unless the list was empty
@@ -172,22 +172,21 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * Comes back into the ring after a leave, as the same process: with an incarnation above the one that
-   * left, and metadata asked for anew. Nothing else was lost, so nothing is made anew.
+   * Rejoins the cluster after a leave, as the same process, with a higher incarnation and fresh metadata
+   * from the delegate. All other state is kept.
    *
-   * A leave that is still being spread ends: the news of the return replaces it. From here on `leave` is
-   * a new leave.
+   * The announcement replaces a leave that is still being gossiped. A later `leave` starts a new one.
    *
-   * @param targets - whom to contact; left out: up to eight members, or where none is left the dead on record and
-   * the targets of the last `join`
-   * @returns number of addresses that answered; 0 when there was nobody to contact
-   * @throws StateError with `ERR_NOT_LEFT` when this node is in its ring, `ERR_JOIN_RUNNING` while a join
-   * from before the leave goes on, `ERR_CLOSED`, `ERR_ARGUMENT_INVALID`, `ERR_NODE_NAME_REQUIRED` or
+   * @param targets - defaults to up to eight members or, if none remain, known dead nodes and the targets
+   * of the last `join`
+   * @returns number of addresses that answered; 0 if there were none to contact
+   * @throws StateError with `ERR_NOT_LEFT` if this node has not left, `ERR_JOIN_RUNNING` if a join from
+   * before the leave is still running, `ERR_CLOSED`, `ERR_ARGUMENT_INVALID`, `ERR_NODE_NAME_REQUIRED` or
    * `ERR_VALUE_TOO_LARGE` (metadata); nothing has changed
-   * @throws GossipError with `ERR_JOIN_FAILED` when none answered; TimeoutError with `ERR_TIMEOUT`; the signal's
-   * reason. This node is back all the same, and `join` can be called again
-   * @remarks In Go a process that left cannot come back (its alive messages are ignored). The tables of a
-   * `NetworkDB` cannot either: they say good-bye to each network, so a `NetworkDB` that left is made anew
+   * @throws GossipError with `ERR_JOIN_FAILED` if none answered; TimeoutError with `ERR_TIMEOUT`; the signal's
+   * reason. The node is active again regardless, so you can retry with `join`.
+   * @remarks In Go, a process that left cannot rejoin (its alive messages are ignored). Nor can a
+   * `NetworkDB`, since it also leaves each network: create a new instance instead.
    */
   async rejoin(targets?: readonly JoinTarget[], wait: WaitOptions = {}): Promise<number> {
     this.#assertOpen();
@@ -195,7 +194,7 @@ export class Memberlist implements AsyncDisposable {
       throw new StateError('ERR_NOT_LEFT', 'this node has not left its ring');
     }
     if (this.#joins > 0) {
-      throw new StateError('ERR_JOIN_RUNNING', 'a join from before the leave is still going on');
+      throw new StateError('ERR_JOIN_RUNNING', 'a join from before the leave is still running');
     }
     const { core, rejoin, rules } = this.#parts;
     const metadata = localMetadata(core);
@@ -208,10 +207,10 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * Changes the seeds: those of them that are no members are contacted now, and again every
-   * `rejoin.bootstrapIntervalMs`. They replace the targets of the last `join`, as those of the next do them.
+   * Sets the seeds. Seeds that are not members are contacted now and then every `rejoin.bootstrapIntervalMs`.
+   * They replace the targets of the last `join`, and the next `join` replaces them in turn.
    *
-   * @param targets - as of `join`; an empty list for none; copied
+   * @param targets - same format as for `join`; may be empty; copied
    * @throws StateError with `ERR_ARGUMENT_INVALID` (nothing has changed), `ERR_LEFT` or `ERR_CLOSED`
    */
   setBootstrap(targets: readonly JoinTarget[]): void {
@@ -220,9 +219,9 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * Replaces the key of the whole ring, without losing a member or a message: see `NetworkDB.rotateKey`.
+   * Replaces the key across the cluster without losing a member or a message. See `NetworkDB.rotateKey`.
    *
-   * @throws as `NetworkDB.rotateKey` does
+   * @throws the same errors as `NetworkDB.rotateKey`
    */
   async rotateKey(options: RotateKeyOptions = {}): Promise<KeyRotationResult> {
     this.#assertActive();
@@ -230,7 +229,7 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * Waits until the ring has at least so many members, this one included.
+   * Waits until the cluster has at least `count` members, including this one.
    *
    * @returns the members at that moment
    * @throws TimeoutError with `ERR_TIMEOUT`; the signal's reason; StateError with `ERR_CLOSED`
@@ -242,7 +241,7 @@ export class Memberlist implements AsyncDisposable {
       if (this.memberCount >= count) waiter.resolve(this.#sorted(isMember));
     };
     if (!Number.isSafeInteger(count)) {
-      throw new StateError('ERR_ARGUMENT_INVALID', 'members are counted in whole numbers', {
+      throw new StateError('ERR_ARGUMENT_INVALID', 'the member count must be an integer', {
         count,
       });
     }
@@ -255,9 +254,9 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * Asks the delegate for metadata anew and announces it.
+   * Gets fresh metadata from the delegate and announces it.
    *
-   * @returns when the announcement was gossiped often enough, at once in a ring of one
+   * @returns once the announcement has been gossiped often enough, or immediately if there are no peers
    * @throws StateError with `ERR_VALUE_TOO_LARGE`, `ERR_LEFT` or `ERR_CLOSED`; nothing has changed
    * @throws TimeoutError with `ERR_TIMEOUT`, or the signal's reason: the announcement is under way
    */
@@ -272,10 +271,10 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * Measures the round trip to a member, or to whatever answers at an address.
+   * Measures the round-trip time to a member or an address.
    *
    * @returns milliseconds
-   * @param wait - default time limit: the probe timeout
+   * @param wait - the timeout defaults to the probe timeout
    * @throws StateError with `ERR_MEMBER_UNKNOWN`, `ERR_ARGUMENT_INVALID`, `ERR_NODE_NAME_REQUIRED` or `ERR_CLOSED`
    * @throws TimeoutError with `ERR_NO_PING_RESPONSE`, or the signal's reason
    */
@@ -298,14 +297,14 @@ export class Memberlist implements AsyncDisposable {
     return waiter.promise;
   }
 
-  /** Bytes that a message of `sendBestEffort` may have without exceeding `maxPacketBytes`. */
+  /** Returns the size of the largest `sendBestEffort` message that fits within `maxPacketBytes`. */
   packetRoomBytes(): number {
     this.#assertOpen();
     return this.#parts.messages.roomBytes();
   }
 
   /**
-   * Sends one packet straight to a member or an address: no receipt, no repetition.
+   * Sends one packet directly to a member or an address, without acknowledgement or retry.
    *
    * @throws StateError with `ERR_PACKET_TOO_LARGE` (both sizes in `fields`), `ERR_MEMBER_UNKNOWN`,
    * `ERR_ARGUMENT_INVALID`, `ERR_NODE_NAME_REQUIRED` or `ERR_CLOSED`
@@ -317,7 +316,7 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * `sendBestEffort` to several members, sealed once for all of them; names of no member are passed over.
+   * Like `sendBestEffort` for several members, sealing the packet once. Unknown names are skipped.
    *
    * @internal
    */
@@ -327,9 +326,9 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * Sends one message to a member or an address over a stream of its own.
+   * Sends one message to a member or an address over a new stream.
    *
-   * @returns when the peer's kernel has taken all of it; the peer's service may still fail to use it
+   * @returns once the peer's kernel has accepted all of it; the peer may still fail to process it
    * @throws StateError with `ERR_MESSAGE_TOO_LARGE`, `ERR_MEMBER_UNKNOWN`, `ERR_ARGUMENT_INVALID`,
    * `ERR_NODE_NAME_REQUIRED` or `ERR_CLOSED`; TransportError; TimeoutError
    */
@@ -356,7 +355,7 @@ export class Memberlist implements AsyncDisposable {
   /**
    * `sendReliable` with a callback and to any endpoint, for layers that must not await.
    *
-   * @returns a function that gives up
+   * @returns a function that cancels the send
    * @internal
    */
   sendStream(
@@ -369,12 +368,11 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * Queues a message to be gossiped to the members; each gets it through its `onUserMessage`, perhaps more than
-   * once.
+   * Queues a message for gossip. Recipients get it through `onUserMessage`, possibly more than once.
    *
-   * Gossip is no multicast: this node sends it `retransmitMult x ceil(log10(members + 1))` times to random
-   * members, which is all of them only in small rings. For all of a large one, receivers pass on what they had
-   * not heard yet, by a `broadcast` of their own.
+   * Gossip is not multicast. This node sends the message `retransmitMult x ceil(log10(members + 1))` times
+   * to random members, which reaches everyone only in a small cluster. In a large one, each recipient must
+   * call `broadcast` again for messages that it has not seen before.
    *
    * @throws StateError with `ERR_PACKET_TOO_LARGE` (both sizes in `fields`), `ERR_ARGUMENT_INVALID`, `ERR_LEFT` or
    * `ERR_CLOSED`; nothing was queued
@@ -386,7 +384,7 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * Drops waiting user broadcasts, those sent most often first, until so many are left.
+   * Drops queued user broadcasts, most-sent first, until `keep` remain.
    *
    * @throws StateError with `ERR_CLOSED`
    */
@@ -396,7 +394,7 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * The layer above has fresh broadcasts: gossip within 5 ms. Nothing once closed.
+   * Signals that the delegate has new broadcasts, to be gossiped within 5 ms. Does nothing after close.
    *
    * @internal
    */
@@ -405,7 +403,7 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * Runs extra gossip rounds, so that what is queued has gone out often enough soon.
+   * Runs extra gossip rounds to drain the queues quickly.
    *
    * @returns a function that ends them
    * @internal
@@ -415,20 +413,20 @@ export class Memberlist implements AsyncDisposable {
     return this.#parts.gossip.hurry();
   }
 
-  /** Waits until news of the layer above is spread as ours is. @internal */
+  /** Waits until a higher layer's update has been gossiped often enough. @internal */
   async untilHeard(wait: WaitOptions, news: OwnNews): Promise<void> {
     this.#assertOpen();
     return untilHeard(this.#parts.core, this.#waiters, wait, news);
   }
 
   /**
-   * Announces that this node leaves, and waits until that was gossiped often enough.
+   * Announces that this node is leaving, and waits until that has been gossiped often enough.
    *
-   * The node goes on answering until `close()`, and can come back with `rejoin()`. Leaving twice is the same
-   * leave.
+   * The node keeps responding until `close()`, and can return with `rejoin()`. A second call waits for
+   * the same leave.
    *
-   * @param wait - default time limit 5 s
-   * @throws TimeoutError with `ERR_TIMEOUT`: the announcement is out, but not often enough to be sure
+   * @param wait - the timeout defaults to 5 s
+   * @throws TimeoutError with `ERR_TIMEOUT`: the announcement was sent but may not have reached every member
    */
   async leave(wait: WaitOptions = {}): Promise<void> {
     this.#assertOpen();
@@ -438,9 +436,9 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * Ends everything at once and silently: sockets, streams, timers, waits. Idempotent.
+   * Stops all sockets, streams, timers and pending waits without notifying peers. Idempotent.
    *
-   * A leave under way is waited for first. Without a leave the others have to detect the failure.
+   * It first waits for a leave in progress. Without a leave, peers detect the shutdown as a failure.
    */
   async close(): Promise<void> {
     if (this.#death !== null) return;
@@ -448,7 +446,7 @@ export class Memberlist implements AsyncDisposable {
     return this.#closing;
   }
 
-  /** Its simulated process is dead: calls throw, promises are rejected, and nothing else happens. @internal */
+  /** Marks the simulated process as dead. Calls throw and pending promises reject; nothing else runs. @internal */
   abandon(death: () => StateError): void {
     this.#death = death;
     this.#waiters.abandonAll(death());
@@ -461,7 +459,7 @@ export class Memberlist implements AsyncDisposable {
     await this.close();
   }
 
-  /** Hears an event; see {@link MemberEventMap}. */
+  /** Adds an event listener; see {@link MemberEventMap}. */
   on<Name extends keyof MemberEventMap>(
     name: Name,
     listener: Listener<MemberEventMap[Name]>,
@@ -471,7 +469,7 @@ export class Memberlist implements AsyncDisposable {
     return this;
   }
 
-  /** Hears an event no longer. */
+  /** Removes an event listener. */
   off<Name extends keyof MemberEventMap>(
     name: Name,
     listener: Listener<MemberEventMap[Name]>,
@@ -481,10 +479,10 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /**
-   * All events as a stream, from now on, for `for await`. It holds back up to `buffer` events for a slow
-   * reader; of more the oldest are dropped, told of as `lost` and counted as `events.lost`.
+   * Returns all future events as a stream for `for await`. Up to `buffer` events are buffered for a slow
+   * reader. Beyond that, the oldest are dropped, reported as `lost` and counted in `events.lost`.
    *
-   * @returns a stream that ends with `close`, its signal, or when the loop is left
+   * @returns a stream that ends on `close`, on abort, or when the loop exits
    * @throws StateError with `ERR_ARGUMENT_INVALID` or `ERR_CLOSED`
    */
   events(options: EventStreamOptions = {}): EventStream<MemberEventMap> {
@@ -494,17 +492,17 @@ export class Memberlist implements AsyncDisposable {
     });
   }
 
-  /** A reader of events was too slow, here or in the layer above. @internal */
+  /** Counts an event dropped because of a slow reader, in this layer or a higher one. @internal */
   countLostEvent(): void {
     this.#parts.core.counters.add('events.lost');
   }
 
-  /** Tells of a warning of the layer above, as of our own. Nothing once closed. @internal */
+  /** Emits a warning for a higher layer. Does nothing after close. @internal */
   warn(code: WarningCode, message: string, fields: Readonly<Record<string, unknown>>): void {
     if (this.#phase !== 'closed') this.#parts.core.events.warn(code, message, fields);
   }
 
-  /** Every change of a record is told from now on, beginning with those that are there. @internal */
+  /** Calls the watcher for every existing record, and then for every change. @internal */
   watchRecords(watcher: RecordWatcher): void {
     const { table } = this.#parts.core;
     for (const record of table.all()) watcher(record, 'changed');
@@ -513,7 +511,7 @@ export class Memberlist implements AsyncDisposable {
     });
   }
 
-  /** Sizes and counters at this moment. */
+  /** Returns the current sizes and counters. */
   stats(): MemberlistStats {
     this.#assertOpen();
     return collectStats(this.#parts);
@@ -538,11 +536,11 @@ export class Memberlist implements AsyncDisposable {
     rejoin.start();
     clusterKeys.start();
     this.#parts.keyLog?.note(this.#parts.keyring.entries().map(({ bytes }) => bytes));
-    // Late enough for whoever awaits the start to listen first.
+    // Deferred so that the caller of create() can attach a listener first.
     this.#warnings = core.ports.clock.afterPendingInput(warnAboutAddress);
   }
 
-  /** @param begin - runs once nothing can be refused any more, before anybody is contacted */
+  /** @param begin - runs after all validation and before any target is contacted */
   #join(targets: readonly JoinTarget[], wait: WaitOptions, begin: () => void): Promise<number> {
     const { core, ownAddress, pushPull } = this.#parts;
     checkWait(wait);

@@ -1,6 +1,6 @@
 /*
- * What `networkdb/memberlist` offers to users: the membership alone. The folder's own door, index.ts, also
- * holds what only the layer above needs, and is no part of the package's surface.
+ * The public API of `networkdb/memberlist`: membership only. index.ts adds internals for higher layers
+ * and is not exported from the package.
  */
 
 export type { Broadcast, BroadcastQueueOptions } from './gossip/broadcast-queue.ts';

@@ -9,7 +9,7 @@ import { goesRound } from '../members/neighbours.ts';
 /**
  * Queues a claim about a node for gossip; it replaces any older one about the same node.
  *
- * A claim that no packet can hold (much metadata) would wait for ever: it is left to push/pull.
+ * A claim too large for a packet would stay queued forever, so it is left to push/pull.
  */
 export function spreadClaim(
   core: MemberContext,
@@ -31,8 +31,8 @@ export function spreadClaim(
 }
 
 /**
- * Queues word of a newcomer, to go round the ring; it replaces any older claim about the same node. What we say of
- * ourselves is gossiped like any other claim besides, as our view of the ring is the least sure.
+ * Queues a newcomer announcement to be passed around the ring, replacing any older claim about that node.
+ * Our own announcement also stays in the gossip queue, because a newcomer's member list is the least reliable.
  */
 export function spreadNewcomer(core: MemberContext, claim: AliveMessage): void {
   const message = encodeClaim(core, claim);
@@ -43,10 +43,10 @@ export function spreadNewcomer(core: MemberContext, claim: AliveMessage): void {
 }
 
 /**
- * A member has said again what we know: says it back, once, if it may be word of a newcomer that the member repeats
- * until it hears it from us.
+ * Echoes a duplicate claim to its sender, once, if it could be a newcomer announcement. The sender
+ * repeats an announcement until it receives the same one from us.
  *
- * @returns whether it is to be sent
+ * @returns whether an echo was queued
  */
 export function answerNewcomer(core: MemberContext, record: MemberRecord, from: Address): boolean {
   const { config, newcomers, ports } = core;
@@ -61,7 +61,7 @@ export function answerNewcomer(core: MemberContext, record: MemberRecord, from: 
   return hasAnswer;
 }
 
-/** The bytes of a claim, or null when no packet can hold them. */
+/** Encodes a claim. Returns null if it does not fit in a packet. */
 function encodeClaim(
   core: MemberContext,
   claim: PacketMessage & { node: string },
@@ -70,13 +70,13 @@ function encodeClaim(
   const limitBytes = broadcastRoomBytes(core);
   if (message.length <= limitBytes) return message;
   const { node } = claim;
-  const text = `what is known of ${node} is too large to be gossiped, so only exchanges carry it: raise maxPacketBytes`;
+  const text = `the record of ${node} is too large to be gossiped, so only push/pull carries it: raise maxPacketBytes`;
   core.counters.add('claims.notGossiped');
   warnOfOversize(core, node, text, { node, sizeBytes: message.length, limitBytes });
   return null;
 }
 
-/** One cap holds for both lists: word of newcomers gives way, since others pass it on as well. */
+/** Both queues share one cap. Newcomer announcements are dropped first, since other nodes relay them too. */
 function keepWithinCap(core: MemberContext): void {
   const { config, newcomers, queue } = core;
   const excess = newcomers.length + queue.length - config.limits.maxQueuedBroadcasts;
@@ -88,8 +88,12 @@ function keepWithinCap(core: MemberContext): void {
 function noteDropped(core: MemberContext, dropped: number): void {
   if (dropped === 0) return;
   core.counters.add('claims.dropped', dropped);
-  warnOfLimit(core, 'limits.maxQueuedBroadcasts', 'claims wait that were never gossiped enough');
+  warnOfLimit(
+    core,
+    'limits.maxQueuedBroadcasts',
+    'claims were dropped before they were fully gossiped',
+  );
 }
 
-/** Gossip intervals after a join in which somebody may still repeat word of it. */
+/** Number of gossip intervals after a join during which a peer may still repeat the announcement. */
 const ANSWERED_INTERVALS = 40;

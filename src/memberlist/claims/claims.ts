@@ -19,41 +19,43 @@ import { FalsePositiveGuard } from './false-positives.ts';
 import { answerNewcomer, spreadClaim, spreadNewcomer } from './broadcast-claim.ts';
 import { Suspicion } from './suspicion.ts';
 
-/** What the rules need from other parts. */
+/** Callbacks from the claim handler to other components. */
 export interface StateRulesHooks {
-  /** Asks an endpoint directly; `done` hears whether it answers to the name. */
+  /** Pings an endpoint directly and tells `done` whether it answered under that name. */
   readonly verifyEndpoint: (
     node: { readonly name: string; readonly endpoint: Address },
     done: (answers: boolean) => void,
   ) => void;
   /**
-   * Shows a suspect the doubt about it and asks whether it lives; `answered` is called if it says so in time, and before
-   * the returned function is called.
+   * Sends a suspect the suspicion and a ping. Calls `answered` if the ack arrives in time.
+   * The returned function cancels the wait.
    */
   readonly askSuspect: (record: MemberRecord, answered: () => void) => () => void;
-  /** Whether the port of a member refuses us, while it does not answer a probe. */
+  /** Whether a member that is not answering a probe also refuses our connections. */
   readonly isRefusing: (record: MemberRecord) => boolean;
-  /** Shows a claim to the process that it contradicts. */
+  /** Sends a claim directly to the process that it contradicts. */
   readonly show: (claim: AliveMessage, to: Address) => void;
-  /** There is fresh news to gossip. */
+  /** Signals that a new claim is queued for gossip. */
   readonly nudge: () => void;
-  /** There is word of a newcomer to pass round. */
+  /** Signals that a newcomer announcement is queued. */
   readonly nudgeNewcomers: () => void;
 }
 
 /**
- * How a claim came in an exchange, which decides how word of a newcomer is passed on: from a member that may be the
- * only one to know it, from the newcomer itself, or from one whose neighbours have it, and it is not passed on.
+ * The origin of a claim received by push/pull, which decides how a newcomer is announced:
+ * - `exchange`: a peer that may be the only one to know the newcomer
+ * - `newcomer`: the newcomer itself
+ * - `known`: a peer whose neighbours already have the claim, so we do not relay it
  */
 export type ExchangePath = 'exchange' | 'newcomer' | 'known';
 
-/** The path of what an exchange says of a name. */
+/** Returns the origin of the push/pull record with the given name. */
 export type PathOf = (name: string) => ExchangePath;
 
-/** Of an exchange with a member of which nothing is known. */
+/** The default, for an exchange with a peer that we know nothing about. */
 export const asExchange: PathOf = () => 'exchange';
 
-/** The same for packets: the address that one came from. */
+/** The origin of any claim. For a packet, this is the sender's address. */
 type ClaimPath = Address | ExchangePath;
 
 /**
@@ -68,7 +70,7 @@ export class ClaimHandler {
   readonly #core: MemberContext;
   readonly #hooks: StateRulesHooks;
   readonly #suspicions = new Map<string, Suspicion>();
-  /** Names whose old endpoint is being asked right now; bounded by the table's size. */
+  /** Names whose old endpoint is being pinged. Bounded by the table's size. */
   readonly #verifying = new Set<string>();
   readonly #secondChance: FalsePositiveGuard;
   #isLeaving = false;
@@ -79,7 +81,7 @@ export class ClaimHandler {
     this.#secondChance = new FalsePositiveGuard(core);
   }
 
-  /** Whether the local node has announced that it leaves. */
+  /** Whether the local node has announced that it is leaving. */
   get isLeaving(): boolean {
     return this.#isLeaving;
   }
@@ -87,7 +89,7 @@ export class ClaimHandler {
   /**
    * Announces the local node with the next incarnation.
    *
-   * @param metadata - what the layer above attaches from now on
+   * @param metadata - the local node's new metadata
    * @param finished - called once the announcement has been gossiped often enough, or was replaced
    */
   announce(metadata: Uint8Array, finished?: () => void): void {
@@ -110,7 +112,7 @@ export class ClaimHandler {
   /**
    * Applies an alive claim.
    *
-   * @param path - where the packet came from that brought it, or in what exchange it came
+   * @param path - the packet's source address, or the kind of exchange that carried the claim
    */
   alive(told: AliveMessage, path: ClaimPath = 'exchange'): void {
     const { table, config, counters, local } = this.#core;
@@ -143,7 +145,7 @@ export class ClaimHandler {
     if (record === local) return this.#aliveOurselves(claim, endpoint, path);
     switch (judgeAlive(record, claim, endpoint, this.#isReclaimable(record))) {
       case 'stale':
-        // What references did not tell: much metadata, or a layer above that has its say.
+        // A duplicate that #isOldNews missed, because of large metadata or an admission hook.
         if (typeof path === 'object' && saysTheSame(record, claim, endpoint))
           this.#heardAgain(record, told, path);
         return this.#keepNewestAddressForm(record, claim, endpoint);
@@ -157,7 +159,7 @@ export class ClaimHandler {
     }
   }
 
-  /** Members that doubt another one. */
+  /** Returns the members that suspect the named member. */
   accusersOf(name: string): readonly string[] {
     return this.#suspicions.get(name)?.accusers ?? [];
   }
@@ -225,12 +227,12 @@ export class ClaimHandler {
     this.#addRefusal(record, claim);
   }
 
-  /** A member has answered a probe, directly or to a helper. */
+  /** Records that a member answered a direct or indirect probe. */
   answered(record: MemberRecord): void {
     this.#suspicions.get(record.name)?.answered();
   }
 
-  /** Where the suspect's port refuses us too, we are an accuser, and the doubt is short. */
+  /** If the suspect refuses our connections, adds this node as an accuser and shortens the suspicion. */
   #addRefusal(record: MemberRecord, { incarnation, from }: SuspectMessage): void {
     if (!this.#hooks.isRefusing(record)) return;
     const { name } = this.#core.local;
@@ -263,7 +265,7 @@ export class ClaimHandler {
   }
 
   /**
-   * Declares that the local node leaves. Claims about it are ignored from here on.
+   * Announces that the local node is leaving. Later claims about it are ignored.
    *
    * @param finished - called once the leave has been gossiped often enough
    */
@@ -275,9 +277,9 @@ export class ClaimHandler {
   }
 
   /**
-   * Comes back after a leave, with an incarnation above the one that left.
+   * Rejoins after a leave, with a higher incarnation.
    *
-   * @param metadata - what the layer above attaches from now on
+   * @param metadata - the local node's new metadata
    */
   comeBack(metadata: Uint8Array): void {
     const { local, ports, events } = this.#core;
@@ -290,11 +292,11 @@ export class ClaimHandler {
   /**
    * Merges the records of a push/pull, in their order.
    *
-   * A node that the peer holds for dead is only suspected here, so that it can still refute.
+   * A node that the peer considers dead is only suspected here, so that it can still refute.
    *
-   * @param pathOf - how to pass on what is said of a name
-   * @returns whether there was nothing to do, as there will not be again while neither the records nor the table
-   * (`MemberTable.version`) change
+   * @param pathOf - gives each record's origin, which decides how it is relayed
+   * @returns true if every record was already known. Merging the same records again is then a no-op
+   * until `MemberTable.version` changes.
    */
   merge(nodes: readonly PushPullNode[], pathOf: PathOf = asExchange): boolean {
     const from = this.#core.local.name;
@@ -319,7 +321,7 @@ export class ClaimHandler {
     return isOldNews;
   }
 
-  /** Passes on what we hold of a member, if it is one. */
+  /** Gossips our record of a member, if it is alive. */
   spreadKnown(name: string): void {
     const record = this.#core.table.get(name);
     if (record?.state === 'alive') this.#spread(aliveClaim(record));
@@ -332,11 +334,11 @@ export class ClaimHandler {
   }
 
   /**
-   * Whether a claim is the one we hold, or an older one of the same words: nearly all are, and then nothing
-   * is to be done. Equal fields of what was read are one object, so this compares references. What cannot be
-   * told that way takes the long way to the same end.
+   * Fast path for the common case: the claim matches our record and its incarnation is not newer.
+   * The decoder interns equal fields, so this compares references. A duplicate that is missed here
+   * takes the slow path, with the same result.
    *
-   * @param isSame - `sameBytes` also knows what is said of ourselves, whose fields were not read
+   * @param isSame - pass `sameBytes` to also match the local record, whose fields are not interned
    */
   #isOldNews(
     record: MemberRecord | undefined,
@@ -356,7 +358,7 @@ export class ClaimHandler {
     );
   }
 
-  /** What we say of ourselves needs nobody's leave; about others the layer above may have its say. */
+  /** Claims about the local node always pass. Others must pass `allowedNetworks` and the admission hook. */
   #isAdmitted(claim: AliveMessage, endpoint: Address): boolean {
     const { delegates, allowedNetworks, local } = this.#core;
     if (claim.node === local.name) return true;
@@ -389,7 +391,7 @@ export class ClaimHandler {
     const { maxMembers } = config.limits;
     if (table.size >= maxMembers) {
       counters.add('claims.refused.limit');
-      const text = `${maxMembers} nodes are on record; unknown ones are not taken in`;
+      const text = `the member table is full at ${maxMembers} nodes; new nodes are rejected`;
       return warnOfLimit(this.#core, 'limits.maxMembers', text, { maxMembers });
     }
     const record = new MemberRecord(facts, 0, 'dead', ports.clock.now());
@@ -407,7 +409,7 @@ export class ClaimHandler {
       if (!isEcho && claim.incarnation >= local.incarnation) this.#refute(claim.incarnation);
       return;
     }
-    // Another process, or what is left of our former self: only the first one answers.
+    // Either another process uses our name or the claim is from our previous run. Only a live process answers.
     this.#whenNotVerifying(local.name, endpoint, (answers) => {
       if (answers) this.#tellConflict(local, claim, endpoint);
     });
@@ -438,7 +440,7 @@ export class ClaimHandler {
     else if (hasChanged) events.updated(record);
   }
 
-  /** Without start ids, only time tells that a dead node's name may have moved on. */
+  /** Without start ids, a dead node's name can move to another address only after a timeout. */
   #isReclaimable(record: MemberRecord): boolean {
     const { config, ports } = this.#core;
     if (config.wire !== 'memberlist') return false;
@@ -473,7 +475,7 @@ export class ClaimHandler {
     });
   }
 
-  /** The old process is gone without a word: say so first, so that what it held goes with it. */
+  /** The old process vanished without leaving. Report it gone first, so that its state is cleaned up. */
   #replaceProcess(
     record: MemberRecord,
     claim: AliveMessage,
@@ -489,7 +491,7 @@ export class ClaimHandler {
     this.#accept(record, claim, facts, path);
   }
 
-  /** Nobody passes such a claim on, so the holder of the name would never hear of its twin. */
+  /** Conflicting claims are not gossiped, so we notify the current holder of the name directly. */
   #tellConflict(record: MemberRecord, claim: AliveMessage, claimed: Address): void {
     const { counters, events, reminders } = this.#core;
     counters.add('claims.refused.conflict');
@@ -514,7 +516,7 @@ export class ClaimHandler {
     this.#spread(aliveClaim(local));
   }
 
-  /** We have refuted this one; whoever still says it has not heard so, and is told itself. */
+  /** Handles an accusation that we already refuted. The accuser missed the refutation, so we resend it. */
   #oldAccusation(record: MemberRecord, accuser: string): void {
     if (!record.isLocal || this.#isLeaving) return;
     const from = this.#core.table.get(accuser);
@@ -537,10 +539,10 @@ export class ClaimHandler {
     this.#hooks.nudge();
   }
 
-  /** What gossip or the newcomer itself brings goes round the ring; beside Go everything is left to chance. */
+  /** Passes a claim from gossip or from the newcomer around the ring. The Go wire uses random gossip only. */
   #spreadNewcomer(claim: AliveMessage, path: ClaimPath): void {
     const { config, newcomers, ports } = this.#core;
-    // Without rounds of its own a word rides on probes.
+    // If gossip rounds are off, the claim is piggybacked on probes.
     if (!goesRound(config)) {
       if (path !== 'known') this.#spread(claim);
       return;
@@ -554,7 +556,7 @@ export class ClaimHandler {
     this.#hooks.nudgeNewcomers();
   }
 
-  /** A packet has brought the claim that we hold: its sender needs it from us no more, but others may. */
+  /** Handles a duplicate of our current claim. The sender no longer needs it from us, but others may. */
   #heardAgain(record: MemberRecord, told: AliveMessage, from: Address): void {
     const { newcomers } = this.#core;
     if (told.incarnation !== record.incarnation) return;
@@ -570,7 +572,7 @@ function isSameArray(a: Uint8Array, b: Uint8Array): boolean {
   return a === b;
 }
 
-/** What a record of an exchange says of a member that is alive. */
+/** Converts the push/pull record of a live member to an alive claim. */
 function asClaim(node: PushPullNode): AliveMessage {
   return {
     type: 'alive',
@@ -584,7 +586,7 @@ function asClaim(node: PushPullNode): AliveMessage {
   };
 }
 
-/** Part of the probe timeout in which a suspect whose port refuses connections can still refute. */
+/** Fraction of the probe timeout in which a suspect that refuses connections can still refute. */
 const REFUTATION_SHARE = 0.5;
 /** Milliseconds after which the name of a dead node may appear elsewhere on the memberlist wire. */
 const RECLAIM_MS = 30_000;

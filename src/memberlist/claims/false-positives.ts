@@ -4,24 +4,24 @@ import { probeIntervalMs } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 
 /**
- * What protects a member that lives but is badly heard from being removed, and removed again.
+ * Keeps a live member on a bad link from being removed again and again.
  *
- * - Who is accused with an incarnation that it has refuted already says its refutation again, to the accuser and by gossip: the
- *   accuser never heard it. In Go such an accusation is old news and is met with silence.
- * - Who accuses and finds nobody to agree says its accusation again: if it is the accuser that is not heard, the
- *   accused must learn of it before it is declared dead.
- * - Who may soon be declared dead is asked itself, by each who doubts it, and told of the doubt: in a large ring of many
- *   doubts a refutation passes somebody by now and then. Who has refuted it already says so to the asker as well. An answer
- *   gives it the shortest doubt again, twice at most.
- * - Who was declared dead and refuted it gets three times the time at the next doubt, then six and nine times, for
- *   {@link FORGET_MS}. This holds for the same process only, known by its start id; so on the memberlist
- *   wire, where a restart looks alike, everybody gets the usual time.
+ * - A node accused at an incarnation that it already refuted repeats the refutation, to the accuser and
+ *   by gossip, because the accuser missed it. Go ignores such an accusation as stale.
+ * - An accuser that gets no confirmation repeats its accusation. Its own packets may be getting lost,
+ *   and the suspect must learn of the suspicion before it is declared dead.
+ * - Shortly before the timeout, each suspecting node sends the suspect a ping and the suspicion, because in a
+ *   large cluster with many suspicions some nodes miss a refutation. A suspect that already refuted
+ *   replies with its refutation. An ack restarts the minimum timeout, at most twice.
+ * - A member that refuted its own death gets three times the suspicion timeout, then six and nine times,
+ *   for {@link FORGET_MS}. This applies only to the same process, identified by its start id. The
+ *   memberlist wire cannot tell a refutation from a restart, so it always uses the normal timeout.
  *
- * Invariant: nothing here declares anybody dead or alive; claims are repeated and time is given. The
- * counts die with the records they belong to.
+ * Invariant: this class never declares a member dead or alive. It only repeats claims and extends
+ * timeouts. Counts are freed along with their member records.
  *
- * @remarks Ours. Rapid's paper shows memberlist removing and taking back for ever a member that hears nothing
- * every other twenty seconds, or loses four packets of five (ATC 2018, figures 9 and 10)
+ * @remarks Specific to this library. The Rapid paper shows memberlist endlessly removing and re-adding a member
+ * that receives nothing for 20 s out of every 40, or loses 80% of its packets (ATC 2018, figures 9 and 10).
  */
 export class FalsePositiveGuard {
   readonly #core: MemberContext;
@@ -34,27 +34,27 @@ export class FalsePositiveGuard {
     this.#core = core;
   }
 
-  /** Our own claim was spread. */
+  /** Records that a claim about the local node was gossiped. */
   spoke(): void {
     this.#spokeAt = this.#core.ports.clock.now();
   }
 
-  /** Whether our own claim may be spread again: the last time was a probe interval ago. */
+  /** Whether our own claim may be gossiped again. The limit is once per probe interval. */
   get mayRepeat(): boolean {
     const { config, ports } = this.#core;
     if (!config.suspicion.secondChance) return false;
     return ports.clock.now() - this.#spokeAt >= probeIntervalMs(config);
   }
 
-  /** Milliseconds between two tellings of an accusation of ours that nobody confirms; null for none. */
+  /** Milliseconds between repeats of our unconfirmed accusation, or null if it is not repeated. */
   reminderMs(doubt: { readonly minMs: number; readonly maxMs: number }): number | null {
     const isLong = doubt.maxMs > doubt.minMs;
     return this.#core.config.suspicion.secondChance && isLong ? doubt.minMs : null;
   }
 
   /**
-   * Whether an accuser may be shown the claim that refutes it: so many in a probe interval. In a large ring a member that
-   * wakes hears accusations of hundreds, and to most of them gossip says it.
+   * Rate-limits refutations sent directly to accusers. In a large cluster, a member that resumes after
+   * a pause receives hundreds of accusations, and gossip reaches most of those accusers anyway.
    */
   mayShow(): boolean {
     const { config, ports } = this.#core;
@@ -69,8 +69,8 @@ export class FalsePositiveGuard {
   }
 
   /**
-   * How long before a doubt may end its suspect is asked itself: two probe timeouts and a random part of a third, so that not
-   * all ask at once. Null for not at all.
+   * How long before a suspicion can expire to ping the suspect, or null for no ping. The value is
+   * random, between two and three probe timeouts, so that members do not all ping at once.
    */
   lastLookMs(): number | null {
     const { config, ports } = this.#core;
@@ -79,19 +79,19 @@ export class FalsePositiveGuard {
     return (2 + randomFraction(ports.random)) * probe.timeoutMs;
   }
 
-  /** A dead record came alive by its own word. @param startId - of the process that spoke */
+  /** Records that a member refuted its own death. @param startId - identifies the refuting process */
   refutedDeath(record: MemberRecord, startId: Uint8Array): void {
     if (startId.length === 0) return;
     const count = Math.min(this.#count(record) + 1, MAX_COUNT);
     this.#falseDeaths.set(record, { count, at: this.#core.ports.clock.now() });
   }
 
-  /** Another process has the name: what happened to the former one says nothing of it. */
+  /** Clears the count when a new process takes over the name. */
   forget(record: MemberRecord): void {
     this.#falseDeaths.delete(record);
   }
 
-  /** How many times the usual length a doubt about this member lasts: 1, 3, 6 or 9. */
+  /** The suspicion timeout multiplier for this member: 1, 3, 6 or 9. */
   patience(record: MemberRecord): number {
     if (!this.#core.config.suspicion.secondChance) return 1;
     return Math.max(1, this.#count(record) * MORE_PATIENCE);
@@ -104,15 +104,15 @@ export class FalsePositiveGuard {
   }
 }
 
-/** Wrong deaths count for half an hour. */
+/** A false death is remembered for half an hour. */
 const FORGET_MS = 1_800_000;
 /**
- * Three times, so that one wrong death is mostly enough: the shortest doubt of the default timers is then 12 s in a small ring,
- * 20 s in one of 50, 27 s in one of 200. Deaths should be few, because a node that hears the refutation of one first
- * does not count it, and will declare the next one for all.
+ * Large enough that a member is rarely declared dead twice. With default timers, the minimum timeout
+ * becomes 12 s in a small cluster, 20 s with 50 members and 27 s with 200. False deaths must be rare: a
+ * node that receives the refutation first does not count the death, and will declare the next one for everyone.
  */
 const MORE_PATIENCE = 3;
-/** A member that crashes after a bad time must be missed within minutes. */
+/** Caps the multiplier, so that a real crash is still detected within minutes. */
 const MAX_COUNT = 3;
-/** Accusers that are shown our refutation in a probe interval. */
+/** Maximum number of direct refutations per probe interval. */
 const MAX_SHOWN = 16;

@@ -1,41 +1,41 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
 import { suspicionTotalMs } from '../members/formulas.ts';
 
-/** What a suspicion needs to know at its start. */
+/** The parameters of a suspicion. */
 export interface SuspicionInit {
   /** First accuser; does not count as a confirmation. */
   readonly from: string;
-  /** Confirmations at which the doubt is shortest. */
+  /** Number of confirmations at which the timeout reaches its minimum. */
   readonly expected: number;
   readonly minMs: number;
   readonly maxMs: number;
-  /** The time is over: declare the member dead. */
+  /** Called on timeout to declare the member dead. */
   readonly onExpire: (confirmations: number) => void;
-  /** Milliseconds this process has lost in stalls so far; the doubt lasts longer by what is lost in it. */
+  /** Total milliseconds this process has lost to stalls. A stall during the suspicion extends it. */
   readonly lostMs?: () => number;
-  /** Called every so many milliseconds while nobody confirms the doubt. */
+  /** Runs periodically until the suspicion is confirmed. */
   readonly reminder?: { readonly everyMs: number; readonly run: () => void };
   readonly lastLook?: FinalProbe;
   readonly refusal: Refusal;
 }
 
-/** How long the doubt lasts once the suspect's port refuses us. */
+/** The shorter timeout for a suspect that refuses our connections. */
 export interface Refusal {
-  /** Milliseconds in which it can still refute: it may live behind a firewall that rejects. */
+  /** Milliseconds left to refute. The suspect may be alive behind a firewall that rejects connections. */
   readonly leftMs: number;
-  /** Whether another accuser is needed: not where there is nobody else. */
+  /** Whether a second accuser is required. False if there is no third member. */
   readonly needsWitness: boolean;
 }
 
-/** A question to the suspect itself, `aheadMs` before the doubt may end. */
+/** A direct ping to the suspect, sent `aheadMs` before the suspicion can expire. */
 export interface FinalProbe {
   readonly aheadMs: number;
-  /** Asks; `answered` is called if an answer comes before the returned function gives up. */
+  /** Sends the ping and calls `answered` on an ack. The returned function cancels the wait. */
   readonly ask: (answered: () => void) => () => void;
 }
 
 /**
- * One doubt about one member: a timer that independent accusers shorten.
+ * The suspicion of one member: a timer that independent accusers shorten.
  *
  * ```
  *   max ┤━━━┓ first accuser
@@ -44,10 +44,10 @@ export interface FinalProbe {
  * ```
  *
  * @remarks Lifeguard section IV-B. Each accuser counts once; confirmations beyond the expected number
- * are not news. The expiry is re-checked after pending input, so that a refutation that arrived while
- * the loop was blocked is read first; time lost in a stall does not count against the suspect. A suspect that
- * answers a last look gets the shortest doubt from there on, to say its refutation again. There are two at most: one ahead
- * of the earliest end that confirmations can bring, and where nobody confirms one ahead of the end.
+ * are not relayed. Expiry waits for pending input, so that a refutation that arrived while the loop
+ * was blocked is read first. Time lost in a stall does not count against the suspect. A suspect that
+ * answers a final probe gets another minimum timeout to repeat its refutation. There are at most two
+ * final probes: one before the minimum timeout and, if confirmations are missing, one before the actual expiry.
  */
 export class Suspicion {
   readonly #clock: Clock;
@@ -61,10 +61,10 @@ export class Suspicion {
   #looks = 0;
   #lookedAt = -Infinity;
   #endQuestion: (() => void) | null = null;
-  /** The doubt does not end earlier, whoever confirms it. */
+  /** The earliest expiry, regardless of confirmations. */
   #notBefore = -Infinity;
   #isRefused = false;
-  /** When the doubt ends because the suspect's port refuses us, and others agree. */
+  /** The early expiry for a confirmed suspect that refuses our connections. */
   #refusalEndsAt = Infinity;
 
   constructor(clock: Clock, init: SuspicionInit) {
@@ -78,7 +78,7 @@ export class Suspicion {
     this.#aimLook();
   }
 
-  /** Members that doubt it: the first one, and as many more as count. */
+  /** The first accuser, followed by those whose confirmations were counted. */
   get accusers(): readonly string[] {
     return [...this.#accusers];
   }
@@ -89,9 +89,9 @@ export class Suspicion {
   }
 
   /**
-   * Another accuser spoke.
+   * Records another accuser.
    *
-   * @returns whether this was news, and so worth passing on
+   * @returns whether the confirmation counted and should be relayed
    */
   confirm(from: string): boolean {
     const { expected } = this.#init;
@@ -103,7 +103,7 @@ export class Suspicion {
     return isNews;
   }
 
-  /** The suspect's port refuses us; who says so is one of the accusers. */
+  /** Records that the suspect refused our connection. The caller must be one of the accusers. */
   refused(): void {
     if (this.#isRefused) return;
     this.#isRefused = true;
@@ -111,7 +111,7 @@ export class Suspicion {
     this.#rearm();
   }
 
-  /** The suspect has answered somebody: what its port says counts no more. */
+  /** Records that the suspect answered a probe, which cancels the effect of a refused connection. */
   answered(): void {
     this.#isRefused = false;
     if (this.#refusalEndsAt === Infinity) return;
@@ -126,7 +126,7 @@ export class Suspicion {
     this.#refusalEndsAt = this.#clock.now() + leftMs;
   }
 
-  /** Ends the doubt without a verdict. */
+  /** Ends the suspicion without declaring the member dead. */
   cancel(): void {
     this.#timer.cancel();
     this.#reminder?.cancel();
@@ -151,7 +151,7 @@ export class Suspicion {
     const lostAtAim = this.#lostMs();
     const end = this.#looks === 0 ? this.#after(minMs) : this.#endsAt();
     const dueAt = end - lastLook.aheadMs;
-    // The first one was just now, or it is too late for an answer.
+    // Skip the second probe if the first was just sent or there is no time left for an ack.
     if (this.#looks > 0 && (dueAt < this.#lookedAt + lastLook.aheadMs || end <= now)) return;
     this.#look = this.#clock.schedule(Math.max(0, dueAt - now), () => {
       if (this.#lostMs() === lostAtAim) this.#lookNow(lastLook);
@@ -176,7 +176,7 @@ export class Suspicion {
     this.#looks = MAX_LOOKS;
   }
 
-  /** The end is another one than before. */
+  /** Reschedules the timers after the expiry has changed. */
   #rearm(): void {
     this.#timer.cancel();
     this.#timer = this.#arm();
@@ -204,7 +204,7 @@ export class Suspicion {
     return Math.max(Math.min(this.#after(totalMs), this.#refusalEndsAt), this.#notBefore);
   }
 
-  /** So long after the beginning, time lost in stalls not counted. */
+  /** Returns the time `durationMs` after the start, not counting stalls. */
   #after(durationMs: number): number {
     return this.#startedAt + durationMs + this.#lostMs() - this.#lostAtStart;
   }
@@ -214,5 +214,5 @@ export class Suspicion {
   }
 }
 
-/** A suspect that answers and does not refute is declared dead after three times the shortest doubt. */
+/** A suspect that acks but never refutes is declared dead after three minimum timeouts. */
 const MAX_LOOKS = 2;

@@ -7,7 +7,7 @@ import {
 } from '../../runtime/index.ts';
 import type { MemberlistOptions } from './options.ts';
 
-/** Notes what is wrong with the address to listen on, with the one to tell others, and with the two together. */
+/** Validates the bind address, the advertise address and their combination. */
 export function checkAddresses(
   { bindAddress, advertiseAddress }: MemberlistOptions,
   validator: Validator,

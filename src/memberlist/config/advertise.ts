@@ -1,7 +1,7 @@
 import type { Address, InterfaceAddress } from '../../runtime/index.ts';
 import { isLinkLocalV6, isLocalScope, isPrivateHost } from '../../runtime/index.ts';
 
-/** An address to tell the others, and what is doubtful about it. */
+/** The address to advertise, and any reason to warn about it. */
 export interface AdvertiseChoice {
   readonly host: string;
   /** `loopback`: no other machine can reach it; `public`: it lies outside the private blocks. */
@@ -9,9 +9,9 @@ export interface AdvertiseChoice {
 }
 
 /**
- * Where to listen when nothing was said: on all of IPv4, and on both families if the others are to use IPv6.
+ * Chooses the default bind address: all of IPv4, or both families if peers will use IPv6.
  *
- * @param explicitHost - the address to tell the others, null if it is yet to be chosen
+ * @param explicitHost - the address to advertise, or null if it has not been chosen yet
  */
 export function chooseBindHost(
   explicitHost: string | null,
@@ -23,12 +23,12 @@ export function chooseBindHost(
 }
 
 /**
- * The address this node tells the others.
+ * Chooses the address that this node advertises.
  *
- * An explicit one is taken as it is. A bound literal is told as it is. For a wildcard: private
- * addresses first, then other routable ones, then loopback; within each those of an interface with a default
- * route first (the bridge of a container engine has none), then IPv4 (IPv6 when bound to `::`), larger networks
- * first, then by text, so that the choice is the same at each start.
+ * An explicit address or a specific bind address is used as is. For a wildcard, private addresses come
+ * first, then other routable ones, then loopback. Ties prefer an interface with a default route (container
+ * bridges have none), then IPv4 (IPv6 when bound to `::`), then the larger network. String order
+ * decides the rest, so that every start makes the same choice.
  *
  * @remarks memberlist finalAdvertiseAddr, with a fallback instead of a failure on hosts that have no
  * private address
@@ -61,7 +61,7 @@ function isV6(host: string): boolean {
   return host.includes(':');
 }
 
-/** What is doubtful about an address that others are told. */
+/** Returns the reason, if any, to warn about an advertised address. */
 export function doubtOf(host: string): AdvertiseChoice['doubt'] {
   if (isLocalScope(host)) return 'loopback';
   return isPrivateHost(host) ? 'none' : 'public';

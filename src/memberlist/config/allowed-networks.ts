@@ -1,28 +1,28 @@
 import ipaddr from 'ipaddr.js';
 
-/** One block of addresses. */
+/** A CIDR block. */
 interface Block {
   readonly address: ipaddr.IPv4 | ipaddr.IPv6;
   readonly prefixBits: number;
 }
 
 /**
- * The blocks of addresses from which members are accepted.
+ * The CIDR blocks from which members are accepted.
  *
- * Claims about members elsewhere are ignored, and so are claims that come from elsewhere. An IPv4 address
+ * Alive claims about or from addresses outside these blocks are ignored. An IPv4 address
  * never lies in an IPv6 block, nor the other way round; mapped addresses count as IPv4.
  *
- * @remarks memberlist CIDRsAllowed; an empty list there means "all", here it is refused as an option
+ * @remarks memberlist CIDRsAllowed. Go treats an empty list as "allow all"; we reject it as invalid.
  */
 export class AllowedNetworks {
   readonly #blocks: readonly Block[] | null;
 
-  /** @param blocks - `10.0.0.0/8` and the like, checked before; null allows all */
+  /** @param blocks - validated CIDR blocks such as `10.0.0.0/8`; null allows all addresses */
   constructor(blocks: readonly string[] | null) {
     this.#blocks = blocks === null ? null : blocks.map((text) => parseBlock(text)).filter(isBlock);
   }
 
-  /** Whether a canonical host may be a member, or speak of members. */
+  /** Whether a canonical host may be a member or send claims. */
   allows(host: string): boolean {
     if (this.#blocks === null) return true;
     const address = ipaddr.process(host);
@@ -32,7 +32,7 @@ export class AllowedNetworks {
   }
 }
 
-/** Whether a text is a block of addresses with its prefix length. */
+/** Whether a value is a string in CIDR notation. */
 export function isAddressBlock(text: unknown): text is string {
   return typeof text === 'string' && parseBlock(text) !== null;
 }

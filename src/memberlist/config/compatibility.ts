@@ -2,7 +2,7 @@ import type { NodeState, VersionVector } from '../../codec/index.ts';
 import { isMember } from '../members/member.ts';
 import type { MemberlistConfig } from './options.ts';
 
-/** Protocol versions this node understands and speaks, as memberlist counts them. */
+/** The protocol versions that this node supports, in memberlist's numbering. */
 export const PROTOCOL_VERSION = { min: 1, max: 5, current: 2 } as const;
 
 /** The version vector of this node. */
@@ -17,7 +17,7 @@ export function localVersions({
 }
 
 /**
- * Whether a claim's version vector can be believed: six bytes, and a protocol range that makes sense.
+ * Whether a version vector has six bytes and a valid protocol range.
  *
  * @remarks memberlist's alive sanity check; a vector of another length would crash older Go peers
  * when relayed.
@@ -27,27 +27,27 @@ export function isSaneVersionVector(versions: VersionVector): boolean {
   return versions.length === 6 && min > 0 && max > 0 && min <= max;
 }
 
-/** One side's record as the compatibility check sees it. */
+/** The fields of a member record that the compatibility check reads. */
 export interface VersionedNode {
   readonly name: string;
   readonly state: NodeState;
   readonly versions: VersionVector;
 }
 
-/** The first node that cannot talk with the rest. */
+/** A node whose versions are incompatible with the rest. */
 export interface IncompatibleNode {
   readonly name: string;
   readonly versions: VersionVector;
 }
 
 /**
- * The first node that cannot talk with the rest, or null when all can.
+ * Returns the first incompatible node, or null if there is none.
  *
  * The range that every alive node understands is computed over both sides; every node's current
  * protocol and delegate version must lie in it.
  *
- * @param theirs - of these the alive count
- * @param ours - of these the members, suspects included
+ * @param theirs - the peer's records; only alive nodes count
+ * @param ours - the local records; alive and suspect nodes count
  * @remarks memberlist verifyProtocol
  */
 export function findIncompatible(
@@ -55,7 +55,7 @@ export function findIncompatible(
   ours: readonly VersionedNode[],
 ): IncompatibleNode | null {
   const range = { min: 0, max: 255, delegateMin: 0, delegateMax: 255 };
-  // Most nodes of a ring say the same, and equal vectors are mostly one object: looked at once in a row.
+  // Most nodes share one interned vector, so skip consecutive repeats.
   let last: VersionVector | null = null;
   const narrow = (versions: VersionVector): void => {
     if (versions === last) return;

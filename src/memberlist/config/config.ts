@@ -57,7 +57,7 @@ const LAN: Timings = {
   },
 };
 
-/** What each profile changes against `lan`. */
+/** How each profile differs from `lan`. */
 const PROFILE_CHANGES: Record<
   Profile,
   { readonly [Group in keyof Timings]?: Partial<Timings[Group]> }
@@ -79,7 +79,7 @@ const PROFILE_CHANGES: Record<
   },
 };
 
-/** Every group and field that options may hold; a layer above may add names of its own. */
+/** All top-level option names. A higher layer may add its own. */
 export const MEMBERLIST_OPTION_KEYS = [
   'nodeName',
   'bindAddress',
@@ -127,9 +127,9 @@ export function resolveMemberlistConfig(options: MemberlistOptions): MemberlistC
 }
 
 /**
- * The same for a layer above, which adds its own checks before anything is thrown.
+ * Resolves options without throwing, so that a higher layer can add its own checks first.
  *
- * @param validator - receives every problem; the result is only good when it stays empty
+ * @param validator - collects every problem; the result is valid only if there are none
  */
 export function readMemberlistOptions(
   options: MemberlistOptions,
@@ -148,7 +148,7 @@ export function readMemberlistOptions(
   return config;
 }
 
-/** Ports have contracts of their own; here only that each is known and an object, and that a logger has its levels. */
+/** Checks only that each port has a known name and is an object, and that the logger has every level. */
 function checkRuntime(runtime: RuntimeOptions | undefined, validator: Validator): void {
   const isFine = runtime === undefined || isGroup(runtime);
   if (!validator.check(isFine, 'runtime', runtime, 'an object') || runtime === undefined) return;
@@ -250,8 +250,8 @@ function checkIdentity(
 }
 
 /**
- * Bytes that a packet needs at least: it must hold the largest single message of failure detection (an indirect ping
- * names two members), or members with long names could not be probed.
+ * Returns the minimum packet size in bytes. A packet must fit the largest probe message (an indirect
+ * ping, which names two members), or members with long names could not be probed.
  */
 export function leastPacketBytes({
   label,
@@ -357,7 +357,7 @@ function checkTimings(config: MemberlistConfig, validator: Validator): void {
   validator.integer('probe.indirectChecks', probe.indirectChecks, 0, 64);
   const { streamFallback } = probe;
   const isSwitch = typeof streamFallback === 'boolean' || typeof streamFallback === 'function';
-  const switchRule = 'true, false, or a function that says so for a name';
+  const switchRule = 'true, false, or a function that returns a boolean for a node name';
   validator.check(isSwitch, 'probe.streamFallback', streamFallback, switchRule);
   validator.boolean('probe.nacks', probe.nacks);
   validator.integer('suspicion.mult', suspicion.mult, 1, 100);
@@ -413,19 +413,19 @@ function checkLimits(limits: MemberlistLimits, wire: WireName, validator: Valida
 }
 
 const NO_BYTES = new Uint8Array(0);
-/** What stands around two names in an indirect ping: its own fields, the seal and the label's header. */
+/** Size of an indirect ping without its two names: other fields, encryption overhead and label header. */
 const MESSAGE_OVERHEAD_BYTES: Readonly<Record<WireName, number>> = {
   protobuf: 112,
   memberlist: 176,
 };
 const NO_DELEGATE_VERSION: DelegateVersion = { min: 0, max: 0, current: 0 };
 
-/** The wire to check the rest against; another name is refused by its own check. */
+/** The wire to validate other options against. An unknown wire name is reported separately. */
 function wireOf({ wire }: MemberlistOptions): WireName {
   return WIRE_NAMES.find((name) => name === wire) ?? 'protobuf';
 }
 
-/** Streams carry less beside Go, unless the caller asks for less still. */
+/** Defaults the stream message limit to the wire's maximum, which is lower on the Go wire. */
 function withStreamLimit(limits: MemberlistLimits, options: MemberlistOptions): MemberlistLimits {
   if (options.limits?.maxStreamMessageBytes !== undefined) return limits;
   const { maxUserMessageBytes } = wireStreamLimits(wireOf(options));
@@ -436,7 +436,7 @@ function isGroup(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** Copies of what can be keys; the rest is refused by its own check. */
+/** Copies the valid keys. Invalid ones are reported separately. */
 function copiedKeys(keys: unknown, lengths: readonly number[]): Uint8Array[] {
   if (!Array.isArray(keys)) return [];
   const read = (keys as unknown[]).map((key) => readKey(key, lengths).bytes);
@@ -450,7 +450,7 @@ function withTcpName(dns: MemberlistOptions['dns']): MemberlistOptions['dns'] {
   return { tcp: tcpFirst, ...defined(others) };
 }
 
-/** Without the fields that were given as undefined, which must not hide a default. */
+/** Removes undefined fields, so that they do not override defaults. */
 function defined<T extends object>(value: T | undefined): Partial<T> {
   if (!isGroup(value)) return {};
   return Object.fromEntries(Object.entries(value).filter(([, v]) => v !== undefined)) as Partial<T>;

@@ -2,8 +2,7 @@ import type { Entropy, Validator } from '../../runtime/index.ts';
 import { isWellFormed, utf8Length } from '../../runtime/index.ts';
 
 /**
- * A name for a node that was given none: twelve hex digits, not all of them decimal, as Docker names
- * its nodes.
+ * Generates a default node name in Docker's format: twelve hex digits, not all of them decimal.
  */
 export function randomNodeName(entropy: Entropy): string {
   const bytes = new Uint8Array(NAME_BYTES);
@@ -15,25 +14,25 @@ export function randomNodeName(entropy: Entropy): string {
 }
 
 /**
- * Whether a text can name this node. Names of others may hold anything that the wire carries.
+ * Whether a value is a valid name for the local node. Peer names may contain anything the wire allows.
  *
- * Control characters and outer blanks come from files that were read whole. Nobody would type such a name again, and
- * in a terminal it can do harm.
+ * Control characters and surrounding whitespace usually come from reading a file without trimming it.
+ * Such names are hard to type and unsafe to print in a terminal.
  */
 export function isNodeName(name: unknown): name is string {
   if (typeof name !== 'string' || name === '' || !isWellFormed(name)) return false;
   return name === name.trim() && !UNPRINTABLE.test(name) && utf8Length(name) <= MAX_NAME_BYTES;
 }
 
-/** Notes what is wrong with the name that this node was given. */
+/** Validates the `nodeName` option. */
 export function checkNodeName(name: unknown, validator: Validator): void {
   const isUntrimmed = typeof name === 'string' && isNodeName(name.trim());
   const hint = isUntrimmed ? '; trim() a name that was read from a file' : '';
-  const rule = `text of 1 to ${MAX_NAME_BYTES} bytes without control characters and outer blanks${hint}`;
+  const rule = `text of 1 to ${MAX_NAME_BYTES} bytes without control characters or surrounding whitespace${hint}`;
   validator.check(isNodeName(name), 'nodeName', name, rule);
 }
 
 const NAME_BYTES = 6;
 const MAX_NAME_BYTES = 255;
-/** Control characters, and the line ends of Unicode. */
+/** Control characters and the Unicode line and paragraph separators. */
 const UNPRINTABLE = /[\p{Cc}\p{Zl}\p{Zp}]/u;

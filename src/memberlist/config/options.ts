@@ -9,12 +9,12 @@ import type {
   Transport,
 } from '../../runtime/index.ts';
 
-/** Named sets of timings for a kind of network. */
+/** Timing presets for different kinds of network. */
 export type Profile = 'lan' | 'wan' | 'local';
 
 export type { WireName } from '../../codec/index.ts';
 
-/** The ports an instance runs on. Each default is the real thing; the simulator gives its own. Other fields are refused. */
+/** Overrides for the system services an instance uses, as in the simulator. Unknown fields are rejected. */
 export interface RuntimeOptions {
   readonly clock?: Clock;
   readonly random?: Random;
@@ -23,96 +23,95 @@ export interface RuntimeOptions {
   readonly resolver?: Resolver;
   readonly files?: FileStore;
   readonly logger?: Logger;
-  /** Hears what a listener throws, on top of the log: a simulation fails by it. @internal */
+  /** Receives errors thrown by listeners, which are also logged. Used to fail a simulation. @internal */
   readonly onListenerThrow?: ((error: unknown) => void) | undefined;
 }
 
-/** Options of a member. Every field may be left out. */
+/** Options for a member. Every field is optional. */
 export interface MemberlistOptions {
   /**
-   * Name of this node, unique in the ring: 1 to 255 bytes of UTF-8 without control characters and outer blanks.
+   * Node name, unique in the cluster: 1 to 255 bytes of UTF-8, without control characters or surrounding whitespace.
    * Default: twelve random hex digits.
    */
   readonly nodeName?: string;
   /**
-   * IP address to listen on. `0.0.0.0` is all of IPv4, `::` all of both families. Default `0.0.0.0`; `::` where an IPv6
-   * address is advertised, or the machine has no other that leads to it.
+   * IP address to listen on. `0.0.0.0` is all of IPv4, `::` all of both families. Default `0.0.0.0`; `::` if an IPv6
+   * address is advertised or the machine's only routable addresses are IPv6.
    */
   readonly bindAddress?: string;
   /** Port for packets and streams; 0 picks a free one. Default 7946. */
   readonly bindPort?: number;
   /**
-   * IP address told to the others, of a family that `bindAddress` listens on. Default: the bound one, or a private
+   * IP address advertised to peers, in a family that `bindAddress` listens on. Default: the bound address, or a private
    * address of this machine.
    */
   readonly advertiseAddress?: string;
-  /** Port told to the others. Default: the bound one. */
+  /** Port advertised to peers. Default: the bound port. */
   readonly advertisePort?: number;
   /**
-   * Bytes on the network; the cipher follows from it, and a live ring cannot change it. `memberlist` joins
-   * rings of Go memberlist nodes. Default `protobuf`.
+   * Wire format, which also determines the cipher. A running cluster cannot change it. Use `memberlist` to
+   * join clusters of Go memberlist nodes. Default `protobuf`.
    */
   readonly wire?: WireName;
   /**
-   * Protocol version that this node speaks, 1 to 5. Below 2 the ports that others tell are not trusted and
-   * what is sealed is padded, as old Go nodes want it; matters on the memberlist wire. Default 2.
+   * Protocol version that this node speaks, 1 to 5; relevant on the memberlist wire. Below 2, peers' advertised
+   * ports are ignored and encrypted payloads are padded, as old Go nodes expect. Default 2.
    */
   readonly protocolVersion?: number;
   /**
-   * Versions of the protocol above, told to the others and compared at every exchange: members whose ranges do not
-   * overlap exchange nothing, so widen `max` on all before any raises `current`. Default all 0, which checks nothing.
+   * Application protocol versions, advertised to peers and checked at every push/pull. Members whose ranges do not
+   * overlap exchange nothing, so raise `max` everywhere before raising `current`. Default all 0, which checks nothing.
    */
   readonly delegateVersion?: DelegateVersion;
   /**
-   * Compress what becomes smaller by it: streams, on the memberlist wire packets too. Saves bytes where many
-   * members or large tables are exchanged; costs processor time, and lets sizes tell something of the content.
-   * What others compress is always read. Default true.
+   * Compress streams, and on the memberlist wire also packets, when that makes them smaller. This saves
+   * bandwidth with many members or large tables, but costs CPU time, and sizes can leak information about
+   * the content. Compressed input is always accepted. Default true.
    */
   readonly compression?: boolean;
-  /** Tag that keeps rings on one network apart; up to 255 bytes, sent in clear. Default none. */
+  /** Tag that separates clusters sharing a network; up to 255 bytes, sent unencrypted. Default none. */
   readonly label?: string;
   /**
-   * Whether something in front of this node takes the label off what arrives. Then packets and streams
-   * without one are taken for ours, and one that still has a label is refused. What is sent has the label as
-   * ever. Default false.
+   * Set this if a proxy strips the label from incoming traffic. Unlabelled packets and streams are then
+   * accepted, and labelled ones are rejected. Outgoing traffic still carries the label. Default false.
    */
   readonly skipInboundLabelCheck?: boolean;
   /**
-   * Whether every destination that a caller or a peer gives must come with the name of the node there:
-   * `name/host:port` in `join`, `name` beside `host` and `port` in messages, a name in every ping. What has none
-   * is refused: a caller with `ERR_NODE_NAME_REQUIRED`, a peer in silence. Default false.
+   * Require a node name with every destination: `name/host:port` in `join`, `name` with `host` and `port` in
+   * messages, and a name in every ping. Without one, a call fails with `ERR_NODE_NAME_REQUIRED` and a
+   * peer's request is silently dropped. Default false.
    */
   readonly requireNodeNames?: boolean;
   /**
-   * Number below the first incarnation, 0 to 4294901758. Seconds since 1970 here put a restarted process above
-   * all that was said of its former life, so that it need not refute it first; a clock that was set back undoes
-   * that, and costs no more than a refutation. Default 0.
+   * The first incarnation is this number plus one; 0 to 4294901758. With Unix time in seconds, a restarted
+   * process outranks all claims about its previous run and need not refute them. If the clock was set
+   * back, the only cost is a refutation. Default 0.
    */
   readonly initialIncarnation?: number;
   /**
-   * Blocks of addresses (`10.0.0.0/8`) from which members are accepted; claims about or from elsewhere are
-   * ignored. IPv4 addresses lie in IPv4 blocks only. Too narrow a list hides members that the others see; and it
-   * replaces no key, since sources can be forged. Default: all.
+   * CIDR blocks (`10.0.0.0/8`) from which members are accepted. Alive claims about or from other addresses are
+   * ignored. IPv4 addresses match only IPv4 blocks. A list that is too narrow hides members that peers can
+   * see. This does not replace encryption, since source addresses can be forged. Default: all.
    */
   readonly allowedNetworks?: readonly string[];
   /**
-   * Cap for the UDP payload of every packet we build, 512 to 65507 bytes. Larger carries more news at once, and is
-   * lost whole where the path splits it. Where the path to a member carries less, packets become smaller by themselves.
+   * Maximum UDP payload, 512 to 65507 bytes. Larger packets carry more gossip, but one lost fragment loses
+   * the whole packet. Packets shrink automatically if the path to a member has a smaller MTU.
    * Default 1400: fits any Ethernet path.
    */
   readonly maxPacketBytes?: number;
   /**
-   * Cap in bytes for packets sent with `sendBestEffort`, `maxPacketBytes` to 65507; above the path's own limit they
-   * travel in fragments and are lost more often. Default: as `maxPacketBytes`.
+   * Maximum bytes in a packet sent with `sendBestEffort`, `maxPacketBytes` to 65507. Packets above the path
+   * MTU are fragmented and lost more often. Default: same as `maxPacketBytes`.
    */
   readonly maxDirectPacketBytes?: number;
   /**
-   * Which of the user messages from packets that wait for their turn is handed over next: the oldest (`fifo`) or
-   * the newest (`lifo`, as Go does). They wait only when more came at once than one turn of the loop hands over.
+   * Delivery order of queued user messages from packets: oldest first (`fifo`) or newest first (`lifo`, as
+   * in Go). Messages queue only when more arrive than one turn of the event loop delivers.
    * Default `fifo`.
    */
   readonly userMessageOrder?: 'fifo' | 'lifo';
-  /** Timings to start from; single fields override it. Default `lan`. */
+  /** Timing preset; individual options override it. Default `lan`. */
   readonly profile?: Profile;
   readonly encryption?: EncryptionOptions;
   readonly probe?: Partial<ProbeOptions>;
@@ -126,43 +125,43 @@ export interface MemberlistOptions {
   readonly runtime?: RuntimeOptions;
 }
 
-/** Versions of the protocol that the layer above speaks, each 0 to 255. */
+/** Application protocol versions, each 0 to 255. */
 export interface DelegateVersion {
   readonly min: number;
   readonly max: number;
-  /** The version spoken, of `min` to `max`. */
+  /** The version in use, from `min` to `max`. */
   readonly current: number;
 }
 
-/** Encryption of everything that leaves this node. */
+/** Encryption of all traffic. */
 export interface EncryptionOptions {
   /**
-   * Keys of 32 bytes, on the memberlist wire of 16, 24 or 32; the first one seals, all of them open. As text a key is
-   * `hex:…` or `base64:…`, or the digits alone if only one of the two gives a key. Needed unless `keyFile` exists.
+   * Keys of 32 bytes (16, 24 or 32 on the memberlist wire). The first encrypts; all of them decrypt. A string is
+   * `hex:…` or `base64:…`; the prefix is optional if only one encoding gives a key. Required unless `keyFile` exists.
    */
   readonly keys?: readonly (Uint8Array | string)[];
   /**
-   * File in which the keys of the cluster are kept, one a line, the one that seals first. It is written at the start if
-   * there is none, and after each change. Once it exists, a start takes the keys from it and not from `keys`.
-   * Every 2 s it is looked at for changes of others: see "Keys" in `docs/operations.md`. `null` for none.
+   * File that stores the cluster's keys, one per line, primary key first. It is created at startup if missing
+   * and rewritten after each change. Once it exists, it takes precedence over `keys`.
+   * It is polled every 2 s for external changes: see "Keys" in `docs/operations.md`. `null` for none.
    *
    * @defaultValue null
    */
   readonly keyFile?: string | null;
   /**
-   * Milliseconds after which the key of the cluster is rotated by itself, as `rotateKey()` does; at least a minute. Any
-   * member that has this option begins. `false` for never.
+   * Milliseconds between automatic key rotations (see `rotateKey()`); at least a minute. Any member with
+   * this option may start a rotation. `false` for never.
    *
    * @defaultValue false
    */
   readonly rotateEveryMs?: number | false;
-  /** Refuse what is not sealed. `false` only while a running ring is moved to encryption. Default true. */
+  /** Reject unencrypted traffic. Use `false` only while migrating a running cluster to encryption. Default true. */
   readonly verifyIncoming?: boolean;
-  /** Seal what we send. `false` only while a running ring is moved to encryption. Default true. */
+  /** Encrypt outgoing traffic. Use `false` only while migrating a running cluster to encryption. Default true. */
   readonly verifyOutgoing?: boolean;
   /**
-   * File to which every key is written, one hex line each, at the start and when it is added: for reading
-   * recorded traffic. Its keys open everything, so a file that other users can read is refused. `null` for none.
+   * File that logs each key as a line of hex, at startup and when it is added, for decrypting captured
+   * traffic. A file that other users can read is rejected, since it would expose all traffic. `null` for none.
    *
    * @defaultValue null
    */
@@ -172,68 +171,68 @@ export interface EncryptionOptions {
 /** Failure detection (SWIM section 3, Lifeguard section IV-A). */
 export interface ProbeOptions {
   /**
-   * Milliseconds between two probes; one member is probed in each. Shorter finds the dead sooner and costs
-   * packets. `false` turns probing off.
+   * Milliseconds between probes; each probe checks one member. A shorter interval detects failures sooner
+   * but sends more packets. `false` turns probing off.
    *
    * @defaultValue lan 1000, wan 5000, local 1000
    */
   readonly intervalMs: number | false;
   /**
-   * Milliseconds to wait for a direct answer; below `intervalMs`, near the 99th percentile of round trips.
-   * Too short asks helpers in vain.
+   * Milliseconds to wait for a direct ack. Must be below `intervalMs`; aim for the 99th percentile round-trip
+   * time. Too short a timeout causes needless indirect probes.
    *
    * @defaultValue lan 500, wan 3000, local 200
    */
   readonly timeoutMs: number;
   /**
-   * Members asked to probe for us when there was no direct answer. More tell a broken path from a dead
-   * member better, and cost packets.
+   * Number of members asked to probe indirectly when a direct probe times out. A higher number is better
+   * at telling a broken path from a dead member, but sends more packets.
    *
    * @defaultValue lan 3, wan 3, local 1
    */
   readonly indirectChecks: number;
   /**
-   * Also try over a stream, so that a blocked UDP port does not look like a dead node. A function is asked with
-   * the name of the member, each time; what it throws counts as true.
+   * Also probe over a stream, so that a blocked UDP port does not look like a dead node. A function is called
+   * with the member's name each time; if it throws, the result counts as true.
    *
    * @defaultValue true
    */
   readonly streamFallback: boolean | ((nodeName: string) => boolean);
   /**
-   * Ask helpers to say so when they hear nothing either. Their silence then counts against this node's own
-   * health, and not the failed probe; off, each failed probe counts 1.
+   * Ask indirect probers to send a nack when they get no ack either. Missing nacks, rather than the failed
+   * probe, then count against this node's health. When this is off, each failed probe counts 1.
    *
    * @defaultValue true
    */
   readonly nacks: boolean;
 }
 
-/** How long doubt lasts (Lifeguard section IV-B). */
+/** Suspicion timeouts (Lifeguard section IV-B). */
 export interface SuspicionOptions {
   /**
-   * Shortest doubt = mult x log10(members) x probe interval. Higher: fewer false alarms, slower detection.
+   * Minimum timeout = mult x log10(members) x probe interval. Higher means fewer false alarms but slower detection.
    *
    * @defaultValue lan 4, wan 6, local 3
    */
   readonly mult: number;
   /**
-   * Longest doubt, as a multiple of the shortest; confirmations shorten it. 1 makes every doubt the shortest.
+   * Maximum timeout, as a multiple of the minimum. Confirmations shorten it. With 1, the minimum always applies.
    *
    * @defaultValue 6
    */
   readonly maxTimeoutMult: number;
   /**
-   * Tell a suspect that it is suspected together with the ping, so that it refutes at once (Lifeguard
-   * section IV-C). Off, it hears of it by gossip: more members are declared dead that are only slow.
+   * Include the suspicion in pings to a suspect, so that it refutes at once (Lifeguard section IV-C). When
+   * this is off, suspects rely on gossip, and more slow members are declared dead.
    *
    * @defaultValue true
    */
   readonly buddySystem: boolean;
   /**
-   * Protect members that live but are badly heard: refutations and accusations that were missed are said again, who is
-   * about to be declared dead is asked itself, and who was declared dead wrongly gets up to nine times as long at the
-   * next doubt (on the memberlist wire, which cannot tell that from a restart, as long as everybody). Off, such a member
-   * is removed and taken back for as long as its trouble lasts.
+   * Protect live members on bad links. Missed refutations and accusations are repeated, and a suspect is pinged
+   * before it is declared dead. A member wrongly declared dead gets up to nine times the timeout next time
+   * (except on the memberlist wire, which cannot tell that from a restart). When this is off, a member on a
+   * bad link keeps failing and returning.
    *
    * @defaultValue true
    */
@@ -243,67 +242,67 @@ export interface SuspicionOptions {
 /** Local health (Lifeguard section IV-A). */
 export interface AwarenessOptions {
   /**
-   * A member in doubt of itself stretches its probe interval by up to this factor; 1 turns that off.
+   * An unhealthy member stretches its probe interval by up to this factor; 1 turns that off.
    *
    * @defaultValue 8
    */
   readonly maxMult: number;
   /**
-   * Watch our own event loop: a stall moves the deadlines of all doubts, voids the probe it fell into,
-   * and counts against our own health when it is at least a probe timeout long.
+   * Monitor the event loop. A stall extends all suspicion timeouts and voids the probe in progress. A stall
+   * of at least one probe timeout also counts against this node's health.
    *
    * @defaultValue true
    */
   readonly loopHealth: boolean;
 }
 
-/** Spreading of membership news. */
+/** Gossip of membership changes. */
 export interface GossipOptions {
   /**
-   * Milliseconds between two gossip rounds; fresh news does not wait for them. `false` turns them off, then
-   * news is sent once only.
+   * Milliseconds between gossip rounds. New updates do not wait for a round. `false` turns rounds off, and
+   * each update is then sent only once.
    *
    * @defaultValue lan 200, wan 500, local 100
    */
   readonly intervalMs: number | false;
   /**
-   * Whether fresh news leaves 2 ms after it came, gathered with what else came meanwhile. Off, it waits for the next
-   * round, word of newcomers like any other, as in Go: members learn of a failure hundreds of milliseconds later, and of a thousand
-   * who start together for five times the gossip. All members should agree.
+   * Send new updates after a 2 ms batching delay. When this is off, all updates, including joins, wait for the
+   * next round, as in Go. Members then learn of a failure hundreds of milliseconds later, and a thousand nodes
+   * starting together need five times the gossip. Use the same setting on all members.
    *
    * @defaultValue true
    */
   readonly prompt: boolean;
   /**
-   * Members a round goes to. More spread faster and cost packets.
+   * Number of members to gossip to in each round. A higher number spreads updates faster but sends more packets.
    *
    * @defaultValue lan 3, wan 4, local 3
    */
   readonly nodes: number;
   /**
-   * Milliseconds during which the dead are still told news, so that they can refute; also how long their
-   * records are kept.
+   * Milliseconds for which dead members still receive gossip, so that they can refute. Their records are
+   * kept for the same time.
    *
    * @defaultValue lan 30000, wan 60000, local 15000
    */
   readonly toTheDeadMs: number;
   /**
-   * A message is sent mult x ceil(log10(members + 1)) times. Higher survives more loss and costs packets.
+   * A message is sent mult x ceil(log10(members + 1)) times. Higher values tolerate more loss but send more packets.
    *
    * @defaultValue lan 4, wan 4, local 2
    */
   readonly retransmitMult: number;
   /**
-   * Cap for the gossip this node sends, bytes per second; news of members and events of tables count
-   * separately, so that a flood of writes cannot hold up news of a failure.
+   * Limit on outgoing gossip in bytes per second. Membership updates and table events have separate
+   * budgets, so that a flood of writes cannot delay news of a failure.
    *
    * @defaultValue 4000000
    */
   readonly maxBytesPerSecond: number;
   /**
-   * Share of the packets with news, 0 to 0.9, that broadcasts of the layer above may fill first when both
-   * they and claims about members wait. Higher: the layer above is heard while thousands join or fail; those
-   * are then told more slowly, by up to 1 / (1 - share). At 0 claims may starve it.
+   * Fraction of gossip packets, 0 to 0.9, in which application broadcasts take priority over queued membership
+   * claims. A higher share keeps broadcasts flowing while thousands of nodes join or fail, but slows the
+   * claims by a factor of up to 1 / (1 - share). At 0, claims can starve broadcasts.
    *
    * @defaultValue 0.25
    */
@@ -313,32 +312,32 @@ export interface GossipOptions {
 /** Full exchange of member records. */
 export interface PushPullOptions {
   /**
-   * Milliseconds between two exchanges in rings of up to 32 members; larger rings stretch it. `false` turns
-   * them off: what gossip lost is then not repaired.
+   * Milliseconds between exchanges with up to 32 members; the interval grows in larger clusters. `false` turns
+   * exchanges off, and lost gossip is then never repaired.
    *
    * @defaultValue lan 30000, wan 60000, local 15000
    */
   readonly intervalMs: number | false;
 }
 
-/** Finding members again that were lost. */
+/** Reconnecting to lost members. */
 export interface RejoinOptions {
   /**
-   * Milliseconds between calls to members that failed, which become up to 20 times as rare the longer they are gone.
-   * `false` turns them off: halves of a split ring then stay apart.
+   * Milliseconds between attempts to reconnect to failed members, backing off to 20 times this value.
+   * `false` turns reconnecting off, so the sides of a partition stay apart.
    *
    * @defaultValue 1000
    */
   readonly reconnectIntervalMs: number | false;
   /**
-   * Milliseconds between looks at the targets of the last `join`: those that are no members are
-   * contacted again. `false` turns that off.
+   * Milliseconds between checks of the last `join`'s targets. Targets that are not members are
+   * contacted again. `false` turns the checks off.
    *
    * @defaultValue 60000
    */
   readonly bootstrapIntervalMs: number | false;
   /**
-   * File in which the members last seen are kept, so that a restarted process finds its ring even when
+   * File that stores the last known members, so that a restarted process finds its cluster even when
    * its seeds have moved. Each process needs a file of its own. `null` for none.
    *
    * @defaultValue null
@@ -347,16 +346,16 @@ export interface RejoinOptions {
 }
 
 /**
- * How names among join targets become addresses. Without effect where `runtime.resolver` is given.
+ * How host names in join targets are resolved. Ignored if `runtime.resolver` is set.
  *
- * The system is asked, as every program on the machine does: `/etc/hosts`, the search list, DNS.
+ * Lookups use the system resolver: `/etc/hosts`, the search list and DNS.
  *
  * @remarks memberlist tcpLookupIP and DNSConfigPath
  */
 export interface DnsOptions {
   /**
-   * Complete an answer of three addresses or more: over UDP it is cut to one packet, and a name that stands for
-   * hundreds of members shows some of them. The first name server of `configPath` is then asked over TCP.
+   * If a lookup returns three or more addresses, also query the first name server in `configPath` over TCP.
+   * A UDP response is limited to one packet, so it is incomplete for a name with hundreds of members.
    *
    * @defaultValue true
    */
@@ -364,20 +363,20 @@ export interface DnsOptions {
   /** The former name of `tcp`. */
   readonly tcpFirst?: boolean;
   /**
-   * The resolv.conf that names the server; a port may be attached (`nameserver 10.0.0.2:5353`). The server of
-   * another file than the system's is also asked for names that the system does not know.
+   * The resolv.conf that names the server, optionally with a port (`nameserver 10.0.0.2:5353`). If this is
+   * not the system's file, its server is also queried for names that the system cannot resolve.
    *
    * @defaultValue '/etc/resolv.conf'
    */
   readonly configPath: string;
   /**
-   * Milliseconds for the questions over TCP; below `timeoutMs`.
+   * Timeout in milliseconds for TCP queries; must be below `timeoutMs`.
    *
    * @defaultValue 2000
    */
   readonly tcpTimeoutMs: number;
   /**
-   * Milliseconds for one lookup in all; then it fails with `ERR_NAME_LOOKUP`. The system's own limit is
+   * Total milliseconds before a lookup fails with `ERR_NAME_LOOKUP`. The system's own timeout is
    * often half a minute.
    *
    * @defaultValue 5000
@@ -385,16 +384,16 @@ export interface DnsOptions {
   readonly timeoutMs: number;
 }
 
-/** Bounds on what peers can make this node hold or do; `docs/limits.md` says what happens at each. */
+/** Limits on the memory and work that peers can demand. `docs/limits.md` says what happens at each. */
 export interface MemberlistLimits {
   /**
-   * Member records held, the gone ones included.
+   * Member records, including those of members that failed or left.
    *
    * @defaultValue 65536
    */
   readonly maxMembers: number;
   /**
-   * Bytes of metadata accepted from others; longer ones are dropped with their claim.
+   * Bytes of metadata accepted from a peer. A claim with more is dropped.
    *
    * @defaultValue 65536
    */
@@ -420,11 +419,11 @@ export interface MemberlistLimits {
   /**
    * Bytes of one user message over a stream; at most the default.
    *
-   * @defaultValue 67108864, beside Go 20971520
+   * @defaultValue 67108864, on the memberlist wire 20971520
    */
   readonly maxStreamMessageBytes: number;
   /**
-   * Milliseconds for a dial, and without progress on a stream.
+   * Connect timeout and idle timeout of a stream, in milliseconds.
    *
    * @defaultValue lan 10000, wan 30000, local 1000
    */
@@ -436,8 +435,8 @@ export interface MemberlistLimits {
    */
   readonly maxRelayedProbes: number;
   /**
-   * User messages from packets that wait for their turn, because more came at once than one turn of the loop
-   * hands over; the oldest is dropped beyond it.
+   * User messages from packets that are queued because more arrived than one turn of the event loop
+   * delivers. When the queue is full, the oldest is dropped.
    *
    * @defaultValue 1024
    */
@@ -447,7 +446,7 @@ export interface MemberlistLimits {
 /** Options with every default filled in; frozen. */
 export interface MemberlistConfig {
   readonly nodeName: string | null;
-  /** Null: chosen at the start by what the machine has. */
+  /** If null, it is chosen at startup from the machine's interfaces. */
   readonly bindAddress: string | null;
   readonly bindPort: number;
   readonly advertiseAddress: string | null;

@@ -6,35 +6,34 @@ import type { AdvertiseChoice } from './advertise.ts';
 import { chooseAdvertiseHost } from './advertise.ts';
 
 /**
- * The address that the others are told: chosen at the start, and again when the machine no longer has it.
+ * The advertised address. It is chosen at startup, and again if the machine loses it.
  *
- * A machine changes its address when it wakes up in another network or gets a new lease. Then the others probe an
- * address that leads nowhere, and answer to it as well. So each probe that gets no direct answer is a reason to look. So is
- * each call for a lost member that gets none, since a node that was cut off for long has nobody to probe. A quiet ring
- * never looks.
+ * A machine's address changes when it wakes up on another network or gets a new lease. Peers then send
+ * probes and acks to a dead address. So the address is checked whenever a direct probe times out, and
+ * whenever a reconnect fails, since a long-isolated node has no one to probe. A healthy cluster never checks.
  *
- * To the others the node is a new process at the new address: they ask the old one and take the name over as soon as
- * nobody answers there, as after a restart. So members of every version follow.
+ * Peers see the node as a new process at the new address. As after a restart, they ping the old address
+ * and move the name when it does not answer. This works with members of every version.
  *
- * An address that was configured, or that the sockets are bound to, cannot be chosen again. Then the operator is told to
- * restart, unless the machine never had the address: it is forwarded from elsewhere.
+ * A configured or explicitly bound address cannot change, so a warning asks the operator to restart.
+ * There is no warning if the machine never had the address, which means that traffic is forwarded from it.
  */
 export class OwnAddress {
   readonly #core: MemberContext;
   readonly #announce: () => void;
   #bound: Address | null = null;
-  /** Where the machine has the advertised address; null where it does not. */
+  /** The interface that has the advertised address, or null if none does. */
   #found: InterfaceAddress | null = null;
-  /** Those that the machine had before. */
+  /** Addresses that this node advertised earlier. */
   readonly #formerHosts = new Set<string>();
 
-  /** @param announce - tells the others of the local record */
+  /** @param announce - gossips the local record */
   constructor(core: MemberContext, announce: () => void) {
     this.#core = core;
     this.#announce = announce;
   }
 
-  /** The first choice, for sockets that have just been bound. */
+  /** Makes the initial choice, right after the sockets are bound. */
   choose(bound: Address): AdvertiseChoice {
     const { config, ports } = this.#core;
     const interfaces = ports.transport.interfaceAddresses();
@@ -44,7 +43,7 @@ export class OwnAddress {
     return choice;
   }
 
-  /** Looks whether the machine still has the address. */
+  /** Checks that the machine still has the address. */
   review(): void {
     const { local, ports } = this.#core;
     if (this.#bound === null || this.#found === null || !isMember(local)) return;
@@ -54,12 +53,12 @@ export class OwnAddress {
     if (this.#isFixed) return this.#askForRestart(former, interfaces);
     const { host, doubt } = chooseAdvertiseHost(this.#bound, null, interfaces);
     const next = interfaces.find((each) => each.host === host);
-    // Between two networks a machine has loopback alone, or the bridge of a container engine besides.
+    // While switching networks, a machine has only loopback and perhaps a container bridge.
     const isRoutable = next?.hasDefaultRoute === true || this.#found.hasDefaultRoute !== true;
     if (doubt !== 'loopback' && isRoutable) this.#move(former, host, interfaces);
   }
 
-  /** Where a member is now: one that told a former address of ours runs on this machine, and has moved with it. */
+  /** Returns a member's current address. A member at one of our old addresses shares this machine and moved too. */
   today({ host, port }: Address): Address {
     return { host: this.#formerHosts.has(host) ? this.#core.local.address.host : host, port };
   }
@@ -72,7 +71,7 @@ export class OwnAddress {
     this.#formerHosts.add(former).delete(host);
     this.#take(host, interfaces);
     this.#announce();
-    const text = `this machine has the address ${host} now, and no longer ${former}; the others are told`;
+    const text = `this machine's address changed from ${former} to ${host}; announcing the new address`;
     events.warn('WARN_ADDRESS_CHANGED', text, { former, host });
   }
 
@@ -81,7 +80,7 @@ export class OwnAddress {
     if (!reminders.isDue('address')) return;
     const hosts = interfaces.map(({ host }) => host);
     const text =
-      `this machine no longer has the address ${former}, at which the others look for this node: restart it ` +
+      `this machine no longer has the address ${former}, which this node advertises: restart it ` +
       `with bindAddress or advertiseAddress set to one that the machine has (${hosts.join(', ')})`;
     events.warn('WARN_ADDRESS_CHANGED', text, { former, interfaces: hosts });
   }

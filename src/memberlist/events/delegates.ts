@@ -4,96 +4,95 @@ import type { StandingAcceptor } from '../streams/standing.ts';
 import type { Member } from '../members/member.ts';
 
 /*
- * What a layer above hooks into the membership. All of it is synchronous and called in line: nothing
- * may await between a question and its effect. A hook that throws is counted and reported through
- * the logger; it never stops the protocol.
+ * Hooks for a higher layer. All are synchronous and called inline, because nothing may await between a
+ * decision and its effect. If a hook throws, the error is counted and logged, and the protocol continues.
  */
 
-/** Data that rides on membership traffic. */
+/** Application data piggybacked on membership traffic. */
 export interface UserDelegate {
-  /** The local record's metadata. Asked for at start and by `updateNode`. At most 512 bytes. */
+  /** Returns the local node's metadata, at most 512 bytes. Called at startup and by `updateNode`. */
   localMetadata?(): Uint8Array;
   /**
-   * A message sent to us with `sendBestEffort` or `sendReliable`, or gossiped. Ours to keep.
+   * Receives a message that was gossiped or sent with `sendBestEffort` or `sendReliable`. The hook may keep the bytes.
    *
-   * @param from - where its packet came from; undefined for a stream, whose port says nothing
+   * @param from - the packet's source; undefined for a stream, whose source port is meaningless
    */
   onUserMessage?(message: Uint8Array, from?: Address): void;
   /**
-   * Messages to gossip in the room that is left in a packet.
+   * Returns messages to gossip in a packet's remaining space.
    *
    * @param overheadBytes - added to each message's length
    * @param limitBytes - the sum of lengths and overheads must not exceed it
-   * @param freshOnly - only what was never handed out: the prompt first send
+   * @param freshOnly - return only messages that were never sent, for their immediate first transmission
    */
   getBroadcasts?(overheadBytes: number, limitBytes: number, freshOnly: boolean): Uint8Array[];
   /**
-   * Whether `getBroadcasts` has anything; without it `getBroadcasts` is asked at every tick of the gossip. Once it
-   * has said no it is asked again after a `nudge` alone.
+   * Whether `getBroadcasts` has messages. Without this hook, `getBroadcasts` is polled at every gossip tick.
+   * After it returns false, it is not called again until the next `nudge`.
    *
    * @internal
    */
   hasBroadcasts?(): boolean;
-  /** Whether a member with such metadata takes part in `rotateKey`; without it all do. @internal */
+  /** Whether a member with this metadata takes part in `rotateKey`. By default all do. @internal */
   followsKeyRotation?(metadata: Uint8Array): boolean;
-  /** State to hand over in a push/pull; empty for none. */
+  /** Returns the state to send in a push/pull; empty for none. */
   localState?(join: boolean): Uint8Array;
-  /** State handed over by a peer, after its member records were merged. Never empty. */
+  /** Receives a peer's state, after its member records were merged. The state is never empty. */
   mergeRemoteState?(state: Uint8Array, join: boolean): void;
 }
 
 /**
- * Changes of the member table, told after they took effect and before users hear of them.
+ * Observes changes to the member table, after they take effect and before event listeners run.
  *
- * `startId` is what the member's process drew at its start, 4 bytes, by which a restart is told; empty on the memberlist wire.
+ * `startId` is 4 random bytes that a process picks at startup, so it reveals restarts. Empty on the memberlist wire.
  */
 export interface MemberObserver {
-  /** Unknown, dead or left before; now alive. Also told about the local node at start. */
+  /** A node that was unknown, dead or left is now alive. Also called for the local node at startup. */
   onJoin?(member: Member, startId: Uint8Array): void;
-  /** Alive or suspect before; `state` says whether it is now dead or left. */
+  /** A member that was alive or suspect is gone; `state` says whether it is dead or left. */
   onLeave?(member: Member, startId: Uint8Array): void;
-  /** Metadata changed. A member that comes back at another endpoint was gone in between. */
+  /** A member's metadata changed. A move to another endpoint is reported as a leave and a join. */
   onUpdate?(member: Member): void;
 }
 
-/** Says who may be a member. Called in line; what it throws counts as a refusal. */
+/** Decides which nodes may be members. Hooks are called inline, and throwing counts as a rejection. */
 export interface AdmissionDelegate {
   /**
-   * An alive claim about another node is about to be applied. Asked for each such claim.
+   * Called before each alive claim about another node is applied.
    *
-   * @returns whether to apply it; `false` makes as if it had never been heard
+   * @returns whether to apply the claim; `false` ignores it completely
    */
   admitMember?(member: Member): boolean;
   /**
-   * The records of a joining exchange are about to be merged, on either side of it.
+   * Called on both sides of a join, before the peer's records are merged.
    *
-   * @param members - what the other side holds, in all states
-   * @returns whether to merge; on the joining side `false` fails the join with `ERR_MERGE_REFUSED`. It keeps nobody
-   * out for good, since gossip brings members too: `admitMember` does that
+   * @param members - the peer's records, in all states
+   * @returns whether to merge. On the joining side, `false` fails the join with `ERR_MERGE_REFUSED`. Members can
+   * still arrive by gossip, so use `admitMember` to keep one out.
    */
   admitMerge?(members: readonly Member[]): boolean;
 }
 
-/** Rides on direct probes. */
+/** Application data piggybacked on direct probes. */
 export interface PingDelegate {
   /**
-   * Bytes for an ack that we send; they count against the packet, so keep them few.
+   * Returns the payload for an outgoing ack. Keep it small, since it counts against the packet size.
    *
-   * @param asker - the name that the probe gives
+   * @param asker - the sender's name, as given in the ping
    */
   ackPayload?(asker: string): Uint8Array;
-  /** A member answered our direct probe itself. @param roundTripMs - milliseconds */
+  /** Called when a member acks our direct probe. @param roundTripMs - milliseconds */
   onPingComplete?(member: Member, roundTripMs: number, payload: Uint8Array): void;
 }
 
-/** Everything a layer above may hook in. */
+/** All hooks available to a higher layer. */
 export interface MemberlistDelegates {
   readonly user?: UserDelegate;
   readonly observer?: MemberObserver;
   readonly admission?: AdmissionDelegate;
   readonly ping?: PingDelegate;
-  /** Agrees to streams that stay open. @internal */
+  /** Accepts long-lived streams. @internal */
   readonly standing?: StandingAcceptor;
-  /** Answers questions of operators. @internal */
+  /** Answers operator queries. @internal */
   readonly above?: AnswersAbove;
 }

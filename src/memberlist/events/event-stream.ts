@@ -5,33 +5,33 @@ import {
   StateError,
 } from '../../runtime/index.ts';
 
-/** One event as an item of a stream: which one, and what it carries. */
+/** An item in an event stream: the event's name and its payload. */
 export type EventItem<Events extends { [Name in keyof Events]: unknown[] }> =
   | {
       [Name in keyof Events]: { readonly kind: Name; readonly detail: Events[Name][0] };
     }[keyof Events]
-  /** The reader was too slow: so many events before the next item are missing, the oldest first. */
+  /** The reader fell behind, and this many of the oldest events were dropped before the next item. */
   | { readonly kind: 'lost'; readonly detail: number };
 
-/** How to read events as a stream. */
+/** Options for reading events as a stream. */
 export interface EventStreamOptions {
   /** Ends the stream; a waiting `next` rejects with its reason. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Events that may wait for the reader; beyond it the oldest are dropped and told of as `lost`.
+   * Maximum number of buffered events. On overflow, the oldest are dropped and reported as `lost`.
    *
    * @defaultValue 1024
    */
   readonly buffer?: number | undefined;
 }
 
-/** Hears every event of a source, and its end. */
+/** Receives every event from a source, and is notified when the source ends. */
 export interface EventTap {
   push(kind: PropertyKey, detail: unknown): void;
   end(): void;
 }
 
-/** What a stream needs of its source. */
+/** A source that an event stream can subscribe to. */
 export interface EventSource {
   tap(tap: EventTap): void;
   untap(tap: EventTap): void;
@@ -40,8 +40,8 @@ export interface EventSource {
 /**
  * Events in order, for one reader; leaving a `for await` loop ends it.
  *
- * It holds what was told since it was made, at most `buffer` of it. It never ends by itself: what ended it is
- * its reader, its signal or the end of its source, and in the last case what waits can still be read.
+ * It buffers up to `buffer` events, starting when it is created. Only the reader, the signal or the
+ * source can end it. If the source ends, buffered events can still be read.
  */
 export class EventStream<
   Events extends { [Name in keyof Events]: unknown[] },
@@ -56,7 +56,7 @@ export class EventStream<
     readonly reject: (reason: unknown) => void;
   }[] = [];
   #items: EventItem<Events>[] = [];
-  /** Where in `#items` the first that waits stands. */
+  /** Index in `#items` of the next unread event. */
   #head = 0;
   #lost = 0;
   #isEnded = false;
@@ -91,7 +91,7 @@ export class EventStream<
     if (this.#failure !== null) {
       const { reason } = this.#failure;
       this.#failure = null;
-      // The reader gets the reason as it was given, error or not.
+      // Pass on the abort reason unchanged, even if it is not an Error.
       // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
       return Promise.reject(reason);
     }
@@ -141,7 +141,7 @@ export class EventStream<
     return item;
   }
 
-  /** Steps over the first that waits; room before it is given back now and then. */
+  /** Advances past the next item, and periodically frees consumed items. */
   #skip(): void {
     this.#head += 1;
     if (this.#head < this.#items.length && this.#head < COMPACT_AT) return;

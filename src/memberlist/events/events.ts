@@ -16,7 +16,7 @@ export interface NameConflict {
 /** Something an operator should know, which does not stop the protocol. */
 export interface Warning {
   readonly code: WarningCode;
-  /** On one line; what would break it, as a name of another member can, is escaped. */
+  /** A single line. Control characters, such as those in a peer's name, are escaped. */
   readonly message: string;
   readonly fields: Readonly<Record<string, unknown>>;
 }
@@ -47,13 +47,13 @@ export type WarningCode =
   | 'WARN_TABLES_FILE'
   | 'WARN_KEY_ROTATION';
 
-/** Events of a member, and what each carries. */
+/** Member events and their payloads. */
 export interface MemberEventMap {
-  /** A node is alive that was unknown or gone. */
+  /** A node that was unknown or gone is now alive. */
   join: [member: Member];
-  /** A member does not answer; it has some time left to refute. */
+  /** A member is not responding. It still has time to refute. */
   suspect: [member: Member];
-  /** A member is gone without having left. */
+  /** A member was declared dead without having left. */
   fail: [member: Member];
   /** A member left on purpose. */
   leave: [member: Member];
@@ -72,8 +72,8 @@ export type Listener<Args extends unknown[]> = (...args: Args) => void;
 type AnyListener = (...args: unknown[]) => void;
 
 /**
- * Typed listeners that cannot hurt the protocol: each is called on its own, in order of registration,
- * and what it throws is counted and logged.
+ * Typed listeners, isolated from the protocol. They run in registration order, and any error they
+ * throw is counted and logged.
  */
 export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
   readonly #byName = new Map<keyof Events, Set<AnyListener>>();
@@ -95,7 +95,7 @@ export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
 
   emit<Name extends keyof Events>(name: Name, ...args: Events[Name]): void {
     const listeners = this.#byName.get(name);
-    // One that is added meanwhile does not hear of it any more.
+    // Iterate over a copy, so that a listener added during the emit does not get this event.
     if (listeners !== undefined)
       for (const listener of [...listeners]) this.#tell(listener, name, args);
     for (const tap of this.#taps) tap.push(name, args[0]);
@@ -109,14 +109,14 @@ export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
     }
   }
 
-  /** Listeners and taps. */
+  /** The number of listeners and taps. */
   get size(): number {
     let size = this.#taps.size;
     for (const listeners of this.#byName.values()) size += listeners.size;
     return size;
   }
 
-  /** Every event goes to the tap too, until it is taken off or the listeners are cleared. */
+  /** Sends every event to the tap, until it is removed or the listeners are cleared. */
   tap(tap: EventTap): void {
     this.#taps.add(tap);
   }
@@ -132,7 +132,7 @@ export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
 }
 
 /**
- * Tells of changes: first the layer above, then the users, after the change took effect.
+ * Reports each change after it takes effect: first to the observer, then to listeners.
  */
 export class MemberEvents {
   readonly listeners: Listeners<MemberEventMap>;
@@ -143,8 +143,8 @@ export class MemberEvents {
   readonly #onThrow: ((error: unknown) => void) | undefined;
 
   /**
-   * @param o - `warnings` is for what is limited where it is raised, `logger` for the rest; `onThrow` hears what
-   * listeners throw
+   * @param o - `warnings` logs messages that the caller already rate-limits, and `logger` logs the rest;
+   * `onThrow` receives errors thrown by listeners
    */
   constructor(o: {
     observer: MemberObserver;

@@ -4,9 +4,8 @@ import { formatAddress } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 
 /**
- * Tells the operator of traffic that was refused. What points to a configuration that differs (another label,
- * key or wire) is a warning, the rest a line in the log. Each once per source, cause and minute, and at most
- * 64 a minute, whatever they send.
+ * Reports rejected traffic. A likely configuration mismatch (label, key or wire) raises a warning, and
+ * anything else is logged. Each source and cause is reported once a minute, up to 64 reports a minute.
  */
 export function tellRefused(
   core: MemberContext,
@@ -26,7 +25,7 @@ export function tellRefused(
   core.events.warn('WARN_FOREIGN_TRAFFIC', text, { code, ...from });
 }
 
-/** What to change, by what was wrong. */
+/** The suggested fix for each error code. */
 const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   ERR_LABEL_MISMATCH: 'give both sides the same option label, or keep the rings apart',
   ERR_KEY_MISMATCH: 'add the key of one side to encryption.keys of the other',

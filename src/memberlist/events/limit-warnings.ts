@@ -4,11 +4,11 @@ import type { MemberlistLimits } from '../config/options.ts';
 import type { MemberContext } from '../member-context.ts';
 
 /*
- * What an operator should know of limits before somebody asks why news is missing. Each subject is told once a
- * minute; the counters beside each cap say how often it was reached.
+ * Warnings about limits, so that an operator knows why updates go missing. Each subject is reported once
+ * a minute. Counters record how often each limit was hit.
  */
 
-/** The cap of an option was reached, or is near. Users of every layer have the option under that name. */
+/** Warns that a configurable limit is reached or near. The option has the same name in every layer. */
 export function warnOfLimit(
   core: MemberContext,
   option: `limits.${keyof MemberlistLimits}`,
@@ -19,7 +19,7 @@ export function warnOfLimit(
   core.events.warn('WARN_LIMIT', `${option}: ${message}`, { option, ...fields });
 }
 
-/** The same of a cap that no option changes: the message says what to do instead. @param subject - told once a minute */
+/** Warns about a fixed limit; the message suggests a workaround. @param subject - reported once a minute */
 export function warnOfFixedLimit(
   core: MemberContext,
   subject: string,
@@ -30,7 +30,7 @@ export function warnOfFixedLimit(
   core.events.warn('WARN_LIMIT', message, fields);
 }
 
-/** Something is too large for any packet and is not gossiped. @param subject - what it belongs to */
+/** Warns that a message is too large to gossip. @param subject - the message's owner */
 export function warnOfOversize(
   core: MemberContext,
   subject: string,
@@ -41,11 +41,11 @@ export function warnOfOversize(
   core.events.warn('WARN_OVERSIZE', message, fields);
 }
 
-/** An exchange has failed: if that is because this process may open no more sockets, says so. */
+/** Warns if an exchange failed because the process ran out of file descriptors. */
 export function warnOfDescriptors(core: MemberContext, error: GossipError): void {
   if (error.fields['reason'] !== 'descriptors' || !core.reminders.isDue('descriptors')) return;
-  core.events.warn('WARN_DESCRIPTORS', `other members are not reached: ${NO_DESCRIPTORS}`);
+  core.events.warn('WARN_DESCRIPTORS', `cannot reach other members: ${NO_DESCRIPTORS}`);
 }
 
-/** Share of a limit from which on it is told of. */
+/** Fraction of a limit at which warnings start. */
 export const NEAR_LIMIT_SHARE = 0.6;

@@ -1,46 +1,46 @@
 import type { Clock } from '../../runtime/index.ts';
 
-/** A way on which others reach us. */
+/** A channel over which peers reach us. */
 export type Way = 'packets' | 'streams';
 
-/** What {@link Reachability} counts with, and whom it tells. */
+/** The settings and callback of {@link Reachability}. */
 export interface ReachabilityInit {
   readonly clock: Clock;
   /**
-   * Milliseconds that a way may stay silent while others answer us; null where silence says nothing. Asked
-   * often, since it grows with the ring.
+   * Milliseconds that a channel may stay silent while peers answer us, or null if silence is expected.
+   * Called repeatedly, since the value grows with the cluster.
    */
   readonly patienceMs: (way: Way) => number | null;
-  /** What one answer proves at most, in milliseconds. */
+  /** Maximum credit for one reply, in milliseconds. */
   readonly creditMs: number;
-  /** Called with each answer from when a way has been silent for too long, until it is heard. */
+  /** Called on each reply once a channel has been silent for too long, until traffic arrives on it. */
   readonly onSilent: (way: Way, silentMs: number) => void;
 }
 
 /**
- * Notices that we reach others and are never reached: behind address translation or a firewall, or with an
- * advertised address that is not ours.
+ * Detects that we can reach peers but they cannot reach us, because of NAT, a firewall or a wrong
+ * advertised address.
  *
- * Such a member looks well from inside. It joins, for it dials out; its probes over streams are answered. The
- * others probe an address that leads nowhere, doubt it, hear it refute, doubt it again; and what they send over
- * streams of their own, such as bulk syncs, never comes.
+ * Such a member looks healthy to itself: it joins by dialling out, and its stream probes are answered.
+ * But peers probe a dead address and suspect it again after every refutation. Anything they send over
+ * their own streams, such as bulk syncs, never arrives.
  *
- * The evidence is what healthy peers do without being asked: each member is probed about once per probe
- * interval, and is chosen for a push/pull about once per push/pull interval, whatever the size of the ring. The
- * others know us by the advertised address alone, so a probe that names us has come to it, and confirms it. So:
+ * Detection relies on unsolicited traffic. At any cluster size, each member is probed about once per
+ * probe interval and chosen for a push/pull about once per push/pull interval. Peers know only our
+ * advertised address, so a probe that names us confirms that address.
  *
- *   credit of a way = time in which others answered us, since that way brought something
- *   silent          = credit above the patience: 60 probe intervals for packets, 30 push/pull intervals for
- *                     streams (as stretched by the size of the ring, and for packets at least two of them)
+ *   credit = time during which peers answered us, since the last inbound traffic on the channel
+ *   silent = credit exceeds 30 push/pull intervals (scaled by cluster size) for streams, or
+ *            60 probe intervals (and at least two push/pull intervals) for packets
  *
- * No false alarms: by chance a healthy ring of any size leaves out a member for so long once in e^30 times at
- * least. A ring of one gets no answers. In a partition, or while we stand still, nobody answers, so that no
- * credit grows, and an answer after a pause is worth no more than one after another. Who has just joined has no
- * credit. Doubts of the others' own health stretch their probes by eight at most, which the patience outlasts.
+ * The chance that a healthy cluster skips a member for that long is at most 1 in e^30. A node that is
+ * alone, partitioned or stalled gets no replies and so gains no credit, and the credit for a reply after
+ * a pause is capped. A new member starts with none. Unhealthy peers slow their probes by at most eight
+ * times, which is within the threshold.
  *
- * Left out: whether it is the network or the others who refuse. Peers that have us not in their tables
- * (`allowedNetworks`, a name conflict) do not probe us either; and peers whose intervals are many times
- * ours, or off, look as if they could not reach us, which is why all of a ring should have one profile.
+ * This cannot tell a network problem from peers that reject us (`allowedNetworks`, a name conflict),
+ * since those do not probe us either. Peers whose intervals are off or much longer than ours look the
+ * same, which is why all members should use the same profile.
  */
 export class Reachability {
   readonly #o: ReachabilityInit;
@@ -51,7 +51,7 @@ export class Reachability {
     this.#o = o;
   }
 
-  /** Another member answered something that we sent. */
+  /** Records a reply from a peer. */
   answered(): void {
     const now = this.#o.clock.now();
     const passedMs = now - (this.#answeredAt ?? now);
@@ -68,7 +68,7 @@ export class Reachability {
     }
   }
 
-  /** Another member reached us by itself. */
+  /** Records unsolicited traffic from a peer. */
   reached(way: Way): void {
     this.#creditMs[way] = 0;
   }

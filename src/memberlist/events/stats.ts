@@ -2,32 +2,32 @@ import type { NodeState } from '../../codec/index.ts';
 import type { MemberlistLimits } from '../config/options.ts';
 import type { MemberContext } from '../member-context.ts';
 
-/** What `stats()` of a member returns. */
+/** The result of a member's `stats()`. */
 export interface MemberlistStats {
   readonly members: number;
-  /** Records held, the gone ones included. */
+  /** Member records, including those of members that failed or left. */
   readonly knownNodes: number;
-  /** Records held, by their state; the four together are {@link MemberlistStats.knownNodes}. */
+  /** Record counts by state. They add up to {@link MemberlistStats.knownNodes}. */
   readonly states: Readonly<Record<NodeState, number>>;
-  /** Members that are suspect now, each with those that got no answer from it. */
+  /** The current suspects, each with its accusers. */
   readonly suspects: Readonly<Record<string, readonly string[]>>;
   /** 0 is healthy. */
   readonly healthScore: number;
-  /** Claims about nodes that wait to be gossiped. */
+  /** Membership claims queued for gossip. */
   readonly queuedBroadcasts: number;
-  /** Broadcasts of `broadcast()` that wait to be gossiped. */
+  /** Messages from `broadcast()` queued for gossip. */
   readonly queuedUserBroadcasts: number;
-  /** Milliseconds that the event loop stood still since the start, in stalls of 100 ms or more. */
+  /** Total milliseconds of event loop stalls since startup, counting stalls of 100 ms or more. */
   readonly stalledMs: number;
   /** The longest of those stalls in milliseconds; 0 when there was none. */
   readonly longestStallMs: number;
-  /** How far each of the `limits` on what adds up is used. */
+  /** Current usage of each cumulative limit in `limits`. */
   readonly limits: Readonly<Record<CountedMemberLimit, LimitUse>>;
   /** Every counter by its dotted name. */
   readonly counters: Readonly<Record<string, number>>;
 }
 
-/** Limits on what adds up; the others are for one message or one call. */
+/** The cumulative limits. The others apply to a single message or call. */
 export type CountedMemberLimit =
   | 'maxMembers'
   | 'maxQueuedBroadcasts'
@@ -36,14 +36,14 @@ export type CountedMemberLimit =
   | 'maxRelayedProbes'
   | 'maxWaitingUserMessages';
 
-/** How far a limit is used. */
+/** The usage of one limit. */
 export interface LimitUse {
-  /** Of a limit for each node or queue, what the fullest one has. */
+  /** For a per-node or per-queue limit, the highest usage. */
   readonly used: number;
   readonly allowed: number;
 }
 
-/** Parts that count what they hold. */
+/** The components that contribute to the stats. */
 export interface StatsSources {
   readonly core: MemberContext;
   readonly rules: { accusersOf(name: string): readonly string[] };
@@ -53,7 +53,7 @@ export interface StatsSources {
   readonly inbound: { readonly waitingUserMessages: number };
 }
 
-/** Sizes and counters at this moment. */
+/** Returns the current sizes and counters. */
 export function collectStats(sources: StatsSources): MemberlistStats {
   const { core } = sources;
   const { awareness, loopHealth, newcomers, queue, table, userQueue } = core;
@@ -78,7 +78,7 @@ function suspectsOf({ core, rules }: StatsSources): MemberlistStats['suspects'] 
   return Object.fromEntries(suspects.map(({ name }) => [name, rules.accusersOf(name)]));
 }
 
-/** How far the limits are used. */
+/** Returns the current usage of each limit. */
 export function limitsOf({
   core,
   server,
@@ -101,7 +101,7 @@ export function limitsOf({
   };
 }
 
-/** Every counter by its dotted name, in order; those of the transport stand under `transport.`. */
+/** Returns all counters, sorted by name. Transport counters get the prefix `transport.`. */
 function allCounters({ counters, ports }: MemberContext): Record<string, number> {
   const ofTransport = Object.entries(ports.transport.counters?.() ?? {});
   const entries = [

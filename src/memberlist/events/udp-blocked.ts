@@ -3,7 +3,7 @@ import type { MemberContext } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 
-/** Pings a member; `done` hears whether it answered in time. */
+/** Pings a member and tells `done` whether it answered in time. */
 export type PatientPing = (
   record: MemberRecord,
   timeoutMs: number,
@@ -11,10 +11,10 @@ export type PatientPing = (
 ) => void;
 
 /**
- * Tells a blocked UDP port from a busy machine.
+ * Distinguishes a blocked UDP port from a busy machine.
  *
- * A member that answers a probe over a stream alone may just be slow, or a packet was lost. So it gets ten pings more, each
- * with four times the usual patience. If none is answered, and a last one over a stream is, UDP is blocked.
+ * If a member answers only the stream probe, it may just be slow or have lost a packet. So it gets ten more
+ * pings, each with four times the usual timeout. If all fail and a final stream ping succeeds, UDP is blocked.
  */
 export class UdpBlocked {
   readonly #core: MemberContext;
@@ -31,7 +31,7 @@ export class UdpBlocked {
     this.#streamPing = o.streamPing;
   }
 
-  /** A member has answered a probe over a stream, and not over UDP. */
+  /** Starts a check after a member answered a probe over a stream but not over UDP. */
   suspected(record: MemberRecord): void {
     if (this.#isAsking || !this.#core.reminders.isDue('blocked', record.name)) return;
     this.#isAsking = true;
@@ -61,7 +61,7 @@ export class UdpBlocked {
     const isOtherFamily = address.host.includes(':') !== local.address.host.includes(':');
     const advice = isOtherFamily
       ? "one of the two listens on IPv4 only: set its bindAddress to '::'"
-      : `let UDP in at that port, there and here (${formatAddress(local.address)})`;
+      : `allow inbound UDP on that port and on this node's (${formatAddress(local.address)})`;
     const text = `${node} at ${formatAddress(address)} answers over TCP but not over UDP: ${advice}`;
     events.warn('WARN_UDP_BLOCKED', text, { node, ...address });
   }

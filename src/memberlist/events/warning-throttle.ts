@@ -1,15 +1,14 @@
 import type { Clock } from '../../runtime/index.ts';
 
 /**
- * Lets the same thing be told once a minute, per subject.
+ * Limits warnings to one per subject per minute.
  *
- * What peers send decides how often a subject comes up, and how many there are: the source of a packet
- * is easily forged. So of each kind only so many subjects are told in a minute, and those of one kind
- * do not silence another.
+ * Peers control how often a subject comes up and how many subjects there are, since packet sources are
+ * easy to forge. So each kind has its own cap on subjects per minute, and one kind cannot silence another.
  */
 export class Reminders {
   readonly #clock: Clock;
-  /** By kind, when each subject was told last; the longest ago first. */
+  /** For each kind, when each subject was last reported, oldest first. */
   readonly #toldAt = new Map<ReminderKind, Map<string, number>>();
 
   constructor(clock: Clock) {
@@ -17,10 +16,10 @@ export class Reminders {
   }
 
   /**
-   * Whether to tell now; if so, not again for a minute.
+   * Whether to report now. After returning true, it returns false for that subject for a minute.
    *
-   * @param kind - what it is about
-   * @param subject - of which one; left out where there is only one
+   * @param kind - the category of the warning
+   * @param subject - distinguishes warnings of one kind; omit it if there is only one
    */
   isDue(kind: ReminderKind, subject = ''): boolean {
     const now = this.#clock.now();
@@ -36,7 +35,7 @@ export class Reminders {
   }
 }
 
-/** What can be told too often. */
+/** The categories of rate-limited warnings. */
 export type ReminderKind =
   | 'packets'
   | 'streams'
@@ -56,5 +55,5 @@ export type ReminderKind =
   | 'rotation';
 
 const TELL_AGAIN_MS = 60_000;
-/** Subjects of one kind that are told within a minute. */
+/** Maximum subjects reported per kind per minute. */
 const MAX_SUBJECTS = 64;

@@ -3,37 +3,37 @@ import type { MemberContext } from '../member-context.ts';
 import { goesRound } from '../members/neighbours.ts';
 import type { PathOf } from '../claims/claims.ts';
 
-/** The first exchange with one member, of a node that knows nobody. */
+/** An exchange started by a node that has no peers yet. */
 export interface FirstContact {
-  /** How to pass on what the member's reply says. */
+  /** Decides how each record in the reply is relayed. */
   pathsOf(nodes: readonly PushPullNode[]): PathOf;
-  /** The exchange is over; harmless when repeated. */
+  /** Ends the exchange. Safe to call more than once. */
   end(): void;
 }
 
 /**
- * What a joiner passes on of what it is told: nothing, if those who told it know it already.
+ * Keeps a joining node from gossiping records that the cluster already has.
  *
- * A node that knows nobody and joins through one member learns what that member's neighbours know as well; to gossip
- * it would tell everybody of everybody. Who joins through several at once may be a bridge between rings
- * that know nothing of each other: then each is told what its own member did not say.
+ * A new node that joins through one seed learns only what the seed's neighbours already know, so
+ * gossiping it would send every record to every member. But a node that joins through several seeds
+ * may bridge separate clusters, and each cluster then needs the records that its seed did not send.
  *
- * Invariant: what one of the members did not say, and another did, is gossiped.
+ * Invariant: a record that one seed sent and another did not is gossiped.
  */
 export class FirstContacts {
   readonly #core: MemberContext;
   readonly #spread: (name: string) => void;
   #open = 0;
-  /** What all who replied so far have said; null before the first reply. */
+  /** The names present in every reply so far; null before the first reply. */
   #known: Set<string> | null = null;
 
-  /** @param spread - gossips what we hold of a member, if we hold it */
+  /** @param spread - gossips our record of a member, if we have one */
   constructor(core: MemberContext, spread: (name: string) => void) {
     this.#core = core;
     this.#spread = spread;
   }
 
-  /** An exchange begins: null when we know somebody already, and what we hold is sent along. */
+  /** Starts an exchange. Returns null if we already have peers, whose records go out with the request. */
   begin(): FirstContact | null {
     const { config, table } = this.#core;
     if (!goesRound(config)) return null;

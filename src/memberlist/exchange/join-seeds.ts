@@ -1,25 +1,25 @@
 import type { JoinTarget } from './join-targets.ts';
 
-/** The node that looks for others, as its source of seeds sees it. */
+/** The local node, as seen by a seed source. */
 export interface Seeker {
   readonly name: string;
-  /** Where the others reach it, at this moment: a machine can get a new address. */
+  /** The node's advertised address. It can change while the node runs. */
   readonly host: string;
   readonly port: number;
   /**
-   * Waits before the source looks again, by the node's clock. While the node has found nobody it takes at most
-   * 1 s, then less and less often.
+   * Waits on the node's clock before the source polls again. While the node has no peers, the wait is
+   * capped at 1 s at first and then backs off.
    *
    * @throws the signal's reason once the source must end
    */
   pause(ms: number): Promise<void>;
-  /** Tells of a problem that does not end the source, as the warning `WARN_SEEDS`; each text once a minute. */
+  /** Reports a non-fatal problem as `WARN_SEEDS`. Each message is reported at most once a minute. */
   warn(message: string, fields?: Readonly<Record<string, unknown>>): void;
 }
 
 /**
- * A source of seeds: yields all addresses it knows, again whenever they may have changed, until the signal ends it.
+ * A seed source. It yields its full address list whenever the list may have changed, until the signal aborts.
  *
- * An async generator is the usual form. It only proposes: a member that is missing from a list stays a member.
+ * Usually an async generator. Lists only suggest targets: a member missing from a list stays a member.
  */
 export type Seeds = (node: Seeker, signal: AbortSignal) => AsyncIterable<readonly JoinTarget[]>;

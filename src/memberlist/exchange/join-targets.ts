@@ -7,9 +7,9 @@ import {
   StateError,
 } from '../../runtime/index.ts';
 
-/** A place to join, in parts; for names with a slash, or hosts that are kept apart from their port. */
+/** A join target as an object. Useful if the name contains a slash, or host and port are stored separately. */
 export interface JoinTargetObject {
-  /** Name of the node there. Needed with `requireNodeNames`, of no effect without. */
+  /** The target node's name. Required with `requireNodeNames`, otherwise ignored. */
   readonly name?: string;
   /** Host name or IP address. */
   readonly host: string;
@@ -17,16 +17,16 @@ export interface JoinTargetObject {
   readonly port?: number;
 }
 
-/** `host`, `host:port`, `[v6]:port`, bare IPv6, each with `name/` in front if wanted; or the parts. */
+/** `host`, `host:port`, `[v6]:port` or bare IPv6, each with an optional `name/` prefix; or an object. */
 export type JoinTarget = string | JoinTargetObject;
 
 /**
  * Splits a join target into host and port.
  *
- * A text that starts with a bracket has a port when a colon follows the closing bracket; any other has
- * one when it holds exactly one colon.
+ * A bracketed host has a port if a colon follows the closing bracket. Any other string has a port if it
+ * contains exactly one colon.
  *
- * @param defaultPort - used when the target names none
+ * @param defaultPort - used when the target has no port
  * @throws StateError with `ERR_ARGUMENT_INVALID`
  */
 export function parseJoinTarget(target: JoinTarget, defaultPort: number): Address {
@@ -49,26 +49,26 @@ export function parseJoinTarget(target: JoinTarget, defaultPort: number): Addres
   return checked(endpoint.slice(0, colon), /^\d+$/.test(port) ? Number(port) : NaN, target);
 }
 
-/** The name of the node that a target names, null for none. */
+/** Returns the node name in a target, or null if it has none. */
 export function joinTargetName(target: JoinTarget): string | null {
   if (typeof target !== 'string') return target.name === undefined ? null : target.name || null;
   const slash = target.indexOf('/');
   return slash <= 0 ? null : target.slice(0, slash);
 }
 
-/** Whether a target is a node by its name: `web-1`, `web-1.example`, or `web-1/10.0.0.1`. */
+/** Whether a target refers to the node by name: `web-1`, `web-1.example` or `web-1/10.0.0.1`. */
 export function namesNode(target: JoinTarget, nodeName: string): boolean {
   const { host } = parseJoinTarget(target, ANY_PORT);
   const isHost = host === nodeName || host.startsWith(`${nodeName}.`);
   return isHost || joinTargetName(target) === nodeName;
 }
 
-/** A target as its caller wrote it. */
+/** Formats a target as the caller wrote it. */
 export function shownTarget(target: JoinTarget, defaultPort: number): string {
   return typeof target === 'string' ? target : formatAddress(parseJoinTarget(target, defaultPort));
 }
 
-/** Every endpoint a target stands for: one for a literal, all addresses of a name. */
+/** Resolves a target to its endpoints: one for an IP literal, or every address of a host name. */
 export function resolveJoinTarget(
   resolver: Resolver,
   endpoint: Address,

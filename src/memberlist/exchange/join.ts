@@ -28,22 +28,22 @@ export interface JoinAttempt {
   readonly message: string;
 }
 
-/** What a {@link Joiner} needs from other parts. */
+/** The callbacks that a {@link Joiner} uses. */
 export interface JoinerHooks {
-  /** Exchanges everything with an address. @returns a function that gives up; nothing is heard then */
+  /** Runs a full push/pull with an address. @returns a function that cancels it without calling `done` */
   readonly exchange: (to: Address, done: PushPullCallback) => () => void;
-  /** Of the addresses that a target stands for, those to contact; left out: all. */
+  /** Selects which of a target's addresses to contact. The default is all of them. */
   readonly choose?: (endpoints: readonly Address[]) => readonly Address[];
   /** Called once: how many answered, and why the others did not. */
   readonly done: (contacted: number, failures: readonly JoinFailure[]) => void;
 }
 
-/** An address that did not answer, or a name that has none. */
+/** An address that did not answer, or a host name that did not resolve. */
 export interface JoinFailure {
   /** The target as the caller wrote it. */
   readonly target: string;
   readonly error: GossipError;
-  /** Whether it stands for this node itself, which need not reach itself. */
+  /** Whether the target is this node, in which case the failure does not matter. */
   readonly isOurs: boolean;
 }
 
@@ -55,13 +55,13 @@ interface Contact {
 }
 
 /**
- * Contacts all addresses of some targets side by side, and counts those that answered.
+ * Contacts all addresses of the targets concurrently, and counts those that answer.
  *
- * The first member that answers is enough to be in its ring. The others then have {@link GRACE_MS} more: they may
- * belong to a ring that the first one does not know, and a dead one would hold up the caller for ten seconds.
+ * One answer is enough to join. The other targets then get {@link GRACE_MS} more, because they may belong
+ * to a separate cluster. Without that cap, a dead target would delay the caller for ten seconds.
  *
- * A target that says it is busy is asked again, each time after a longer and random pause: when a
- * whole ring starts at once, its seeds turn away all but the first hundred or so.
+ * A busy target is retried with jittered backoff. When a whole cluster starts at once, its seeds
+ * reject all but the first hundred or so nodes.
  */
 export class Joiner {
   readonly #core: MemberContext;
@@ -74,7 +74,7 @@ export class Joiner {
   #contacted = 0;
   #isOver = false;
 
-  /** @param targets - each of them can be parsed */
+  /** @param targets - must already be validated */
   constructor(core: MemberContext, targets: readonly JoinTarget[], hooks: JoinerHooks) {
     this.#core = core;
     this.#hooks = hooks;
@@ -149,7 +149,7 @@ export class Joiner {
     });
   }
 
-  /** A node may be among its own seeds. Then it still needs somebody else to answer, if anybody is there. */
+  /** A node may be one of its own seeds. Reaching itself does not count as finding a peer. */
   #isOurselves(from: Address): boolean {
     const { local, table } = this.#core;
     return sameAddress(from, local.address) || table.memberCount() <= 1;
@@ -174,12 +174,12 @@ export class Joiner {
 }
 
 /**
- * A join that a user asked for.
+ * Creates the joiner for a user's `join` call.
  *
- * @param done - called once: an error when nobody answered, else the number of addresses that did
- * @returns what is to be run, or abandoned
- * @throws StateError with `ERR_ARGUMENT_INVALID` when a target cannot be parsed, `ERR_NODE_NAME_REQUIRED` when it
- * must have a name and has none
+ * @param done - called once, with an error if no address answered or else the number that did
+ * @returns a joiner that has not been started
+ * @throws StateError with `ERR_ARGUMENT_INVALID` if a target cannot be parsed, or `ERR_NODE_NAME_REQUIRED` if it
+ * lacks a required name
  */
 export function createJoin(
   core: MemberContext,
@@ -206,12 +206,12 @@ function checkJoinTargets(core: MemberContext, targets: readonly JoinTarget[]): 
   for (const target of targets) {
     parseJoinTarget(target, defaultPort(core));
     if (!core.config.requireNodeNames || joinTargetName(target) !== null) continue;
-    const text = 'a join target needs the name of the node there: name/host:port';
+    const text = 'a join target must include the node name: name/host:port';
     throw new StateError('ERR_NODE_NAME_REQUIRED', text, { target });
   }
 }
 
-/** Judges a join that is over: an error if nobody answered, else the operator is told of those that did not. */
+/** Returns an error if every target failed. If only some failed, warns about them. */
 function judgeJoin(
   core: MemberContext,
   contacted: number,
@@ -236,7 +236,7 @@ function asAttempt({ target, error: { code, message } }: JoinFailure): JoinAttem
   return { target, code, message };
 }
 
-/** Whether an address leads to this node: also its name in `/etc/hosts`, which often stands for loopback. */
+/** Whether an address is this node's. Includes loopback, to which `/etc/hosts` often maps the host name. */
 function isOwnAddress({ local, ports }: MemberContext, address: Address | null): boolean {
   const { host, port } = local.address;
   if (address === null || address.port !== port) return false;
@@ -247,14 +247,14 @@ function isOwnAddress({ local, ports }: MemberContext, address: Address | null):
   return isHere || isLocalScope(address.host);
 }
 
-/** The port of a target that names none. */
+/** The port to use for a target without one. */
 function defaultPort({ config, local }: MemberContext): number {
   return config.bindPort === 0 ? local.address.port : config.bindPort;
 }
 
 /**
- * How often a target is asked again. One with no room for another stream drops it without a word, as Go's
- * nodes do at a label that is not theirs, so that is believed less long than the word busy.
+ * Returns how many times to retry. A peer at its stream limit resets the connection, but so does a Go
+ * node with a different label. A reset therefore gets fewer retries than an explicit "busy".
  */
 function retriesAfter({ code, fields }: GossipError): number {
   if (fields['reason'] === 'busy') return BUSY_PAUSES_MS.length;
@@ -265,5 +265,5 @@ function retriesAfter({ code, fields }: GossipError): number {
 /** Milliseconds that the other targets have after the first member has answered. */
 const GRACE_MS = 1_000;
 const MAX_RETRIES_AFTER_RESET = 4;
-/** Mean pauses before a busy target is asked again; each is drawn from half to one and a half of it. */
+/** Mean delays between retries of a busy target. Each is jittered by up to 50% either way. */
 const BUSY_PAUSES_MS = [200, 400, 800, 1_600, 3_200, 3_200, 3_200];

@@ -5,12 +5,12 @@ import { isMember } from '../members/member.ts';
 import type { MemberTable } from '../members/member-table.ts';
 
 /**
- * What exchanges need of a table with more records than can be looked at in a turn of the loop, kept up to date with
- * each change: the records as they are told, and which versions the members have.
+ * An incrementally updated view of a table too large to scan in one turn of the event loop. It holds
+ * the records in push/pull form and the version vectors in use.
  */
 export class LargeTable {
   readonly #nodes = new Map<string, PushPullNode>();
-  /** How many members have each version vector, by its bytes as one number. */
+  /** Member counts per version vector, keyed by the vector's bytes packed into a number. */
   readonly #versions = new Map<number, { readonly versions: VersionVector; count: number }>();
 
   constructor(table: MemberTable) {
@@ -22,12 +22,12 @@ export class LargeTable {
     });
   }
 
-  /** All records as they are now. */
+  /** Returns a snapshot of all records. */
   nodes(): readonly PushPullNode[] {
     return [...this.#nodes.values()];
   }
 
-  /** A member without a name for each version vector that members have. */
+  /** Returns one nameless placeholder node for each version vector in use. */
   versions(): readonly VersionedNode[] {
     return [...this.#versions.values()].map(({ versions }) => ({
       name: '',
@@ -54,7 +54,7 @@ export class LargeTable {
   }
 }
 
-/** A record as it is told. */
+/** Converts a record to its push/pull form. */
 export function toNode({ facts, incarnation, state }: Readonly<MemberRecord>): PushPullNode {
   return {
     name: facts.name,

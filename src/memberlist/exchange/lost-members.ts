@@ -1,7 +1,7 @@
 import type { Address, Random } from '../../runtime/index.ts';
 import { randomFraction } from '../../runtime/index.ts';
 
-/** A member that failed, and where it was. */
+/** A failed member and its last address. */
 export interface LostMember {
   readonly name: string;
   readonly endpoint: Address;
@@ -14,24 +14,24 @@ interface Entry extends LostMember {
 }
 
 /**
- * Members that failed, remembered beyond their record, and which of them to call when.
+ * Remembers failed members after their records expire, and schedules attempts to reconnect.
  *
  * ```
- *   lost for   up to 1 min   5 min          20 min and more   a day
- *   a call     each tick     each 5 ticks   each 20 ticks     no more
+ *   lost for   up to 1 min   5 min           20 min or more   a day
+ *   attempt    every tick    every 5 ticks   every 20 ticks   never
  * ```
  *
- * Most are gone for good, so they are called less and less often. But a member may be alive behind a broken
- * network, and both sides of a split ring have only these calls to find each other again. So the pause has an upper
- * end. One call that is answered heals the whole split: a ring of n members that misses m makes m calls per pause
- * together, each member one at most. The one that is most overdue comes first, so none is passed over for long.
+ * Most failed members never return, so attempts back off. The backoff is capped, because these attempts
+ * are the only way for the sides of a partition to find each other. One success heals the whole
+ * partition, so members share the work: a cluster that lost m members makes m attempts per interval in
+ * total, at most one per member. The most overdue target goes first, so none is skipped for long.
  */
 export class LostMembers {
   readonly #random: Random;
   readonly #tickMs: number;
   /** In the order of their failure. */
   readonly #byName = new Map<string, Entry>();
-  /** Part of a call that has come together; the members of a ring begin at different ones, so they take turns. */
+  /** Accumulated fraction of an attempt. It starts at a random value, so that members take turns. */
   #due = 0;
 
   /** @param tickMs - time between two calls of {@link next} */
@@ -47,7 +47,7 @@ export class LostMembers {
   /** @param since - clock time of the failure */
   add({ name, endpoint }: LostMember, since: number): void {
     if (this.#byName.size === 0) this.#due = randomFraction(this.#random);
-    // Members lose many at the same time; each begins with another one.
+    // When many fail at once, the jitter makes each member start with a different target.
     const calledAt = since - randomFraction(this.#random) * this.#tickMs;
     this.#byName.delete(name);
     this.#byName.set(name, { name, endpoint, since, calledAt });
@@ -64,9 +64,9 @@ export class LostMembers {
   }
 
   /**
-   * Whom to call in this tick; null for nobody.
+   * Returns the member to contact in this tick, or null for none.
    *
-   * @param memberCount - members of our side, this one included
+   * @param memberCount - members on our side, including this node
    * @param now - clock time
    */
   next(memberCount: number, now: number): LostMember | null {
@@ -99,11 +99,11 @@ export class LostMembers {
   }
 }
 
-/** Failed members remembered. */
+/** Maximum number of failed members remembered. */
 const MAX_LOST = 64;
-/** A member that is not back after a day is not looked for any more. */
+/** Attempts to reconnect stop after a day. */
 const RETENTION_MS = 86_400_000;
-/** The pause between two calls is this part of the time for which a member has been lost. */
+/** The delay between attempts is the time since the failure divided by this number. */
 const PAUSES_WHILE_LOST = 60;
 /** The longest pause, in ticks. */
 const MAX_PAUSE_TICKS = 20;

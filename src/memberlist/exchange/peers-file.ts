@@ -5,11 +5,11 @@ import { parseJoinTarget } from './join-targets.ts';
 import { isMember } from '../members/member.ts';
 
 /**
- * The members last seen, kept in a file, so that a process that restarts finds its ring again even when
+ * Saves the last known members to a file, so that a restarted process finds its cluster even when
  * every seed it was configured with has moved.
  *
- * Written some seconds after the membership changed, as a whole. What cannot be read is reported once and
- * otherwise ignored: the file is a help, never a condition.
+ * The whole file is rewritten a few seconds after a membership change. An unreadable file is reported
+ * once and then ignored, since the node can run without it.
  */
 export class PeersFile {
   readonly #core: MemberContext;
@@ -63,7 +63,7 @@ export class PeersFile {
       .sort()
       .slice(0, MAX_PEERS);
     const text = `${JSON.stringify({ version: 1, peers }, null, 2)}\n`;
-    // An empty view is no news worth keeping: it is what a cut-off node sees.
+    // Never save an empty list: this node may only be cut off.
     if (peers.length === 0 || text === this.#saved) return;
     ports.files.write(this.#path, text, (error) => {
       if (error === null) {
@@ -78,7 +78,7 @@ export class PeersFile {
   #parse(text: string): readonly Address[] {
     try {
       const { version, peers } = parseJson(text) as { version?: unknown; peers?: unknown };
-      if (version !== 1 || !Array.isArray(peers)) throw new TypeError('it holds something else');
+      if (version !== 1 || !Array.isArray(peers)) throw new TypeError('unexpected format');
       return peers.slice(0, MAX_PEERS).flatMap((peer) => this.#parsePeer(String(peer)));
     } catch (error) {
       this.#warn('is not a peers file', error);
@@ -86,12 +86,12 @@ export class PeersFile {
     }
   }
 
-  /** One mistake in a file that somebody has edited does not lose the other peers. */
+  /** Skips an invalid entry, so that one typo does not lose the other peers. */
   #parsePeer(peer: string): readonly Address[] {
     try {
       return [parseJoinTarget(peer.trim(), this.#core.local.address.port)];
     } catch (error) {
-      this.#warn('has an entry that is left out', error);
+      this.#warn('has an invalid entry, which is skipped', error);
       return [];
     }
   }

@@ -23,23 +23,23 @@ import { watchStateSize } from './state-size.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
 import type { ServedStream } from '../streams/stream-server.ts';
 
-/** Hears how an exchange ended. */
+/** Called with the result of an exchange. */
 export type PushPullCallback = (error: GossipError | null) => void;
 
-/** What push/pull needs from other parts. */
+/** Callbacks from push/pull to other components. */
 export interface PushPullHooks {
-  /** Merges some records, in their order. @returns whether there was nothing to do, as long as nothing changes */
+  /** Merges records in order. @returns whether all of them were already known */
   readonly merge: (nodes: readonly PushPullNode[], pathOf: PathOf) => boolean;
-  /** Gossips what we hold of a member. */
+  /** Gossips our record of a member. */
   readonly spread: (name: string) => void;
 }
 
 /**
- * Full exchange of member records and of the state of the layer above: how a node joins, and how
- * what gossip missed is repaired.
+ * Exchanges all member records and the delegate's state with a peer. Nodes use it to join and to
+ * recover updates that gossip missed.
  *
- * A merge happens only after the whole message was read and found compatible, in slices, so that a
- * ring of thousands does not block the loop.
+ * Merging starts only after the whole message has been read and found compatible. It runs in slices,
+ * so that thousands of records do not block the event loop.
  *
  * @remarks memberlist pushPullNode; SWIM leaves anti-entropy out
  */
@@ -88,15 +88,15 @@ export class PushPull {
   }
 
   /**
-   * Exchanges everything with one node and merges what it holds.
+   * Sends our full state to one node and merges its reply.
    *
-   * @param isJoin - tells the layers above on both sides that this is a first contact
-   * @returns a function that gives up; `done` then hears nothing
+   * @param isJoin - tells the delegates on both sides that this is a join
+   * @returns a function that cancels the exchange without calling `done`
    */
   exchange(to: Address, isJoin: boolean, done: PushPullCallback): () => void {
     const { config, counters, ports } = this.#core;
     counters.add('pushPulls.started');
-    ports.logger.debug({ ...to, isJoin }, 'a push/pull begins');
+    ports.logger.debug({ ...to, isJoin }, 'starting a push/pull');
     const options = { wantsReply: true, timeoutMs: config.limits.streamTimeoutMs };
     let isWanted = true;
     const contact = isJoin ? this.#firstContacts.begin() : null;
@@ -107,7 +107,7 @@ export class PushPull {
     const giveUp = this.#client.exchange(to, this.#localState(isJoin), options, (error, reply) => {
       if (error !== null) return tell(error);
       if (reply?.type !== 'pushPull') {
-        const text = `${formatAddress(to)} answered a push/pull with something else`;
+        const text = `${formatAddress(to)} answered a push/pull with an unexpected message`;
         return tell(new GossipErrorClass('ERR_REMOTE', text, { reply: reply?.type }));
       }
       this.#merge(reply, isJoin, contact?.pathsOf(reply.nodes) ?? asExchange, tell);
@@ -125,8 +125,8 @@ export class PushPull {
   }
 
   /**
-   * Serves a peer's request. It counts as being served until its stream has ended and what it brought is
-   * merged, so that what waits to be merged is bounded too.
+   * Serves a peer's request. The request holds its slot until the stream has closed and the merge has
+   * finished, which also bounds the number of pending merges.
    *
    * @returns the reply: our state as it was before theirs is merged
    */
@@ -148,7 +148,7 @@ export class PushPull {
       if (unfinished === 0) this.#serving -= 1;
     };
     stream.whenClosed(finishOne);
-    // Who joins and knows nobody speaks of itself.
+    // A joiner without peers sends only its own record.
     const pathOf = request.join && request.nodes.length === 1 ? asNewcomer : asExchange;
     this.#merge(request, request.join, pathOf, (error) => {
       finishOne();
@@ -160,12 +160,12 @@ export class PushPull {
   }
 
   /**
-   * One more exchange soon, after a join: of nodes that join at the same moment each may miss the others, and
-   * the next regular round would be half a minute away.
+   * Schedules one more exchange soon after a join. Nodes that join at the same moment can miss each
+   * other, and the next regular round may be half a minute away.
    *
-   * Not in a large ring where word of newcomers goes round (`newcomers.ts`): its neighbours tell a joiner whom it
-   * missed, and a thousand who start together would tell one another a thousand times what all know. The first
-   * regular round comes within half a minute there too, since its time was drawn while we were alone.
+   * Large clusters that pass announcements around the ring (`newcomers.ts`) skip this. There the joiner's
+   * neighbours fill the gaps, and a mass start would cause one redundant exchange per node. The first regular
+   * round still comes within half a minute, because it was scheduled while this node was alone.
    */
   followUp(): void {
     if (this.#ticker === null || this.#followUp !== null) return;
@@ -264,16 +264,16 @@ export class PushPull {
     const outsider = findIncompatible(nodes, this.#said.versions());
     if (outsider === null) return null;
     const { name: node, versions } = outsider;
-    const text = `${node || 'a member'} speaks no version all understand`;
+    const text = `${node || 'a member'} uses a protocol version that not all members support`;
     return new GossipErrorClass('ERR_REMOTE', text, { node, versions: [...versions] });
   }
 }
 
-/** What is being merged. */
+/** A merge in progress. */
 interface Merge {
   readonly nodes: readonly PushPullNode[];
   readonly pathOf: PathOf;
-  /** Whether there was nothing to do so far. */
+  /** Whether every record so far was already known. */
   isOldNews: boolean;
 }
 
@@ -293,10 +293,10 @@ function remoteMember(node: PushPullNode, localName: string): Member {
   });
 }
 
-/** Least wait until the exchange that follows a join; at most twice that. */
+/** Minimum delay before the exchange that follows a join. The maximum is twice that. */
 const FOLLOW_UP_MS = 500;
-/** Members up to which a join is followed up everywhere: below it exchanges cost little, and stay frequent. */
+/** Up to this many members, exchanges are cheap and frequent, so a join always gets a follow-up. */
 const MOST_FOLLOWED_UP = 32;
-/** Records merged between two turns of the loop. */
+/** Records merged per turn of the event loop. */
 const MERGE_SLICE = 128;
 const NO_BYTES = new Uint8Array(0);

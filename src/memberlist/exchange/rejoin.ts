@@ -12,31 +12,30 @@ import type { LostMember } from './lost-members.ts';
 import { LostMembers } from './lost-members.ts';
 import { PeersFile } from './peers-file.ts';
 
-/** What rejoining needs from other parts. */
+/** Callbacks from {@link Rejoin} to other components. */
 export interface RejoinHooks {
-  /** Where somebody is now that was at an endpoint. */
+  /** Maps a member's last known endpoint to its current one. */
   readonly today: (endpoint: Address) => Address;
-  /** Push/pull with an endpoint, as a join of one. @returns a function that gives up */
+  /** Runs a joining push/pull with one endpoint. @returns a function that cancels it */
   readonly exchange: (to: Address, done: (error: GossipError | null) => void) => () => void;
-  /** Asks over a stream whether the member of this name is at its endpoint. */
+  /** Checks over a stream that the named member is at its endpoint. */
   readonly isThere: (member: LostMember, done: (isThere: boolean) => void) => void;
 }
 
 /**
- * Finds members again that were lost, with nothing configured.
+ * Reconnects to lost members. It needs no configuration.
  *
- * Three sources, each at its own pace:
- * - members that failed (`lost-members.ts`). Their addresses may belong to others by now, even to another ring that
- *   uses the same key. So each is asked for its name first, and only that member is taken back;
- * - the targets of the last `join`: those that are no members are contacted again, so that islands that
- *   each hold a seed find together;
- * - the peers file: while the node is alone, the peers of its former life.
+ * There are three sources of targets, each with its own schedule:
+ * - Failed members (`lost-members.ts`). Their addresses may have been reused, even by another cluster
+ *   with the same key, so the name is verified before the exchange.
+ * - The last `join`'s targets that are not members, so that partitions that each contain a seed merge.
+ * - The peers file from the previous run, while the node is alone.
  *
- * One exchange is enough to heal: each side then holds the other's members as alive with incarnations
- * of their own, or suspects what the other holds for dead, and the accused refute.
+ * One exchange heals a partition. Each side learns the other's live members and their incarnations,
+ * and suspects the members that the other side considers dead. Those members then refute.
  *
- * @remarks memberlist has none of this: after a partition longer than suspicion and gossip to the dead
- * both halves forget each other (Serf adds a reconnect of its own).
+ * @remarks memberlist has none of this. If a partition outlasts suspicion and gossip to the dead, the
+ * two sides forget each other (Serf adds its own reconnect).
  */
 export class Rejoin {
   readonly #core: MemberContext;
@@ -72,8 +71,8 @@ export class Rejoin {
   }
 
   /**
-   * Whom to contact after an absence: a few random members, so that nobody waits for the dead; where none is
-   * left, the dead on record and the seeds.
+   * Returns targets for rejoining after a leave: a few random members, to avoid waiting on dead nodes.
+   * If no members remain, returns known dead nodes and the seeds.
    */
   lastKnown(): readonly JoinTarget[] {
     const { ports, table } = this.#core;
@@ -116,20 +115,20 @@ export class Rejoin {
     this.#saved = [];
   }
 
-  /** These are the seeds from now on. */
+  /** Replaces the seeds. */
   remember(targets: readonly JoinTarget[]): void {
     this.#targets = [...targets];
   }
 
   /**
-   * These are the seeds from now on, and those that are missing are looked for at once.
+   * Replaces the seeds and immediately contacts those that are not members.
    *
    * @throws StateError with `ERR_ARGUMENT_INVALID`
    */
   setTargets(targets: readonly JoinTarget[]): void {
     const given: unknown = targets;
     if (!Array.isArray(given)) {
-      throw new StateError('ERR_ARGUMENT_INVALID', 'the seeds come in a list', { targets });
+      throw new StateError('ERR_ARGUMENT_INVALID', 'seeds must be an array', { targets });
     }
     const { config, local, ports } = this.#core;
     for (const target of targets) parseJoinTarget(target, local.address.port);
@@ -154,7 +153,7 @@ export class Rejoin {
     const lost = this.#lost.next(table.memberCount(), ports.clock.now());
     if (lost === null) return;
     const endpoint = this.#hooks.today(lost.endpoint);
-    // A member that has its address now will not give it back.
+    // Skip the address if another member now uses it.
     if (withoutMembers(table, [endpoint]).length === 0) return;
     counters.add('rejoin.attempts');
     this.#isCalling = true;
@@ -164,7 +163,7 @@ export class Rejoin {
     });
   }
 
-  /** Seeds that are no members; and, while nobody else is there, the peers of a former life. */
+  /** Contacts seeds that are not members and, if this node is alone, the saved peers. */
   #findMissing(): void {
     if (!this.#isOpen) return;
     const { counters, table } = this.#core;
@@ -192,5 +191,5 @@ export class Rejoin {
   };
 }
 
-/** Members that are contacted after an absence: one that answers is enough. */
+/** Maximum members to contact when rejoining. One answer is enough. */
 const MAX_LAST_KNOWN = 8;

@@ -5,26 +5,26 @@ import type { VersionedNode } from '../config/compatibility.ts';
 import { LargeTable, toNode } from './large-table.ts';
 
 /*
- * What exchanges are about where nothing changes. Members of a settled ring tell each other again and again what all
- * of them hold, so as long as a table stays as it is
+ * Caches for push/pull in a stable cluster, whose members keep exchanging identical records.
+ * While the table is unchanged:
  *
- *   said     its records are the list that was said last
- *   merged   a list that brought nothing brings nothing again
+ *   SaidRecords     reuses the list that was last sent
+ *   MergedRecords   skips a list whose last merge changed nothing
  *
- * Both are known by `MemberTable.version`, and lists by identity: the codec gives the same list for the same bytes,
- * if they are what this process has written itself (`record-blocks.ts` there). So that members write the same bytes,
- * they tell their records in the order of the names. Whoever joins is told in the table's own order, which is a
- * random one, as are all where the ring is too large to sort.
+ * Both are invalidated by `MemberTable.version`. Lists are compared by identity: the codec returns the same
+ * list for bytes that this process has encoded itself (see its `record-blocks.ts`). Members sort their
+ * records by name so that they all encode the same bytes. Joins, and tables too large to sort, use the
+ * table's own random order.
  *
- * Invariant: with any of this taken out, exchanges would end in the same tables, later.
+ * Invariant: these caches affect only speed. Without them, exchanges would produce the same tables.
  */
 
-/** What we say of all members. */
+/** The records that we send in a push/pull. */
 export class SaidRecords {
   readonly #core: MemberContext;
-  /** Only a list that others say too: one of our own would cost each of a thousand simulated members a list. */
+  /** Caches only shared lists. Private ones would cost a list per member in a large simulation. */
   #last: KnownList | null = null;
-  /** Null until the table is too large to be looked at in one go. */
+  /** Null until the table is too large to scan in one turn. */
   #large: LargeTable | null = null;
 
   constructor(core: MemberContext) {
@@ -35,12 +35,12 @@ export class SaidRecords {
     });
   }
 
-  /** Nodes with all version vectors that members have. */
+  /** Returns nodes that together cover every version vector in use. */
   versions(): readonly VersionedNode[] {
     return this.#large?.versions() ?? this.#core.table.all();
   }
 
-  /** The records as they are now, not to be changed. @param isJoin - for a first contact */
+  /** Returns the current records. Do not modify them. @param isJoin - whether they are for a join */
   now(isJoin: boolean): readonly PushPullNode[] {
     const { table, wire } = this.#core;
     if (this.#large !== null) return this.#large.nodes();
@@ -54,7 +54,7 @@ export class SaidRecords {
   }
 }
 
-/** The list that was merged last and brought nothing. */
+/** Remembers the last list whose merge changed nothing. */
 export class MergedRecords {
   readonly #core: MemberContext;
   #last: KnownList | null = null;
@@ -68,9 +68,9 @@ export class MergedRecords {
     return this.#last?.nodes === nodes && this.#last.version === this.#core.table.version;
   }
 
-  /** A list was merged and brought nothing. @param version - of the table before that */
+  /** Records that merging a list changed nothing. @param version - the table's version before the merge */
   add(nodes: readonly PushPullNode[], version: number): void {
-    // Only lists that are shared come again, and they alone cannot change.
+    // Only shared lists can recur, and only they are frozen.
     if (Object.isFrozen(nodes)) this.#last = { nodes, version };
   }
 }

@@ -1,19 +1,19 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
 
-/** Something that takes time; it calls `ended` once, now or later. */
+/** A task that calls `ended` exactly once, synchronously or later. */
 export type Task = (ended: () => void) => void;
 
 /**
- * Runs tasks side by side, so that one that hangs holds up nobody.
+ * Runs tasks concurrently, so that a hung task does not block the rest.
  *
- * At most {@link ABREAST} start at once. The next one starts when one of them has ended, or has taken
- * {@link PATIENCE_MS}: a dead address costs its place for a second, not for the ten that a dial may take.
+ * There are {@link ABREAST} slots. A task frees its slot when it ends or after {@link PATIENCE_MS},
+ * so a dead address holds a slot for one second rather than the whole ten-second dial timeout.
  */
 export class SideBySide {
   readonly #clock: Clock;
   readonly #onIdle: () => void;
   #waiting: Task[] = [];
-  /** One for each task that has a place; it fires when the place is free all the same. */
+  /** One timer per occupied slot. It frees the slot if the task takes too long. */
   readonly #places = new Set<Timer>();
   #running = 0;
   #isStarting = false;
@@ -29,7 +29,7 @@ export class SideBySide {
     this.#start();
   }
 
-  /** Starts no further ones; those that run are for the caller to end. */
+  /** Discards queued tasks. The caller must cancel the running ones. */
   stop(): void {
     this.#waiting = [];
     for (const place of this.#places) place.cancel();
@@ -65,6 +65,6 @@ export class SideBySide {
   }
 }
 
-/** Tasks that start at once. */
+/** The number of slots. */
 const ABREAST = 8;
 const PATIENCE_MS = 1_000;

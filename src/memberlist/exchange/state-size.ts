@@ -4,13 +4,12 @@ import type { MemberContext } from '../member-context.ts';
 import { NEAR_LIMIT_SHARE, warnOfFixedLimit, warnOfLimit } from '../events/limit-warnings.ts';
 
 /**
- * Tells the operator before a push/pull becomes too large to be exchanged: from then on nobody could join.
+ * Warns before a push/pull grows too large to exchange, which would stop nodes from joining.
  *
- * Bytes of records are estimated: what the encoding adds depends on the wire, and a warning at three fifths of
- * the limit needs no more.
+ * Record sizes depend on the wire and are only estimated, which is enough for a warning at 60% of the limit.
  *
- * @param way - who made the message: `sent` by us, or `received`
- * @remarks memberlist warns at the same share, of received state alone
+ * @param way - whether we sent or received the message
+ * @remarks memberlist warns at the same threshold, but only for received state
  */
 export function watchStateSize(
   core: MemberContext,
@@ -27,13 +26,13 @@ export function watchStateSize(
     tell(Math.floor((100 * size) / limit), { way, size, limit });
   };
   warnAbove(nodes.length, config.limits.maxMembers, (percent, fields) => {
-    const text = `a push/pull that was ${way} is at ${percent} % of it`;
+    const text = `a ${way} push/pull is at ${percent} % of the limit`;
     warnOfLimit(core, 'limits.maxMembers', text, fields);
   });
   warnAbove(userState.length, MAX_USER_STATE_BYTES, (percent, fields) => {
     const text =
-      `the list of networks that members are on (localState of a Memberlist) takes ${percent} % of what an exchange ` +
-      `carries: leave networks that nobody needs`;
+      `the list of networks that members are on (localState of a Memberlist) takes ${percent} % of the push/pull ` +
+      `size limit: leave unused networks`;
     warnOfFixedLimit(core, 'user state', text, fields);
   });
   if (config.wire !== 'memberlist') return;
@@ -41,13 +40,13 @@ export function watchStateSize(
   for (const { name, metadata } of nodes) bytes += RECORD_BYTES + name.length + metadata.length;
   warnAbove(bytes, GO_STATE_BYTES, (percent, fields) => {
     const text =
-      `what is known of members and networks takes ${percent} % of what Go nodes read in one exchange: shorten the ` +
+      `member and network state takes ${percent} % of the push/pull size limit of Go nodes: shorten the ` +
       `metadata of members, or split the ring`;
     warnOfFixedLimit(core, 'push/pull', text, fields);
   });
 }
 
-/** What a record has besides its name and metadata on the memberlist wire: field names and numbers. */
+/** Size of a record on the memberlist wire without its name and metadata: field names and numbers. */
 const RECORD_BYTES = 60;
-/** What a Go node reads of one push/pull. */
+/** The largest push/pull that a Go node accepts. */
 const GO_STATE_BYTES = 20_971_520;

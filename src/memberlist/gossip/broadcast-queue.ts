@@ -2,23 +2,23 @@ import type { Cursor } from './ordered-list.ts';
 import { OrderedList } from './ordered-list.ts';
 
 /*
- * News waits here and goes out with packets that leave anyway, each item a bounded number of times:
- * often enough that all nodes hear it with high probability, rarely enough that old news makes way.
+ * Queued messages are piggybacked on outgoing packets a limited number of times: enough to reach every
+ * node with high probability, while leaving room for newer messages.
  *
- * Order: fewest transmits first, then the longest message, then the newest. Long before short is
- * how a packet is filled well, since what is left over is filled by the short ones of the same tier.
+ * Order: fewest transmits first, then the longest message, then the newest. Taking long messages first
+ * packs a packet well, because short ones of the same tier fill the remaining space.
  *
- * Invariants: a message goes out at most once per call and at most max(1, limit) times in all; of
- * each key there is one entry, the latest; `finished` runs once for every message that was queued and
- * has left, and only when the queue is consistent again, so that it may call back in. Entry ids never
- * restart: in Go's queue they do when it runs empty, and a re-used one can make a message vanish.
+ * Invariants: a message is sent at most once per call and max(1, limit) times in total. Each key has one
+ * entry, the latest. `finished` runs once per message after it leaves the queue, and only when the queue
+ * is consistent, so the callback may use the queue. Entry ids are never reused: Go resets them when its
+ * queue is empty, which can lose a message.
  */
 
 /** A message to spread. */
 export interface Broadcast {
-  /** The bytes; not copied, so they must not change any more. */
+  /** The bytes are not copied, so do not modify them afterwards. */
   readonly message: Uint8Array;
-  /** What the message is about: it replaces a queued one of the same key. Null replaces nothing. */
+  /** The message replaces any queued message with the same key. Null replaces nothing. */
   readonly key: string | null;
   /** Called once when the message has left the queue for good: sent often enough, replaced or dropped. */
   readonly finished?: () => void;
@@ -26,17 +26,17 @@ export interface Broadcast {
 
 /** Options of a {@link BroadcastQueue}. */
 export interface BroadcastQueueOptions {
-  /** Nodes to reach, ourselves included; read at each fetch. */
+  /** Returns the number of nodes, including this one. Called at each fetch. */
   readonly nodeCount: () => number;
   /** Factor of {@link retransmitLimit}, 1 or more. */
   readonly retransmitMult: number;
   /**
-   * Entries held at most; beyond it the last in order is dropped and counted.
+   * Maximum number of entries. On overflow, the lowest-priority entry is dropped and counted.
    *
    * @defaultValue 131072
    */
   readonly maxQueued?: number;
-  /** Hears what a `finished` callback threw; must not throw itself. */
+  /** Receives errors thrown by `finished` callbacks. Must not throw. */
   readonly onError?: (error: unknown) => void;
 }
 
@@ -55,8 +55,8 @@ const DEFAULT_MAX_QUEUED = 131_072;
  * @param mult - retransmit multiplier, 1 or more
  * @param nodeCount - nodes, ourselves included; 0 or more
  * @returns `mult * ceil(log10(nodeCount + 1))`: 0 for none, `mult` up to 9, twice that up to 99
- * @remarks SWIM section 4.1: O(log n) transmissions reach all with high probability. Counted in whole
- * decimal digits, so that no rounding of a logarithm decides.
+ * @remarks SWIM section 4.1: O(log n) transmissions reach every node with high probability. Counting
+ * decimal digits avoids the rounding errors of a floating-point logarithm.
  */
 export function retransmitLimit(mult: number, nodeCount: number): number {
   let digits = 0;
@@ -64,7 +64,7 @@ export function retransmitLimit(mult: number, nodeCount: number): number {
   return mult * digits;
 }
 
-/** The transmit-limited queue; see the head of the file. */
+/** A priority queue that hands out each message a limited number of times. */
 export class BroadcastQueue {
   readonly #options: BroadcastQueueOptions;
   readonly #maxQueued: number;
@@ -106,7 +106,7 @@ export class BroadcastQueue {
     return this.#droppedCount;
   }
 
-  /** Comparisons made and pointers moved so far: tests bound this, never time. */
+  /** Comparisons and pointer moves so far. Tests check this instead of elapsed time. */
   get work(): number {
     return this.#ordered.work;
   }
@@ -132,7 +132,7 @@ export class BroadcastQueue {
     this.#finish(gone);
   }
 
-  /** Drops the message of a key, if there is one. */
+  /** Drops the message with this key, if any. */
   drop(key: string): void {
     const entry = this.#byKey.get(key);
     if (entry === undefined) return;
@@ -144,8 +144,8 @@ export class BroadcastQueue {
   /**
    * Takes messages for one packet and counts one transmit for each.
    *
-   * @param overheadBytes - what each message costs beyond its length
-   * @param limitBytes - what all of them may cost together
+   * @param overheadBytes - added to each message's length
+   * @param limitBytes - maximum total size, including overhead
    * @returns the messages, fewest transmits first, then longest, then newest; empty if none fits
    */
   getBroadcasts(overheadBytes: number, limitBytes: number): Uint8Array[] {
@@ -157,14 +157,14 @@ export class BroadcastQueue {
     return this.#freshCount === 0 ? [] : this.#take(overheadBytes, limitBytes, 0);
   }
 
-  /** Drops the last in order (most transmits, then shortest, then oldest) until `keep` are left. */
+  /** Drops the lowest-priority entries (most transmits, then shortest, then oldest) until `keep` remain. */
   prune(keep: number): void {
     const gone: Entry[] = [];
     this.#dropLast(Math.max(0, keep), gone);
     this.#finish(gone);
   }
 
-  /** Drops messages that would wait for ever, since packets have become smaller. */
+  /** Drops messages that no longer fit after the packet size has shrunk. */
   dropLongerThan(lengthBytes: number): void {
     const gone: Entry[] = [];
     for (const entry of this.#ordered.drain()) {
@@ -205,7 +205,7 @@ export class BroadcastQueue {
     return taken.map((sent) => (sent.broadcast as Broadcast).message);
   }
 
-  /** Counts a transmit for what was taken: back into the order, or gone. */
+  /** Counts a transmit for each entry, then requeues or finishes it. */
   #settle(taken: readonly Entry[], transmitsMax: number): void {
     const gone: Entry[] = [];
     for (const entry of taken) {
@@ -263,7 +263,7 @@ function compareEntries(a: Entry, b: Entry): number {
   return a.transmits - b.transmits || b.length - a.length || b.id - a.id;
 }
 
-/** A probe that stands before every entry of the tier that is at most `room` long. */
+/** Returns a search key that sorts before the tier's entries of at most `room` bytes. */
 function longestWithin(transmits: number, room: number): Entry {
   return { transmits, length: room, id: Number.MAX_SAFE_INTEGER, broadcast: null };
 }

@@ -1,7 +1,7 @@
 import type { Clock } from '../../runtime/index.ts';
 
 /**
- * A cap on bytes per second that allows short bursts.
+ * A token bucket that limits bytes per second and allows short bursts.
  *
  * Spending may overdraw by one item; nothing passes again until the debt is paid. The balance never
  * exceeds a tenth of a second's worth, so that idle time is not saved up.
@@ -30,7 +30,7 @@ export class ByteBudget {
     return this.#balance > 0;
   }
 
-  /** Takes bytes from the balance, below zero if need be. */
+  /** Deducts bytes from the balance, which may go negative. */
   spend(bytes: number): void {
     this.#balance -= bytes;
   }

@@ -8,13 +8,13 @@ import type { PacketSender } from './packet-sender.ts';
 import { ByteBudget } from './byte-budget.ts';
 
 /**
- * Spreads news to random members.
+ * Gossips updates to random members.
  *
- * Fresh news leaves within {@link PROMPT_MS}, gathered so that a burst shares packets; the ticker then
- * repeats it until it was sent often enough. Sending is paced: what does not fit now waits for the
- * next slot or round, it is never dropped here.
+ * New updates are batched for {@link PROMPT_MS}, so that a burst shares packets. The ticker then repeats
+ * them up to the retransmit limit. Sending is rate-limited: excess updates wait for the next slot or
+ * round and are never dropped here.
  *
- * @remarks memberlist gossip; the prompt first send is ours (in Go news waits for the next tick)
+ * @remarks memberlist gossip, plus an immediate first send (Go waits for the next tick)
  */
 export class Gossip {
   readonly #core: MemberContext;
@@ -42,7 +42,7 @@ export class Gossip {
               this.round();
               this.#newcomers.repeat(intervalMs);
             },
-            // It is also what notices stalls, mostly.
+            // Stall detection also relies mostly on this ticker.
             isIdle: () =>
               !core.loopHealth.needsTimers && !sender.mayHaveNews() && !core.newcomers.needsRounds,
           });
@@ -62,7 +62,7 @@ export class Gossip {
     this.#newcomers.stop();
   }
 
-  /** There is fresh news: send it soon. Whoever queues any says so. */
+  /** Schedules a send. Call it after queuing an update. */
   nudge(): void {
     this.#sender.newsQueued();
     this.#ticker?.wake();
@@ -70,13 +70,13 @@ export class Gossip {
     this.#schedulePrompt(PROMPT_MS);
   }
 
-  /** The same for word of newcomers, which goes its own way. */
+  /** Like `nudge`, for newcomer announcements, which are sent separately. */
   nudgeNewcomers(): void {
     this.#ticker?.wake();
     this.#newcomers.nudge();
   }
 
-  /** One regular round: each of a few random members gets a packet of its own. */
+  /** Runs one round, sending a separate packet to each of a few random members. */
   round(): void {
     if (!this.#sender.mayHaveNews()) return;
     for (const target of this.#targets()) {
@@ -88,7 +88,7 @@ export class Gossip {
   }
 
   /**
-   * Runs extra rounds, so that what is queued has gone out often enough soon.
+   * Runs extra rounds to drain the queue quickly.
    *
    * @returns a function that ends them
    */
@@ -114,7 +114,7 @@ export class Gossip {
     });
   }
 
-  /** Fresh news goes to several members at once, as many packets as the slot and the pace allow. */
+  /** Sends new updates to several members, within the slot's packet limit and the byte budget. */
   #sendFresh(): void {
     const now = this.#core.ports.clock.now();
     if (now - this.#slotStartedAt >= PROMPT_SLOT_MS) {
@@ -157,8 +157,8 @@ export class Gossip {
 
 /** Pause between extra rounds, so that a leave does not take a second. */
 const HURRIED_ROUND_MS = 20;
-/** Milliseconds in which fresh news gathers before it is sent. */
+/** Batching delay for new updates. */
 const PROMPT_MS = 2;
-/** Packets of fresh news that any member gets in one slot, and the slot's length in milliseconds. */
+/** Maximum packets of new updates per recipient per slot, and the slot's length in milliseconds. */
 const MAX_PROMPT_PACKETS = 32;
 const PROMPT_SLOT_MS = 10;

@@ -16,22 +16,22 @@ import type { MemberContext } from '../member-context.ts';
 import { tellRefused } from '../events/foreign-traffic.ts';
 import { UserHandoff } from './user-inbox.ts';
 
-/** Where each kind of message goes. */
+/** The handlers for each kind of inbound message. */
 export interface InboundHandlers {
   readonly onMessage: (message: PacketMessage, from: Address) => void;
-  /** A datagram in which a member tells the keys of the cluster. */
+  /** Handles a datagram that carries the cluster's keys. */
   readonly onKeyMessage: (datagram: Uint8Array, from: Address) => void;
-  /** No key of ours opens a packet. @param tell - warns of it */
+  /** Called when none of our keys decrypts a packet. @param tell - raises the warning */
   readonly onForeignKey: (from: Address, tell: () => void) => void;
-  /** A packet was opened with the key of this fingerprint. @param message - what it holds, if that is one message */
+  /** Reports the key that decrypted a packet. @param message - its first protocol message, if any */
   readonly onKeyUsed: (from: Address, fingerprint: string, message: PacketMessage | null) => void;
 }
 
 /**
- * Opens packets and hands their messages on, in order; user messages may wait for their turn.
+ * Decodes packets and dispatches their messages in order. User messages may be queued.
  *
- * Nothing a peer sends throws out of here: every refusal is counted by reason, and traffic of
- * another ring, key or wire is told to the operator once per source and minute.
+ * No input from a peer can make it throw. Rejections are counted by reason, and traffic with the
+ * wrong label, key or wire is reported once a minute per source.
  */
 export class Inbound {
   readonly #core: MemberContext;
@@ -40,7 +40,7 @@ export class Inbound {
   #isOpen = true;
   #partsLeft = 0;
   #inflatedBytesLeft = 0;
-  /** The key of the packet in hand, until somebody was told. */
+  /** The current packet's key fingerprint, until it is passed to `onKeyUsed`. */
   #untoldKey: string | null = null;
 
   constructor(core: MemberContext, handlers: InboundHandlers) {
@@ -49,18 +49,18 @@ export class Inbound {
     this.#handoff = new UserHandoff(core);
   }
 
-  /** User messages that wait to be handed over. */
+  /** The number of user messages queued for delivery. */
   get waitingUserMessages(): number {
     return this.#handoff.waitingCount;
   }
 
-  /** Hears nothing any more. */
+  /** Stops processing packets. */
   stop(): void {
     this.#isOpen = false;
     this.#handoff.stop();
   }
 
-  /** One datagram arrived. */
+  /** Handles one datagram. */
   onPacket(datagram: Uint8Array, from: Address): void {
     if (!this.#isOpen) return;
     const { wire, counters, replays } = this.#core;
@@ -108,7 +108,7 @@ export class Inbound {
     const { parts, lostParts } = splitCompound(compound);
     if (lostParts > 0) {
       counters.add('packets.lostParts', lostParts);
-      ports.logger.warn({ ...from, lostParts }, 'a packet was cut');
+      ports.logger.warn({ ...from, lostParts }, 'a packet was truncated');
     }
     for (const part of parts) {
       if (this.#partsLeft === 0) return counters.add('packets.dropped.ERR_CODEC_LIMIT');
@@ -117,7 +117,7 @@ export class Inbound {
     }
   }
 
-  /** What a packet holds compressed shares one budget, however it is nested; a part that fails uses up the rest. */
+  /** All compressed parts of a packet share one size budget, even when nested. A failed part exhausts it. */
   #dispatchInflated(compressed: Uint8Array, from: Address, depth: number): void {
     const { counters, wire } = this.#core;
     const leftBytes = this.#inflatedBytesLeft;
@@ -130,7 +130,7 @@ export class Inbound {
     this.#dispatch(message, from, depth + 1);
   }
 
-  /** One damaged part does not take the others with it; many do, since each costs an error. */
+  /** Skips a corrupt part and continues. Errors are expensive, so many corrupt parts end the packet. */
   #dispatchPart(part: Uint8Array, from: Address, depth: number): void {
     try {
       this.#dispatch(part, from, depth);
@@ -155,9 +155,9 @@ export class Inbound {
 }
 
 const REPLAYED = new Refusal('ERR_REPLAYED', () => {
-  return new CryptoError('ERR_REPLAYED', 'a packet was heard before, or is minutes old');
+  return new CryptoError('ERR_REPLAYED', 'the packet is a duplicate or is minutes old');
 });
-/** Parts as which a ping counts besides: members ask one in a packet, and each brings a packet about in turn. */
+/** Extra cost of a ping, in parts. Each ping triggers a packet, and real members send only one per packet. */
 const QUESTION_COST = 64;
-/** Parts as which a damaged one counts: 30 of them use up a packet. */
+/** Extra cost of a corrupt part, in parts. Thirty of them exhaust a packet's budget. */
 const DAMAGED_PART_COST = 16;

@@ -8,10 +8,10 @@ import type { PacketRoom } from './newcomers.ts';
 import type { PacketSender } from './packet-sender.ts';
 
 /**
- * Sends word of newcomers to both neighbours and to random members; see `newcomers.ts` for what and how often.
+ * Sends newcomer announcements to both neighbours and to random members. `newcomers.ts` has the rules.
  *
- * The first to come is passed on within {@link GATHER_MS}; who comes right after it waits for
- * {@link BURST_GATHER_MS}, so that a thousand who start together do not cost everybody a packet each.
+ * The first announcement is sent within {@link GATHER_MS}. Those right after it are batched for
+ * {@link BURST_GATHER_MS}, so that a mass start does not cost every member one packet per newcomer.
  */
 export class NewcomerGossip {
   readonly #core: MemberContext;
@@ -21,7 +21,7 @@ export class NewcomerGossip {
   #isOpen = false;
   #sentAt = Number.NEGATIVE_INFINITY;
 
-  /** @param budget - of all gossip of this member */
+  /** @param budget - shared with this member's other gossip */
   constructor(core: MemberContext, sender: PacketSender, budget: ByteBudget) {
     this.#core = core;
     this.#sender = sender;
@@ -39,7 +39,7 @@ export class NewcomerGossip {
     this.#timer = null;
   }
 
-  /** There is word of a newcomer, or somebody to tell it to: send it soon. */
+  /** Schedules a send. Call it when there is a new announcement or a new peer. */
   nudge(): void {
     const { neighbours, newcomers, ports } = this.#core;
     if (!this.#isOpen || this.#timer !== null || !newcomers.hasFresh) return;
@@ -52,7 +52,7 @@ export class NewcomerGossip {
     });
   }
 
-  /** Says again what has not come back, with the gossip ticker. */
+  /** Resends announcements that were not echoed back. Runs on each gossip tick. */
   repeat(intervalMs: number): void {
     const { newcomers, ports } = this.#core;
     const now = ports.clock.now();
@@ -87,7 +87,7 @@ export class NewcomerGossip {
     this.#budget.spend(this.#sender.sendPartsToAll(addresses, messages));
   }
 
-  /** Random members; not the neighbours, to whom the same word once more says that they were not heard. */
+  /** Picks random members. Excludes the neighbours, which would take a duplicate to mean their echo was lost. */
   #others(count: number): MemberRecord[] {
     if (count <= 0) return [];
     const { neighbours, table } = this.#core;
@@ -103,12 +103,12 @@ export class NewcomerGossip {
   }
 }
 
-/** How long the first word waits for others. */
+/** Batching delay for the first announcement. */
 const GATHER_MS = 2;
-/** Least time between two sendings. */
+/** Minimum time between sends. */
 const BURST_GATHER_MS = 50;
-/** Gossip intervals after which what went round when we joined is known to all. */
+/** Gossip intervals after which announcements in flight when we joined have reached every member. */
 const SILENT_INTERVALS = 8;
-/** Packets at once, of what was never sent and of what is said again. */
+/** Maximum packets per batch, for first sends and for repeats. */
 const MAX_FRESH_PACKETS = 32;
 const MAX_REPEATED_PACKETS = 8;

@@ -3,99 +3,97 @@ import { sameAddress } from '../../runtime/index.ts';
 import type { MemberRecord } from '../members/member.ts';
 
 /*
- * Word of newcomers goes round the ring of names (`neighbours.ts`) instead of being told at random again and again.
+ * Newcomer announcements travel around the ring of names (`neighbours.ts`) instead of by random gossip.
  *
- * Idea: chance alone needs some 16 copies for each member before one in a million is left out. Who tells
- * both neighbours, and repeats it to one from whom the same word has not come back, needs three: two neighbours,
- * and a random member, so that the word also leaps across the ring. Nobody is left out then unless both its
- * neighbours fail to reach it. What is lost, or goes to one who is dead, is not heard back and is said again, to the
- * neighbour and to random members, up to as often as any claim: loss makes repeats, quiet ends them.
+ * Random gossip needs about 16 copies per member to miss only one member in a million. This needs three:
+ * one to each neighbour, and one to a random member so that the announcement also jumps across the ring.
+ * A member misses it only if both neighbours fail to reach it. A neighbour's own copy serves as its ack.
+ * If that echo does not arrive, because of loss or a dead neighbour, the announcement is resent up to
+ * the usual retransmit limit.
  *
- *   first    both neighbours and random members; gathered, so that of a thousand who start together many share
- *            a packet
- *   repeats  to the neighbours of now that have not been heard, and to a random member, with the gossip ticker
- *   answers  to a neighbour that says what has long gone by here: it waits for us to say so, and repeats it until we do
+ *   first    to both neighbours and random members, batched so that a mass start shares packets
+ *   repeats  on each gossip tick, to current neighbours that have not echoed, and to a random member
+ *   answers  to a neighbour that sends an announcement we already discarded, since it repeats until we echo
  *
- * The ring holds as long as everybody in it passes each word on. Who knows a newcomer from an exchange has passed
- * nothing on, and does so when the word comes along: from that on it is news like any other.
+ * The ring works only if every member relays every announcement. A member that learned of a newcomer
+ * by push/pull has not relayed it yet, so it treats the announcement as new when it arrives.
  *
- * Invariants: of a name at most one claim waits, here or in the broadcast queue; one that waits is what our record
- * says. It is kept for a while after it was sent, so that a neighbour that we learn of meanwhile is told too,
- * and one that says it again is answered. Each is sent at most as often as a claim in the queue, and what is not sent before the cap
- * on waiting claims is met is left to push/pull.
+ * Invariants: at most one claim per name is queued, here or in the broadcast queue, and it matches our
+ * record. It is kept for a while after sending, to reach a new neighbour or answer a repeat. It is sent
+ * no more often than a claim in the broadcast queue. Claims dropped at the queue cap are left to push/pull.
  *
- * Only claims about newcomers go this way. Accusations and refutations race against a timer, and keep to chance.
+ * Only newcomers are announced this way. Accusations and refutations race a timer, so they use random gossip.
  *
- * @remarks Demers et al. 1987, rumor mongering with feedback; networkdb's table events are passed on alike
+ * @remarks Demers et al. 1987, rumor mongering with feedback. Table events are relayed in the same way.
  */
 
-/** A claim that waits, and who is known to have it. */
+/** A queued announcement, and the neighbours known to have it. */
 interface Word {
   readonly message: Uint8Array;
   sends: number;
-  /** Clock time of the last sending. */
+  /** Clock time of the last send. */
   sentAt: number;
-  /** The last two neighbours that it came from: they have it. */
+  /** The last two neighbours that sent it to us. */
   heard: readonly MemberRecord[];
-  /** The last two that it went to: they know that we have it, unless they say it again. */
+  /** The last two neighbours we sent it to. We assume it arrived unless they repeat it. */
   told: readonly MemberRecord[];
-  /** Whether one of them has said it again. */
+  /** Whether we have already reacted to a neighbour's repeat. */
   hasAnswered: boolean;
 }
 
-/** What a packet may hold. */
+/** The space available in a packet. */
 export interface PacketRoom {
   readonly overheadBytes: number;
   readonly limitBytes: number;
 }
 
-/** What is to be said again to some of the neighbours. */
+/** Announcements to resend to one or both neighbours. */
 export interface Repeat {
   readonly to: readonly MemberRecord[];
   readonly messages: readonly Uint8Array[];
-  /** Whether one of them was not heard to have some of it; else they only hear that we have it. */
+  /** Whether a recipient has yet to echo one of the messages. If false, this packet is only our echo. */
   readonly isUnheard: boolean;
 }
 
-/** The list of claims about newcomers; see the head of the file. */
+/** The queue of newcomer announcements. */
 export class Newcomers {
   readonly #neighbours: () => readonly MemberRecord[];
   readonly #sendLimit: () => number;
   /** Never sent, in the order of arrival. */
   readonly #fresh = new Map<string, Word>();
-  /** Sent, in the order of their last sending. */
+  /** Sent, ordered by last send. */
   readonly #sent = new Map<string, Word>();
-  /** Needs no repeat, and is kept for a while, in the order of its last sending. */
+  /** Needing no repeat but kept for a while, ordered by last send. */
   readonly #settled = new Map<string, Word>();
-  /** Known from exchanges, and not passed round by us. */
+  /** Names learned by push/pull that we have not relayed around the ring. */
   #silent = new Set<string>();
   #silentSince = 0;
 
   /**
-   * @param neighbours - those of now
-   * @param sendLimit - times that a claim is sent at most
+   * @param neighbours - returns the current neighbours
+   * @param sendLimit - returns the maximum number of sends per claim
    */
   constructor(neighbours: () => readonly MemberRecord[], sendLimit: () => number) {
     this.#neighbours = neighbours;
     this.#sendLimit = sendLimit;
   }
 
-  /** Claims that wait. */
+  /** The number of queued claims. */
   get length(): number {
     return this.#fresh.size + this.#sent.size + this.#settled.size;
   }
 
-  /** Whether some were never sent. */
+  /** Whether any claim has not been sent yet. */
   get hasFresh(): boolean {
     return this.#fresh.size > 0;
   }
 
-  /** Whether rounds have something to do: to say again, or to forget. */
+  /** Whether gossip rounds have anything to resend or expire. */
   get needsRounds(): boolean {
     return this.length > 0 || this.#silent.size > 0;
   }
 
-  /** Adds a claim in place of the one about the same name. */
+  /** Adds a claim, replacing any claim about the same name. */
   add(name: string, message: Uint8Array): void {
     this.drop(name);
     this.#silent.delete(name);
@@ -109,7 +107,7 @@ export class Newcomers {
     this.#settled.delete(name);
   }
 
-  /** Drops some, those first that were sent. */
+  /** Drops `count` claims, starting with those already sent. */
   dropSome(count: number): void {
     let left = count;
     for (const words of [this.#settled, this.#sent, this.#fresh]) {
@@ -128,26 +126,26 @@ export class Newcomers {
     this.#silent.clear();
   }
 
-  /** We know a newcomer from an exchange, and do not pass the word round. */
+  /** Records a newcomer that we learned of by push/pull and have not relayed. */
   keepSilent(name: string, now: number): void {
     if (this.#silent.size === 0) this.#silentSince = now;
     this.#silent.add(name);
   }
 
-  /** Whether word of a newcomer that we knew already is to be passed round by us all the same. */
+  /** Whether we know this newcomer but have yet to relay its announcement. */
   isSilent(name: string): boolean {
     return this.#silent.has(name);
   }
 
-  /** Forgets what we were silent of, when the first came at this time or before: what went round then is round. */
+  /** Clears the unrelayed names if the oldest was added by `until`. Their announcements have spread by now. */
   forgetSilent(until: number): void {
     if (this.#silent.size > 0 && this.#silentSince <= until) this.#silent = new Set();
   }
 
   /**
-   * The claim about a name that waits here came in a packet: a neighbour that sent it has it.
+   * Records that a packet carried the queued claim about a name. From a neighbour, this counts as an echo.
    *
-   * @returns false when none waits
+   * @returns false if no claim about the name is queued
    */
   heard(name: string, from: Address): boolean {
     const settled = this.#settled.get(name);
@@ -158,10 +156,10 @@ export class Newcomers {
   }
 
   /**
-   * Says a claim that does not wait here any more to the neighbour that has just said it, and to nobody else.
+   * Queues an echo of an already discarded claim, only for the neighbour that just sent it.
    *
-   * @param message - the claim's bytes, or null when no packet can hold them
-   * @returns whether there is something to be sent now
+   * @param message - returns the encoded claim, or null if it does not fit in a packet
+   * @returns whether an echo was queued
    */
   answer(name: string, from: Address, now: number, message: () => Uint8Array | null): boolean {
     const neighbours = this.#neighbours();
@@ -184,7 +182,7 @@ export class Newcomers {
     if (!word.heard.includes(neighbour)) {
       word.heard = [...word.heard.slice(-1), neighbour];
     } else if (neighbour.name !== name && !word.hasAnswered) {
-      // Only who speaks of itself says things again without need.
+      // A repeat means that this neighbour missed our echo, unless it is announcing itself.
       word.hasAnswered = true;
       word.told = word.told.filter((each) => each !== neighbour);
     }
@@ -193,7 +191,7 @@ export class Newcomers {
     this.#sent.set(name, word);
   }
 
-  /** Takes what was never sent for one packet, and counts it as sent. */
+  /** Takes one packet's worth of unsent claims and marks them as sent. */
   takeFresh(room: PacketRoom, now: number): Uint8Array[] {
     const neighbours = this.#neighbours();
     const messages: Uint8Array[] = [];
@@ -201,7 +199,7 @@ export class Newcomers {
     for (const [name, word] of this.#fresh) {
       if (word.message.length > left) {
         if (messages.length > 0) break;
-        // No packet holds it: there is less room in one than there was, as when encryption begins.
+        // The claim no longer fits in any packet, for example because encryption was turned on.
         this.#fresh.delete(name);
         continue;
       }
@@ -214,11 +212,11 @@ export class Newcomers {
   }
 
   /**
-   * Takes, for one packet, what some neighbour has not been heard to have, or does not know that we have; and
-   * forgets what needs no repeat any more.
+   * Takes one packet's worth of claims that a neighbour has not echoed or still needs our echo for.
+   * Also expires claims that need no more repeats.
    *
-   * @param pauseMs - only what was sent so long ago: what was sent later may still be answered
-   * @returns null when nothing is to be said again
+   * @param pauseMs - skip claims sent more recently than this, since their echo may still arrive
+   * @returns null if there is nothing to resend
    */
   takeRepeat(room: PacketRoom, now: number, pauseMs: number): Repeat | null {
     const neighbours = this.#neighbours();
@@ -246,7 +244,7 @@ export class Newcomers {
         this.#settled.set(name, word);
         continue;
       }
-      // One packet holds what the same neighbours lack; the rest comes with the next.
+      // All claims in a packet go to the same neighbours. The others wait for the next packet.
       if (word.message.length > left || !isSame((to ??= lacking), lacking)) continue;
       left -= word.message.length + room.overheadBytes;
       messages.push(word.message);
@@ -273,7 +271,7 @@ export class Newcomers {
   }
 }
 
-/** One that was never sent. Not by spreading: V8 would give each a shape of its own. */
+/** Creates an unsent entry. Avoids object spread, which would give each entry its own V8 shape. */
 function wordOf(message: Uint8Array): Word {
   return { message, sends: 0, sentAt: 0, heard: NOBODY, told: NOBODY, hasAnswered: false };
 }
@@ -283,7 +281,7 @@ function isSame(a: readonly MemberRecord[], b: readonly MemberRecord[]): boolean
 }
 
 const NOBODY: readonly MemberRecord[] = [];
-/** Pauses for which a claim is kept that needs no repeat: somebody may say it again, or stand beside us now. */
+/** How many pauses a settled claim is kept, in case a neighbour repeats it or a new neighbour appears. */
 const KEPT_PAUSES = 10;
-/** Claims looked at for one packet, at most. */
+/** Maximum claims examined per packet. */
 const LOOKAHEAD = 512;

@@ -6,18 +6,18 @@
  * them ascend by `compare`, and no two items compare equal. At 100,000 items that is some twenty
  * comparisons and at most a few hundred moved pointers, with nearly no memory beyond the items.
  *
- * Left out: balancing of small neighbours. Chunks that have thinned out go once they are empty.
+ * Small chunks are not merged. A chunk is removed only when it is empty.
  */
 
 const CHUNK_MAX = 256;
 
-/** A place in an {@link OrderedList}; valid until the list changes other than through it. */
+/** A position in an {@link OrderedList}. Any change not made through this cursor invalidates it. */
 export interface Cursor {
   chunk: number;
   index: number;
 }
 
-/** Items in a total order; see the head of the file. */
+/** A sorted list of distinct items. */
 export class OrderedList<T> {
   readonly #compare: (a: T, b: T) => number;
   readonly #chunks: T[][] = [];
@@ -29,12 +29,11 @@ export class OrderedList<T> {
     this.#compare = compare;
   }
 
-  /** Items held. */
   get length(): number {
     return this.#length;
   }
 
-  /** Comparisons made and pointers moved so far: what the tests bound instead of time. */
+  /** Comparisons and pointer moves so far. Tests check this instead of elapsed time. */
   get work(): number {
     return this.#work;
   }
@@ -64,7 +63,7 @@ export class OrderedList<T> {
     return true;
   }
 
-  /** The place of the first item that does not come before `probe`. */
+  /** Returns a cursor at the first item that does not sort before `probe`. */
   lowerBound(probe: T): Cursor {
     let low = 0;
     let high = this.#chunks.length;
@@ -77,12 +76,12 @@ export class OrderedList<T> {
     return { chunk: low, index: this.#lowerBoundIn(this.#chunks[low], probe) };
   }
 
-  /** The item at a place, or undefined past the end. */
+  /** Returns the item at the cursor, or undefined past the end. */
   at(cursor: Cursor): T | undefined {
     return this.#chunks[cursor.chunk]?.[cursor.index];
   }
 
-  /** The item at a position, from 0 on. Costs a step for each chunk. */
+  /** Returns the item at a zero-based index, in time linear in the number of chunks. */
   nth(position: number): T | undefined {
     let left = position;
     for (const chunk of this.#chunks) {
@@ -97,19 +96,19 @@ export class OrderedList<T> {
     return this.#chunks.flat();
   }
 
-  /** The item that follows the one at a place; the first one follows the last. */
+  /** Returns the item after the cursor, wrapping around at the end. */
   after({ chunk, index }: Cursor): T | undefined {
     return this.#chunks[chunk]?.[index + 1] ?? this.#chunks[chunk + 1]?.[0] ?? this.#chunks[0]?.[0];
   }
 
-  /** The item in front of a place; the last one is in front of the first. */
+  /** Returns the item before the cursor, wrapping around at the start. */
   before({ chunk, index }: Cursor): T | undefined {
     return (
       this.#chunks[chunk]?.[index - 1] ?? (this.#chunks[chunk - 1] ?? this.#chunks.at(-1))?.at(-1)
     );
   }
 
-  /** Removes the item at a place; the cursor then stands on the one that followed it. */
+  /** Removes the item at the cursor and moves the cursor to the next item. */
   removeAt(cursor: Cursor): void {
     const chunk = this.#chunks[cursor.chunk];
     if (chunk === undefined || cursor.index >= chunk.length) return;

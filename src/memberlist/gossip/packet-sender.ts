@@ -14,27 +14,27 @@ import { PADDING_SEQ } from '../probe/acks.ts';
 import { EndpointIndex } from '../members/endpoint-index.ts';
 import { warnOfOversize } from '../events/limit-warnings.ts';
 
-/** Hears whether a packet could be handed to the network; null is no receipt. */
+/** Reports whether a packet was handed to the network. Null does not mean that it arrived. */
 export type SendCallback = (error: GossipError | null) => void;
 
 /**
- * Packs messages into packets that never exceed what the paths carry (`core.path`), every overhead counted.
+ * Packs messages into packets that fit the path size (`core.path`), including all overhead.
  *
  * ```
  *   [label] [seal | checksum] [compound count, lengths] message [news …]
  * ```
  *
- * Probe traffic takes news along in the room it leaves.
+ * Gossip is piggybacked in the spare space of probe packets.
  *
  * @remarks SWIM section 4.1, infection-style dissemination; memberlist sendMsg
  */
 export class PacketSender {
   readonly #core: MemberContext;
   readonly #endpoints: EndpointIndex;
-  /** From 1 on the layer above fills the next packet first. */
+  /** At 1 or more, user broadcasts get priority in the next packet. */
   #userCredit = 0;
   readonly #userShare: number;
-  /** Nothing waited when somebody looked, and nothing was queued since. */
+  /** The queues were empty at the last check, and nothing has been queued since. */
   #isQuiet = false;
 
   constructor(core: MemberContext) {
@@ -44,22 +44,22 @@ export class PacketSender {
   }
 
   /**
-   * Bytes that the messages of one packet may have, before compound lengths.
+   * Returns the bytes available for messages in one packet, before compound overhead.
    *
-   * @param to - the destination; left out: any
+   * @param to - the destination; omit it for a size that suits any peer
    */
   roomBytes(to?: Address): number {
     return this.#core.path.packetBytes - this.overheadBytes(to);
   }
 
-  /** Bytes that are added to one message at most; depends on what the destination understands. */
+  /** Returns the maximum envelope overhead, which depends on the destination's protocol version. */
   overheadBytes(to?: Address): number {
     return this.#core.wire.packets.overheadBytes(
       to === undefined ? NEWEST_PEER : this.#optionsFor(to),
     );
   }
 
-  /** Sends one message, with as much news as fits beside it. */
+  /** Sends one message and piggybacks as much gossip as fits. */
   sendWithNews(to: Address, message: PacketMessage, done?: SendCallback): void {
     const encoded = this.#core.wire.encodePacketMessage(message);
     if (!this.mayHaveNews()) {
@@ -71,16 +71,16 @@ export class PacketSender {
     this.sendParts(to, [encoded, ...this.collectNews(room, false)], done);
   }
 
-  /** Sends messages together, nothing added. */
+  /** Sends messages together, without piggybacked gossip. */
   sendTogether(to: Address, messages: readonly PacketMessage[], done?: SendCallback): void {
     const parts = messages.map((message) => this.#core.wire.encodePacketMessage(message));
     this.sendParts(to, parts, done);
   }
 
   /**
-   * Sends encoded messages: together where they fit into one packet, else in as few as hold them.
+   * Sends encoded messages in as few packets as possible.
    *
-   * @param done - hears about the packet that holds the first message
+   * @param done - called for the packet that holds the first message
    * @returns bytes handed to the network
    */
   sendParts(to: Address, parts: readonly Uint8Array[], done?: SendCallback): number {
@@ -94,8 +94,7 @@ export class PacketSender {
   }
 
   /**
-   * Sends one message in a packet of so many bytes, whatever packets may have now. The rest of it is an ack that nobody
-   * waits for.
+   * Sends one message padded to `packetBytes`, ignoring the current size limit. The padding is an unsolicited ack.
    */
   sendPadded(to: Address, message: PacketMessage, packetBytes: number): void {
     const encoded = this.#core.wire.encodePacketMessage(message);
@@ -104,7 +103,7 @@ export class PacketSender {
     this.sendAlone([to], encodeCompound([encoded, padding]));
   }
 
-  /** A message of so many bytes that every member passes over. */
+  /** Builds a message of the given length that every member ignores. */
   #padding(lengthBytes: number): Uint8Array {
     const ackOf = (payloadBytes: number): Uint8Array => {
       const payload = incompressible(Math.max(0, payloadBytes));
@@ -115,7 +114,7 @@ export class PacketSender {
   }
 
   /**
-   * Sends the same encoded messages to several. Where one packet holds them for all it is sealed once.
+   * Sends the same encoded messages to several peers. If they fit in one packet, it is sealed only once.
    *
    * @returns bytes handed to the network
    */
@@ -129,9 +128,9 @@ export class PacketSender {
 
   /**
    * Sends one encoded message in a packet of its own, whatever its size. Sealing costs more than sending,
-   * so the packet is sealed once for all who get the same bytes.
+   * so recipients of the same bytes share one sealed packet.
    *
-   * @param done - hears about each of the packets
+   * @param done - called once per packet
    * @returns bytes handed to the network
    */
   sendAlone(to: readonly Address[], message: Uint8Array, done?: SendCallback): number {
@@ -162,7 +161,7 @@ export class PacketSender {
     });
   }
 
-  /** What the envelope needs to know; only the memberlist wire depends on who is addressed. */
+  /** Returns the envelope options. They depend on the recipient only on the memberlist wire. */
   #optionsFor(to: Address): PacketOptions {
     if (this.#core.config.wire !== 'memberlist') return NO_OPTIONS;
     const peerMaxVersion = this.#endpoints.find(to)?.versions[1];
@@ -187,7 +186,7 @@ export class PacketSender {
     return 0;
   }
 
-  /** Cuts messages, in order, into groups that fit into one packet each. */
+  /** Splits messages, in order, into groups that each fit in one packet. */
   #groups(parts: readonly Uint8Array[], roomBytes: number): Uint8Array[][] {
     const groups: Uint8Array[][] = [];
     let group: Uint8Array[] = [];
@@ -207,7 +206,7 @@ export class PacketSender {
     return groups;
   }
 
-  /** Whether there may be news: false in a quiet ring, whose gossip then costs next to nothing. */
+  /** Whether there may be gossip to send. This check makes gossip nearly free in an idle cluster. */
   mayHaveNews(): boolean {
     if (this.#isQuiet) return false;
     const { queue, userQueue, delegates } = this.#core;
@@ -219,20 +218,20 @@ export class PacketSender {
     return !this.#isQuiet;
   }
 
-  /** News was queued, here or by the layer above. Whoever queues any says so. */
+  /** Must be called whenever this layer or a higher one queues gossip. */
   newsQueued(): void {
     this.#isQuiet = false;
   }
 
   /**
-   * Takes news for one packet: claims about members first, then what the layer above has. In a share of the
-   * packets (`gossip.userBroadcastShare`) it is the other way round, so that neither starves the other;
-   * whole packets change hands, so that large messages get their turn too.
+   * Takes gossip for one packet: membership claims first, then user broadcasts. The order is reversed in
+   * a share of packets (`gossip.userBroadcastShare`), so that neither starves the other. Priority applies
+   * to a whole packet, so that large messages also get a turn.
    *
    * Each item taken counts as sent once.
    *
    * @param limitBytes - room for messages and their compound lengths
-   * @param freshOnly - only what was never sent before
+   * @param freshOnly - take only messages that were never sent
    */
   collectNews(limitBytes: number, freshOnly: boolean): Uint8Array[] {
     if (limitBytes <= COMPOUND_PART_BYTES) return [];
@@ -249,13 +248,13 @@ export class PacketSender {
     return [...claims, ...this.#collectUserNews(left, freshOnly)];
   }
 
-  /** One more packet was filled; `spent` of the credit of the layer above was used for it. */
+  /** Adds one packet's share to the user broadcast credit and deducts `spent`. */
   #giveCredit(spent: number): void {
     const share = this.#userShare;
     this.#userCredit = Math.min(1 + share, this.#userCredit + share - spent);
   }
 
-  /** What users queued themselves, then what the layer above offers; with its type byte in front. */
+  /** Takes queued user broadcasts, then the delegate's, and prefixes each with its type byte. */
   #collectUserNews(roomBytes: number, freshOnly: boolean): Uint8Array[] {
     if (roomBytes <= USER_PART_BYTES) return [];
     const { userQueue, delegates } = this.#core;
@@ -275,7 +274,7 @@ export class PacketSender {
     return [...queued, ...this.#fitting(offered, left)].map(asUserMessage);
   }
 
-  /** What of the offered messages really fits: the layer above is not trusted to count. */
+  /** Keeps only the messages that fit, in case the delegate exceeded its limit. */
   #fitting(offered: readonly Uint8Array[], room: number): Uint8Array[] {
     let left = room;
     const fitting = offered.filter((message) => {
@@ -287,22 +286,25 @@ export class PacketSender {
     if (fitting.length < offered.length) {
       this.#core.counters.add('hooks.oversizedBroadcasts', offered.length - fitting.length);
       const sizeBytes = offered.reduce((sum, message) => sum + message.length + USER_PART_BYTES, 0);
-      const text = 'the delegate offered broadcasts beyond the room it was told; they were dropped';
+      const text = 'the delegate returned broadcasts beyond its byte limit; they were dropped';
       warnOfOversize(this.#core, 'getBroadcasts', text, { sizeBytes, limitBytes: room });
     }
     return fitting;
   }
 }
 
-/** @throws StateError with `ERR_ARGUMENT_INVALID` when it is no list, or not of bytes */
+/** @throws StateError with `ERR_ARGUMENT_INVALID` unless the value is an array of Uint8Array */
 function listOfBytes(offered: readonly Uint8Array[]): readonly Uint8Array[] {
   if (!Array.isArray(offered)) {
-    throw new StateError('ERR_ARGUMENT_INVALID', 'getBroadcasts must give a list of Uint8Array');
+    throw new StateError(
+      'ERR_ARGUMENT_INVALID',
+      'getBroadcasts must return an array of Uint8Array',
+    );
   }
-  return offered.map((message) => requireBytes(message, 'what getBroadcasts gives'));
+  return offered.map((message) => requireBytes(message, 'each message from getBroadcasts'));
 }
 
-/** A message of the layer above with its type byte in front. */
+/** Prefixes a payload with the user message type byte. */
 export function asUserMessage(payload: Uint8Array): Uint8Array {
   const message = new Uint8Array(payload.length + 1);
   message[0] = MESSAGE_TYPE.user;
@@ -310,7 +312,7 @@ export function asUserMessage(payload: Uint8Array): Uint8Array {
   return message;
 }
 
-/** Bytes that no compression makes fewer; the same each time. */
+/** Returns deterministic bytes that do not compress. */
 function incompressible(length: number): Uint8Array {
   let state = 1;
   return Uint8Array.from({ length }, () => {
@@ -319,7 +321,7 @@ function incompressible(length: number): Uint8Array {
   });
 }
 
-/** What messages cost in a compound. */
+/** Returns the total size of messages inside a compound. */
 function costOf(messages: readonly Uint8Array[], overheadBytes: number): number {
   return messages.reduce((sum, { length }) => sum + length + overheadBytes, 0);
 }

@@ -6,56 +6,56 @@ import { broadcastRoomBytes } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 
-/** Pings a member in a packet of so many bytes, or in a small one; `done` hears whether it answered in time. */
+/** Pings a member, padding to `packetBytes` unless it is null, and tells `done` whether it answered in time. */
 export type SizedPing = (
   record: MemberRecord,
   packetBytes: number | null,
   done: (answered: boolean) => void,
 ) => void;
 
-/** One member to which the path is being measured. */
+/** A measurement of the path to one member. */
 interface Search {
   readonly record: MemberRecord;
   readonly address: Address;
-  /** Which size was tried first, and which is tried now. */
+  /** Indexes of the first size tried and of the current size. */
   readonly first: number;
   at: number;
-  /** Packets of that size that vanished in a row. */
+  /** Consecutive losses at the current size. */
   lost: number;
 }
 
 /**
- * Keeps packets within what the paths to the members carry.
+ * Discovers the path MTU to members and keeps packets within it.
  *
- * A path can drop large packets in silence: a VPN with an MTU of 1280 behind a filter that swallows the ICMP errors. Probes
- * are small and pass, so everybody looks alive, while news waits for the next exchange. So now and then a ping is sent in a
- * packet of full size:
+ * A path can silently drop large packets, such as a VPN with an MTU of 1280 that filters ICMP errors.
+ * Small probes still pass, so every member looks alive, but updates wait for the next push/pull.
+ * To detect this, an occasional ping is padded to full size:
  *
  *   us                       member
  *   ping, padded ───────────▶│          answered: the path carries this size
  *   ping, padded ───────╳               not answered: is it the size, or the member?
  *   ping ───────────────────▶│          answered: it may be the size
  *
- * Ten padded pings that vanish while ten small ones pass are no chance: however many packets are lost, that happens less than
- * once in a million times. Then the next smaller size is tried. All packets keep to the narrowest path, since news is sealed
- * once for all; from 1400 to 1232 bytes that costs an eighth.
+ * If ten padded pings are lost while ten small ones pass, the next smaller size is tried. At any loss rate,
+ * the odds of that happening by chance are below one in a million. All packets use the size of the narrowest
+ * path, since gossip is sealed once for all recipients. Going from 1400 to 1232 bytes costs an eighth.
  *
- * A quiet ring pays for one padded ping a minute and member. Others are measured when there is a reason: a probe of
- * theirs was not answered at once, or they pad to less than we send. A member that has found a narrow path pads one ping to each
- * other, so that they look at their way back.
+ * In an idle cluster, each member sends one padded ping a minute. A peer is also measured after it misses a
+ * direct probe or pads to less than our packet size. A member that finds a narrow path sends each peer one
+ * padded ping, which prompts the peer to measure the return path.
  *
- * The padding is an ack that nobody waits for: members of every version and Go's pass over it. What they send themselves
- * they do not measure.
+ * The padding is an unsolicited ack, which Go nodes and members of every version ignore. Go nodes and
+ * older members do not measure their own outgoing paths.
  */
 export class PathSize {
   readonly #core: MemberContext;
   readonly #ping: SizedPing;
   readonly #sizes: readonly number[];
-  /** Where there is a reason to measure. Addresses are objects that all who speak of an endpoint share. */
+  /** Addresses due for measurement. Address objects are interned, so identity works as a key. */
   readonly #doubted = new WeakSet<Address>();
-  /** Members that know that we have found a narrow path. */
+  /** Members that we have notified of a narrow path. */
   readonly #told = new WeakSet<Address>();
-  /** Members that full packets do not reach, with the size that does. */
+  /** Members on a narrow path, each with the largest size that reaches it. */
   readonly #narrow = new Map<MemberRecord, number>();
   #search: Search | null = null;
   #nextAt = 0;
@@ -69,7 +69,7 @@ export class PathSize {
     this.#sizes = [config.maxPacketBytes, ...smaller];
   }
 
-  /** A member has answered a probe directly. */
+  /** Called when a member acks a direct probe. Starts a measurement if one is due. */
   answered(record: MemberRecord): void {
     if (this.#search !== null || this.#sizes.length === 1) return;
     const { path, ports } = this.#core;
@@ -84,12 +84,12 @@ export class PathSize {
     this.#try(this.#search);
   }
 
-  /** A member has not answered a probe at once: perhaps the packet was too large. */
+  /** Called when a member misses a direct probe, which may have been too large. */
   unanswered({ address }: MemberRecord): void {
     this.#doubted.add(address);
   }
 
-  /** Somebody measures its path to us, with a packet that held so many bytes of padding. */
+  /** Called when a peer measures its path to us with `paddingBytes` of padding. */
   paddingHeard(paddingBytes: number, { host, port }: Address): void {
     if (paddingBytes + PING_BYTES < this.#core.path.packetBytes) {
       this.#doubted.add(sharedAddress(host, port));
@@ -142,11 +142,10 @@ export class PathSize {
 }
 
 /**
- * Payloads that paths carry: jumbo frames, Ethernet with a tunnel, the least that IPv6 guarantees (an MTU of 1280), and the least
- * that a packet may have.
+ * Payload sizes to try: jumbo frames, tunnelled Ethernet, the IPv6 minimum (MTU 1280) and our own minimum.
  */
 const PATH_BYTES = [8_900, 1_400, 1_232, 512];
 const LOST_IN_A_ROW = 10;
 const MEASURE_EVERY_MS = 60_000;
-/** More than a ping and its envelope take beside the padding, unless names are long. */
+/** Upper bound on the size of a ping and its envelope without padding, unless names are long. */
 const PING_BYTES = 150;

@@ -2,21 +2,21 @@ import type { Waiters, WaitOptions } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
 
-/** News of ours that somebody waits to be spread. */
+/** A local update whose gossip a caller is waiting for. */
 export interface OwnNews {
-  /** For the time-out's message. */
+  /** Names the operation in the timeout message. */
   readonly what: string;
-  /** Queues the news, and calls `heard` when it was gossiped often enough. */
+  /** Queues the update, and calls `heard` once it has been gossiped often enough. */
   readonly tell: (heard: () => void) => void;
   /** Called once when the wait ends for whatever reason. */
   readonly onEnd?: () => void;
 }
 
 /**
- * Waits until news was gossiped often enough, or until there is no other member who could hear it: when all leave at
- * the same moment, the last ones have nobody left to tell.
+ * Waits until an update has been gossiped often enough, or until no peer is left to receive it, as
+ * happens when all members leave at once.
  *
- * @throws TimeoutError with `ERR_TIMEOUT`, or the signal's reason: the news is under way
+ * @throws TimeoutError with `ERR_TIMEOUT`, or the signal's reason; the update keeps spreading
  */
 export async function untilHeard(
   core: MemberContext,
@@ -41,5 +41,5 @@ export async function untilHeard(
   return waiter.promise;
 }
 
-/** Events after which fewer members can hear. */
+/** Events that reduce the number of peers. */
 const GONE = ['leave', 'fail'] as const;

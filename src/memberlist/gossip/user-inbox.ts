@@ -9,22 +9,21 @@ interface Waiting {
 }
 
 /**
- * Hands user messages from packets to the layer above, a bounded piece between two turns of the loop.
+ * Delivers user messages from packets to the delegate, in one bounded batch per turn of the event loop.
  *
- * What is about members is applied as it arrives: it costs microseconds. What a user's hook costs nobody knows,
- * so user messages alone wait: beyond {@link TURN_MESSAGES} in one turn the rest is handed over in later turns,
- * between which the socket is read. So probes and claims that arrive behind a flood overtake it.
+ * Membership messages take microseconds and are applied on arrival. A user's hook can take any time, so
+ * user messages beyond {@link TURN_MESSAGES} wait for later turns. The socket is read in between, which
+ * lets probes and claims overtake a flood.
  *
- * Between two pieces no more packets are read than a piece holds (in Node 32 a turn, four turns at most), so messages
- * with a packet each never wait here: nothing is dropped that a plain call would have delivered, however busy the
- * machine is. For the
- * same reason there is no limit by time, which a process that is not scheduled would exceed at every message.
+ * Node reads no more packets between batches than a batch holds (32 per turn, for at most four turns). So
+ * messages sent one per packet are never queued or dropped here, however busy the machine is. That is
+ * also why there is no time limit: a process starved of CPU would exceed it on every message.
  *
- * Invariant: while one waits, those that arrive wait behind it (or before it, newest first). What waits is bounded
- * in number and bytes; the oldest make room.
+ * Invariant: new messages never bypass a non-empty queue (though `lifo` takes them first). The queue is
+ * bounded in count and bytes, and drops the oldest messages.
  *
- * @remarks memberlist hands alive claims over ahead of suspect, dead and user messages, each kind newest first, and
- * drops the newest when full; with one thread only user messages need a queue
+ * @remarks memberlist handles alive claims before suspect, dead and user messages, each newest first, and
+ * drops the newest when full. With a single thread, only user messages need a queue.
  */
 export class UserHandoff {
   readonly #core: MemberContext;
@@ -37,18 +36,18 @@ export class UserHandoff {
     this.#core = core;
   }
 
-  /** Messages that wait to be handed over. */
+  /** The number of queued messages. */
   get waitingCount(): number {
     return this.#waiting.length;
   }
 
-  /** A message arrived. */
+  /** Delivers a message, or queues it. */
   push(payload: Uint8Array, from: Address): void {
     if (this.#waiting.length === 0 && this.#hasRoom()) this.#hand({ payload, from });
     else this.#keep({ payload, from });
   }
 
-  /** Hands over nothing more. */
+  /** Discards the queued messages. */
   stop(): void {
     this.#turn?.cancel();
     this.#turn = null;
@@ -93,13 +92,13 @@ export class UserHandoff {
     while (this.#waiting.length > limit || this.#waitingBytes > MAX_WAITING_BYTES) {
       this.#waitingBytes -= (this.#waiting.shift() as Waiting).payload.length;
       this.#core.counters.add('messages.dropped');
-      const text = `${limit} messages of packets wait to be handled; the oldest are dropped`;
+      const text = `the inbound queue of ${limit} user messages is full; the oldest are dropped`;
       warnOfLimit(this.#core, 'limits.maxWaitingUserMessages', text, { limit });
     }
   }
 }
 
-/** User messages handed over between two turns of the loop. */
+/** User messages delivered per turn of the event loop. */
 const TURN_MESSAGES = 128;
-/** Bytes that may wait, whatever their number: one packet can hold a megabyte when inflated. */
+/** Maximum queued bytes. A count is not enough, since one packet can decompress to a megabyte. */
 const MAX_WAITING_BYTES = 16_777_216;

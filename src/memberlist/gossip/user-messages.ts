@@ -12,21 +12,21 @@ import type { PacketSender } from './packet-sender.ts';
 import { asUserMessage } from './packet-sender.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
 
-/** A place to send to that need not be a member's. */
+/** A destination address, which need not belong to a member. */
 export interface MessageEndpoint {
   /** IP address; names are not looked up. */
   readonly host: string;
   readonly port: number;
-  /** The node that is meant there. Needed with `requireNodeNames`; a ping is answered by that node alone. */
+  /** The name of the node at that address. Required with `requireNodeNames`. Only that node answers a ping. */
   readonly name?: string;
 }
 
-/** Whom a message is for: a member by its name, or an endpoint. */
+/** The recipient of a message: a member name or an endpoint. */
 export type MessageTarget = string | MessageEndpoint;
 
-/** What a broadcast may have besides its bytes. */
+/** Options for a broadcast. */
 export interface BroadcastOptions {
-  /** What the message is about: it replaces a waiting broadcast of the same key. Left out: replaces none. */
+  /** If set, the message replaces any queued broadcast with the same key. */
   readonly key?: string;
   /**
    * Called once when the broadcast has left the queue for good: sent often enough, replaced, or dropped
@@ -35,16 +35,16 @@ export interface BroadcastOptions {
   readonly finished?: () => void;
 }
 
-/** A target with its name, empty where none is known. */
+/** A target's endpoint and name. The name is empty if unknown. */
 export interface ResolvedTarget {
   readonly name: string;
   readonly endpoint: Address;
 }
 
 /**
- * Messages of the layer above: to one node in a packet or over a stream, to all of them by gossip.
+ * Sends user messages: to one node by packet or stream, or to all nodes by gossip.
  *
- * Everything is checked before anything is sent: the target, then the size.
+ * The target and then the size are validated before anything is sent.
  */
 export class Messages {
   readonly #core: MemberContext;
@@ -57,13 +57,13 @@ export class Messages {
     this.#client = client;
   }
 
-  /** Bytes that one message in a packet may have without exceeding `maxPacketBytes`. */
+  /** Returns the size of the largest user message that fits within `maxPacketBytes`. */
   roomBytes(): number {
     return this.#sender.roomBytes() - USER_TYPE_BYTES;
   }
 
   /**
-   * The endpoint of a target.
+   * Resolves a target to its endpoint.
    *
    * @throws StateError with `ERR_MEMBER_UNKNOWN`, `ERR_ARGUMENT_INVALID` or `ERR_NODE_NAME_REQUIRED`
    */
@@ -81,24 +81,24 @@ export class Messages {
     }
     const isPort = Number.isInteger(port) && Number(port) >= 1 && Number(port) <= 65_535;
     if (host === null || !isReachableHost(host) || !isPort || typeof name !== 'string') {
-      const text = 'a target is the name of a member, or an IP address with a port';
+      const text = 'a target must be a member name, or an IP address with a port';
       throw new StateError('ERR_ARGUMENT_INVALID', text, { target: to });
     }
     if (name === '' && this.#core.config.requireNodeNames) {
-      const text = 'a message to an address needs the name of the node there';
+      const text = 'a message to an address must include the node name';
       throw new StateError('ERR_NODE_NAME_REQUIRED', text, { target: to });
     }
     return { name, endpoint: { host, port: Number(port) } };
   }
 
-  /** One packet to each endpoint, sealed once for all of them. */
+  /** Sends one packet to each endpoint, sealing it only once. */
   sendPackets(to: readonly Address[], message: Uint8Array): void {
     requireBytes(message, 'a message');
     for (const address of to) this.#assertFitsPacket(message, address);
     this.#sender.sendAlone(to, asUserMessage(message));
   }
 
-  /** One packet to each of the names that are known. */
+  /** Sends one packet to each named node, skipping unknown names. */
   sendPacketsToNames(names: readonly string[], message: Uint8Array): void {
     const { table } = this.#core;
     this.sendPackets(
@@ -108,9 +108,9 @@ export class Messages {
   }
 
   /**
-   * One message over a stream of its own.
+   * Sends one message over a new stream.
    *
-   * @returns a function that gives up
+   * @returns a function that cancels the send
    */
   sendStream(
     to: Address,
@@ -122,12 +122,12 @@ export class Messages {
     return this.#client.exchange(to, { type: 'user', payload: message }, options, done);
   }
 
-  /** Queues a message to be gossiped; a copy, so that the caller may go on with its bytes. */
+  /** Queues a copy of the message for gossip, so the caller may reuse its buffer. */
   queueBroadcast(message: Uint8Array, { key, finished }: BroadcastOptions): void {
     const isKey = key === undefined || typeof key === 'string';
     const isNotice = finished === undefined || typeof finished === 'function';
     if (!(message instanceof Uint8Array) || !isKey || !isNotice) {
-      const text = 'a broadcast takes bytes, a key that is text, and a function to call at its end';
+      const text = 'a broadcast must be a Uint8Array; key must be a string and finished a function';
       throw new StateError('ERR_ARGUMENT_INVALID', text, { key });
     }
     const sizeBytes = message.length;

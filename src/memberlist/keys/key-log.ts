@@ -1,11 +1,11 @@
 import type { MemberContext } from '../member-context.ts';
 
 /**
- * Writes the ring's keys to a file, one lower-case hex line each, so that a recording of the traffic can
- * be read while a fault is looked for: the dissectors of Docker's NetworkDB take this file.
+ * Logs keys to a file, one line of lower-case hex each, so that captured traffic can be decrypted for
+ * debugging. Docker's NetworkDB dissectors read this format.
  *
- * Every key is written at the start, and each later one when it is added; lines are appended in that
- * order. What could not be written is warned of and written with the next key; nothing waits for it.
+ * The initial keys are written at startup, and later keys are appended as they are added. A failed
+ * write raises a warning and is retried with the next key. Nothing blocks on a write.
  */
 export class KeyLog {
   readonly #core: MemberContext;
@@ -13,13 +13,13 @@ export class KeyLog {
   #waiting = '';
   #isWriting = false;
 
-  /** @param path - the file; made readable for its owner alone when there is none */
+  /** @param path - the log file; if missing, it is created readable only by its owner */
   constructor(core: MemberContext, path: string) {
     this.#core = core;
     this.#path = path;
   }
 
-  /** These keys are in the ring from now on. */
+  /** Logs keys that were added to the keyring. */
   note(keys: Iterable<Uint8Array>): void {
     for (const key of keys) this.#waiting += `${hex(key)}\n`;
     this.#write();

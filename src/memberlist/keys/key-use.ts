@@ -5,20 +5,20 @@ import type { MemberTable } from '../members/member-table.ts';
 import { isMember } from '../members/member.ts';
 
 /**
- * Under which key each member was last heard, so that an operator knows when `use` and `remove` are
- * safe. Holds one entry per member that was heard; others are forgotten.
+ * Tracks the key that each member last used, so that an operator knows when `use` and `remove` are safe.
+ * There is one entry per member. Entries for other senders are pruned.
  *
- * A ring has one key nearly all the time. As long as there was no other, whoever is heard by a message that says who
- * sent it is only marked in the record that is looked at anyway; with the second key the marks become entries.
+ * A cluster nearly always has one key. Until a second appears, a message that names its sender only
+ * sets a flag on the sender's record, which is cheaper. The flags are then converted to entries.
  */
 export class KeyUse {
   readonly #table: MemberTable;
-  /** Fingerprints by port, then host: most rings use one port, and no text is made of an address for each packet. */
+  /** Fingerprints by port, then host. Most clusters use one port, and this avoids building a string per packet. */
   readonly #lastKey = new Map<number, Map<string, string>>();
   #size = 0;
-  /** The key under which all were heard so far; null once there were two. */
+  /** The only key seen so far; null once a second has been seen. */
   #only: string | null | undefined = undefined;
-  /** The map of the port that was heard from last. */
+  /** Caches the host map of the most recent port. */
   #recent: { readonly port: number; readonly byHost: Map<string, string> } | null = null;
 
   constructor(table: MemberTable) {
@@ -26,9 +26,9 @@ export class KeyUse {
   }
 
   /**
-   * A packet from an endpoint was opened with a key.
+   * Records the key that decrypted a packet from an endpoint.
    *
-   * @param record - of whoever says to have sent it
+   * @param record - the sender, if the message names one
    */
   heard(from: Address, fingerprint: string, record?: MemberRecord): void {
     if (fingerprint !== this.#only) this.#heardKey(fingerprint);
@@ -43,7 +43,7 @@ export class KeyUse {
     if (this.#size > 2 * this.#table.size + 16) this.#forgetStrangers();
   }
 
-  /** Members last heard under each key, by fingerprint. */
+  /** Counts members by the fingerprint of the key they last used. */
   counts(): ReadonlyMap<string, number> {
     const counts = new Map<string, number>();
     for (const record of this.#table.all()) {
@@ -55,12 +55,12 @@ export class KeyUse {
     return counts;
   }
 
-  /** The key of a record that is marked; undefined for the others, and when the marks say nothing any more. */
+  /** Returns a flagged record's key. Undefined if it is not flagged or a second key has been seen. */
   #marked({ isHeard }: MemberRecord): string | undefined {
     return isHeard ? (this.#only ?? undefined) : undefined;
   }
 
-  /** Another key than ever before, or one more of several. */
+  /** Handles any key other than `#only`. The second distinct key converts the flags to entries. */
   #heardKey(fingerprint: string): void {
     if (this.#only === null) return;
     for (const record of this.#table.all()) {

@@ -1,17 +1,17 @@
 import type { RingKey } from '../../codec/index.ts';
 import type { MemberContext } from '../member-context.ts';
 
-/** What {@link KeyWear} looks at, and whom it tells. */
+/** The settings and callback of {@link KeyWear}. */
 export interface KeyWearInit {
   /** Members that seal with the same key, this one included. */
   readonly memberCount: () => number;
-  /** Called once for each key that nears its end, with what the ring has sealed with it, as estimated. */
+  /** Called once per key as it nears its usage limit, with the estimated usage. */
   readonly onWorn: (key: RingKey, wear: KeyWearEstimate) => void;
-  /** Messages sealed by all members together at which a key is told of. Default {@link WORN_AT_MESSAGES}. */
+  /** The cluster-wide message count at which a key is reported. Default {@link WORN_AT_MESSAGES}. */
   readonly wornAtMessages?: number;
 }
 
-/** How far a key is used up. */
+/** The estimated usage of a key. */
 export interface KeyWearEstimate {
   /** Messages that this member has sealed with the key since it was added. */
   readonly sealedMessages: number;
@@ -19,21 +19,20 @@ export interface KeyWearEstimate {
 }
 
 /**
- * Notices when a key of AES-GCM has sealed so much that it should be replaced.
+ * Detects when an AES-GCM key has encrypted so many messages that it should be replaced.
  *
- * Nonces are 12 random bytes, and a key under which two of them are equal protects nothing any more. NIST
- * SP 800-38D section 8.3 therefore allows 2^32 messages for each key. All members seal with one key, and each
- * knows its own count only; as members send about as much as each other, the ring's count is taken to be ours
- * times their number. Half of what is allowed is the time to tell: at a thousand packets a second
- * of the whole ring after some 25 days. The count begins anew with the process, so that a
- * schedule of rotations is better than waiting for the warning.
+ * Nonces are 12 random bytes, and a repeated nonce breaks the key's security. NIST SP 800-38D section 8.3
+ * therefore allows 2^32 messages per key. All members share the key and send at similar rates, so the total
+ * is estimated as our count times the number of members. The warning comes at half the limit: after about
+ * 25 days at 1,000 packets a second across the cluster. The count resets on restart, so scheduled
+ * rotation is safer than waiting for the warning.
  *
- * Secretbox has nonces of 24 bytes and knows no such end.
+ * Secretbox uses 24-byte nonces and has no such limit.
  */
 export class KeyWear {
   readonly #o: KeyWearInit;
   readonly #wornAtMessages: number;
-  /** Keys that were told of; forgotten with the key. */
+  /** Keys already reported. */
   readonly #told = new WeakSet<RingKey>();
 
   constructor(o: KeyWearInit) {
@@ -41,9 +40,9 @@ export class KeyWear {
     this.#wornAtMessages = o.wornAtMessages ?? WORN_AT_MESSAGES;
   }
 
-  /** A message was sealed; with the key, so many so far. */
+  /** Called for each sealed message, with the key's running total. */
   sealed(key: RingKey, sealedMessages: number): void {
-    // Members are counted by looking at each, which is too much for every packet.
+    // There is no need to check on every packet.
     if (sealedMessages % CHECK_EVERY_MESSAGES !== 0 || this.#told.has(key)) return;
     const members = this.#o.memberCount();
     if (sealedMessages * Math.max(1, members) < this.#wornAtMessages) return;
@@ -52,9 +51,9 @@ export class KeyWear {
   }
 }
 
-/** Messages sealed with one key by all members together at which it should be replaced: half of 2^32. */
+/** The cluster-wide message count at which a key should be replaced: half of 2^32. */
 export const WORN_AT_MESSAGES: number = 2 ** 31;
-/** Messages that one key of AES-GCM may seal with random nonces (NIST SP 800-38D section 8.3). */
+/** Maximum messages per AES-GCM key with random nonces (NIST SP 800-38D section 8.3). */
 export const MAX_SEALED_MESSAGES: number = 2 ** 32;
 const CHECK_EVERY_MESSAGES = 1024;
 

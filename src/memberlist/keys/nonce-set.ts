@@ -1,15 +1,14 @@
 /**
- * Nonces that were met, six random bytes of each.
+ * A set of nonces, each represented by six of its random bytes.
  *
- * One is added for every packet. A `Set` of numbers that grows to tens of thousands takes several times as long, as
- * each number lies somewhere else in memory. So they stand in one array, each at the place that its low bits say or
- * in the next free one behind it; half of the places stay free.
+ * Every packet adds one. A `Set` of tens of thousands of numbers is several times slower, because each
+ * number is allocated separately. This is a hash table in one typed array, indexed by the low bits,
+ * with linear probing and a load factor of at most one half.
  */
 export class NonceSet {
   #places = new Float64Array(LEAST_PLACES);
   #size = 0;
 
-  /** Nonces that are in the set. */
   get size(): number {
     return this.#size;
   }
@@ -18,7 +17,7 @@ export class NonceSet {
     return this.#places[this.#placeOf(nonce + 1)] !== FREE;
   }
 
-  /** @param nonce - a whole number from 0 to 2^48 - 1 @returns whether it is new */
+  /** @param nonce - an integer from 0 to 2^48 - 1 @returns whether it is new */
   add(nonce: number): boolean {
     const place = this.#placeOf(nonce + 1);
     if (this.#places[place] !== FREE) return false;
@@ -28,7 +27,7 @@ export class NonceSet {
     return true;
   }
 
-  /** Where a value stands, or would. */
+  /** Returns the slot that holds the value, or the free slot where it belongs. */
   #placeOf(value: number): number {
     const places = this.#places;
     const last = places.length - 1;
@@ -45,5 +44,5 @@ export class NonceSet {
 }
 
 const FREE = 0;
-/** A power of two, as every size is. */
+/** The capacity must always be a power of two. */
 const LEAST_PLACES = 64;

@@ -4,19 +4,19 @@ import { NonceSet } from './nonce-set.ts';
 import type { RingTime } from './ring-time.ts';
 
 /**
- * Lets every sealed packet, and every sealed request over a stream, count once.
+ * Rejects replays of sealed packets and sealed stream requests.
  *
- * The nonces of the last minute or two are remembered, in two sets of which the older one is dropped in time.
- * Invariant: whatever may have been forgotten was sealed at `#forgottenAt` or before, and that is refused.
+ * Nonces from the last minute or two are kept in two sets, and the older set is dropped periodically.
+ * Invariant: any forgotten nonce has a timestamp at or before `#forgottenAt`, and those are rejected.
  *
- * Nonces without a date count once for as long as they are remembered.
+ * A replayed nonce without a timestamp is detected only while it is still remembered.
  */
 export class ReplayGuard {
   readonly #clock: Clock;
   readonly #time: RingTime;
   #recent = new NonceSet();
   #older = new NonceSet();
-  /** When `#recent` was begun, by the clock and in ring time. */
+  /** When `#recent` was created, in clock time and in ring time. */
   #begunAt: number;
   #begunTime: number;
   #forgottenAt: number;
@@ -29,7 +29,7 @@ export class ReplayGuard {
     this.#forgottenAt = this.#begunTime - REMEMBERED_MS;
   }
 
-  /** Something sealed with this nonce was opened. @returns whether it counts */
+  /** Checks the nonce of a decrypted message. @returns whether to accept the message */
   admits(nonce: Uint8Array, from: Address): boolean {
     if (this.#recent.size >= MAX_REMEMBERED || this.#ageMs() >= REMEMBERED_MS) this.#forget();
     const sealedAt = dateOfNonce(nonce);
@@ -41,7 +41,7 @@ export class ReplayGuard {
     return !this.#older.has(id) && this.#recent.add(id);
   }
 
-  /** A member has answered our request. @returns whether the answer says that our time was behind */
+  /** Advances ring time from the reply to our request. @returns whether our time was behind */
   followAnswer(nonce: Uint8Array, from: Address): boolean {
     const sealedAt = dateOfNonce(nonce);
     return sealedAt !== null && this.#time.follow(sealedAt, from);
@@ -51,7 +51,7 @@ export class ReplayGuard {
     return this.#clock.now() - this.#begunAt;
   }
 
-  /** Drops the older set. The time is the one at which it ended, so that members who follow a later time are not behind. */
+  /** Drops the older set. The cutoff is when that set ended, so a later jump in ring time locks no peer out. */
   #forget(): void {
     const now = this.#time.now() ?? 0;
     const wasIdle = this.#ageMs() >= 2 * REMEMBERED_MS;
@@ -63,7 +63,7 @@ export class ReplayGuard {
   }
 }
 
-/** How long a nonce is remembered at least. Longer than a request may take to arrive. */
+/** How long a nonce is remembered, at minimum. Longer than a request may take to arrive. */
 const REMEMBERED_MS = 60_000;
-/** Nonces of one set; with more packets in a minute they are remembered for a shorter time. */
+/** Maximum nonces per set. Above this many packets a minute, nonces are forgotten sooner. */
 const MAX_REMEMBERED = 65_536;

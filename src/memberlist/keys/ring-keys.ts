@@ -2,17 +2,17 @@ import type { Keyring } from '../../codec/index.ts';
 import type { KeyUse } from './key-use.ts';
 import type { SharedKeys } from './rotation/shared-keys.ts';
 
-/** One key of the ring as operators see it; the key itself never leaves the ring. */
+/** Describes a key without exposing the key itself. */
 export interface RingKeyInfo {
-  /** Eight hex digits that tell keys apart, the same on every member. */
+  /** Eight hex digits that identify the key, the same on every member. */
   readonly fingerprint: string;
-  /** Whether this key seals what we send. */
+  /** Whether this key encrypts outgoing traffic. */
   readonly isPrimary: boolean;
-  /** Members that were last heard under this key. */
+  /** The number of members whose last packet used this key. */
   readonly heardMembers: number;
   /**
-   * Packets and streams that this member has sealed with the key since it was added. On the memberlist wire
-   * the members of a ring together should seal no more than 2^32 with one key; `WARN_KEY_WORN` comes at half.
+   * Packets and streams that this member has encrypted with the key since it was added. On the memberlist
+   * wire, the cluster-wide total should stay below 2^32 per key. `WARN_KEY_WORN` is raised at half of that.
    */
   readonly sealedMessages: number;
 }
@@ -20,12 +20,12 @@ export interface RingKeyInfo {
 /**
  * The keys of a running member. Every method throws `ERR_CLOSED` once the member is closed.
  *
- * `rotateKey` of the member changes the key of the whole cluster. By hand it takes three steps, each done on every
- * member before the next: `add` the new key, `use` it, `remove` the old one when `list()` shows that nobody is heard
- * under it any more.
+ * The member's `rotateKey` changes the key for the whole cluster. A manual rotation has three steps, each
+ * completed on every member before the next: `add` the new key, `use` it, and `remove` the old key once
+ * `list()` shows that no member still uses it.
  *
- * A key has 32 bytes, on the memberlist wire 16, 24 or 32. As text it is `hex:…` or `base64:…`, or the digits alone if
- * only one of the two gives a key. What is no key is refused with `ERR_KEY_INVALID`, which never shows it.
+ * A key has 32 bytes (16, 24 or 32 on the memberlist wire). A string is `hex:…` or `base64:…`; the prefix is
+ * optional if only one encoding gives a key. An invalid key throws `ERR_KEY_INVALID`, which never includes it.
  */
 export class RingKeys {
   readonly #keyring: Keyring;
@@ -42,8 +42,8 @@ export class RingKeys {
   }
 
   /**
-   * Adds a key that opens, but does not seal yet. Adding a key twice changes nothing; on a member that
-   * had none, the first key becomes the primary and encryption begins.
+   * Adds a key for decryption only. Adding a key twice has no effect. If the member had no keys, this
+   * one becomes the primary key and encryption starts.
    *
    * @param key - copied
    * @throws CryptoError with `ERR_KEY_INVALID`
@@ -56,7 +56,7 @@ export class RingKeys {
   }
 
   /**
-   * Seals with this key from the next packet on.
+   * Encrypts with this key, starting with the next packet.
    *
    * @throws CryptoError with `ERR_KEY_UNKNOWN` when it was not added
    */
@@ -68,7 +68,7 @@ export class RingKeys {
   }
 
   /**
-   * Opens nothing with this key any more. Removing an unknown key changes nothing.
+   * Stops accepting this key. Removing an unknown key has no effect.
    *
    * @throws CryptoError with `ERR_KEY_PRIMARY` for the key in use
    */
@@ -80,13 +80,12 @@ export class RingKeys {
   }
 
   /**
-   * Sets all keys at once, in the safe order: adds those that are new, uses the primary, removes the rest.
-   * For a member that has missed a rotation, or for a set that somebody else manages. Nothing has changed
-   * when it throws.
+   * Replaces all keys in a safe order: adds the new keys, switches the primary, then removes the rest.
+   * Use it after a missed rotation, or with externally managed keys. If it throws, nothing has changed.
    *
    * @param keys - one or more keys, in any order; copied
-   * @param primary - the one that seals, among them
-   * @throws CryptoError with `ERR_KEY_INVALID` for a key of another size, `ERR_KEY_UNKNOWN` when the
+   * @param primary - the key to encrypt with; must be one of `keys`
+   * @throws CryptoError with `ERR_KEY_INVALID` for a key of the wrong size, `ERR_KEY_UNKNOWN` when the
    * primary key is not among the keys
    */
   replaceKeys(keys: readonly (Uint8Array | string)[], primary: Uint8Array | string): void {
@@ -96,7 +95,7 @@ export class RingKeys {
     });
   }
 
-  /** The keys, the primary first. */
+  /** Lists the keys, primary first. */
   list(): readonly RingKeyInfo[] {
     this.#assertOpen();
     const heard = this.#keyUse.counts();

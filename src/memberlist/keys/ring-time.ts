@@ -2,19 +2,19 @@ import type { EntropySource } from '../../codec/index.ts';
 import { dateNonce, isNonceTime } from '../../codec/index.ts';
 import type { Address, Clock } from '../../runtime/index.ts';
 
-/** Hears that a member's time is ahead of ours by half a minute or more. */
+/** Called when a peer's time is at least half a minute ahead of ours. */
 export type AheadObserver = (from: Address, aheadMs: number) => void;
 
 /**
- * The time by which members date what they seal, in milliseconds since 1970.
+ * The shared time used to timestamp sealed messages, in milliseconds since 1970.
  *
- * It begins with the date of this machine, and from then on follows the latest time that a member tells. So clocks
- * need not agree, and nobody is shut out by one that is wrong. A recording cannot move it, since it tells a time that has passed.
+ * It starts at this machine's wall clock and then follows the latest timestamp from any member. Clocks need
+ * not agree, and a wrong clock locks no one out. Replayed traffic cannot move it, since its timestamps are old.
  */
 export class RingTime {
   readonly #clock: Clock;
   readonly #onAhead: AheadObserver;
-  /** What must be added to the clock; null without a date. */
+  /** Offset from the monotonic clock; null if there is no wall clock. */
   #offsetMs: number | null;
 
   constructor(clock: Clock, onAhead: AheadObserver) {
@@ -24,12 +24,12 @@ export class RingTime {
     this.#offsetMs = isNonceTime(date) ? date - clock.now() : null;
   }
 
-  /** Null when the clock knows no date, or an impossible one: then nothing is dated. */
+  /** Returns null if the wall clock is missing or out of range. Nonces then carry no timestamp. */
   now(): number | null {
     return this.#offsetMs === null ? null : this.#clock.now() + this.#offsetMs;
   }
 
-  /** A member has dated something. @returns whether our time was behind */
+  /** Advances to a peer's timestamp if it is later. @returns whether our time was behind */
   follow(time: number, from: Address): boolean {
     const now = this.now();
     if (now === null || time <= now) return false;
@@ -39,7 +39,7 @@ export class RingTime {
     return true;
   }
 
-  /** Random nonces that say when they were made. */
+  /** Wraps an entropy source so that its nonces carry a timestamp. */
   dated(entropy: EntropySource): EntropySource {
     return {
       fill: (nonce) => {
@@ -51,5 +51,5 @@ export class RingTime {
   }
 }
 
-/** Differences from here on are told to the operator. */
+/** The smallest clock skew that raises a warning. */
 const TOLD_FROM_MS = 30_000;

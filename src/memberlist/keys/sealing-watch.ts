@@ -4,10 +4,10 @@ import { doubtOf } from '../config/advertise.ts';
 import type { MemberContext } from '../member-context.ts';
 
 /**
- * Warns of a public address on which not everything is sealed: at the start, and every hour while it lasts.
+ * Warns at startup, and then hourly, if encryption is not enforced on a public address.
  *
- * `verifyIncoming` and `verifyOutgoing` are off while encryption is brought into a running ring, and easily stay so. With
- * keys in the configuration the ring then looks safe.
+ * `verifyIncoming` and `verifyOutgoing` are turned off while migrating a cluster to encryption, and are
+ * easily left off. The configured keys then make the cluster look secure.
  */
 export class SealingWatch {
   readonly #core: MemberContext;
@@ -19,7 +19,7 @@ export class SealingWatch {
     this.#keyring = keyring;
   }
 
-  /** Looks now: at the start, and when the address has changed. */
+  /** Runs the check. Called at startup and after an address change. */
   look(): void {
     this.stop();
     const { events, local, ports } = this.#core;
@@ -44,7 +44,7 @@ export class SealingWatch {
       return 'nothing is encrypted in spite of the keys: set encryption.verifyOutgoing to true';
     }
     if (verifyIncoming) return null;
-    return 'whoever reaches it is taken for a member: set encryption.verifyIncoming to true';
+    return 'anyone who can reach it is accepted as a member: set encryption.verifyIncoming to true';
   }
 }
 

@@ -5,10 +5,10 @@ import { isMember } from './member.ts';
 import type { MemberTable } from './member-table.ts';
 
 /**
- * Finds the member behind an endpoint.
+ * Looks up members by endpoint.
  *
- * From the first question on it keeps the endpoints of all members, and hears of each change of the table. An entry
- * is checked when it is used, so that those of the gone may stay until there are too many.
+ * The index is built at the first lookup and then follows table changes. Entries are validated on use,
+ * so stale ones can stay until there are too many.
  */
 export class EndpointIndex {
   readonly #table: MemberTable;
@@ -48,7 +48,7 @@ export class EndpointIndex {
   }
 }
 
-/** Those of the endpoints that no member has; one walk through the table answers for all of them. */
+/** Returns the endpoints that do not belong to a member, in one pass over the table. */
 export function withoutMembers(
   table: MemberTable,
   endpoints: readonly Address[],

@@ -1,13 +1,13 @@
 /*
- * Numbers that scale with the size of the ring, exactly as Go's memberlist computes them: the logarithm
+ * Values that scale with cluster size, exactly as Go's memberlist computes them: the logarithm
  * base, the rounding and the order of operations are part of the contract (table in the tests).
  */
 
 /**
  * Shortest time a member stays suspect.
  *
- * @param memberCount - records held, the gone ones included until they are reaped
- * @returns milliseconds: mult x max(1, log10(n)), cut to three decimals, x probe interval
+ * @param memberCount - all records, including dead and left nodes that are not reaped yet
+ * @returns milliseconds: mult x max(1, log10(n)), truncated to three decimals, x probe interval
  * @remarks SWIM section 4.2; memberlist suspicionTimeout
  */
 export function suspicionMinMs(o: {
@@ -20,7 +20,7 @@ export function suspicionMinMs(o: {
 }
 
 /**
- * Independent confirmations at which the doubt is shortest; 0 when too few members are left to confirm.
+ * Independent confirmations needed to reach the minimum timeout; 0 if there are too few members to confirm.
  *
  * @remarks Lifeguard section IV-B, K = mult - 2
  */
@@ -30,7 +30,7 @@ export function expectedConfirmations(mult: number, memberCount: number): number
 }
 
 /**
- * Whole length of a doubt after so many confirmations.
+ * The total suspicion timeout for a given number of confirmations.
  *
  * @returns milliseconds from the start of the suspicion, between `minMs` and `maxMs`
  * @remarks Lifeguard section IV-B: falls from `maxMs` to `minMs` with log(confirmations + 1) / log(k + 1)
@@ -51,7 +51,7 @@ export function suspicionTotalMs(o: {
 }
 
 /**
- * Time between two push/pulls, stretched in rings above 32 members so that the load stays level.
+ * The push/pull interval. It grows above 32 members to limit the load.
  *
  * @returns milliseconds
  * @remarks memberlist pushPullScale

@@ -5,24 +5,23 @@ import type { MemberRecord } from './member.ts';
 import { OrderedList } from '../gossip/ordered-list.ts';
 import { isGone, isMember } from './member.ts';
 
-/** Hears the same, and of records that say the same in other bytes. */
+/** Like {@link RecordWatcher}, but also called when only a record's encoding changes. */
 type TableWatcher = (
   record: Readonly<MemberRecord>,
   what: 'changed' | 'retold' | 'forgotten',
 ) => void;
 
 /**
- * Hears of every change of a record, right after it took effect and before anything else is done about it. It must not
- * throw.
+ * Called right after each change to a record, before any other reaction to it. Must not throw.
  */
 export type RecordWatcher = (record: Readonly<MemberRecord>, what: 'changed' | 'forgotten') => void;
 
 /**
  * The table of nodes, and the order in which they are probed.
  *
- * Invariants: the map by name and the probe order hold the same records; the members among them also stand in the
- * order of their names. New nodes enter the probe order at a random place, so that the expected time until they
- * are probed does not depend on their age.
+ * Invariants: the map by name and the probe order hold the same records. The members among them are also
+ * kept sorted by name. A new node gets a random position in the probe order, so that the expected time
+ * until a node is probed does not depend on its age.
  *
  * @remarks SWIM section 4.3, round-robin probe target selection
  */
@@ -39,32 +38,32 @@ export class MemberTable {
     this.#random = random;
   }
 
-  /** Records held, the gone ones included until they are reaped. Feeds every logarithm. */
+  /** All records, including dead and left nodes that are not reaped yet. The scaling formulas use this. */
   get size(): number {
     return this.#order.length;
   }
 
   /**
-   * Another number after each change of what the table says: records come or go, or say something else. Whoever
-   * changes a record calls {@link changed} or {@link retold}; a test compares what is told with the records.
+   * Increases whenever a record is added, removed or changed. Code that modifies a record must call
+   * {@link changed} or {@link retold}; a test checks the notifications against the records.
    */
   get version(): number {
     return this.#version;
   }
 
-  /** A record has changed: for whoever changed it. */
+  /** Must be called after modifying a record. */
   changed(record: MemberRecord): void {
     this.#version += 1;
     this.#place(record);
     this.#tell(record, 'changed');
   }
 
-  /** Every change of a record is told from now on. */
+  /** Subscribes to all future record changes. */
   watch(watcher: TableWatcher): void {
     this.#watchers.push(watcher);
   }
 
-  /** A record says the same in other bytes, which is no change for those who watch. */
+  /** Must be called when only a record's encoding has changed. A {@link RecordWatcher} does not see this. */
   retold(record: MemberRecord): void {
     this.#version += 1;
     this.#tell(record, 'retold');
@@ -74,17 +73,17 @@ export class MemberTable {
     return this.#byName.get(name);
   }
 
-  /** Every record, in no promised order. Do not change the table while iterating. */
+  /** Returns every record, in no particular order. Do not modify the table while iterating. */
   all(): readonly MemberRecord[] {
     return this.#order;
   }
 
-  /** Nodes that are alive or suspect. */
+  /** Returns the number of alive or suspect nodes. */
   memberCount(): number {
     return this.#members.length;
   }
 
-  /** The members on both sides of a record when all stand in a ring, in the order of their names: the next one first. */
+  /** Returns a record's successor and predecessor in the ring of members sorted by name. */
   beside(record: MemberRecord): readonly MemberRecord[] {
     const place = this.#members.lowerBound(record);
     const isListed = this.#members.at(place) === record;
@@ -93,14 +92,14 @@ export class MemberTable {
     return [...both].filter((each) => each !== undefined && each !== record) as MemberRecord[];
   }
 
-  /** Records by state. */
+  /** Counts records by state. */
   countStates(): Record<NodeState, number> {
     const counts = { alive: 0, suspect: 0, dead: 0, left: 0 };
     for (const { state } of this.#order) counts[state] += 1;
     return counts;
   }
 
-  /** Adds a record under a name that is not there yet. */
+  /** Adds a record. Its name must not be in the table yet. */
   insert(record: MemberRecord): void {
     this.#version += 1;
     this.#byName.set(record.name, record);
@@ -113,7 +112,7 @@ export class MemberTable {
     this.#place(record);
   }
 
-  /** Puts a record among the members, or takes it off, as its state says. */
+  /** Adds a record to the sorted member list or removes it, depending on its state. */
   #place(record: MemberRecord): void {
     const place = this.#members.lowerBound(record);
     const isListed = this.#members.at(place) === record;
@@ -129,8 +128,8 @@ export class MemberTable {
   /**
    * The next node to probe, or null when there is none.
    *
-   * After each round the order is shuffled. Where a round ends in the middle of a call the next one is begun, so no
-   * call is lost while there is someone to probe.
+   * The order is shuffled after each round. If a round ends during a call, the next starts at once, so
+   * no probe interval is wasted.
    *
    * @param onRoundEnd - called before the shuffle: the time to {@link reap}
    */
@@ -150,7 +149,7 @@ export class MemberTable {
   }
 
   /**
-   * Forgets gone nodes whose state changed at or before a clock time, {@link MAX_REAPED} at most.
+   * Removes up to {@link MAX_REAPED} dead or left nodes whose state changed at or before the given time.
    *
    * @returns whether there may be more
    */
@@ -182,9 +181,9 @@ export class MemberTable {
   }
 
   /**
-   * Up to `count` different random nodes that satisfy `wanted`, uniformly.
+   * Picks up to `count` distinct nodes that satisfy `wanted`, uniformly at random.
    *
-   * Where nearly all of a large table are gone, a few draws find nobody, and the members alone are drawn from.
+   * If most of a large table is gone and random draws find too few, the rest are drawn from members only.
    */
   pick(count: number, wanted: (record: MemberRecord) => boolean): MemberRecord[] {
     const size = this.#order.length;
@@ -209,11 +208,11 @@ export class MemberTable {
   }
 }
 
-/** Records forgotten in one turn of the loop. */
+/** Maximum records removed per turn of the event loop. */
 const MAX_REAPED = 1024;
-/** Up to so many records are looked at one by one. */
+/** Smaller tables are scanned in full. */
 const SMALL = 16;
-/** Random looks for each node that is wanted. */
+/** Maximum random draws per requested node. */
 const DRAWS = 32;
 
 function byName(a: MemberRecord, b: MemberRecord): number {

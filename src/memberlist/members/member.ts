@@ -2,26 +2,26 @@ import type { AliveMessage, NodeState, VersionVector } from '../../codec/index.t
 import type { Address } from '../../runtime/index.ts';
 import { hostFromBytes, sharedAddress } from '../../runtime/index.ts';
 
-/** A member as users see it: a frozen copy, never changed afterwards. */
+/** A frozen snapshot of a member. */
 export interface Member {
-  /** Unique in the ring. */
+  /** Unique in the cluster. */
   readonly name: string;
-  /** Advertised IP address in canonical text. */
+  /** Advertised IP address in canonical form. */
   readonly host: string;
-  /** Advertised port, packets and streams alike. */
+  /** Advertised port for both packets and streams. */
   readonly port: number;
   readonly state: NodeState;
-  /** Number only the member itself raises, to refute a claim. */
+  /** A counter that only the member itself increments, to refute a claim. */
   readonly incarnation: number;
-  /** What the member attached to its record; empty when it attached nothing. */
+  /** The member's metadata; empty if it has none. */
   readonly metadata: Uint8Array;
   /** Whether this is the local node. */
   readonly isLocal: boolean;
 }
 
 /**
- * What a member says of itself, but for its incarnation. Never changed: all members of a process that hold the same
- * of a node hold one object of it ({@link claimedFacts}), so that a thousand simulated ones have each word once.
+ * The fields that a member announces, except its incarnation. They are immutable and shared between the
+ * instances in a process ({@link claimedFacts}), so that a thousand simulated members store one copy.
  *
  * `addressBytes` keeps the form in which the owner announced its address, for relaying; `address` is
  * the canonical form, for sending and comparing.
@@ -34,21 +34,21 @@ export interface MemberFacts {
   readonly metadata: Uint8Array;
   readonly versions: VersionVector;
   readonly startId: Uint8Array;
-  /** Start id of the process that had the name before; claims under it are old news. */
+  /** Start id of the previous process with this name. Claims that carry it are stale. */
   readonly retiredStartId: Uint8Array;
 }
 
-/** What the table holds about one node. Only the state rules write it. */
+/** The table's record of one node. Only the claim handler changes its state. */
 export class MemberRecord {
   facts: MemberFacts;
   incarnation: number;
   state: NodeState;
-  /** Clock time of the last state change, whole milliseconds: V8 keeps other numbers apart from the record. */
+  /** Clock time of the last state change. Whole milliseconds, because V8 would box a fraction. */
   stateChangedAt: number;
-  /** Whether a packet came from its address that opened with the only key there was: for `key-use.ts`. */
+  /** Whether its address sent a packet under the only key seen so far. Used by `key-use.ts`. */
   isHeard = false;
 
-  /** @param now - clock time, which need not be whole */
+  /** @param now - clock time; may be fractional */
   constructor(facts: MemberFacts, incarnation: number, state: NodeState, now: number) {
     this.facts = facts;
     this.incarnation = incarnation;
@@ -88,18 +88,18 @@ export class MemberRecord {
     return this.facts.retiredStartId;
   }
 
-  /** The node is in a state since now, clock time. */
+  /** Sets the state and records the time of the change. */
   enter(state: NodeState, now: number): void {
     this.state = state;
     this.stateChangedAt = Math.floor(now);
   }
 
-  /** Some facts are others from now on. */
+  /** Replaces some of the facts. */
   amend(changes: Partial<Omit<MemberFacts, 'name' | 'isLocal'>>): void {
     this.facts = { ...this.facts, ...changes };
   }
 
-  /** The node has claimed these facts; the process that had the name before is remembered. */
+  /** Adopts the facts of a claim, and remembers the previous process's start id. */
   take(claimed: MemberFacts): void {
     const { startId, retiredStartId: retiredBefore } = this.facts;
     const retiredStartId = sameBytes(startId, claimed.startId) ? retiredBefore : startId;
@@ -112,7 +112,7 @@ export function isMember(record: { readonly state: NodeState }): boolean {
   return record.state === 'alive' || record.state === 'suspect';
 }
 
-/** Whether the node is gone, on purpose or not. */
+/** Whether the node is dead or has left. */
 export function isGone(record: { readonly state: NodeState }): boolean {
   return record.state === 'dead' || record.state === 'left';
 }
@@ -130,17 +130,17 @@ export function toMember(record: MemberRecord): Member {
   });
 }
 
-/** The endpoint that address bytes and a port stand for, or null when nothing can be sent there. */
+/** Converts address bytes and a port to an endpoint. Returns null if either is invalid. */
 export function endpointOf(addressBytes: Uint8Array, port: number): Address | null {
   const host = hostFromBytes(addressBytes);
   return host === null || port === 0 ? null : sharedAddress(host, port);
 }
 
 /**
- * What a claim says of its member, as one object for all who hear the same; null when nothing can be sent to the
- * endpoint. The fields of what was read are shared (`shared-records.ts`), so comparing references does.
+ * Returns the interned facts of a claim, or null if its endpoint is invalid. The decoder interns the
+ * fields (`shared-records.ts`), so comparing references is enough.
  *
- * @param port - of the member, where the claim may tell none
+ * @param port - the member's effective port, since the claim may omit it
  */
 export function claimedFacts(claim: AliveMessage, port: number): MemberFacts | null {
   const known = claimed.get(claim.address);
@@ -154,7 +154,7 @@ export function claimedFacts(claim: AliveMessage, port: number): MemberFacts | n
   const address = endpointOf(claim.address, port);
   if (address === null) return null;
   const { node: name, address: addressBytes, metadata, versions, startId } = claim;
-  // Not by spreading: V8 would give each a shape of its own, and all that read them would be slow.
+  // Object spread would give each object its own V8 shape and slow down every reader.
   const facts: MemberFacts = {
     name,
     isLocal: false,

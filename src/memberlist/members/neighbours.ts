@@ -3,14 +3,14 @@ import type { MemberRecord } from './member.ts';
 import type { MemberTable } from './member-table.ts';
 
 /**
- * The members beside us when all stand in a ring, in the order of their names: those that know the same members see
- * the same ring. Looked up again when the table has changed.
+ * Our neighbours in the ring of members sorted by name. Nodes with the same member list see the same
+ * ring. The result is cached until the table changes.
  */
 export class Neighbours {
   readonly #table: MemberTable;
   readonly #localName: string;
   #both: readonly MemberRecord[] = [];
-  /** Version of the table that they were looked up in. */
+  /** The table version of the cached result. */
   #asOf = -1;
 
   constructor(table: MemberTable, localName: string) {
@@ -18,7 +18,7 @@ export class Neighbours {
     this.#localName = localName;
   }
 
-  /** Both neighbours, the next one first; one when it is both, none when there is nobody else. */
+  /** Returns the successor and the predecessor, or fewer if there are fewer than two peers. */
   both(): readonly MemberRecord[] {
     const { version } = this.#table;
     if (this.#asOf === version) return this.#both;
@@ -30,8 +30,8 @@ export class Neighbours {
 }
 
 /**
- * Whether word of newcomers goes round the ring: beside Go everything is left to chance, and so it is without rounds, and where
- * all news waits for them.
+ * Whether newcomer announcements go around the ring. They use random gossip instead on the Go wire,
+ * and when gossip rounds or prompt sends are off.
  */
 export function goesRound({ wire, gossip }: MemberlistConfig): boolean {
   return wire !== 'memberlist' && gossip.intervalMs !== false && gossip.prompt;

@@ -5,7 +5,7 @@ import type { MemberRecord } from './member.ts';
 import { sameBytes } from './member.ts';
 
 /*
- * Which claim wins. Pure rules beside the records they judge; `claims.ts` applies them.
+ * Pure rules that decide which claim wins. `claims.ts` applies them.
  *
  *   stored     alive, newer   alive, not newer   suspect, not older   dead, not older
  *   unknown    join           join               -                    -
@@ -13,18 +13,18 @@ import { sameBytes } from './member.ts';
  *   suspect    alive again    -                  confirm              dead or left
  *   dead/left  join           -                  -                    -
  *
- * About ourselves every accusation that is not older is refuted.
+ * An accusation against the local node is refuted unless its incarnation is older.
  */
 
 /** What to do with an alive claim about a node that is already known. */
 export type AliveVerdict =
-  /** Older than what we hold, or the same. */
+  /** Not newer than our record. */
   | 'stale'
-  /** Take it over. */
+  /** Apply the claim. */
   | 'accept'
-  /** Take it over whatever its incarnation: the name has moved to a new process. */
+  /** Apply it regardless of incarnation: the name has moved to a new process. */
   | 'replace'
-  /** Another endpoint for a name that is in use: ask the old endpoint before believing it. */
+  /** A new endpoint for a name in use: ping the old endpoint before accepting it. */
   | 'verify'
   /** Another endpoint for a name that is in use, and no way to tell which is right. */
   | 'conflict';
@@ -34,9 +34,9 @@ export type AliveVerdict =
  *
  * @param endpoint - the claimed endpoint, canonical
  * @param isReclaimable - the record has been dead for so long that another process may take its name
- * @remarks SWIM section 4.2, alive overrides by incarnation. Start ids are ours (a random number drawn at
- * each start): a gone name may reappear elsewhere at once, and one in use after its old endpoint
- * failed a direct probe.
+ * @remarks SWIM section 4.2, alive overrides by incarnation. Start ids, chosen at random on each start,
+ * are our extension. They let a dead or left name move to a new endpoint at once, and a live name move
+ * after its old endpoint fails a direct probe.
  */
 export function judgeAlive(
   record: MemberRecord,
@@ -54,7 +54,7 @@ export function judgeAlive(
   return isNewStart ? 'verify' : 'conflict';
 }
 
-/** Whether an alive claim says what we hold: of ourselves, that only our own words come back. */
+/** Whether an alive claim matches the record. For the local record, that means it is our own echo. */
 export function saysTheSame(record: MemberRecord, claim: AliveMessage, endpoint: Address): boolean {
   return (
     claim.incarnation === record.incarnation &&
@@ -68,9 +68,9 @@ export function saysTheSame(record: MemberRecord, claim: AliveMessage, endpoint:
 /**
  * The incarnation that refutes an accusation.
  *
- * @param own - our present incarnation
+ * @param own - our current incarnation
  * @param accused - the incarnation that was accused, uint32
- * @returns a greater one, or null when the numbers are used up
+ * @returns an incarnation above both, or null if it would overflow
  */
 export function refutingIncarnation(own: number, accused: number): number | null {
   const next = Math.max(own, accused) + 1;
@@ -79,5 +79,5 @@ export function refutingIncarnation(own: number, accused: number): number | null
 
 /** Largest incarnation the wire can carry. */
 export const MAX_INCARNATION = 0xffff_ffff;
-/** Above this only forged or broken claims are found. */
+/** Only forged or corrupt claims have an incarnation above this. */
 export const HIGH_INCARNATION: number = MAX_INCARNATION - 65_536;

@@ -1,14 +1,14 @@
 import type { Clock, Random, Timer } from '../../runtime/index.ts';
 
-/** Someone who waits for the answer to a numbered question. */
+/** Callbacks for a ping that is waiting for its ack. */
 export interface AckWaiter {
-  /** The answer came; the number is forgotten. */
+  /** The ack arrived. The wait ends. */
   onAck(payload: Uint8Array): void;
-  /** A helper says that it heard nothing; the number stays. */
+  /** An indirect prober got no answer. The wait continues. */
   onNack?(): void;
-  /** Nothing came in time; the number is forgotten. */
+  /** The timeout expired. The wait ends. */
   onExpire?(): void;
-  /** Nothing came for a first part of the time; the number stays. */
+  /** Runs if no ack has arrived after `afterMs`. The wait continues. */
   readonly late?: { readonly afterMs: number; readonly run: () => void };
 }
 
@@ -17,14 +17,14 @@ interface Pending {
   timer: Timer;
 }
 
-/** Number of the acks that pad packets: nobody waits for it. */
+/** The sequence number reserved for acks that pad packets. */
 export const PADDING_SEQ = 0;
 
 /**
- * Numbered questions that wait for an ack.
+ * Pings that are waiting for an ack, by sequence number.
  *
- * Every number has a deadline, so nothing is kept for ever. Numbers start at random, so that blind
- * forging is harder, and wrap at 32 bits.
+ * Every entry has a deadline, so none can leak. Sequence numbers start at a random value, to make blind
+ * forgery harder, and wrap at 32 bits.
  */
 export class AckTable {
   readonly #clock: Clock;
@@ -36,16 +36,16 @@ export class AckTable {
     this.#lastSeq = ports.random.uint32();
   }
 
-  /** Questions without an answer so far. */
+  /** The number of pending pings. */
   get size(): number {
     return this.#pending.size;
   }
 
   /**
-   * Takes the next free number and waits on it.
+   * Allocates a sequence number and waits for its ack.
    *
-   * @param timeoutMs - milliseconds until the waiter is told that nothing came
-   * @returns the number to put into the question, uint32
+   * @param timeoutMs - milliseconds until `onExpire` is called
+   * @returns the sequence number for the ping, uint32
    */
   register(timeoutMs: number, waiter: AckWaiter): number {
     let seq = this.#lastSeq;
@@ -60,7 +60,7 @@ export class AckTable {
         waiter.onExpire?.();
       });
     const dueAt = isLateFirst ? this.#clock.now() + timeoutMs : 0;
-    // One timer, which nearly always is cancelled, for both deadlines: every probe has one.
+    // Both deadlines share one timer, since every probe needs it and it is nearly always cancelled.
     const timer = isLateFirst
       ? this.#clock.schedule(late.afterMs, () => {
           pending.timer = this.#clock.schedule(dueAt - this.#clock.now(), () => {
@@ -78,7 +78,7 @@ export class AckTable {
     return seq;
   }
 
-  /** An ack arrived. @returns whether anyone waited for it */
+  /** Handles an ack. @returns whether the sequence number was pending */
   ack(seq: number, payload: Uint8Array): boolean {
     const pending = this.#pending.get(seq);
     if (pending === undefined) return false;
@@ -87,20 +87,20 @@ export class AckTable {
     return true;
   }
 
-  /** A nack arrived. @returns whether anyone waited for it */
+  /** Handles a nack. @returns whether the sequence number was pending */
   nack(seq: number): boolean {
     const pending = this.#pending.get(seq);
     pending?.waiter.onNack?.();
     return pending !== undefined;
   }
 
-  /** Stops waiting for one number. */
+  /** Cancels the wait for one sequence number. */
   forget(seq: number): void {
     this.#pending.get(seq)?.timer.cancel();
     this.#pending.delete(seq);
   }
 
-  /** Stops waiting for all of them, telling nobody. */
+  /** Cancels all waits without calling their callbacks. */
   clear(): void {
     for (const pending of this.#pending.values()) pending.timer.cancel();
     this.#pending.clear();

@@ -1,8 +1,8 @@
 /**
- * Local health: how far this node doubts itself.
+ * The local health score.
  *
- * A node that fails to hear acks or nacks, or has to refute claims about itself, is likely slow
- * itself; it then gives others more time before it blames them.
+ * A node that misses acks or nacks, or has to refute claims, is probably slow itself. It therefore
+ * gives its peers more time before suspecting them.
  *
  * @remarks Lifeguard section IV-A, Local Health Aware Probe. The score lies in `0 … maxMult - 1`;
  * 0 is healthy. Only the probe interval is scaled by it.
@@ -26,7 +26,7 @@ export class Awareness {
     this.#score = Math.min(this.#maxScore, Math.max(0, this.#score + delta));
   }
 
-  /** A duration stretched by the present score, same unit. */
+  /** Scales a duration by the current score. */
   scale(durationMs: number): number {
     return durationMs * (this.#score + 1);
   }

@@ -1,15 +1,15 @@
 import type { Clock } from '../../runtime/index.ts';
 
 /**
- * How much time this process has lost because its event loop stood still.
+ * Measures the time this process has lost to event loop stalls.
  *
- * A blocked loop looks like a network that fell silent: when it runs again, timers that would blame
- * peers are due although nobody was listened to. So lateness is read from every timer that runs
- * anyway, without a sampler, of which the ticker of the gossip is the most frequent; a timer that ran late by more than {@link STALL_MS} shows a stall. Blame
- * deadlines move by what was lost, and probes that ran through a stall are void.
+ * A blocked loop looks like a silent network: when it resumes, timeouts fire although no input was read.
+ * Stalls are detected from existing timers, mostly the gossip ticker, so no sampler is needed. A timer
+ * that runs {@link STALL_MS} late indicates a stall. Suspicion deadlines are extended by the lost time,
+ * and probes that overlap a stall are void.
  *
- * Invariant: each moment counts once. Several timers that were due during one stall report the same
- * stretch of time, and only what lies behind the last known stall is added.
+ * Invariant: no time is counted twice. Several timers can report the same stall, so only time after the
+ * last known stall is added.
  *
  * @remarks Lifeguard section III: slow processing of messages is what raises false alarms. memberlist
  * has no such measure; it relies on goroutines.
@@ -20,10 +20,10 @@ export class LoopHealth {
   #stallCount = 0;
   #longestMs = 0;
   #countedUntil = 0;
-  /** Whether stalls are noticed by late timers alone, so that some must run: set by {@link observedClock}. */
+  /** Whether timers must keep running for stalls to be detected. Set by {@link observedClock}. */
   needsTimers = false;
 
-  /** @param onStall - hears each stall with its length in milliseconds and the clock time of its end */
+  /** @param onStall - called with each stall's length in milliseconds and the clock time of its end */
   constructor(onStall: (stallMs: number, now: number) => void) {
     this.#onStall = onStall;
   }
@@ -33,17 +33,17 @@ export class LoopHealth {
     return this.#lostMs;
   }
 
-  /** Stalls seen, and the longest of them in milliseconds. */
+  /** The number of stalls, and the longest in milliseconds. */
   get stalls(): { readonly count: number; readonly longestMs: number } {
     return { count: this.#stallCount, longestMs: this.#longestMs };
   }
 
-  /** Clock time at which the last of them ended; 0 when there was none. */
+  /** Clock time at which the last stall ended; 0 if there was none. */
   get lastStallAt(): number {
     return this.#countedUntil;
   }
 
-  /** A timer that was due at one clock time ran at another. */
+  /** Records when a timer was due and when it ran. */
   observe(dueAt: number, ranAt: number): void {
     const stallMs = ranAt - Math.max(dueAt, this.#countedUntil);
     if (stallMs < STALL_MS) return;
@@ -55,10 +55,10 @@ export class LoopHealth {
   }
 }
 
-/** The same clock, whose timers tell how late they ran; the very clock where it tells of stalls itself. */
+/** Wraps a clock so that its timers report lateness. A clock that reports stalls itself is not wrapped. */
 export function observedClock(clock: Clock, health: LoopHealth): Clock {
   if (clock.onStall !== undefined) {
-    // It does so before anything that waited runs, so lateness would show nothing more.
+    // The clock reports a stall before any overdue timer runs, so lateness would add nothing.
     clock.onStall((beganAt, endedAt) => {
       health.observe(beganAt, endedAt);
     });
@@ -79,5 +79,5 @@ export function observedClock(clock: Clock, health: LoopHealth): Clock {
   };
 }
 
-/** Lateness from which a stall is assumed; below it, it is the ordinary jitter of a busy process. */
+/** Minimum lateness that counts as a stall. Anything less is normal jitter in a busy process. */
 export const STALL_MS = 100;

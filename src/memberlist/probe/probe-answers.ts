@@ -18,16 +18,16 @@ import type { MemberRecord } from '../members/member.ts';
 import { endpointOf, isMember, sameBytes } from '../members/member.ts';
 import type { PacketSender } from '../gossip/packet-sender.ts';
 
-/** One probe for somebody else. */
+/** An indirect probe that we are running for a peer. */
 interface Relay {
   nackTimer: Timer | null;
 }
 
 /**
- * Answers the probes of others, and probes on their behalf.
+ * Answers pings and runs indirect probes for peers.
  *
- * A nack leaves after four fifths of the probe timeout, so that it arrives before the asker's
- * verdict; beside Go it leaves at the timeout and comes too late to count.
+ * A nack is sent at 80% of the probe timeout, so that it arrives before the requester's probe ends.
+ * Go sends it at the timeout, which is too late to count.
  *
  * @remarks SWIM section 4.1 (ping-req); Lifeguard section IV-A (nack)
  */
@@ -50,7 +50,7 @@ export class ProbeAnswers {
     this.#relays.clear();
   }
 
-  /** "Are you there?" */
+  /** Answers a ping with an ack. */
   onPing(ping: PingMessage, from: Address): void {
     const { local, counters } = this.#core;
     if (ping.node !== '' && ping.node !== local.name) {
@@ -77,7 +77,7 @@ export class ProbeAnswers {
       seq: ping.seq,
       payload: payload.length <= MAX_ACK_PAYLOAD_BYTES ? payload : NO_BYTES,
     } as const;
-    // Mostly a member gives the endpoint that we know, and no other need be made of its bytes.
+    // The sender's endpoint usually matches its record, which saves decoding the address.
     const record = this.#core.table.get(ping.sourceNode);
     const isUsual = record !== undefined && gives(ping, record);
     if (isUsual && isReachableHost(record.address.host)) {
@@ -85,12 +85,12 @@ export class ProbeAnswers {
     } else this.#send(ping.sourceNode, answerTo(ping, from), ack);
   }
 
-  /** Probes that are being made for others. */
+  /** The number of indirect probes in progress. */
   get relayedCount(): number {
     return this.#relays.size;
   }
 
-  /** "Ask X for me." */
+  /** Pings the target on the requester's behalf. */
   onIndirectPing(request: IndirectPingMessage, from: Address): void {
     const { config, counters, local, ports } = this.#core;
     if (this.#lacksName(request.sourceNode)) return counters.add('pings.unnamed');
@@ -99,7 +99,7 @@ export class ProbeAnswers {
     const { maxRelayedProbes } = config.limits;
     if (this.#relays.size >= maxRelayedProbes) {
       counters.add('pings.relayLimit');
-      const text = `${maxRelayedProbes} probes are being made for others; more are refused`;
+      const text = `${maxRelayedProbes} indirect probes are in progress; more are refused`;
       return warnOfLimit(this.#core, 'limits.maxRelayedProbes', text, { maxRelayedProbes });
     }
     counters.add('pings.relayed');
@@ -145,12 +145,12 @@ export class ProbeAnswers {
   }
 
   /**
-   * A member does not answer us either. If its port refuses us, or we hold it for dead, the asker should know at once.
+   * Handles a silent target. If it refuses our connection or we consider it dead, tells the requester at once.
    */
   #knock(name: string, endpoint: Address, accuse: (accusation: SuspectMessage) => void): void {
     const { config, local, table } = this.#core;
     const record = table.get(name);
-    // Nobody makes us dial where no member is.
+    // A peer must not be able to make us dial an arbitrary address.
     if (record === undefined || !sameAddress(record.address, endpoint)) return;
     const { incarnation } = record;
     const accusation = { type: 'suspect', incarnation, node: name, from: local.name } as const;
@@ -166,8 +166,8 @@ export class ProbeAnswers {
   }
 
   /**
-   * Sends to an address that a message named. News goes along only where a member of that name lives:
-   * anywhere else the answer is as small as the question, so that nobody floods a third party through us.
+   * Sends to an address taken from a message. Gossip is piggybacked only if the named member is at that
+   * address. Other replies stay as small as the request, so that we cannot be used to amplify a flood.
    */
   #send(name: string, to: Address, message: PacketMessage): void {
     const record = this.#core.table.get(name);
@@ -177,19 +177,19 @@ export class ProbeAnswers {
   }
 }
 
-/** Whether the asker gives the endpoint that is on record for it. */
+/** Whether the source endpoint in a message matches the sender's record. */
 function gives(source: MessageSource, { address, addressBytes }: MemberRecord): boolean {
   const isPort = source.sourcePort !== 0 && source.sourcePort === address.port;
   return isPort && sameBytes(source.sourceAddress, addressBytes);
 }
 
-/** Where an answer goes: the advertised endpoint of the asker if it gave a usable one. */
+/** Returns the reply address: the sender's advertised endpoint if usable, otherwise the packet's source. */
 function answerTo(source: MessageSource, from: Address): Address {
   const given = endpointOf(source.sourceAddress, source.sourcePort);
   return given !== null && isReachableHost(given.host) ? given : from;
 }
 
-/** More would crowd out what else an ack carries. */
+/** A larger payload would crowd out piggybacked gossip. */
 const MAX_ACK_PAYLOAD_BYTES = 256;
 const NACK_FRACTION = 0.8;
 const NO_BYTES = new Uint8Array(0);

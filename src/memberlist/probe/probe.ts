@@ -10,46 +10,46 @@ import type { PacketSender } from '../gossip/packet-sender.ts';
 import type { StreamOutcome, StreamPing } from './stream-ping.ts';
 import { wantsStreamPing } from './stream-ping.ts';
 
-/** What the prober needs from other parts. */
+/** Callbacks from the prober to other components. */
 export interface ProberHooks {
-  /** The probe failed: doubt the member. */
+  /** Suspects a member whose probe failed. */
   readonly suspect: (record: MemberRecord, incarnation: number) => void;
   readonly streamPing: StreamPing;
-  /** A member has answered a probe, directly or to a helper. */
+  /** A member answered a direct or indirect probe. */
   readonly answered: (record: MemberRecord, isDirect: boolean) => void;
-  /** It has answered over a stream alone. */
+  /** A member answered only over a stream. */
   readonly answeredByStream: (record: MemberRecord) => void;
-  /** It has not answered directly in time. */
+  /** A member did not answer the direct ping in time. */
   readonly unanswered: (record: MemberRecord) => void;
-  /** A gone node was forgotten. */
+  /** A dead or left node was removed from the table. */
   readonly reaped: (record: MemberRecord) => void;
 }
 
-/** One probe under way. */
+/** A probe in progress. */
 interface Probe {
   readonly record: MemberRecord;
-  /** Incarnation when the probe began: the one that is accused if it fails. */
+  /** The target's incarnation at the start, used in the accusation if the probe fails. */
   readonly incarnation: number;
-  /** The process that was asked, and where: if another one has the name at the end, nothing is known of it. */
+  /** The process and address being probed. The probe is void if either changes. */
   readonly startId: Uint8Array;
   readonly address: Address;
   readonly seq: number;
   readonly startedAt: number;
   readonly endsAt: number;
-  /** Time lost in stalls before the probe began; more at its end makes it void. */
+  /** Total stall time at the start. The probe is void if the total grows. */
   readonly lostAtStart: number;
-  /** What a success does to the health score. */
+  /** The change to the health score on success. */
   successDelta: number;
   expectedNacks: number;
   nacks: number;
-  /** What is known of the ping over a stream. */
+  /** The state of the stream ping. */
   stream: 'untried' | 'unwanted' | 'pending' | StreamOutcome;
   hasExpired: boolean;
   isIndirect: boolean;
 }
 
 /**
- * Finds out who does not answer, one member per interval.
+ * Detects failures by probing one member per interval.
  *
  * ```
  *   us          X        helpers
@@ -61,15 +61,15 @@ interface Probe {
  *   suspect X                           at the end of the stretched interval
  * ```
  *
- * A machine refuses connections to a port whose process has died, which a slow, paused or unreachable member does
- * not. A helper that is refused too accuses X at once, and two that agree leave it little time to refute
+ * A host refuses connections to a dead process's port, but not to a slow, paused or unreachable member.
+ * A helper that is also refused accuses X at once, and two such accusers leave X little time to refute
  * (`suspicion.ts`).
  *
  * @remarks SWIM section 4.1 and 4.3; Lifeguard section IV-A: the interval is stretched by local health,
- * and missing nacks count against ourselves. A suspect is told that it is suspected together with
- * the ping, so that it refutes at once (the Buddy System, Lifeguard section IV-C). Each of these can be
- * switched off: `awareness.maxMult`, `probe.nacks`, `suspicion.buddySystem`. A probe during which our own loop
- * stood still proves nothing and is void, and so is one at whose end another process has the name.
+ * and missing nacks count against this node. A ping to a suspect includes the suspicion, so that it
+ * refutes at once (the Buddy System, Lifeguard section IV-C). Each of these can be turned off:
+ * `awareness.maxMult`, `probe.nacks`, `suspicion.buddySystem`. A probe is void if our event loop
+ * stalled during it, or if another process took over the name.
  */
 export class Prober {
   readonly #core: MemberContext;
@@ -79,12 +79,12 @@ export class Prober {
   readonly #ticker: Ticker;
   #current: Probe | null = null;
   #hasMissedTick = false;
-  /** Is probed before its turn. */
+  /** The member to probe next, out of turn. */
   #next: MemberRecord | null = null;
   #reaping: Timer | null = null;
-  /** Until the helpers are asked. */
+  /** Fires when it is time for indirect probes. */
   #patience: Timer | null = null;
-  /** Of suspects that are asked themselves right now. */
+  /** Sequence numbers of pending pings to suspects. */
   readonly #questions = new Set<number>();
 
   constructor(core: MemberContext, sender: PacketSender, acks: AckTable, hooks: ProberHooks) {
@@ -114,12 +114,12 @@ export class Prober {
     this.#questions.clear();
   }
 
-  /** Whether the port of a member refuses us in the probe under way. */
+  /** Whether the member refused our connection during the current probe. */
   isRefusing(record: MemberRecord): boolean {
     return this.#current?.record === record && this.#current.stream === 'refused';
   }
 
-  /** Probes a member before its turn, since there is a sign that it is gone; the last one named, if a probe is under way. */
+  /** Probes a member out of turn, on a hint that it is gone. While a probe is running, the last call wins. */
   probeSoon(name: string): void {
     const { config, table } = this.#core;
     const { intervalMs } = config.probe;
@@ -127,17 +127,17 @@ export class Prober {
     if (intervalMs !== false && this.#next !== null) this.#tick(intervalMs);
   }
 
-  /** Who is being probed under this number. */
+  /** Returns the target of the probe with this sequence number. */
   targetOf(seq: number): MemberRecord | undefined {
     return this.#current?.seq === seq ? this.#current.record : undefined;
   }
 
   /**
-   * One direct ping, outside the probe order and without consequences.
+   * Sends one direct ping, outside the probe order and with no effect on membership.
    *
-   * @param done - hears the round trip in milliseconds, or null when nothing came in time
-   * @param packetBytes - size of the packet that carries it; null for no more than it needs
-   * @returns a function that gives up; `done` then hears nothing
+   * @param done - called with the round-trip time in milliseconds, or null on timeout
+   * @param packetBytes - pads the packet to this size; null for no padding
+   * @returns a function that cancels the ping without calling `done`
    */
   ping(
     node: { readonly name: string; readonly endpoint: Address },
@@ -163,11 +163,11 @@ export class Prober {
   }
 
   /**
-   * Asks a suspect itself, a second time after the probe timeout. The doubt goes first, so that the refutation rides on
-   * the answer. When too many are asked already nothing is.
+   * Pings a suspect, and retries once after the probe timeout. The suspicion precedes the ping in the
+   * packet, so that the ack carries the refutation. Does nothing if too many such pings are pending.
    *
    * @param answered - called if an answer comes within two timeouts
-   * @returns a function that gives up; `answered` is not called then
+   * @returns a function that cancels the ping without calling `answered`
    */
   askSuspect(record: MemberRecord, answered: () => void): () => void {
     const { config, counters } = this.#core;
@@ -218,7 +218,7 @@ export class Prober {
     return record === null || isGone(record) ? null : record;
   }
 
-  /** Forgets the long gone, some in each turn of the loop. */
+  /** Removes expired records, one batch per turn of the event loop. */
   #reap(): void {
     const { config, ports, table } = this.#core;
     const before = ports.clock.now() - config.gossip.toTheDeadMs;
@@ -288,7 +288,7 @@ export class Prober {
     }
   }
 
-  /** No answer came soon: asks over a stream, and a while later the helpers. */
+  /** Handles a late ack: tries a stream ping now and schedules the indirect probes. */
   #knock(probe: Probe): void {
     if (this.#current !== probe || probe.isIndirect) return;
     const { config, ports } = this.#core;
@@ -373,7 +373,7 @@ export class Prober {
     this.#end();
   }
 
-  /** Nothing came over packets; the ping over a stream, if any, has its say first. */
+  /** Handles the ack timeout. If a stream ping is pending, its result concludes the probe. */
   #expire(probe: Probe): void {
     probe.hasExpired = true;
     if (probe.stream !== 'pending') this.#conclude(probe);
@@ -429,11 +429,11 @@ export class Prober {
   }
 }
 
-/** Part of the probe timeout without an answer after which a stream is tried. */
+/** Fraction of the probe timeout to wait before trying a stream. */
 export const KNOCK_SHARE = 0.25;
-/** Protocol version from which a node answers with nacks. */
+/** The first protocol version that supports nacks. */
 const NACK_VERSION = 4;
 /** Direct timeouts above this share of the interval leave a stream too little time, so it gets more. */
 const MAX_TIMEOUT_SHARE = 0.8;
-/** Suspects that are asked at a time: when half of a large ring is gone its doubts end together. */
+/** Maximum concurrent pings to suspects. If half of a large cluster fails, the suspicions expire together. */
 const MAX_QUESTIONS = 32;

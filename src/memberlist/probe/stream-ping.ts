@@ -4,10 +4,10 @@ import { callHook } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
 
-/** The right node answered; it did not; or its machine says that nobody listens on that port. */
+/** Whether the expected node answered, did not answer, or its host refused the connection. */
 export type StreamOutcome = 'answered' | 'silent' | 'refused';
 
-/** Pings over a stream; `done` hears what came of it before the deadline. */
+/** Pings over a stream and calls `done` with the outcome by the deadline. */
 export type StreamPing = (
   node: { readonly name: string; readonly endpoint: Address },
   timeoutMs: number,
@@ -33,7 +33,7 @@ export function createStreamPing(
   };
 }
 
-/** Whether a member that is silent is to be asked over a stream. */
+/** Whether to fall back to a stream ping for this member. */
 export function wantsStreamPing(core: MemberContext, { name, versions }: MemberRecord): boolean {
   const { streamFallback } = core.config.probe;
   if ((versions[1] ?? 0) < STREAM_PING_VERSION) return false;
@@ -41,5 +41,5 @@ export function wantsStreamPing(core: MemberContext, { name, versions }: MemberR
   return callHook(core, 'streamFallback', () => streamFallback(name), true);
 }
 
-/** Protocol version from which a node answers pings over streams. */
+/** The first protocol version that supports stream pings. */
 const STREAM_PING_VERSION = 3;

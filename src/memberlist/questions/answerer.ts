@@ -8,12 +8,12 @@ import type { Answerer, AnswerLine } from './question.ts';
 import type { StatusParts } from './status.ts';
 import { Status } from './status.ts';
 
-/** Parts of the member that answers. */
+/** The components needed to answer operator queries. */
 export interface AnswererParts extends StatusParts, Pings {
   readonly clusterKeys: ClusterKeys;
 }
 
-/** Answers what the membership knows, and hands the other questions to the layer above. */
+/** Answers membership queries and passes all others to the layer above. */
 export function createAnswerer(core: MemberContext, parts: AnswererParts): Answerer {
   const status = new Status(core, parts);
   const { above } = core.delegates;
@@ -33,8 +33,8 @@ export function createAnswerer(core: MemberContext, parts: AnswererParts): Answe
 }
 
 /**
- * Gives the cluster a random key. The stream ends when our keys change, so the asker hears the name of the new key before that,
- * and of an error after it.
+ * Rotates the cluster to a random key. A key change closes the stream, so the new fingerprint is sent
+ * before the rotation starts. Any error follows it.
  */
 async function* rotate(
   core: MemberContext,
@@ -58,5 +58,5 @@ function* joined(...lists: readonly Iterable<AnswerLine>[]): Generator<AnswerLin
   for (const lines of lists) yield* lines;
 }
 
-/** Until the asker has read the name of the new key. */
+/** Time allowed for the client to read the new fingerprint. */
 const TOLD_MS = 500;

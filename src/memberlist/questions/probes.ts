@@ -5,17 +5,17 @@ import type { Prober } from '../probe/probe.ts';
 import type { StreamOutcome, StreamPing } from '../probe/stream-ping.ts';
 import type { AnswerLine } from './question.ts';
 
-/** Both ways to ask a member whether it is there. */
+/** The two ways to ping a member. */
 export interface Pings {
   readonly prober: Pick<Prober, 'ping'>;
   readonly streamPing: StreamPing;
 }
 
 /**
- * Tries the paths from this member to others: over packets, over a stream, and with packets of full size. Nobody is suspected
- * for what it finds. It sends to members alone, a few at a time.
+ * Tests the paths to peers with small packets, a stream and full-size packets. The results never cause a
+ * suspicion. Only members are contacted, a few at a time.
  *
- * @param names - whom to try; names of no member are passed over
+ * @param names - the members to test; other names are skipped
  */
 export async function* probePaths(
   core: MemberContext,
@@ -64,10 +64,10 @@ async function probePath(
   return { to: record.name, udpMs, tcp: await stream, packetBytes, maxPacketBytes };
 }
 
-/** Members that one question may have probed. */
+/** Maximum members probed per query. */
 const MAX_PROBED_MEMBERS = 50;
 const ABREAST = 8;
-/** Packets get lost: so many in a row are no chance where a path works at all. */
+/** A working path is unlikely to lose this many packets in a row. */
 const TRIES = 4;
-/** Payloads that narrower paths carry: the least that IPv6 guarantees, and the least that a packet may have. */
+/** Payload sizes to try on narrow paths: the IPv6 minimum and our own minimum. */
 const SMALLER_BYTES = [1_232, 512];

@@ -1,21 +1,21 @@
 import { CodecError, utf8 } from '../../runtime/index.ts';
 
 /*
- * Questions of an operator to one member, over a stream that stays open (`streams/standing-streams.ts`). The question is the
- * greeting of the stream, as JSON; a greeting of channels never begins with a brace. The answer is lines of JSON, cut into records
- * wherever they are full:
+ * Operator queries to one member, over a long-lived stream (`streams/standing-streams.ts`). The query is the
+ * stream's greeting, in JSON; a channel greeting never starts with a brace. The answer is JSON lines,
+ * split into records without regard to line breaks:
  *
- *   asker                                   member
+ *   client                                  member
  *     {"ask":"status"} ----------------------->
  *     <--------------- {} or {"refused":"why"}
  *     a byte, and again every 10 s ----------->
  *     <------------- {"member":"a", …} \n {"suspect":"b", …} \n
  *     <----------------------- {"end":true} \n
  *
- * Fields and lines that a reader does not know are passed over, so both sides may be of any version.
+ * Readers ignore unknown fields and lines, so the two sides may run different versions.
  */
 
-/** What is asked, and what it is about. */
+/** A query's name and arguments. */
 export interface Question {
   readonly ask: string;
   readonly [field: string]: unknown;
@@ -24,20 +24,20 @@ export interface Question {
 /** One line of an answer. */
 export type AnswerLine = Readonly<Record<string, unknown>>;
 
-/** The lines of an answer. Those of a plain iterable are told together, others as they come. */
+/** The lines of an answer. A synchronous iterable is sent in batches, an async one line by line. */
 export type Answer = Iterable<AnswerLine> | AsyncIterable<AnswerLine>;
 
-/** Answers a question; null if it does not know it. The signal says that nobody listens any more. */
+/** Answers a query, or returns null if it is unknown. The signal aborts when the client disconnects. */
 export type Answerer = (question: Question, signal: AbortSignal) => Answer | Promise<Answer> | null;
 
-/** What the layer above the membership answers. */
+/** The query handlers of the layer above. */
 export interface AnswersAbove {
-  /** What it adds to the status of the member. */
+  /** Returns extra lines for the member's status. */
   status(): Iterable<AnswerLine>;
   readonly answer: Answerer;
 }
 
-/** The greeting that asks. */
+/** Encodes a query as a stream greeting. */
 export function encodeQuestion(question: Question): Uint8Array {
   return utf8(JSON.stringify(question));
 }
@@ -47,7 +47,7 @@ export function isQuestion(greeting: Uint8Array): boolean {
   return greeting[0] === OPENING_BRACE;
 }
 
-/** Reads a greeting; null if it is too long or none. */
+/** Parses a greeting. Returns null if it is too long or not a query. */
 export function readQuestion(greeting: Uint8Array): Question | null {
   if (greeting.length > MAX_QUESTION_BYTES) return null;
   try {
@@ -58,12 +58,12 @@ export function readQuestion(greeting: Uint8Array): Question | null {
   }
 }
 
-/** Puts the lines of an answer together again. */
+/** Reassembles an answer's lines from records. */
 export class LineReader {
   readonly #decoder = new TextDecoder();
   #rest = '';
 
-  /** @throws CodecError for what is no line, or too long a one */
+  /** @throws CodecError if a line is malformed or too long */
   push(record: Uint8Array): readonly AnswerLine[] {
     const lines = (this.#rest + this.#decoder.decode(record, { stream: true })).split('\n');
     this.#rest = lines.pop() ?? '';
@@ -80,14 +80,14 @@ export function readLine(text: string): AnswerLine {
   try {
     line = JSON.parse(text);
   } catch {
-    // Refused below.
+    // Rejected below.
   }
   if (typeof line === 'object' && line !== null) return line as AnswerLine;
-  throw new CodecError('ERR_CODEC_MALFORMED', 'a line of an answer is no object');
+  throw new CodecError('ERR_CODEC_MALFORMED', 'a line of an answer is not a JSON object');
 }
 
 const OPENING_BRACE = 0x7b;
-/** Names of a network, a table and a key, or of 50 members. */
+/** Fits the names of a network, a table and a key, or of 50 members. */
 const MAX_QUESTION_BYTES = 32_768;
-/** A value of 1 MiB, each byte written as up to six characters. */
+/** Fits a 1 MiB value, with each byte escaped as up to six characters. */
 const MAX_LINE_LENGTH = 8 * 1024 * 1024;

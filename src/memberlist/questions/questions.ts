@@ -6,25 +6,25 @@ import type { StandingHandlers, StandingStream } from '../streams/standing.ts';
 import type { Answer, Answerer, AnswerLine } from './question.ts';
 import { readQuestion } from './question.ts';
 
-/** Where a question comes from. */
+/** The client that sent a query. */
 export interface Asker {
-  /** Canonical text of its address. */
+  /** Its IP address in canonical form. */
   readonly host: string;
-  /** Whether its request was sealed with a key of the ring. */
+  /** Whether its request was encrypted with a cluster key. */
   readonly isSealed: boolean;
 }
 
-/** The reply to a question, and what hears the stream from then on. */
+/** The initial reply to a query, and the handlers for the rest of the stream. */
 export interface AcceptedQuestion {
   readonly answer: Uint8Array;
   readonly handlers: StandingHandlers;
 }
 
 /**
- * Answers questions of operators.
+ * Answers operator queries.
  *
- * Only those that hold a key of the ring may ask, and where there are no keys only processes of this machine. An answer is
- * written a piece in each turn of the loop, and waits while the asker does not read.
+ * The client must have a cluster key or, if there are no keys, connect over loopback. An answer is
+ * written one chunk per turn of the event loop and respects backpressure.
  */
 export class Questions {
   readonly #core: MemberContext;
@@ -38,7 +38,7 @@ export class Questions {
     this.#answer = answer;
   }
 
-  /** Somebody asks. */
+  /** Accepts or rejects a query. */
   accept(greeting: Uint8Array, stream: StandingStream, asker: Asker): AcceptedQuestion {
     const { counters, ports } = this.#core;
     const telling: Telling = new Telling(ports.clock, stream, () => this.#open.delete(telling));
@@ -56,7 +56,7 @@ export class Questions {
     return { answer: utf8(JSON.stringify(reply)), handlers: telling };
   }
 
-  /** Tells nothing more. */
+  /** Aborts all answers in progress. */
   stop(): void {
     for (const telling of [...this.#open]) telling.stop();
   }
@@ -72,15 +72,15 @@ export class Questions {
   }
 }
 
-/** One answer on its way. */
+/** An answer in progress. */
 class Telling implements StandingHandlers {
   readonly #clock: Clock;
   readonly #stream: StandingStream;
   readonly #onOver: () => void;
   readonly #over = new AbortController();
-  /** What is to be told once the asker has read the reply, and says so. */
+  /** The answer to send once the client acknowledges the initial reply. */
   answer: Answer | Promise<Answer> | null = null;
-  /** Whether the asker only has to read why there is no answer. */
+  /** Whether the query was rejected, so that the client gets only the reason. */
   isRefused = false;
   #silence: Timer;
   #drained: (() => void) | null = null;
@@ -96,14 +96,14 @@ class Telling implements StandingHandlers {
     return this.#over.signal;
   }
 
-  /** There is no answer, and little time to read so. */
+  /** Rejects the query and gives the client a short time to read the reason. */
   refuse(): void {
     this.isRefused = true;
     this.#silence.cancel();
     this.#silence = this.#awaitSign();
   }
 
-  /** The asker still listens. */
+  /** Handles a keepalive from the client. The first one starts the answer. */
   onRecord(): void {
     if (this.isRefused) return;
     this.#silence.cancel();
@@ -171,11 +171,11 @@ function lineOf(line: AnswerLine): string {
 }
 
 const UNKNOWN = 'this member does not know the question';
-/** Answers on their way at once. */
+/** Maximum concurrent answers. */
 const MAX_OPEN_QUESTIONS = 16;
-/** Text that is gathered before it is sent: some hundred lines. */
+/** Characters to batch before sending: a few hundred lines. */
 const PIECE_LENGTH = 32_768;
 const RECORD_BYTES = 65_536;
-/** An asker shows every 10 s that it listens. */
+/** Idle timeout. Clients send a keepalive every 10 s. */
 const SILENCE_MS = 30_000;
 const REFUSED_MS = 2_000;

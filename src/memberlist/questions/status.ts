@@ -5,10 +5,10 @@ import type { MemberlistStats } from '../events/stats.ts';
 import type { KeyInfo } from '../../codec/index.ts';
 import type { AnswerLine } from './question.ts';
 
-/** What the status of a member needs of its other parts. */
+/** The data that a status report needs from other components. */
 export interface StatusParts {
   readonly keys: () => readonly KeyInfo[];
-  /** Members that doubt another one. */
+  /** Returns the members that suspect the named member. */
   readonly accusersOf: (name: string) => readonly string[];
   readonly limits: () => MemberlistStats['limits'];
 }
@@ -19,7 +19,7 @@ interface Told {
   readonly message: string;
 }
 
-/** Tells how a member is, and what it has warned of lately. */
+/** Reports a member's health and recent warnings. */
 export class Status {
   readonly #core: MemberContext;
   readonly #parts: StatusParts;
@@ -40,7 +40,7 @@ export class Status {
     });
   }
 
-  /** The lines of the answer; the first one is about the member itself. */
+  /** Returns the status lines. The first describes the member itself. */
   async tell(): Promise<Iterable<AnswerLine>> {
     const loopDelayMs = await loopDelay(this.#core.ports.clock);
     return this.#lines(loopDelayMs);
@@ -89,7 +89,7 @@ export class Status {
   }
 }
 
-/** How late the event loop runs timers now: the worst of some. */
+/** Measures event loop delay as the worst of a few samples. */
 async function loopDelay(clock: Clock): Promise<number> {
   let worstMs = 0;
   for (let i = 0; i < SAMPLES; i += 1) {
@@ -104,6 +104,6 @@ async function loopDelay(clock: Clock): Promise<number> {
 
 const SAMPLES = 3;
 const SAMPLE_MS = 10;
-/** Warnings that are remembered. */
+/** The number of recent warnings kept. */
 const MAX_WARNINGS = 32;
 const MAX_SUSPECTS = 256;

@@ -12,18 +12,18 @@ import type { StandingStream } from '../streams/standing.ts';
 import type { AnswerLine, Question } from './question.ts';
 import { encodeQuestion, LineReader, readLine } from './question.ts';
 
-/** A member, and where it listens. */
+/** A member's name and endpoint. */
 export interface VisitedNode {
-  /** Empty for whoever is there. */
+  /** Empty to match any node at the endpoint. */
   readonly name: string;
   readonly endpoint: Address;
 }
 
 /**
- * Speaks to members without being one.
+ * A client that talks to members without joining the cluster.
  *
- * It announces nothing, merges nothing and takes no streams, so that no member has a record of it. Of packets it takes
- * answers to its own pings, and the keys of the cluster: as a new member it may bring a former one.
+ * It never announces itself, merges state or accepts streams, so no member has a record of it. The only
+ * packets it handles are acks and key datagrams. Like a new member, it may start with an old key.
  */
 export class Visitor {
   readonly #parts: Parts;
@@ -33,9 +33,9 @@ export class Visitor {
   }
 
   /**
-   * Opens a port of its own for the answers.
+   * Creates a visitor and binds a port for replies.
    *
-   * @param options - those of a member: wire, keys, label, times, ports
+   * @param options - member options: wire, keys, label, timeouts and runtime ports
    * @throws ConfigError, TransportError
    */
   static async open(options: MemberlistOptions): Promise<Visitor> {
@@ -46,19 +46,19 @@ export class Visitor {
   }
 
   /**
-   * The members that a member knows, in all states.
+   * Fetches a member's records, in all states.
    *
-   * @throws GossipError says why there is no answer
+   * @throws GossipError if the request fails
    */
   async members(at: Address): Promise<readonly PushPullNode[]> {
     const none = new Uint8Array(0);
     const request = { type: 'pushPull', join: false, nodes: [], userState: none } as const;
     const reply = await this.#exchange(at, request);
     if (reply?.type === 'pushPull') return reply.nodes;
-    throw new GossipError('ERR_REMOTE', `${formatAddress(at)} answered something else`);
+    throw new GossipError('ERR_REMOTE', `${formatAddress(at)} sent an unexpected reply`);
   }
 
-  /** Round trip of a packet in milliseconds, or null when no answer came in time. */
+  /** Returns the UDP round-trip time in milliseconds, or null on timeout. */
   async ping({ name, endpoint }: VisitedNode, timeoutMs: number): Promise<number | null> {
     return new Promise((resolve) => {
       this.#parts.prober.ping({ name, endpoint }, timeoutMs, resolve);
@@ -74,11 +74,11 @@ export class Visitor {
   }
 
   /**
-   * Asks a member that announces that it answers questions.
+   * Sends a query to a member that advertises support for queries.
    *
-   * @param timeoutMs - for the whole answer; null for one that goes on
-   * @returns the lines of the answer as they come
-   * @throws GossipError when the member cannot be reached, refuses, or ends before its answer does
+   * @param timeoutMs - for the whole answer; null for an open-ended answer
+   * @returns the lines of the answer as they arrive
+   * @throws GossipError if the member is unreachable, refuses, or closes the stream early
    */
   async *ask(
     at: Address,
@@ -119,12 +119,12 @@ export class Visitor {
     }
   }
 
-  /** Milliseconds of its clock. */
+  /** Returns the visitor's clock time in milliseconds. */
   now(): number {
     return this.#parts.core.ports.clock.now();
   }
 
-  /** Waits, by its clock. */
+  /** Sleeps on the visitor's clock. */
   async pause(ms: number): Promise<void> {
     return new Promise((resolve) => {
       this.#parts.core.ports.clock.schedule(ms, resolve);
@@ -194,7 +194,7 @@ export class Visitor {
   }
 }
 
-/** Lines that wait to be read. */
+/** Buffers the lines of an incoming answer. */
 class ArrivingAnswer {
   readonly #clock: Parts['core']['ports']['clock'];
   readonly #from: string;
@@ -225,19 +225,20 @@ class ArrivingAnswer {
       else if (line['end'] === true) this.#isOver = true;
       else this.#lines.push(line);
     }
-    if (this.#lines.length > MAX_WAITING_LINES) this.fail('tells more than can be shown in time');
+    if (this.#lines.length > MAX_WAITING_LINES)
+      this.fail('sends lines faster than they can be shown');
     else this.#wake?.();
   }
 
   onClose(error: GossipError | null): void {
     if (!this.#isOver && error !== null) this.#error ??= error;
-    else if (!this.#isOver) this.fail('ended before its answer did');
+    else if (!this.#isOver) this.fail('closed the stream before its answer was complete');
     this.#isOver = true;
     this.#sign?.cancel();
     this.#wake?.();
   }
 
-  /** The lines that came since the last call, once there are any; null at the end. */
+  /** Waits for new lines and returns them, or null at the end. */
   async next(): Promise<readonly AnswerLine[] | null> {
     while (this.#lines.length === 0 && !this.#isOver) {
       await new Promise<void>((resolve) => {
@@ -256,14 +257,14 @@ class ArrivingAnswer {
     this.#stream?.close();
   }
 
-  /** There is no answer, or no more of it. */
+  /** Ends the answer with an error. */
   fail(what: string): void {
     this.#error ??= new StateError('ERR_REMOTE', `${this.#from} ${what}`, { address: this.#from });
     this.#isOver = true;
     this.#wake?.();
   }
 
-  /** The member waits for the first sign, and drops an asker that is silent for half a minute. */
+  /** Sends keepalives. The member answers after the first, and disconnects after 30 s without one. */
   #showSign(): void {
     this.#stream?.write([new Uint8Array(1)]);
     this.#sign = this.#clock.schedule(SIGN_EVERY_MS, () => {

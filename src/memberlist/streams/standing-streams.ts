@@ -21,29 +21,29 @@ import type { ServedStream } from './stream-server.ts';
 import type { StreamClient } from './stream-client.ts';
 
 /*
- * Streams that stay open, for the layer above. They begin as every other stream does, with one request and its reply, so
- * the label, the ring's keys and the guard against recordings hold for them too:
+ * Long-lived ("standing") streams for the layer above. They start with a request and a reply like any
+ * other stream, so the label, encryption and replay protection all apply:
  *
  *   dialler                                             acceptor
  *     standing: secret, greeting ------------------------->
  *     <----------------------------- standing: secret, answer
  *     records <---------------------------------------> records
  *
- * When the ring's keys have changed, a stream ends instead of carrying another record, and the layer above opens it anew
- * under the key that is in use then.
+ * After a keyring change, a stream closes instead of carrying its next record. The layer above then
+ * reopens it under the current key.
  */
 
-/** The streams of one member that stay open. */
+/** Manages a member's long-lived streams. */
 export class StandingStreams {
   readonly #core: MemberContext;
   readonly #client: StreamClient;
-  /** The list of the ring's keys, another one after each change. */
+  /** Returns the key list, which is a new object after each change. */
   readonly #ringKeys: () => object;
   readonly #questions: () => Questions;
   readonly #broke: (node: string) => void;
   readonly #open = new Set<SealedEnd>();
 
-  /** @param o - `broke` hears of the member whose stream ended before we ended it */
+  /** @param o - `broke` is called with a member's name when a stream to it closes unexpectedly */
   constructor(
     core: MemberContext,
     client: StreamClient,
@@ -60,15 +60,15 @@ export class StandingStreams {
     this.#broke = o.broke;
   }
 
-  /** Bytes that one message over a stream may have, in however many records. */
+  /** Maximum size of one message, across all of its records. */
   get maxMessageBytes(): number {
     return this.#core.config.limits.maxStreamMessageBytes;
   }
 
   /**
-   * Opens a stream to a member, or to an address whose member has no name here.
+   * Opens a stream to a member, or to a bare address if `node` is null.
    *
-   * @returns a function that gives up while there is no answer; the dialler then hears nothing
+   * @returns a function that cancels a pending dial without notifying the dialler
    */
   dial(
     { node, endpoint }: { readonly node: string | null; readonly endpoint: Address },
@@ -101,7 +101,7 @@ export class StandingStreams {
     });
   }
 
-  /** Answers a request for a stream; null refuses it. */
+  /** Answers a request for a stream. Returns null to reject it. */
   serve({ payload }: StandingMessage, stream: ServedStream): StandingMessage | null {
     if (payload.length < STANDING_SECRET_BYTES) return null;
     const [theirs, greeting] = parted(payload);
@@ -119,12 +119,12 @@ export class StandingStreams {
     return { type: 'standing', payload: joined(secret, accepted.answer) };
   }
 
-  /** Ends all of them; nobody is told. */
+  /** Closes all streams without calling their handlers. */
   stop(): void {
     for (const end of [...this.#open]) end.close();
   }
 
-  /** Questions of operators are answered here, everything else is for the layer above. */
+  /** Operator queries are handled here. Other streams go to the layer above. */
   #acceptorOf(greeting: Uint8Array, stream: ServedStream): StandingAcceptor | undefined {
     if (!isQuestion(greeting)) return this.#core.delegates.standing;
     const asker = { host: stream.connection.remote.host, isSealed: stream.isSealed };
@@ -154,12 +154,12 @@ export class StandingStreams {
 interface SealedEndInit {
   readonly sealKey: Uint8Array;
   readonly openKey: Uint8Array;
-  /** Whether the ring's keys are those under which it was opened. */
+  /** Whether the keyring is unchanged since the stream was opened. */
   readonly isCurrent: () => boolean;
   readonly onEnd: () => void;
 }
 
-/** Records over a connection. */
+/** Sends and receives encrypted records over a connection. */
 class SealedEnd implements StandingStream {
   readonly #core: MemberContext;
   readonly #connection: StreamConnection;
@@ -192,14 +192,14 @@ class SealedEnd implements StandingStream {
     this.#connection.destroy();
   }
 
-  /** Ends the stream, and lets the layer above hear of it, once the ring's keys have changed. */
+  /** If the keyring has changed, destroys the connection, which notifies the layer above. */
   #isOutdated(): boolean {
     if (this.#isCurrent()) return false;
     this.#connection.destroy();
     return true;
   }
 
-  /** What the connection tells from now on. */
+  /** Returns the connection handlers that feed `handlers`. */
   hear(handlers: StandingHandlers): StreamHandlers {
     this.#connection.keepOpen?.();
     return {
@@ -236,13 +236,13 @@ class SealedEnd implements StandingStream {
     }
   }
 
-  /** Asked anew after each record, whose handler may have closed the stream. */
+  /** Checked after each record, since its handler may have closed the stream. */
   #isStopped(): boolean {
     return this.#isOver;
   }
 }
 
-/** For the connection and its answer: two exchanges of a few bytes. */
+/** Covers connecting and the handshake: two small round trips. */
 const DIAL_TIMEOUT_MS = 5_000;
 
 function joined(secret: Uint8Array, rest: Uint8Array): Uint8Array {

@@ -1,37 +1,37 @@
 import type { GossipError } from '../../runtime/index.ts';
 
 /*
- * A stream that stays open, as the layer above sees it; `standing-streams.ts` makes them.
+ * The interface of long-lived ("standing") streams. `standing-streams.ts` implements it.
  */
 
-/** What the layer above hears of a standing stream. */
+/** Event handlers for a long-lived stream. */
 export interface StandingHandlers {
-  /** A record arrived, in order; the bytes are the handler's to keep. What this throws ends the stream. */
+  /** Receives each record in order, and may keep the bytes. Throwing closes the stream. */
   onRecord(record: Uint8Array): void;
-  /** There is room again, after `write` said false. */
+  /** Called when writing can resume after `write` returned false. */
   onDrain?(): void;
-  /** Called once, last; with null when the peer ended it in order. */
+  /** Called once, as the last event. The error is null after a clean close. */
   onClose(error: GossipError | null): void;
 }
 
-/** One end of a standing stream. */
+/** One end of a long-lived stream. */
 export interface StandingStream {
-  /** Seals and queues a record of at most 68 KiB, given in parts. False: hold until `onDrain`. */
+  /** Encrypts and queues a record of at most 68 KiB, given in parts. If it returns false, wait for `onDrain`. */
   write(record: readonly Uint8Array[]): boolean;
-  /** Drops the stream; `onClose` is not called any more. */
+  /** Closes the stream without calling `onClose`. */
   close(): void;
 }
 
-/** Agrees to a stream that a peer wants to keep open, or refuses it with null. */
+/** Accepts a peer's long-lived stream, or returns null to reject it. */
 export type StandingAcceptor = (
   greeting: Uint8Array,
   stream: StandingStream,
 ) => { readonly answer: Uint8Array; readonly handlers: StandingHandlers } | null;
 
-/** What the dialling side does with the answer, or without one. */
+/** Callbacks for the result of a dial. */
 export interface StandingDialler {
-  /** The peer agrees: its answer, and the stream. */
+  /** Called when the peer accepts the stream. */
   onAnswer(answer: Uint8Array, stream: StandingStream): StandingHandlers;
-  /** There is no stream. */
+  /** Called when the dial fails. */
   onFailed(error: GossipError): void;
 }

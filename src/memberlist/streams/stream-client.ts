@@ -15,22 +15,22 @@ import { StreamDeadline } from './stream-deadline.ts';
 import { StreamIntake } from './stream-intake.ts';
 import { StreamPump } from './stream-pump.ts';
 
-/** How an exchange ended: with the reply (null where none was wanted), or with an error. */
+/** Called with an error or the reply. The reply is null if none was requested. */
 export type ExchangeCallback = (error: GossipError | null, reply: StreamMessage | null) => void;
 
-/** What one exchange wants. */
+/** Options for one exchange. */
 export interface ExchangeOptions {
   readonly wantsReply: boolean;
-  /** Milliseconds for all of it, plus a second per MiB moved. */
+  /** Overall timeout, extended by one second per MiB transferred. */
   readonly timeoutMs: number;
-  /** What hears the connection from the reply on, if that agrees that it stays open. */
+  /** Takes over the connection if the peer agrees to keep it open. */
   readonly stand?: (reply: StandingMessage, connection: StreamConnection) => StreamHandlers;
 }
 
-/** Asks a peer for the keys of its ring; `done` hears whether it answered. @returns a function that gives up */
+/** Requests a peer's keys and tells `done` whether it answered. @returns a function that cancels the request */
 export type AskKeys = (to: Address, done: (isAnswered: boolean) => void) => () => void;
 
-/** The asking side of streams: one request, at most one reply, then the stream ends. */
+/** The client side of streams: one request, at most one reply, then the stream ends. */
 export class StreamClient {
   readonly #core: MemberContext;
   readonly #askKeys: AskKeys;
@@ -42,9 +42,9 @@ export class StreamClient {
   }
 
   /**
-   * Sends one message over a stream of its own.
+   * Sends one message over a new stream.
    *
-   * @returns a function that gives up; `done` then hears nothing
+   * @returns a function that cancels the exchange without calling `done`
    */
   exchange(
     to: Address,
@@ -58,10 +58,10 @@ export class StreamClient {
       exchange = this.#start(to, request, options, done);
     };
     exchange = this.#start(to, request, options, (error, reply) => {
-      // With its refusal the peer has told the time, so that the same request counts now.
+      // The rejection carried the peer's time, so a retry will have a valid timestamp.
       if (error?.code === 'ERR_REPLAYED') again();
       else if (error !== null && isOtherKey(error)) {
-        // The ring may have changed its key without us. Its members still tell us the new one.
+        // We may have missed a key rotation, so ask the peer for the current keys.
         giveUpKeys = this.#askKeys(to, (isAnswered) => {
           if (isAnswered) again();
           else done(error, null);
@@ -96,7 +96,7 @@ export class StreamClient {
     return exchange;
   }
 
-  /** Drops every open exchange; nobody is told. */
+  /** Cancels all exchanges without calling their callbacks. */
   stop(): void {
     for (const exchange of this.#open) exchange.abandon();
     this.#open.clear();
@@ -185,9 +185,7 @@ class Exchange {
     this.#deadline = new StreamDeadline(ports.clock, timeoutMs, () => {
       const where = formatAddress(this.#to);
       const fields = { address: where, timeoutMs };
-      this.#fail(
-        new TimeoutError('ERR_TIMEOUT', `no complete exchange with ${where} in time`, fields),
-      );
+      this.#fail(new TimeoutError('ERR_TIMEOUT', `the exchange with ${where} timed out`, fields));
     });
     const sealer = request;
     this.#pump = new StreamPump(ports.clock, {
@@ -210,7 +208,7 @@ class Exchange {
     this.#pump.run();
   }
 
-  /** Ends without telling anyone. */
+  /** Cancels the exchange without calling `done`. */
   abandon(): void {
     this.#release();
     this.#isSettled = true;
@@ -223,7 +221,7 @@ class Exchange {
     else this.#settle(null, message);
   }
 
-  /** Hands the connection on, if that is what was asked for. */
+  /** Hands over the connection, if the caller asked for a long-lived stream. */
   #stand(message: StandingMessage): void {
     const connection = this.#connection;
     const { stand } = this.#o;
@@ -240,7 +238,7 @@ class Exchange {
     if (error !== null && error.code !== 'ERR_STREAM_CLOSED') return error;
     const where = formatAddress(this.#to);
     const why = this.#hasHeard
-      ? 'before its answer was whole'
+      ? 'before its answer was complete'
       : 'without an answer; another label or another wire may be in use there';
     return new TransportError('ERR_STREAM_CLOSED', `${where} closed the stream ${why}`, {
       address: where,
@@ -267,18 +265,18 @@ class Exchange {
   }
 }
 
-/** Whether a peer refused since it has none of our keys; on the memberlist wire it says so in words alone. */
+/** Whether the peer shares no key with us. The memberlist wire reports this only in the error text. */
 function isOtherKey({ code, fields }: GossipError): boolean {
   return code === 'ERR_KEY_MISMATCH' || fields['remoteText'] === 'ERR_KEY_MISMATCH';
 }
 
 function truncated(from: Address): GossipError {
   const where = formatAddress(from);
-  const text = `the answer of ${where} ends before its message does`;
+  const text = `the reply from ${where} is truncated`;
   return new CodecError('ERR_CODEC_TRUNCATED', text, { address: where });
 }
 
-/** A typed error for what a peer's refusal says. */
+/** Converts a peer's refusal to a typed error. */
 function refusal(reason: RefusalReason, text: string, from: Address): GossipError {
   const where = formatAddress(from);
   const fields = { address: where, reason, remoteText: text };
@@ -288,13 +286,13 @@ function refusal(reason: RefusalReason, text: string, from: Address): GossipErro
     case 'key':
       return new CryptoError('ERR_KEY_MISMATCH', `${where} shares no key with this node`, fields);
     case 'unknown':
-      // Go's nodes give no reason, only words.
+      // Go nodes send only text, without a reason code.
       return new GossipError('ERR_REMOTE', `${where} refused: ${JSON.stringify(text)}`, fields);
     case 'refused':
     case 'malformed':
     case 'busy':
       if (text === 'ERR_REPLAYED') {
-        const took = `${where} took a request for a recording; its time and ours differ`;
+        const took = `${where} rejected a request as a replay; its clock and ours differ`;
         return new CryptoError('ERR_REPLAYED', took, fields);
       }
       return new GossipError('ERR_REMOTE', `${where} refused: ${reason}`, fields);
@@ -309,19 +307,19 @@ function explain(error: GossipError, from: Address): GossipError {
   if (reason === undefined) return error;
   if (reason !== 'unknown') return refusal(reason, text, from);
   const where = formatAddress(from);
-  const told = `${where} answered without sealing: ${JSON.stringify(text)}`;
+  const told = `${where} answered without encryption: ${JSON.stringify(text)}`;
   return new CryptoError('ERR_NOT_SEALED', told, { address: where, remoteText: text });
 }
 
 /**
- * Records that a push/pull may have: what does not fit the table is not worth reading, but a peer may
- * be allowed more members than we are.
+ * Returns the maximum number of records to read from a push/pull. Records that cannot fit in our table are
+ * not worth reading, but there is headroom because a peer may have a higher member limit.
  */
 export function mostPushPullNodes(maxMembers: number): number {
   return Math.min(MAX_PUSH_PULL_NODES, Math.max(2 * maxMembers, 4096));
 }
 
-/** The reason an acceptor gives for refusing a stream; all that is not listed is junk. */
+/** Maps an error code to the refusal reason sent to the peer. The default is `malformed`. */
 export function refusalReasonOf(code: ErrorCode): RefusalReason {
   return REASONS[code] ?? 'malformed';
 }

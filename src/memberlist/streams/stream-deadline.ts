@@ -1,9 +1,9 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
 
 /**
- * A deadline that grows with what really moves: a base time and one second per MiB.
+ * A deadline of a base time plus one second per MiB transferred.
  *
- * The transport drops streams that stand still; this drops those that trickle.
+ * The transport drops idle streams; this drops streams that are too slow.
  */
 export class StreamDeadline {
   readonly #clock: Clock;
@@ -21,7 +21,7 @@ export class StreamDeadline {
     this.#timer = this.#arm();
   }
 
-  /** Bytes went by in either direction. */
+  /** Records bytes transferred in either direction. */
   moved(bytes: number): void {
     this.#movedBytes += bytes;
   }

@@ -2,38 +2,37 @@ import type { StreamOpener, StreamReader } from '../../codec/index.ts';
 import { hasStreamEnded, MESSAGE_TYPE } from '../../codec/index.ts';
 import type { Clock, GossipError, Timer } from '../../runtime/index.ts';
 
-/** What an intake reads with, and who hears how it goes. */
+/** The decoders and callbacks of a {@link StreamIntake}. */
 export interface StreamIntakeInit {
   readonly opener: StreamOpener;
   readonly reader: StreamReader;
-  /** Plaintext was read: so many bytes more. What it throws ends the stream as bytes do that cannot be read. */
+  /** Called with the size of each plaintext chunk. If it throws, the error goes to `onFailed`. */
   readonly onRead: (bytes: number) => void;
-  /** The stream is whole; whether its message is, the reader says. Called once. */
+  /** Called once when the stream is complete. Check the reader to see whether the message is complete too. */
   readonly onWhole: () => void;
-  /** The peer ended, or the stream broke, before it was whole; nothing more follows. */
+  /** The stream ended or broke before it was complete. No further calls follow. */
   readonly onCut: () => void;
-  /** The bytes cannot be read; nothing more follows. */
+  /** The stream could not be decoded. No further calls follow. */
   readonly onFailed: (error: GossipError) => void;
 }
 
 /**
- * Reads the bytes of a stream, a bounded piece between two turns of the loop.
+ * Reads a stream, one bounded chunk per turn of the event loop.
  *
- * Compressed frames may hold a hundred times their size, and a frame some thousand records; and the system
- * hands over up to two megabytes of a stream before the loop goes on. So what arrives while a turn is waited for
- * is put aside, a turn is waited for after every full piece, and an end of the stream that arrives meanwhile
- * waits until all was read.
+ * A compressed frame can expand a hundredfold and hold thousands of records, and Node delivers up to
+ * 2 MB of a stream in one turn. So this yields after every full chunk and buffers data that arrives in
+ * the meantime. The end of the stream is handled only after the buffer has been read.
  */
 export class StreamIntake {
   readonly #clock: Clock;
   readonly #o: StreamIntakeInit;
-  /** Bytes that wait to be opened. */
+  /** Received bytes that are not decrypted yet. */
   readonly #arrived: Uint8Array[] = [];
-  /** Plaintext that waits to be read. */
+  /** Plaintext that is not parsed yet. */
   readonly #waiting: Uint8Array[] = [];
-  /** What is read in one turn; known with the first byte. */
+  /** Bytes to parse per turn. Depends on the message type in the first byte. */
   #pieceBytes = 0;
-  /** What was opened and read since the last turn. */
+  /** Bytes decrypted and parsed since the last yield. */
   #doneBytes = 0;
   #turn: Timer | null = null;
   #hasEnded = false;
@@ -44,20 +43,20 @@ export class StreamIntake {
     this.#o = o;
   }
 
-  /** The next bytes arrived. */
+  /** Adds received bytes. */
   push(bytes: Uint8Array): void {
     if (this.#isOver) return;
     this.#arrived.push(bytes);
     if (this.#turn === null) this.#goOn();
   }
 
-  /** The peer sends nothing more. */
+  /** Signals that the peer has finished sending. */
   end(): void {
     this.#hasEnded = true;
     if (!this.#isOver) this.#next();
   }
 
-  /** Reads nothing more, telling nobody. */
+  /** Stops reading without calling any callback. */
   stop(): void {
     this.#isOver = true;
     this.#arrived.length = 0;
@@ -66,7 +65,7 @@ export class StreamIntake {
     this.#turn = null;
   }
 
-  /** One turn's work: frames are opened only when nothing is left of those before. */
+  /** Does one turn's work. New frames are decrypted only after the earlier ones are fully parsed. */
   #goOn(): void {
     try {
       do {
@@ -80,7 +79,7 @@ export class StreamIntake {
     this.#next();
   }
 
-  /** Small pieces that have arrived share a turn. */
+  /** Lets several small chunks share a turn. */
   #hasRoomForMore(): boolean {
     const isIdle = this.#waiting.length === 0 && this.#o.opener.hasMore !== true;
     return isIdle && this.#arrived.length > 0 && this.#doneBytes < RAW_PIECE_BYTES;
@@ -106,12 +105,12 @@ export class StreamIntake {
     }
   }
 
-  /** Reads one piece of what waits. */
+  /** Parses one chunk of buffered plaintext. */
   #read(): void {
     let room = this.#pieceBytes;
     while (room > 0 && this.#waiting.length > 0) {
       const first = this.#waiting[0] as Uint8Array;
-      // What is known is taken in as many turns as what is not, so that a simulation does not depend on it.
+      // Cached records take as many turns as new ones, so that simulations do not depend on the cache.
       this.#o.reader.expect?.(first);
       const piece = first.subarray(0, room);
       if (piece.length === first.length) this.#waiting.shift();
@@ -119,7 +118,7 @@ export class StreamIntake {
       room -= piece.length;
       this.#doneBytes += piece.length;
       this.#o.reader.push(piece);
-      // What is read is copied to where it belongs.
+      // The reader has copied the data, so the buffer can be reused.
       if (piece.length === first.length) this.#o.opener.release?.(first);
     }
   }
@@ -150,7 +149,7 @@ export class StreamIntake {
 }
 
 const NO_BYTES = new Uint8Array(0);
-/** A few hundred records: some two milliseconds. */
+/** A few hundred records, or about two milliseconds of work. */
 const RECORDS_PIECE_BYTES = 16_384;
 /** Raw bytes are only copied. */
 const RAW_PIECE_BYTES = 65_536;

@@ -2,11 +2,11 @@ import type { StreamMessage, StreamSealer, Wire } from '../../codec/index.ts';
 import type { Clock, GossipError, StreamConnection, Timer } from '../../runtime/index.ts';
 
 /**
- * Writes one message to a stream piece by piece.
+ * Writes one message to a stream in chunks.
  *
- * A piece is at most 64 KiB; between two pieces the loop takes a turn, and when the connection is
- * backed up the pump waits for it to drain. So neither memory nor the loop suffers from a message of
- * many megabytes. Where nothing can leave before all of it was compressed, that is done piece by piece too.
+ * A chunk is at most 64 KiB. The pump yields to the event loop between chunks and respects backpressure,
+ * so a large message neither blocks the loop nor piles up in memory. If the whole message must be
+ * compressed before sending, that is also done in chunks.
  */
 export class StreamPump {
   readonly #clock: Clock;
@@ -23,7 +23,7 @@ export class StreamPump {
     this.#pieces = o.wire.encodeStreamMessage(o.message)[Symbol.iterator]();
   }
 
-  /** Writes the next piece, and goes on by itself. */
+  /** Writes the next chunk and schedules the rest. */
   run(): void {
     if (this.#isDone) return;
     try {
@@ -34,14 +34,13 @@ export class StreamPump {
     }
   }
 
-  /** The connection has room again. */
+  /** Resumes writing after backpressure. */
   onDrain(): void {
     if (!this.#isWaiting) return;
     this.#isWaiting = false;
     this.run();
   }
 
-  /** Writes nothing more. */
   stop(): void {
     this.#isDone = true;
     this.#turn?.cancel();
@@ -62,7 +61,7 @@ export class StreamPump {
     }
   }
 
-  /** What is ready after one more step; null when all was written. */
+  /** Runs one encoding step and returns its output, or null when finished. */
   #nextChunks(): readonly Uint8Array[] | null {
     const { sealer } = this.#o;
     if (this.#rest === null) {
@@ -84,16 +83,16 @@ export class StreamPump {
   }
 }
 
-/** What a pump moves, and who hears of it. */
+/** The inputs and callbacks of a {@link StreamPump}. */
 export interface StreamPumpInit {
   readonly wire: Wire;
   readonly connection: StreamConnection;
   readonly sealer: StreamSealer;
   readonly message: StreamMessage;
-  /** So many bytes more are queued at the connection. */
+  /** Called with the size of each chunk queued on the connection. */
   readonly onMoved: (bytes: number) => void;
-  /** Called once, when every byte is queued at the connection. */
+  /** Called once, when every byte is queued on the connection. */
   readonly onWritten: () => void;
-  /** The message cannot be written at all: it breaks a limit of the codec. */
+  /** Called if the message exceeds a codec limit and cannot be written. */
   readonly onFailed: (error: GossipError) => void;
 }

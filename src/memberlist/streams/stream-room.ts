@@ -1,11 +1,11 @@
-/** Bytes of every stream that have room whatever the others hold: the join of a ring of some hundred members. */
+/** Bytes per stream that are exempt from the shared limit: enough for a join with a few hundred members. */
 export const ADMITTED_BYTES = 65_536;
 
-/** Bounds over all streams that peers opened. */
+/** Limits shared by all inbound streams. */
 export interface StreamRoomLimits {
-  /** Streams that stay open at once while there are silent ones to drop. */
+  /** Above this many open streams, unauthenticated ones are evicted. */
   readonly maxStreams: number;
-  /** Bytes of requests that are not closed yet, as they arrived or as they inflated, without the admitted ones. */
+  /** Total bytes of open requests (the larger of received and decompressed size), excluding exempt bytes. */
   readonly maxBytes: number;
 }
 
@@ -15,16 +15,16 @@ interface Occupant {
 }
 
 /**
- * Who may stay while too many come.
+ * Admission control for inbound streams.
  *
- * Whoever has a key shows it with the first frame; until then a stream is worth little. When there is
- * hardly room for another stream, the one that has been silent longest goes: so an outsider who holds
- * streams open only ever drives out their own, and a member finds a place.
+ * A peer proves that it has a key with its first frame. Near the stream limit, the oldest stream without
+ * that proof is evicted. An outsider that holds streams open therefore evicts only its own, and
+ * members can still connect.
  */
 export class StreamRoom<Stream> {
   readonly #limits: StreamRoomLimits;
   readonly #occupants = new Map<Stream, Occupant>();
-  /** In the order in which they came. */
+  /** Streams without a valid frame so far, oldest first. */
   readonly #unproven = new Set<Stream>();
   #heldBytes = 0;
 
@@ -37,7 +37,7 @@ export class StreamRoom<Stream> {
     return this.#heldBytes;
   }
 
-  /** A stream was accepted. @returns the stream to drop for it, or null */
+  /** Registers a new stream. @returns the stream to evict, or null */
   enter(stream: Stream): Stream | null {
     this.#occupants.set(stream, { readBytes: 0, heldBytes: 0 });
     this.#unproven.add(stream);
@@ -48,12 +48,12 @@ export class StreamRoom<Stream> {
     return oldest;
   }
 
-  /** A frame of the stream was opened. */
+  /** Records that the stream sent a valid frame. */
   proved(stream: Stream): void {
     this.#unproven.delete(stream);
   }
 
-  /** So many bytes more of plaintext were read. */
+  /** Adds to the stream's count of plaintext bytes. */
   read(stream: Stream, bytes: number): void {
     const occupant = this.#occupants.get(stream);
     if (occupant === undefined) return;
@@ -62,9 +62,9 @@ export class StreamRoom<Stream> {
   }
 
   /**
-   * So many bytes have arrived in all. The first {@link ADMITTED_BYTES} of a stream always have room: on the
-   * memberlist wire a stream proves nothing before it is whole. A few large ones that never end would
-   * otherwise keep every member from joining.
+   * Records the total bytes received on a stream. The first {@link ADMITTED_BYTES} are always allowed. On the
+   * memberlist wire a stream is authenticated only once it is complete, so a few large unfinished
+   * streams could otherwise block every join.
    *
    * @returns whether there is room for them
    */
@@ -74,7 +74,7 @@ export class StreamRoom<Stream> {
     return arrivedBytes <= ADMITTED_BYTES || this.#heldBytes <= this.#limits.maxBytes;
   }
 
-  /** The stream is closed. */
+  /** Releases a closed stream. */
   leave(stream: Stream): void {
     this.#heldBytes -= this.#occupants.get(stream)?.heldBytes ?? 0;
     this.#occupants.delete(stream);

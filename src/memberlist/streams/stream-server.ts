@@ -17,25 +17,25 @@ import { StreamRoom } from './stream-room.ts';
 
 /** The stream that a request came over. */
 export interface ServedStream {
-  /** Drops it. */
+  /** Closes the stream immediately. */
   destroy(): void;
-  /** Runs once when it has ended, in whatever way. */
+  /** Registers a callback that runs once when the stream closes for any reason. */
   whenClosed(run: () => void): void;
   readonly connection: StreamConnection;
-  /** Whether the request was sealed with a key of the ring. */
+  /** Whether the request was encrypted with a cluster key. */
   readonly isSealed: boolean;
-  /** It stays open behind the reply, and these hear it from now on. */
+  /** Keeps the stream open after the reply and passes its events to these handlers. */
   stand(handlers: StreamHandlers): void;
 }
 
-/** Gives the reply to a whole request; null ends the stream without one. */
+/** Returns the reply to a complete request, or null to end the stream without one. */
 export type RequestHandler = (request: StreamMessage, stream: ServedStream) => StreamMessage | null;
 
 /**
- * The answering side of streams.
+ * The server side of streams.
  *
- * Junk is counted by reason and refused with a short reason, so that an operator on the other side
- * learns about a wrong key or label; it never throws and never touches state.
+ * Invalid requests are counted and rejected with a short reason, so that the remote operator learns
+ * about a wrong key or label. They never cause a throw or change any state.
  */
 export class StreamServer {
   readonly #core: MemberContext;
@@ -45,7 +45,7 @@ export class StreamServer {
   readonly #room: StreamRoom<StreamConnection>;
   #isOpen = true;
 
-  /** @param onForeignKey - hears that no key of ours opens a request, and what warns of it */
+  /** @param onForeignKey - called when none of our keys decrypts a request; `tell` raises the warning */
   constructor(
     core: MemberContext,
     onForeignKey: (from: Address, tell: () => void) => void,
@@ -61,7 +61,7 @@ export class StreamServer {
     });
   }
 
-  /** A peer opened a stream. */
+  /** Handles a new inbound stream. */
   accept(connection: StreamConnection): StreamHandlers {
     if (!this.#isOpen) return turnAway(connection);
     const { wire, ports, config, counters } = this.#core;
@@ -166,7 +166,9 @@ export class StreamServer {
         if (!this.#room.hold(connection, arrivedBytes)) {
           intake.stop();
           counters.add('streams.rejected.memory');
-          return refuse(new StateError('ERR_STREAM_LIMIT', 'too much is arriving at once'));
+          return refuse(
+            new StateError('ERR_STREAM_LIMIT', 'inbound streams exceed the memory limit'),
+          );
         }
         intake.push(bytes);
       },
@@ -190,7 +192,7 @@ export class StreamServer {
     return this.#open.size;
   }
 
-  /** Drops every stream, and accepts none any more. */
+  /** Closes all streams and rejects new ones. */
   stop(): void {
     this.#isOpen = false;
     for (const [connection, release] of [...this.#open]) {
@@ -199,7 +201,7 @@ export class StreamServer {
     }
   }
 
-  /** Drops the stream that has gone longest without an opened frame, when room runs out. */
+  /** Near the stream limit, evicts the oldest stream that has not sent a valid frame. */
   #makeRoom(connection: StreamConnection): void {
     const crowded = this.#room.enter(connection);
     if (crowded === null) return;
@@ -207,10 +209,10 @@ export class StreamServer {
     crowded.destroy();
   }
 
-  /** @throws CryptoError `ERR_REPLAYED` for a request that was recorded */
+  /** @throws CryptoError `ERR_REPLAYED` for a replayed request */
   #requireFresh(nonce: Uint8Array | null, from: Address): void {
     if (nonce === null || this.#core.replays.admits(nonce, from)) return;
-    throw new CryptoError('ERR_REPLAYED', 'a request was heard before, or is minutes old');
+    throw new CryptoError('ERR_REPLAYED', 'the request is a duplicate or is minutes old');
   }
 
   #refuse(
@@ -230,9 +232,9 @@ export class StreamServer {
   }
 }
 
-/** One in so many streams is kept free for whoever comes next, as long as silent ones can be dropped. */
+/** One slot in this many is kept free for new streams, by evicting unauthenticated ones. */
 const SPARE_SHARE = 16;
-/** Messages of the largest size that may be arriving at once. */
+/** How many maximum-size messages may be arriving at once. */
 const LARGEST_AT_ONCE = 4;
 
 function turnAway(connection: StreamConnection): StreamHandlers {

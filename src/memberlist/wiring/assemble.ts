@@ -72,7 +72,7 @@ import { StreamServer } from '../streams/stream-server.ts';
 import { UdpBlocked } from '../events/udp-blocked.ts';
 import { watchReachability } from '../events/reachability-warnings.ts';
 
-/** Every part of one member, wired. */
+/** All components of one member. */
 export interface Parts {
   readonly core: MemberContext;
   readonly keyring: Keyring;
@@ -98,9 +98,9 @@ export interface Parts {
 }
 
 /**
- * The real ports, where none were given.
+ * Fills in the Node implementation of each port that was not supplied.
  *
- * @param dns - for the real resolver, and one that wants to know how long it may take; left out: their defaults
+ * @param dns - configures the default resolver, or a custom resolver's timeout; omit it for the defaults
  */
 export function resolvePorts(options: RuntimeOptions = {}, dns?: DnsOptions): Ports {
   const logger = options.logger === undefined ? silentLogger : forgivingLogger(options.logger);
@@ -134,11 +134,11 @@ function resolverOptions(dns: DnsOptions | undefined): NodeResolverOptions {
 }
 
 /**
- * Builds the parts of a member and draws the arrows between them:
+ * Builds a member's components and connects them:
  *
  * ```
- *   transport ─▶ inbound ─▶ probe-answers, acks, state-rules ─▶ queue ─▶ gossip ─▶ packet-sender
- *            └─▶ stream-server ─▶ push-pull ─▶ state-rules        prober ──────────▶┘
+ *   transport ─▶ inbound ─▶ probe-answers, acks, claims ─▶ queue ─▶ gossip ─▶ packet-sender
+ *            └─▶ stream-server ─▶ push-pull ─▶ claims        prober ──────────▶┘
  * ```
  */
 export function assemble(
@@ -218,7 +218,7 @@ export function assemble(
       ownAddress.review();
     },
     reaped: ({ name }) => {
-      ports.logger.debug({ node: name }, 'forgot a gone node');
+      ports.logger.debug({ node: name }, 'removed an expired member record');
     },
   });
   const pathSize = new PathSize(core, ({ name, address: endpoint }, packetBytes, done) => {
@@ -308,7 +308,7 @@ export function assemble(
     },
     onForeignKey,
     onKeyUsed: (from, fingerprint, message) => {
-      // Nearly all are pings and acks, whose senders' records are about to be looked at anyway.
+      // Most packets are pings and acks, whose handlers look up the sender's record anyway.
       if (message?.type === 'ping') {
         keyUse.heard(from, fingerprint, core.table.get(message.sourceNode));
       } else if (message?.type === 'ack') {
@@ -419,7 +419,7 @@ function createCore(
   return { core, keyUse: new KeyUse(table) };
 }
 
-/** A stall as long as a probe's patience says that we are slow: once per probe interval at most. */
+/** A stall of at least one probe timeout worsens local health, at most once per probe interval. */
 function watchLoop(
   config: MemberlistConfig,
   o: { readonly awareness: Awareness; readonly counters: Counters; readonly logger: Logger },
@@ -427,7 +427,7 @@ function watchLoop(
   let blamedAt = -Infinity;
   return new LoopHealth((stallMs, now) => {
     o.counters.add('loop.stalls');
-    o.logger.warn({ stallMs }, 'the event loop stood still');
+    o.logger.warn({ stallMs }, 'the event loop stalled');
     if (stallMs < config.probe.timeoutMs || now - blamedAt < probeIntervalMs(config)) return;
     blamedAt = now;
     o.awareness.apply(1);
@@ -440,7 +440,7 @@ function watchedPorts(ports: Ports, config: MemberlistConfig, loopHealth: LoopHe
 }
 
 function localRecord(config: MemberlistConfig, ports: Ports): MemberRecord {
-  // The memberlist wire has no place for a start id.
+  // The memberlist wire has no field for a start id.
   const startId = new Uint8Array(config.wire === 'memberlist' ? 0 : START_ID_BYTES);
   ports.entropy.fill(startId);
   const facts: MemberFacts = {
@@ -491,7 +491,7 @@ function route(
 }
 
 /**
- * The metadata that the layer above wants to attach, copied.
+ * Returns a copy of the delegate's metadata.
  *
  * @throws StateError with `ERR_VALUE_TOO_LARGE` above 512 bytes, or when the announcement would not fit
  * into a packet
@@ -503,15 +503,15 @@ export function localMetadata(core: MemberContext): Uint8Array {
   const bare = { ...aliveClaim(core.local), metadata: NO_BYTES, incarnation: MAX_INCARNATION };
   const bareBytes = core.wire.encodePacketMessage(bare).length + METADATA_HEADER_BYTES;
   const limitBytes = Math.min(MAX_OWN_METADATA_BYTES, broadcastRoomBytes(core) - bareBytes);
-  // Not by `slice`, which is a view where it is a Buffer that the layer above uses again.
+  // On a Buffer, `slice` would return a view of memory that the delegate may reuse.
   if (sizeBytes <= limitBytes) return new Uint8Array(metadata);
   const text = `metadata of ${sizeBytes} bytes is above ${limitBytes}`;
   throw new StateError('ERR_VALUE_TOO_LARGE', text, { sizeBytes, limitBytes });
 }
 
 /**
- * A start id is compared only with the present and the former one of the same name, so 32 bits are mistaken once in
- * two billion restarts; then a name that moved is taken for a quarrel until its old record is reaped.
+ * A start id is compared only with the name's current and previous ids, so 32 bits collide once in two
+ * billion restarts. A node that moved is then treated as a name conflict until its old record is reaped.
  */
 const START_ID_BYTES = 4;
 const MAX_OWN_METADATA_BYTES = 512;

@@ -5,10 +5,10 @@ import { chooseBindHost } from '../config/advertise.ts';
 import type { MemberlistConfig } from '../config/options.ts';
 
 /*
- * How the parts of a member begin to hear the network, and how all of them fall silent.
+ * Startup and shutdown of a member's components.
  */
 
-/** Binds the sockets; from here on packets and streams arrive. @param done - hears the bound address */
+/** Binds the sockets and starts receiving. @param done - called with the bound address */
 export function listen(
   { core, inbound, server }: Parts,
   done: (error: GossipError | null, bound: Address) => void,
@@ -37,9 +37,9 @@ export function listen(
 }
 
 /**
- * Chooses the address that the others are told.
+ * Chooses the advertised address.
  *
- * @returns what warns the operator of a doubtful one, to be called once somebody can listen
+ * @returns a function that raises any warnings about it; call it once listeners can be attached
  */
 export function advertise({ core, ownAddress, sealing }: Parts, bound: Address): () => void {
   const { config, events, local, ports } = core;
@@ -49,14 +49,14 @@ export function advertise({ core, ownAddress, sealing }: Parts, bound: Address):
     const isChosen = bound.host === '0.0.0.0' || bound.host === '::';
     if (doubt === 'loopback' && isChosen && config.advertiseAddress === null) {
       const text =
-        'no address of this machine can be reached from others, so they are told loopback: set advertiseAddress';
+        'this machine has no address that peers can reach, so loopback is advertised: set advertiseAddress';
       events.warn('WARN_ADVERTISE_LOOPBACK', text, { host });
     }
     sealing.look();
   };
 }
 
-/** Ends every ticker, stream and timer; the sockets are closed when the promise ends. */
+/** Stops all tickers, streams and timers. Resolves once the sockets are closed. */
 export async function stopParts(parts: Parts): Promise<void> {
   const { core, acks, answers, client, gossip, inbound, prober } = parts;
   const { clusterKeys, pushPull, rejoin, rules, sealing, server } = parts;
@@ -86,7 +86,7 @@ export async function stopParts(parts: Parts): Promise<void> {
   core.userQueue.clear();
 }
 
-/** What a peer may send on one stream: also where user messages are kept small, records must pass. */
+/** Maximum bytes per inbound stream. A push/pull must fit even if the user message limit is low. */
 function maxStreamBytes({ limits, wire }: MemberlistConfig): number {
   const recordBytes = wire === 'memberlist' ? wireStreamLimits(wire).maxMessageBytes : 0;
   return Math.max(limits.maxStreamMessageBytes, recordBytes) + STREAM_FRAMING_BYTES;

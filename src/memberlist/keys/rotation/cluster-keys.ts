@@ -15,12 +15,12 @@ import type { NewRotation } from './shared-keys.ts';
 import { SharedKeys } from './shared-keys.ts';
 
 /**
- * Keeps the keys of all members the same: what the rest of the membership calls.
+ * Keeps keys in sync across the cluster. This is the entry point to the rotation code.
  *
  * ```
- *   datagram ─▶ shared-keys ◀─ driver      tells each member, step by step
- *                    ▲  └────▶ key-file    what a restart begins with
- *                    └──────── questions   of a member that has missed something
+ *   datagram ─▶ shared-keys ◀─ driver      sends each step to every member
+ *                    ▲  └────▶ key-file    stores the keys across restarts
+ *                    └──────── questions   fetches the keys after a missed rotation
  * ```
  */
 export class ClusterKeys {
@@ -31,7 +31,7 @@ export class ClusterKeys {
   readonly #file: KeyFile | null;
   readonly #schedule: Ticker | null;
   readonly #endpoints: EndpointIndex;
-  /** Hosts whose traffic we could not open, each with the warning that is due. */
+  /** Hosts whose traffic we could not decrypt, each with the timer for its warning. */
   readonly #doubts = new Map<string, Timer>();
 
   constructor(
@@ -71,11 +71,11 @@ export class ClusterKeys {
   start(): void {
     this.#file?.start();
     this.#schedule?.start();
-    // A process that stopped in the middle of a rotation goes on with it.
+    // Resume a rotation that a restart interrupted.
     if (this.shared.isRotating) this.#driver.changed();
   }
 
-  /** Ends every timer. @param done - called when the last change is in the key file */
+  /** Cancels all timers. @param done - called once the last change is saved to the key file */
   stop(done: () => void): void {
     this.#driver.stop();
     this.#questions.stop();
@@ -86,7 +86,7 @@ export class ClusterKeys {
     else this.#file.stop(done);
   }
 
-  /** A datagram about keys has arrived. */
+  /** Handles a key datagram. */
   receive(datagram: Uint8Array, from: Address): void {
     const opened = this.shared.open(datagram);
     if (opened === null) return this.#core.counters.add('keys.dropped');
@@ -102,7 +102,7 @@ export class ClusterKeys {
     else if (compareKeyStates(told.state, this.shared.state) === 0) this.#driver.heard(told);
   }
 
-  /** Asks for the keys of a cluster. @returns a function that gives up; `done` then hears nothing */
+  /** Requests a peer's keys. @returns a function that cancels the request without calling `done` */
   ask(to: Address, done: KeyAnswer): () => void {
     return this.#questions.ask(to, done);
   }
@@ -113,10 +113,10 @@ export class ClusterKeys {
   }
 
   /**
-   * Traffic came that no key of the ring opens. If a member sent it, we may have missed a rotation. After a rotation it
-   * may be a new member with a former key. Then the operator hears of it only if no keys were exchanged soon after.
+   * Handles traffic that none of our keys decrypts. If a member sent it, we may have missed a rotation. After a
+   * rotation, it may be a new member with an old key. In both cases, we warn only if no key exchange follows soon.
    *
-   * @param tell - warns of it
+   * @param tell - raises the warning
    */
   foreign(from: Address, tell: () => void): void {
     const isMember = this.#endpoints.find(from) !== undefined;
@@ -145,12 +145,12 @@ export class ClusterKeys {
 }
 
 function ignore(): void {
-  // Where the keys have changed, the next packets open.
+  // Nothing to do: if the reply updated our keys, later packets will decrypt.
 }
 
-/** Milliseconds after which traffic under an unknown key is told of; a question takes up to 1.6 s. */
+/** Delay before warning about an unknown key. A key request takes up to 1.6 s. */
 const DOUBT_MS = 3000;
-/** Hosts that can be in doubt at once. */
+/** Maximum number of hosts with a pending warning. */
 const MAX_DOUBTS = 64;
-/** Milliseconds between two looks at the age of the key. */
+/** Maximum interval between checks of the key's age. */
 const MAX_LOOK_MS = 60_000;

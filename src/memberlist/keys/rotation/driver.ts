@@ -8,67 +8,67 @@ import { isMember } from '../../members/member.ts';
 import type { ToldKeys } from './key-state.ts';
 import type { NewRotation, SharedKeys } from './shared-keys.ts';
 
-/** How a rotation ended. */
+/** The result of a key rotation. */
 export interface KeyRotationResult {
-  /** Names the new key, as `keyring.list()` does. */
+  /** The new key's fingerprint, as shown by `keyring.list()`. */
   readonly fingerprint: string;
   /**
-   * Members that have not followed, by name: they were asleep or cut off. They get the new key when they are back, unless
-   * the rotation has revoked the keys that they have.
+   * Names of members that missed the rotation because they were suspended or unreachable. They get the new
+   * key when they return, unless the rotation revoked their keys.
    */
   readonly missing: readonly string[];
 }
 
-/** Hears how a rotation has ended. */
+/** Called when a rotation ends. */
 export type RotationEnd = (error: GossipError | null, result: KeyRotationResult | null) => void;
 
-/** A rotation that somebody here waits for. */
+/** A rotation requested on this node. */
 interface Order extends NewRotation {
   readonly newKey: string;
   readonly done: RotationEnd;
-  /** Its number; null before it begins, and when another rotation has won. */
+  /** The rotation number; null before it starts, or after it lost to a concurrent rotation. */
   rotation: number | null;
-  /** Whether the new key seals. */
+  /** Whether the new key is now the primary. */
   isUsed: boolean;
 }
 
-/** A rotation that was ordered. */
+/** A handle to a requested rotation. */
 export interface OrderedRotation {
-  /** Waits no longer; a key that nobody uses yet is given up. @returns the result so far, null without one */
+  /** Stops waiting, and aborts the rotation if the key is not in use yet. @returns the result so far, or null */
   readonly giveUp: () => KeyRotationResult | null;
-  /** The members that it waits for now, by name. */
+  /** Returns the names of the members that the rotation is waiting for. */
   readonly missing: () => readonly string[];
 }
 
 /**
  * Takes the cluster through the steps of a rotation (`key-state.ts`).
  *
- * Invariant: nobody takes a step before every member has taken the last one. So whatever a member seals, the others can
- * open.
+ * Invariant: no member takes a step until all have taken the previous one, so members can always
+ * decrypt each other's traffic.
  *
- * One member drives: it tells its state to each member until that member answers with the same state, and then takes the
- * next step. Nobody is elected. A member that has heard nobody drive for some seconds does it, and two of them do no
- * harm, since they tell the same. Members that are gone are not waited for: they ask when they are back
- * (`key-questions.ts`).
+ * One member drives. It sends its state to each member until that member echoes it, then takes the next step.
+ * There is no election: any member takes over if the driver is silent for a few seconds. Two drivers are
+ * harmless, since they send the same state. The driver does not wait for members that are gone. They
+ * request the keys when they return (`key-questions.ts`).
  */
 export class RotationDriver {
   readonly #core: MemberContext;
   readonly #keys: SharedKeys;
   readonly #orders: Order[] = [];
-  /** Everybody who was a member while we drove, each with the token by which its answers are known. */
+  /** Every member seen while driving, with the token that identifies its replies. */
   readonly #tokens = new Map<MemberRecord, number>();
-  /** Tokens of those that are in our state. */
+  /** Tokens of the members that have reached our state. */
   readonly #followed = new Set<number>();
-  /** Whom this round is still to tell. */
+  /** Members still to contact in this round. */
   #round: MemberRecord[] = [];
   #rounds = 0;
   #hasTakenOver = false;
-  /** Clock times: of the last change, of the last word of another driver, of the last round and the last one to all. */
+  /** Clock times of the last change, message from another driver, round, and round to all members. */
   #changedAt = 0;
   #heardAt = 0;
   #toldAt = 0;
   #toldAllAt = 0;
-  /** From 1 to 2, so that members do not take over all at once. */
+  /** A random factor from 1 to 2, so that members do not all take over at once. */
   #patience = 1;
   #timer: Timer | null = null;
 
@@ -77,7 +77,7 @@ export class RotationDriver {
     this.#keys = keys;
   }
 
-  /** Rotates to a key, after the rotations under way. */
+  /** Queues a rotation behind any that are in progress. */
   order(rotation: NewRotation, done: RotationEnd): OrderedRotation {
     const newKey = keyFingerprint(rotation.key);
     const order: Order = { ...rotation, newKey, done, rotation: null, isUsed: false };
@@ -92,7 +92,7 @@ export class RotationDriver {
     return { giveUp, missing: () => namesOf(this.#late()) };
   }
 
-  /** The keys have changed, here or by what a member told. */
+  /** Called after the keys change, locally or through a peer's message. */
   changed(): void {
     const { clock, random } = this.#core.ports;
     this.#changedAt = clock.now();
@@ -113,12 +113,12 @@ export class RotationDriver {
     this.#look(0);
   }
 
-  /** Another member is further than we were, so it drives. */
+  /** Yields to a driver that is further ahead. */
   overtaken(): void {
     this.#hasTakenOver = false;
   }
 
-  /** A member has told the state that we are in. */
+  /** Handles a message whose state matches ours. */
   heard({ token, wantsAnswer }: ToldKeys): void {
     if (wantsAnswer) this.#heardAt = this.#core.ports.clock.now();
     else this.#followed.add(token);
@@ -130,7 +130,7 @@ export class RotationDriver {
     this.#hasTakenOver = false;
   }
 
-  /** Takes a turn soon, if there is anything to do. */
+  /** Schedules a turn if there is work to do. */
   #look(delayMs: number): void {
     this.#timer?.cancel();
     if (this.#orders.length === 0 && !this.#keys.isRotating && !this.#hasTakenOver) return;
@@ -140,7 +140,7 @@ export class RotationDriver {
   }
 
   #turn(): void {
-    // First, since a change brings the next turn forward.
+    // Schedule first, so that a state change below can bring the next turn forward.
     this.#look(this.#scaled(LOOK_MS));
     const [order] = this.#orders;
     if (order?.rotation === null && !this.#keys.isRotating) this.#begin(order);
@@ -148,7 +148,7 @@ export class RotationDriver {
     if (this.#round.length > 0) this.#look(NEXT_PART_MS);
   }
 
-  /** We drive what was ordered here, and what nobody else has driven for some time. */
+  /** We drive rotations requested here, and those whose driver has gone silent. */
   #isDriving(): boolean {
     if (this.#orders.some((order) => this.#isOurs(order))) return true;
     const silenceMs = this.#core.ports.clock.now() - this.#heardAt;
@@ -183,7 +183,7 @@ export class RotationDriver {
     this.#tokens.clear();
   }
 
-  /** Tells our state to those that are late, and now and then to all, so that nobody else begins to drive. */
+  /** Sends our state to lagging members, and periodically to all so that none of them takes over. */
   #tell(members: readonly MemberRecord[], late: readonly MemberRecord[]): void {
     const { clock, transport } = this.#core.ports;
     const now = clock.now();
@@ -203,7 +203,7 @@ export class RotationDriver {
     }
   }
 
-  /** Names those that hold the rotation up, once a minute. */
+  /** Warns once a minute about the members that are delaying the rotation. */
   #warnIfLong(): void {
     const { events, ports, reminders } = this.#core;
     const isLong = ports.clock.now() - this.#changedAt >= LATE_MS;
@@ -215,7 +215,7 @@ export class RotationDriver {
     events.warn('WARN_KEY_ROTATION', text, { fingerprint: newKey, members });
   }
 
-  /** The former key, which members that are late have; in each third round the new one, as they may be further than we. */
+  /** Picks the old key, which lagging members have. Every third round picks the new key, in case they are ahead. */
   #commonKey(): RingKey {
     const { ring, state } = this.#keys;
     const isNew = this.#rounds % 3 === 0;
@@ -223,7 +223,7 @@ export class RotationDriver {
     return key ?? (ring[0] as RingKey);
   }
 
-  /** The rotation stops, and the key that was in use stays in use. */
+  /** Aborts the rotation and keeps the current key. */
   #refuse(unable: readonly MemberRecord[]): void {
     const members = namesOf(unable);
     const text = `${listed(members)} cannot follow a key rotation (older version, or another program), so the old key stays`;
@@ -233,7 +233,7 @@ export class RotationDriver {
     }
   }
 
-  /** Gives the rotation up, and tells all of that: else one of them would go on with it. */
+  /** Aborts the rotation and notifies all members, so that none of them resumes it. */
   #stopRotation(): void {
     if (this.#keys.state.step !== 'added') return;
     this.#hasTakenOver = true;
@@ -256,7 +256,7 @@ export class RotationDriver {
     return Object.freeze({ fingerprint: order.newKey, missing });
   }
 
-  /** Those who were members while we drove and have not followed, the dead included. */
+  /** Returns the members seen while driving that have not reached our state, including dead ones. */
   #late(): readonly MemberRecord[] {
     const all = [...this.#tokens.keys()];
     return all.filter((record) => this.#isLate(record) && record.state !== 'left');
@@ -266,7 +266,7 @@ export class RotationDriver {
     return !this.#followed.has(this.#tokens.get(record) ?? -1);
   }
 
-  /** Members that do not know of rotations. */
+  /** Returns the members that do not support rotation. */
   #unable(): readonly MemberRecord[] {
     const { delegates, table } = this.#core;
     const isUnable = ({ isLocal, metadata }: MemberRecord): boolean =>
@@ -279,7 +279,7 @@ export class RotationDriver {
     return order.rotation === rotation && order.newKey === newKey;
   }
 
-  /** Pauses grow with the time that the step takes: a key that comes by file may take days. */
+  /** Backs off as a step takes longer. Distributing a key by file can take days. */
   #scaled([leastMs, mostMs]: readonly [number, number]): number {
     const ageMs = this.#core.ports.clock.now() - this.#changedAt;
     return Math.min(mostMs, Math.max(leastMs, ageMs / 10));
@@ -290,19 +290,19 @@ function namesOf(records: readonly MemberRecord[]): readonly string[] {
   return records.map(({ name }) => name).sort();
 }
 
-/** Names for a message, of which there may be many. */
+/** Formats names for a message, truncating a long list. */
 export function listed(names: readonly string[]): string {
   const rest = names.length - MAX_LISTED;
   return names.slice(0, MAX_LISTED).join(', ') + (rest > 0 ? ` and ${rest} more` : '');
 }
 
-/** Milliseconds between two turns, two rounds, and two rounds to all; from the first to the second as a step takes longer. */
+/** Minimum and maximum milliseconds between turns, between rounds, and between rounds to all members. */
 const LOOK_MS = [20, 1000] as const;
 const TELL_MS = [50, 5000] as const;
 const TELL_ALL_MS = [1000, 30_000] as const;
-/** A step that takes longer is told of; a dead member is noticed sooner. */
+/** A step that takes this long raises a warning. A dead member is detected sooner. */
 const LATE_MS = 30_000;
-/** Members told in one turn of the loop, and the pause until the next. */
+/** Members contacted per turn of the event loop, and the delay between those batches. */
 const MAX_TOLD = 64;
 const NEXT_PART_MS = 5;
 const MAX_LISTED = 5;

@@ -4,37 +4,37 @@ import type { KeySet, KeyState } from './key-state.ts';
 import { KEY_STEPS, MAX_ADMITTING_KEYS, MAX_RING_KEYS } from './key-state.ts';
 
 /*
- * The text of a key file. People write lines with keys, the one that seals first; `#` begins a comment. A process adds
- * what it needs after a restart:
+ * The key file format. A hand-written file has one key per line, primary first; `#` starts a comment.
+ * The library adds the state that it needs after a restart:
  *
  *   networkdb-keys 1                              version of the format
  *   cluster "prod"                                label of the cluster, if it has one
- *   rotation 5 used 3f1c02aa 1766293200000        number, step, new key, since when the first key is in use
- *   hex:…                                         a key of the ring
+ *   rotation 5 used 3f1c02aa 1766293200000        number, step, new key, when the first key became primary
+ *   hex:…                                         a key in the keyring
  *   admits hex:…                                  a key that only admits new members
  *
- * `by-file` and `revoking` may stand behind a rotation. Errors name the line and never show it.
+ * A rotation line may end with `by-file` and `revoking`. Errors give the line number, never its content.
  */
 
-/** What a key file holds. */
+/** The contents of a key file. */
 export interface KeyFileContent {
-  /** Keys of the ring, the one that seals first; one or more. */
+  /** One or more keys, primary first. */
   readonly ring: readonly RingKey[];
   readonly admitting: readonly RingKey[];
-  /** How far the cluster was; null for a file that a person wrote. */
+  /** The rotation state; null for a hand-written file. */
   readonly state: KeyState | null;
-  /** Since when the first key is in use, in milliseconds since 1970; null if nobody knew. */
+  /** When the first key became primary, in milliseconds since 1970; null if unknown. */
   readonly usedAt: number | null;
 }
 
-/** What a key file must fit. */
+/** The settings that a key file must match. */
 export interface KeyFileRules {
   readonly label: string;
-  /** Sizes of keys that the cipher takes. */
+  /** Key sizes that the cipher accepts. */
   readonly lengths: readonly number[];
 }
 
-/** Writes a key file. */
+/** Formats a key file. */
 export function keyFileText(keys: KeySet, label: string, usedAt: number | null): string {
   const { rotation, step, newKey, isByFile, isRevoking } = keys.state;
   const marks = `${isByFile ? ' by-file' : ''}${isRevoking ? ' revoking' : ''}`;
@@ -52,9 +52,9 @@ export function keyFileText(keys: KeySet, label: string, usedAt: number | null):
 }
 
 /**
- * Reads a key file.
+ * Parses a key file.
  *
- * @throws SyntaxError that names the line and what is wrong there
+ * @throws SyntaxError with the line number and the problem
  */
 export function parseKeyFile(text: string, rules: KeyFileRules): KeyFileContent {
   const found = { ring: [] as RingKey[], admitting: [] as RingKey[] };
@@ -83,7 +83,7 @@ export function parseKeyFile(text: string, rules: KeyFileRules): KeyFileContent 
 
 function requireVersion(version: string): void {
   if (version === String(VERSION)) return;
-  throw new SyntaxError(`is of another version: this one reads version ${VERSION}`);
+  throw new SyntaxError(`has an unsupported version: expected version ${VERSION}`);
 }
 
 function requireLabel(written: string, label: string): void {
@@ -97,7 +97,9 @@ function readRotation(written: string): Pick<KeyFileContent, 'state' | 'usedAt'>
   const [, rotation, word, newKey, usedAt, byFile, revoking] = form.exec(written) ?? [];
   const step = KEY_STEPS.find((each) => each === word);
   if (newKey === undefined || step === undefined) {
-    throw new SyntaxError('is no rotation: remove the line, and the keys count as written by hand');
+    throw new SyntaxError(
+      'is not a valid rotation: remove the line to treat the keys as hand-written',
+    );
   }
   return {
     state: {
@@ -111,7 +113,7 @@ function readRotation(written: string): Pick<KeyFileContent, 'state' | 'usedAt'>
   };
 }
 
-/** The keys of a line, of which there may be several with commas or blanks between. Serf keeps them as a list in JSON. */
+/** Parses the keys on a line, separated by commas or whitespace. Also accepts Serf's JSON array. */
 function keysOf(written: string, lengths: readonly number[]): RingKey[] {
   const texts = written.replace(/(hex|base64):\s+/gi, '$1:').split(/[\s,[\]]+/);
   return texts
@@ -120,7 +122,7 @@ function keysOf(written: string, lengths: readonly number[]): RingKey[] {
       const { bytes, rule } = readKey(each.replace(/^(["'])(.*)\1$/, '$2'), lengths);
       if (bytes !== null) return ringKeyOf(bytes);
       throw new SyntaxError(
-        `is no key: it must be ${rule.replace('a Uint8Array, or text', 'text')}`,
+        `is not a key: it must be ${rule.replace('a Uint8Array, or text', 'text')}`,
       );
     });
 }

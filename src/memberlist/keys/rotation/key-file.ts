@@ -9,16 +9,16 @@ import type { KeySet } from './key-state.ts';
 import { compareKeyStates, NO_ROTATION } from './key-state.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
-/** What a key file held at the start. */
+/** The key file as it was read at startup. */
 export interface SavedKeys {
   readonly content: KeyFileContent;
   readonly text: string;
-  /** What the operator should know of the file. */
+  /** A warning about the file, if any. */
   readonly doubt: string | null;
 }
 
 /**
- * Reads the key file before the member starts; null when there is none yet.
+ * Reads the key file before the member starts. Returns null if it does not exist yet.
  *
  * @throws GossipError with `ERR_FILE`, also when there is neither a file nor a key
  */
@@ -33,7 +33,7 @@ export async function openKeyFile(
       if (error !== null) return reject(error);
       if (text === null && keys.length > 0) return resolve(null);
       try {
-        if (text === null) throw new Error('there is none, and encryption.keys is empty');
+        if (text === null) throw new Error('it does not exist, and encryption.keys is empty');
         resolve({ content: parse(text, config), text, doubt: doubt ?? null });
       } catch (cause) {
         reject(fault(path, cause));
@@ -43,10 +43,10 @@ export async function openKeyFile(
 }
 
 /**
- * Keeps the keys of the cluster in a file: written after each change, and looked at for changes of others.
+ * Stores the cluster's keys in a file, which is rewritten after each change and polled for external edits.
  *
- * A person who writes another key in front orders a rotation to it. The key is sent to nobody: it is used when every
- * member has it from its own file.
+ * Putting a new key first in the file starts a rotation to it. That key is never sent over the network.
+ * It takes effect once every member has read it from its own file.
  */
 export class KeyFile {
   readonly #core: MemberContext;
@@ -54,7 +54,7 @@ export class KeyFile {
   readonly #driver: RotationDriver;
   readonly #path: string;
   readonly #ticker: Ticker;
-  /** The text that was read or written last; null when it must be written. */
+  /** The text last read or written; null if a write is needed. */
   #known: string | null;
   #doubt: string | null;
   #isWriting = false;
@@ -85,7 +85,7 @@ export class KeyFile {
     if (this.#known === null) this.save();
   }
 
-  /** Looks no more. @param done - called when what changed just before is written, or a second has passed */
+  /** Stops polling. @param done - called when any pending write finishes, or after a second */
   stop(done: () => void): void {
     this.#isOpen = false;
     this.#ticker.stop();
@@ -97,7 +97,7 @@ export class KeyFile {
     };
   }
 
-  /** Writes the keys as they are now. What cannot be written is told, and tried again. */
+  /** Saves the current keys. A failed write raises a warning and is retried. */
   save(): void {
     this.#known = null;
     if (this.#isWriting) return;
@@ -113,7 +113,7 @@ export class KeyFile {
       this.#isWriting = false;
       if (error !== null) {
         this.#known = null;
-        const advice = 'the member has the keys, but would start again with former ones';
+        const advice = 'the member has the current keys, but would restart with the old ones';
         this.#warn(`${error.message}; ${advice}`);
       } else if (this.#known === null) return this.save();
       this.#onWritten();
@@ -121,14 +121,14 @@ export class KeyFile {
   }
 
   #poll(): void {
-    // Not at the start, when nobody can listen yet.
+    // Deferred from startup, when no listener is attached yet.
     if (this.#doubt !== null) this.#warn(this.#doubt);
     this.#doubt = null;
     if (this.#isWriting) return;
     if (this.#known === null) return this.save();
     const known = this.#known;
     this.#core.ports.files.read(this.#path, (error, text) => {
-      // What was written meanwhile is newer than what was read.
+      // A write that started during the read makes the result stale.
       if (!this.#isOpen || this.#isWriting || known !== this.#known || text === known) return;
       if (error !== null) return this.#warn(error.message);
       if (text === null) return this.save();
@@ -150,7 +150,7 @@ export class KeyFile {
     else this.#applyEdited(content);
   }
 
-  /** Does what a person has written. */
+  /** Applies a manual edit. */
   #applyEdited({ ring }: KeyFileContent): void {
     const keys = this.#keys;
     const [first] = ring;
@@ -161,14 +161,14 @@ export class KeyFile {
       this.#driver.order({ key: first.bytes, ...rotation }, (error) => {
         if (error === null) return;
         this.#warn(error.message);
-        // So that the next look tries again.
+        // Make the next poll retry.
         this.#known = '';
       });
       return;
     }
     const written = ring.map(({ bytes }) => bytes);
     keys.changeByHand((keyring) => {
-      // In the middle of a rotation the former key must stay.
+      // The old key must stay until the rotation ends.
       if (keys.isRotating) for (const key of written) keyring.add(key);
       else keyring.replace(written, first.bytes);
     });
@@ -180,7 +180,7 @@ export class KeyFile {
   }
 }
 
-/** What a file tells, as a member would. @param now - milliseconds since 1970 */
+/** Converts file contents to the key set that a peer would send. @param now - milliseconds since 1970 */
 export function keySetOf({ usedAt, ...content }: KeyFileContent, now: number | undefined): KeySet {
   const ageMs = usedAt === null || now === undefined ? 0 : Math.max(0, now - usedAt);
   return { ...content, state: content.state ?? NO_ROTATION, ageMs };
@@ -196,7 +196,6 @@ function fault(path: string, cause: unknown): GossipError {
   return new GossipError('ERR_FILE', `the key file ${path}: ${reason}`, { path });
 }
 
-/** Milliseconds between two looks at the file. */
 const POLL_MS = 2000;
-/** Milliseconds that the last write may hold up a close. */
+/** How long a pending write may delay closing. */
 const LAST_WRITE_MS = 1000;

@@ -4,7 +4,7 @@ import { formatAddress } from '../../../runtime/index.ts';
 import type { MemberContext } from '../../member-context.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
-/** Hears whether the other side has told its keys. */
+/** Called with whether the peer sent its keys. */
 export type KeyAnswer = (isAnswered: boolean) => void;
 
 interface Question {
@@ -16,10 +16,10 @@ interface Question {
 }
 
 /**
- * Asks others for the keys of the cluster: for a member that has missed a rotation, or brings a former key.
+ * Requests the cluster's keys from peers, for a member that missed a rotation or joins with an old key.
  *
- * It does not know which of its keys the other side still takes, so that it asks under several of them, and again until
- * somebody answers or a second or two have passed.
+ * We do not know which of our keys the peer still accepts, so the request is sent under several. It is
+ * retried until the peer answers or 1.6 s have passed.
  */
 export class KeyQuestions {
   readonly #core: MemberContext;
@@ -32,7 +32,7 @@ export class KeyQuestions {
     this.#keys = keys;
   }
 
-  /** @returns a function that gives up; `done` then hears nothing */
+  /** @returns a function that cancels the request without calling `done` */
   ask(to: Address, done: KeyAnswer): () => void {
     const where = formatAddress(to);
     const open = this.#open.get(where);
@@ -45,14 +45,14 @@ export class KeyQuestions {
     return () => question.waiting.delete(done);
   }
 
-  /** An answer has come; one that nobody waits for changes nothing. */
+  /** Completes the request with this token. Unknown tokens are ignored. */
   answered(token: number): void {
     for (const question of this.#open.values()) {
       if (question.token === token) return this.#end(question, true);
     }
   }
 
-  /** Ends all questions; nobody is told. */
+  /** Cancels all requests without calling their callbacks. */
   stop(): void {
     for (const { timer } of this.#open.values()) timer?.cancel();
     this.#open.clear();
@@ -81,7 +81,7 @@ export class KeyQuestions {
     });
   }
 
-  /** Each key once: those of the ring, then those that admit. */
+  /** Returns the distinct keys to try: keyring keys first, then admission keys. */
   #candidates(): readonly RingKey[] {
     const all = [...this.#keys.ring, ...this.#keys.admitting];
     const byName = new Map(all.map((key) => [key.fingerprint, key]));
@@ -95,10 +95,10 @@ export class KeyQuestions {
   }
 }
 
-/** Tokens from here on belong to questions, those below to the member that drives a rotation. */
+/** Key requests use tokens from this value up. Lower tokens belong to the rotation driver. */
 export const FIRST_QUESTION: number = 2 ** 31;
 const MAX_TOKEN = 2 ** 32 - 1;
-/** Members that are asked at once. */
+/** Maximum concurrent requests. */
 const MAX_OPEN = 64;
 const MAX_ATTEMPTS = 8;
 const AGAIN_MS = 200;

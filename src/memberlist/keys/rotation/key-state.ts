@@ -2,33 +2,33 @@ import type { RingKey } from '../../../codec/index.ts';
 import { KEY_BODY_BYTES, ringKeyOf, toHex } from '../../../codec/index.ts';
 
 /*
- * How far the cluster is with its keys, as members tell each other:
+ * The rotation state that members exchange:
  *
- *   added     all can open what the new key seals; the old one still seals
- *   stopped   given up before anybody used the new key: the end of this rotation
- *   used      the new key seals; the old one still opens
- *   removed   only the new key is left: the end of this rotation
+ *   added     the new key decrypts; the old key still encrypts
+ *   stopped   aborted before the new key was used (final)
+ *   used      the new key encrypts; the old key still decrypts
+ *   removed   only the new key is left (final)
  *
- * Of two states the one with more rotations is newer, then the one with the later step, and members follow the newer
- * one. So they agree whatever they hear, and in whatever order. Two members that begin at once begin a rotation of the
- * same number; then the fingerprint of the new key decides.
+ * States are ordered by rotation number, then by step. Members adopt the newer state, so they converge
+ * regardless of message order. Rotations started at the same time get the same number, and the new
+ * key's fingerprint breaks the tie.
  */
 
 /** The steps of a rotation, in their order. They are numbers on the wire and words in key files. */
 export const KEY_STEPS = ['added', 'stopped', 'used', 'removed'] as const;
-/** What every member has done with the new key, or is doing. */
+/** A step of a rotation. */
 export type KeyStep = (typeof KEY_STEPS)[number];
 
-/** How far the cluster is with its keys. */
+/** The cluster's rotation state. */
 export interface KeyState {
-  /** Rotations begun in the life of the cluster; 0 for none. */
+  /** The number of rotations ever started in this cluster. */
   readonly rotation: number;
   readonly step: KeyStep;
-  /** Fingerprint of the key that this rotation brings; empty before the first. */
+  /** Fingerprint of this rotation's new key; empty before the first rotation. */
   readonly newKey: string;
-  /** Whether the new key came by file, so that nobody sends it. */
+  /** Whether the new key is distributed by file and never sent. */
   readonly isByFile: boolean;
-  /** Whether the end of this rotation ends what all former keys admit. */
+  /** Whether older keys stop admitting new members when this rotation ends. */
   readonly isRevoking: boolean;
 }
 
@@ -41,41 +41,41 @@ export const NO_ROTATION: KeyState = Object.freeze({
   isRevoking: false,
 });
 
-/** Above 0 if the first is the newer one. Members that never rotated have the same state, whatever keys they hold. */
+/** Positive if `a` is newer. Members that have never rotated compare equal, whatever keys they hold. */
 export function compareKeyStates(a: KeyState, b: KeyState): number {
   const byNumber = a.rotation - b.rotation || KEY_STEPS.indexOf(a.step) - KEY_STEPS.indexOf(b.step);
   if (byNumber !== 0 || a.newKey === b.newKey) return byNumber;
   return a.newKey > b.newKey ? 1 : -1;
 }
 
-/** The keys of a cluster, as a datagram or a file tells them. A key is null if it is the new one and comes by file. */
+/** A cluster's keys, from a datagram or a file. Null stands for a new key that is distributed by file. */
 export interface KeySet {
   readonly state: KeyState;
-  /** Keys of the ring, the one that seals first. */
+  /** The keyring, primary first. */
   readonly ring: readonly (RingKey | null)[];
-  /** Keys that open only datagrams like this one: with them a new member asks for the ring's. */
+  /** Admission keys. They decrypt only key datagrams, so that a new member can request the keyring. */
   readonly admitting: readonly (RingKey | null)[];
   /** How long the first key has been in use. */
   readonly ageMs: number;
 }
 
-/** What one datagram says. */
+/** The contents of a key datagram. */
 export interface ToldKeys extends KeySet {
-  /** Chosen by the side that wants an answer, and repeated in it. */
+  /** Chosen by the requester and echoed in the reply. */
   readonly token: number;
   readonly wantsAnswer: boolean;
 }
 
-/** Keys of the ring that are told, and with them at most as many rings can be rotated. */
+/** Maximum keyring keys in a datagram or key file. */
 export const MAX_RING_KEYS = 5;
-/** Keys that admit new members. */
+/** Maximum number of admission keys. */
 export const MAX_ADMITTING_KEYS = 6;
 const MAX_UINT48 = 2 ** 48 - 1;
 const STEP_SHIFT = 4;
 const FLAG = { wantsAnswer: 1, isByFile: 2, isRevoking: 4 } as const;
 const HEAD_BYTES = 23;
 
-/** The body of a datagram: flags, rotation(6), age(6), token(4), new key(4), two counts, then each key after its length. */
+/** Encodes a datagram body: flags, rotation(6), age(6), token(4), new key(4), two counts, length-prefixed keys. */
 export function encodeKeys(told: ToldKeys): Uint8Array {
   const { state, ring, admitting, ageMs, token, wantsAnswer } = told;
   const body = new Uint8Array(KEY_BODY_BYTES);
@@ -100,7 +100,7 @@ export function encodeKeys(told: ToldKeys): Uint8Array {
   return body;
 }
 
-/** Reads a body; null if no member of ours writes such a one. @param lengths - sizes of keys that the cipher takes */
+/** Decodes a body, or returns null if it is malformed. @param lengths - key sizes that the cipher accepts */
 export function decodeKeys(body: Uint8Array, lengths: readonly number[]): ToldKeys | null {
   if (body.length !== KEY_BODY_BYTES) return null;
   const view = new DataView(body.buffer, body.byteOffset, body.length);

@@ -12,16 +12,16 @@ import type { ClusterKeys } from './cluster-keys.ts';
 import type { KeyRotationResult, OrderedRotation } from './driver.ts';
 import { listed } from './driver.ts';
 
-/** How to rotate the key of the cluster. */
+/** Options for rotating the cluster's key. */
 export interface RotateKeyOptions extends WaitOptions {
   /**
-   * The new key, as in `encryption.keys`. New members can bring it from then on. Left out: random bytes that only the
-   * members know.
+   * The new key, in the format of `encryption.keys`. New members can then join with it. If omitted, a
+   * random key is generated that only the members know.
    */
   readonly key?: Uint8Array | string;
   /**
-   * Whether all former keys admit nobody any more, once the new one is in use. Until then a new member with a former key
-   * still gets the current ones. Needs `key` or `encryption.keyFile`, or no new member could join.
+   * Whether to revoke all older keys once the new key is in use. Otherwise, a new member with an old key can
+   * still fetch the current keys. Requires `key` or `encryption.keyFile`, or no new member could join.
    *
    * @defaultValue false
    */
@@ -29,9 +29,9 @@ export interface RotateKeyOptions extends WaitOptions {
 }
 
 /**
- * Rotates the key, and waits until every member has followed or the time is over.
+ * Rotates the key and waits until every member has switched or the timeout expires.
  *
- * @throws as `rotateKey` of the member
+ * @throws the same errors as the member's `rotateKey`
  */
 export async function rotateKey(
   { core, clusterKeys }: { readonly core: MemberContext; readonly clusterKeys: ClusterKeys },
@@ -73,7 +73,7 @@ export async function rotateKey(
   return waiter.promise;
 }
 
-/** The key that the cluster changes to. @throws StateError, CryptoError */
+/** Validates the options and returns the key to rotate to. @throws StateError, CryptoError */
 export function newKey(
   { config, ports }: MemberContext,
   { shared }: ClusterKeys,
@@ -90,8 +90,7 @@ export function newKey(
     throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'revoke' });
   }
   if (revoke && key === undefined && config.encryption.keyFile === null) {
-    const text =
-      'rotateKey: revoke needs a key, or new members could not know any that admits them';
+    const text = 'rotateKey: revoke needs a key, or new members would have no key to join with';
     throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'key' });
   }
   if (key === undefined) {
@@ -104,5 +103,5 @@ export function newKey(
   throw new CryptoError('ERR_KEY_INVALID', `the key must be ${rule}`);
 }
 
-/** Milliseconds that a rotation may take: a member that is dead but not noticed yet holds it up for some seconds. */
+/** Allows for a dead member, which delays a rotation by several seconds until it is detected. */
 const DEFAULT_TIMEOUT_MS = 60_000;

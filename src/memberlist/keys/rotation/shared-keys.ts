@@ -12,22 +12,22 @@ import {
   NO_ROTATION,
 } from './key-state.ts';
 
-/** A rotation to begin. */
+/** The parameters of a new rotation. */
 export interface NewRotation {
   readonly key: Uint8Array;
-  /** Whether somebody chose the key, so that new members will bring it. */
+  /** Whether the user supplied the key, so that new members may join with it. */
   readonly isGiven: boolean;
   readonly isRevoking: boolean;
   readonly isByFile: boolean;
-  /** Whether any other rotation will do as well. */
+  /** Whether this is a scheduled rotation, which any other rotation also satisfies. */
   readonly isAutomatic: boolean;
 }
 
 /**
- * The keys of the whole cluster as this member knows them: its ring, how far a rotation is, and the keys that admit.
+ * This member's view of the cluster's keys: the keyring, the rotation state and the admission keys.
  *
- * A key that admits opens nothing but questions for the ring's keys. These are the keys that people gave: a new member
- * brings the one of its configuration, however often the ring has changed its keys since.
+ * Admission keys are the keys that users supplied. They decrypt only key datagrams, which lets a new
+ * member join with its configured key however often the cluster has rotated since.
  */
 export class SharedKeys {
   readonly #core: MemberContext;
@@ -38,7 +38,7 @@ export class SharedKeys {
   #state: KeyState;
   #admitting: readonly RingKey[];
   #usedSince: number;
-  /** Runs after every change of the ring, of the state and of what admits. */
+  /** Runs after every change to the keyring, the state or the admission keys. */
   onChange: () => void = () => undefined;
 
   constructor(
@@ -61,7 +61,7 @@ export class SharedKeys {
     return this.#state;
   }
 
-  /** Keys of the ring, the one that seals first. */
+  /** The keyring, primary first. */
   get ring(): readonly RingKey[] {
     return this.#keyring.entries();
   }
@@ -76,19 +76,19 @@ export class SharedKeys {
     return step === 'added' || step === 'used';
   }
 
-  /** Milliseconds that the key in use has been in use, as far as anybody knows. */
+  /** Milliseconds that the primary key has been in use, by the oldest report from any member. */
   get ageMs(): number {
     return this.#core.ports.clock.now() - this.#usedSince;
   }
 
-  /** Opens a datagram with any key that is known; null for junk. */
+  /** Decrypts a datagram with any known key. Returns null if it is invalid. */
   open(datagram: Uint8Array): { readonly told: ToldKeys; readonly key: RingKey } | null {
     const opened = this.#codec.open(datagram, [...this.ring, ...this.#admitting]);
     const told = opened === null ? null : decodeKeys(opened.body, this.#lengths);
     return opened === null || told === null ? null : { told, key: opened.key };
   }
 
-  /** A datagram that tells all of this. @param key - any that the other side knows */
+  /** Builds a datagram with our keys and state. @param key - any key that the recipient has */
   seal(key: RingKey, o: { readonly token: number; readonly wantsAnswer: boolean }): Uint8Array {
     const { isByFile, newKey } = this.#state;
     const shown = (each: RingKey): RingKey | null =>
@@ -99,7 +99,7 @@ export class SharedKeys {
     return this.#codec.seal(encodeKeys(told), key);
   }
 
-  /** Follows what a member or a file tells, if it is newer. @returns whether it was, and could be followed */
+  /** Adopts a key set from a peer or a file if it is newer. @returns whether it was adopted */
   follow(told: KeySet): boolean {
     const difference = compareKeyStates(told.state, this.#state);
     if (difference === 0) {
@@ -110,7 +110,7 @@ export class SharedKeys {
     const own = (key: RingKey | null): RingKey | undefined => key ?? this.#find(told.state.newKey);
     const ring = told.ring.map(own);
     const [primary] = ring;
-    // The new key comes by file, and has not come here yet.
+    // The new key is distributed by file, and our file does not have it yet.
     if (primary === undefined || ring.includes(undefined)) return false;
     this.#replace(ring as RingKey[], primary);
     this.#admitting = told.admitting.map(own).filter((key) => key !== undefined);
@@ -130,12 +130,12 @@ export class SharedKeys {
     this.#enter({ rotation, step: 'added', newKey: next.fingerprint, isByFile, isRevoking });
   }
 
-  /** Takes the next step: every member has taken the last one. */
+  /** Takes the next step. Call it once every member has taken the current one. */
   advance(): void {
     const { newKey, step, isRevoking } = this.#state;
     const next = this.#find(newKey);
     if (!this.isRotating) return;
-    // Somebody has taken the new key out by hand.
+    // The new key was removed manually.
     if (next === undefined) {
       return this.#enter({ ...this.#state, step: step === 'added' ? 'stopped' : 'removed' });
     }
@@ -150,13 +150,13 @@ export class SharedKeys {
     this.#enter({ ...this.#state, step: 'removed', isRevoking: false });
   }
 
-  /** Gives up a rotation whose key nobody uses yet. */
+  /** Aborts a rotation whose key is not in use yet. */
   stop(): void {
     const { newKey, step } = this.#state;
     const others = this.ring.filter(({ fingerprint }) => fingerprint !== newKey);
     const [primary] = others;
     if (step !== 'added') return;
-    // There are no others in a rotation to the key that is in use.
+    // A rotation to the current key may leave no other key to fall back to.
     if (primary !== undefined) {
       this.#replace(others, primary);
       this.#admitting = this.#admitting.filter(({ fingerprint }) => fingerprint !== newKey);
@@ -164,7 +164,7 @@ export class SharedKeys {
     this.#enter({ ...this.#state, step: 'stopped', isRevoking: false });
   }
 
-  /** Somebody changes the ring of this member by hand; a key that is taken out admits nobody either. */
+  /** Applies a manual change to the local keyring. A removed key also stops admitting new members. */
   changeByHand(change: (keyring: Keyring) => void): void {
     const before = this.ring;
     change(this.#keyring);
@@ -182,7 +182,7 @@ export class SharedKeys {
   #enter(state: KeyState): void {
     this.#state = Object.freeze(state);
     const { rotation, step, newKey } = state;
-    this.#core.ports.logger.info({ rotation, step, key: newKey }, 'the keys of the cluster change');
+    this.#core.ports.logger.info({ rotation, step, key: newKey }, 'the cluster keys changed');
     this.onChange();
   }
 
@@ -212,7 +212,7 @@ function isSame(a: RingKey, b: RingKey): boolean {
   return a.fingerprint === b.fingerprint;
 }
 
-/** The first key stays, which most configurations still have, and the newest ones. */
+/** Keeps the newest keys and the original one, which most configurations still contain. */
 function withinCap(keys: readonly RingKey[]): readonly RingKey[] {
   if (keys.length <= MAX_ADMITTING_KEYS) return keys;
   return [...keys.slice(0, 1), ...keys.slice(1 - MAX_ADMITTING_KEYS)];
