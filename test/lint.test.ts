@@ -5,16 +5,15 @@ import { ESLint } from 'eslint';
 import { slow } from './support/slow.ts';
 
 /*
- * The lint rules that the design leans on, each shown to bite. Samples stand in for a file that
- * exists, since the typed rules only know the files of the compiler's project.
+ * Shows that each lint rule the design relies on really fires. Samples use the path of an existing
+ * file, because typed rules only know the files of the TypeScript project.
  */
 
 const eslint = new ESLint({
   overrideConfig: {
     languageOptions: {
-      // Under CI=true typescript-eslint takes it that every file is linted once, as it lies on
-      // disk, and would judge that instead of the sample.
-      // The project of the sources alone is read faster.
+      // With CI=true, typescript-eslint assumes a single run and would lint the file on disk
+      // instead of the sample. The sources-only project loads faster.
       parserOptions: { disallowAutomaticSingleRunInference: true, project: './tsconfig.json' },
     },
   },
@@ -25,7 +24,7 @@ async function rulesHit(filePath: string, code: string): Promise<(string | null)
   return results.flatMap((result) => result.messages.map((message) => message.ruleId));
 }
 
-/** Lints samples in one text, a line each: the compiler's project is worked out anew for every text. */
+/** Lints all samples as one text, a line each, because every text rebuilds the TypeScript project. */
 async function assertRefused(samples: readonly (readonly [rule: string, code: string])[]) {
   const text = samples.map(([, code]) => `${code}\n`).join('');
   const [result] = await eslint.lintText(text, { filePath: PROTOCOL_FILE });
@@ -37,7 +36,7 @@ async function assertRefused(samples: readonly (readonly [rule: string, code: st
 
 const PROTOCOL_FILE = 'src/memberlist/gossip/broadcast-queue.ts';
 
-slow('what would make a run unrepeatable is refused in protocol code', async () => {
+slow('sources of nondeterminism are rejected in protocol code', async () => {
   const samples: [string, string][] = [
     ['no-restricted-globals', 'export const id = setTimeout(() => undefined, 1);'],
     ['no-restricted-globals', "console.log('hello');"],
@@ -56,7 +55,7 @@ slow('what would make a run unrepeatable is refused in protocol code', async () 
   await assertRefused(samples);
 });
 
-slow('faults that only types reveal are refused', async () => {
+slow('type-aware lint rules fire', async () => {
   const samples: [string, string][] = [
     ['@typescript-eslint/no-floating-promises', 'Promise.resolve(1);'],
     [

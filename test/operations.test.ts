@@ -6,14 +6,14 @@ import { counterNames, documentedCounters } from './support/counter-names.ts';
 import { readFiles } from './support/source-files.ts';
 
 /*
- * What operators read about the figures and codes they see must name all of them.
+ * The operations docs must list every counter, warning and log message that operators can see.
  */
 
 const pages = readFiles(['docs/operations.md', 'docs/operations'], ['.md']);
 const doc = { path: 'docs/operations', text: pages.map((page) => page.text).join('\n') };
 const sources = readFiles(['src/memberlist', 'src/networkdb'], ['.ts']);
 
-/** A row that ends in a star stands for every name that begins like it. */
+/** A row that ends in a star matches every name with that prefix. */
 function covers(row: string, name: string): boolean {
   return row === name || (row.endsWith('*') && name.startsWith(row.slice(0, -1)));
 }
@@ -29,7 +29,7 @@ test('every counter is explained in the table of counters, once', () => {
   assert.equal(new Set(documented).size, documented.length);
 });
 
-test('every counter of the transport is explained under the name by which stats show it', () => {
+test('every transport counter is documented under its name in stats', () => {
   const documented = documentedCounters(doc);
   const counted = counterNames(readFiles(['src/runtime/node/transport/transport.ts'], ['.ts']));
   assert.ok(counted.length >= 4);
@@ -62,7 +62,7 @@ test('every line that the membership logs is listed under its level', () => {
   }
 });
 
-test('names of counters are found in each form they have in the code', () => {
+test('counter names are found in every form that the code uses', () => {
   const text = [
     "core.counters.add('a.b');",
     "counters.add(isIt ? 'c.d' : 'e.f', 2);",

@@ -1,4 +1,4 @@
-// `npm install git+…` packs a checkout, which has no dist/ before scripts/prepare.js has built it. Here the build is a stand-in.
+// `npm install git+…` packs a checkout, so scripts/prepare.js must build dist/. The build is faked here.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { slow } from './support/slow.ts';
 
 const BUILD = `node -e "fs.writeFileSync('built', '')"`;
 
-/** Whether the script builds when npm was started in a folder, seen from the package. */
+/** Whether the script builds when npm starts in `startedIn`, relative to the package. */
 function builds(startedIn: string, hasTools: boolean): boolean {
   const folder = mkdtempSync(join(tmpdir(), 'prepare-'));
   try {
@@ -25,7 +25,7 @@ function builds(startedIn: string, hasTools: boolean): boolean {
   }
 }
 
-slow('the package is built for others who install it, and not for an install of its own', () => {
+slow('the package builds when installed as a dependency, but not in its own checkout', () => {
   assert.equal(builds('../elsewhere', true), true);
   assert.equal(builds('.', true), false);
   assert.equal(builds('docs', true), false);

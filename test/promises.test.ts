@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { readFiles } from './support/source-files.ts';
 
 /*
- * A promise in the documents names the tests that show it, and those tests must be there.
+ * Each documented guarantee names the tests that show it, and those tests must exist.
  */
 
 const docs = readFiles(['docs/guarantees.md', 'SECURITY.md'], ['.md']);

@@ -1,5 +1,4 @@
-// What the package lets users import, by subpath, against a list that is kept by hand: a name that comes or goes
-// is a decision, and is seen in review.
+// Compares each subpath's exports with a manually kept list, so that every change shows up in review.
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -27,7 +26,7 @@ function entryFiles(): Map<string, string> {
   return entries;
 }
 
-/** What a module exports, sorted. */
+/** Returns a module's exported names, sorted. */
 function exportedNames(checker: ts.TypeChecker, source: ts.SourceFile): PublicNames {
   const symbol = checker.getSymbolAtLocation(source);
   const exported = symbol === undefined ? [] : checker.getExportsOfModule(symbol);
@@ -51,7 +50,7 @@ function isTypeExport(specifier: ts.ExportSpecifier): boolean {
   return specifier.isTypeOnly || specifier.parent.parent.isTypeOnly;
 }
 
-test('every subpath offers exactly the names on the list', () => {
+test('every subpath exports exactly the listed names', () => {
   const entries = entryFiles();
   const { config } = ts.readConfigFile('tsconfig.json', (path) => readFileSync(path, 'utf8')) as {
     config: { compilerOptions: object };
@@ -72,7 +71,7 @@ test('every subpath offers exactly the names on the list', () => {
   assert.deepEqual(found, listed, `write the change into ${LIST}, and say so in CHANGELOG.md`);
 });
 
-test('resolvers that read no exports map find the types of every subpath, too', () => {
+test('resolvers that ignore the exports map still find the types of every subpath', () => {
   const { types, typesVersions, exports } = JSON.parse(readFileSync('package.json', 'utf8')) as {
     types: string;
     typesVersions: { '*': Record<string, string[]> };
@@ -85,7 +84,7 @@ test('resolvers that read no exports map find the types of every subpath, too', 
   assert.deepEqual([['.', types], ...subpaths], listed);
 });
 
-test('parts that only the layers above need are not among the public names', () => {
+test('internal parts are not exported', () => {
   const listed = JSON.parse(readFileSync(LIST, 'utf8')) as Record<string, PublicNames>;
   const { values = [], types = [] } = listed['./memberlist'] ?? {};
   assert.ok(values.includes('Memberlist'));

@@ -15,8 +15,8 @@ import { readFiles } from './support/source-files.ts';
 import { slow } from './support/slow.ts';
 
 /*
- * The examples that a newcomer copies: every TypeScript block of the README and of docs/ compiles
- * against the sources, and those marked to run end by themselves, in time and without an error.
+ * Every TypeScript block in the README and docs/ must compile against the sources. Blocks marked to
+ * run must exit in time and without an error.
  */
 
 const FOLDER = join('.test-dist', 'readme');
@@ -30,7 +30,7 @@ interface Outcome {
   readonly output: string;
 }
 
-/** Runs a block in a process of its own; the error holds what it wrote on its way out. */
+/** Runs a block in a child process. The error includes its stderr. */
 function run(block: DocBlock, name: string, timeLimitMs: number): Promise<Outcome> {
   mkdirSync(FOLDER, { recursive: true });
   const path = join(FOLDER, `${name}.mjs`);
@@ -48,7 +48,7 @@ test('every TypeScript block of the documents compiles', () => {
   assert.deepEqual(compileBlocks(blocks, FOLDER), []);
 });
 
-/** Resolves when a process takes connections at a port of loopback. */
+/** Resolves when a loopback port accepts connections. */
 async function listening(port: number): Promise<void> {
   for (;;) {
     const socket = connect(port, '127.0.0.1');
@@ -104,12 +104,12 @@ test('the example of the README runs as pasted: two processes see what the other
 
 for (const [at, block] of blocks.entries()) {
   if (!block.isRunnable) continue;
-  test(`the example at ${block.where} runs to its end`, async () => {
+  test(`the example at ${block.where} runs to completion`, async () => {
     assert.equal((await run(block, `block-${at}`, TIME_LIMIT_MS)).error, null);
   });
 }
 
-test('blocks are found with their line, their mark and what is given for them', () => {
+test('blocks are extracted with their line, run marker and given declarations', () => {
   const text = [
     '# Title',
     '```ts run',
@@ -137,7 +137,7 @@ test('blocks are found with their line, their mark and what is given for them', 
   assert.match(found[1]?.code ?? '', /^declare const count: number;\ncount\.toFixed\(\);\n/);
 });
 
-slow('a block that does not compile is reported with its place', () => {
+slow('a block that does not compile is reported with its location', () => {
   const broken = {
     where: 'doc.md:3',
     code: 'const n: number = "text";\nexport {};\n',
@@ -164,7 +164,7 @@ slow('a block that throws or never ends is reported, and one that ends is not', 
   assert.match(endless.error ?? '', /not over after/);
 });
 
-test('a runnable block imports the compiled sources under the names of the package', () => {
+test('package imports in a runnable block resolve to the compiled sources', () => {
   const code =
     "import { NetworkDB } from 'networkdb';\nimport x from 'networkdb/other';\nNetworkDB; x;\n";
   const module = runnableModule({ where: '', code, isRunnable: true }, '..');

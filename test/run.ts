@@ -3,19 +3,19 @@ import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:
 import { join, sep } from 'node:path';
 
 /*
- * Runs the tests with Node's own runner, given an explicit list: left to itself the runner would take
- * every file under a folder called `test`, helpers too, and differently from version to version.
+ * Runs Node's test runner with an explicit file list. By default it would run every file under `test`,
+ * including support code, and its rules vary between versions.
  *
  *   npm test                                   everything but slow tests and those below
  *   npm test -- --all                          slow tests too (test/support/slow.ts)
- *   npm test -- radix simulation/              only files whose path holds one of the words
- *   npm test -- with-etcd                      tests with a real etcd; `apt-get install etcd-server` brings one
+ *   npm test -- radix simulation/              only files whose path contains one of the words
+ *   npm test -- with-etcd                      tests with a real etcd (`apt-get install etcd-server`)
  *   npm test -- --only-pattern 'snapshot'      only tests whose name matches
  *   npm test -- --test-reporter=spec           any other option goes to node
  *
- * The runner starts a process for each file, and half of the time would go into loading and compiling the same code
- * again. So files of a folder share a process: a module that imports them stands for them. A test must therefore leave its
- * process as it was.
+ * The runner starts a process per file, which would spend half the time reloading the same code. So
+ * files of a folder share a process through a generated module that imports them. A test must
+ * therefore restore any global state that it changes.
  */
 
 const OUT = join('.test-dist', 'test');
@@ -23,12 +23,12 @@ const OUT = join('.test-dist', 'test');
 /** The folder whose tests only run when a word names it. */
 const ON_DEMAND = 'with-etcd';
 
-/** Folder whose tests start real members and wait for them: each file has a process of its own. */
+/** Tests in this folder wait for real members, so each file gets its own process. */
 const ALONE = 'e2e';
 const SHARED = 'shared';
 const FILES_EACH = 15;
 
-/** Test files that still have a source, sorted; what was compiled from a deleted one stays out. */
+/** Returns the compiled test files, sorted, skipping any whose source was deleted. */
 function testFiles(words: readonly string[]): string[] {
   const isMeant = (path: string): boolean =>
     words.length === 0 || words.some((word) => join(OUT, path).includes(word));
@@ -41,7 +41,7 @@ function testFiles(words: readonly string[]): string[] {
     .sort();
 }
 
-/** The same tests in fewer files. Those that run alone come first: they wait more than they work. */
+/** Groups test files into shared modules. Ungrouped files come first because they mostly wait. */
 function together(files: readonly string[]): string[] {
   const folderOf = (path: string): string => path.split(sep).slice(0, -1)[0] ?? 'top';
   const folders = new Set(files.map(folderOf));

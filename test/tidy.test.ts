@@ -16,8 +16,8 @@ import {
 } from './support/tidy-rules.ts';
 
 /*
- * What review would otherwise have to look for each time. Every rule is held twice: the project must
- * be clean under it, and a broken sample must not be.
+ * Checks that would otherwise fall to code review. Each rule is tested twice: the project must pass it,
+ * and a broken sample must fail it.
  */
 
 const isWritten = (file: SourceFile): boolean => !file.path.startsWith('src/codec/generated/');
@@ -38,16 +38,16 @@ function sample(path: string, ...lines: string[]): SourceFile {
   return { path, text: lines.join('\n') };
 }
 
-test('the sources are found at all', () => {
+test('the source files are found', () => {
   assert.ok(sources.length > 10 && tests.length > 5);
   assert.ok(sources.some((file) => file.path === 'src/runtime/errors.ts'));
 });
 
-test('imports follow the layers and enter folders by their doors', () => {
+test('imports follow the layers and go through index.ts', () => {
   assert.deepEqual(checkDirections(sources), []);
 });
 
-test('an import against the layers or past a door is found', () => {
+test('an import that breaks the layers or bypasses index.ts is found', () => {
   const broken: [string, string][] = [
     ['src/runtime/a.ts', "import { x } from '../codec/index.ts';"],
     ['src/codec/a.ts', "import { x } from '../runtime/index.ts';"],
@@ -87,11 +87,11 @@ test('the imports that the layers allow are not findings', () => {
   for (const [path, line] of fine) assert.deepEqual(checkDirections([sample(path, line)]), []);
 });
 
-test('no file imports itself through others', () => {
+test('there are no import cycles', () => {
   assert.deepEqual(checkCycles(sources), []);
 });
 
-test('a circle of imports is found, even one of types only', () => {
+test('an import cycle is found, even through a type import', () => {
   const circle = [
     sample('src/a/one.ts', "import { two } from './two.ts';"),
     sample('src/a/two.ts', "import type { Three } from './three.ts';"),
@@ -101,7 +101,7 @@ test('a circle of imports is found, even one of types only', () => {
   assert.deepEqual(checkCycles(circle.slice(0, 2)), []);
 });
 
-test('every file can be read in one sitting', () => {
+test('no file exceeds the line limit', () => {
   assert.deepEqual(
     checkLengths([...sources, ...tests, ...readFiles(['fuzz', 'sim'], ['.ts'])]),
     [],
@@ -115,7 +115,7 @@ test('a file of more than 600 lines is found', () => {
   assert.deepEqual(checkLengths([lines(600)]), []);
 });
 
-test('protocol code fetches neither time, randomness, sockets nor the process itself', () => {
+test('protocol code uses no ambient time, randomness, sockets or process', () => {
   assert.deepEqual(checkAmbient(sources), []);
 });
 
@@ -155,7 +155,7 @@ test('every error code is documented, and nothing else is', () => {
   assert.deepEqual(checkErrorDocs(ERROR_CODES, doc), []);
 });
 
-test('a missing, unknown, doubled or half-told error entry is found', () => {
+test('a missing, unknown, duplicate or incomplete error entry is found', () => {
   const full = (code: string): string[] => [
     `## ${code}`,
     '- **When:** now.',
@@ -172,7 +172,7 @@ test('a missing, unknown, doubled or half-told error entry is found', () => {
   assert.equal(check('## ERR_A', '- **When:**', '- **State:** x.', '- **Retry:** y.').length, 1);
 });
 
-test('the tables of coverage name files that exist', () => {
+test('the coverage tables name files that exist', () => {
   const named = readFiles(['docs'], ['.md'])
     .filter(({ path }) => path.startsWith('docs/coverage-'))
     .flatMap(({ text }) => text.match(/(?<=`)[\w/-]+(\.test)?\.ts(?=`)/g) ?? []);
@@ -185,12 +185,12 @@ test('the tables of coverage name files that exist', () => {
   );
 });
 
-test('nothing is left for later and no path belongs to one machine', () => {
+test('there are no to-do markers or machine-specific paths', () => {
   assert.deepEqual(checkLeftovers(written), []);
 });
 
-test('a note for later and a path of one machine are found', () => {
-  // Put together from parts, so that this file is not its own finding.
+test('to-do markers and machine-specific paths are found', () => {
+  // Split into parts, so that this file does not match itself.
   const parts = [
     ['// TO', 'DO: more'],
     ['FIX', 'ME'],
@@ -205,7 +205,7 @@ test('a note for later and a path of one machine are found', () => {
   for (const line of fine) assert.deepEqual(checkLeftovers([sample('src/a.ts', line)]), []);
 });
 
-test('no test is switched off or on its own', () => {
+test('no test is skipped or marked only', () => {
   assert.deepEqual(checkSwitchedOff(tests), []);
 });
 

@@ -1,5 +1,5 @@
-// Each benchmark of one process plays here at a tiny size, and refuses to measure what gives wrong results: every
-// function that it measures is damaged once.
+// Runs each single-process benchmark at a tiny size. A benchmark must reject wrong results, so
+// every measured function is sabotaged once.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -15,7 +15,7 @@ import { slow } from '../support/slow.ts';
 
 const TINY = { size: 12, budgetMs: 1 };
 
-/** Whether what the benchmark measures gives back nothing: then it is not called at all. */
+/** These functions return nothing, so they are sabotaged by skipping the call. */
 const SILENT = ['create', 'take'];
 
 function damaged(name: string, run: Subject[string]): Subject[string] {
@@ -34,7 +34,7 @@ function damaged(name: string, run: Subject[string]): Subject[string] {
 
 const play = async (bench: AnyBench, subject: Subject) => bench.play(subject, TINY);
 
-slow('every benchmark of one process has figures for all its rows, whatever its size', async () => {
+slow('every single-process benchmark reports figures for all its rows', async () => {
   for (const bench of [...CODEC_BENCHES, ...TABLE_BENCHES]) {
     const figures = await play(bench, bench.subject);
     for (const row of ROWS.filter((each) => each.bench === bench.name)) {
@@ -44,7 +44,7 @@ slow('every benchmark of one process has figures for all its rows, whatever its 
   }
 });
 
-test('a benchmark whose function gives a wrong result measures nothing', async () => {
+test('a benchmark fails if its function returns a wrong result', async () => {
   let damages = 0;
   for (const bench of [...CODEC_BENCHES, ...TABLE_BENCHES]) {
     for (const [name, run] of Object.entries(bench.subject)) {
@@ -66,7 +66,7 @@ const ROW: Row = {
   runs: 3,
 };
 
-/** A report of nothing. */
+/** An empty report. */
 const REPORT: BenchReport = {
   command: 'npm run bench',
   date: '2026-01-01',
@@ -80,7 +80,7 @@ const REPORT: BenchReport = {
   failures: [],
 };
 
-test('a ratio is the median of runs side by side, and growth the slope between sizes', () => {
+test('a ratio is the median over paired runs, and growth is the slope between sizes', () => {
   const pairs = [
     { ours: { ms: 2 }, peer: { ms: 10 } },
     { ours: { ms: 9 }, peer: { ms: 10 } },
@@ -105,7 +105,7 @@ test('a ratio is the median of runs side by side, and growth the slope between s
   assert.match(compareReports(report, { ...report, commit: 'b' }), /sync of 1000 .*\| 1 +\|/);
 });
 
-test('a run that fails is told of, and its row is missed when it was ours', () => {
+test('a failed run is reported, and the row misses its target if our side failed', () => {
   const report: BenchReport = {
     ...REPORT,
     peer: 'go1',

@@ -1,4 +1,4 @@
-// The command of the benchmarks: what it refuses before it plays anything.
+// Argument checks of the benchmark command.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { slow } from '../support/slow.ts';
 
 const BENCH = fileURLToPath(new URL('../../benchmarks/run.js', import.meta.url));
 
-slow('what makes no sense is refused in one line, before anything is played', (t) => {
+slow('invalid arguments give a one-line error before any benchmark runs', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'networkdb-bench-'));
   t.after(() => {
     rmSync(folder, { recursive: true });

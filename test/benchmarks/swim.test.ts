@@ -1,4 +1,4 @@
-// What is played beside the npm package swim, on members that are none: its checks and counts, without the network.
+// Tests the checks and counts of the benchmark against the npm package swim, using fake members.
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
@@ -16,11 +16,10 @@ import { SWIM_ROWS } from '../../benchmarks/swim/rows.ts';
 const INSTALL = new URL('../../benchmarks/swim/install.js', import.meta.url).href;
 const PACE: Pace = { settleMs: 0, idleMs: 2, watchMs: 2, patienceMs: 40, stallsMs: [2] };
 
-/** What goes wrong in a ring. */
 type Fault =
   'nobody hears' | 'wrong metadata' | 'no news' | 'news too early' | 'silence' | 'blame' | 'no end';
 
-/** A member that knows at once what all others do. */
+/** A member that sees all changes instantly. */
 class FakeNode implements RingNode {
   readonly name: string;
   readonly #ring: FakeNode[];
@@ -99,7 +98,7 @@ async function play(fault: Fault | null): Promise<Figures> {
   }, PACE);
 }
 
-test('a ring that does all that it should has figures for all rows, and nobody is blamed', async () => {
+test('a healthy ring gives figures for all rows and no false positives', async () => {
   const figures = await play(null);
   const named = SWIM_ROWS.map(({ figure }) => figure).filter((name) => !name.startsWith('stall-'));
   for (const name of named) assert.ok(Number.isFinite(figures[name]), name);
@@ -109,25 +108,25 @@ test('a ring that does all that it should has figures for all rows, and nobody i
   assert.ok(Math.abs((figures['bytes-per-s'] ?? 0) / (figures['packets-per-s'] ?? 0) - 2) < 1e-9);
 });
 
-test('wrong results are refused before anything is told of them', async () => {
+test('wrong results fail the run instead of being reported', async () => {
   for (const fault of ['nobody hears', 'wrong metadata', 'silence', 'news too early'] as const) {
     await assert.rejects(play(fault), Error, fault);
   }
 });
 
-test('what never comes is left out', async () => {
+test('a figure is omitted if its event never happens', async () => {
   assert.equal((await play('no news'))['metadata-ms'], undefined);
   assert.equal((await play('no end'))['killed-ms'], undefined);
 });
 
-test('who is called faulty for a stall is counted on both sides', async () => {
+test('false positives during a stall are counted in both directions', async () => {
   const figures = await play('blame');
   assert.equal(figures['stall-2-blamed'], 3);
   assert.equal(figures['stall-2-blames'], 1);
   assert.equal(figures['stall-2-missing'], 4);
 });
 
-test('without npm there is no other side, and nothing is left behind', () => {
+test('without npm, installing swim fails and leaves no files or timers', () => {
   const folder = mkdtempSync(join(tmpdir(), 'networkdb-bench-'));
   const script = `import { installSwim } from ${JSON.stringify(INSTALL)};
     await installSwim('no-such-program').catch(({ message }) => console.log(message));

@@ -12,7 +12,7 @@ import {
   wrapGossip,
 } from '../../src/codec/index.ts';
 
-/* What is written in place must be what is written part by part and put together. */
+/* Writing in place must give the same bytes as encoding the parts and joining them. */
 
 const head = { node: 'n1', networks: ['prod', 'größe'], ownOnly: true };
 
@@ -43,8 +43,8 @@ for (const { atMost, isLikely } of [
   { atMost: 10, isLikely: true },
   { atMost: 100_000, isLikely: true },
 ]) {
-  const room = `room for ${atMost} bytes, ${isLikely ? 'made at once' : 'growing'}`;
-  test(`a bulk sync that is written in place is the same as one put together: ${room}`, () => {
+  const room = `room for ${atMost} bytes, ${isLikely ? 'preallocated' : 'growing'}`;
+  test(`a bulk sync written in place equals one built from parts: ${room}`, () => {
     for (const [time, isRequest] of [
       [0, false],
       [Number.MAX_SAFE_INTEGER, true],
@@ -67,7 +67,7 @@ for (const { atMost, isLikely } of [
   });
 }
 
-test('a bulk sync without anything in it is the same as one put together', () => {
+test('an empty bulk sync equals one built from parts', () => {
   const writer = new BulkSyncWriter({ node: '', networks: [] }, { atMost: 0, isLikely: false });
   const payload = encodeCompoundMessage([]);
   const inner = encodeBulkSync({ node: '', networks: [], time: 0, isRequest: false, payload });

@@ -17,7 +17,7 @@ const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 const KEY = new Uint8Array(32).fill(5);
 const joined = (parts: readonly Uint8Array[]): Uint8Array => new Uint8Array(Buffer.concat(parts));
 
-test('a batch gives back its messages, those of no bytes too', () => {
+test('a batch round-trips its messages, including empty ones', () => {
   const place = channelPlace('ñandú', 'chat');
   const writer = new BatchWriter(place);
   const messages = [bytes(1, 2), bytes(), new Uint8Array(2_000).fill(7), bytes(3)];
@@ -32,14 +32,14 @@ test('a batch gives back its messages, those of no bytes too', () => {
   );
 });
 
-test('a batch takes messages until it has 64 KiB', () => {
+test('a batch accepts messages up to 64 KiB', () => {
   const writer = new BatchWriter(channelPlace('n', 'c'));
   const message = new Uint8Array(1_000);
   while (writer.fits(message)) writer.add(message);
   assert.ok(writer.length > MAX_BATCH_BYTES - 1_010 && writer.length <= MAX_BATCH_BYTES);
 });
 
-test('pieces of a large message make it up, and each says how large it is', () => {
+test('the pieces of a large message reassemble, and each carries the total size', () => {
   const message = Uint8Array.from({ length: 150_000 }, (_, i) => i >>> 4);
   const batches = pieceBatches(channelPlace('n', 'c'), message).map((parts) => joined(parts));
   const pieces = batches.map((each) => {
@@ -50,7 +50,7 @@ test('pieces of a large message make it up, and each says how large it is', () =
   assert.deepEqual(joined(pieces), message);
 });
 
-test('records open in the order in which they were sealed, however their bytes come', () => {
+test('records open in order however the stream is split', () => {
   const sealer = new RecordSealer(KEY);
   const records = [bytes(1), bytes(), new Uint8Array(5_000).fill(2), bytes(3)];
   const stream = joined(records.map((record) => sealer.seal([record])));
@@ -64,7 +64,7 @@ test('records open in the order in which they were sealed, however their bytes c
   }
 });
 
-test('records that were changed, left out, repeated or swapped do not open', () => {
+test('modified, skipped, repeated or reordered records are rejected', () => {
   for (const [a, b] of [
     [1, 1],
     [1, 5_000],
@@ -94,7 +94,7 @@ test('a thousand records of all sizes open', () => {
   }
 });
 
-test('a record above the cap is refused before its bytes are there', () => {
+test('an oversized record is rejected before its body arrives', () => {
   const tooLarge = new Uint8Array(MAX_RECORD_BYTES + 1);
   assert.throws(() => new RecordSealer(KEY).seal([tooLarge]), { code: 'ERR_CODEC_LIMIT' });
   const announced = bytes(0x7f, 0, 0, 0);

@@ -25,7 +25,7 @@ function comparisonOf(ranges: readonly ComparedRange[]): Comparison {
   };
 }
 
-test('a comparison comes back as it was, and cut bytes are refused or hold less', () => {
+test('a comparison round-trips, and a truncated one throws or decodes to less', () => {
   const comparison = comparisonOf([
     range,
     { ...range, kind: 'same', hashes: [], late: [] },
@@ -45,7 +45,7 @@ test('a comparison comes back as it was, and cut bytes are refused or hold less'
   }
 });
 
-test('what is beyond a limit, of no known kind or half a sum is refused', () => {
+test('ranges over a limit, of unknown kind or with a malformed sum are rejected', () => {
   const refuses = (ranges: readonly ComparedRange[], code: string): void => {
     const bytes = encodeComparison(comparisonOf(ranges));
     assert.throws(() => decodeComparison(bytes), { name: 'CodecError', code });

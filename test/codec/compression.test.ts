@@ -1,4 +1,4 @@
-// LZW against damage and bombs; what Go's compress/lzw wrote is compared in test/interop.
+// LZW with corrupt input and decompression bombs. test/interop compares with Go's compress/lzw.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { compressLzw, decompressLzw } from '../../src/codec/index.ts';
 import { decodesOrRefuses, noise } from './support.ts';
 
-test('compression is given up as soon as it cannot stay below the wanted size', () => {
+test('compression stops once the output cannot stay below the size limit', () => {
   const input = noise(1000);
   const whole = compressLzw(input);
   assert.ok(whole);
@@ -16,7 +16,7 @@ test('compression is given up as soon as it cannot stay below the wanted size', 
   assert.equal(compressLzw(input, 1), null);
 });
 
-test('a result larger than the cap is refused, one of exactly the cap is not', () => {
+test('decompressed output may reach the cap but not exceed it', () => {
   const packed = compressLzw(new Uint8Array(1_000_000));
   assert.ok(packed);
   assert.ok(packed.length < 2000);
@@ -24,7 +24,7 @@ test('a result larger than the cap is refused, one of exactly the cap is not', (
   assert.throws(() => decompressLzw(packed, 999_999), { code: 'ERR_CODEC_LIMIT' });
 });
 
-test('a stream without its end code is cut, and a code not yet defined is malformed', () => {
+test('a stream without an end code is truncated, and an undefined code is malformed', () => {
   const packed = compressLzw(noise(50));
   assert.ok(packed);
   assert.throws(() => decompressLzw(packed.subarray(0, -2), 100), { code: 'ERR_CODEC_TRUNCATED' });
@@ -35,8 +35,8 @@ test('a stream without its end code is cut, and a code not yet defined is malfor
   assert.throws(() => decompressLzw(bytes, 100), { code: 'ERR_CODEC_MALFORMED' });
 });
 
-test('a writer that never clears its full table is still understood', () => {
-  // Literals only, at the widths the reader expects: 9 bits up to code 511, and so on, then 12 for good.
+test('a stream that never clears its full table still decodes', () => {
+  // Literals only, at the widths the reader expects: 9 bits up to code 511, growing to at most 12.
   const input = noise(6000);
   const bits: number[] = [];
   let width = 9;
@@ -61,7 +61,7 @@ test('a writer that never clears its full table is still understood', () => {
   assert.deepEqual(decompressLzw(bytes, input.length), input);
 });
 
-test('whatever is compressed comes back, and junk is refused with a typed error', () => {
+test('any input round-trips through compression, and junk throws a typed error', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 3000 }), fc.nat(255), (bytes, mask) => {
       const input = bytes.map((byte) => byte & mask);

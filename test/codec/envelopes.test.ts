@@ -1,4 +1,4 @@
-// Compound, checksum and label: against recorded bytes, and at their edges.
+// Compounds, checksums and labels: recorded bytes and edge cases.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -26,7 +26,7 @@ function vectorsOf(prefix: string): typeof framing {
   return found;
 }
 
-test('recorded compounds are written and split as Go does, cut ones included', () => {
+test('compounds encode and split as recorded from Go, including truncated ones', () => {
   for (const vector of vectorsOf('compound/')) {
     const bytes = fromHex(vector.hex as string);
     if (typeof vector.fields['error'] === 'string') {
@@ -49,7 +49,7 @@ test('a compound costs its header and two bytes for each part', () => {
   assert.equal(bytes.length, COMPOUND_HEADER_BYTES + 2 * COMPOUND_PART_BYTES + 5);
 });
 
-test('a compound of no part, of 256 parts or with a part over 65,535 bytes is refused', () => {
+test('a compound with no parts, 256 parts or a part over 65,535 bytes is rejected', () => {
   assert.throws(() => encodeCompound([]), { code: 'ERR_CODEC_MALFORMED' });
   const many = Array.from({ length: 256 }, () => utf8('x'));
   assert.throws(() => encodeCompound(many), { code: 'ERR_CODEC_LIMIT' });
@@ -57,7 +57,7 @@ test('a compound of no part, of 256 parts or with a part over 65,535 bytes is re
   assert.throws(() => encodeCompound([new Uint8Array(65_536)]), { code: 'ERR_CODEC_LIMIT' });
 });
 
-test('recorded checksums are written alike, and a wrong one is refused', () => {
+test('checksums match the recordings, and a wrong one is rejected', () => {
   for (const vector of vectorsOf('crc/')) {
     const bytes = fromHex(vector.hex as string);
     const inner = fromHex(vector.fields['inner'] as string);
@@ -73,7 +73,7 @@ test('recorded checksums are written alike, and a wrong one is refused', () => {
   assert.throws(() => removeChecksum(Uint8Array.of(12, 1, 2, 3)), { code: 'ERR_CODEC_TRUNCATED' });
 });
 
-test('recorded labels are written and split alike, damaged ones refused', () => {
+test('labels encode and split as recorded, and corrupt ones are rejected', () => {
   for (const vector of vectorsOf('label/')) {
     const bytes = fromHex(vector.hex as string);
     const { error, label, inner, rest } = vector.fields as Record<string, string | null>;
@@ -90,7 +90,7 @@ test('recorded labels are written and split alike, damaged ones refused', () => 
   }
 });
 
-test('a label has at most 255 bytes, an empty one no header, and must equal ours', () => {
+test('a label has at most 255 bytes, has no header if empty, and must match ours', () => {
   assert.throws(() => labelHeader(new Uint8Array(256)), { code: 'ERR_CODEC_LIMIT' });
   assert.equal(labelHeader(new Uint8Array(0)).length, 0);
   requireLabel(utf8('blue'), utf8('blue'));
@@ -99,7 +99,7 @@ test('a label has at most 255 bytes, an empty one no header, and must equal ours
   }
 });
 
-test('envelopes survive junk with typed errors, and give back what was put in', () => {
+test('envelopes round-trip, and junk throws typed errors', () => {
   const parts = fc.array(fc.uint8Array({ maxLength: 40 }), { minLength: 1, maxLength: 255 });
   fc.assert(
     fc.property(parts, fc.uint8Array({ maxLength: 60 }), (list, junk) => {

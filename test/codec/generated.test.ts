@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { slow } from '../support/slow.ts';
 
-slow('the checked-in protobuf code is what the schemas give today', () => {
+slow('the checked-in protobuf code is up to date with the schemas', () => {
   const run = spawnSync(process.execPath, ['scripts/generate-schema.js', '--check'], {
     encoding: 'utf8',
   });
@@ -20,7 +20,7 @@ test('every text field is read with the strict UTF-8 check', () => {
   }
 });
 
-test('SWIM bodies keep to field numbers of one-byte tags', () => {
+test('SWIM field numbers fit in one-byte tags', () => {
   const schema = readFileSync('src/codec/schema/swim.proto', 'utf8');
   const numbers = [...schema.matchAll(/= (\d+);/g)].map((match) => Number(match[1]));
   assert.ok(numbers.length > 30);

@@ -1,4 +1,4 @@
-// Datagrams of the memberlist wire: exact overheads, what is refused and why, foreign traffic, bombs.
+// Datagrams of the memberlist wire: overheads, error codes, foreign traffic, decompression bombs.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -58,7 +58,7 @@ test('keys have 16, 24 or 32 bytes', () => {
   }
 });
 
-test('the overhead is exact without padding, and never less with it', () => {
+test('the overhead is exact without padding and an upper bound with it', () => {
   for (const keys of [[], [keyOf(16)], [keyOf(24)], [keyOf(32)]]) {
     for (const protocolVersion of [1, 2, 5]) {
       for (const labelText of ['', 'blue']) {
@@ -76,7 +76,7 @@ test('the overhead is exact without padding, and never less with it', () => {
   }
 });
 
-test('a checksum is added only for who announces protocol 5', () => {
+test('a checksum is added only for peers that announce protocol 5', () => {
   assert.deepEqual(packets().seal(PING), PING);
   assert.deepEqual(packets().seal(PING, { peerMaxVersion: 4 }), PING);
   const checked = packets().seal(PING, NEW);
@@ -86,7 +86,7 @@ test('a checksum is added only for who announces protocol 5', () => {
   assert.throws(() => packets().open(checked), { code: 'ERR_CODEC_CHECKSUM' });
 });
 
-test('every key of the ring opens, the first seals, and the opened packet names its key', () => {
+test('any key in the keyring decrypts, the first encrypts, and the result names its key', () => {
   const [old, next] = [keyOf(16, 1), keyOf(32, 2)];
   const sealed = packets([old]).seal(PING, NEW);
   const opened = packets([next, old]).open(sealed);
@@ -107,7 +107,7 @@ test('both versions of the envelope are read, whichever is sent', () => {
   assert.deepEqual(two.open(one.seal(PING)).message, PING);
 });
 
-test('the label is bound to what is sealed, and another one is refused first', () => {
+test('the label is authenticated, and a wrong label is rejected before decryption', () => {
   const keys = [keyOf(16)];
   const blue = packets(keys, { labelText: 'blue' });
   const sealed = blue.seal(PING);
@@ -118,7 +118,7 @@ test('the label is bound to what is sealed, and another one is refused first', (
   });
 });
 
-test('padding that cannot be is refused, and so is an empty message', () => {
+test('invalid padding and empty messages are rejected', () => {
   const secret = { key: keyOf(16), nonce: new Uint8Array(12), bound: new Uint8Array(0) };
   for (const last of [0, 17, 255]) {
     const padded = sealEnvelope(1, new Uint8Array(16).fill(last), secret);
@@ -136,7 +136,7 @@ test('padding that cannot be is refused, and so is an empty message', () => {
   assert.equal(findEnvelopeFault(1, 29), null);
 });
 
-test('with keys, what is not sealed is refused as such unless the ring is being moved', () => {
+test('with keys, plaintext packets are rejected unless verifyIncoming is off', () => {
   const compound = encodeCompound([PING, PING]);
   const strict = packets([keyOf(16)]);
   const moving = packets([keyOf(16)], { verifyIncoming: false });
@@ -151,7 +151,7 @@ test('with keys, what is not sealed is refused as such unless the ring is being 
   assert.equal(silent.overheadBytes(), 0);
 });
 
-test('without keys, what is sealed is told as such nearly always', () => {
+test('without keys, sealed packets are nearly always reported as sealed', () => {
   const open = packets();
   const sealer = packets([keyOf(16)]);
   const codes = Array.from({ length: 100 }, () => {
@@ -165,7 +165,7 @@ test('without keys, what is sealed is told as such nearly always', () => {
   assert.ok(codes.filter((code) => code === 'ERR_SEALED').length > 80);
 });
 
-test('packets of the protobuf wire are told as such, sealed or not, with or without keys', () => {
+test('protobuf wire packets are recognised, sealed or not, with or without keys', () => {
   const entropy = countingEntropy();
   for (const [theirs, ours] of [
     [[keyOf(32)], [keyOf(32)]],
@@ -221,7 +221,7 @@ test('a packet is compressed when that makes it smaller, and never below 64 byte
   assert.throws(() => inflateMessage(empty, 999), { code: 'ERR_CODEC_TRUNCATED' });
 });
 
-test('whatever the settings, the other side gets the message, and damage is refused', () => {
+test('packets round-trip under any settings, and corruption throws only typed errors', () => {
   const length = fc.constantFrom(0, 16, 24, 32);
   const settings = [length, fc.boolean(), fc.constantFrom('', 'x'), fc.constantFrom(1, 2)] as const;
   fc.assert(

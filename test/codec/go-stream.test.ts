@@ -1,5 +1,4 @@
-// Streams of the memberlist wire: any settings and any pieces, limits on what is announced, refusals, and
-// what a stranger is told.
+// Streams of the memberlist wire: settings, chunking, limits on declared sizes and error replies.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -60,7 +59,6 @@ function pushPull(count: number, userState: Uint8Array = utf8('state')): StreamM
   return { type: 'pushPull', join: true, nodes, userState };
 }
 
-/** The bytes of a request. */
 function requestOf(wire: Wire, message: StreamMessage): Uint8Array {
   const { request } = wire.streams.initiate();
   const chunks: Uint8Array[] = [];
@@ -68,7 +66,7 @@ function requestOf(wire: Wire, message: StreamMessage): Uint8Array {
   return joinBytes([...chunks, ...request.finish()]);
 }
 
-/** What comes out of the chunks of one direction; null when they end too early. */
+/** Decodes the chunks of one direction. Returns null if they end too early. */
 function read(
   wire: Wire,
   opener: StreamOpener,
@@ -98,7 +96,7 @@ const MESSAGES: readonly StreamMessage[] = [
   { type: 'error', reason: 'unknown', text: 'no' },
 ];
 
-test('every message arrives whole, whatever the settings and the pieces', () => {
+test('every message round-trips under any settings and chunk size', () => {
   for (const keys of [[], [keyOf(16)], [keyOf(32)]]) {
     for (const compression of [false, true]) {
       for (const label of [NO_BYTES, utf8('blue')]) {
@@ -115,7 +113,7 @@ test('every message arrives whole, whatever the settings and the pieces', () => 
   }
 });
 
-test('a plain stream ends with its message, whatever follows; a sealed one after its last byte', () => {
+test('a plain or sealed stream ends at its last byte and ignores trailing data', () => {
   const message = pushPull(3);
   for (const keys of [[], [keyOf(24)]]) {
     const wire = wireOf(keys);
@@ -128,7 +126,7 @@ test('a plain stream ends with its message, whatever follows; a sealed one after
   }
 });
 
-test('a reply has no label header, yet the label is bound to it', () => {
+test('a reply has no label header but still authenticates the label', () => {
   const label = utf8('blue');
   const wire = wireOf([keyOf(16)], { label });
   const { reply } = wire.streams.accept();
@@ -146,7 +144,7 @@ test('a reply has no label header, yet the label is bound to it', () => {
   });
 });
 
-test('beside Go a request sent back is taken for its reply, as in Go', () => {
+test('on the memberlist wire a reflected request is accepted as its reply, as in Go', () => {
   const wire = wireOf([keyOf(16)], { label: utf8('blue') });
   const bytes = requestOf(wire, pushPull(2));
   const withoutLabel = bytes.subarray(2 + 4);
@@ -155,7 +153,7 @@ test('beside Go a request sent back is taken for its reply, as in Go', () => {
   assert.throws(() => read(wire, other, [withoutLabel]), { code: 'ERR_KEY_MISMATCH' });
 });
 
-test('keys that do not match, seals without keys and messages without a seal are told apart', () => {
+test('a wrong key, a missing key and a missing seal give distinct errors', () => {
   const message = pushPull(2);
   const [plain, one, two] = [wireOf(), wireOf([keyOf(16, 1)]), wireOf([keyOf(16, 2)])];
   const open = (wire: Wire, bytes: Uint8Array) => (): unknown =>
@@ -170,7 +168,7 @@ test('keys that do not match, seals without keys and messages without a seal are
   }
 });
 
-test('a refusal that is not sealed is a hint, plain or compressed, and anything else is not', () => {
+test('only an unsealed error reply, plain or compressed, gives a hint', () => {
   const error = { type: 'error', reason: 'key', text: 'no key fits' } as const;
   const sealed = wireOf([keyOf(16)]);
   for (const compression of [false, true]) {
@@ -194,7 +192,7 @@ test('a refusal that is not sealed is a hint, plain or compressed, and anything 
   }
 });
 
-test('a refusal is framed like a reply; of another label nobody is told anything', () => {
+test('a refusal is framed like a reply, and a wrong label gets no reply', () => {
   const wire = wireOf([keyOf(16)], { compression: true });
   const accepted = wire.streams.accept();
   assert.deepEqual(accepted.refuse({ type: 'error', reason: 'label', text: 'x' }), []);
@@ -207,7 +205,7 @@ test('a refusal is framed like a reply; of another label nobody is told anything
   });
 });
 
-test('another label is refused as soon as it is there', () => {
+test('a wrong label is rejected as soon as it arrives', () => {
   const blue = wireOf([], { label: utf8('blue') });
   const bytes = requestOf(blue, pushPull(1));
   assert.throws(() => wireOf().streams.accept().request.push(bytes), {
@@ -221,7 +219,7 @@ test('another label is refused as soon as it is there', () => {
   });
 });
 
-test('streams of the protobuf wire are told as such, sealed or not', () => {
+test('protobuf wire streams are recognised, sealed or not', () => {
   for (const keys of [[], [keyOf(32)]]) {
     const bytes = requestOf(wireOf(keys, {}, 'protobuf'), pushPull(1));
     for (const ours of [[], [keyOf(32)]]) {
@@ -232,7 +230,7 @@ test('streams of the protobuf wire are told as such, sealed or not', () => {
   }
 });
 
-test('a seal over 20 MiB is refused by what it announces, and never sent', () => {
+test('a sealed message over 20 MiB is rejected by its header and never sent', () => {
   const wire = wireOf([keyOf(16)]);
   assert.throws(() => wire.streams.accept().request.push(fromHex('0a01400001')), {
     code: 'ERR_CODEC_LIMIT',
@@ -243,7 +241,7 @@ test('a seal over 20 MiB is refused by what it announces, and never sent', () =>
   assert.throws(() => request.finish(), { code: 'ERR_CODEC_LIMIT' });
 });
 
-slow('noise that compression makes larger is sealed as it is when only so it can be sent', () => {
+slow('data is sealed uncompressed if compression would push it over the limit', () => {
   const wire = wireOf([keyOf(16)], { compression: true });
   const message: StreamMessage = { type: 'user', payload: noise(20_000_000) };
   const bytes = requestOf(wire, message);
@@ -252,7 +250,7 @@ slow('noise that compression makes larger is sealed as it is when only so it can
   assert.ok(got?.type === 'user' && got.payload.length === 20_000_000);
 });
 
-test('what an unsealed stream inflates to is bounded', () => {
+test('the decompressed size of an unsealed stream is bounded', () => {
   const wire = wireOf([], { compression: true });
   const { request } = wire.streams.initiate();
   assert.throws(() => request.push(new Uint8Array(41_943_041)), { code: 'ERR_CODEC_LIMIT' });
@@ -264,7 +262,7 @@ test('what an unsealed stream inflates to is bounded', () => {
   });
 });
 
-test('announced numbers over the limits, or below zero, are refused at once', () => {
+test('oversized or negative declared sizes are rejected immediately', () => {
   const announce = (Nodes: number, UserStateLen: number): Uint8Array =>
     encodeBody(6, GO_SHAPES.pushPullHeader, { Join: false, Nodes, UserStateLen });
   const read = (bytes: Uint8Array) => (): void => createGoStreamReader().push(bytes);
@@ -277,7 +275,7 @@ test('announced numbers over the limits, or below zero, are refused at once', ()
   assert.throws(read(fromHex('07')), { code: 'ERR_CODEC_UNSUPPORTED' });
 });
 
-test('a broken record is dropped and counted, and the others live', () => {
+test('a malformed record is dropped and counted, and the others are kept', () => {
   const good = [goNode(1), goNode(2)];
   const blank = { Addr: null, Incarnation: 1, Meta: null, Port: 1, Vsn: good[0]!.versions };
   const broken = [
@@ -312,7 +310,7 @@ test('dead and left records need no address', () => {
   assert.deepEqual(read(wire, wire.streams.accept().request, [requestOf(wire, message)]), message);
 });
 
-test('a mutated stream is read, waited for or refused with a typed error', () => {
+test('a mutated stream decodes, stays incomplete or throws a typed error', () => {
   const originals = [false, true].map((compression) => {
     const wire = wireOf([], { compression });
     return [wire, requestOf(wire, pushPull(5))] as const;

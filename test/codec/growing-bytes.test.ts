@@ -12,7 +12,7 @@ function fill(length: number, piece: (at: number) => number): GrowingBytes {
   return growing;
 }
 
-test('what arrives is there in order, in pieces of any size', () => {
+test('chunks of any size are stored in order', () => {
   const sizes = [0, 1, 4096, 65_536, 65_537, 262_143, 262_144, 262_145, 1_000_001, 5_000_000];
   for (const length of sizes) {
     for (const piece of [1000, 65_536, 1_500_000]) {
@@ -24,7 +24,7 @@ test('what arrives is there in order, in pieces of any size', () => {
   fill(300_000, (at) => 1 + (at % 7));
 });
 
-test('the arrays never hold much more than has arrived, whatever was announced', () => {
+test('memory grows with the bytes received, not with the declared length', () => {
   const piece = noise(1000);
   const growing = new GrowingBytes(67_108_864);
   assert.equal(growing.heldBytes, 0);
@@ -34,14 +34,14 @@ test('the arrays never hold much more than has arrived, whatever was announced',
   }
 });
 
-test('nothing is left to move when the last byte arrives, whatever the length', () => {
+test('no copying remains when the last byte arrives, at any length', () => {
   for (const length of [65_537, 262_144, 262_145, 1_048_577, 3_999_999]) {
     const growing = fill(length, () => 1024);
     assert.equal(growing.heldBytes, length);
   }
 });
 
-test('bytes behind the announced ones are not taken', () => {
+test('bytes beyond the declared length are not consumed', () => {
   const growing = new GrowingBytes(3);
   assert.equal(growing.take(Uint8Array.of(1, 2)), 2);
   assert.equal(growing.isWhole, false);

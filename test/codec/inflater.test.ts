@@ -1,5 +1,5 @@
-// Large messages of the memberlist wire in steps: the same bytes as in one go, bounded work in each step, and
-// nothing of a sealed message before all of it was found genuine.
+// Incremental processing of large memberlist wire messages: the output matches a single pass, each
+// step does bounded work, and no plaintext is released before the whole message is authenticated.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -23,7 +23,7 @@ import { slow } from '../support/slow.ts';
 const NO_BYTES = new Uint8Array(0);
 const MIB = 1024 * 1024;
 
-/** Bytes of few values, so that codes become long. */
+/** Uses a small alphabet, so that codes cover long sequences. */
 function text(length: number): Uint8Array {
   return noise(length).map((byte) => 97 + (byte & 3));
 }
@@ -38,7 +38,7 @@ function cut(bytes: Uint8Array, sizes: readonly number[]): Uint8Array[] {
   return pieces;
 }
 
-/** What comes out of a compressed body that arrives in pieces. */
+/** Decompresses a body that arrives in pieces. */
 function inflate(pieces: Iterable<Uint8Array>, maxBytes = 10 * MIB): Uint8Array | null {
   const inflater = new Inflater(maxBytes);
   const out: Uint8Array[] = [];
@@ -65,7 +65,7 @@ function wireOf(changes: Partial<StreamEnvelopeOptions> = {}) {
   });
 }
 
-test('a coder that is given its input in pieces writes and reads what it does in one go', () => {
+test('incremental LZW encodes and decodes the same as a single pass', () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 900 }), { minLength: 1, maxLength: 5 });
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 9000 }), fc.nat(255), sizes, (bytes, mask, cuts) => {
@@ -81,7 +81,7 @@ test('a coder that is given its input in pieces writes and reads what it does in
   );
 });
 
-test('the full table is cleared at the same place, however the input is cut', () => {
+test('the full table is cleared at the same place however the input is split', () => {
   const input = noise(300_000);
   const encoder = new LzwEncoder();
   const pieces = cut(input, [65_536]).map((piece) => encoder.push(piece));
@@ -98,7 +98,7 @@ test('the full table is cleared at the same place, however the input is cut', ()
   assert.deepEqual(decompressLzw(packed, input.length), input);
 });
 
-test('the head of a compressed message is the one that stands in front of it in one go', () => {
+test('compressedHeader matches the header of a message encoded in one pass', () => {
   for (const length of [0, 1, 31, 32, 255, 256, 65_535, 65_536, 70_000]) {
     const Buf = noise(length);
     const whole = encodeBody(MESSAGE_TYPE.compress, GO_SHAPES.compress, { Algo: 0, Buf });
@@ -106,7 +106,7 @@ test('the head of a compressed message is the one that stands in front of it in 
   }
 });
 
-test('entries come in any order, others are passed over, bytes may be an array of numbers', () => {
+test('entries may come in any order, unknown ones are skipped, bytes may be an array', () => {
   const packed = compressLzw(text(40)) ?? NO_BYTES;
   const raw = joinBytes([fromHex('a3427566d9'), Uint8Array.of(packed.length), packed]);
   const asArray = joinBytes([
@@ -131,7 +131,7 @@ test('entries come in any order, others are passed over, bytes may be an array o
   }
 });
 
-test('a map that is none of ours, or bytes without an end, are refused', () => {
+test('invalid maps and truncated or oversized data are rejected', () => {
   const packed = compressLzw(text(40)) ?? NO_BYTES;
   const raw = joinBytes([fromHex('a3427566d9'), Uint8Array.of(packed.length), packed]);
   const cutShort = joinBytes([fromHex('a3427566d9'), Uint8Array.of(20), packed.subarray(0, 20)]);
@@ -162,7 +162,7 @@ test('a map that is none of ours, or bytes without an end, are refused', () => {
   assert.equal(inflate([large], 100_001)?.length, 100_001);
 });
 
-test('a step reads no more than it may give: codes that hold nothing do not run on', () => {
+test('a step reads bounded input even if the codes produce no output', () => {
   // Nothing but clear codes, of nine bits each.
   const clears = new Uint8Array(9 * 32_768);
   for (let bit = 8; bit < clears.length * 8; bit += 9) {
@@ -184,7 +184,7 @@ test('a step reads no more than it may give: codes that hold nothing do not run 
   assert.ok(steps >= 4, `${steps} steps`);
 });
 
-slow('a sealed message of megabytes leaves and is opened in steps of at most 64 KiB', () => {
+slow('a multi-megabyte message is sealed and opened in steps of at most 64 KiB', () => {
   for (const compression of [false, true]) {
     for (const protocolVersion of [1, 2]) {
       const wire = wireOf({ compression, protocolVersion });
@@ -225,7 +225,7 @@ slow('a sealed message of megabytes leaves and is opened in steps of at most 64 
   }
 });
 
-test('a key after the first is tried in steps too, and of a damaged message nothing is given out', () => {
+test('secondary keys are also tried in steps, and a corrupt message releases no bytes', () => {
   const old = new Uint8Array(32).fill(1);
   const keyring = new Keyring([new Uint8Array(32).fill(2), old], [32]);
   const wire = wireOf();
@@ -261,7 +261,7 @@ test('a key after the first is tried in steps too, and of a damaged message noth
   }
 });
 
-test('a sealed message that ends within its compressed bytes is cut', () => {
+test('a sealed message that ends inside its compressed data is truncated', () => {
   const body = compressMessage(text(1000));
   const wire = wireOf({ compression: false });
   const { request } = wire.streams.initiate();
@@ -270,7 +270,7 @@ test('a sealed message that ends within its compressed bytes is cut', () => {
   assert.throws(() => [...openAll(opener, joinBytes(sealed))], { code: 'ERR_CODEC_TRUNCATED' });
 });
 
-test('chunks are cut, copied and shortened as one array would be', () => {
+test('ByteChunks slices, copies and shrinks like a single array', () => {
   const bytes = noise(100);
   const chunks = new ByteChunks();
   for (const piece of cut(bytes, [7, 1, 30])) chunks.push(piece);

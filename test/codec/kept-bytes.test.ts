@@ -11,7 +11,7 @@ const bytesAround = fc.oneof(
   fc.uint8Array({ minLength: 250, maxLength: 270 }),
 );
 
-test('kept bytes are given back as they were, in an array of its own', () => {
+test('kept bytes are returned unchanged, as a copy', () => {
   fc.assert(
     fc.property(bytesAround, fc.nat(50), (bytes, skip) => {
       const kept = keepBytes(bytes, Math.min(skip, bytes.length));
@@ -28,7 +28,7 @@ test('kept bytes are given back as they were, in an array of its own', () => {
   );
 });
 
-test('every byte survives, in what is short and in what is long', () => {
+test('every byte value survives in short and long values', () => {
   for (const length of [255, 256, 257, 1_000]) {
     const bytes = Uint8Array.from({ length }, (_, at) => at);
     assert.deepEqual(bytesOf(keepBytes(bytes)), bytes);
@@ -36,7 +36,7 @@ test('every byte survives, in what is short and in what is long', () => {
   }
 });
 
-test('kept bytes have the order of bytes, whichever way each is kept', () => {
+test('kept bytes sort bytewise in either representation', () => {
   const sign = Math.sign;
   fc.assert(
     fc.property(bytesAround, bytesAround, fc.nat(270), (a, other, shared) => {

@@ -10,7 +10,7 @@ const put = (bytes: Uint8Array): { page: Uint8Array; place: number } => {
   return { page: lastPage(), place };
 };
 
-test('values in pages are read as they were put there, whatever comes after them', () => {
+test('later writes do not change values stored in pages', () => {
   fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ minLength: 1, maxLength: 256 }), { minLength: 1, maxLength: 60 }),
@@ -26,19 +26,19 @@ test('values in pages are read as they were put there, whatever comes after them
   );
 });
 
-test('only the part that was named is put into a page', () => {
+test('only the given range is stored in a page', () => {
   const bytes = Uint8Array.of(1, 2, 3, 4, 5);
   const place = putInPage({ bytes, start: 1, end: 3 });
   assert.equal(pageText(lastPage(), place), '\x02\x03');
 });
 
-test('a page has 4 KiB, so that one value that stays holds no more', () => {
+test('pages are 4 KiB, so one surviving value retains no more than that', () => {
   const pages = new Set(Array.from({ length: 200 }, () => put(new Uint8Array(256)).page));
   for (const page of pages) assert.ok(page.length === 4_096 && page.byteLength === 4_096);
   assert.ok(pages.size >= 12 && pages.size <= 14, `${pages.size}`);
 });
 
-test('empty and long values have no place in a page', () => {
+test('empty and long values are not stored in pages', () => {
   assert.deepEqual(
     [0, 1, 256, 257].map((length) => fitsPage(length)),
     [false, true, true, false],

@@ -6,7 +6,7 @@ import { readKey } from '../../src/codec/index.ts';
 const SECRETBOX = [32];
 const AES = [16, 24, 32];
 
-/** Bytes whose base64 has digits of all kinds, `+` and `/` too. */
+/** Bytes whose base64 uses all character classes, including `+` and `/`. */
 function bytesOf(length: number): Buffer {
   return Buffer.from(Array.from({ length }, (_, at) => (at * 251 + 0xfb) & 0xff));
 }
@@ -16,7 +16,7 @@ function read(text: string, lengths: readonly number[]): string | null {
   return bytes === null ? null : Buffer.from(bytes).toString('hex');
 }
 
-test('a key is read from hex and base64, named or not, as people write them', () => {
+test('keys parse from common hex and base64 forms, with or without a prefix', () => {
   for (const [length, lengths] of [
     [32, SECRETBOX],
     [16, AES],
@@ -41,7 +41,7 @@ test('a key is read from hex and base64, named or not, as people write them', ()
   }
 });
 
-test('digits that could be two keys are refused, and the message says what to add', () => {
+test('an ambiguous key is rejected with advice to add a prefix', () => {
   const text = bytesOf(16).toString('hex');
   const { bytes, rule } = readKey(text, AES);
   assert.equal(bytes, null);
@@ -50,7 +50,7 @@ test('digits that could be two keys are refused, and the message says what to ad
   assert.equal(read(`base64:${text}`, AES)?.length, 48);
 });
 
-test('what is no key is refused with the sizes that are one', () => {
+test('the error for an invalid key lists the valid sizes', () => {
   const key = bytesOf(32);
   const base64 = key.toString('base64');
   const wrong: unknown[] = [
@@ -58,7 +58,7 @@ test('what is no key is refused with the sizes that are one', () => {
     'hex:',
     'correct horse battery staple 1234',
     `!${base64}`,
-    // The last digit has bits beyond the last byte: an encoder leaves them empty.
+    // The last digit sets bits beyond the last byte, which an encoder leaves zero.
     `${base64.slice(0, -2)}B=`,
     key.toString('hex').slice(1),
     `hex:${base64}`,

@@ -16,7 +16,7 @@ function codecOf(label = ''): KeyMessageCodec {
   return new KeyMessageCodec({ label: new TextEncoder().encode(label), entropy });
 }
 
-test('a datagram about keys opens with its key and label alone, and fits the smallest packet', () => {
+test('a key datagram opens only with its key and label, and fits the smallest packet', () => {
   const datagram = codecOf('prod').seal(BODY, OURS);
   assert.ok(isKeyMessage(datagram) && datagram.length <= 512);
   assert.deepEqual(codecOf('prod').open(datagram, [OTHER, OURS]), { body: BODY, key: OURS });
@@ -24,7 +24,7 @@ test('a datagram about keys opens with its key and label alone, and fits the sma
   assert.equal(codecOf('test').open(datagram, [OURS]), null);
 });
 
-test('a datagram about keys that was changed anywhere does not open', () => {
+test('a key datagram with any byte changed does not open', () => {
   const datagram = codecOf().seal(BODY, OURS);
   for (let at = 1; at < datagram.length; at += 1) {
     const changed = datagram.slice();

@@ -12,7 +12,7 @@ function fingerprints(ring: Keyring): string[] {
   return ring.list().map((info) => info.fingerprint);
 }
 
-test('the first key is primary, later ones stand behind it, a known one changes nothing', () => {
+test('the first key is primary, later keys follow it, and duplicates are ignored', () => {
   const ring = ringOf(1, 2, 1);
   assert.equal(ring.size, 2);
   ring.add(keyOf(2));
@@ -49,7 +49,7 @@ test('using a key moves it to the front and keeps the order of the others', () =
   assert.throws(() => ring.use(keyOf(9)), { name: 'CryptoError', code: 'ERR_KEY_UNKNOWN' });
 });
 
-test('the primary key cannot be removed, an unknown one need not be', () => {
+test('removing the primary key throws, and removing an unknown key does nothing', () => {
   const ring = ringOf(1, 2);
   assert.throws(() => ring.remove(keyOf(1)), { name: 'CryptoError', code: 'ERR_KEY_PRIMARY' });
   ring.remove(keyOf(9));
@@ -58,7 +58,7 @@ test('the primary key cannot be removed, an unknown one need not be', () => {
   assert.equal(ring.has(keyOf(2)), false);
 });
 
-test('keys of another size or type are refused everywhere', () => {
+test('keys of the wrong size or type are rejected everywhere', () => {
   for (const bad of [new Uint8Array(16), new Uint8Array(0), 'x'.repeat(32), null] as Uint8Array[]) {
     assert.throws(() => new Keyring([bad], [32]), { name: 'CryptoError', code: 'ERR_KEY_INVALID' });
     const ring = ringOf(1);
@@ -68,7 +68,7 @@ test('keys of another size or type are refused everywhere', () => {
   assert.equal(new Keyring([new Uint8Array(16)], [16, 24, 32]).size, 1);
 });
 
-test('keys are copied in, and what is shown does not tell them', () => {
+test('keys are copied, and list() does not reveal them', () => {
   const key = keyOf(1);
   const ring = new Keyring([key], [32]);
   const [info] = ring.list();
@@ -79,7 +79,7 @@ test('keys are copied in, and what is shown does not tell them', () => {
   assert.deepEqual(Object.keys(info ?? {}).sort(), ['fingerprint', 'isPrimary', 'sealedMessages']);
 });
 
-test('all keys can be replaced at once, and nothing changes when that is refused', () => {
+test('replace() swaps all keys at once and changes nothing if it fails', () => {
   const shown = (ring: Keyring): string[] => ring.list().map(({ fingerprint }) => fingerprint);
   for (const [before, after, primary] of [
     [[1], [2], 2],

@@ -1,5 +1,4 @@
-// msgpack as go-msgpack writes it: every width on both sides of its edge, every form that is read, and
-// bounds on what a hostile value can do.
+// msgpack as go-msgpack writes it: width boundaries, accepted forms and limits on hostile values.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -27,7 +26,7 @@ function endOf(bytes: Uint8Array, maxBytes = 1e6): number | null {
   return new MsgpackScanner(maxBytes).scan(sourceOf(bytes));
 }
 
-test('integers take the shortest unsigned form and come back', () => {
+test('integers round-trip in the shortest unsigned form', () => {
   const table: [number, string][] = [
     [0, '00'],
     [127, '7f'],
@@ -69,7 +68,7 @@ test('every integer form is read, signed ones with their sign', () => {
   }
 });
 
-test('text and bytes are written raw, at every width of a length', () => {
+test('text and bytes use the raw format at every length width', () => {
   for (const [length, head] of [
     [0, 'a0'],
     [31, 'bf'],
@@ -90,7 +89,7 @@ test('text and bytes are written raw, at every width of a length', () => {
   );
 });
 
-test('every string, binary and array form of bytes is read, and nil is none', () => {
+test('bytes decode from every string, binary and array form, and nil gives null', () => {
   for (const hex of ['a16b', 'd9016b', 'da00016b', 'db000000016b', 'c4016b', 'c500016b']) {
     assert.equal(reading(hex).text(), 'k', hex);
   }
@@ -103,13 +102,13 @@ test('every string, binary and array form of bytes is read, and nil is none', ()
   assert.throws(() => reading('05').bytes(), { code: 'ERR_CODEC_MALFORMED' });
 });
 
-test('truth is also read from numbers and nil', () => {
+test('booleans also decode from numbers and nil', () => {
   const all = ['c3', 'c2', '01', '00', 'c0'].map((hex) => reading(hex).boolean());
   assert.deepEqual(all, [true, false, true, false, false]);
   assert.throws(() => reading('02').boolean(), { code: 'ERR_CODEC_MALFORMED' });
 });
 
-test('text is strict UTF-8, and a mark at its beginning is part of it', () => {
+test('text is strict UTF-8 and keeps a leading byte order mark', () => {
   for (const text of ['\ufeffn', 'nœud-日本-🐳', 'x'.repeat(40) + 'é']) {
     assert.equal(reading(written((writer) => writer.text('name', text))).text(), text);
   }
@@ -121,14 +120,14 @@ test('text is strict UTF-8, and a mark at its beginning is part of it', () => {
   });
 });
 
-test('a length that the bytes do not hold is refused before anything is made of it', () => {
+test('a length beyond the input is rejected before allocating', () => {
   for (const hex of ['a5', 'db7fffffff61', 'c6ffffffff', 'ddffffffff01', 'cd01', 'd9']) {
     assert.throws(() => reading(hex).bytes(), { name: 'CodecError' }, hex);
   }
   assert.throws(() => reading('').mapEntries(), { code: 'ERR_CODEC_TRUNCATED' });
 });
 
-test('the end of a value is found whatever stands in it', () => {
+test('the scanner finds the end of every value type', () => {
   const values = [
     ...['00', 'ff', 'c0', 'c2', 'c3', 'cc01', 'cd0101', 'ce01010101', 'cf0101010101010101'],
     ...['d001', 'd10101', 'd201010101', 'd30101010101010101', 'ca00000000', 'cb0000000000000000'],
@@ -151,7 +150,7 @@ test('the end of a value is found whatever stands in it', () => {
   assert.throws(() => endOf(fromHex('c1')), { code: 'ERR_CODEC_MALFORMED' });
 });
 
-test('a scanner goes on where it stopped and looks at no byte twice', () => {
+test('the scanner resumes where it stopped and reads each byte at most twice', () => {
   const value = fromHex('82a16191d9036161620ac0');
   const scanner = new MsgpackScanner(100);
   const looked = new Map<number, number>();
@@ -163,11 +162,11 @@ test('a scanner goes on where it stopped and looks at no byte twice', () => {
     const end = scanner.scan({ length, byteAt });
     assert.equal(end, length === value.length ? length : null);
   }
-  // A header of several bytes may be begun again once its length has arrived, but never more often.
+  // A multi-byte header may be reread once, when its length has arrived.
   assert.ok([...looked.values()].every((count) => count <= 2));
 });
 
-test('nesting is bounded, and so is the size of a value, known or only announced', () => {
+test('nesting depth and value size, actual or declared, are bounded', () => {
   const nested = (levels: number): Uint8Array => new Uint8Array(levels + 1).fill(0x91, 0, levels);
   assert.equal(endOf(nested(32)), 33);
   assert.throws(() => endOf(nested(33)), { code: 'ERR_CODEC_LIMIT' });
@@ -176,7 +175,7 @@ test('nesting is bounded, and so is the size of a value, known or only announced
   assert.equal(endOf(fromHex('ddffffffff01')), null);
 });
 
-test('arbitrary bytes are passed over or refused, and the scanner agrees with the reader', () => {
+test('arbitrary bytes are skipped or rejected, and the scanner agrees with the reader', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       decodesOrRefuses(() => {
@@ -196,7 +195,7 @@ test('arbitrary bytes are passed over or refused, and the scanner agrees with th
   );
 });
 
-test('what is written is read back, whatever the text, bytes and numbers', () => {
+test('any text, bytes and numbers round-trip', () => {
   const text = fc.string({ unit: 'grapheme', maxLength: 80 });
   fc.assert(
     fc.property(text, fc.uint8Array({ maxLength: 70_000 }), fc.nat(2 ** 32 - 1), (s, b, n) => {

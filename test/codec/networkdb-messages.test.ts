@@ -1,5 +1,5 @@
-// NetworkDB's messages: what is refused in both directions, exact 64-bit times,
-// exact sizes, and a lazy walk over compounds. Recorded bytes are compared in test/interop.
+// NetworkDB messages: validation in both directions, exact 64-bit times, exact sizes and lazy
+// iteration over compounds. test/interop compares recorded bytes.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -26,7 +26,7 @@ import { decodesOrRefuses, fromHex, joinBytes } from './support.ts';
 
 const TABLE_KINDS = ['invalid', 'create', 'update', 'delete'] as const;
 
-test('a field of another wire type is passed over, an unknown kind is invalid, bad UTF-8 is refused', () => {
+test('a wrong wire type is skipped, an unknown kind is invalid, and bad UTF-8 is rejected', () => {
   assert.equal(decodeTableEvent(fromHex('3001')).key, '');
   assert.equal(decodeTableEvent(fromHex('0809')).kind, 'invalid');
   assert.equal(decodeNodeEvent(fromHex('0809')).kind, 'invalid');
@@ -35,7 +35,7 @@ test('a field of another wire type is passed over, an unknown kind is invalid, b
   assert.throws(() => decodeTableEvent(long), { code: 'ERR_CODEC_MALFORMED' });
 });
 
-test('times are exact on both sides of 2^53, and nothing else is written', () => {
+test('times are exact on both sides of 2^53, and invalid times are rejected', () => {
   const times: WireTime[] = [0, 1, 2 ** 32, Number.MAX_SAFE_INTEGER, 2n ** 53n, 2n ** 64n - 1n];
   for (const time of times) {
     const bytes = encodeNodeEvent({ kind: 'join', time, node: 'n' });
@@ -48,7 +48,7 @@ test('times are exact on both sides of 2^53, and nothing else is written', () =>
   }
 });
 
-test('text without a UTF-8 form and a reap time of more than 32 bits are not written', () => {
+test('the encoder rejects lone surrogates and reap times beyond 32 bits', () => {
   const event: TableEvent = {
     kind: 'create',
     time: 300,
@@ -67,7 +67,7 @@ test('text without a UTF-8 form and a reap time of more than 32 bits are not wri
   });
 });
 
-test('the value of a read event is a copy, which holds no packet and no more than 4 KiB', () => {
+test('a decoded value is a copy that retains at most 4 KiB, not the packet', () => {
   const bytes = fromHex('080110ac021a026e312201772a017432016b3a0176');
   const packet = new Uint8Array(65_536);
   packet.set(bytes);
@@ -84,12 +84,12 @@ test('the value of a read event is a copy, which holds no packet and no more tha
   assert.equal(new Set(places).size, values.length, 'each has bytes of its own');
 });
 
-test('a large value of a read event is an array by itself', () => {
+test('a large decoded value gets its own buffer', () => {
   const bytes = joinBytes([fromHex('3ae807'), new Uint8Array(1_000).fill(7)]);
   assert.equal(decodeTableEvent(bytes).value.buffer.byteLength, 1_000);
 });
 
-test('the size functions count what the encoder writes, at every width of a length', () => {
+test('the size functions match the encoder at every length width', () => {
   for (const length of [0, 1, 123, 124, 125, 126, 127, 128, 1391, 16_378, 16_384, 2_097_160]) {
     const part = new Uint8Array(length);
     const one = compoundPartBytes(length);
@@ -101,7 +101,7 @@ test('the size functions count what the encoder writes, at every width of a leng
   assert.equal(compoundMessageBytes(0), encodeCompoundMessage([]).length);
 });
 
-test('a compound is walked lazily: good parts come before the damage behind them is met', () => {
+test('a compound is decoded lazily, so parts before a corrupt one are returned', () => {
   const whole = encodeCompoundMessage([Uint8Array.of(1), Uint8Array.of(2)]);
   const data = joinBytes([decodeGossip(whole).data, fromHex('0aff')]);
   const walk = compoundParts(data);
@@ -112,7 +112,7 @@ test('a compound is walked lazily: good parts come before the damage behind them
   assert.equal([...compoundParts(unknownField)].length, 2);
 });
 
-test('counts that a peer could grow without bytes behind them are bounded', () => {
+test('the number of empty entries that a peer can send is bounded', () => {
   const entries = new Uint8Array(2 * 524_289);
   for (let i = 0; i < entries.length; i += 2) entries[i] = 0x12;
   assert.throws(() => decodeNetworkPushPull(entries), { code: 'ERR_CODEC_LIMIT' });
@@ -139,7 +139,7 @@ const tableEvent: fc.Arbitrary<TableEvent> = fc.record(
   { noNullPrototype: true },
 );
 
-test('a table event comes back as it was, and anything else is refused with a typed error', () => {
+test('table events round-trip, and invalid input throws a typed error', () => {
   const decoders = [
     decodeGossip,
     decodeNodeEvent,
@@ -168,6 +168,6 @@ test('a table event comes back as it was, and anything else is refused with a ty
   );
 });
 
-test('deeply nested groups end in a typed error, not in an exhausted stack', () => {
+test('deeply nested groups throw a typed error instead of overflowing the stack', () => {
   assert.throws(() => decodeTableEvent(new Uint8Array(100_000).fill(0x7b)), { name: 'CodecError' });
 });

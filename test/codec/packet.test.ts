@@ -1,4 +1,4 @@
-// Datagrams: what goes in comes out, what is not for us is named, and the overhead is exact.
+// Datagrams: round trips, error codes for foreign traffic, and exact overhead.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -53,7 +53,7 @@ const ping = encodePacketMessage({
 });
 const message = utf8('\x08hello');
 
-test('a packet opens to its message, and is larger by exactly what was announced', () => {
+test('a packet round-trips and grows by exactly overheadBytes()', () => {
   for (const keys of [[], [1]]) {
     for (const label of ['', 'blue', 'L'.repeat(255)]) {
       for (const verifyOutgoing of [true, false]) {
@@ -93,12 +93,12 @@ test('the sealing key is the first half of SHA-512 over domain, label and ring k
   assert.deepEqual(opened, message);
 });
 
-test('every packet has another nonce', () => {
+test('every packet has a fresh nonce', () => {
   const { codec } = codecOf({ keys: [1] });
   assert.notEqual(toHexText(codec.seal(message)), toHexText(codec.seal(message)));
 });
 
-test('through a rotation old packets open until their key is removed', () => {
+test('during a rotation, old packets open until their key is removed', () => {
   const sender = codecOf({ keys: [1] });
   const receiver = codecOf({ keys: [1] });
   const old = sender.codec.seal(message);
@@ -115,7 +115,7 @@ test('through a rotation old packets open until their key is removed', () => {
   assert.throws(() => receiver.codec.open(old), { name: 'CryptoError', code: 'ERR_KEY_MISMATCH' });
 });
 
-test('another label is a mismatch, whichever side has none', () => {
+test('a different label, or a label on only one side, is a mismatch', () => {
   const datagram = codecOf({ label: 'blue' }).codec.seal(message);
   const plain = codecOf().codec.seal(message);
   const expected = { name: 'CodecError', code: 'ERR_LABEL_MISMATCH' };
@@ -124,7 +124,7 @@ test('another label is a mismatch, whichever side has none', () => {
   assert.throws(() => codecOf({ label: 'blue' }).codec.open(plain), expected);
 });
 
-test('a label that was exchanged on the way does not open, since the key is bound to it', () => {
+test('a packet whose label was swapped does not open, because the key depends on the label', () => {
   const datagram = codecOf({ keys: [1], label: 'blue' }).codec.seal(message);
   const forged = joinBytes([labelHeader(utf8('reds')), datagram.subarray(6)]);
   assert.throws(() => codecOf({ keys: [1], label: 'reds' }).codec.open(forged), {
@@ -142,7 +142,7 @@ test('sealed and plain packets are told apart when only one side has keys', () =
   assert.deepEqual(lenient.open(sealed).message, message);
 });
 
-test('a plain ping is not sealed, and an AES-GCM envelope is of the other wire', () => {
+test('a plain ping is reported as unsealed, and an AES-GCM envelope as the other wire', () => {
   const { codec } = codecOf({ keys: [1] });
   assert.ok(ping.length >= 29);
   assert.throws(() => codec.open(ping), { code: 'ERR_NOT_SEALED' });
@@ -156,7 +156,7 @@ test('a plain ping is not sealed, and an AES-GCM envelope is of the other wire',
   assert.throws(() => codec.open(fromHex('0982a4416c676f00')), { code: 'ERR_CODEC_OTHER_WIRE' });
 });
 
-test('damage is found: by the checksum in plain packets, by the seal in others', () => {
+test('the checksum detects corrupt plain packets, and the seal detects corrupt sealed ones', () => {
   const plain = codecOf().codec;
   const broken = plain.seal(message);
   broken[7] = (broken[7] as number) ^ 1;
@@ -179,7 +179,7 @@ test('a checksum inside a sealed packet is verified too', () => {
   assert.throws(() => codec.open(codec.seal(wrong)), { code: 'ERR_CODEC_CHECKSUM' });
 });
 
-test('packets without a message are cut', () => {
+test('a packet without a message is rejected as truncated', () => {
   const plain = codecOf({ label: 'lbl' }).codec;
   const sealed = codecOf({ keys: [1] }).codec;
   const cut = { code: 'ERR_CODEC_TRUNCATED' };
@@ -190,7 +190,7 @@ test('packets without a message are cut', () => {
   assert.throws(() => codecOf().codec.open(new Uint8Array(0)), cut);
 });
 
-test('any bytes open or are refused with a typed error', () => {
+test('arbitrary bytes open or throw a typed error', () => {
   const codecs = [codecOf(), codecOf({ keys: [1] }), codecOf({ keys: [1], verifyIncoming: false })];
   const first = fc.constantFrom(0, 1, 2, 4, 7, 8, 9, 12, 244, 0xe2);
   fc.assert(
@@ -202,7 +202,7 @@ test('any bytes open or are refused with a typed error', () => {
   );
 });
 
-test('a wire bundles it all, and an unknown one is unsupported', () => {
+test('createWire returns working codecs and rejects an unknown wire', () => {
   const keyring = new Keyring([keyOf(1)], wireKeyLengths('protobuf'));
   const options = {
     keyring,

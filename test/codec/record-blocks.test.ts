@@ -1,4 +1,4 @@
-// Lists of records that are written again and again: what is kept of them, and whatever must not be taken for them.
+// The cache of encoded member lists: hits, bounds and near misses.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -22,7 +22,7 @@ function wireOf(o: { readonly keys?: number[]; readonly compression?: boolean } 
   });
 }
 
-/** Records of so many members, others for another prefix. */
+/** Returns `count` member records whose names start with `prefix`. */
 function recordsOf(prefix: string, count = 200): PushPullNode[] {
   return Array.from({ length: count }, (_, at) => ({
     name: `${prefix}-${at}`,
@@ -40,14 +40,14 @@ function pushPull(nodes: readonly PushPullNode[], userState = NO_BYTES): PushPul
   return { type: 'pushPull', join: false, nodes, userState };
 }
 
-/** The bytes of a request. */
+/** Encodes a request. */
 function sent(wire: Wire, message: PushPullMessage): Uint8Array {
   const { request } = wire.streams.initiate();
   const pieces = [...wire.encodeStreamMessage(message)].flatMap((piece) => request.push(piece));
   return joinBytes([...pieces, ...request.finish()]);
 }
 
-/** What a request says, read as an intake reads it; how many of its pieces were known. */
+/** Decodes a request as the stream intake does. `known` counts the pieces found in the cache. */
 function received(wire: Wire, bytes: Uint8Array): { message: PushPullMessage; known: number } {
   const opener = wire.streams.accept().request;
   const reader = wire.createStreamReader();
@@ -59,7 +59,7 @@ function received(wire: Wire, bytes: Uint8Array): { message: PushPullMessage; kn
   return { message: reader.message as PushPullMessage, known };
 }
 
-test('a list that was written here is read once, and is one object for all who send it', () => {
+test('a list encoded in this process is decoded once and shared by all senders', () => {
   for (const compression of [true, false]) {
     for (const keys of [[1], []]) {
       const wire = wireOf({ keys, compression });
@@ -74,7 +74,7 @@ test('a list that was written here is read once, and is one object for all who s
       assert.equal(second.known, 1);
       assert.equal(second.message.nodes, first.message.nodes);
       assert.deepEqual(second.message, pushPull(records, state));
-      // Another process, which wrote nothing of the kind, reads the same.
+      // A reader without the cache, as in another process, gets the same message.
       const stranger = createStreamReader();
       for (const piece of wire.streams.accept().request.push(bytes)) stranger.push(piece);
       assert.deepEqual(stranger.message, pushPull(records, state));
@@ -86,7 +86,7 @@ test('a list that was written here is read once, and is one object for all who s
   }
 });
 
-test('a list of several blocks is one object too, and a longer list with the same end is not', () => {
+test('a multi-block list is shared too, but not with a longer list that ends the same', () => {
   const wire = wireOf({ keys: [1] });
   const records = recordsOf('several', 3_000);
   const list = wire.sharedNodes([...records]);
@@ -109,7 +109,7 @@ test('a list of several blocks is one object too, and a longer list with the sam
   assert.equal(blocks.listOf([last])?.length, 200);
 });
 
-test('a frame that differs in one bit is read as it is, and what is kept stays as it was', () => {
+test('a frame that differs by one bit misses the cache and leaves it unchanged', () => {
   const wire = wireOf({ compression: false });
   const records = recordsOf('damaged');
   const list = wire.sharedNodes([...records]);
@@ -126,7 +126,7 @@ test('a frame that differs in one bit is read as it is, and what is kept stays a
   assert.deepEqual(known, records);
 });
 
-test('with another key or damaged under way a sealed list opens as little as anything', () => {
+test('a cached sealed list is still rejected if corrupt or opened with the wrong key', () => {
   const wire = wireOf({ keys: [1] });
   const list = wire.sharedNodes(recordsOf('sealed'));
   const bytes = sent(wire, pushPull(list));
@@ -137,7 +137,7 @@ test('with another key or damaged under way a sealed list opens as little as any
   assert.throws(() => received(wire, damaged), { code: 'ERR_KEY_MISMATCH' });
 });
 
-test('a list that may change is written anew each time', () => {
+test('a mutable list is encoded again each time', () => {
   const wire = wireOf();
   const records = recordsOf('changing');
   sent(wire, pushPull(records));
@@ -147,7 +147,7 @@ test('a list that may change is written anew each time', () => {
   assert.ok(Object.isFrozen(list));
 });
 
-test('the bytes of a block are records only where records stand, and only as many as were announced', () => {
+test('a block matches only at a record boundary and within the declared record count', () => {
   const wire = wireOf();
   const records = recordsOf('misplaced');
   const list = wire.sharedNodes([...records]);
@@ -169,7 +169,7 @@ test('the bytes of a block are records only where records stand, and only as man
   assert.equal(wire.createStreamReader({ maxNodes: 10 }).expect?.(block), false);
 });
 
-test('what is kept is bounded, and what is asked for stays', () => {
+test('the block cache is bounded and keeps recently used blocks', () => {
   const blocks = new RecordBlocks(4);
   const blocksOf = (prefix: string): ReturnType<RecordBlocks['blocksOf']> =>
     blocks.blocksOf(Object.freeze(recordsOf(prefix)), encodeNodeRecord);
@@ -188,7 +188,7 @@ test('what is kept is bounded, and what is asked for stays', () => {
   assert.equal(blocks.ofBytes(bytes.slice()), null);
 });
 
-test('bytes that only have the same hash are not taken for those that are kept', () => {
+test('a hash collision is not a cache hit', () => {
   const [one, other] = collision(5_000);
   assert.equal(hashOf(one), hashOf(other));
   const blocks = new RecordBlocks();
@@ -203,7 +203,7 @@ test('bytes that only have the same hash are not taken for those that are kept',
   assert.deepEqual(second?.bytes, other);
 });
 
-/** Two different arrays with one hash, found by trying ends: of 2^30 hashes some 40,000 ends are enough. */
+/** Finds two arrays with the same hash by trying suffixes. 2^30 hashes need about 40,000 tries. */
 function collision(length: number): [Uint8Array, Uint8Array] {
   const front = noise(length - END_BYTES);
   let state = 0x811c9dc5;
@@ -220,12 +220,12 @@ function collision(length: number): [Uint8Array, Uint8Array] {
     if (same !== undefined) return [joinBytes([front, same]), joinBytes([front, end])];
     seen.set(hash, end);
   }
-  throw new Error('no two ends have the same hash');
+  throw new Error('found no hash collision');
 }
 
 const END_BYTES = 8;
 
-test('small lists, and those of more records than can be sorted in passing, have no blocks', () => {
+test('lists that are small or too large to sort cheaply have no blocks', () => {
   const blocks = new RecordBlocks();
   const sizes = [0, 5, MAX_BLOCK_RECORDS + 1];
   for (const size of sizes) {

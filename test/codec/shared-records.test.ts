@@ -38,7 +38,7 @@ function throughStream(wire: Wire, nodes: readonly PushPullNode[]): readonly Pus
   return (reader.message as PushPullMessage).nodes;
 }
 
-test('a claim that is read again is the same object, and a record of the same member has its fields', () => {
+test('a repeated alive decodes to the same object and shares fields with the member record', () => {
   for (const name of WIRE_NAMES) {
     const wire = wireOf(name);
     const sent = aliveOf(`shared on ${name}`);
@@ -54,7 +54,7 @@ test('a claim that is read again is the same object, and a record of the same me
   }
 });
 
-test('what was read stays as it is when the packet that it came in is overwritten', () => {
+test('overwriting a packet does not change the message decoded from it', () => {
   for (const name of WIRE_NAMES) {
     const wire = wireOf(name);
     const bytes = wire.encodePacketMessage(aliveOf(`kept on ${name}`)).slice();
@@ -66,7 +66,7 @@ test('what was read stays as it is when the packet that it came in is overwritte
   }
 });
 
-test('a member that changes in one field is written anew', () => {
+test('a member is encoded again if any field changes', () => {
   for (const name of WIRE_NAMES) {
     const wire = wireOf(name);
     const sent = aliveOf('changing');
@@ -91,7 +91,7 @@ test('a member that changes in one field is written anew', () => {
   }
 });
 
-test('of what was read only so much is kept, the newest', () => {
+test('the decode cache is bounded and keeps the most recent records', () => {
   const reads = new SharedReads<number>(8);
   let decoded = 0;
   const read = (index: number): number =>
@@ -104,12 +104,12 @@ test('of what was read only so much is kept, the newest', () => {
     assert.equal(read(0), 0);
     assert.ok(reads.size <= 8);
   }
-  assert.equal(decoded, 1000, 'what is asked for again and again stays');
+  assert.equal(decoded, 1000, 'a frequently used record stays cached');
   assert.equal(read(1), 1);
   assert.equal(decoded, 1001);
 });
 
-test('large records are not kept', () => {
+test('large records are not cached', () => {
   const reads = new SharedReads<number>();
   const large = new Uint8Array(MAX_SHARED_RECORD_BYTES + 1);
   assert.equal(

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { cutBytes } from '../../src/codec/bytes/slab.ts';
 
-test('no two pieces overlap, and what is cut is zero', () => {
+test('slab allocations are zeroed and never overlap', () => {
   const pieces = Array.from({ length: 200 }, (_, i) => cutBytes(300 + i).fill(i + 1));
   for (const [i, piece] of pieces.entries()) {
     assert.equal(piece.length, 300 + i);
@@ -12,7 +12,7 @@ test('no two pieces overlap, and what is cut is zero', () => {
   assert.ok(cutBytes(2_000).every((byte) => byte === 0));
 });
 
-test('a piece that was transferred takes nothing else along that is cut later', () => {
+test('transferring a slab buffer does not break later allocations', () => {
   const piece = cutBytes(10);
   structuredClone(piece, { transfer: [piece.buffer as ArrayBuffer] });
   assert.equal(cutBytes(10).fill(1).length, 10);

@@ -1,5 +1,5 @@
-// Framed streams: whole conversations, then everything that an attacker between the two could do to
-// them: cut, reorder, swap, reflect, repeat and damage.
+// Framed streams: complete exchanges, then tampering in transit: truncating, reordering, swapping,
+// reflecting, replaying and corrupting.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -61,7 +61,7 @@ function openAll(opener: StreamOpener, bytes: Uint8Array, pieceBytes = bytes.len
   return joinBytes(pieces);
 }
 
-/** The frames of a stream behind its preamble, each with its length. */
+/** Returns the frames after the preamble, each with its length prefix. */
 function framesOf(bytes: Uint8Array, preambleBytes: number): Uint8Array[] {
   const frames: Uint8Array[] = [];
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -92,7 +92,7 @@ test('a request and its reply arrive whole, sealed or not, with and without a la
   }
 });
 
-test('the bytes begin with label, mark and salt on the dialling side, without a label on the other', () => {
+test('a request starts with label, marker and salt, and a reply omits the label', () => {
   const dialler = sideOf(sealedSide).codec.initiate();
   const acceptor = sideOf(sealedSide).codec.accept();
   const bytes = sealAll(dialler.request, request);
@@ -103,7 +103,7 @@ test('the bytes begin with label, mark and salt on the dialling side, without a 
   assert.equal(toHexText(sealAll(plain.request, utf8('hi'))), '0e80000003006869');
 });
 
-test('one byte at a time is as good as all at once', () => {
+test('a stream can be read one byte at a time', () => {
   const dialler = sideOf(sealedSide).codec.initiate();
   const acceptor = sideOf(sealedSide).codec.accept();
   assert.deepEqual(openAll(acceptor.request, sealAll(dialler.request, request), 1), request);
@@ -131,7 +131,7 @@ test('frames are compressed when that makes them smaller, and never when it is o
   assert.equal(random.length, 5 + 2 + 16 + 4 + 1 + 5000 + 16);
 });
 
-test('in the middle of a rotation the reply takes the key of the request', () => {
+test('during a rotation the reply uses the key of the request', () => {
   const dialler = sideOf({ keys: [1, 2] });
   const acceptor = sideOf({ keys: [2, 1] });
   const out = dialler.codec.initiate();
@@ -143,7 +143,7 @@ test('in the middle of a rotation the reply takes the key of the request', () =>
   assert.equal(into.request.keyFingerprint, acceptor.keyring.list()[1]?.fingerprint);
 });
 
-test('bytes behind the last frame are ignored', () => {
+test('bytes after the last frame are ignored', () => {
   const { request: sealer } = sideOf(sealedSide).codec.initiate();
   const { request: opener } = sideOf(sealedSide).codec.accept();
   const bytes = joinBytes([sealAll(sealer, request), noise(100)]);
@@ -151,7 +151,7 @@ test('bytes behind the last frame are ignored', () => {
   assert.deepEqual(opener.push(noise(10)), []);
 });
 
-test('a stream that is cut is never whole', () => {
+test('a truncated stream is never complete', () => {
   const { request: sealer } = sideOf(sealedSide).codec.initiate();
   const bytes = sealAll(sealer, noise(70_000));
   const [first] = framesOf(bytes, 23);
@@ -162,7 +162,7 @@ test('a stream that is cut is never whole', () => {
   }
 });
 
-test('a cut stream cannot be made whole by marking its frame as the last', () => {
+test('a truncated stream cannot be completed by setting the last-frame flag', () => {
   const { request: sealer } = sideOf(sealedSide).codec.initiate();
   const bytes = sealAll(sealer, noise(200_000)).slice();
   const [first = bytes] = framesOf(bytes, 23);
@@ -198,7 +198,7 @@ test('frames that were reordered, left out, repeated or swapped do not open', ()
   assert.equal(openAll(opener, joinBytes([preamble, a, b, c, d])).length, 200_000);
 });
 
-test('a request sent back is no reply, and an answer to another request neither', () => {
+test('a reflected request and a reply to another request are both rejected', () => {
   const { codec } = sideOf({ keys: [1] });
   const first = codec.initiate();
   const bytes = sealAll(first.request, request);
@@ -215,7 +215,7 @@ test('a request sent back is no reply, and an answer to another request neither'
   assert.throws(() => labelled.reply.push(reflected), { code: 'ERR_CODEC_MALFORMED' });
 });
 
-test('every damaged byte of a sealed stream is found', () => {
+test('corruption of any byte of a sealed stream is detected', () => {
   const bytes = sealAll(sideOf({ keys: [1] }).codec.initiate().request, utf8('hello'));
   for (let at = 0; at < bytes.length; at += 1) {
     const damaged = bytes.slice();
@@ -251,7 +251,7 @@ test('a wrong label, a wrong key, no key and no seal are told apart', () => {
   });
 });
 
-test('a plain request is answered plainly by a side that accepts it', () => {
+test('an accepted plaintext request gets a plaintext reply', () => {
   const dialler = sideOf({ keys: [1], verifyOutgoing: false, verifyIncoming: false }).codec;
   const acceptor = sideOf({ keys: [1], verifyIncoming: false }).codec.accept();
   const out = dialler.initiate();
@@ -267,7 +267,7 @@ test('a sealed answer to a plain request is refused', () => {
   assert.throws(() => out.reply.push(answer), { code: 'ERR_SEALED' });
 });
 
-test('a reply before the request was opened is our own mistake', () => {
+test('replying before the request is opened is an internal error', () => {
   const acceptor = sideOf(sealedSide).codec.accept();
   assert.throws(() => acceptor.reply.finish(), { name: 'StateError', code: 'ERR_INTERNAL' });
   const { request: sealer } = sideOf().codec.initiate();
@@ -278,7 +278,7 @@ test('a reply before the request was opened is our own mistake', () => {
 
 const refusal: ErrorMessage = { type: 'error', reason: 'key', text: 'no key of ours opens it' };
 
-test('a refusal in the clear reaches the dialler as a hint and nothing more', () => {
+test('an unencrypted refusal reaches the dialler only as a hint', () => {
   for (const size of [1, 3, 5000]) {
     const out = sideOf(sealedSide).codec.initiate();
     const bytes = joinBytes(
@@ -299,7 +299,7 @@ test('a refusal in the clear reaches the dialler as a hint and nothing more', ()
   }
 });
 
-test('a hint is at most 1 KiB: a longer text is cut by us, and not read from others', () => {
+test('a hint over 1 KiB is truncated when sent and ignored when received', () => {
   const long = { ...refusal, text: 'né '.repeat(100_000) };
   const bytes = joinBytes(sideOf(sealedSide).codec.accept().refuse(long));
   assert.ok(bytes.length < 1100);
@@ -327,7 +327,7 @@ test('a hint is at most 1 KiB: a longer text is cut by us, and not read from oth
   }
 });
 
-test('a refusal is made of any text, half surrogate pairs included', () => {
+test('a refusal accepts any text, including lone surrogates', () => {
   for (const text of ['a\ud800b', 'x'.repeat(1023) + '\u{1f433}', '\u{1f433}'.repeat(900), '']) {
     const out = sideOf().codec.initiate();
     const bytes = joinBytes(
@@ -340,7 +340,7 @@ test('a refusal is made of any text, half surrogate pairs included', () => {
   }
 });
 
-test('between sides without keys a refusal is an ordinary answer', () => {
+test('without keys, a refusal is an ordinary reply', () => {
   const out = sideOf().codec.initiate();
   const bytes = joinBytes(sideOf().codec.accept().refuse(refusal));
   assert.equal(openAll(out.reply, bytes)[0], 13);
@@ -360,7 +360,7 @@ test('streams of the memberlist wire are recognized', () => {
   assert.throws(() => other.push(utf8('GET / HTTP/1.1')), { code: 'ERR_CODEC_MALFORMED' });
 });
 
-test('frames of a bad length or flag, and bombs, are refused', () => {
+test('frames with a bad length or flag are rejected', () => {
   const refused: [string, string][] = [
     ['0e00010002', 'ERR_CODEC_LIMIT'],
     ['0e7fffffff', 'ERR_CODEC_LIMIT'],
@@ -386,7 +386,7 @@ test('a frame may inflate to 64 KiB and no further', () => {
     const data = utf8('so many words '.repeat(5_000)).slice(0, size);
     const body = joinBytes([Uint8Array.of(1), compressLzw(data) ?? noise(1)]);
     const length = Uint8Array.of(0x80, 0, body.length >>> 8, body.length);
-    // As the first frame, and behind others: those are inflated elsewhere.
+    // Try it as the first frame and as a later one, which is inflated into a different buffer.
     for (const before of [0, 2]) {
       const bytes = joinBytes([...bombsAhead(before), length, body]);
       const { request: opener } = sideOf().codec.accept();
@@ -399,7 +399,7 @@ test('a frame may inflate to 64 KiB and no further', () => {
 
 const bombsAhead = (frames: number): Uint8Array[] => [bombs(frames)];
 
-test('a frame that was given back makes room for the next, and one that was not stays as it was', () => {
+test('the buffer of a released frame is reused, and an unreleased frame stays intact', () => {
   for (const compression of [true, false]) {
     const text = utf8('so many words '.repeat(24_000)).slice(0, 5 * 65_536);
     const bytes = sealAll(sideOf({ ...sealedSide, compression }).codec.initiate().request, text);
@@ -423,14 +423,14 @@ test('a frame that was given back makes room for the next, and one that was not 
   }
 });
 
-/** A stream, not sealed, of so many frames that each inflate to 64 KiB of zeros. */
+/** An unsealed stream whose frames each inflate to 64 KiB of zeros. */
 function bombs(frames: number): Uint8Array {
   const body = joinBytes([Uint8Array.of(1), compressLzw(new Uint8Array(65_536)) ?? noise(1)]);
   const frame = joinBytes([Uint8Array.of(0, 0, body.length >>> 8, body.length), body]);
   return joinBytes([Uint8Array.of(0x0e), ...Array<Uint8Array>(frames).fill(frame)]);
 }
 
-test('bytes that hold megabytes give them in pieces of at most 128 KiB a call', () => {
+test('input that inflates to megabytes yields at most 128 KiB per call', () => {
   const bytes = bombs(200);
   assert.ok(bytes.length < 100_000);
   const { request: opener } = sideOf().codec.accept();

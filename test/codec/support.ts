@@ -9,7 +9,7 @@ import type {
 } from '../../src/codec/index.ts';
 import { CodecError, CryptoError } from '../../src/runtime/errors.ts';
 
-/** A vector as the recordings have it. */
+/** A recorded test vector. */
 export interface Vector {
   readonly name: string;
   readonly fields: Record<string, unknown>;
@@ -81,7 +81,7 @@ export function nodeOf(index: number, changes: Partial<PushPullNode> = {}): Push
   };
 }
 
-/** Runs `decode`, and passes whatever it throws unless that is not one of the codec's own errors. */
+/** Runs `decode`, ignoring the codec's typed errors and rethrowing any other. */
 export function decodesOrRefuses(decode: () => unknown): void {
   try {
     decode();
@@ -95,7 +95,7 @@ export function joinBytes(parts: Iterable<Uint8Array>): Uint8Array {
   return new Uint8Array(Buffer.concat([...parts]));
 }
 
-/** What an opener makes of some bytes, in as many steps as it wants. */
+/** Feeds `bytes` to the opener and drains its output. */
 export function* openAll(opener: StreamOpener, bytes: Uint8Array): Generator<Uint8Array> {
   yield* opener.push(bytes);
   while (opener.hasMore === true) yield* opener.push(new Uint8Array(0));

@@ -1,4 +1,4 @@
-// SWIM messages on the memberlist wire: round trips, what is refused, and that the wires know each other.
+// SWIM messages on the memberlist wire: round trips, validation and detection of the other wire.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -32,7 +32,7 @@ function again(message: PacketMessage): PacketMessage {
   return decodeGoPacketMessage(encodeGoPacketMessage(message));
 }
 
-test('an address is relayed in the byte form in which it came', () => {
+test('an address is relayed in its original byte form', () => {
   for (const address of [V4, MAPPED]) {
     const read = again({ ...alive, address });
     assert.ok(read.type === 'alive');
@@ -53,7 +53,7 @@ test('empty source fields are left out, and absent ones are read as empty', () =
   assert.deepEqual(again(ping), ping);
 });
 
-test('an alive that could end an old Go node is neither written nor read', () => {
+test('an alive that could crash an old Go node is neither encoded nor decoded', () => {
   for (const length of [0, 1, 5, 7]) {
     const versions = new Uint8Array(length).fill(1);
     assert.throws(() => encodeGoPacketMessage({ ...alive, versions }), {
@@ -71,7 +71,7 @@ test('an alive that could end an old Go node is neither written nor read', () =>
   }
 });
 
-test('names that are empty or not UTF-8, and addresses of other lengths, are refused', () => {
+test('empty or non-UTF-8 names and addresses of the wrong length are rejected', () => {
   assert.throws(() => encodeGoPacketMessage({ ...alive, node: '' }), {
     code: 'ERR_CODEC_MALFORMED',
   });
@@ -101,20 +101,20 @@ test('metadata of up to 64 KiB is read, more is not', () => {
   });
 });
 
-test('keys called like properties of every object are passed over', () => {
+test('keys named after Object.prototype properties are skipped', () => {
   // {"__proto__": {"Node": "x"}, "constructor": 1, "SeqNo": 7}
   const hex = '0b83a95f5f70726f746f5f5f81a44e6f6465a178ab636f6e7374727563746f7201a55365714e6f07';
   assert.deepEqual(decodeGoPacketMessage(fromHex(hex)), { type: 'nack', seq: 7 });
 });
 
-test('what is read shares nothing with the packet', () => {
+test('a decoded msgpack message shares no memory with the packet', () => {
   const bytes = encodeGoPacketMessage(alive);
   const read = decodeGoPacketMessage(bytes);
   bytes.fill(0);
   assert.deepEqual(read, alive);
 });
 
-test('a message of the other wire is told as such, one of a type for streams as unsupported', () => {
+test('messages of the other wire are recognised, and stream-only types are unsupported', () => {
   const other = encodePacketMessage({ ...alive, startId: new Uint8Array(4) });
   assert.throws(() => decodeGoPacketMessage(other), { code: 'ERR_CODEC_OTHER_WIRE' });
   for (const type of [6, 7, 8, 9, 10, 12, 13, 14, 200]) {
@@ -167,7 +167,7 @@ const message: fc.Arbitrary<PacketMessage> = fc.oneof(
   }),
 );
 
-test('every message comes back as it was, also with something behind it', () => {
+test('every message round-trips, even with trailing bytes', () => {
   fc.assert(
     fc.property(message, fc.uint8Array({ maxLength: 8 }), (original, tail) => {
       const bytes = encodeGoPacketMessage(original);

@@ -1,4 +1,4 @@
-// Pings and acks by hand: whatever is done without the generated code must be what it would have done.
+// The fast path for pings and acks must behave exactly like the generated code.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -45,7 +45,7 @@ function generatedAck(ack: AckMessage): Uint8Array {
   return encodeTyped(MESSAGE_TYPE.ack, schema.Ack, { seq, payload });
 }
 
-test('a usual ping and a usual ack are written and read by hand', () => {
+test('typical pings and acks take the fast path', () => {
   const sourceAddress = Uint8Array.of(10, 0, 0, 1);
   const source = { sourceAddress, sourcePort: 7946, sourceNode: 'n17' };
   const ping: PingMessage = { type: 'ping', seq: 4_000_000_000, node: 'n4', ...source };
@@ -56,7 +56,7 @@ test('a usual ping and a usual ack are written and read by hand', () => {
   assert.deepEqual(decodeUsualAck(generatedAck(ack).subarray(1)), ack);
 });
 
-test('what is written by hand is what the generated code writes', () => {
+test('the fast path encodes the same bytes as the generated code', () => {
   fc.assert(
     fc.property(pings, acks, (ping, ack) => {
       const [usualPing, usualAck] = [encodeUsualPing(ping), encodeUsualAck(ack)];
@@ -67,7 +67,7 @@ test('what is written by hand is what the generated code writes', () => {
   );
 });
 
-test('what is read by hand is what the generated code reads, of changed bytes too', () => {
+test('the fast path decodes like the generated code, even from mutated bytes', () => {
   const changes = fc.array(fc.record({ at: fc.nat(60), byte: fc.nat(255) }), { maxLength: 2 });
   fc.assert(
     fc.property(pings, acks, changes, fc.nat(80), (ping, ack, changed, cut) => {

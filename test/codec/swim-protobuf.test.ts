@@ -1,4 +1,4 @@
-// SWIM bodies in packets and messages on streams: round trips, sizes, and what is refused.
+// SWIM messages in packets and streams: round trips, sizes and validation.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -59,7 +59,7 @@ const messages: PacketMessage[] = [
   { ...alive, metadata: noise(512), versions: new Uint8Array(6), startId: new Uint8Array(0) },
 ];
 
-test('every packet message comes back as it was, behind its type byte', () => {
+test('every packet message starts with its type byte and round-trips', () => {
   for (const message of messages) {
     const bytes = encodePacketMessage(message);
     assert.equal(bytes[0], MESSAGE_TYPE[message.type]);
@@ -74,7 +74,7 @@ test('alive takes at most 38 bytes for a name of twelve characters and an IPv4 a
   assert.ok(encodePacketMessage(largest).length <= 38);
 });
 
-test('what a decoded message holds shares nothing with the packet', () => {
+test('a decoded message shares no memory with the packet', () => {
   const bytes = encodePacketMessage({ ...alive, metadata: utf8('meta') });
   const read = decodePacketMessage(bytes) as AliveMessage;
   bytes.fill(0);
@@ -89,7 +89,7 @@ test('a msgpack body is recognized as the other wire', () => {
   }
 });
 
-test('no bytes are cut, and a type that packets do not carry is unsupported', () => {
+test('empty input is truncated, and a type that packets do not carry is unsupported', () => {
   assert.throws(() => decodePacketMessage(new Uint8Array(0)), { code: 'ERR_CODEC_TRUNCATED' });
   for (const type of [6, 7, 8, 9, 10, 12, 13, 14, 99, 244]) {
     assert.throws(() => decodePacketMessage(Uint8Array.of(type)), {
@@ -98,7 +98,7 @@ test('no bytes are cut, and a type that packets do not carry is unsupported', ()
   }
 });
 
-test('messages that no member could act on are refused, in both directions', () => {
+test('both the encoder and the decoder reject invalid messages', () => {
   const wrong: [string, PacketMessage][] = [
     ['no name', { ...alive, node: '' }],
     ['no address', { ...alive, address: new Uint8Array(0) }],
@@ -160,7 +160,7 @@ const anyAlive: fc.Arbitrary<AliveMessage> = fc.record(
   { noNullPrototype: true },
 );
 
-test('any alive comes back as it was; mutated messages and junk are read or refused by type', () => {
+test('any alive round-trips, and mutated messages or junk throw only typed errors', () => {
   const change = fc.tuple(fc.nat(), fc.nat(255));
   fc.assert(
     fc.property(anyAlive, fc.uint8Array({ maxLength: 60 }), change, (message, junk, [at, byte]) => {
@@ -195,7 +195,7 @@ function readInPieces(bytes: Uint8Array, pieceBytes: number): StreamMessage | nu
   return reader.message;
 }
 
-test('every stream message comes back from pieces of any size', () => {
+test('every stream message round-trips in chunks of any size', () => {
   const all: StreamMessage[] = [
     pushPullOf(3, utf8('STATE')),
     { ...pushPullOf(0, new Uint8Array(0)), join: false },
@@ -214,7 +214,7 @@ test('every stream message comes back from pieces of any size', () => {
   }
 });
 
-test('a large push/pull is made in pieces of at most 64 KiB and read in one pass', () => {
+test('a large push/pull is encoded in pieces of at most 64 KiB and read in one pass', () => {
   const message = pushPullOf(5000, noise(200_000));
   const pieces = [...encodeStreamMessage(message)];
   assert.ok(pieces.length >= 7);
@@ -239,7 +239,7 @@ test('dead and left nodes need no address, alive and suspect ones do', () => {
   }
 });
 
-test('a node in a state that we do not know is passed over', () => {
+test('a node with an unknown state is skipped', () => {
   // Header {nodes 2}; {name a, state 9}; {name b, state 2 (dead)}.
   const reader = createStreamReader();
   reader.push(fromHex('06020802' + '05' + '1201614009' + '05' + '1201624002'));
@@ -250,7 +250,7 @@ test('a node in a state that we do not know is passed over', () => {
   );
 });
 
-test('bytes behind a message are ignored', () => {
+test('bytes after a message are ignored', () => {
   const bytes = joinBytes(encodeStreamMessage({ type: 'user', payload: utf8('x') }));
   const reader = createStreamReader();
   reader.push(joinBytes([bytes, noise(50)]));
@@ -259,7 +259,7 @@ test('bytes behind a message are ignored', () => {
   assert.deepEqual(reader.message, { type: 'user', payload: utf8('x') });
 });
 
-test('announced numbers over the limits are refused at once', () => {
+test('declared sizes over the limits are rejected immediately', () => {
   const refused: [string, string][] = [
     ['nodes', '0605' + '0881808001'],
     ['user state', '0605' + '10818080 0a'.replace(' ', '')],
@@ -276,7 +276,7 @@ test('announced numbers over the limits are refused at once', () => {
   assert.throws(() => small.push(bytes), { code: 'ERR_CODEC_LIMIT' });
 });
 
-test('memory follows what arrives, not what is announced', () => {
+test('the reader allocates for received bytes, not for the declared size', () => {
   const reader = createStreamReader();
   const before = process.memoryUsage().arrayBuffers;
   reader.push(fromHex('0805' + '0880808020')); // a user message of 64 MiB

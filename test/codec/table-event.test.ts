@@ -1,5 +1,5 @@
-// Table events are written and read by hand where they look as nearly all do. Whatever they look like, the bytes
-// must be those of the generated code, and so must be what is read from any bytes.
+// Typical table events take a fast path. For any event and any bytes, the result must match the
+// generated code.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -24,7 +24,7 @@ import { fromWireTime, toWireTime } from '../../src/codec/bytes/wire-time.ts';
 const KINDS = ['invalid', 'create', 'update', 'delete'] as const;
 const text = new TextEncoder();
 
-/** What the generated code writes. */
+/** Encodes with the generated code. */
 function generated(event: TableEvent): Uint8Array {
   const { kind, time, owner, network, table, key, value, residualReapSeconds } = event;
   return new Uint8Array(
@@ -41,7 +41,7 @@ function generated(event: TableEvent): Uint8Array {
   );
 }
 
-/** What the generated code reads, or null where it refuses. */
+/** Decodes with the generated code. Returns null if it throws. */
 function readGenerated(bytes: Uint8Array): TableEvent | null {
   try {
     const m = schema.TableEvent.decode(readerOf(bytes));
@@ -111,7 +111,7 @@ test('every event is written as the generated code writes it, with and without i
   );
 });
 
-test('from any bytes the same event is read as the generated code reads, or none', () => {
+test('any bytes decode or fail exactly as with the generated code', () => {
   const change = fc.array(fc.tuple(fc.nat(), fc.integer({ min: 0, max: 255 })), { maxLength: 3 });
   fc.assert(
     fc.property(anyEvent, change, fc.nat(3), (event, changes, cut) => {
@@ -125,12 +125,12 @@ test('from any bytes the same event is read as the generated code reads, or none
   );
 });
 
-test('numbers in more bytes than they need, and fields twice or out of order, are read as ever', () => {
+test('padded varints and repeated or reordered fields decode as with the generated code', () => {
   for (const hex of [
     '08818080801010021a016e', // a kind of 2^32 + 1
     '088100' + '10a08000' + '1a016e', // padded numbers
     '1a016e0801', // out of order
-    '1a016e1a016d', // the last of two counts
+    '1a016e1a016d', // a repeated field: the last wins
     '1a016e4a0178', // an unknown field
     '40ffffffffffffffffff01', // a negative residual time
     '3001', // a name as a number
@@ -142,7 +142,7 @@ test('numbers in more bytes than they need, and fields twice or out of order, ar
   }
 });
 
-test('events that follow each other do not mix their names', () => {
+test('consecutive events do not mix up their names', () => {
   const event: TableEvent = {
     kind: 'create',
     time: 7,
@@ -175,7 +175,7 @@ test('pieces of a slab never overlap, and a large one has an array of its own', 
   assert.equal(cutBytes(5_000).buffer.byteLength, 5_000);
 });
 
-test('a cached text is that of the same bytes only, however alike others are', () => {
+test('the text cache hits only on identical bytes', () => {
   const cache = new TextCache();
   const decoder = new TextDecoder();
   let reads = 0;
@@ -187,7 +187,7 @@ test('a cached text is that of the same bytes only, however alike others are', (
     const bytes = text.encode(`<${word}>`);
     return cache.get(bytes, 1, bytes.length - 2, read);
   };
-  // More than there are slots, so that many share one; each is asked for twice in a row.
+  // More words than slots, so many collide. Each is looked up twice in a row.
   const words = Array.from({ length: 1_000 }, (_, at) => `${at}`.padStart(19, '0'));
   for (const word of [...words, ...words]) {
     const before = reads;
@@ -209,7 +209,7 @@ test('a cached text is that of the same bytes only, however alike others are', (
   );
 });
 
-test('a reader says what it read last, and what was taken out of it stays', () => {
+test('a reader exposes the last event, and earlier toEvent() results stay valid', () => {
   const base = {
     kind: 'create',
     owner: 'o',
@@ -218,7 +218,7 @@ test('a reader says what it read last, and what was taken out of it stays', () =
     residualReapSeconds: 0,
   } as const;
   const [first, second] = ['a', 'b'].map((key, at) => {
-    // The later one has a time that only the generated code reads.
+    // Only the generated code can decode the second event's time.
     const time = at === 0 ? 7 : 2n ** 60n;
     return encodeTableEvent({ ...base, time, key, value: text.encode(key.repeat(9)) });
   }) as [Uint8Array, Uint8Array];

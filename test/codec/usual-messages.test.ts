@@ -1,4 +1,4 @@
-// The short way of the memberlist wire beside the general code: the same bytes, the same messages, the same refusals.
+// The memberlist wire's fast path must give the same bytes, messages and errors as the general code.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -20,7 +20,7 @@ const NO_BYTES = new Uint8Array(0);
 const bytesOf = (...lengths: number[]) =>
   fc.oneof(...lengths.map((length) => fc.uint8Array({ minLength: length, maxLength: length })));
 
-/** Mostly what is usual, and everything that is not, at the bounds too. */
+/** Mostly typical values, plus unusual and boundary ones. */
 const name = fc.oneof(
   { weight: 4, arbitrary: fc.string({ unit: 'grapheme-ascii', minLength: 1, maxLength: 40 }) },
   { weight: 1, arbitrary: fc.string({ unit: 'binary', maxLength: 12 }) },
@@ -66,7 +66,7 @@ const message: fc.Arbitrary<PacketMessage> = fc.oneof(
   }),
 );
 
-/** What a function gives, or the error that it throws. */
+/** Captures a function's result or error. */
 function outcome<T>(run: () => T): unknown {
   try {
     return { result: run() };
@@ -76,7 +76,7 @@ function outcome<T>(run: () => T): unknown {
   }
 }
 
-slow('both ways write the same bytes, or refuse with the same error', () => {
+slow('both paths encode the same bytes or throw the same error', () => {
   let usual = 0;
   fc.assert(
     fc.property(message, (original) => {
@@ -91,36 +91,33 @@ slow('both ways write the same bytes, or refuse with the same error', () => {
   assert.ok(usual > 100 && usual < 900, `${usual}`);
 });
 
-slow(
-  'both ways read the same from what was damaged or cut, and refuse it with the same error',
-  () => {
-    let usual = 0;
-    const flips = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 2 });
-    fc.assert(
-      fc.property(message, flips, fc.nat(), fc.boolean(), (original, changes, cut, isBuffer) => {
-        let bytes = NO_BYTES;
-        try {
-          bytes = encodeAnyGoPacketMessage(original).slice();
-        } catch {
-          fc.pre(false);
-        }
-        for (const [at, value] of changes) bytes[at % bytes.length] = value;
-        if (cut % 3 === 0) bytes = bytes.subarray(0, cut % (bytes.length + 1));
-        const given = isBuffer ? Buffer.from(bytes) : bytes;
-        usual += decodeUsual(given) === null ? 0 : 1;
-        const read = outcome(() => decodeGoPacketMessage(given));
-        assert.deepEqual(
-          read,
-          outcome(() => decodeAnyGoPacketMessage(bytes)),
-        );
-      }),
-      { numRuns: 2_000 },
-    );
-    assert.ok(usual > 100 && usual < 1_900, `${usual}`);
-  },
-);
+slow('both paths give the same result or error for corrupt and truncated input', () => {
+  let usual = 0;
+  const flips = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 2 });
+  fc.assert(
+    fc.property(message, flips, fc.nat(), fc.boolean(), (original, changes, cut, isBuffer) => {
+      let bytes = NO_BYTES;
+      try {
+        bytes = encodeAnyGoPacketMessage(original).slice();
+      } catch {
+        fc.pre(false);
+      }
+      for (const [at, value] of changes) bytes[at % bytes.length] = value;
+      if (cut % 3 === 0) bytes = bytes.subarray(0, cut % (bytes.length + 1));
+      const given = isBuffer ? Buffer.from(bytes) : bytes;
+      usual += decodeUsual(given) === null ? 0 : 1;
+      const read = outcome(() => decodeGoPacketMessage(given));
+      assert.deepEqual(
+        read,
+        outcome(() => decodeAnyGoPacketMessage(bytes)),
+      );
+    }),
+    { numRuns: 2_000 },
+  );
+  assert.ok(usual > 100 && usual < 1_900, `${usual}`);
+});
 
-test('what a peer of either codec of Go writes is usual', () => {
+test('messages from either Go codec take the fast path', () => {
   const node = '0000000000000000007';
   const from = { sourceAddress: Uint8Array.of(10, 0, 1, 3), sourcePort: 7946, sourceNode: node };
   const member = { incarnation: 70_000, port: 7946, versions: usualVersions, startId: NO_BYTES };
@@ -151,7 +148,7 @@ test('what a peer of either codec of Go writes is usual', () => {
   assert.deepEqual(read, decodeAnyGoPacketMessage(newer));
 });
 
-test('a field beyond its bounds is refused as the general code does, in whichever form it stands', () => {
+test('out-of-range fields and unusual encodings fall back to the general code', () => {
   const hex =
     '0486a441646472a40a000001ab496e6361726e6174696f6e07a44d657461c0a44e6f6465a161a4506f7274';
   const alive = (port: string, versions = '010502000000') =>
@@ -178,7 +175,7 @@ test('a field beyond its bounds is refused as the general code does, in whicheve
   }
 });
 
-test('byte fields that are read share nothing with the packet, even one that is a Buffer', () => {
+test('decoded byte fields share no memory with the packet, even if it is a Buffer', () => {
   const original: PacketMessage = { type: 'ack', seq: 1, payload: new Uint8Array(9).fill(7) };
   const packet = Buffer.from(encodeGoPacketMessage(original));
   const read = decodeUsual(packet);

@@ -6,7 +6,7 @@ import { paintFor } from '../../demo/colour.ts';
 const LINE = '    ✓ all know after 3.81 s';
 const terminal = { isTTY: true, hasColors: () => true };
 
-test('a terminal with colours gets them, a pipe and one without do not', () => {
+test('output is coloured only on a colour terminal', () => {
   const [green, cyan, plain] = ['\u001b[32m', '\u001b[36m', '\u001b[0m'];
   const painted = `    ${green}✓${plain} all know after ${cyan}3.81 s${plain}`;
   assert.equal(paintFor(terminal, {})(LINE), painted);

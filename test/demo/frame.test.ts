@@ -31,14 +31,14 @@ const model: FrameModel = {
   open: 'the next one',
 };
 
-test('members agree as far as they hold what most of them hold', () => {
+test('agreement is the share of tables that match the majority', () => {
   const [a, b] = [snapshotOf('bb'), snapshotOf('dd')];
   assert.equal(agreementOf([a, a, a]), 1);
   assert.equal(agreementOf([a, a, b]), 8 / 9);
   assert.equal(agreementOf([]), 0);
 });
 
-test('a picture shows every member, the agreement of the living and the newest results', () => {
+test('a frame shows every member, the agreement of live members and the latest results', () => {
   const text = drawFrame(model, { columns: 200, rows: 20 }).join('\n');
   assert.match(text, /m1 +41 +running +1\/1 +7 +7 +7 +1234 +aa bb cc +64 MB +5 ms/);
   assert.match(text, /m2 +42 +killed$/m);
@@ -47,7 +47,7 @@ test('a picture shows every member, the agreement of the living and the newest r
   assert.doesNotMatch(text, /expectation 0 /);
 });
 
-test('a picture fits into its terminal', () => {
+test('a frame fits the terminal', () => {
   for (const [columns, rows] of [
     [40, 12],
     [10, 5],
@@ -59,7 +59,7 @@ test('a picture fits into its terminal', () => {
   }
 });
 
-test('a picture begins with the stages that are over', () => {
+test('a frame starts with the finished stages', () => {
   const lines = drawFrame({ ...model, met: [] }, { columns: 80, rows: 24 });
   assert.deepEqual(lines.slice(0, 3), model.story);
 });

@@ -6,8 +6,8 @@ import { Ledger } from '../../demo/ledger.ts';
 import type { Dump, SeenEntry } from '../../demo/messages.ts';
 
 /*
- * The demo's claim "lost = 0" is worth as much as its comparison: here it is shown entries that are
- * missing, changed, in foreign hands and left over.
+ * The demo's claim "lost = 0" is only as good as its audit. These tests give the audit missing,
+ * changed, wrongly owned and leftover entries.
  */
 
 function ledgerOf(...keys: string[]): Ledger {
@@ -27,7 +27,7 @@ function seen(key: string, owner = 'm1', digest = 'd1'): SeenEntry {
   return { key, owner, digest };
 }
 
-void test('a member that holds exactly what was written lacks nothing', () => {
+void test('a member with exactly the written entries passes the audit', () => {
   const audit = ledgerOf('a', 'b').audit('s', new Map([['m2', dumpOf(seen('b'), seen('a'))]]));
   assert.deepEqual(
     [audit.compared, audit.lost, audit.ghosts, audit.otherHashes, audit.examples],
@@ -35,7 +35,7 @@ void test('a member that holds exactly what was written lacks nothing', () => {
   );
 });
 
-void test('missing, changed and foreign entries are lost ones', () => {
+void test('missing, changed and wrongly owned entries count as lost', () => {
   const dumps = new Map([
     ['m2', dumpOf(seen('a'))],
     ['m3', dumpOf(seen('a'), seen('b', 'm1', 'd0'))],
@@ -46,7 +46,7 @@ void test('missing, changed and foreign entries are lost ones', () => {
   assert.deepEqual(audit.examples, ['m2 lacks writes b', 'm3 lacks writes b', 'm4 lacks writes b']);
 });
 
-void test('deleted entries, and those of a member that is gone, must not be seen', () => {
+void test('deleted entries and entries of a departed member count as ghosts', () => {
   const ledger = ledgerOf('a', 'b');
   ledger.record('m1', [{ table: 'writes', key: 'a', digest: null }]);
   ledger.record('m4', [{ table: 'writes', key: 'c', digest: 'd1' }]);
@@ -65,7 +65,7 @@ void test('the last acknowledged write of a key counts', () => {
   assert.notEqual(ledger.hashOf('writes'), before);
 });
 
-void test('the hash of a table follows keys, owners and values, not their order', () => {
+void test('a table hash depends on keys, owners and values, but not their order', () => {
   const one = tableHash([seen('a'), seen('b')]);
   assert.equal(tableHash([seen('b'), seen('a')]), one);
   const others = [

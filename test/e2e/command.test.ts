@@ -11,7 +11,7 @@ import { VERSION } from '../../src/runtime/index.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * `networkdb` as a process, beside real members and other servers on this machine.
+ * Runs `networkdb` as a process against real members and other servers on loopback.
  */
 
 const COMMAND = '.test-dist/src/cli/networkdb.js';
@@ -36,7 +36,7 @@ async function networkdb(args: readonly string[], closesPipe = false): Promise<E
   return { exitCode, output, told };
 }
 
-slow('the command asks a real member, whose port then serves on', async () => {
+slow('the command queries a real member, which keeps serving afterwards', async () => {
   const db = await NetworkDB.create({ nodeName: 'a', bindAddress: '127.0.0.1', bindPort: 0 });
   const seed = `127.0.0.1:${db.localMember.port}`;
   const { exitCode, output, told } = await networkdb(['members', '--seed', seed]);
@@ -48,7 +48,7 @@ slow('the command asks a real member, whose port then serves on', async () => {
   await db.close();
 });
 
-slow('a port that speaks something else gives one line', async () => {
+slow('a port that speaks another protocol gives a one-line error', async () => {
   const server = createServer((_request, response) => response.end());
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -70,7 +70,7 @@ slow('output that cannot be written is an error', async () => {
   assert.match(told, /^networkdb: cannot write the output: ENOSPC.*\n$/);
 });
 
-test('the version that members tell is that of the package', () => {
+test('members report the package version', () => {
   const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string };
   assert.equal(VERSION, version);
 });

@@ -9,8 +9,8 @@ import type { Figures } from '../../demo/figures.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * The demo as a user runs it: real processes, real sockets on loopback. Whatever way it ends, its five
- * members must have ended too.
+ * Runs the demo with real processes and loopback sockets. However the demo exits, its five members
+ * must exit too.
  */
 
 const LIMIT_MS = 330_000;
@@ -90,7 +90,7 @@ slow('the demo meets all its expectations and prints one line of JSON', async ()
   await assertEnd(Object.values(figures.processes).map(({ pid }) => pid));
 });
 
-void test('an expectation that fails is named, ends the demo with 1 and leaves no process', async () => {
+void test('the demo names a failed expectation, exits with 1 and leaves no process', async () => {
   const { code, stdout, stderr } = await startDemo(['--json', '--deadline-ms', '1']).ended;
   assert.equal(code, 1);
   assert.match(stdout, /^\{.*\}\n$/);
@@ -101,7 +101,7 @@ void test('an expectation that fails is named, ends the demo with 1 and leaves n
   await assertEnd(Object.values(figures.processes).map(({ pid }) => pid));
 });
 
-slow('a member that dies unexpectedly fails the demo, by name', async () => {
+slow('the demo fails and names a member that dies unexpectedly', async () => {
   const { pids, ended } = await startFormed();
   process.kill(pids[1]!, 'SIGKILL');
   const { code, stderr } = await ended;
@@ -117,14 +117,14 @@ slow('a demo that is interrupted leaves no process', async () => {
   await assertEnd(pids);
 });
 
-slow('the members of a demo that is killed end by themselves', async () => {
+slow('the members exit when the demo is killed', async () => {
   const { child, pids, ended } = await startFormed();
   child.kill('SIGKILL');
   assert.equal((await ended).code, null);
   await assertEnd(pids);
 });
 
-void test('an unknown option ends with 2 and the help', async () => {
+void test('an unknown option prints the help and exits with 2', async () => {
   const { code, stdout, stderr } = await startDemo(['--unknown']).ended;
   assert.deepEqual([code, stdout], [2, '']);
   assert.match(stderr, /--unknown[^]*Usage:/);

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { slow } from '../support/slow.ts';
 
-slow('a process that has no file descriptor left says so, and blames no other member', async () => {
+slow('a process out of file descriptors warns and blames no other member', async () => {
   const script = fileURLToPath(new URL('../support/without-descriptors.js', import.meta.url));
   const command = 'ulimit -n 128; exec "$0" "$1"';
   const options = { timeout: 20_000 };

@@ -6,12 +6,12 @@ import type { TestContext } from 'node:test';
 import { slow } from '../support/slow.ts';
 
 /*
- * The programs in examples/ as a user runs them: processes of their own, real sockets on loopback.
+ * Runs the programs in examples/ as separate processes with loopback sockets.
  */
 
 const LIMIT_MS = 60_000;
 
-/** A running example, and what it has said so far. */
+/** A running example and its output so far. */
 class Program {
   readonly child: ChildProcess;
   readonly #closed: Promise<unknown[]>;
@@ -32,7 +32,7 @@ class Program {
     t.after(() => child.kill('SIGKILL'));
   }
 
-  /** The first match in what was said, once there is one. */
+  /** Waits until the output matches, and returns the first match. */
   async hears(pattern: RegExp): Promise<RegExpExecArray> {
     for (;;) {
       const match = pattern.exec(this.#said);
@@ -43,14 +43,14 @@ class Program {
     }
   }
 
-  /** Waits for the end. */
+  /** Waits for the process to exit. */
   async ended(): Promise<{ code: unknown; said: string }> {
     const [code] = await this.#closed;
     return { code, said: this.#said };
   }
 }
 
-slow('a service that is told to stop leaves its cluster and ends by itself', async (t) => {
+slow('on SIGTERM a service leaves its cluster and exits', async (t) => {
   const stays = new Program(t, 'graceful-shutdown', '--name', 'stays');
   const [, port] = await stays.hears(/ready (\d+)/);
   const goes = new Program(t, 'graceful-shutdown', '--name', 'goes', '--join', `127.0.0.1:${port}`);
@@ -71,14 +71,14 @@ slow('a service that is told to stop leaves its cluster and ends by itself', asy
   assert.doesNotMatch(last.said, /fail/);
 });
 
-// Without a good-bye it takes longer; simulation/rolling-restart.test.ts has that in virtual time.
+// Restarts without a leave take longer, so simulation/rolling-restart.test.ts covers them.
 slow('members that restart one by one lose nothing', async (t) => {
   const { code, said } = await new Program(t, 'rolling-restart').ended();
   assert.equal(code, 0, said);
   assert.equal(said.match(/whole after \d+ ms/g)?.length, 5, said);
 });
 
-slow('processes change the key of their cluster, and nobody is lost', async (t) => {
+slow('processes rotate the cluster key without losing a member', async (t) => {
   const { code, said } = await new Program(t, 'key-rotation').ended();
   assert.equal(code, 0, said);
   assert.match(said, /^all use a new key$/m);

@@ -6,8 +6,7 @@ import { projectWith } from '../support/project.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * The example for express-rate-limit, with stand-ins that do what the documentation of both packages says of the calls it
- * makes.
+ * Runs the express-rate-limit example against fakes that follow the documentation of both packages.
  */
 
 const EXPRESS = `
@@ -26,7 +25,7 @@ module.exports = () => {
   };
 };`;
 
-/** One client and one window without end. */
+/** Assumes one client and a window that never ends. */
 const RATE_LIMIT = `
 exports.rateLimit = ({ windowMs, limit }) => {
   if (!(windowMs > 0)) throw new Error('no window');
@@ -48,7 +47,7 @@ interface Replica {
   passed: number;
 }
 
-/** Asks once. @returns the limit of that replica */
+/** Sends one request. @returns the replica's limit */
 async function ask(replica: Replica): Promise<number> {
   const response = await fetch(replica.url);
   await response.text();
@@ -57,7 +56,7 @@ async function ask(replica: Replica): Promise<number> {
   return Number(response.headers.get('ratelimit-limit'));
 }
 
-slow('replicas share a rate limit, and the parts grow when one is killed', async (t) => {
+slow('replicas split a rate limit, and their shares grow when one is killed', async (t) => {
   const folder = projectWith(t, 'express-rate-limit', {
     'node_modules/express/index.js': EXPRESS,
     'node_modules/express-rate-limit/index.js': RATE_LIMIT,

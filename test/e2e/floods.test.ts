@@ -60,7 +60,7 @@ async function probed(members: readonly Memberlist[], rounds: number): Promise<v
   }
 }
 
-slow('packets of strangers, junk and well-formed ones, cost no member its place', async () => {
+slow('a flood of junk and well-formed outsider packets fails no member', async () => {
   const { members, lost } = await startRing();
   const foreign = wireOf({ keys: [9] });
   const ping = foreign.encodePacketMessage({
@@ -100,7 +100,7 @@ slow('packets of strangers, junk and well-formed ones, cost no member its place'
   }
 });
 
-test('streams that strangers hold, trickle and flood keep no member from joining', async () => {
+test('idle, slow and flooding outsider streams do not block a join', async () => {
   const { members, lost } = await startRing();
   const [target] = members as [Memberlist];
   const sockets: Socket[] = [];

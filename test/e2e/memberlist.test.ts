@@ -10,7 +10,7 @@ import { Memberlist } from '../../src/memberlist/index.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * Members on real sockets. Everything here waits for what must happen, with a limit; nothing sleeps.
+ * Members on real sockets. Tests wait for conditions with a timeout and never sleep.
  */
 
 const KEY = new Uint8Array(32).fill(5);
@@ -25,7 +25,6 @@ async function start(host: string, options: MemberlistOptions = {}): Promise<Mem
   return Memberlist.create({ bindAddress: host, bindPort: 0, profile: 'local', ...options });
 }
 
-/** Where others join a member. */
 function seedOf({ localMember: { host, port } }: Memberlist): { host: string; port: number } {
   return { host, port };
 }
@@ -71,7 +70,7 @@ for (const host of HOSTS) {
   });
 }
 
-test('a port in use is refused with its code, and the first member goes on', async () => {
+test('binding a port in use fails with its code, and the first member keeps running', async () => {
   const first = await start('127.0.0.1');
   try {
     const second = start('127.0.0.1', { bindPort: first.localMember.port });
@@ -119,7 +118,7 @@ slow('a member whose process is killed is detected', async () => {
   }
 });
 
-/** An event of a member as something that `once` can wait for. */
+/** Adapts a member event so that `once` can wait for it. */
 function asTarget(member: Memberlist, name: 'leave' | 'fail'): EventTarget {
   const target = new EventTarget();
   member.on(name, () => {
@@ -128,7 +127,7 @@ function asTarget(member: Memberlist, name: 'leave' | 'fail'): EventTarget {
   return target;
 }
 
-/** Rejects when a bounded wait is over; its timer holds nothing open. */
+/** Rejects after the timeout. The timer does not keep the process alive. */
 async function limit(): Promise<never> {
   return new Promise((_, reject) => {
     setTimeout(() => {

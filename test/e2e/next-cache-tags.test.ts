@@ -9,8 +9,8 @@ import { projectWith } from '../support/project.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * The example for Next.js: instances as processes, with stand-ins for the two caches that the example extends. These have the
- * calls of Next.js, and tell the test of each tag that is revalidated in them.
+ * Runs the Next.js example as several processes. The two caches it extends are fakes that have the
+ * Next.js interface and report each revalidated tag to the test.
  */
 
 const LIB = 'node_modules/next/dist/server/lib';
@@ -32,7 +32,7 @@ process.on('disconnect', () => process.exit());
 process.send('ready');`,
 };
 
-/** An instance, and what its caches were told, in order. */
+/** An instance and the calls its caches received, in order. */
 class Instance {
   readonly child: ChildProcess;
   readonly told: string[] = [];
@@ -56,29 +56,26 @@ class Instance {
   }
 }
 
-slow(
-  'a tag revalidated at one instance of Next.js is so at all, and at those that start later',
-  async (t) => {
-    const folder = projectWith(t, 'next-cache-tags', STAND_INS);
-    const ports = [await freePort(), await freePort(), await freePort()];
-    const NETWORKDB_SEEDS = ports.map((port) => `127.0.0.1:${port}`).join();
-    const [first, second, third] = ports.map((port) => (): Instance => {
-      return new Instance(t, folder, { NETWORKDB_SEEDS, GOSSIP_PORT: String(port) });
-    });
-    const a = first!();
-    await a.hears('ready');
-    const b = second!();
-    await b.hears('ready');
-    const news = { cache: 'pages', tags: ['news'] };
-    const prices = { cache: 'handler', tags: ['prices'], durations: { expire: 60 } };
-    a.child.send(news);
-    a.child.send(prices);
-    await a.hears(news, prices);
-    const heard = [{ cache: 'handler', tags: ['news'] }, prices];
-    await b.hears(...heard);
-    a.child.kill('SIGKILL');
-    const c = third!();
-    await c.hears(...heard);
-    assert.deepEqual([b.told.length, c.told.length], [3, 3], 'nothing is told twice');
-  },
-);
+slow('revalidating a tag on one Next.js instance reaches all, including later ones', async (t) => {
+  const folder = projectWith(t, 'next-cache-tags', STAND_INS);
+  const ports = [await freePort(), await freePort(), await freePort()];
+  const NETWORKDB_SEEDS = ports.map((port) => `127.0.0.1:${port}`).join();
+  const [first, second, third] = ports.map((port) => (): Instance => {
+    return new Instance(t, folder, { NETWORKDB_SEEDS, GOSSIP_PORT: String(port) });
+  });
+  const a = first!();
+  await a.hears('ready');
+  const b = second!();
+  await b.hears('ready');
+  const news = { cache: 'pages', tags: ['news'] };
+  const prices = { cache: 'handler', tags: ['prices'], durations: { expire: 60 } };
+  a.child.send(news);
+  a.child.send(prices);
+  await a.hears(news, prices);
+  const heard = [{ cache: 'handler', tags: ['news'] }, prices];
+  await b.hears(...heard);
+  a.child.kill('SIGKILL');
+  const c = third!();
+  await c.hears(...heard);
+  assert.deepEqual([b.told.length, c.told.length], [3, 3], 'no tag is revalidated twice');
+});

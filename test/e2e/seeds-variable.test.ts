@@ -12,7 +12,7 @@ import { SeededRandom } from '../../src/runtime/index.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * A service that says nothing of seeds, and is told them by its environment.
+ * A service that configures no seeds and gets them from its environment.
  */
 
 async function start(t: TestContext, runtime: RuntimeOptions = {}): Promise<NetworkDB> {
@@ -22,7 +22,7 @@ async function start(t: TestContext, runtime: RuntimeOptions = {}): Promise<Netw
   return db;
 }
 
-test('with NETWORKDB_SEEDS set, create() joins by itself', async (t) => {
+test('with NETWORKDB_SEEDS set, create() joins automatically', async (t) => {
   t.after(() => (process.env['NETWORKDB_SEEDS'] = ''));
   process.env['NETWORKDB_SEEDS'] = '';
   const seed = await start(t);
@@ -49,7 +49,7 @@ slow('a service that uses no etcd does not load HTTP/2', async () => {
   assert.match(await loaded('etcd/index.js'), /NativeModule http2/);
 });
 
-test('a node that is given ports is not told seeds by its environment', async (t) => {
+test('a node with a custom clock or transport ignores NETWORKDB_SEEDS', async (t) => {
   t.after(() => (process.env['NETWORKDB_SEEDS'] = ''));
   process.env['NETWORKDB_SEEDS'] = '10.0.0.1';
   const network = new MemoryNetwork({ clock: new VirtualClock(), random: new SeededRandom(1) });

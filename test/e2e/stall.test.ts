@@ -7,8 +7,8 @@ import { slow } from '../support/slow.ts';
 
 /*
  * Three of ten real processes block their event loop for five seconds, as a long garbage collection or a
- * synchronous task does. Waking, each finds timers that are due and datagrams that waited: it must blame
- * nobody, and be seen alive again soon.
+ * synchronous task does. Each wakes to overdue timers and queued datagrams. It must not blame any
+ * other member, and must soon be seen alive again.
  */
 
 const COUNT = 10;
@@ -52,7 +52,7 @@ async function until(condition: () => boolean, what: string): Promise<void> {
 }
 
 slow(
-  'three of ten processes that block for 5 s lose nobody, and are back soon after waking',
+  'three of ten processes block for 5 s, fail no healthy member and recover soon after',
   async (t) => {
     const first = new Process('p1');
     const all = [first];

@@ -11,8 +11,8 @@ import { Program } from '../interop/system/programs.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * The program that watches a swarm, run as a user would, with a member of ours in the part of the daemon.
- * How it does beside real daemons is shown by test/interop/swarm.
+ * Runs the swarm watcher with a member of this library standing in for the Docker daemon.
+ * test/interop/swarm runs it against real daemons.
  */
 
 const EXAMPLE = '.test-dist/examples/docker-swarm-watch/main.js';
@@ -23,7 +23,7 @@ const ENTRY = 'b'.repeat(64);
 const LIMIT_MS = 30_000;
 
 slow(
-  'a swarm is watched: networks are found, changes told, keys followed, and the end is a good-bye',
+  'the swarm watcher finds networks, prints changes, follows keys and leaves gracefully',
   async (t) => {
     const daemon = await NetworkDB.create({
       bindAddress: '127.0.0.1',
@@ -85,7 +85,7 @@ slow(
   },
 );
 
-test('without a manager or a key the program says how it is used', async (t) => {
+test('without a manager or a key the program prints its usage', async (t) => {
   const program = new Program([process.execPath, EXAMPLE]);
   t.after(async () => program.stop('SIGKILL'));
   assert.equal(await program.ended(LIMIT_MS), 2);

@@ -6,9 +6,9 @@ import { NetworkDB } from '../../src/networkdb/index.ts';
 import { burstName, burstTables, burstTotals, createBurst, entryCounts } from '../support/burst.ts';
 
 /*
- * Bursts over real sockets, encrypted, five members in this process. Nothing is asserted about speed, which
- * depends on the machine; the figures are printed. What is asserted is that all arrives, through gossip or
- * in the end through a bulk sync, whatever the kernel's buffers drop.
+ * Encrypted bursts over real sockets between five members in this process. Speed depends on the
+ * machine, so it is printed but not asserted. Every entry must arrive, by gossip or bulk sync, even
+ * if the kernel drops packets.
  */
 
 const MEMBERS = 5;
@@ -33,7 +33,7 @@ async function startCluster(): Promise<NetworkDB[]> {
 }
 
 for (const creates of [200, 2_000]) {
-  void test(`a burst of ${creates} creates arrives whole at five members over real sockets`, async (t) => {
+  void test(`a burst of ${creates} creates reaches all five members over real sockets`, async (t) => {
     const dbs = await startCluster();
     const [first] = await burstTables(dbs, async (promise) => promise);
     assert.ok(first);

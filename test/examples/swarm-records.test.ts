@@ -63,7 +63,7 @@ test('a plain container has no service and no virtual address', () => {
   assert.deepEqual(endpointRecords.decode(encoded), plain);
 });
 
-test('ports of UDP and SCTP are told apart, and the protocol of TCP is not written', () => {
+test('TCP, UDP and SCTP ports round-trip', () => {
   for (const protocol of ['tcp', 'udp', 'sctp'] as const) {
     const ports = [{ name: 'dns', protocol, targetPort: 53, publishedPort: 5353 }];
     const encoded = endpointRecords.encode({ ...endpoint, ingressPorts: ports });
@@ -71,12 +71,12 @@ test('ports of UDP and SCTP are told apart, and the protocol of TCP is not writt
   }
 });
 
-test('fields that a later Docker may add are passed over', () => {
+test('fields that a later Docker may add are skipped', () => {
   const later = bytes(`${PEER}a206026869600a`);
   assert.deepEqual(peerRecords.decode(later), peer);
 });
 
-test('what is no record is refused', () => {
+test('invalid records are rejected', () => {
   for (const text of ['', '0aff', '1203776562', ENDPOINT.slice(0, 40)]) {
     assert.throws(() => endpointRecords.decode(bytes(text)), text);
     assert.throws(() => peerRecords.decode(bytes(text)), text);

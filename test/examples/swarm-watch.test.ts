@@ -9,7 +9,7 @@ import type { EndpointRecord, PeerRecord } from '../../examples/docker-swarm-wat
 import { endpointText, networkText } from '../../examples/docker-swarm-watch/table-text.ts';
 
 /*
- * What the program that watches a swarm reads and prints.
+ * Input and output of the swarm watcher.
  */
 
 const KEYS = ['0102030405060708090a0b0c0d0e0f10', 'ff02030405060708090a0b0c0d0e0f10'] as const;
@@ -18,14 +18,14 @@ function hex(keys: readonly Uint8Array[]): string[] {
   return keys.map((key) => Buffer.from(key).toString('hex'));
 }
 
-test('keys are read from a key file, one a line, and the newest, which is the last, seals', () => {
+test('a key file has one key per line, and the last becomes primary', () => {
   const text = `${KEYS[0]}\n${KEYS[1].toUpperCase()}\n\n`;
   assert.deepEqual(hex(keysOfText(text)), [...KEYS].reverse());
 });
 
-test('after any number of changes and a restart, all keys in use are read and one in use seals', () => {
+test('after rotations and a restart, all active keys are read and one of them is primary', () => {
   const key = (age: number): string => String(age).padStart(32, '0');
-  // As Docker writes them: the one in use, the oldest, the next; then each new one below.
+  // Docker writes the primary, the oldest and the next key, then appends each new key.
   const start = (oldest: number): string[] => [key(oldest + 1), key(oldest), key(oldest + 2)];
   for (let changes = 0; changes < 6; changes += 1) {
     const added = Array.from({ length: changes }, (_, at) => key(4 + at));
@@ -42,7 +42,7 @@ test('after any number of changes and a restart, all keys in use are read and on
   }
 });
 
-test('a key file that grows is read again, and one that is gone or emptied changes nothing', (t) => {
+test('a key file is reread when it grows and ignored when deleted or emptied', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'keys-'));
   t.after(() => rmSync(folder, { recursive: true }));
   const file = join(folder, 'keys');
@@ -66,7 +66,7 @@ test('a key file that grows is read again, and one that is gone or emptied chang
   assert.equal(look(), null);
 });
 
-test('keys are read from the log of a daemon, the newest list of it', () => {
+test('the latest key list is read from a daemon log', () => {
   const list = (first: number): string => `[${first} 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16]`;
   const line = (...lists: string[]): string =>
     `level=info msg="New memberlist node - Node:vm BindPort:0 Keys:[${lists.join(' ')}] Logger:0x1"`;
@@ -74,13 +74,13 @@ test('keys are read from the log of a daemon, the newest list of it', () => {
   assert.deepEqual(hex(keysOfText(log)), KEYS);
 });
 
-test('a text without keys has none, and a key that is none is refused', () => {
+test('text without keys gives an empty list, and invalid keys are rejected', () => {
   assert.deepEqual(keysOfText('Keys:[] abc\n0102\n'), []);
   assert.deepEqual(hex(readKeys(KEYS)), KEYS);
   for (const text of ['0102', 'xyz', `${KEYS[0]}00`]) assert.throws(() => readKeys([text]), text);
 });
 
-test('the two tables make one line per endpoint, balancers last, and nothing steers the terminal', () => {
+test('output has one line per endpoint, load balancers last, and no control characters', () => {
   const endpoint: EndpointRecord = {
     name: 'web.1',
     serviceName: 'web',

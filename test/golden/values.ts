@@ -1,9 +1,9 @@
 /*
- * Values as JSON that loses nothing: bytes as {"$hex"}, integers beyond 2^53 as {"$int"}, and long bytes
- * that repeat as {"$hex", "$times"}.
+ * Lossless JSON: bytes as {"$hex"}, integers beyond 2^53 as {"$int"}, and long repeating bytes as
+ * {"$hex", "$times"}.
  */
 
-/** A value as it stands in the file. */
+/** Converts a value to its JSON form. */
 export function pack(value: unknown): unknown {
   if (value instanceof Uint8Array) return packBytes(value);
   if (typeof value === 'bigint') return { $int: value.toString() };
@@ -22,7 +22,7 @@ function packBytes(bytes: Uint8Array): unknown {
   return { $hex: hex };
 }
 
-/** The value that a packed one stands for. */
+/** The inverse of `pack`. */
 export function unpack(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(unpack);
   if (typeof value !== 'object' || value === null) return value;

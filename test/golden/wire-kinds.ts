@@ -40,18 +40,17 @@ import { decodeKeys, encodeKeys } from '../../src/memberlist/keys/rotation/key-s
 import { decodeCapabilities, encodeCapabilities } from '../../src/networkdb/index.ts';
 
 /*
- * How each kind of value that a release has sent is written and read. A kind stays here as long as a
- * kept file holds one, so that every later version proves to read it.
+ * Encoders and decoders for each kind of value that a release has sent. Keep a kind while any golden
+ * file uses it, so that later versions are tested against it.
  */
 
-/** Both directions of a kind. */
 export interface WireKind<Value> {
   write(value: Value): Uint8Array;
-  /** Null where nothing is read back: what is only ever compared. */
+  /** Null for kinds that are only compared, never decoded. */
   readonly read: ((bytes: Uint8Array, value: Value) => unknown) | null;
 }
 
-/** One side of a ring, and all the random bytes it will need, in order. */
+/** A node's label and keys, and the random bytes it will use, in order. */
 export interface Sealing {
   readonly label: Uint8Array;
   readonly keys: readonly Uint8Array[];
@@ -63,12 +62,12 @@ export interface PacketValue extends Sealing {
   readonly message: Uint8Array;
 }
 
-/** Plaintext over a stream, there or back. */
+/** The plaintext of a stream request or reply. */
 export interface StreamValue extends Sealing {
   readonly plaintext: Uint8Array;
 }
 
-/** What members tell each other of their keys; the first one seals it. */
+/** A key state message, sealed with the first key. */
 interface KeysValue extends Sealing {
   readonly state: KeyState;
   readonly ageMs: number;
@@ -88,7 +87,7 @@ function wireOf({ label, keys, entropy }: Sealing): Wire {
     label,
     entropy: {
       fill: (target) => {
-        if (at + target.length > entropy.length) throw new RangeError('more entropy is wanted');
+        if (at + target.length > entropy.length) throw new RangeError('out of entropy');
         target.set(entropy.subarray(at, at + target.length));
         at += target.length;
       },
@@ -110,7 +109,7 @@ function sealAll(sealer: StreamSealer, plaintext: Uint8Array): Uint8Array {
 function openAll(opener: StreamOpener, bytes: Uint8Array): Uint8Array {
   const pieces = [...opener.push(bytes)];
   while (opener.hasMore === true) pieces.push(...opener.push(new Uint8Array(0)));
-  if (!opener.isComplete) throw new RangeError('the stream is not whole');
+  if (!opener.isComplete) throw new RangeError('the stream is incomplete');
   return joined(pieces);
 }
 
@@ -143,7 +142,7 @@ const streamRequest: WireKind<StreamValue> = {
   },
 };
 
-/** The answer to an empty request whose salt is the first of the entropy. */
+/** The reply to an empty request, whose salt takes the first bytes of `entropy`. */
 const streamReply: WireKind<StreamValue> = {
   write: (value) => {
     const wire = wireOf(value);
@@ -239,10 +238,9 @@ export const WIRE_KINDS = {
 
 const noError = { type: 'error', reason: 'unknown', text: '' } as const;
 
-/** The name of a kind. */
 export type WireKindName = keyof typeof WIRE_KINDS;
 
-/** The kind of that name, for values that come out of a file. */
+/** Looks up a kind named in a golden file. */
 export function wireKind(name: string): WireKind<unknown> {
   const kind = (WIRE_KINDS as unknown as Record<string, WireKind<unknown>>)[name];
   if (kind === undefined) throw new RangeError(`a file holds the unknown kind ${name}`);

@@ -14,8 +14,8 @@ import type { Sealing, WireKindName } from './wire-kinds.ts';
 import { wireKind } from './wire-kinds.ts';
 
 /*
- * What the present version writes, as a file that every later version must read: each value with its
- * bytes and the random bytes that went into them, so that the file needs nothing beside it.
+ * Builds the current version's golden file, which every later version must decode. The file is
+ * self-contained: it has each value, its encoding and the random bytes used.
  */
 
 /** One value and its bytes. */
@@ -39,19 +39,18 @@ export function presentRelease(): string {
   return version;
 }
 
-/** Where a release's file is kept. */
 export function goldenPath(release: string): string {
   return `test/golden/wire/${release}.json`;
 }
 
-/** The text of a file: one entry a line. */
+/** Formats a golden file with one entry per line. */
 export function goldenText(file: GoldenFile): string {
   const lines = file.entries.map((entry) => `    ${JSON.stringify(entry)}`);
   const head = `  "release": ${JSON.stringify(file.release)},\n  "wire": "${file.wire}",\n`;
   return `{\n${head}  "entries": [\n${lines.join(',\n')}\n  ]\n}\n`;
 }
 
-/** Everything the present version writes. */
+/** Encodes every sample with the current version. */
 export function presentEntries(): GoldenEntry[] {
   const entries: GoldenEntry[] = [];
   const add = (kind: WireKindName, value: unknown): Uint8Array => {
@@ -122,7 +121,6 @@ function sealings(): Sealing[] {
   ];
 }
 
-/** The value of an entry as code knows it. */
 export function valueOf(entry: GoldenEntry): unknown {
   return unpack(entry.value);
 }

@@ -1,5 +1,5 @@
-// What releases have sent. Every kept file must be read by the present code to the same values: a
-// cluster is upgraded node by node, and old and new nodes speak with each other meanwhile.
+// The current code must decode every release's golden file to the same values, because old and new
+// nodes talk to each other during a rolling upgrade.
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -17,7 +17,7 @@ function readGolden(release: string): GoldenFile {
 }
 
 for (const release of releases) {
-  test(`what ${release} sent is read to the values it meant`, () => {
+  test(`the bytes that ${release} sent decode to the original values`, () => {
     const { entries } = readGolden(release);
     assert.ok(entries.length > 50);
     for (const entry of entries) {
@@ -29,7 +29,7 @@ for (const release of releases) {
   });
 }
 
-test('the present release has a file, and its bytes are written the same', () => {
+test('the current release has a golden file and still encodes the same bytes', () => {
   const release = presentRelease();
   assert.ok(existsSync(goldenPath(release)), 'node .test-dist/test/golden/write-wire.js --write');
   const { entries } = readGolden(release);
@@ -40,7 +40,7 @@ test('the present release has a file, and its bytes are written the same', () =>
   assert.equal(text, readFileSync(goldenPath(release), 'utf8'));
 });
 
-test('the files hold every kind of value, and every message of packets and streams', () => {
+test('the golden file covers every value kind and every packet and stream message', () => {
   const { entries } = readGolden(presentRelease());
   assert.deepEqual(new Set(entries.map(({ kind }) => kind)), new Set(Object.keys(WIRE_KINDS)));
   const firstBytes = new Set(
@@ -48,7 +48,7 @@ test('the files hold every kind of value, and every message of packets and strea
       .filter(({ kind }) => ['packetMessage', 'streamMessage', 'compound'].includes(kind))
       .map(({ hex }) => Number.parseInt(hex.slice(0, 2), 16)),
   );
-  // The others are layers, which the packets and streams are made of, or belong to the other wire.
+  // The remaining types are envelopes or belong to the other wire.
   const { compress, sealed, checksum, framed, label, ...messages } = MESSAGE_TYPE;
   assert.deepEqual(firstBytes, new Set<number>(Object.values(messages)));
   const begins = (kind: RegExp, ...bytes: number[]): boolean =>
@@ -58,7 +58,7 @@ test('the files hold every kind of value, and every message of packets and strea
   assert.ok(!begins(/^packet$/, compress));
 });
 
-test('a changed byte in a kept file is found', () => {
+test('a changed byte in a golden file is detected', () => {
   const { entries } = readGolden(presentRelease());
   const [first] = entries;
   assert.ok(first !== undefined);

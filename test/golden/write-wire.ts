@@ -3,18 +3,18 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { goldenPath, goldenText, presentEntries, presentRelease } from './wire-release.ts';
 
 /*
- * Keeps what the present version writes:
+ * Writes the golden file of the current version:
  *
  *   npm run compile && node .test-dist/test/golden/write-wire.js --write
  *
- * Once a release is out its file is never written again: nodes of that release are out there.
+ * Never rewrite the file of a published release: its nodes are still running.
  */
 
 const release = presentRelease();
 const path = goldenPath(release);
 const entries = presentEntries();
 if (process.argv.includes('--write')) {
-  const what = existsSync(path) ? 'written anew' : 'written';
+  const what = existsSync(path) ? 'rewritten' : 'written';
   writeFileSync(path, goldenText({ release, wire: 'protobuf', entries }));
   process.stdout.write(`${path}: ${what}, ${entries.length} entries\n`);
 } else {

@@ -14,8 +14,8 @@ import { bytesOf, compare, hexOf, vectorsOf } from './check.ts';
 import { envelopeSizeHolds } from './memberlist-framing.ts';
 
 /*
- * What Go computes rather than sends: formulas over grids of inputs, the broadcast queue step by step, and
- * the code streams of LZW.
+ * Compares with results computed by Go: formulas over input grids, broadcast queue steps and LZW
+ * code streams.
  */
 
 type Rows = readonly Readonly<Record<string, number>>[];

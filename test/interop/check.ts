@@ -3,21 +3,21 @@ import { inspect, isDeepStrictEqual } from 'node:util';
 import { readVectors } from '../support/vectors.ts';
 
 /*
- * How recorded vectors are compared with our code: every vector becomes one outcome, and a check that
- * does not hold is noted instead of thrown, so that one run shows all of them.
+ * Compares recorded vectors with our code. Each vector gives one outcome. Failed checks are collected
+ * instead of thrown, so that one run shows them all.
  */
 
-/** A vector as most recordings have it. */
+/** The vector format of most recordings. */
 export interface Vector {
   readonly name: string;
   readonly fields: Readonly<Record<string, unknown>>;
   readonly hex: string | null;
   readonly decodeOnly?: boolean;
-  /** What versions other than the newest do. */
+  /** The output of older versions. */
   readonly alternatives?: readonly { readonly hex?: string }[];
 }
 
-/** What became of one vector: no problem is equality in every direction that was tried. */
+/** The result for one vector. `problems` is empty if every check matched. */
 export interface Outcome {
   readonly name: string;
   readonly problems: readonly string[];
@@ -27,7 +27,7 @@ export interface Outcome {
 export class Comparison {
   readonly problems: string[] = [];
 
-  /** What our code makes must be what was recorded. */
+  /** Checks that our output equals the recording. */
   equal(what: string, make: () => unknown, recorded: unknown): void {
     let made: unknown;
     try {
@@ -40,7 +40,7 @@ export class Comparison {
     this.problems.push(`${what}: ${shown(made)} instead of ${shown(recorded)}`);
   }
 
-  /** Our code must refuse it, with an error of its own kind. */
+  /** Checks that our code throws a CodecError or CryptoError. */
   refused(what: string, run: () => unknown): void {
     try {
       const made = run();
@@ -64,7 +64,6 @@ export function compare(name: string, check: (comparison: Comparison) => void): 
   return { name, problems: comparison.problems };
 }
 
-/** The vectors of a recording. */
 export function vectorsOf(file: string): readonly Vector[] {
   return readVectors<{ vectors: readonly Vector[] }>(file).vectors;
 }
@@ -76,7 +75,7 @@ export function bytesOrNull(value: unknown): Uint8Array | null {
   return new Uint8Array(Buffer.from(hex, 'hex'));
 }
 
-/** The same, with null as no bytes. */
+/** Like `bytesOrNull`, but null gives an empty array. */
 export function bytesOf(value: unknown): Uint8Array {
   return bytesOrNull(value) ?? new Uint8Array(0);
 }

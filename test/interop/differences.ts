@@ -1,27 +1,24 @@
 /*
- * Where we differ from the recordings on purpose. Every difference that a run finds must be explained
- * here, and every line here must still explain one.
+ * Intended differences from the recordings. Every difference that a run finds must be listed here,
+ * and every entry must still match one.
  */
 
-/** A difference that is meant. */
 export interface Difference {
   readonly file: string;
   /** The vector's name. */
   readonly vector: string;
-  /** Which of its checks does not hold; the others must. */
+  /** The check that fails. All others must pass. */
   readonly check: string;
   readonly reason: string;
 }
 
-const NIL_AND_EMPTY =
-  'nil and empty bytes are not kept apart, since nothing reads them differently: empty is written as nil';
-const NAMELESS = 'a claim about a node without a name is refused';
+const NIL_AND_EMPTY = 'empty bytes are written as nil, because no reader distinguishes the two';
+const NAMELESS = 'a message about a node without a name is rejected';
 const UNUSABLE_ALIVE =
-  'an alive without name, address or six version bytes is refused: relayed, it could end a Go node';
+  'an alive without name, address or six version bytes is rejected: relaying it could crash a Go node';
 const NOT_UTF8 =
-  'text that is not UTF-8 is refused: a lenient reading would gossip another name than was sent';
+  'invalid UTF-8 is rejected: lenient decoding would gossip a different name than was sent';
 
-/** All of them. */
 export const DIFFERENCES: readonly Difference[] = [
   {
     file: 'memberlist-messages.json',
@@ -69,14 +66,14 @@ export const DIFFERENCES: readonly Difference[] = [
     file: 'memberlist-framing.json',
     vector: 'compound/0',
     check: 'written',
-    reason: 'a compound of nothing is never sent',
+    reason: 'an empty compound is never sent',
   },
   {
     file: 'memberlist-decrypt.json',
     vector: 'decrypt/v0-zero-padding',
     check: 'opened',
     reason:
-      'padding of zero bytes is refused: no sender writes it, and Go takes the bytes only for want of a check',
+      'zero-length padding is rejected: no sender writes it, and Go accepts it only because it does not check',
   },
   {
     file: 'memberlist-streams.json',
@@ -142,7 +139,7 @@ export const DIFFERENCES: readonly Difference[] = [
     file: 'memberlist-decode.json',
     vector: 'decode/suspect-array',
     check: 'read',
-    reason: 'a body that is an array is refused: Go reads it, but nobody has ever sent one',
+    reason: 'an array body is rejected: Go reads it, but never sends one',
   },
   {
     file: 'memberlist-decode.json',
@@ -155,7 +152,7 @@ export const DIFFERENCES: readonly Difference[] = [
     vector: 'decode/wrong-wiretype',
     check: 'read',
     reason:
-      'a known field of another wire type is passed over like an unknown one, as protobufjs does',
+      'a known field with the wrong wire type is skipped like an unknown one, as in protobufjs',
   },
   {
     file: 'networkdb-decode.json',

@@ -1,8 +1,8 @@
 import { reportAll } from './report.ts';
 
 /*
- * Runs every recorded vector through our code and prints what came of it. Ends with 1 when a vector differs
- * and the table of differences does not say why, or says so of one that does not.
+ * Runs every recorded vector through our code and prints the results. Exits with 1 if a difference is
+ * not listed in `differences.ts`, or a listed one no longer occurs.
  */
 
 const isVerbose = process.argv.includes('--verbose');

@@ -12,9 +12,8 @@ import type { Outcome, Vector } from './check.ts';
 import { bytesOf, bytesOrNull, compare, hexOf, vectorsOf } from './check.ts';
 
 /*
- * Message bodies of Go memberlist: what we write, what we read, and what we make of unusual and damaged
- * ones. Bodies are compared field by field as Go names them, nil and empty bytes kept apart; where a whole
- * message can be read, it is also written again.
+ * Encodes and decodes Go memberlist's message bodies, including unusual and corrupt ones. Bodies are
+ * compared by Go field name, distinguishing nil from empty bytes. Packet messages are also re-encoded.
  */
 
 const SHAPES: Readonly<Record<string, GoShape>> = {
@@ -34,7 +33,7 @@ const SHAPES: Readonly<Record<string, GoShape>> = {
   compress: GO_SHAPES.compress,
 };
 
-/** Types that travel in packets, alone. */
+/** Types that can form a packet on their own. */
 const PACKET_TYPES = [0, 1, 2, 3, 4, 5, 11];
 
 /** Bodies that a sender writes. */
@@ -45,7 +44,7 @@ export function checkMessages(): Outcome[] {
       const type = vector.fields['type'] as number | null;
       const body = bodyOf(shape, vector.fields['body']);
       const written = hexOf(encodeBody(type, shape, body));
-      // The newest codec writes signed numbers otherwise; the older ones, which ours follows, are read by all.
+      // The newest codec encodes signed numbers differently. We use the older form, which all read.
       const recorded = [vector, ...(vector.alternatives ?? [])].map(({ hex }) => hex);
       comparison.equal('written', () => recorded.includes(written) || written, true);
       for (const hex of recorded) {
@@ -63,7 +62,7 @@ export function checkMessages(): Outcome[] {
   );
 }
 
-/** Bodies that nobody writes, and what Go makes of them. */
+/** Bodies that no sender writes, compared with how Go decodes them. */
 export function checkDecoding(): Outcome[] {
   return vectorsOf('memberlist-decode.json').map((vector) =>
     compare(vector.name, (comparison) => {
@@ -83,7 +82,7 @@ function shapeOf(name: string): GoShape {
 
 type Body = Record<string, never>;
 
-/** A recorded body with bytes as bytes; fields that it does not name are zero. */
+/** Decodes the hex fields of a recorded body. Missing fields get zero values. */
 function bodyOf(shape: GoShape, recorded: unknown): Body {
   const given = recorded as Vector['fields'];
   const fields = Object.entries(shape).map(([key, kind]) => {
@@ -94,7 +93,7 @@ function bodyOf(shape: GoShape, recorded: unknown): Body {
   return Object.fromEntries(fields) as Body;
 }
 
-/** An empty field that is left out when empty comes back as absent. */
+/** An empty optional field is omitted, so it decodes as null. */
 function withoutOptionalEmpties(shape: GoShape, body: Body): Record<string, null> {
   const isGone = ([key, kind]: [string, string]): boolean =>
     kind === 'optionalBytes' && (body[key] as unknown as Uint8Array | null)?.length === 0;

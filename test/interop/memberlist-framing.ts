@@ -103,7 +103,7 @@ export function checkSealing(): Outcome[] {
   );
 }
 
-/** Opening, damage included. */
+/** Decryption, including corrupt input. */
 export function checkOpening(): Outcome[] {
   return vectorsOf('memberlist-decrypt.json').map(({ name, fields, hex }) =>
     compare(name, (comparison) => {
@@ -120,7 +120,7 @@ export function checkOpening(): Outcome[] {
   );
 }
 
-/** The sizes that sealing gives, beside the recorded formula. */
+/** Whether our envelope sizes match the recorded formula. */
 export function envelopeSizeHolds(row: {
   readonly version: number;
   readonly inputLength: number;

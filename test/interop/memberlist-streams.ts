@@ -10,8 +10,7 @@ import { bytesOf, bytesOrNull, compare, hexOf, vectorsOf } from './check.ts';
 import { envelopeOptions } from './memberlist-framing.ts';
 
 /*
- * Whole TCP streams of Go memberlist: requests as their initiator sends them, answers as the acceptor does;
- * read back whole, and byte by byte.
+ * Complete TCP requests and replies of Go memberlist, read both at once and byte by byte.
  */
 
 /** Whole streams in both directions. */
@@ -20,7 +19,7 @@ export function checkStreams(): Outcome[] {
     compare(vector.name, (comparison) => {
       const message = messageOf(vector);
       const recorded = bytesOf(vector.hex);
-      // The newest codec writes signed numbers otherwise; the older ones, which ours follows, are read by all.
+      // The newest codec encodes signed numbers differently. We use the older form, which all read.
       const accepted = [vector, ...(vector.alternatives ?? [])].map(({ hex }) => hex);
       const written = (pieces: Iterable<Uint8Array>): string | true => {
         const hex = hexOf(send(vector, pieces));
@@ -48,7 +47,7 @@ function send(vector: Vector, pieces: Iterable<Uint8Array>): Uint8Array {
   return Buffer.concat([...chunks, ...sealer.finish()]);
 }
 
-/** The message in pieces that keep nil and empty metadata apart, as the recorded fields do. */
+/** Encodes the message, distinguishing nil from empty metadata as the recording does. */
 function* recordedPieces(
   vector: Vector,
   message: StreamMessage,
@@ -86,7 +85,7 @@ function read(vector: Vector, chunks: readonly Uint8Array[]): StreamMessage | nu
   return reader.message;
 }
 
-/** What the recorded fields say, as a message of ours. */
+/** Converts recorded fields to our message type. */
 function messageOf({ name, fields }: Vector): StreamMessage {
   if (name.startsWith('stream/pushpull')) {
     return {

@@ -8,10 +8,9 @@ import type { GoState, Step } from '../support/go-scenarios.ts';
 import { applyStep, scenarios } from '../support/go-scenarios.ts';
 
 /*
- * What Docker's NetworkDB (moby b985e2313a86) does with messages, calls and member notices, step by step,
- * against our engine: visible entries, tombstones, hidden entries, members, node lists, both clocks, and
- * the changes that watchers hear. Where we differ on purpose the step is listed below with its reason,
- * and must really differ.
+ * Replays messages, calls and member events recorded from Docker's NetworkDB (moby b985e2313a86)
+ * against our engine. Each step compares visible and hidden entries, tombstones, members, node lists,
+ * both clocks and watch events. Intended differences are listed below and must actually occur.
  */
 
 /** Steps after which we differ, with the reason. */
@@ -36,7 +35,7 @@ const DIFFERENCES: Readonly<Record<string, string>> = {
 const VERSION = 'moby-b985e23';
 
 for (const { name, steps } of scenarios) {
-  test(`scenario ${name} goes as in Go, but for the listed differences`, async () => {
+  test(`scenario ${name} matches Go except for the listed differences`, async () => {
     const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
     const self = cluster.start('self');
     const watch = self.engine.watch();
@@ -45,7 +44,7 @@ for (const { name, steps } of scenarios) {
     for (const step of steps) {
       const result = step.results.find(({ versions }) => versions.includes(VERSION));
       if (result === undefined || step.op === 'start') continue;
-      // Time stands still, so that no exchange of whole networks moves a clock in between.
+      // Time does not advance, so no bulk sync moves a clock between steps.
       const isOk = applyStep(self, step);
       const ours = movedBy(oursBefore, await summary(self, watch, isOk, result.state));
       const theirs = movedBy(theirsBefore, goSummary(result, step));
@@ -68,7 +67,7 @@ interface Summary {
   readonly seen: unknown;
 }
 
-/** The summary with its counts as differences to the step before, so that one deviation shows once. */
+/** Turns counts into deltas from the previous step, so that each deviation shows only once. */
 function movedBy(before: Counts, { counts, seen }: Summary): unknown {
   const moved = {
     tombstones: counts.tombstones - before.tombstones,

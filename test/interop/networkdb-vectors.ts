@@ -19,7 +19,7 @@ import type { Comparison, Outcome, Vector } from './check.ts';
 import { bytesOf, compare, hexOf, vectorsOf } from './check.ts';
 
 /*
- * NetworkDB messages: what we write is what Docker's NetworkDB writes, what we read is what it meant.
+ * NetworkDB messages must encode and decode exactly as in Docker's NetworkDB.
  */
 
 interface Body {
@@ -84,7 +84,7 @@ function compareMessage({ fields, hex }: Vector, comparison: Comparison): void {
   comparison.equal('read', read, expected);
 }
 
-/** How a message is written and read by our code, and what it says. */
+/** Returns our encoder, our decoder and the expected value for a message. */
 function bothWays(
   message: string,
   body: Body,
@@ -137,7 +137,7 @@ function timeOf(time: { readonly $u64: string }): WireTime {
 
 function tableEventOf(body: Body): TableEvent {
   return {
-    // A number that Go keeps although nobody knows it stands as it is, to be seen as a difference.
+    // Go keeps an unknown enum number. Keep it here too, so that it shows as a difference.
     kind: TABLE_KINDS[body.type] ?? (`${body.type}` as 'invalid'),
     time: timeOf(body.l_time),
     owner: body.node_name,

@@ -14,7 +14,7 @@ export interface FileReport {
   readonly equal: number;
   readonly explained: readonly { readonly outcome: Outcome; readonly reason: string }[];
   readonly unexplained: readonly Outcome[];
-  /** Entries of the table of differences that explain nothing any more. */
+  /** Listed differences that no longer occur. */
   readonly stale: readonly Difference[];
 }
 
@@ -34,7 +34,7 @@ export const CHECKS: Readonly<Record<string, () => readonly Outcome[]>> = {
   'networkdb-decode.json': checkNetworkDecoding,
 };
 
-/** Compares one recording with our code, and the differences with the table of those that are meant. */
+/** Matches the outcomes of one recording against the intended differences. */
 export function reportOn(file: string, outcomes: readonly Outcome[]): FileReport {
   const meant = DIFFERENCES.filter((difference) => difference.file === file);
   const used = new Set<Difference>();

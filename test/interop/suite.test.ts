@@ -20,8 +20,8 @@ import { playScenario } from './system/play.ts';
 import { UndoList } from './system/undo.ts';
 
 /*
- * What runs the rows beside real programs: that a row which fails is seen to fail, that one which was not played never counts
- * as passed, and that what it started is ended. No other program is needed for that.
+ * Tests the interop runner without external programs: failures are reported, a skipped row never
+ * counts as passed, and everything is cleaned up.
  */
 
 function row(title: string, rest: Partial<SuiteRow> = {}): SuiteRow {
@@ -32,7 +32,7 @@ function row(title: string, rest: Partial<SuiteRow> = {}): SuiteRow {
 const FINE = { failure: null, note: 'in time', seen: ['much'] };
 const WRONG = { failure: 'not so', note: '', seen: ['little'] };
 
-/** Plays rows, and gives what was said and how it ended. */
+/** Runs rows and returns the output and exit code. */
 async function played(
   rows: readonly SuiteRow[],
   rest: Partial<Run> = {},
@@ -56,7 +56,7 @@ async function played(
   return { tally, said: lines.join('\n'), code: exitCodeOf(tally) };
 }
 
-test('a run that is broken off begins no more rows, and one that played nothing says so by its code', async () => {
+test('an aborted run starts no more rows, and a run without any exits with 2', async () => {
   const end = new AbortController();
   const ends = row('ends it', {
     play: async () => {
@@ -69,7 +69,7 @@ test('a run that is broken off begins no more rows, and one that played nothing 
   assert.equal((await played([row('no time')], { limitMs: 0 })).code, 2);
 });
 
-test('each row is told with its result, and failures are counted', async () => {
+test('each row is printed with its result, and failures are counted', async () => {
   const { said, code } = await played([
     row('works'),
     row('does not', { play: async () => WRONG }),
@@ -83,7 +83,7 @@ test('each row is told with its result, and failures are counted', async () => {
   assert.equal(code, 1);
 });
 
-test('a row that fails is played again as often as is allowed, and that is said', async () => {
+test('a failed row is retried up to the limit, and retries are reported', async () => {
   let tries = 0;
   const play = async (): Promise<typeof FINE | typeof WRONG> => {
     tries += 1;
@@ -91,18 +91,15 @@ test('a row that fails is played again as often as is allowed, and that is said'
   };
   const { said, code } = await played([row('in the end', { play })], { retries: 2 });
   assert.deepEqual([tries, code], [3, 0]);
-  assert.equal(said.match(/FAILED, once more/g)?.length, 2);
+  assert.equal(said.match(/FAILED, retrying/g)?.length, 2);
   assert.match(said, /1 passed, 0 failed$/);
 });
 
-test('a row that lacks something fails unplayed, and says what to install', async () => {
+test('a row with a missing prerequisite fails without running and says why', async () => {
   const play = async (): Promise<never> => assert.fail('was played');
   const lacking = row('never', { play, needs: ['no such thing'] });
   const strict = await played([lacking]);
-  assert.match(
-    strict.said,
-    /never \| FAILED, not played\n {4}nothing is known of the need no such/,
-  );
+  assert.match(strict.said, /never \| FAILED, not run\n {4}unknown prerequisite no such/);
   assert.equal(strict.code, 1);
   const lenient = await played([lacking, row('works')], { isLenient: true });
   assert.match(lenient.said, /NOT RUN, since this machine lacks something: 1[^]*never/);
@@ -111,13 +108,13 @@ test('a row that lacks something fails unplayed, and says what to install', asyn
   assert.equal((await played([lacking], { isLenient: true })).code, 2);
 });
 
-test('what is said to be missing is true for who is not root, for root, and for root in a small container', () => {
+test('prerequisite messages are accurate for a user, root, and root in a container', () => {
   const host = (rest: Partial<Host>): Host => {
     return { isRoot: true, has: () => true, works: () => true, ...rest };
   };
   const all = Object.keys(NEEDS);
   assert.deepEqual(missing(all, host({})), []);
-  // Without root nothing of the kernel can be tried, so nothing may be said of it.
+  // Kernel features cannot be tested without root, so the messages must not mention them.
   const user = missing(all, host({ isRoot: false, works: () => false }));
   assert.equal(user.length, 3);
   assert.ok(
@@ -130,7 +127,7 @@ test('what is said to be missing is true for who is not root, for root, and for 
     /missing: apt-get install -y serf$/,
   );
   const small = missing(['root', 'vxlan'], host({ works: () => false }));
-  assert.match(small.join(), /must be privileged.*without namespaces nobody can try/);
+  assert.match(small.join(), /must be privileged.*namespaces are needed to check/);
   const isNoKernel = (command: string): boolean => !/vxlan|statistic/.test(command);
   const old = missing(all, host({ works: isNoKernel }));
   assert.deepEqual(
@@ -138,10 +135,10 @@ test('what is said to be missing is true for who is not root, for root, and for 
     ['this kernel', 'iptables has'],
   );
   const noIp = host({ has: (name) => name !== 'ip', works: isNoKernel });
-  assert.match(missing(['vxlan'], noIp).join(), /^without ip nobody can try/);
+  assert.match(missing(['vxlan'], noIp).join(), /^ip is needed to check/);
 });
 
-test('a row waits for its Go program, and one that was not built is missing or failed', async () => {
+test('a row waits for its Go build and does not pass if the build is missing or fails', async () => {
   const [build = null] = BUILDS;
   assert.ok(build !== null);
   const withBuild = row('with Go', { build });
@@ -163,7 +160,7 @@ test('a row waits for its Go program, and one that was not built is missing or f
   }
 });
 
-test('what there is no time for is named, and does not count as passed', async () => {
+test('rows past the time limit are listed and do not count as passed', async () => {
   let now = 0;
   const play = async (): Promise<typeof FINE> => {
     now += 60;
@@ -174,7 +171,7 @@ test('what there is no time for is named, and does not count as passed', async (
   assert.match(said, /NOT RUN for want of time: 1\n {4}three\n2 passed, 0 failed$/);
 });
 
-test('rows that wait are played side by side, those that work one by one, and some alone', async () => {
+test('idle rows run concurrently, busy rows one at a time, and exclusive rows alone', async () => {
   const running = new Set<string>();
   const seen: string[] = [];
   const of = (title: string, company: SuiteRow['company']): SuiteRow => {
@@ -195,7 +192,7 @@ test('rows that wait are played side by side, those that work one by one, and so
   assert.ok(seen.some((each) => each.includes('a') && each.includes('b')));
 });
 
-test('the short run has every scenario once, one of each family first, and what bears no company last', () => {
+test('a quick run has each scenario once, one per family first and exclusive rows last', () => {
   const quick = quickRows();
   assert.deepEqual(
     quick.slice(0, FAMILIES.length).map(({ family }) => family),
@@ -208,7 +205,7 @@ test('the short run has every scenario once, one of each family first, and what 
   assert.deepEqual(inTurn([]), []);
 });
 
-test('rows are chosen by words, and a word that is not understood is named', () => {
+test('rows are selected by words, and errors name the invalid option', () => {
   const titles = (...words: string[]): string[] =>
     chooseRows(readOptions(words)).map(({ title }) => title);
   assert.ok(titles('--only', 'swarm renamed').length === 1);
@@ -222,7 +219,7 @@ test('rows are chosen by words, and a word that is not understood is named', () 
   assert.throws(() => readOptions(['--only', '--quick']), /not understood: --only --quick/);
 });
 
-test('what was deferred is done backwards after success and failure, and its own failure counts', async () => {
+test('cleanup runs in reverse after success or failure, and its errors fail the row', async () => {
   const done: string[] = [];
   const folders: string[] = [];
   const failed = await playScenario(
@@ -259,12 +256,12 @@ test('what was deferred is done backwards after success and failure, and its own
     '',
     new UndoList(),
   );
-  assert.match(mess.failure ?? '', /putting back: stuck/);
+  assert.match(mess.failure ?? '', /cleanup: stuck/);
   assert.deepEqual(done, ['second', 'first', 'third']);
   assert.ok(folders.length === 1 && !existsSync(folders[0] ?? ''));
 });
 
-test('counters of what was not understood are told from the harmless ones', () => {
+test('protocol error counters are separated from harmless ones', () => {
   const counters = { 'packets.received': 5, 'tables.dropped.stale': 3, 'claims.refused.limit': 1 };
   assert.deepEqual(junkCounters(counters), []);
   const junk = { 'packets.dropped.ERR_CODEC_TRUNCATED': 2, 'streams.rejected.slow': 0 };

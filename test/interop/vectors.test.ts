@@ -7,8 +7,7 @@ import { compare } from './check.ts';
 import { CHECKS, reportOn } from './report.ts';
 
 /*
- * Recorded bytes of the Go programs through our code, in both directions; `npm run test:vectors` prints the
- * figures.
+ * Encodes and decodes bytes recorded from the Go programs. `npm run test:vectors` prints the counts.
  */
 
 for (const [file, check] of Object.entries(CHECKS)) {
@@ -20,7 +19,7 @@ for (const [file, check] of Object.entries(CHECKS)) {
   });
 }
 
-test('every recording has a check, but for the scenarios, which have a test of their own', () => {
+test('every recording has a check, except the scenarios, which have their own test', () => {
   const recorded = readdirSync(join('test', 'interop', 'vectors')).filter((name) =>
     name.endsWith('.json'),
   );
@@ -28,7 +27,7 @@ test('every recording has a check, but for the scenarios, which have a test of t
   assert.deepEqual(recorded.sort(), checked.sort());
 });
 
-test('a vector that differs without a reason is found, and a reason without a difference too', () => {
+test('unlisted differences and stale list entries are both detected', () => {
   const differs = compare('a', (comparison) => comparison.equal('x', () => 1, 2));
   assert.equal(reportOn('none.json', [differs]).unexplained.length, 1);
   const accepts = compare('b', (comparison) => comparison.refused('x', () => 1));

@@ -6,9 +6,9 @@ import fc from 'fast-check';
 import { BroadcastQueue, retransmitLimit } from '../../src/memberlist/gossip/broadcast-queue.ts';
 
 /*
- * The queue against a dumb model: one array, sorted anew before each use, entries searched one by
- * one. The model is written from the rules, shares nothing with the queue but the limit's formula,
- * and after each step messages, finished callbacks and every count must be the same.
+ * Compares the queue with a naive model: one array, sorted before each use and searched linearly. The
+ * model shares only the limit formula with the queue. Messages, finished callbacks and all counts
+ * must match after each step.
  */
 
 interface ModelEntry {

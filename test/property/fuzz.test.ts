@@ -1,5 +1,5 @@
-// A slice of `npm run fuzz` for every target, and proof that the harness finds what it looks for: a
-// decoder that throws what is not ours, holds too much, allocates by an announced length, or is slow.
+// A short `npm run fuzz` for every target. Also shows that the harness catches a decoder that throws
+// untyped errors, returns too much, allocates by a declared length, or is slow.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -15,9 +15,9 @@ const slice = { count: 1000, seed: 1, now };
 const seeds = [Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8), new Uint8Array(100).fill(7)];
 
 for (const target of allTargets()) {
-  test(`changed input is read or refused: ${target.name}`, async () => {
+  test(`mutated input is decoded or rejected: ${target.name}`, async () => {
     const report = await runTarget(target, slice);
-    // What took long once on a busy machine is for the full run to judge.
+    // The machine may be busy, so only the full run judges speed.
     const failures = report.failures.filter(({ why }) => why !== 'slow');
     assert.deepEqual(failures, []);
     const refused = Object.values(report.rejected).reduce((sum, count) => sum + count, 0);
@@ -26,12 +26,12 @@ for (const target of allTargets()) {
   });
 }
 
-test('every target has a name of its own, and reads most of its seeds', async () => {
+test('every target has a unique name and accepts most of its seeds', async () => {
   const targets = allTargets();
   assert.equal(new Set(targets.map(({ name }) => name)).size, targets.length);
   for (const target of targets) {
     await target.prepare?.();
-    // What is valid may still be refused: another label, a refusal, the numbers of a later version.
+    // A valid seed may still be rejected: a different label, an error reply, a later version.
     const refused = target.seeds.filter((seed) => !reads(target, seed));
     assert.ok(refused.length * 2 <= target.seeds.length, `${target.name}: ${refused.length}`);
     await target.finish?.();
@@ -52,7 +52,7 @@ async function failuresOf(target: Partial<FuzzTarget> & Pick<FuzzTarget, 'run'>)
   return { count: report.failed, reasons: new Set(report.failures.map(({ why }) => why)), report };
 }
 
-test('an error that is not ours is found, with the input that caused it', async () => {
+test('an untyped error is reported with the input that caused it', async () => {
   const { count, reasons, report } = await failuresOf({
     run: (bytes) => {
       if (bytes[0] === 0xff) throw new RangeError('offset is out of bounds');
@@ -75,7 +75,7 @@ test('output beyond the bound of its target is found', async () => {
   assert.equal(doubled.count, 0);
 });
 
-test('memory by an announced length is found, though it is not kept', async () => {
+test('allocation by a declared length is detected even if it is not retained', async () => {
   const { reasons } = await failuresOf({
     run: (bytes) => {
       if (bytes[0] === 0xff && new Uint8Array(32 << 20)[0] === 0) return;
@@ -99,7 +99,7 @@ test('a slow step is found, and one that was slow only once is not', async () =>
   assert.equal(once.worstStepMs, 1);
 });
 
-test('the same seed makes the same inputs, another one others, and none is too long', () => {
+test('inputs are determined by the seed and stay within the length limit', () => {
   const make = (seed: number, name = 'sample') =>
     new Mutator({ name, seeds, seed, maxInputBytes: 128 });
   const some = (mutator: Mutator) => Array.from({ length: 200 }, (_, i) => mutator.input(i));

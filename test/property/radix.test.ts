@@ -7,9 +7,9 @@ import { RadixTree } from '../../src/networkdb/store/radix/radix.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * The radix tree against a `Map` that is sorted by Buffer.compare whenever its order is asked for.
- * Keys are drawn so that they share beginnings, end inside one another and mix sizes of UTF-8
- * characters; snapshots are held across all later writes and compared again at the end.
+ * Compares the radix tree with a `Map` sorted by Buffer.compare. Keys share prefixes, are prefixes of
+ * each other and mix UTF-8 character widths. Snapshots are held across all later writes and compared
+ * at the end.
  */
 
 const piece = fc.constantFrom(
@@ -64,7 +64,7 @@ slow('the tree and all its snapshots agree with a map under any writes', () => {
           assert.equal(tree.set(name, value), model.get(name));
           model.set(name, value);
         } else if (op === 'delete') {
-          // Half of the deletions aim at a key that is there.
+          // Half of the deletions target an existing key.
           const target =
             value % 2 === 0 ? name : ([...model.keys()][value % (model.size + 1)] ?? name);
           assert.equal(tree.delete(target), model.get(target));

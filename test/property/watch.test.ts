@@ -14,9 +14,8 @@ import { VirtualClock } from '../../src/simulator/index.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * A reader that follows a watch must end with what the tables hold, whatever happened and whenever it
- * started, was slow or was told anew. On its way it may never hear of the creation of what it has, or of
- * the change or end of what it has not.
+ * A watch reader must end up with the table's contents, even if it starts late, reads slowly or is
+ * resynced. It must never get a create for a key it has, or an update or delete for a key it lacks.
  */
 
 const OWNERS = ['self', 'a', 'b'] as const;
@@ -37,7 +36,7 @@ const step = fc.oneof(
   { weight: 3, arbitrary: fc.record({ op: fc.constant('read'), count: fc.nat(300) }) },
 );
 
-/** Follows one watch and checks what it hears. */
+/** Follows one watch and validates its events. */
 class Follower {
   readonly seen = new Map<string, number>();
   readonly #feed: WatchFeed;
@@ -47,7 +46,7 @@ class Follower {
     const filter = { network: 'n', table: 't', hasNodes: false };
     this.#feed = new WatchFeed(state.watches, filter, options, {
       news: () => {},
-      failed: () => assert.fail('it starts over instead'),
+      failed: () => assert.fail('the watch should resync instead'),
     });
     state.watches.attach(this.#feed);
   }
@@ -113,7 +112,7 @@ function recordOf(state: TableState, name: string): NodeRecord {
   return record;
 }
 
-slow('whoever follows a watch holds what the tables hold, whatever happens', () => {
+slow('a watch reader always ends up with the contents of the table', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: 'max' }), (steps) => {
       const { state, clock } = stateWithPeers();

@@ -34,7 +34,7 @@ describe('addresses', () => {
     for (const [text, canonical] of cases) assert.equal(canonicalHost(text), canonical, text);
   });
 
-  it('turn into bytes and back, mapped bytes into IPv4', () => {
+  it('round-trip through bytes, and IPv4-mapped bytes become IPv4', () => {
     assert.deepEqual([...hostToBytes('10.0.0.1')], [10, 0, 0, 1]);
     assert.equal(hostToBytes('2001:db8::1').length, 16);
     for (const host of ['10.0.0.1', '255.255.255.255', '::1', '2001:db8::1', 'fe80::a:b']) {
@@ -47,7 +47,7 @@ describe('addresses', () => {
     }
   });
 
-  it('tell whether packets can go there, and how far', () => {
+  it('are classified as reachable, private or local', () => {
     for (const host of ['0.0.0.0', '::', '224.0.0.1', 'ff02::1', '255.255.255.255']) {
       assert.equal(isReachableHost(host), false, host);
     }

@@ -16,7 +16,7 @@ function problemsOf(check: (validator: Validator) => void): string[] {
 }
 
 describe('the validator', () => {
-  it('passes what holds', () => {
+  it('accepts valid values', () => {
     const problems = problemsOf((validator) => {
       assert.equal(validator.integer('a', 3, 0, 5), true);
       assert.equal(validator.integer('a', 5, 0, 5), true);
@@ -32,7 +32,7 @@ describe('the validator', () => {
     assert.deepEqual(problems, []);
   });
 
-  it('refuses numbers out of bounds or of another kind', () => {
+  it('rejects values that are out of range or of the wrong type', () => {
     for (const value of [-1, 6, 1.5, Number.NaN, '3', null, undefined, 3n]) {
       assert.deepEqual(
         problemsOf((validator) => void validator.integer('a', value, 0, 5)),
@@ -54,7 +54,7 @@ describe('the validator', () => {
     }
   });
 
-  it('names every problem in one error, options that do not exist included', () => {
+  it('lists every problem in one error, including unknown options', () => {
     const validator = new Validator();
     validator.boolean('x.flag', 1);
     validator.oneOf('wire', 'tcp', ['protobuf', 'memberlist']);

@@ -25,7 +25,7 @@ describe('errors', () => {
     assert.equal('cause' in new GossipError('ERR_INTERNAL', 'x'), false);
   });
 
-  it('are told apart by class, and known as ours across copies of the package', () => {
+  it('differ by class, and match GossipError across copies of the package', () => {
     const error = new StateError('ERR_CLOSED', 'closed');
     assert.ok(error instanceof StateError && error instanceof GossipError);
     assert.ok(!(error instanceof CodecError));
@@ -39,12 +39,12 @@ describe('errors', () => {
     }
   });
 
-  it('have codes that are distinct and alike in form', () => {
+  it('have unique codes in one format', () => {
     assert.equal(new Set(ERROR_CODES).size, ERROR_CODES.length);
     for (const code of ERROR_CODES) assert.match(code, /^ERR_[A-Z_]+$/);
   });
 
-  it('of a transport carry what a caller needs to act', () => {
+  it('from a transport carry the fields that a caller needs', () => {
     const to = { host: '::1', port: 7946 };
     const inUse = addressInUse({ address: '10.0.0.1', port: 7946, protocol: 'udp' });
     assert.ok(inUse instanceof TransportError);

@@ -5,12 +5,11 @@ import { fileText, parseJson } from '../../src/runtime/index.ts';
 
 const TEXT = '{\n  "name": "Zoë 🦊"\n}\n';
 
-/** Text in UTF-16 with the greater half of each character first. */
 function utf16be(text: string): Buffer {
   return Buffer.from(text, 'utf16le').swap16();
 }
 
-test('a text is the same in every encoding, with a mark or without, with line ends of any system', () => {
+test('text decodes the same with any encoding, byte order mark and line ending', () => {
   for (const text of [TEXT, TEXT.replaceAll('\n', '\r\n')]) {
     for (const marked of [text, `\uFEFF${text}`]) {
       for (const bytes of [Buffer.from(marked), Buffer.from(marked, 'utf16le'), utf16be(marked)]) {
@@ -22,7 +21,7 @@ test('a text is the same in every encoding, with a mark or without, with line en
   assert.equal(fileText(Buffer.from('a')), 'a');
 });
 
-test('bytes that are no text are refused with their line', () => {
+test('invalid text is rejected with its line number', () => {
   const latin1 = Buffer.from('one\ntwo\nZoë\n', 'latin1');
   assert.throws(() => fileText(latin1), {
     name: 'SyntaxError',
@@ -32,7 +31,7 @@ test('bytes that are no text are refused with their line', () => {
   assert.throws(() => fileText(cut), { message: /^line 2 is not UTF-16LE/ });
 });
 
-test('JSON may have comments, and commas behind last items', () => {
+test('JSON may have comments and trailing commas', () => {
   const text = `\uFEFF// {
     /* "a": 0, */ "a": [1, -2.5e3, true, null, [], {},], // "b"
     "b//": "/* \\" */", /* * / **/
@@ -45,7 +44,7 @@ test('JSON may have comments, and commas behind last items', () => {
   assert.equal(parseJson(' 7 // seven'), 7);
 });
 
-test('a mistake in JSON is told with its line and what should stand there, never with the text', () => {
+test('a JSON error gives the line and the expected token, but never the content', () => {
   for (const [text, message] of [
     ['', 'line 1: expected a value before the end'],
     ['{\n"a": 1\n"secret": 2\n}', "line 3: expected ',' or '}'"],

@@ -4,7 +4,7 @@ import { describe, it } from 'node:test';
 import { Counters } from '../../src/runtime/index.ts';
 
 describe('counters', () => {
-  it('count by name and show a copy ordered by name', () => {
+  it('count by name and return a sorted snapshot', () => {
     const counters = new Counters();
     counters.add('b.two');
     counters.add('a.one', 5);

@@ -12,7 +12,7 @@ function bench(): [Logger, ReturnType<typeof recordingLogger>, VirtualClock] {
   return [quietLogger(written, clock), written, clock];
 }
 
-test('a warning about one subject is written once a minute, then with how often it was left out', () => {
+test('a repeated warning is logged once a minute, with the suppressed count', () => {
   const [logger, { lines }, clock] = bench();
   for (let i = 0; i < 5; i += 1) logger.warn({ node: 'a', count: i }, 'was cut');
   logger.warn({ node: 'b' }, 'was cut');
@@ -29,7 +29,7 @@ test('a warning about one subject is written once a minute, then with how often 
   ]);
 });
 
-test('of one line at most 64 subjects are written in a minute, whatever another line says', () => {
+test('each message is logged for at most 64 subjects a minute', () => {
   const [logger, { lines }, clock] = bench();
   for (let i = 0; i < 500; i += 1) logger.warn({ host: `10.0.${i}.1` }, 'was cut');
   assert.equal(lines.length, 64);
@@ -40,7 +40,7 @@ test('of one line at most 64 subjects are written in a minute, whatever another 
   assert.equal(lines.length, 65 + 64);
 });
 
-test('lines of the lower levels pass as they are', () => {
+test('debug and info lines are not rate limited', () => {
   const [logger, { lines }] = bench();
   for (let i = 0; i < 3; i += 1) {
     logger.debug({ node: 'a' }, 'begins');

@@ -30,7 +30,7 @@ describe('the seeded generator', () => {
     }
   });
 
-  it('chooses below a bound without leaning to any value', () => {
+  it('picks uniformly below a bound', () => {
     const random = new SeededRandom(9);
     const counts = Array.from({ length: 6 }, () => 0);
     for (let draw = 0; draw < 12_000; draw += 1) {
@@ -43,7 +43,7 @@ describe('the seeded generator', () => {
     assert.ok(randomBelow(random, 2 ** 32) < 2 ** 32);
   });
 
-  it('draws again rather than fold the rest of the range onto small values', () => {
+  it('draws again to avoid modulo bias', () => {
     const scripted = [0xffff_ffff, 5];
     const random = { uint32: () => scripted.shift() ?? assert.fail() };
     assert.equal(randomBelow(random, 10), 5);
@@ -55,7 +55,7 @@ describe('the seeded generator', () => {
     assert.ok(randomFraction({ uint32: () => 0xffff_ffff }) < 1);
   });
 
-  it('shuffles and samples without losing or doubling anything', () => {
+  it('shuffles and samples without losing or duplicating items', () => {
     const random = new SeededRandom(4);
     const items = Array.from({ length: 30 }, (_, index) => index);
     const shuffled = shuffle(random, items.slice());

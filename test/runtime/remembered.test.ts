@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { remembered } from '../../src/runtime/remembered.ts';
 
-test('a result is made once while it is asked for, and anew when others have been', () => {
+test('a result is cached until other keys evict it', () => {
   const made: string[] = [];
   const upper = remembered((text) => {
     made.push(text);
@@ -19,7 +19,7 @@ test('a result is made once while it is asked for, and anew when others have bee
   assert.deepEqual(made.slice(-1), ['a']);
 });
 
-test('long texts are answered and not kept', () => {
+test('results for long strings are not cached', () => {
   let count = 0;
   const lengthOf = remembered(({ length }) => {
     count += 1;

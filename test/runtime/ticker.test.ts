@@ -15,7 +15,7 @@ function ticking(clock: VirtualClock, seed: number, ticks: number[]): Ticker {
 }
 
 describe('a ticker', () => {
-  it('begins somewhere within its interval, and goes on at that pace', () => {
+  it('first ticks within its interval, then once per interval', () => {
     const clock = new VirtualClock();
     const ticks: number[] = [];
     ticking(clock, 1, ticks).start();
@@ -48,7 +48,7 @@ describe('a ticker', () => {
     );
   });
 
-  it('rests while it is stopped, and takes a new phase when it starts again', () => {
+  it('does not tick while stopped, and picks a new phase on restart', () => {
     const clock = new VirtualClock();
     const ticks: number[] = [];
     const ticker = ticking(clock, 3, ticks);
@@ -65,7 +65,7 @@ describe('a ticker', () => {
     assert.equal(ticks.length, 3);
   });
 
-  it('asks for its interval before each tick, and may be stopped by one', () => {
+  it('reads its interval before each tick, and can be stopped from a tick', () => {
     const clock = new VirtualClock();
     const ticks: number[] = [];
     const ports = { clock, random: new SeededRandom(4) };
@@ -83,7 +83,7 @@ describe('a ticker', () => {
     assert.ok(third - second > second - first, ticks.join(' '));
   });
 
-  it('rests while there is nothing to do, and wakes in its phase', () => {
+  it('sleeps while idle and keeps its phase when woken', () => {
     const clock = new VirtualClock();
     const [ticks, others]: [number[], number[]] = [[], []];
     ticking(clock, 5, others).start();

@@ -4,7 +4,7 @@ import { playAgents } from '../../sim/agents/play.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * Agents while everything happens to their gateways. `npm run sim -- agents` plays more of it.
+ * Agents under every kind of gateway fault. `npm run sim -- agents` runs a longer version.
  */
 
 slow('agents that all connect at once are all connected and listed', async () => {
@@ -12,7 +12,7 @@ slow('agents that all connect at once are all connected and listed', async () =>
   assert.deepEqual(problems, []);
 });
 
-slow('no rule about agents is broken by any fault of their gateways', async () => {
+slow('agent invariants hold under every gateway fault', async () => {
   const happened = new Set<string>();
   let unknowns = 0;
   for (const seed of [1, 2, 3, 4]) {

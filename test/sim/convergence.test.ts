@@ -10,16 +10,16 @@ import { convergenceReport } from '../../sim/boards/convergence/report.ts';
 import { upstreamCell } from '../../sim/boards/convergence/upstream.ts';
 import { slow } from '../support/slow.ts';
 
-/** Three nodes are the least for which every change means something. */
+/** Three nodes is the smallest cluster in which every change applies. */
 const play = async (change: string, nodes = 3): Promise<ConvergenceOutcome> =>
   playConvergence({ change, nodes, seed: 2 });
 
 for (const { name, key } of CHANGES) {
-  test(`${name} reaches all three nodes at once, and is told by what`, async () => {
+  test(`${name} reaches all three nodes promptly, counted as gossip or sync`, async () => {
     const { reachedMs, behind, byGossip, bySync } = await play(name);
     assert.equal(behind, 0);
     assert.equal(reachedMs.length, 3);
-    // Who makes the change has it at once, all others after a link's latency at the earliest.
+    // The originator has the change at once. The others need at least one link latency.
     assert.equal(reachedMs[0], 0);
     assert.ok(reachedMs.slice(1).every((ms) => ms <= 20));
     if (key === null) assert.deepEqual([byGossip, bySync], [0, 0]);
@@ -29,14 +29,14 @@ for (const { name, key } of CHANGES) {
   });
 }
 
-slow('in a busy cluster the node that comes and goes is not waited for', async () => {
+slow('under churn, convergence does not wait for the churning node', async () => {
   for (const change of CHURN_CHANGES) {
     const { reachedMs, behind } = await play(change, 5);
     assert.deepEqual([reachedMs.length, behind], [4, 0]);
   }
 });
 
-test('a change is left out at sizes at which it means nothing, and an unknown one is refused', () => {
+test('a change is skipped at sizes where it does not apply, and an unknown one is rejected', () => {
   const planned = convergence.plan({ nodes: '2', seeds: '1' }, 1).map(({ title }) => title);
   assert.deepEqual(planned, [
     'create-entry, 2 nodes',
@@ -46,7 +46,7 @@ test('a change is left out at sizes at which it means nothing, and an unknown on
   assert.throws(() => convergence.plan({ changes: 'rename-entry' }, 1), UsageError);
 });
 
-test("aims are a tenth of upstream's figure, 10 ms at the least, and whoever stays behind misses them", () => {
+test("aims are a tenth of upstream's figure but at least 10 ms, and a lagging node fails them", () => {
   const verdicts = (
     change: string,
     nodes: number,

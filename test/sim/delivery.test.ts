@@ -71,7 +71,7 @@ for (const name of ['protobuf', 'memberlist'] as const) {
   });
 }
 
-test('copies are counted by event and sender; who sent none counts too', () => {
+test('copies are counted by event and sender, including nodes that sent none', () => {
   const copies = new CopyCount(3);
   copies.open('a@5');
   for (const from of ['x', 'x', 'y', 'x']) copies.add('a@5', from);
@@ -81,19 +81,19 @@ test('copies are counted by event and sender; who sent none counts too', () => {
   assert.deepEqual(copies.close(), [3, 2, 0, 1]);
 });
 
-test("Go's rules at nine nodes leave somebody out as often as the model of them says", async () => {
+test("Go's rules miss one of nine nodes as often as the model predicts", async () => {
   const { events, missed, copies, allMs } = await playDelivery({
     ...{ way: 'go', wire: 'memberlist', nodes: 9, lossPercent: 0, seed: 4, events: 300 },
   });
   const { low, high } = shareOf(missed, events);
   assert.ok(low <= 0.064 && 0.064 <= high, `${missed} of ${events}`);
   assert.equal(allMs.length, events - missed);
-  // Four sends each, but none by those that never heard of it.
+  // Each node sends four copies, unless it never received the event.
   const mean = histogramMean(copies);
   assert.ok(mean > 3.95 && mean < 4, `${mean}`);
 });
 
-test('tables leave nobody out with a quarter of the packets lost, and are prompt with none lost', async () => {
+test('table events reach every node at 25 % loss, and arrive promptly without loss', async () => {
   const ring = { way: 'tables', wire: 'protobuf', nodes: 5, seed: 1, events: 15 } as const;
   const lossy = await playDelivery({ ...ring, lossPercent: 25 });
   assert.deepEqual([lossy.missed, lossy.allMs.length], [0, 15]);
@@ -104,7 +104,7 @@ test('tables leave nobody out with a quarter of the packets lost, and are prompt
   assert.ok(calm.bytes.tables > 0 && calm.bytes.probe > 0);
 });
 
-test('events of a cell are shared out to its rings', () => {
+test('the events of a cell are divided among its rings', () => {
   const tasks = delivery.plan({ nodes: '5', loss: '0', events: '10', seeds: '4' }, 3);
   const inputs = tasks.map(({ input }) => input as unknown as DeliveryInput);
   const go = inputs.filter(({ way }) => way === 'go');
@@ -119,7 +119,7 @@ test('events of a cell are shared out to its rings', () => {
   );
 });
 
-test('rows can be chosen, and a report has no table of one that was not played', async () => {
+test('rows can be selected, and the report omits the others', async () => {
   const values = { nodes: '5', loss: '0', events: '1', seeds: '1' };
   const ways = (rows: string): string[] =>
     delivery.plan({ ...values, rows }, 1).map((task) => {
@@ -137,7 +137,7 @@ test('rows can be chosen, and a report has no table of one that was not played',
   );
 });
 
-test('aims hold only what enough runs have shown', () => {
+test('an aim counts as met only with enough samples', () => {
   const outcome = (events: number, missed: number): DeliveryOutcome => {
     const bytes = { probe: 1, members: 0, networks: 0, tables: 10, other: 0 };
     return { events, missed, allMs: [10, 20], copies: [0, 0, 0, 25], bytes, seconds: 1 };
@@ -153,11 +153,11 @@ test('aims hold only what enough runs have shown', () => {
   assert.equal(verdict(10, 1), false);
 });
 
-test("Go's sends follow its budget of one for a tick of three", () => {
+test("Go's send count charges one transmit per tick to three peers", () => {
   assert.deepEqual([5, 9, 25, 99, 128, 999, 1000].map(goTableSends), [12, 12, 24, 24, 36, 36, 48]);
 });
 
-test('a quantile has the interval of its ranks', () => {
+test('the confidence interval of a quantile comes from its ranks', () => {
   const samples = Array.from({ length: 100 }, (_, at) => at + 1);
   const { value, low, high } = quantileInterval(samples, 0.5);
   assert.deepEqual([value, low, high], [50.5, 40, 61]);

@@ -42,7 +42,7 @@ function withFile<T>(text: string | Uint8Array, use: (path: string) => T): T {
   }
 }
 
-test('wrong fields of a file are told as a node tells them, all at once', () => {
+test('all invalid fields of a config file are reported at once, as a node would', () => {
   const text = '{"probe": {"intervalMs": -1}, "gosip": {}, "encryption": {"keys": ["abc"]}}';
   withFile(text, (path) => {
     assert.throws(
@@ -58,7 +58,7 @@ test('wrong fields of a file are told as a node tells them, all at once', () => 
   });
 });
 
-test('what is no object of JSON is refused with the name of the file', () => {
+test('a file that is not a JSON object is rejected by name', () => {
   for (const text of ['[]', 'null', '{"probe":']) {
     withFile(text, (path) => {
       assert.throws(() => readOptions(path), { name: 'UsageError', message: /my\.json/ });
@@ -75,8 +75,8 @@ test('keys are read as hex and as base64 alike', () => {
   assert.deepEqual(base64Key, hexKey);
 });
 
-test('a key that is neither is refused, with what would be one', () => {
-  // Node passes over what is no base64, and would find 32 bytes.
+test('the error for an invalid key lists the valid formats', () => {
+  // Node skips invalid base64 characters and would decode 32 bytes.
   const key = `!${Buffer.from(HEX, 'hex').toString('base64')}`;
   withFile(JSON.stringify({ encryption: { keys: [key] } }), (path) => {
     assert.throws(() => readOptions(path), {
@@ -91,7 +91,7 @@ test('32 hex digits are a key of 16 bytes', () => {
   assert.equal(configOf(plain).memberlist.encryption.keys[0]?.length, 16);
 });
 
-test('a file may be in UTF-16, with comments and a comma behind the last field', () => {
+test('a file may use UTF-16, comments and trailing commas', () => {
   const text = '\uFEFF{\r\n  // for now\r\n  "label": "x", /* more */\r\n}\r\n';
   for (const encoding of ['utf8', 'utf16le'] as const) {
     withFile(Buffer.from(text, encoding), (path) => {
@@ -100,7 +100,7 @@ test('a file may be in UTF-16, with comments and a comma behind the last field',
   }
 });
 
-test('a mistake in a file is told with its line, and without what stands there', () => {
+test('a syntax error gives the line number but not the content', () => {
   withFile(`{\n  "label": "x"\n  "encryption": { "keys": ["${HEX}"] }\n}`, (path) => {
     assert.throws(() => readOptions(path), {
       message: `${path} cannot be read: line 3: expected ',' or '}'`,
@@ -108,7 +108,7 @@ test('a mistake in a file is told with its line, and without what stands there',
   });
 });
 
-test('what belongs to one node is left to each, and a profile replaces timings alone', () => {
+test('per-node options are not shared, and a profile replaces only timings', () => {
   const plain: PlainOptions = {
     nodeName: 'api-1',
     bindPort: 9000,
@@ -121,11 +121,11 @@ test('what belongs to one node is left to each, and a profile replaces timings a
   assert.deepEqual(withProfile(options, 'wan'), { label: 'x', profile: 'wan' });
 });
 
-test('the defaults on calm links give no hints', () => {
+test('the defaults on healthy links give no hints', () => {
   assert.deepEqual(hintsFor(configOf({}), CALM), []);
 });
 
-test('each oddity has its hint, which names the option', () => {
+test('each risky setting gets a hint that names the option', () => {
   const odd: readonly [PlainOptions, Partial<typeof CALM>, RegExp][] = [
     [{ suspicion: { mult: 1 } }, {}, /suspicion\.mult 1 gives .* 1301 ms, less than two probe/],
     [{ suspicion: { mult: 2 } }, {}, /suspicion\.mult 2 is below 3/],
@@ -167,7 +167,7 @@ test('each oddity has its hint, which names the option', () => {
   }
 });
 
-test('no profile leaves members out while little is lost', () => {
+test('no profile gets a retransmit hint at low loss', () => {
   for (const profile of ['lan', 'wan', 'local'] as const) {
     for (const nodes of [3, 5, 9, 10, 20, 99, 100, 500, 999, 1000, 5000]) {
       for (const lossPercent of [0, 5]) {
@@ -182,7 +182,7 @@ test('no profile leaves members out while little is lost', () => {
   }
 });
 
-/** Members that miss what one says of itself, on average, as the simulator plays it. */
+/** Simulates the average number of members that miss an alive update. */
 async function missedClaims(lossRate: number, retransmitMult: number): Promise<number> {
   const config = { gossip: { retransmitMult }, pushPull: { intervalMs: 3_600_000 } };
   const ring = new MemberRing({ seed: 1, config });
@@ -204,25 +204,19 @@ async function missedClaims(lossRate: number, retransmitMult: number): Promise<n
 
 const CLAIMS = 40;
 
-slow(
-  'members miss a claim where the hint says so, about as many as it says, and none elsewhere',
-  async () => {
-    const hintOf = (lossPercent: number, retransmitMult: number): number => {
-      const config = configOf({ gossip: { retransmitMult } });
-      const hints = hintsFor(config, { ...CALM, lossPercent }).join('\n');
-      return Number(/ ([\d.]+) of 20 nodes/.exec(hints)?.[1] ?? 0);
-    };
-    const [said, played] = [hintOf(25, 1), await missedClaims(0.25, 1)];
-    assert.ok(
-      said > 0.5 && played > said / 2 && played < said * 2,
-      `${said} said, ${played} played`,
-    );
-    assert.equal(hintOf(5, 2), 0);
-    assert.ok((await missedClaims(0.05, 2)) < 0.2);
-  },
-);
+slow('the hint about missed updates roughly matches the simulation', async () => {
+  const hintOf = (lossPercent: number, retransmitMult: number): number => {
+    const config = configOf({ gossip: { retransmitMult } });
+    const hints = hintsFor(config, { ...CALM, lossPercent }).join('\n');
+    return Number(/ ([\d.]+) of 20 nodes/.exec(hints)?.[1] ?? 0);
+  };
+  const [said, played] = [hintOf(25, 1), await missedClaims(0.25, 1)];
+  assert.ok(said > 0.5 && played > said / 2 && played < said * 2, `${said} said, ${played} played`);
+  assert.equal(hintOf(5, 2), 0);
+  assert.ok((await missedClaims(0.05, 2)) < 0.2);
+});
 
-test('a forecast says when crashes are known, how fast writes are, and what is sent', async () => {
+test('a forecast reports crash detection time, write latency and traffic', async () => {
   const input: ForecastInput = {
     ...{ ...CALM, nodes: 5, entries: 10, minutes: 0.2, seed: 1 },
     name: 'mine',
@@ -230,7 +224,7 @@ test('a forecast says when crashes are known, how fast writes are, and what is s
   };
   const outcome = await playForecast(input);
   assert.deepEqual([outcome.firstMs.length, outcome.allMs.length, outcome.undetected], [3, 3, 0]);
-  // A doubt of four seconds after a probe that takes one or two, at up to twice that with few to confirm.
+  // A probe takes 1 to 2 s, then suspicion takes 4 s, or longer with few confirmations.
   for (const ms of outcome.firstMs) assert.ok(ms > 4_000 && ms < 30_000, `${ms}`);
   outcome.allMs.forEach((ms, at) => assert.ok(ms >= (outcome.firstMs[at] ?? Infinity)));
   assert.deepEqual([outcome.falseEvents, outcome.falseVictims, outcome.lacking], [0, 0, 0]);
@@ -252,14 +246,14 @@ test('a forecast says when crashes are known, how fast writes are, and what is s
   ]);
 });
 
-test('what is of one node alone is said to be left out, its ports too', () => {
+test('the runtime option is reported as left out', () => {
   assert.deepEqual(sharedOptions({ runtime: {}, label: 'x' }), {
     options: { label: 'x' },
     leftOut: ['runtime'],
   });
 });
 
-test('--compare puts the three profiles beside the own configuration', () => {
+test('--compare adds the three profiles to the given configuration', () => {
   withFile('{"profile": "wan", "probe": {"timeoutMs": 900}}', (path) => {
     const names = forecast
       .plan({ config: path, compare: true, seeds: '1' }, 1)
@@ -268,13 +262,13 @@ test('--compare puts the three profiles beside the own configuration', () => {
   });
 });
 
-test('a ring of hundreds is one cluster unless more are asked for', () => {
+test('a forecast for hundreds of nodes runs one cluster by default', () => {
   const clusters = (values: Record<string, string>): number => tasksOf(forecast, values, 1).length;
   assert.deepEqual([clusters({}), clusters({ nodes: '150' })], [3, 3]);
   assert.deepEqual([clusters({ nodes: '300' }), clusters({ nodes: '300', seeds: '2' })], [1, 2]);
 });
 
-test('without writes of its own a forecast counts none in the traffic, times a dozen, and says how many crashed', async () => {
+test('at a write rate of 0, a forecast has no write traffic but still times writes and crashes', async () => {
   const input: ForecastInput = {
     ...{ ...CALM, nodes: 3, entries: 5, writesPerSecond: 0, minutes: 0.1, seed: 1 },
     ...{ name: 'mine', config: {} },
@@ -288,7 +282,7 @@ test('without writes of its own a forecast counts none in the traffic, times a d
   assert.match(tables[0]?.notes?.at(-1) ?? '', /when the traffic had been counted/);
 });
 
-test('where no cluster comes together a sentence says why', async () => {
+test('if the cluster cannot form, the error says why', async () => {
   const input: ForecastInput = {
     ...{ ...CALM, nodes: 3, latencyMs: 3000, jitterMs: 5, minutes: 0.1, seed: 1 },
     ...{ name: 'mine', config: {} },

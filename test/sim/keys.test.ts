@@ -7,7 +7,7 @@ import { slow } from '../support/slow.ts';
 
 const RUN = { nodes: 8, minutes: 2, asleepShare: 0.25, lossRate: 0.05, seed: 1 } as const;
 
-slow('a ring changes its keys under sleep and loss, and nobody and no write is lost', async () => {
+slow('key rotation with sleeping members and packet loss loses no member or write', async () => {
   const outcome = await playKeys({ ...RUN, wire: 'protobuf' });
   assert.deepEqual(
     [outcome.rotations, outcome.deaths, outcome.lostPairs, outcome.lostWrites],
@@ -16,7 +16,7 @@ slow('a ring changes its keys under sleep and loss, and nobody and no write is l
   assert.ok(outcome.writes >= 2 && outcome.slowestMs < 10_000);
 });
 
-test('one lost write misses the aim, none of a short run says nothing', () => {
+test('one lost write misses the aim, and a clean short run is inconclusive', () => {
   const verdict = (options: Record<string, string>, lostWrites: number): (boolean | null)[] => {
     const tasks = keys.plan(options, 1);
     const outcome = { rotations: 2, writes: 4, deaths: 0, lostPairs: 0, unopened: 0, slowestMs: 5 };

@@ -20,7 +20,7 @@ const CELL = {
   seed: 1,
 } as const;
 
-test('a death is a false alarm by whom it is about and by whom it is told', () => {
+test('false alarms are classified by subject and observer', () => {
   const fail = (observer: number, subject: number): RingEvent => {
     return { at: 0, kind: 'fail', observer, subject };
   };
@@ -37,14 +37,14 @@ test('a death is a false alarm by whom it is about and by whom it is told', () =
 });
 
 slow(
-  'slow members blame healthy ones in SWIM, less with Lifeguard, not at all with all of ours',
+  'slow members blame healthy ones in SWIM, less with Lifeguard, and never with our rules',
   async () => {
     const alarms = async (configuration: string): Promise<number> => {
       const [one, other] = [
         await playDistress({ ...CELL, configuration }),
         await playDistress({ ...CELL, configuration, seed: 4 }),
       ];
-      // Whoever is silent for half a minute is reported by all, rightly.
+      // All members correctly report a member that is silent for half a minute.
       assert.ok(one.all >= 2 * 4 * 12);
       return one.aboutHealthy + other.aboutHealthy;
     };
@@ -55,13 +55,13 @@ slow(
   },
 );
 
-test('a frozen loop makes nobody blame a healthy member, even in SWIM', async () => {
+test('a frozen event loop causes no false alarm about healthy members, even in SWIM', async () => {
   const outcome = await playDistress({ ...CELL, fault: 'loop', configuration: 'SWIM' });
   assert.equal(outcome.aboutHealthy, 0);
   assert.ok(outcome.all > 0);
 });
 
-test('a crash is timed until the first and until the last report of it', async () => {
+test('a crash is timed to its first and last report', async () => {
   const input = { kind: 'crash', configuration: 'ours-4', nodes: 5, crashes: 2, seed: 1 } as const;
   const { firstMs, fullMs } = await playCrash(input);
   assert.equal(firstMs.length, 2);
@@ -71,7 +71,7 @@ test('a crash is timed until the first and until the last report of it', async (
   }
 });
 
-test('the report holds every row against SWIM and leaves open what was too small to say', () => {
+test('the report compares every row with SWIM and marks small samples as inconclusive', () => {
   const tasks = lifeguard.plan(
     {
       grid: 'quick',
@@ -100,7 +100,7 @@ test('the report holds every row against SWIM and leaves open what was too small
   assert.deepEqual(tables[0]?.rows[1]?.slice(0, 4), ['ours', 1, 0, '0.5 (0.5 to 0.5)']);
 });
 
-test('the median of a few crashes meets no aim, and misses it all the same', () => {
+test('the median of a few crashes can miss an aim but not meet it', () => {
   const verdict = (crashes: number, oursMs: number): boolean | null | undefined => {
     const tasks = lifeguard.plan({ rows: 'SWIM,ours-4', sizes: '8', distressed: '4' }, 1);
     const timed = tasks.filter(({ input }) => (input as { kind: string }).kind === 'crash');
@@ -117,7 +117,7 @@ test('the median of a few crashes meets no aim, and misses it all the same', () 
   );
 });
 
-test('a row that there is not is a wrong option', () => {
+test('an unknown row or grid is a usage error', () => {
   assert.throws(() => lifeguard.plan({ rows: 'SWIM,hers' }, 1), UsageError);
   assert.throws(() => lifeguard.plan({ grid: 'huge' }, 1), UsageError);
 });

@@ -9,14 +9,14 @@ import { slow } from '../support/slow.ts';
 
 const RUN = { wire: 'protobuf', nodes: 6, apartMs: 0, isHealing: true, seed: 1 } as const;
 
-test('halves that were apart for minutes see each other again, and what either side changed', async () => {
+test('after a partition of minutes, both halves merge their members and changes', async () => {
   const outcome = await playPartition({ ...RUN, trouble: 'split', apartMs: 120_000 });
   assert.ok((outcome.curve[0]?.[1] ?? 1) < 1, 'they had lost each other');
   assert.ok(outcome.membersMs !== null && outcome.membersMs > 0 && outcome.membersMs < 30_000);
   assert.ok(outcome.tablesMs !== null && outcome.tablesMs >= outcome.membersMs);
 });
 
-slow("with rejoining off a long split stays, as Go's does", async () => {
+slow('with rejoining off, a long partition never heals, as in Go', async () => {
   const outcome = await playPartition({
     ...{ ...RUN, trouble: 'split', apartMs: 120_000, wire: 'memberlist', isHealing: false },
   });
@@ -24,19 +24,19 @@ slow("with rejoining off a long split stays, as Go's does", async () => {
   assert.equal(outcome.curve.at(-1)?.[1], 0.5);
 });
 
-test('after a restart of all only what the new processes wrote is read', async () => {
+test('after all nodes restart, only the new writes are visible', async () => {
   const outcome = await playPartition({ ...RUN, trouble: 'restart' });
   assert.ok(outcome.tablesMs !== null && outcome.tablesMs < 30_000);
 });
 
-test('a node that moved is found under its name, later on a wire that cannot tell processes apart', async () => {
+test('a node that changes address keeps its name, but takes longer on the memberlist wire', async () => {
   const ours = await playPartition({ ...RUN, trouble: 'move' });
   const beside = await playPartition({ ...RUN, trouble: 'move', wire: 'memberlist' });
   assert.ok(ours.membersMs !== null && ours.membersMs < 10_000);
   assert.ok(beside.membersMs !== null && beside.membersMs > 30_000 && beside.membersMs < 150_000);
 });
 
-test('one view is every pair and every entry, no more and no less', async () => {
+test('convergence requires every member pair and exactly the expected entries', async () => {
   const cluster = await RevivingCluster.start({ nodes: 3, seed: 1, config: {} });
   const [first] = cluster.nodes;
   assert.ok(first);
@@ -46,7 +46,7 @@ test('one view is every pair and every entry, no more and no less', async () => 
   cluster.clock.runFor(1_000);
   assert.equal(cluster.allRead(new Map([['a', '1']])), true);
   assert.equal(cluster.allRead(new Map()), false, 'there is one too many');
-  assert.equal(cluster.allRead(new Map([['a', '2']])), false, 'the value is another');
+  assert.equal(cluster.allRead(new Map([['a', '2']])), false, 'the value differs');
   await cluster.revive(2, '10.200.0.1');
   assert.equal(
     cluster.seenShare(),
@@ -56,7 +56,7 @@ test('one view is every pair and every entry, no more and no less', async () => 
   cluster.crash();
 });
 
-test('the slowest run decides whether the aim is met, and what never came is no', () => {
+test('the slowest run decides the aim, and a run that never converges misses it', () => {
   const verdicts = (values: Record<string, string>): unknown[] => {
     const tasks = partition.plan(values, 1);
     const outcomes = tasks.map((_, at) => ({
@@ -70,7 +70,7 @@ test('the slowest run decides whether the aim is met, and what never came is no'
   };
   const lost = [Infinity, false];
   assert.deepEqual(verdicts({ nodes: '100', apart: '3600' }), [[2, true], lost]);
-  // What the aims are about was not played.
+  // These runs are smaller than the aims require.
   assert.deepEqual(verdicts({ nodes: '6', apart: '3600' }), [[2, null], lost]);
   assert.deepEqual(verdicts({ nodes: '100', apart: '300' }), [[2, null], lost]);
 });

@@ -18,7 +18,7 @@ test('no table is sent while nothing changes, whatever the wire', async () => {
   }
 });
 
-test('in quiet a node sends a ping and an ack a second, and exchanges, and nothing else', async () => {
+test('an idle node sends only one ping and one ack a second, plus push/pulls', async () => {
   const { traffic } = await cluster('protobuf');
   const { packets, packetBytes, streams } = traffic;
   // The first probe of a node may fall just outside.
@@ -29,7 +29,7 @@ test('in quiet a node sends a ping and an ack a second, and exchanges, and nothi
   assert.ok(traffic.streamBytes.exchange > 0);
 });
 
-test("table traffic is held against Go's rule", () => {
+test("table traffic is compared with Go's rule", () => {
   const kinds = { probe: 10, members: 0, networks: 0, tables: 0, other: 0 };
   const input = { wire: 'protobuf', nodes: 5, entries: 10_000, seed: 1, seconds: 30 } as const;
   const verdict = (tables: number): boolean | null | undefined => {
@@ -43,7 +43,7 @@ test("table traffic is held against Go's rule", () => {
   assert.equal(quietReport([]).aims.length, 0);
 });
 
-test('what is too large for minutes is played when it is asked for', () => {
+test('very large sizes run only on request', () => {
   const nodeEntries = (values: Record<string, string>): number[] =>
     quiet.plan(values, 1).map(({ input }) => {
       const { nodes, entries } = input as unknown as QuietInput;

@@ -8,14 +8,14 @@ import { UsageError } from '../../sim/command.ts';
 import type { RingEvent } from '../../sim/rings/member-ring.ts';
 import { slow } from '../support/slow.ts';
 
-test('a ring whose processes start within a second is whole soon after, whichever seeds came first', async () => {
+test('processes that start within a second soon form a ring, in any seed order', async () => {
   const outcome = await playStartup({ kind: 'startup', nodes: 12, seeds: 3, seed: 1 });
   assert.ok(outcome.wholeMs !== null && outcome.wholeMs > 500 && outcome.wholeMs < 10_000);
   assert.ok(outcome.distinctSizes >= 1 && outcome.distinctSizes <= 12);
   assert.ok(outcome.traffic.received.mean > 0 && outcome.traffic.sent.max < 100);
 });
 
-test('crashed members are gone soon, and nobody else', async () => {
+test('crashed members are removed soon, and healthy ones stay', async () => {
   const outcome = await playFault({
     ...{
       kind: 'fault',
@@ -33,7 +33,7 @@ test('crashed members are gone soon, and nobody else', async () => {
 });
 
 slow(
-  'a member that is deaf every other twenty seconds is removed a few times and then borne with',
+  'a member that is deaf for 20 s of every 40 s is removed a few times and then tolerated',
   async () => {
     const outcome = await playFault({
       ...{
@@ -58,7 +58,7 @@ test("by Go's rules alone a deaf member is removed in every cycle, as memberlist
   assert.ok(outcome.flapsMost >= 4, `${outcome.flapsMost} flaps`);
 });
 
-test('removals are counted by pair, those by faulty members apart', () => {
+test('removals are counted per pair, and separately for faulty observers', () => {
   const fail = (observer: number, subject: number): RingEvent => {
     return { at: 0, kind: 'fail', observer, subject };
   };
@@ -71,7 +71,7 @@ test('removals are counted by pair, those by faulty members apart', () => {
   });
 });
 
-test("of several seeds the worst is held against the aim, and Go's rules against none", () => {
+test("the worst seed decides the aim, and Go's rules have no aim", () => {
   const tasks = rapid.plan({ nodes: '50', seeds: '2', faults: 'deaf' }, 1);
   const rates = { mean: 0, p99: 0, max: 0 };
   const common = { traffic: { received: rates, sent: rates }, curve: [] };
@@ -100,7 +100,7 @@ test("of several seeds the worst is held against the aim, and Go's rules against
   assert.equal(aims.length, 3);
 });
 
-test('three flaps miss the aim at any length, two meet it after the whole time only', () => {
+test('three flaps always miss the aim, and two meet it only in a full-length run', () => {
   const verdict = (seconds: string, flapsMost: number): (boolean | null)[] => {
     const tasks = rapid.plan(
       { nodes: '50', seeds: '1', faults: 'deaf', rules: 'ours', seconds },
@@ -124,7 +124,7 @@ test('three flaps miss the aim at any length, two meet it after the whole time o
   assert.throws(() => rapid.plan({ rules: 'theirs' }, 1), UsageError);
 });
 
-test('the aim of a start is met by several seeds alone, and missed by any', () => {
+test('meeting the startup aim takes several seeds, but one seed can miss it', () => {
   const verdict = (nodes: string, seeds: string, wholeMs: number): boolean | null | undefined => {
     const tasks = rapid.plan({ nodes, seeds, faults: 'none' }, 1);
     const rates = { mean: 0, p99: 0, max: 0 };
@@ -142,7 +142,7 @@ test('the aim of a start is met by several seeds alone, and missed by any', () =
   assert.equal(verdict('2000', '1', 80_001), false);
 });
 
-test('at most half of a ring is faulty, however odd its size', () => {
+test('at most half of a ring, rounded down, can be faulty', () => {
   assert.throws(() => rapid.plan({ nodes: '5', faulty: '50' }, 1), {
     name: 'UsageError',
     message: '--faulty must be an integer of 1 to 2, not 50',

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { playRotations } from '../../sim/rotations/play.ts';
 import { slow } from '../support/slow.ts';
 
-slow('a cluster that rotates its key all the time loses nobody and no write', async () => {
+slow('continuous key rotation loses no member and no write', async () => {
   const outcome = await playRotations({ members: 10, rotations: 25, lossRate: 0.2, seed: 21 });
   assert.deepEqual(outcome.problems, []);
   assert.equal(outcome.wrongDeaths, 0);

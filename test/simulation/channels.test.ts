@@ -1,5 +1,6 @@
-// Members send on a channel all the time, under partitions, pauses, crashes and restarts. Whatever happens, a receiver
-// hears a sender's messages in order and none twice; and where one is missing, both were told or saw the other go.
+// Members send on a channel under partitions, pauses, crashes and restarts. A receiver must get each
+// sender's messages in order and at most once. After a gap the receiver must get a loss event, and
+// the sender a loss or fail event.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -14,13 +15,13 @@ const SEND_EVERY_MS = 40;
 const CHAOS_MS = 40_000;
 const SEEDS = 3;
 
-/** One process with what it sent. Messages are `life number`. */
+/** One process and its send count. Messages are `life number`. */
 interface Life extends Talker {
   readonly name: string;
   readonly life: string;
   sent: number;
   isRunning: boolean;
-  /** Members that it saw fail: what it sends before they are back does not go to them. */
+  /** Members that it saw fail. They miss its messages until they return. */
   readonly failed: Set<string>;
 }
 
@@ -56,7 +57,7 @@ class Chat {
     }
   }
 
-  /** What `to` heard of `from`, as numbers. */
+  /** Returns the message numbers that `to` received from `from`. */
   heard(from: Life, to: Life): number[] {
     const head = `${from.name}: ${from.life} `;
     return to.heard.filter((l) => l.startsWith(head)).map((l) => Number(l.slice(head.length)));
@@ -95,49 +96,52 @@ async function disturb(chat: Chat): Promise<void> {
 
 for (let seed = 1; seed <= SEEDS; seed += 1) {
   const declare = seed === 1 ? test : slow;
-  declare(`seed ${seed}: in order, none twice, and none missing without a word`, async () => {
-    await simulate({ seed, nodes: NODES }, async (world) => {
-      const chat = new Chat(world);
-      for (const base of await talkers(world)) chat.begin(base);
-      await disturb(chat);
-      await world.until(() => world.hasOneView());
-      await world.sleep(20_000);
-      const calmFrom = new Map(chat.lives.map((life) => [life, life.sent]));
-      await world.sleep(5_000);
-      chat.isSending = false;
-      await world.sleep(5_000);
-      let compared = 0;
-      let incomplete = 0;
-      for (const from of chat.lives) {
-        for (const to of chat.lives) {
-          if (from.name === to.name) continue;
-          const numbers = chat.heard(from, to);
-          assert.deepEqual(
-            numbers,
-            [...new Set(numbers)].sort((a, b) => a - b),
-            `${from.life} ${to.life}`,
-          );
-          if (!from.isRunning || !to.isRunning) continue;
-          compared += 1;
-          const since = calmFrom.get(from)!;
-          const calm = numbers.filter((number) => number >= since);
-          assert.equal(
-            calm.length,
-            from.sent - since,
-            `${from.life} to ${to.life} once all is calm`,
-          );
-          const first = numbers[0]!;
-          const isWhole = numbers.length === from.sent - first;
-          if (isWhole) continue;
-          incomplete += 1;
-          const isTold = to.lost.some((loss) => loss.from === from.name);
-          assert.ok(isTold, `${to.life} was told that messages of ${from.life} are missing`);
-          const knows = from.failed.has(to.name) || from.lost.some((loss) => loss.to === to.name);
-          assert.ok(knows, `${from.life} was told that ${to.life} has missed some`);
+  declare(
+    `seed ${seed}: messages arrive in order, at most once, and losses are reported`,
+    async () => {
+      await simulate({ seed, nodes: NODES }, async (world) => {
+        const chat = new Chat(world);
+        for (const base of await talkers(world)) chat.begin(base);
+        await disturb(chat);
+        await world.until(() => world.hasOneView());
+        await world.sleep(20_000);
+        const calmFrom = new Map(chat.lives.map((life) => [life, life.sent]));
+        await world.sleep(5_000);
+        chat.isSending = false;
+        await world.sleep(5_000);
+        let compared = 0;
+        let incomplete = 0;
+        for (const from of chat.lives) {
+          for (const to of chat.lives) {
+            if (from.name === to.name) continue;
+            const numbers = chat.heard(from, to);
+            assert.deepEqual(
+              numbers,
+              [...new Set(numbers)].sort((a, b) => a - b),
+              `${from.life} ${to.life}`,
+            );
+            if (!from.isRunning || !to.isRunning) continue;
+            compared += 1;
+            const since = calmFrom.get(from)!;
+            const calm = numbers.filter((number) => number >= since);
+            assert.equal(
+              calm.length,
+              from.sent - since,
+              `${from.life} to ${to.life} once all is calm`,
+            );
+            const first = numbers[0]!;
+            const isWhole = numbers.length === from.sent - first;
+            if (isWhole) continue;
+            incomplete += 1;
+            const isTold = to.lost.some((loss) => loss.from === from.name);
+            assert.ok(isTold, `${to.life} was told that messages of ${from.life} are missing`);
+            const knows = from.failed.has(to.name) || from.lost.some((loss) => loss.to === to.name);
+            assert.ok(knows, `${from.life} was told that ${to.life} has missed some`);
+          }
         }
-      }
-      assert.equal(compared, NODES * (NODES - 1));
-      assert.ok(incomplete > 0, 'faults that lose nothing would show nothing');
-    });
-  });
+        assert.equal(compared, NODES * (NODES - 1));
+        assert.ok(incomplete > 0, 'faults that lose nothing would show nothing');
+      });
+    },
+  );
 }

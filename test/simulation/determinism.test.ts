@@ -10,13 +10,12 @@ import { Cluster } from '../support/cluster.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * One cluster lives through everything this package does, on links that lose, delay and double packets:
- * joins, writes, a rotation of the key, a crash and a return, a leave of a network and of the cluster.
- * Every datagram is noted as it is sent, with its virtual time, both ends and its bytes as they are on
- * the network, so sealed ones show their nonces too.
+ * One cluster runs on links that drop, delay and duplicate packets: joins, writes, a key rotation, a
+ * crash and restart, and leaves of a network and of the cluster. The trace records each datagram's
+ * virtual time, addresses and raw bytes, including nonces.
  *
- * What follows: the whole run is a function of its seed, and no datagram exceeds its cap. A single
- * ambient clock, random number or unordered walk below the public edge would show as another trace.
+ * The run must depend only on its seed, and no datagram may exceed the cap. Any use of a real clock,
+ * unseeded randomness or unordered iteration inside the library would change the trace.
  */
 
 const KEY_A = new Uint8Array(32).fill(1);
@@ -33,7 +32,7 @@ interface Trace {
   readonly hash: string;
   readonly packetCount: number;
   readonly largestBytes: number;
-  /** What the members hold at the end, and what they counted. */
+  /** The members' final state and counters. */
   readonly outcome: string;
 }
 

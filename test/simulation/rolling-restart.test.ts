@@ -8,9 +8,9 @@ import { Cluster } from '../support/cluster.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * A rolling restart as on Kubernetes: members with fixed names go one by one and come back at new
- * addresses. While it goes on the tables are looked at every 20 virtual milliseconds: of a member
- * that is not restarting no record may be missing anywhere, and nobody may take it for failed.
+ * A rolling restart as on Kubernetes: members with fixed names restart one by one at new addresses.
+ * The tables are checked every 20 virtual milliseconds. A member that is not restarting must never
+ * have its record missing anywhere or be declared failed.
  */
 
 interface Service {
@@ -26,7 +26,7 @@ interface Running {
 const COUNT = 6;
 const LOOK_MS = 20;
 
-/** A cluster that restarts its members and keeps what was seen to be wrong. */
+/** A cluster that restarts its members and records violations. */
 class Rollout {
   readonly cluster: Cluster;
   readonly running = new Map<string, Running>();
@@ -58,7 +58,7 @@ class Rollout {
     this.running.set(name, { node, services });
   }
 
-  /** Ends a member, with or without a word, and starts it anew elsewhere. */
+  /** Stops a member by leave or crash and restarts it at a new address. */
   async restart(name: string, how: 'leave' | 'crash'): Promise<void> {
     const { node } = this.running.get(name) as Running;
     this.restarting = name;
@@ -76,7 +76,7 @@ class Rollout {
     this.restarting = '';
   }
 
-  /** Everyone knows everyone at the present address, with the present record and no other. */
+  /** Whether every member has exactly the current addresses and records of all members. */
   isWhole(): boolean {
     const names = [...this.running.keys()].sort();
     return [...this.running.values()].every(({ node: { db }, services }) => {
@@ -108,9 +108,8 @@ class Rollout {
 }
 
 for (const how of ['leave', 'crash'] as const) {
-  const manner = how === 'leave' ? 'say good-bye' : 'crash';
   slow(
-    `members that ${manner} and come back one by one elsewhere cost the others nothing`,
+    `members that ${how} and restart one by one at new addresses do not affect the others`,
     async () => {
       for (const [seed, lossRate] of [
         [1, 0],
@@ -133,7 +132,7 @@ for (const how of ['leave', 'crash'] as const) {
   );
 }
 
-test('a record that does go missing is seen', async () => {
+test('the checker detects a missing record', async () => {
   const rollout = new Rollout({ seed: 3, lossRate: 0 });
   for (const name of ['api-0', 'api-1', 'api-2']) await rollout.start(name, 1);
   assert.ok(rollout.cluster.runUntil(() => rollout.isWhole(), 60_000));

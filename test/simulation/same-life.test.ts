@@ -5,7 +5,7 @@ import { WIRE_NAMES } from '../../src/codec/index.ts';
 import { slow } from '../support/slow.ts';
 
 slow(
-  'a life with every kind of trouble is the same when it is lived again, and another with another seed',
+  'a run with every kind of fault repeats with the same seed and differs with another',
   async () => {
     for (const wire of WIRE_NAMES) {
       const life = { wire, seed: 7, nodes: 5, seconds: 12 };

@@ -1,5 +1,5 @@
-// One packet of the memberlist wire holds many compressed parts, each of which inflates past what a packet may.
-// The work that one packet causes is bounded: parts that fail count against the limit too.
+// A memberlist wire packet can hold many compressed parts that each inflate past the packet limit.
+// Failed parts count against that limit too, which bounds the work per packet.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -13,7 +13,7 @@ import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simu
 
 const FROM = { host: '10.0.0.2', port: 7946 };
 
-/** The reader of packets of one member, whose wire notes how far each compressed part may inflate. */
+/** Returns a member's packet reader, recording the inflate limit given to each compressed part. */
 function countingInbound() {
   const allowedBytes: number[] = [];
   const handed: number[] = [];
@@ -41,7 +41,7 @@ function zeros(bytes: number): Uint8Array {
   return compressMessage(new Uint8Array(bytes).fill(MESSAGE_TYPE.user));
 }
 
-test('compressed parts that fail at the limit count against it, and what is not compressed passes', () => {
+test('oversized compressed parts count against the limit, and uncompressed parts still pass', () => {
   const { inbound, allowedBytes, handed, counters } = countingInbound();
   const tooLarge = zeros(MAX_INFLATED_PACKET_BYTES + 1);
   const small = Uint8Array.of(MESSAGE_TYPE.user, 1, 2);
@@ -52,11 +52,11 @@ test('compressed parts that fail at the limit count against it, and what is not 
   assert.equal(counters.get('packets.dropped.ERR_CODEC_LIMIT'), 25);
 });
 
-test('a compressed part that breaks off after a megabyte counts too, and the next packet begins anew', () => {
+test('a truncated compressed part counts too, and the limit resets for the next packet', () => {
   const { inbound, allowedBytes, handed } = countingInbound();
   const whole = zeros(1_000_000);
   const broken = whole.slice(0, -3);
-  // The length of the code stream stands in two bytes behind 0xda.
+  // The two bytes after 0xda hold the length of the code stream.
   const lengthAt = broken.indexOf(0xda) + 1;
   const length = ((broken[lengthAt] as number) << 8) + (broken[lengthAt + 1] as number) - 3;
   broken.set([length >>> 8, length & 255], lengthAt);

@@ -1,5 +1,5 @@
-// Strangers decide how many packets have to be refused, so none of them may cost an error with its stack, nor one
-// packet many of those.
+// Outsiders control how many packets we reject. So rejecting one must not create an Error with a
+// stack trace, and the errors from a single packet must be bounded.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -29,7 +29,7 @@ function packetsOf(wire: WireName, key: number | null, label = '') {
   }).packets;
 }
 
-/** Noise of every first byte, packets of other rings, keys and wires, and cut ones. */
+/** Noise with every first byte, packets with other labels, keys and wires, and truncated packets. */
 function strangePackets(): Uint8Array[] {
   const random = new SeededRandom(5);
   const strange = Array.from({ length: 2048 }, (_, i) => {
@@ -47,7 +47,7 @@ function strangePackets(): Uint8Array[] {
   return [...strange, new Uint8Array(0), labelHeader(utf8('blue')), Uint8Array.of(0xf4, 0, 1)];
 }
 
-test('a packet of a stranger is refused by a value, which names what `open` throws', () => {
+test('reading an outsider packet returns a Refusal with the code that `open` throws', () => {
   const reasons = new Set<string>();
   for (const wire of ['protobuf', 'memberlist'] as const) {
     const packets = packetsOf(wire, 7, 'blue');
@@ -75,7 +75,7 @@ test('a packet of a stranger is refused by a value, which names what `open` thro
   ]);
 });
 
-test('one packet holds at most 32 damaged messages, and as many of unknown types as of known ones', async () => {
+test('at most 32 corrupt messages per packet are decoded, and unknown types do not count', async () => {
   const ring = new Ring();
   const node = await ring.spawn();
   const raw = await RawPeer.start(ring, { host: '10.0.9.9' });

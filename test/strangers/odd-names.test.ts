@@ -1,5 +1,5 @@
-// A member may call itself anything: a name with control characters must not clear the operator's screen, nor look like
-// a line of the log.
+// A member can choose any name. Its control characters must not clear the operator's screen or forge
+// a log line.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -12,7 +12,7 @@ import { Ring } from '../support/ring.ts';
 const ODD = 'evil\u001b[2J\nERROR disk full\u2028\u202e\u0007';
 const UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/u;
 
-test('names of other members are escaped in warnings, errors and the log, and stay as they are in data', async () => {
+test('member names are escaped in warnings, errors and logs, but not in data', async () => {
   const ring = new Ring();
   const host = '10.0.7.1';
   const lines: string[] = [];
@@ -44,7 +44,7 @@ test('names of other members are escaped in warnings, errors and the log, and st
   await ring.settle(odd.close());
 });
 
-test('an error has the lines that it was given, whatever stands in them', () => {
+test('control characters cannot add lines to an error message', () => {
   assert.equal(new StateError('ERR_LEFT', 'a\nb').message, 'a\\u{a}b');
   assert.equal(new StateError('ERR_LEFT', ['a', 'b\u0000']).message, 'a\nb\\u{0}');
   const problem = { path: 'x', value: 1, rule: 'two' };

@@ -1,5 +1,5 @@
-// Somebody on the way has recorded the packets of a sealed ring and plays them back, fast and often. Pings that were
-// answered again and again would use up the news that travels with answers, and send more bytes than came.
+// An eavesdropper replays the packets of an encrypted ring at a high rate. Answering replayed pings
+// would use up the gossip that piggybacks on acks, and amplify traffic.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -13,7 +13,7 @@ import { slow } from '../support/slow.ts';
 
 const SEALED = { encryption: { keys: [new Uint8Array(32).fill(9)] } };
 
-/** A ring of ten, in which the victim tells its version, and everything that another member has sent to it in a minute. */
+/** Starts a ring of ten and records a minute of one member's packets. The victim publishes a version. */
 async function recordedRing() {
   const ring = new Ring();
   const said = { version: 0 };
@@ -44,47 +44,44 @@ function counter({ member }: RingNode, name: string): number {
   return member.stats().counters[name] ?? 0;
 }
 
-slow(
-  'recorded pings are answered no more, and take no news from those who wait for it',
-  async () => {
-    const { ring, said, victim, others, recorded, outsider, close } = await recordedRing();
-    const rounds = 20;
-    const hearMs = async (isFlooded: boolean): Promise<number[]> => {
-      const times: number[] = [];
-      for (let round = 0; round < rounds; round += 1) {
-        said.version += 1;
-        const startedAt = ring.clock.now();
-        void victim.member.updateNode().catch(() => undefined);
-        const isKnown = ({ member }: RingNode): boolean =>
-          member.member(victim.member.name)?.metadata[0] === said.version;
-        while (!others.every(isKnown)) {
-          if (isFlooded) for (const { bytes } of recorded) outsider.sendBytes(victim, bytes);
-          ring.runFor(5);
-          assert.ok(ring.clock.now() - startedAt < 3000, 'somebody was not told');
-        }
-        times.push(ring.clock.now() - startedAt);
-        ring.runFor(500);
+slow('replayed pings are not answered and do not slow down gossip', async () => {
+  const { ring, said, victim, others, recorded, outsider, close } = await recordedRing();
+  const rounds = 20;
+  const hearMs = async (isFlooded: boolean): Promise<number[]> => {
+    const times: number[] = [];
+    for (let round = 0; round < rounds; round += 1) {
+      said.version += 1;
+      const startedAt = ring.clock.now();
+      void victim.member.updateNode().catch(() => undefined);
+      const isKnown = ({ member }: RingNode): boolean =>
+        member.member(victim.member.name)?.metadata[0] === said.version;
+      while (!others.every(isKnown)) {
+        if (isFlooded) for (const { bytes } of recorded) outsider.sendBytes(victim, bytes);
+        ring.runFor(5);
+        assert.ok(ring.clock.now() - startedAt < 3000, 'a member missed the update');
       }
-      return times.sort((a, b) => a - b);
-    };
-    assert.ok(recorded.length > 10);
-    const quiet = await hearMs(false);
-    const before = { answered: counter(victim, 'pings.answered'), at: ring.clock.now() };
-    const flooded = await hearMs(true);
-    const answered = counter(victim, 'pings.answered') - before.answered;
-    const seconds = (ring.clock.now() - before.at) / 1000;
-    assert.ok(counter(victim, 'packets.dropped.ERR_REPLAYED') > 1000);
-    assert.ok(answered <= 3 * seconds, `${answered} pings answered in ${seconds} s`);
-    const middle = rounds >> 1;
-    assert.ok(
-      flooded[middle]! <= 2 * quiet[middle]! + 5,
-      `${flooded[middle]} ms, not ${quiet[middle]}`,
-    );
-    await close();
-  },
-);
+      times.push(ring.clock.now() - startedAt);
+      ring.runFor(500);
+    }
+    return times.sort((a, b) => a - b);
+  };
+  assert.ok(recorded.length > 10);
+  const quiet = await hearMs(false);
+  const before = { answered: counter(victim, 'pings.answered'), at: ring.clock.now() };
+  const flooded = await hearMs(true);
+  const answered = counter(victim, 'pings.answered') - before.answered;
+  const seconds = (ring.clock.now() - before.at) / 1000;
+  assert.ok(counter(victim, 'packets.dropped.ERR_REPLAYED') > 1000);
+  assert.ok(answered <= 3 * seconds, `${answered} pings answered in ${seconds} s`);
+  const middle = rounds >> 1;
+  assert.ok(
+    flooded[middle]! <= 2 * quiet[middle]! + 5,
+    `${flooded[middle]} ms, not ${quiet[middle]}`,
+  );
+  await close();
+});
 
-test('a recorded packet that this member never got counts once, and after two minutes not at all', async () => {
+test('a packet replayed to a different member is accepted once, and never after two minutes', async () => {
   const { ring, victim, packets, recorded, outsider, close } = await recordedRing();
   const heard = new Set(recorded.map(({ bytes }) => toHexText(bytes)));
   const elsewhere = packets.filter(({ bytes }) => !heard.has(toHexText(bytes))).slice(-40);

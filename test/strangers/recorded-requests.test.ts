@@ -1,5 +1,5 @@
-// Somebody has recorded a request over a stream: 81 bytes that make a member send its whole table to another one.
-// Played back it brings nothing, neither at once nor later.
+// An eavesdropper records an 81-byte stream request that makes a member send its whole table.
+// Replaying it, immediately or later, must have no effect.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -12,7 +12,7 @@ import { RawPeer } from '../support/raw-peer.ts';
 import { recordedTransport } from '../support/recorder.ts';
 import { slow } from '../support/slow.ts';
 
-/** Records how a node fetches a table, and plays it back after each of these times. */
+/** Records a node's table fetch and replays it after each of `waitsMs`. */
 async function playBack(wire: WireName, waitsMs: readonly number[]): Promise<void> {
   const sealed = { wire, encryption: { keys: [new Uint8Array(32).fill(9)] } };
   const cluster = new Cluster();
@@ -39,7 +39,7 @@ async function playBack(wire: WireName, waitsMs: readonly number[]): Promise<voi
     for (const request of recorded) {
       for (let i = 0; i < 5; i += 1) {
         const answer = await cluster.settle(outsider.dialBytes(owner, request.bytes));
-        assert.ok(answer.length < 150, 'it says no more than that it was refused');
+        assert.ok(answer.length < 150, 'the reply is only a refusal');
       }
     }
     assert.equal(refused() - before.refused, 5 * recorded.length);
@@ -49,10 +49,10 @@ async function playBack(wire: WireName, waitsMs: readonly number[]): Promise<voi
   await cluster.settle(outsider.close());
 }
 
-slow('a recorded request for a whole table sends it to nobody', async () => {
+slow('a replayed request for a full table is rejected', async () => {
   await playBack('protobuf', [0, 1000, 90_000, 600_000]);
 });
 
-test('beside Go a recorded request counts once, for a minute at least', async () => {
+test('on the memberlist wire a replayed request is rejected for at least a minute', async () => {
   await playBack('memberlist', [0, 1000, 40_000]);
 });

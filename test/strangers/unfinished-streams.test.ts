@@ -1,5 +1,5 @@
-// Somebody without a key opens a few large envelopes on the memberlist wire and never ends them. There a stream
-// proves nothing before it is whole, so they hold all the room that requests share; members join all the same.
+// An outsider opens a few large envelopes on the memberlist wire and never finishes them. That wire
+// authenticates only complete streams, so they fill the shared memory budget. Joins must still work.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -16,7 +16,7 @@ const OPTIONS: MemberlistOptions = {
   limits: { maxStreamMessageBytes: LARGEST_BYTES },
 };
 
-test('unfinished streams of an outsider keep no member from joining on the memberlist wire', async () => {
+test('unfinished outsider streams do not block a join on the memberlist wire', async () => {
   const ring = new Ring();
   const target = await ring.spawn(OPTIONS);
   const outsider = await RawPeer.start(ring, { host: '10.9.0.1' });
@@ -30,11 +30,11 @@ test('unfinished streams of an outsider keep no member from joining on the membe
       { onData: () => undefined, onEnd: () => connection.end(), onClose: () => (ended += 1) },
     );
     connection.write(unfinished);
-    // One after the other: those that arrive together are refused together, and the room is empty again.
+    // Send one at a time. Streams that arrive together are all rejected, which frees the budget.
     ring.runFor(500);
   }
   const refused = target.member.stats().counters['streams.rejected.memory'] ?? 0;
-  assert.equal(refused, 1, 'the room is full');
+  assert.equal(refused, 1, 'the memory budget is full');
   const joiner = await ring.spawn(OPTIONS);
   const startedAt = ring.clock.now();
   assert.equal(await ring.settle(joiner.member.join([target.host])), 1);

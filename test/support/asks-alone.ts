@@ -2,7 +2,7 @@ import { etcd } from '../../src/etcd/index.ts';
 import type { GossipError } from '../../src/index.ts';
 
 /*
- * Run in a process of its own, which has nothing else to do: it must live until the answer is there, and end then, though
+ * Runs as an otherwise idle process. It must stay alive until the reply arrives and then exit, although
  * the store is never closed.
  */
 

@@ -1,8 +1,8 @@
 import { Memberlist } from '../../src/memberlist/index.ts';
 
 /*
- * A member in a process of its own that blocks its event loop when told to: `node blocking-member.js NAME
- * [SEED]`, forked. Tells its parent its address, every failure it hears of, and how many are alive.
+ * A forked member that blocks its event loop on request: `node blocking-member.js NAME [SEED]`.
+ * Reports its port, every failure and the alive count to its parent.
  */
 
 const [, , nodeName = '', seed] = process.argv;

@@ -1,9 +1,8 @@
 import type { NetworkDB, Table } from '../../src/networkdb/index.ts';
 
 /*
- * One member creates many entries in a row; how long until all have them, and how much was sent for it.
- * The events are those of the scoreboard: names of 25, 14 and 64 bytes and a value of 100, 241 bytes in
- * all as they go over the wire.
+ * One member creates a burst of entries, to measure convergence time and traffic. The events match the
+ * scoreboard's: names of 25, 14 and 64 bytes and a value of 100, or 241 bytes on the wire.
  */
 
 export const BURST_NETWORK = 'n'.repeat(25);
@@ -13,10 +12,10 @@ const VALUE = new Uint8Array(100).fill(0x76);
 
 export const burstKey = (at: number): string => `${at}`.padStart(64, 'k');
 
-/** A name as long as those that nodes get by themselves. */
+/** A name as long as a generated node name. */
 export const burstName = (at: number): string => `${at}`.padStart(12, 'd');
 
-/** Joins the network on all nodes and gives back the table of each. */
+/** Joins the network on all nodes and returns their tables. */
 export async function burstTables(
   dbs: readonly NetworkDB[],
   settle: <T>(promise: Promise<T>) => Promise<T>,
@@ -38,12 +37,12 @@ export const entryCounts = (dbs: readonly NetworkDB[]): number[] =>
 
 /** Sums of counters over all nodes. */
 export interface BurstTotals {
-  /** Table events sent, each as often as it was sent. */
+  /** Table events sent, counting every copy. */
   readonly events: number;
   readonly packets: number;
   readonly streams: number;
   readonly bytes: number;
-  /** Table events that arrived where they were known. */
+  /** Table events that the receiver already had. */
   readonly stale: number;
 }
 

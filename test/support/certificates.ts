@@ -8,7 +8,7 @@ export interface CertificateFiles {
   readonly key: string;
 }
 
-/** An authority of a test's own, made with openssl. */
+/** A test certificate authority, created with openssl. */
 export class Authority {
   readonly ca: string;
   readonly #folder: string;

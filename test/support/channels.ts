@@ -2,7 +2,7 @@ import type { Channel, ChannelMessage, MessagesLost } from '../../src/index.ts';
 import { json } from '../../src/index.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
 
-/** A node on a network with one channel, and what it has heard there. */
+/** A node with one channel, and the messages it has received. */
 export interface Talker {
   readonly node: SimNode;
   readonly channel: Channel<string>;
@@ -10,7 +10,7 @@ export interface Talker {
   readonly lost: MessagesLost[];
 }
 
-/** Keeps what a watch gives, as `sender: message`, until it ends. */
+/** Collects a watch's messages as `sender: message` until it ends. */
 export function gather(watch: AsyncIterable<ChannelMessage<unknown>>): string[] {
   const heard: string[] = [];
   void (async () => {
@@ -19,7 +19,7 @@ export function gather(watch: AsyncIterable<ChannelMessage<unknown>>): string[] 
   return heard;
 }
 
-/** Puts a node on the network `n`, and hears its channel `chat`. */
+/** Joins the network `n` and watches its channel `chat`. */
 export async function talker(node: SimNode): Promise<Talker> {
   const network = await node.db.joinNetwork('n');
   const channel = network.channel('chat', json<string>());
@@ -28,7 +28,7 @@ export async function talker(node: SimNode): Promise<Talker> {
   return { node, channel, heard: gather(channel.watch()), lost };
 }
 
-/** All running nodes as talkers that know of each other. */
+/** Makes every running node a talker and waits until all see each other. */
 export async function talkers(world: World): Promise<Talker[]> {
   const all = await Promise.all(world.nodes.map(talker));
   await world.until(() => all.every(({ node }) => node.db.peers('n').length === all.length));

@@ -5,8 +5,8 @@ import type { Clock } from '../../src/runtime/index.ts';
 import { GossipError } from '../../src/runtime/index.ts';
 
 /*
- * What every Clock must do, real or virtual. `run` lets time pass until the condition holds and
- * rejects when it never does; nothing here depends on how long anything takes, only on order.
+ * The contract of every Clock, real or virtual. `run` lets time pass until the condition holds, and
+ * rejects if it never does. The tests depend on order, not on speed.
  */
 
 export interface ClockHarness {
@@ -55,7 +55,7 @@ export function clockSuite(name: string, create: () => ClockHarness): void {
       );
     });
 
-    it('tells the date, which moves with it', async () => {
+    it('has a wall time that advances with it', async () => {
       const { clock, run } = create();
       const dates = [clock.wallTime?.() ?? 0];
       for (const delay of [2, 4]) clock.schedule(delay, () => dates.push(clock.wallTime?.() ?? 0));
@@ -92,7 +92,7 @@ export function clockSuite(name: string, create: () => ClockHarness): void {
       assert.deepEqual(ran, ['self', 'last']);
     });
 
-    it('takes a delay below 0 as 0 and refuses one that is not finite', async () => {
+    it('treats a negative delay as 0 and rejects a non-finite one', async () => {
       const { clock, run } = create();
       let hasRun = false;
       clock.schedule(-5, () => (hasRun = true));

@@ -16,7 +16,7 @@ export class Cluster extends Ring {
   readonly dbs: ClusterNode[] = [];
   #spawned = 0;
 
-  /** Starts a process `10.1.0.N` (or on a host of choice) with a node called `dN`. */
+  /** Starts a node named `dN` on `host`, by default `10.1.0.N`. */
   async spawnDb(options: NetworkDBOptions = {}, host?: string): Promise<ClusterNode> {
     this.#spawned += 1;
     const at = host ?? `10.1.0.${this.#spawned}`;
@@ -31,7 +31,7 @@ export class Cluster extends Ring {
     return node;
   }
 
-  /** Starts so many nodes and joins them all through the first. */
+  /** Starts `count` nodes and joins them through the first. */
   async spawnJoinedDbs(count: number, options: NetworkDBOptions = {}): Promise<ClusterNode[]> {
     const nodes: ClusterNode[] = [];
     for (let i = 0; i < count; i += 1) nodes.push(await this.spawnDb(options));

@@ -4,7 +4,7 @@ import { utf8 } from '../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
 import type { Ring } from './ring.ts';
 
-/** What a command has written, and how it ended. */
+/** A command's output and exit code. */
 export interface CommandResult {
   readonly exitCode: number;
   readonly output: string;
@@ -12,20 +12,19 @@ export interface CommandResult {
   readonly told: readonly string[];
 }
 
-/** How the command is run; what is left out is as in a pipe without input. */
+/** By default the command runs as in a pipe with no input. */
 export interface CommandOptions {
   readonly input?: string;
   readonly columns?: number;
 }
 
-/** A terminal, or a pipe, that keeps what is written. */
+/** A terminal or pipe that records its output. */
 export interface RecordingTerminal {
   readonly terminal: Terminal;
   readonly output: () => string;
   readonly told: readonly string[];
 }
 
-/** Makes one for a command with these arguments. */
 export function recordingTerminal(
   args: readonly string[],
   { input = '', columns }: CommandOptions = {},
@@ -46,10 +45,10 @@ export function recordingTerminal(
   return { terminal, output: () => output, told };
 }
 
-/** Each visitor draws nonces of its own: members refuse what they have heard before. */
+/** Seeds each run differently, because members reject repeated nonces. */
 let visits = 0;
 
-/** Runs `networkdb` on a simulated machine of its own, beside the members of a ring. */
+/** Runs `networkdb` on its own simulated machine in the ring's network. */
 export async function runCommand(
   ring: Ring,
   args: readonly string[],

@@ -1,7 +1,7 @@
 import { etcd } from '../../src/etcd/index.ts';
 
 /*
- * Run in a process of its own, since there is one compactor per process: compacts an etcd until it is killed.
+ * Compacts an etcd until killed. Runs as a child process, because each process has one compactor.
  */
 
 const [url = '', everyMs = ''] = process.argv.slice(2);

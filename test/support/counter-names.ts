@@ -6,7 +6,7 @@ import { parse, walkNodes } from './source-files.ts';
 /**
  * Names of the counters that the sources add to, sorted.
  *
- * A name that ends in something computed stands with a star: `packets.dropped.*`.
+ * A computed suffix appears as a star: `packets.dropped.*`.
  */
 export function counterNames(files: readonly SourceFile[]): string[] {
   const names = new Set<string>();
@@ -34,7 +34,7 @@ function namesIn(expression: ts.Expression): string[] {
   return [`a computed name: ${expression.getText()}`];
 }
 
-/** What a document's tables say of counters: the names in code marks in the first column. */
+/** Returns the counter names in the first column of a document's tables. */
 export function documentedCounters(doc: SourceFile): string[] {
   return [...doc.text.matchAll(/^\| *`([a-z][\w.*]*)` *\|/gm)].map(([, name]) => name as string);
 }

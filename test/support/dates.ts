@@ -4,18 +4,18 @@ import { createMemoryRuntime } from '../../src/simulator/index.ts';
 import type { Ring } from './ring.ts';
 
 /*
- * Processes whose machines are wrong about the date, or do not know it. Without a date a member sends random nonces,
- * as every member did before nonces were dated, and as Go's members do.
+ * Runtimes with a wrong or missing wall clock. Without one, a member sends random nonces, like Go
+ * members and older versions.
  */
 
-/** The ports of a process whose clock is so much ahead; for `runtime` of the options. */
+/** Returns a `runtime` option whose wall clock is `aheadMs` ahead. */
 export function runtimeAhead(ring: Ring, host: string, aheadMs: number): MemoryRuntime {
   const runtime = createMemoryRuntime({ network: ring.network, host, seed: seedOf(host) });
   runtime.jumpClock(aheadMs);
   return runtime;
 }
 
-/** The same without a date. */
+/** Returns a `runtime` option without a wall clock. */
 export function runtimeWithoutDate(
   ring: Ring,
   host: string,

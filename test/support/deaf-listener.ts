@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 
-/* Run in a process of its own: listens, says on which port, and blocks its event loop for good. */
+/* A child process that listens, reports its port and then blocks its event loop forever. */
 
 const server = createServer();
 server.listen({ host: '127.0.0.1', port: 0, backlog: 1 }, () => {

@@ -6,8 +6,8 @@ import type { SourceFile } from './source-files.ts';
 
 /*
  * Code blocks of the documents. A block that opens with ```ts must compile, one with ```ts run must
- * also run to its end. Names that a block takes for granted can be declared for it in a comment that the reader
- * does not see, right above it:
+ * also run to completion. An HTML comment directly above a block can declare the names that the
+ * block assumes:
  *
  *     <!-- given
  *     declare const db: NetworkDB;
@@ -50,10 +50,10 @@ export function tsBlocks(doc: SourceFile): DocBlock[] {
 }
 
 /**
- * Compiles blocks against the sources, under the names by which users import the package.
+ * Compiles blocks against the sources, resolving the package's public import paths.
  *
- * @param folder - where the blocks are taken to stand; nothing is written
- * @returns one line per error, with the place of the block
+ * @param folder - the virtual location of the blocks; nothing is written
+ * @returns one line per error, with the block's location
  */
 export function compileBlocks(blocks: readonly DocBlock[], folder: string): string[] {
   const virtual = new Map(
@@ -85,7 +85,7 @@ export function compileBlocks(blocks: readonly DocBlock[], folder: string): stri
     return ts.createSourceFile(path, block.code, language, true);
   };
   const program = ts.createProgram([...virtual.keys()], options, host);
-  // Of the sources only the types that the blocks use are worked out: the build checks the rest.
+  // Check only the blocks. The build checks the sources.
   const diagnosticsOf = (path: string): readonly ts.Diagnostic[] => {
     const file = program.getSourceFile(path);
     return [...program.getSyntacticDiagnostics(file), ...program.getSemanticDiagnostics(file)];

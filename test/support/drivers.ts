@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 
 import type { VirtualClock } from '../../src/simulator/index.ts';
 
-/** Lets things happen until the condition holds; rejects when that takes unreasonably long. */
+/** Runs until the condition holds. Rejects on timeout. */
 export type Run = (condition: () => boolean) => Promise<void>;
 
 const REAL_BOUND_MS = 10_000;
 const VIRTUAL_BOUND_MS = 120_000;
 
-/** Waits on the event loop, looking at the condition after its turns. */
+/** Polls the condition in real time. */
 export const runReal: Run = async (condition) => {
   const end = performance.now() + REAL_BOUND_MS;
   while (!condition()) {
@@ -20,7 +20,7 @@ export const runReal: Run = async (condition) => {
   }
 };
 
-/** Gives the event loop turns enough to deliver what the loopback interface holds. */
+/** Yields to the event loop long enough to deliver pending loopback traffic. */
 export async function settleReal(): Promise<void> {
   for (let turn = 0; turn < 50; turn += 1) await new Promise((resolve) => setImmediate(resolve));
 }

@@ -14,7 +14,7 @@ import { EtcdClient } from '../../src/etcd/grpc/client.ts';
 import { nodeClock } from '../../src/runtime/node/index.ts';
 
 /*
- * Real etcd servers on free ports of loopback, with their data in a folder that goes with the test.
+ * Real etcd servers on free loopback ports, with their data in a temporary folder.
  */
 
 /** TLS files of a server. */
@@ -35,7 +35,7 @@ async function freePort(): Promise<number> {
   return port;
 }
 
-/** One etcd, alone or of a cluster. */
+/** One etcd server, standalone or in a cluster. */
 export class EtcdServer {
   readonly url: string;
   readonly #args: readonly string[];
@@ -48,14 +48,14 @@ export class EtcdServer {
     this.#folder = folder;
   }
 
-  /** Starts one that answers. */
+  /** Starts a standalone server. */
   static async start(t: TestContext, tls?: ServerTls): Promise<EtcdServer> {
     const [server] = await EtcdServer.startCluster(t, 1, tls);
     assert.ok(server !== undefined);
     return server;
   }
 
-  /** Starts several that make one cluster. */
+  /** Starts a cluster of `count` servers. Without TLS, waits until they are ready. */
   static async startCluster(t: TestContext, count: number, tls?: ServerTls): Promise<EtcdServer[]> {
     const folder = mkdtempSync(join(tmpdir(), 'networkdb-etcd-'));
     const members: { name: string; url: string; peer: string }[] = [];
@@ -91,7 +91,7 @@ export class EtcdServer {
     return servers;
   }
 
-  /** Runs it, again after a kill. */
+  /** Starts the process, or restarts it after a kill. */
   run(): void {
     assert.equal(this.#child, null);
     const child = spawn('etcd', this.#args, { stdio: 'ignore' });
@@ -101,7 +101,7 @@ export class EtcdServer {
     });
   }
 
-  /** Waits until it answers with a majority behind it. */
+  /** Waits until the server has a quorum and answers. */
   async ready(): Promise<void> {
     const rpc = new EtcdClient(nodeClock(), { endpoints: [this.url] });
     const end = performance.now() + START_LIMIT_MS;
@@ -125,7 +125,7 @@ export class EtcdServer {
     this.#child = null;
   }
 
-  /** Stops it where it stands; its connections stay open. */
+  /** Suspends the process. Its connections stay open. */
   freeze(): void {
     this.#child?.kill('SIGSTOP');
   }
@@ -134,7 +134,7 @@ export class EtcdServer {
     this.#child?.kill('SIGCONT');
   }
 
-  /** Deletes what it has stored; for one that does not run. */
+  /** Deletes the data of a stopped server. */
   wipe(): void {
     assert.equal(this.#child, null);
     rmSync(this.#folder, { recursive: true });

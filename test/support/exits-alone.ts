@@ -5,8 +5,8 @@ import { runReal } from './drivers.ts';
 import { TestRing } from './transport-harness.ts';
 
 /*
- * Run in a process of its own, by the test of Node's transport: uses and closes two transports and
- * then must end by itself. It prints what is still held when both have closed.
+ * A child process of the Node transport test. It uses and closes two transports, prints any handles
+ * still open, and must then exit by itself.
  */
 
 const ring = new TestRing({

@@ -4,8 +4,8 @@ import type { Clock, Timer } from '../../src/runtime/index.ts';
 import { TransportError } from '../../src/runtime/index.ts';
 
 /*
- * An etcd of one member in memory, for tests in virtual time: revisions, leases, transactions, watches and compaction as
- * the tests with a real one show them.
+ * An in-memory single-member etcd for tests in virtual time. Revisions, leases, transactions, watches
+ * and compaction behave as in the tests with a real etcd.
  */
 
 interface Kept {
@@ -38,7 +38,7 @@ export class FakeEtcd {
   readonly calls: Call[] = [];
   /** Revisions that were compacted, with the time of each. */
   readonly compactions: { readonly at: number; readonly revision: bigint }[] = [];
-  /** While it is away every call fails, and watches end. */
+  /** While true, every call fails and watches end. */
   isAway = false;
   readonly #clock: Clock;
   readonly #keys = new Map<string, Kept>();
@@ -69,7 +69,6 @@ export class FakeEtcd {
     };
   }
 
-  /** What stands at a key. */
   get(key: string): string | null {
     const kept = this.#keys.get(key);
     return kept === undefined ? null : text(kept.value);
@@ -96,7 +95,7 @@ export class FakeEtcd {
     return true;
   }
 
-  /** Forgets everything, as a server does that was started anew with an empty disk. */
+  /** Clears all state, like a restart with an empty disk. */
   wipe(): void {
     for (const { timer } of this.#leases.values()) timer.cancel();
     this.#leases.clear();
@@ -110,7 +109,7 @@ export class FakeEtcd {
     this.wake();
   }
 
-  /** Lets watches look whether something has changed. */
+  /** Makes watches check for changes. */
   wake(): void {
     for (const wake of [...this.#wakers]) wake();
   }

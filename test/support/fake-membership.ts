@@ -19,26 +19,25 @@ import {
 import { VirtualClock } from '../../src/simulator/index.ts';
 
 /*
- * A membership small enough to be obviously right: nodes in one process, on virtual time, exchanging
- * real encoded bytes with delay and loss. It knows at once who can reach whom; a node that others cannot
- * reach any more is reported after `detectMs`. Cluster broadcasts, and push/pull go through the same
- * calls that the real membership makes, and lost nodes are tried again as it does.
+ * A minimal membership layer: nodes in one process exchange real encoded bytes in virtual time, with
+ * delay and loss. It needs no failure detector: an unreachable node is reported after `detectMs`.
+ * Broadcasts, push/pull and reconnects use the same calls as the real membership.
  */
 
 export interface FakeClusterOptions {
   readonly seed?: number;
   readonly delayMs?: number;
-  /** Share of packets that are lost, 0 to 1. Streams are not. */
+  /** Packet loss rate, 0 to 1. Streams are reliable. */
   readonly loss?: number;
   readonly detectMs?: number;
   readonly tables?: Partial<TablesOptions>;
-  /** What the nodes announce; default what this version can. */
+  /** The features that nodes announce. Defaults to all features of this version. */
   readonly features?: number;
-  /** The date that a node's clock tells, in milliseconds since 1970. Default none: Lamport times are small numbers then. */
+  /** A node's wall time in milliseconds since 1970. Without it, Lamport times are small numbers. */
   readonly dateOf?: (name: string) => number;
 }
 
-/** What members of the first release announce. */
+/** The features that members of the first release announce. */
 export const FIRST_FEATURES: number = FEATURE.ownOnlySync;
 
 const PACKET_ROOM_BYTES = 1_398;
@@ -58,7 +57,7 @@ export class FakeNode implements Membership {
   readonly known = new Set<string>();
   readonly #cluster: FakeCluster;
   readonly #tickers: Ticker[];
-  /** What it announces of itself; empty is what Go nodes announce. */
+  /** Empty metadata imitates a Go node. */
   metadata: Uint8Array;
   isUp = true;
   readonly maxStreamMessageBytes = 67_108_864;
@@ -96,7 +95,7 @@ export class FakeNode implements Membership {
         intervalMs: () => PROBE_MS,
         onTick: () => {
           const [peer] = sample(cluster.random, this.#others(), 1);
-          // Tests without exchanges are about gossip alone.
+          // Tests that turn off bulk sync exercise gossip only.
           const isOff = cluster.tables.bulkSyncIntervalMs === false;
           if (isOff || peer === undefined || !cluster.canReach(this, peer)) return;
           const payload = peer.engine.events.probedBy(name);
@@ -163,7 +162,7 @@ export class FakeNode implements Membership {
     });
   }
 
-  /** Each second one of the lost is tried, with probability lost/known, as the membership does. */
+  /** Retries one failed node a second with probability failed/known, like the real membership. */
   #reconnect(): void {
     const lost = this.engine.nodes('failed');
     if (lost.length === 0) return;
@@ -177,7 +176,7 @@ export class FakeNode implements Membership {
     });
   }
 
-  /** The process dies without a word. */
+  /** Stops the node without a leave. */
   kill(): void {
     this.isUp = false;
     for (const ticker of this.#tickers) ticker.stop();
@@ -239,7 +238,7 @@ export class FakeCluster {
     return node;
   }
 
-  /** Lets a node join all that are up: everybody hears of it, and it exchanges with one of them. */
+  /** Introduces a node to all running nodes, and does a push/pull with one of them. */
   join(node: FakeNode): void {
     const others = [...this.nodes.values()].filter((peer) => peer !== node && peer.isUp);
     for (const peer of others) this.introduce(node, peer);
@@ -256,7 +255,7 @@ export class FakeCluster {
     });
   }
 
-  /** Starts nodes on a network, settled. */
+  /** Starts nodes on a network and lets them converge. */
   startOn(network: string, names: readonly string[]): FakeNode[] {
     const nodes = this.startAll(names);
     for (const node of nodes) node.engine.joinNetwork(network);
@@ -292,7 +291,7 @@ export class FakeCluster {
     });
   }
 
-  /** A node says good-bye, as the facade does, and is reported as having left. */
+  /** A node leaves gracefully, as through NetworkDB, and is reported as left. */
   leave(node: FakeNode): void {
     node.engine.announceLeave(() => {
       node.kill();
@@ -314,7 +313,7 @@ export class FakeCluster {
     });
   }
 
-  /** Lets all reach all again; who finds whom is up to their attempts. */
+  /** Removes the partition. The nodes must reconnect by themselves. */
   heal(): void {
     this.#side = new Set();
   }

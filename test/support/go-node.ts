@@ -17,12 +17,10 @@ import type { FakeNode } from './fake-membership.ts';
 import { decode, encode, FakeCluster } from './fake-membership.ts';
 
 /*
- * A small model of a node of Go's NetworkDB, as Docker 24 to 29 run it: the rules by which it takes or
- * refuses what it hears, and nothing that can be left out to see them fail. It stands among nodes of
- * ours and speaks their bytes. Each rule names the section of upstream's behaviour that it follows.
+ * A minimal model of a Go NetworkDB node, as in Docker 24 to 29. It has only the rules for accepting
+ * or rejecting events, enough to reproduce their failures, and exchanges real bytes with our nodes.
  */
 
-/** What the model holds of a key. */
 export interface GoEntry {
   readonly time: number;
   readonly owner: string;
@@ -37,9 +35,9 @@ export class GoNode {
   readonly entries = new Map<string, GoEntry>();
   /** Peers that are attached, with the time of their join. */
   readonly attached = new Map<string, number>();
-  /** What it announces of itself: Go announces nothing. */
+  /** Go announces no metadata. */
   metadata = new Uint8Array(0);
-  /** Drops events by key while set, as a lossy path would. */
+  /** Drops matching events, to simulate loss. */
   isDeaf: ((event: TableEvent) => boolean) | null = null;
   tableClock = 0;
   readonly #cluster: MixedCluster;
@@ -58,13 +56,13 @@ export class GoNode {
     return seen;
   }
 
-  /** Section 9.2, up to Docker 29.6: of a node that fails its attachments and entries are dropped. */
+  /** Drops a failed node's attachments and entries, as Go does up to Docker 29.6. */
   forget(node: string): void {
     this.attached.delete(node);
     for (const [key, { owner }] of this.entries) if (owner === node) this.entries.delete(key);
   }
 
-  /** Writes as the owner, and tells those named (all that it knows, when left out). */
+  /** Writes as the owner and gossips to `to`, or to all nodes by default. */
   write(key: string, value: string, to?: readonly string[]): void {
     this.tableClock += 1;
     const entry = { time: this.tableClock, owner: this.name, isDeleted: false, value };
@@ -72,7 +70,7 @@ export class GoNode {
     this.#cluster.gossipFrom(this, this.#event(key, entry), to);
   }
 
-  /** One message, as a packet or stream brings it. */
+  /** Handles one message from a packet or stream. */
   message(bytes: Uint8Array): void {
     const { type, data } = decodeGossip(bytes);
     if (type === GOSSIP_TYPE.compound) for (const part of compoundParts(data)) this.message(part);
@@ -89,7 +87,7 @@ export class GoNode {
     else this.attached.delete(node);
   }
 
-  /** Section 8.4: an own event is dropped unread, an owner must be attached, and the first one stays. */
+  /** As in Go: own events are dropped, the owner must be attached, and the first write wins a tie. */
   #tableEvent(event: TableEvent): void {
     if (event.owner === this.name || this.isDeaf?.(event) === true) return;
     const time = Number(event.time);
@@ -109,7 +107,7 @@ export class GoNode {
     if (isRequest) this.sync(node, false);
   }
 
-  /** Sends all that it holds: section 11.4, keys as its index has them, split at slashes. */
+  /** Sends all entries. As in Go, keys come from splitting the index path at slashes. */
   sync(to: string, isRequest = true): void {
     this.tableClock += 1;
     const join = { kind: 'join', time: 1, node: this.name, network: 'prod' } as const;
@@ -132,13 +130,13 @@ export class GoNode {
   }
 }
 
-/** Nodes of ours and of Go on network `prod`, all of them reachable for all. */
+/** Our nodes and Go nodes on network `prod`, fully connected. */
 export class MixedCluster extends FakeCluster {
   readonly goNodes = new Map<string, GoNode>();
-  /** What each node of ours sent to each of Go, in bytes and in order. */
+  /** The messages that our nodes sent to Go nodes, in order. */
   readonly toGo: { readonly from: string; readonly to: string; readonly bytes: Uint8Array }[] = [];
 
-  /** Starts a node of Go and makes it known to those of ours that are up, and to the other Go nodes. */
+  /** Starts a Go node and introduces it to all other nodes. */
   startGo(name: string, metadata = new Uint8Array(0)): GoNode {
     const host = `10.9.0.${this.goNodes.size + 1}`;
     const go = new GoNode(this, name, { host, port: 7946 });
@@ -161,7 +159,7 @@ export class MixedCluster extends FakeCluster {
     go.attached.set(node.localName, 1);
   }
 
-  /** Gossip of a Go node: to those named, or to all. */
+  /** Sends a Go node's gossip to `to`, or to all nodes by default. */
   gossipFrom(from: GoNode, message: Uint8Array, to?: readonly string[]): void {
     const all = [...this.nodes.keys(), ...this.goNodes.keys()];
     for (const name of to ?? all) if (name !== from.name) this.deliver(from, name, message, false);

@@ -11,15 +11,14 @@ import { encode, FakeCluster } from './fake-membership.ts';
 import { readVectors } from './vectors.ts';
 
 /*
- * Scenarios recorded from nodes of Go: one node, the messages it gets and the calls made to it, with its
- * whole state after each step.
+ * Scenarios recorded from a single Go node: its messages and calls, and its full state after each step.
  */
 
 interface U64 {
   readonly $u64: string;
 }
 
-/** State of a node of Go after a step. */
+/** The state of a Go node after a step. */
 export interface GoState {
   readonly entries: readonly {
     readonly deleting: boolean;
@@ -43,7 +42,7 @@ interface GoEvent {
   readonly key: string;
 }
 
-/** One thing done to the node, and what came of it in each version of Go. */
+/** One operation and its result in each Go version. */
 export interface Step {
   readonly description: string;
   readonly op: string;
@@ -65,12 +64,11 @@ export interface Step {
   }[];
 }
 
-/** What was recorded, by scenario. */
 export const { scenarios } = readVectors<{ scenarios: { name: string; steps: Step[] }[] }>(
   'networkdb-scenarios.json',
 );
 
-/** Does a step to a node of ours. @returns whether the call was accepted */
+/** Applies a step to our node. @returns whether the call was accepted */
 export function applyStep(self: FakeNode, step: Step): boolean {
   const { engine } = self;
   const { network = '', table = '', key = '' } = step;
@@ -107,7 +105,7 @@ function asSync(message: Uint8Array): Uint8Array {
   return wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(body));
 }
 
-/** Runs a scenario on a node of ours up to a step, and gives what a version of Go held after it. */
+/** Runs a scenario on our node up to a step, and returns a Go version's state at that step. */
 export function replay(
   name: string,
   o: { readonly until: string; readonly version: string },

@@ -10,8 +10,8 @@ import type {
 } from '../../src/runtime/index.ts';
 
 /**
- * The transport of a machine whose address changes: sockets that are bound to all addresses go on in the new network, with
- * whatever addresses the machine has there.
+ * The transport of a machine whose address changes. Sockets bound to all addresses keep working in the
+ * new network.
  */
 export class MovingTransport implements Transport {
   #now: Transport;
@@ -22,13 +22,13 @@ export class MovingTransport implements Transport {
     this.#now = first;
   }
 
-  /** The machine leaves its network: it has these addresses, and nothing leads to it. */
+  /** Disconnects the machine. It reports `interfaces` but is unreachable. */
   unplug(interfaces: readonly InterfaceAddress[]): void {
     this.#interfaces = interfaces;
     this.#now.close(() => undefined);
   }
 
-  /** The machine is in another network. @param done - called once packets arrive there */
+  /** Connects the machine to another network. @param done - called once it listens there */
   plugIn(next: Transport, done: () => void): void {
     this.#interfaces = null;
     this.#now = next;

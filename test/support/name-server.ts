@@ -7,16 +7,15 @@ import type { Answer, DecodedPacket } from 'dns-packet';
 import { decode, encode } from 'dns-packet';
 
 /*
- * A name server on loopback that can be told to misbehave in every way. Its bytes come from the package dns-packet, an
- * implementation that is not ours.
+ * A scriptable name server on loopback. It uses dns-packet, so its encoding is independent of ours.
  */
 
-/** What the server does with a question. */
+/** Handles one query. */
 export type Behaviour = (socket: Socket, question: DecodedPacket) => void;
 
 export const HOST = 'members.cluster.internal';
 
-/** Hears questions over TCP and hands each to its behaviour. */
+/** Receives queries over TCP and passes each to its behaviour. */
 export class NameServer {
   readonly questions: string[] = [];
   connections = 0;
@@ -52,7 +51,7 @@ export class NameServer {
   }
 }
 
-/** The kind of address that a question is about. */
+/** Returns the record type of a query. */
 export function typeOf(question: DecodedPacket): string | undefined {
   return question.questions?.[0]?.type;
 }
@@ -75,7 +74,7 @@ export function answerTo(
   );
 }
 
-/** A message with its length in front. */
+/** Adds the length prefix. */
 export function framed(message: Uint8Array): Buffer {
   return Buffer.concat([Buffer.of(message.length >> 8, message.length & 0xff), message]);
 }
@@ -83,7 +82,7 @@ export function framed(message: Uint8Array): Buffer {
 export const a = (data: string, name = HOST): Answer => ({ type: 'A', name, data, ttl: 5 });
 export const aaaa = (data: string, name = HOST): Answer => ({ type: 'AAAA', name, data, ttl: 5 });
 
-/** Answers each question with what belongs to it. */
+/** Answers A queries with `v4` and others with `v6`. */
 export function answering(v4: readonly Answer[], v6: readonly Answer[]): Behaviour {
   return (socket, question) => {
     socket.write(answerTo(question, typeOf(question) === 'A' ? v4 : v6));

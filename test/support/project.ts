@@ -4,8 +4,8 @@ import { dirname, join, resolve } from 'node:path';
 import type { TestContext } from 'node:test';
 
 /**
- * An empty project as users have it, with the compiled sources installed as `networkdb` and stand-ins for packages that
- * are too heavy to install for a test.
+ * Creates a user project with the compiled sources installed as `networkdb`, and fakes for packages
+ * that are too heavy to install in a test.
  *
  * @param example - folder of the example that is copied into it
  * @param files - text of further files by path, `node_modules/express/index.js` for instance

@@ -21,11 +21,10 @@ import { seededEntropy } from '../../src/simulator/index.ts';
 import type { Ring } from './ring.ts';
 
 /*
- * A peer that does only what a test tells it: it speaks the wire, keeps what it hears, and answers
- * nothing by itself. With it a test can be slow, forge, lie or stay silent.
+ * A scripted peer that speaks the wire format, records what it receives and never replies by itself.
+ * Tests use it to delay, forge or omit messages.
  */
 
-/** How a raw peer is made. */
 export interface RawPeerOptions {
   readonly host: string;
   readonly name?: string;
@@ -35,7 +34,7 @@ export interface RawPeerOptions {
   readonly wire?: WireName;
 }
 
-/** What a raw peer needs of a ring. */
+/** The part of a ring that a raw peer needs. */
 export type RawNetwork = Pick<Ring, 'network' | 'settle'>;
 
 /** A scripted node of a ring. */
@@ -43,7 +42,7 @@ export class RawPeer {
   readonly name: string;
   readonly address: Address;
   readonly startId = Uint8Array.of(9, 9, 9, 9);
-  /** Every message that came in packets, compounds taken apart, in order. */
+  /** All packet messages received, in order, with compounds split. */
   readonly heard: PacketMessage[] = [];
   /** Payloads of user messages that came in packets. */
   readonly userMessages: Uint8Array[] = [];
@@ -51,7 +50,7 @@ export class RawPeer {
   readonly requests: StreamMessage[] = [];
   readonly wire: Wire;
   readonly transport: MemoryTransport;
-  /** Runs for every message, after it was kept. */
+  /** Called for every message after it is recorded. */
   onMessage: ((message: PacketMessage, from: Address) => void) | null = null;
   /** Gives the reply to a request over a stream; null ends it without one, `hang` leaves it open. */
   onRequest: ((request: StreamMessage) => StreamMessage | null | 'hang') | null = null;
@@ -146,7 +145,7 @@ export class RawPeer {
     };
   }
 
-  /** Dials and sends one request; the promise ends with the reply, or null when the stream ends first. */
+  /** Sends one stream request. Resolves with the reply, or null if the stream ends first. */
   async request(
     to: { readonly host: string },
     message: StreamMessage,
@@ -191,7 +190,7 @@ export class RawPeer {
     for (const chunk of chunks) connection.write(chunk);
   }
 
-  /** Dials and writes bytes as they are; the promise ends with the stream. */
+  /** Sends raw bytes over a stream. Resolves with the reply bytes when it closes. */
   async dialBytes(to: { readonly host: string }, bytes: Uint8Array): Promise<Uint8Array> {
     const heard: number[] = [];
     return new Promise((resolve) => {

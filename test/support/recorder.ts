@@ -1,7 +1,7 @@
 import type { Address, StreamHandlers, Transport } from '../../src/runtime/index.ts';
 
 /*
- * A transport on whose wire somebody listens: what leaves by it can be played back later.
+ * A transport that records outgoing traffic for later replay.
  */
 
 /** One recorded packet or request. */
@@ -10,7 +10,7 @@ export interface Recorded {
   readonly bytes: Uint8Array;
 }
 
-/** The same transport, and what leaves by it: packets, and the requests of streams that it dials. */
+/** Wraps a transport to record its packets and the requests on streams that it dials. */
 export function recordedTransport(transport: Transport): {
   readonly transport: Transport;
   readonly packets: Recorded[];

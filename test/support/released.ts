@@ -6,17 +6,17 @@ import { pathToFileURL } from 'node:url';
 import type * as Today from '../../src/index.ts';
 
 /*
- * The first release, built from the history of this repository: what runs beside it today must keep running.
+ * Builds the first release from git history, to test that today's code stays compatible with it.
  */
 
 const COMMIT = 'd798d48';
 const HOME = join('.test-dist', 'released');
 const COMPILER = join('node_modules', 'typescript-native', 'bin', 'tsc');
 
-/** What of the release is used here; its names and arguments are still those of today. */
+/** The parts of the release that tests use have the same types as today. */
 export type Released = typeof Today;
 
-/** @returns the release; null where the history does not reach back to it, as in a shallow clone */
+/** @returns the release, or null if its commit is missing, as in a shallow clone */
 export async function loadReleased(): Promise<Released | null> {
   const door = join(HOME, 'dist', 'index.js');
   if (!existsSync(door) && !build()) return null;

@@ -30,7 +30,7 @@ export class Ring {
 
   readonly #tellsStalls: boolean;
 
-  /** @param o - `tellsStalls`: as of `createMemoryRuntime` */
+  /** @param o - `tellsStalls` is passed to `createMemoryRuntime` */
   constructor(
     o: { seed?: number; tellsStalls?: boolean } & Partial<
       Omit<MemoryNetworkOptions, 'clock' | 'random'>
@@ -47,7 +47,7 @@ export class Ring {
     });
   }
 
-  /** Starts a process `10.0.0.N` (or on a host of choice) with a member called `nN`. */
+  /** Starts a member named `nN` on `o.host`, by default `10.0.0.N`. */
   async spawn(
     options: MemberlistOptions = {},
     o: { host?: string; delegates?: MemberlistDelegates; files?: MemoryFiles } = {},
@@ -74,7 +74,7 @@ export class Ring {
     return node;
   }
 
-  /** Starts so many members and joins them all through the first. */
+  /** Starts `count` members and joins them through the first. */
   async spawnJoined(count: number, options: MemberlistOptions = {}): Promise<RingNode[]> {
     const nodes: RingNode[] = [];
     for (let i = 0; i < count; i += 1) nodes.push(await this.spawn(options));
@@ -85,7 +85,7 @@ export class Ring {
     return nodes;
   }
 
-  /** Lets time run until the promise ends; rejects if it does not within a virtual hour. */
+  /** Advances time until the promise settles. Rejects after a virtual hour. */
   async settle<T>(promise: Promise<T>): Promise<T> {
     const wait = { isOver: false };
     const mark = (): void => {
@@ -100,7 +100,7 @@ export class Ring {
     }
   }
 
-  /** Runs for so many virtual milliseconds. */
+  /** Advances virtual time. */
   runFor(durationMs: number): void {
     this.clock.runFor(durationMs);
   }
@@ -110,13 +110,13 @@ export class Ring {
     return this.clock.runUntil(condition, maxMs);
   }
 
-  /** Ends every process that still runs. */
+  /** Closes all members. */
   async close(): Promise<void> {
     for (const { member } of this.nodes) await this.settle(member.close());
   }
 }
 
-/** Lets every promise callback that is due run. */
+/** Lets pending promise callbacks run. */
 async function turn(): Promise<void> {
   for (let i = 0; i < 10; i += 1) await Promise.resolve();
 }

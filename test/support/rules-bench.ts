@@ -10,11 +10,11 @@ import { hostToBytes, SeededRandom } from '../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simulator/index.ts';
 
 /*
- * The state rules on a table of their own: no sockets and no tickers. Claims go in; the table, the
- * broadcast queue and the events are looked at. What the rules ask of others is kept in `asked`.
+ * The membership state rules in isolation, without sockets or tickers. Tests feed in claims and inspect
+ * the table, the broadcast queue and the events. `asked` records endpoint checks.
  */
 
-/** A question to an endpoint that a test answers by hand. */
+/** An endpoint check that the test answers manually. */
 export interface Question {
   readonly name: string;
   readonly endpoint: Address;
@@ -29,12 +29,12 @@ export class RulesBench {
   /** `join a`, `suspect a`, …, in order. */
   readonly events: string[] = [];
   readonly asked: Question[] = [];
-  /** Suspects that are asked themselves before the doubt ends. */
+  /** Final probes of suspects before they are declared dead. */
   readonly lastLooks: { readonly name: string; readonly answer: () => void; isOver: boolean }[] =
     [];
   /** Members whose port refuses connections. */
   readonly refusing = new Set<string>();
-  /** Claims shown to whom they contradict: `alive a 3 to 10.0.0.2`. */
+  /** Claims sent directly to the node that they contradict: `alive a 3 to 10.0.0.2`. */
   readonly shown: string[] = [];
   nudges = 0;
 
@@ -79,7 +79,7 @@ export class RulesBench {
     this.forget();
   }
 
-  /** Forgets what was seen so far: events, and what is queued. */
+  /** Clears the events, the nudge count and the broadcast queue. */
   forget(): void {
     this.events.length = 0;
     this.nudges = 0;
@@ -99,7 +99,7 @@ export class RulesBench {
     return record === undefined ? 'unknown' : `${record.state} ${record.incarnation}`;
   }
 
-  /** What waits to be gossiped, as `alive a 3`, without counting a transmit for long. */
+  /** Returns the queued broadcasts as `alive a 3`. Each call counts as one transmit. */
   queued(): string[] {
     const { queue, wire } = this.parts.core;
     return queue
@@ -114,7 +114,7 @@ export class RulesBench {
   }
 }
 
-/** An alive claim of a node at 10.0.0.2, unless changed. */
+/** An alive claim, by default from 10.0.0.2. */
 export function alive(
   node: string,
   incarnation: number,
@@ -133,17 +133,16 @@ export function alive(
   };
 }
 
-/** A suspicion, by `other` unless said otherwise. */
 export function suspect(node: string, incarnation: number, from = 'other'): SuspectMessage {
   return { type: 'suspect', node, incarnation, from };
 }
 
-/** A death, told by `other`; from the node itself it is a leave. */
+/** A dead claim. If `from` is the node itself, it is a leave. */
 export function dead(node: string, incarnation: number, from = 'other'): DeadMessage {
   return { type: 'dead', node, incarnation, from };
 }
 
-/** Four bytes that name one start of a process. */
+/** Four bytes that identify one start of a process. */
 export function startId(n: number): Uint8Array {
   return new Uint8Array(4).fill(n);
 }

@@ -1,6 +1,6 @@
 import type { JoinTarget, Seeds, Seeker } from '../../src/index.ts';
 
-/** What a source of seeds yields and warns of to a node whose pauses take no time. */
+/** Drives a seed source and records its warnings and pauses. Pauses take no time. */
 export class Asking {
   readonly warnings: string[] = [];
   readonly pauses: number[] = [];
@@ -22,7 +22,7 @@ export class Asking {
     this.#lists = seeds(node, this.#stop.signal)[Symbol.asyncIterator]();
   }
 
-  /** The next list; null when there is none any more. */
+  /** Returns the next list, or null when the source ends. */
   async next(): Promise<readonly JoinTarget[] | null> {
     const next = await this.#lists.next();
     return next.done === true ? null : next.value;

@@ -1,7 +1,7 @@
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
-/** `npm test` without words sets this, so that it ends within two minutes; `npm test -- --all` does not. */
+/** Set by `npm test` without arguments, so that it finishes within two minutes. */
 const isQuickRun = process.env['NETWORKDB_TESTS'] === 'quick';
 
 /** Declares a test that takes a second or more: a quick run leaves it out, `.ci/run` does not. */

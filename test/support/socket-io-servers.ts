@@ -11,7 +11,7 @@ import { NetworkDB } from '../../src/index.ts';
 import type { SocketIoAdapterOptions } from '../../src/socket.io/index.ts';
 import { createAdapter } from '../../src/socket.io/index.ts';
 
-/* Servers of socket.io with real clients, on loopback. */
+/* socket.io servers with real clients, on loopback. */
 
 const HOST = '127.0.0.1';
 
@@ -23,7 +23,7 @@ export interface ChatServer {
   readonly client: Socket;
 }
 
-/** Starts a server with one client. @param seed - another one, whose cluster and network it joins */
+/** Starts a server with one client. @param seed - a server whose cluster and network it joins */
 export async function startServer(
   seed?: ChatServer,
   options?: SocketIoAdapterOptions,
@@ -51,7 +51,7 @@ export async function heard(
   });
 }
 
-/** Waits until each server knows so many. */
+/** Waits until each server sees `count` servers. */
 export async function untilCount(servers: readonly ChatServer[], count: number): Promise<void> {
   for (const { io } of servers) {
     while ((await io.of('/').adapter.serverCount()) !== count) {

@@ -19,9 +19,9 @@ export interface ImportEdge {
 }
 
 /**
- * The files under some roots that have one of the endings, sorted by path.
+ * Reads the files under `roots` that have one of the `endings`, sorted by path.
  *
- * @param roots - files or folders; those that do not exist are passed over
+ * @param roots - files or folders; missing ones are skipped
  */
 export function readFiles(roots: readonly string[], endings: readonly string[]): SourceFile[] {
   return roots
@@ -39,7 +39,7 @@ export function readFiles(roots: readonly string[], endings: readonly string[]):
 
 const trees = new WeakMap<SourceFile, ts.SourceFile>();
 
-/** Parses a file for looking at, once; no types are computed. */
+/** Parses a file without type checking, and caches the tree. */
 export function parse(file: SourceFile): ts.SourceFile {
   const tree =
     trees.get(file) ?? ts.createSourceFile(file.path, file.text, ts.ScriptTarget.ES2023, true);

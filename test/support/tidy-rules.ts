@@ -4,8 +4,8 @@ import type { ImportEdge, SourceFile } from './source-files.ts';
 import { importsOf, parse, walkNodes } from './source-files.ts';
 
 /*
- * What the tidy test holds about the sources, as pure functions from files to findings: an empty list
- * is a clean house. Each finding is one line that begins with the path.
+ * The rules of the tidy test, as pure functions from files to findings. Each finding is one line that
+ * starts with the path.
  */
 
 /** Which folders of src/ each folder may import from; `root` is the facade, src/index.ts. */
@@ -40,19 +40,19 @@ const MAY_IMPORT_NODE_RUNTIME = [
   ...['memberlist', 'networkdb', 'discovery', 'etcd', 'gateway', 'root', 'cli'],
 ];
 
-/** Files that may too: what drives a simulation needs turns of the real loop, its record a hash. */
+/** Files that may too: the simulation driver needs the real event loop, and the trace needs a hash. */
 const NODE_RUNTIME_FILES = ['src/simulator/simulate.ts', 'src/simulator/trace.ts'];
 
 const NODE_RUNTIME = 'src/runtime/node/';
-/** HTTP/2 and WebSockets have doors of their own, so that only those who need them load them. */
+/** HTTP/2 and WebSockets have separate entry points, so that they load only when needed. */
 const NODE_DOORS = ['index.ts', 'http2/index.ts', 'websocket/index.ts'].map(
   (path) => `${NODE_RUNTIME}${path}`,
 );
-/** Where agents, which run in browsers, take time and chance from. */
+/** The source of time and randomness for agents, which run in browsers. */
 const AGENT_PORTS = 'src/agent/ports.ts';
 const LINES_MAX = 600;
 
-/** Imports against the direction of the layers, or past a folder's door. */
+/** Finds imports that break the layering or bypass a folder's index.ts. */
 export function checkDirections(files: readonly SourceFile[]): string[] {
   return files.flatMap(importsOf).flatMap((edge) => {
     if (!edge.from.startsWith('src/') || !edge.to.startsWith('src/')) return leavesSrc(edge);
@@ -95,7 +95,7 @@ function doorOf(folder: string): string {
   return folder === 'root' ? 'src/index.ts' : `src/${folder}/index.ts`;
 }
 
-/** Circles of imports, type imports included; each is named once. */
+/** Finds import cycles, including type imports. Reports each once. */
 export function checkCycles(files: readonly SourceFile[]): string[] {
   const targets = new Map<string, string[]>();
   for (const file of files) {
@@ -123,7 +123,7 @@ export function checkCycles(files: readonly SourceFile[]): string[] {
   return findings;
 }
 
-/** Files that nobody reads in one sitting. */
+/** Finds files over the line limit. */
 export function checkLengths(files: readonly SourceFile[]): string[] {
   return files.flatMap(({ path, text }) => {
     const lines = text.trimEnd().split('\n').length;
@@ -146,11 +146,11 @@ const AMBIENT = new Set([
   'fetch',
 ]);
 const AMBIENT_MEMBERS = new Set(['Date.now', 'Math.random', 'crypto.getRandomValues']);
-/** The second gives socket.io the buffers that it promises to its users. */
+/** The second creates the Buffers that socket.io users expect. */
 const BUFFER_FILES = ['src/codec/bytes/kept-bytes.ts', 'src/socket.io/message.ts'];
 const PURE_NODE_MODULES = new Set(['node:events', 'node:util']);
 
-/** Time, randomness, sockets and the process, wherever protocol code would fetch them itself. */
+/** Finds direct use of time, randomness, sockets or the process in protocol code. */
 export function checkAmbient(files: readonly SourceFile[]): string[] {
   return files
     .filter(({ path }) => path.startsWith('src/') && !path.startsWith(NODE_RUNTIME))
@@ -200,7 +200,7 @@ function ambientName(node: ts.Node): string | null {
 
 const PARTS = ['When', 'State', 'Retry'];
 
-/** Codes without an entry in the document, entries without a code, and entries that say too little. */
+/** Finds undocumented error codes, and unknown, duplicate or incomplete entries. */
 export function checkErrorDocs(codes: readonly string[], doc: SourceFile): string[] {
   const sections = doc.text.split(/^## /m).slice(1);
   const entries = new Map(
@@ -209,32 +209,32 @@ export function checkErrorDocs(codes: readonly string[], doc: SourceFile): strin
   const missing = codes.filter((code) => !entries.has(code)).map((code) => `${code} has no entry`);
   const findings = [...entries].flatMap(([heading, section]) => {
     if (!heading.startsWith('ERR_')) return [];
-    if (!codes.includes(heading)) return [`${heading} is no code`];
+    if (!codes.includes(heading)) return [`${heading} is not an error code`];
     return PARTS.filter(
       (part) => !new RegExp(`^- \\*\\*${part}:\\*\\* \\S`, 'm').test(section),
     ).map((part) => `${heading} does not say ${part}`);
   });
-  const listed = sections.length === entries.size ? [] : ['an entry stands there twice'];
+  const listed = sections.length === entries.size ? [] : ['an entry appears twice'];
   return [...missing, ...findings, ...listed].map((problem) => `${doc.path}: ${problem}`);
 }
 
-// Put together from parts, so that this file is not its own finding.
+// Split into parts, so that this file does not match itself.
 const LEFTOVERS = ['TO' + 'DO', 'FIX' + 'ME', 'XX' + 'X', 'HA' + 'CK'];
 const MACHINE_PATHS = ['/ho' + 'me/', '/Us' + 'ers/', '/ro' + 'ot/', '/wo' + 'rk/', 'C:' + '\\\\'];
 
-/** Words that promise work for later, and paths that exist on one machine only. */
+/** Finds to-do markers and machine-specific paths. */
 export function checkLeftovers(files: readonly SourceFile[]): string[] {
   const leftover = new RegExp(`\\b(${LEFTOVERS.join('|')})\\b`);
   const machinePath = new RegExp(`(^|[\\s'"\`(=])(${MACHINE_PATHS.join('|')})`);
   return files.flatMap(({ path, text }) =>
     text.split('\n').flatMap((line, index) => {
       if (leftover.test(line)) return [`${path}:${index + 1}: work left for later`];
-      return machinePath.test(line) ? [`${path}:${index + 1}: a path of one machine`] : [];
+      return machinePath.test(line) ? [`${path}:${index + 1}: a machine-specific path`] : [];
     }),
   );
 }
 
-/** Tests that are switched off, or that switch all others off. */
+/** Finds tests marked skip, todo or only. */
 export function checkSwitchedOff(files: readonly SourceFile[]): string[] {
   const runner = new Set(['test', 'it', 'describe', 'suite', 't']);
   const switches = new Set(['skip', 'todo', 'only']);

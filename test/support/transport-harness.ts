@@ -18,9 +18,9 @@ export interface TransportHarness {
   readonly host: string;
   create(): Transport;
   readonly run: Run;
-  /** Lets everything that is under way arrive. */
+  /** Waits for traffic in flight to arrive. */
   settle(): Promise<void>;
-  /** What went wrong out of the test's sight: failed assertions in handlers, for one. */
+  /** Returns errors that the test cannot catch, such as failed assertions in handlers. */
   problems(): readonly unknown[];
 }
 
@@ -37,7 +37,7 @@ export interface Received {
   readonly from: Address;
 }
 
-/** What a stream's handler has heard, in order, and the stream. */
+/** A stream and its events, in order. */
 export class StreamLog implements StreamHandlers {
   readonly heard: string[] = [];
   readonly chunks: Uint8Array[] = [];
@@ -88,7 +88,7 @@ export class TestNode {
   readonly address: Address;
   readonly packets: Received[] = [];
   readonly accepted: StreamLog[] = [];
-  /** Looks at a stream as it comes in. */
+  /** Called for each incoming stream. */
   onAccept: (log: StreamLog) => void = () => undefined;
   isClosed = false;
 
@@ -143,7 +143,7 @@ export class TestRing {
     return node;
   }
 
-  /** Listens and waits for the answer, whatever it is. */
+  /** Listens and returns the result, even if it is an error. */
   async listen(
     transport: Transport,
     options: Partial<ListenOptions> = {},
@@ -177,6 +177,6 @@ export function pattern(length: number): Uint8Array {
 }
 
 export function assertCode(log: StreamLog, ...codes: string[]): void {
-  assert.ok(log.outcome, `closed in order or not at all: ${log.heard.join(' ')}`);
+  assert.ok(log.outcome, `closed cleanly or still open: ${log.heard.join(' ')}`);
   assert.ok(codes.includes(log.outcome.code), `${log.outcome.code}: ${log.outcome.message}`);
 }

@@ -7,8 +7,7 @@ import type { TransportHarness } from './transport-harness.ts';
 import { assertCode, LIMITS, pattern, StreamLog, TestRing } from './transport-harness.ts';
 
 /*
- * The transport contract, run on every implementation. Datagrams are sent until one arrives, since
- * any transport may lose one; everything about streams is exact.
+ * The transport contract, run on every implementation. Datagram tests assume a lossless link.
  */
 
 type Body = (harness: TransportHarness, ring: TestRing) => Promise<void>;
@@ -72,7 +71,7 @@ function listening(check: Check): void {
     await ring.close(transport);
   });
 
-  check('refuses a second listen and goes on with the first', async (harness, ring) => {
+  check('rejects a second listen and keeps the first', async (harness, ring) => {
     const node = await ring.start();
     const again = await ring.listen(node.transport);
     assert.equal(again.error?.code, 'ERR_TRANSPORT');
@@ -103,7 +102,7 @@ function packets(check: Check): void {
     }
   });
 
-  check('gives each datagram memory of its own', async (harness, ring) => {
+  check('gives each datagram its own memory', async (harness, ring) => {
     const [a, b] = [await ring.start(), await ring.start()];
     for (let index = 0; index < 20; index += 1) {
       a.transport.sendPacket(b.address, Uint8Array.of(index));
@@ -127,7 +126,7 @@ function packets(check: Check): void {
     await harness.run(() => log.has('open'));
   });
 
-  check('reports what cannot be sent, and throws nothing', async (harness, ring) => {
+  check('reports send failures without throwing', async (harness, ring) => {
     const node = await ring.start();
     const { host, port } = node.address;
     const impossible: [Address, Uint8Array][] = [
@@ -170,7 +169,7 @@ function packetCounters(check: Check): void {
 }
 
 function streams(check: Check): void {
-  check('carries 300 KB both ways in order and closes in order', async (harness, ring) => {
+  check('carries 300 KB both ways in order and closes cleanly', async (harness, ring) => {
     const [a, b] = [await ring.start(), await ring.start()];
     b.onAccept = (log) => {
       log.onEvent = (event) => {
@@ -195,7 +194,7 @@ function streams(check: Check): void {
     ]);
   });
 
-  check('shows both ends who the other is', async (harness, ring) => {
+  check('reports the remote address at both ends', async (harness, ring) => {
     const [a, b] = [await ring.start(), await ring.start()];
     const log = a.dial(b.address);
     await harness.run(() => b.accepted.length === 1 && log.has('open'));
@@ -203,7 +202,7 @@ function streams(check: Check): void {
     assert.equal(b.accepted[0]?.connection?.remote.host, harness.host);
   });
 
-  check('lets one side end and the other go on sending', async (harness, ring) => {
+  check('supports half-closed streams', async (harness, ring) => {
     const [a, b] = [await ring.start(), await ring.start()];
     const log = a.dial(b.address);
     log.connection?.write(Uint8Array.of(1));
@@ -221,7 +220,7 @@ function streams(check: Check): void {
     assert.deepEqual([...accepted.bytes], [1]);
   });
 
-  check('asks a writer to hold and tells it when to go on', async (harness, ring) => {
+  check('signals backpressure and then drain', async (harness, ring) => {
     const [a, b] = [await ring.start({}), await ring.start({ maxStreamBytes: 64 * 1024 * 1024 })];
     const log = a.dial(b.address);
     await harness.run(() => log.has('open'));
@@ -236,7 +235,7 @@ function streams(check: Check): void {
     assert.ok(connection.write(pattern(1)));
   });
 
-  check('fails a dial where nobody listens', async (harness, ring) => {
+  check('fails a dial to a closed port', async (harness, ring) => {
     const [a, gone] = [await ring.start(), await ring.start()];
     await ring.close(gone.transport);
     const log = a.dial(gone.address);
@@ -248,7 +247,7 @@ function streams(check: Check): void {
     assert.equal(log.outcome.fields['port'], gone.address.port);
   });
 
-  check('fails a dial to what is no address, and throws nothing', async (harness, ring) => {
+  check('fails a dial to an invalid address without throwing', async (harness, ring) => {
     const node = await ring.start();
     const logs = [
       node.dial({ host: 'localhost', port: node.address.port }),
@@ -275,7 +274,7 @@ function streams(check: Check): void {
   });
 
   check(
-    'does not let a stream that was ended and then dropped pass as whole',
+    'reports an error for a stream that was ended and then destroyed',
     async (harness, ring) => {
       const [a, b] = [await ring.start(), await ring.start()];
       const log = a.dial(b.address);
@@ -288,7 +287,7 @@ function streams(check: Check): void {
     },
   );
 
-  check('drops a dial before it stands', async (harness, ring) => {
+  check('can destroy a dial before it connects', async (harness, ring) => {
     const [a, b] = [await ring.start(), await ring.start()];
     const log = a.dial(b.address);
     log.connection?.destroy();
@@ -297,19 +296,16 @@ function streams(check: Check): void {
     assert.deepEqual(log.heard, ['close']);
   });
 
-  check(
-    'hears an acceptor that drops the stream while it is being accepted',
-    async (harness, ring) => {
-      const [a, b] = [await ring.start(), await ring.start()];
-      b.onAccept = (log) => log.connection?.destroy();
-      const log = a.dial(b.address);
-      await harness.run(() => log.isClosed && b.accepted[0]?.isClosed === true);
-      assertCode(log, 'ERR_STREAM_CLOSED', 'ERR_DIAL_FAILED');
-      assertCode(b.accepted[0] ?? log, 'ERR_STREAM_CLOSED');
-    },
-  );
+  check('reports a stream that the acceptor destroys while accepting it', async (harness, ring) => {
+    const [a, b] = [await ring.start(), await ring.start()];
+    b.onAccept = (log) => log.connection?.destroy();
+    const log = a.dial(b.address);
+    await harness.run(() => log.isClosed && b.accepted[0]?.isClosed === true);
+    assertCode(log, 'ERR_STREAM_CLOSED', 'ERR_DIAL_FAILED');
+    assertCode(b.accepted[0] ?? log, 'ERR_STREAM_CLOSED');
+  });
 
-  check('never calls a handler inside a call to the port', async (harness, ring) => {
+  check('never calls a handler synchronously', async (harness, ring) => {
     let isInside = false;
     const inside = <T>(call: () => T): T => {
       isInside = true;
@@ -368,7 +364,7 @@ function streams(check: Check): void {
 }
 
 function streamLimits(check: Check): void {
-  check('drops a stream that brings more bytes than allowed', async (harness, ring) => {
+  check('drops a stream that exceeds the byte limit', async (harness, ring) => {
     const [a, b] = [await ring.start(), await ring.start({ maxStreamBytes: 10_000 })];
     const within = a.dial(b.address);
     within.connection?.write(pattern(10_000));
@@ -412,7 +408,7 @@ function streamLimits(check: Check): void {
     await harness.run(() => b.accepted.length === 3 && next.has('open'));
   });
 
-  check('drops a stream on which nothing moves', async (harness, ring) => {
+  check('drops an idle stream', async (harness, ring) => {
     const [a, b] = [await ring.start(), await ring.start({ streamIdleMs: 40 })];
     const log = a.dial(b.address);
     await harness.run(() => b.accepted[0]?.isClosed === true && log.isClosed);
@@ -421,7 +417,7 @@ function streamLimits(check: Check): void {
     assertCode(log, 'ERR_STREAM_CLOSED');
   });
 
-  check('drops an idle stream that was dialled and half ended', async (harness, ring) => {
+  check('drops an idle half-closed outbound stream', async (harness, ring) => {
     const [a, b] = [await ring.start({ streamIdleMs: 40 }), await ring.start()];
     const log = a.dial(b.address);
     log.connection?.end();
@@ -433,35 +429,38 @@ function streamLimits(check: Check): void {
 }
 
 function closing(check: Check): void {
-  check('closes every stream, answers every caller and falls silent', async (harness, ring) => {
-    const [a, b] = [await ring.start(), await ring.start()];
-    const dialled = b.dial(a.address);
-    const inbound = a.dial(b.address);
-    await harness.run(() => dialled.has('open') && b.accepted.length === 1);
-    const order: string[] = [];
-    dialled.onEvent = (event) => order.push(`dialled ${event}`);
-    const accepted = b.accepted[0];
-    assert.ok(accepted);
-    accepted.onEvent = (event) => order.push(`accepted ${event}`);
-    a.transport.sendPacket(b.address, pattern(10));
-    b.transport.close(() => order.push('closed'));
-    b.transport.close(() => order.push('closed'));
-    await harness.run(() => order.filter((event) => event === 'closed').length === 2);
-    assert.deepEqual(order.slice(0, 2).toSorted(), ['accepted close', 'dialled close']);
-    assert.deepEqual(order.slice(2), ['closed', 'closed']);
-    assertCode(dialled, 'ERR_STREAM_CLOSED');
-    assertCode(accepted, 'ERR_STREAM_CLOSED');
+  check(
+    'closes every stream, calls every callback and then emits nothing',
+    async (harness, ring) => {
+      const [a, b] = [await ring.start(), await ring.start()];
+      const dialled = b.dial(a.address);
+      const inbound = a.dial(b.address);
+      await harness.run(() => dialled.has('open') && b.accepted.length === 1);
+      const order: string[] = [];
+      dialled.onEvent = (event) => order.push(`dialled ${event}`);
+      const accepted = b.accepted[0];
+      assert.ok(accepted);
+      accepted.onEvent = (event) => order.push(`accepted ${event}`);
+      a.transport.sendPacket(b.address, pattern(10));
+      b.transport.close(() => order.push('closed'));
+      b.transport.close(() => order.push('closed'));
+      await harness.run(() => order.filter((event) => event === 'closed').length === 2);
+      assert.deepEqual(order.slice(0, 2).toSorted(), ['accepted close', 'dialled close']);
+      assert.deepEqual(order.slice(2), ['closed', 'closed']);
+      assertCode(dialled, 'ERR_STREAM_CLOSED');
+      assertCode(accepted, 'ERR_STREAM_CLOSED');
 
-    const packetCount = b.packets.length;
-    a.transport.sendPacket(b.address, pattern(10));
-    const late = a.dial(b.address);
-    await harness.run(() => late.isClosed && inbound.isClosed);
-    await harness.settle();
-    assertCode(late, 'ERR_DIAL_FAILED');
-    assert.equal(b.packets.length, packetCount);
-    assert.equal(b.accepted.length, 1);
-    assert.equal(order.length, 4);
-  });
+      const packetCount = b.packets.length;
+      a.transport.sendPacket(b.address, pattern(10));
+      const late = a.dial(b.address);
+      await harness.run(() => late.isClosed && inbound.isClosed);
+      await harness.settle();
+      assertCode(late, 'ERR_DIAL_FAILED');
+      assert.equal(b.packets.length, packetCount);
+      assert.equal(b.accepted.length, 1);
+      assert.equal(order.length, 4);
+    },
+  );
 
   check('answers calls after close with errors', async (harness, ring) => {
     const [a, b] = [await ring.start(), await ring.start()];
@@ -476,7 +475,7 @@ function closing(check: Check): void {
     assertCode(log, 'ERR_DIAL_FAILED');
   });
 
-  check('can be used for nothing before it listens', async (harness, ring) => {
+  check('rejects sends and dials before it listens', async (harness, ring) => {
     const [a, idle] = [await ring.start(), ring.create()];
     let sent: GossipError | null | undefined;
     idle.sendPacket(a.address, pattern(1), (error) => (sent = error));
@@ -488,7 +487,7 @@ function closing(check: Check): void {
     await ring.close(idle);
   });
 
-  check('ends a listen that is under way, then closes', async (harness, ring) => {
+  check('cancels a pending listen, then closes', async (harness, ring) => {
     const transport = ring.create();
     const order: string[] = [];
     transport.listen(

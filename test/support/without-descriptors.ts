@@ -3,7 +3,7 @@ import { openSync } from 'node:fs';
 import { Memberlist } from '../../src/memberlist/index.ts';
 
 /*
- * Run in a process of its own: opens files until the system refuses, then contacts itself. Prints what the operator hears.
+ * A child process that exhausts its file descriptors, joins itself, and prints the warnings and error.
  */
 
 const member = await Memberlist.create({ bindAddress: '127.0.0.1', bindPort: 0 });
@@ -12,7 +12,7 @@ member.on('warning', ({ code, message }) => told.push(`${code} ${message}`));
 try {
   for (;;) openSync('/dev/null', 'r');
 } catch {
-  // There is none left.
+  // No descriptors are left.
 }
 const why = await member.join([member.localMember]).catch((error: unknown) => String(error));
 process.stdout.write(JSON.stringify({ told, why }), () => process.exit(0));

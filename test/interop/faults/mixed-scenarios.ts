@@ -12,9 +12,9 @@ import { otherKind, shown } from '../live/scenario.ts';
 import type { Machine } from '../system/namespaces.ts';
 
 /*
- * Members of ours and Go's on machines whose network is made to fail. While it fails every member writes, or tells new
- * metadata where there are no tables. Nobody who is well may be lost, and when the network is whole
- * again all must hold what was written.
+ * Our members and Go members on machines with network faults. During a fault every member writes
+ * entries, or updates its metadata if it has no tables. No healthy member may fail, and after the
+ * network heals all members must hold every write.
  */
 
 const COUNT = 5;
@@ -26,12 +26,12 @@ const ONE_WAY_MS = 30_000;
 const DEAF_MS = 45_000;
 const APART_MS = 60_000;
 const START_LIMIT_MS = 62_000;
-/** After it all must be alike: two push/pull intervals and 2 s. */
+/** Time allowed to converge: two push/pull intervals plus 2 s. */
 const HEAL_LIMIT_MS: Readonly<Record<Family, number>> = { memberlist: 22_000, networkdb: 62_000 };
 
 const DOUBTS: readonly string[] = ['suspect', 'fail', 'gone', 'join', 'leave'];
 
-/** What members of a network are timed like; Go's NetworkDB is anyway. */
+/** LAN timings, which Go's NetworkDB always uses. */
 const LAN: StartOptions = {
   probeIntervalMs: 1_000,
   probeTimeoutMs: 500,
@@ -39,7 +39,7 @@ const LAN: StartOptions = {
   pushPullIntervalMs: 10_000,
 };
 
-/** A ring, each member with a machine of its own, and how it writes. */
+/** A ring with one machine per member, and its write workload. */
 class Field {
   readonly ring: Ring;
   readonly nodes: RingNode[] = [];
@@ -49,7 +49,7 @@ class Field {
     this.ring = ring;
   }
 
-  /** Starts the members, of both kinds in turn; those with tables are on a network. */
+  /** Starts members of alternating kinds. Members with tables join a network. */
   static async start(ring: Ring, acting: Kind): Promise<Field> {
     const field = new Field(ring);
     for (let at = 0; at < COUNT; at += 1) {
@@ -65,7 +65,7 @@ class Field {
     return HEAL_LIMIT_MS[this.ring.build.family];
   }
 
-  /** Lets all members write once a second for so long, and looks meanwhile that no side loses one of its own. */
+  /** All members write once a second for `ms`. Throws if a side loses one of its own members. */
   async write(ms: number, sides: readonly (readonly RingNode[])[]): Promise<void> {
     const end = performance.now() + ms;
     while (performance.now() < end) {
@@ -97,13 +97,13 @@ class Field {
     await ring.ask(node, { do: 'deleteEntry', ...at, key: old });
   }
 
-  /** Waits until all are alike, and tells how long that took and what there is. */
+  /** Waits for convergence and returns a summary for the report. */
   async heal(): Promise<string> {
     const tookMs = await this.ring.agree(this.limitMs);
     const { size } = this.ring.expected(NETWORK, TABLE);
     const what =
-      this.ring.build.family === 'memberlist' ? `${this.#rounds} news each` : `${size} entries`;
-    return `${what}, alike ${shown(tookMs)} after`;
+      this.ring.build.family === 'memberlist' ? `${this.#rounds} updates each` : `${size} entries`;
+    return `${what}, converged ${shown(tookMs)} after`;
   }
 }
 
@@ -112,7 +112,7 @@ function machineOf(node: RingNode): Machine {
   return node.machine;
 }
 
-/** Each of these members lists all of them. */
+/** Throws unless every member of `side` lists all the others. */
 async function isWhole(ring: Ring, side: readonly RingNode[]): Promise<void> {
   await Promise.all(
     side.map(async (node) => {
@@ -126,7 +126,7 @@ async function isWhole(ring: Ring, side: readonly RingNode[]): Promise<void> {
   );
 }
 
-/** What our members have reported of these, and when they were last told of them. */
+/** Returns the membership events reported about `those`. */
 function doubtsOf(ring: Ring, those: readonly RingNode[]): string[] {
   return ring.peers.flatMap(({ events }) =>
     events
@@ -137,7 +137,7 @@ function doubtsOf(ring: Ring, those: readonly RingNode[]): string[] {
   );
 }
 
-/** Waits until none of these members lists one of those. */
+/** Waits until no member in `of` lists a member in `those`. */
 async function loseSight(
   ring: Ring,
   of: readonly RingNode[],
@@ -165,7 +165,7 @@ async function losesPackets(ring: Ring, acting: Kind): Promise<string> {
   return field.heal();
 }
 
-/** The first does not hear the second, which is of the other kind. */
+/** The first member drops traffic from the second, which is of the other kind. */
 async function hearsNotAll(ring: Ring, acting: Kind): Promise<string> {
   const field = await Field.start(ring, acting);
   const [first, second] = field.nodes as [RingNode, RingNode];
@@ -175,7 +175,7 @@ async function hearsNotAll(ring: Ring, acting: Kind): Promise<string> {
   return `${text} the last write, the cut still there`;
 }
 
-/** The first hears nobody, but is heard; it takes all others for failed, and they know better. */
+/** The first member can send but not receive. It accuses all others, and they refute. */
 async function hearsNobody(ring: Ring, acting: Kind): Promise<string> {
   const field = await Field.start(ring, acting);
   const [sick, ...well] = field.nodes as [RingNode, ...RingNode[]];
@@ -187,7 +187,7 @@ async function hearsNobody(ring: Ring, acting: Kind): Promise<string> {
   return field.heal();
 }
 
-/** Two, one of each kind, and three. */
+/** Partitions two members, one of each kind, from the other three. */
 async function areApart(ring: Ring, acting: Kind): Promise<string> {
   const field = await Field.start(ring, acting);
   const [left, right] = [field.nodes.slice(0, 2), field.nodes.slice(2)];
@@ -204,7 +204,7 @@ async function areApart(ring: Ring, acting: Kind): Promise<string> {
   return field.heal();
 }
 
-/** What Go says of a network that fails, and what ours counts. */
+/** Go log lines and our counters that network faults may cause. */
 const BAD_NETWORK: Allowed = {
   logs: [
     ...(ABOUT_THE_DEAD.logs ?? []),
@@ -229,7 +229,7 @@ const SCENES: Readonly<Record<string, Scenario['run']>> = {
 
 const fits = ({ name }: Mode): boolean => name === 'plain' || name === 'aes256';
 
-/** Broken networks with Go members in them. */
+/** Network fault scenarios that include Go members. */
 export const MIXED_SCENARIOS: readonly Scenario[] = (['memberlist', 'networkdb'] as const).flatMap(
   (family) =>
     Object.entries(SCENES).map(([name, run]): Scenario => {

@@ -8,12 +8,12 @@ import type { ScenarioContext } from '../system/scenario.ts';
 import { until } from '../system/until.ts';
 
 /*
- * Members of ours as processes, each in a machine of its own, and what must hold of all of them together.
+ * Runs our members as processes, one per machine, and checks cluster-wide conditions.
  */
 
 const NETWORK = 'prod';
 const TABLE = 'facts';
-/** Seals what the members of a ring say. */
+/** The ring's encryption key. */
 export const RING_KEY: Uint8Array = new Uint8Array(32).fill(7);
 const START_LIMIT_MS = 60_000;
 
@@ -23,7 +23,7 @@ export interface Ring {
   readonly machines: readonly Machine[];
 }
 
-/** Where a fact is kept. */
+/** Returns the location of `key` in the test table. */
 export function fact(key: string): EntryPlace {
   return { network: NETWORK, table: TABLE, key };
 }
@@ -50,8 +50,8 @@ export async function startRing(context: ScenarioContext, count: number): Promis
 /**
  * Waits until all members know all members and hold the same entries.
  *
- * @param entries - how many there must be
- * @returns milliseconds that took, and what they hold
+ * @param entries - the expected entry count
+ * @returns the elapsed milliseconds and the common state
  */
 export async function allEqual(
   { members }: Ring,
@@ -68,7 +68,7 @@ export async function allEqual(
   };
   const seen = (): unknown =>
     last.map(({ name, members: known, entries: held }) => [name, known, held.length]);
-  await until(`${members.length} members alike`, look, limitMs, seen);
+  await until(`${members.length} members converge`, look, limitMs, seen);
   return { tookMs: Math.round(performance.now() - since), state: last[0] as MemberState };
 }
 
@@ -80,7 +80,7 @@ function sorted({ entries }: MemberState): string[] {
   return entries.map((entry) => JSON.stringify(entry)).sort();
 }
 
-/** None of these members has taken another of them for failed. */
+/** Asserts that none of these members has declared another of them failed. */
 export async function assertNobodyFailed(members: readonly RemoteMember[]): Promise<void> {
   const names = new Set(members.map(({ name }) => name));
   for (const member of members) {
@@ -93,7 +93,7 @@ export async function assertNobodyFailed(members: readonly RemoteMember[]): Prom
   }
 }
 
-/** How many doubts there were, all of which must have been refuted. */
+/** Counts the suspect events at all members. */
 export async function suspicions(members: readonly RemoteMember[]): Promise<number> {
   const states = await Promise.all(members.map(async (member) => member.state()));
   return states.flatMap(({ events }) => events).filter((event) => event.startsWith('suspect '))

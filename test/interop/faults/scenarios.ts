@@ -8,18 +8,18 @@ import { until } from '../system/until.ts';
 import { allEqual, assertNobodyFailed, fact, RING_KEY, startRing, suspicions } from './ring.ts';
 
 /*
- * Members as processes on machines whose network is made to fail: nobody who is well may be lost, and when
- * the network is whole again all must end alike.
+ * Member processes on machines with network faults. No healthy member may fail, and all members must
+ * converge after the network heals.
  */
 
 const MODES = ['protobuf', 'memberlist'];
-/** What broken networks need of the machine. */
+/** Host requirements for fault injection. */
 export const FAULT_NEEDS: readonly string[] = ['ip', 'iptables', 'nsenter', 'root', 'statistic'];
 const COUNT = 5;
 const HEAL_LIMIT_MS = 90_000;
 const FAIL_LIMIT_MS = 60_000;
 
-/** Writes a fact at each member every so often, for so long. @returns how many keys were written */
+/** Writes a key at each member once a second for `ms`. @returns the number of keys written */
 async function writeFor(members: readonly RemoteMember[], ms: number): Promise<number> {
   const end = performance.now() + ms;
   let rounds = 0;
@@ -33,12 +33,12 @@ async function writeFor(members: readonly RemoteMember[], ms: number): Promise<n
 
 async function loses(member: RemoteMember, name: string): Promise<void> {
   const look = async (): Promise<boolean> => !(await member.state()).members.includes(name);
-  await until(`${member.name} takes ${name} for failed`, look, FAIL_LIMIT_MS);
+  await until(`${member.name} declares ${name} failed`, look, FAIL_LIMIT_MS);
 }
 
 const loss: Scenario = {
   peer: 'ours',
-  name: 'a fifth of all packets is lost for 30 s: nobody fails, all end alike',
+  name: 'a fifth of all packets is lost for 30 s: nobody fails, all converge',
   modes: MODES,
   needs: FAULT_NEEDS,
   run: async (context) => {
@@ -49,7 +49,7 @@ const loss: Scenario = {
     const { tookMs } = await allEqual(ring, COUNT + written, HEAL_LIMIT_MS);
     await assertNobodyFailed(ring.members);
     const doubts = await suspicions(ring.members);
-    context.log(`${written} writes, ${doubts} doubts refuted, alike ${tookMs} ms after`);
+    context.log(`${written} writes, ${doubts} suspicions refuted, converged in ${tookMs} ms`);
   },
 };
 
@@ -65,7 +65,7 @@ const oneWay: Scenario = {
     const written = await writeFor(ring.members, 30_000);
     const { tookMs } = await allEqual(ring, COUNT + written, HEAL_LIMIT_MS);
     await assertNobodyFailed(ring.members);
-    context.log(`${written} writes, alike ${tookMs} ms after the last, the cut still there`);
+    context.log(`${written} writes, converged in ${tookMs} ms with the link still cut`);
   },
 };
 
@@ -85,7 +85,7 @@ const deaf: Scenario = {
     await machine!.heal();
     const { tookMs } = await allEqual(ring, COUNT + written, HEAL_LIMIT_MS);
     await assertNobodyFailed(well);
-    context.log(`alike ${tookMs} ms after it could hear again`);
+    context.log(`converged ${tookMs} ms after healing`);
   },
 };
 
@@ -115,7 +115,7 @@ const diagnosis: Scenario = {
 
 const partition: Scenario = {
   peer: 'ours',
-  name: 'two and three are apart for 60 s and both write: each side stays whole, all end alike',
+  name: 'two and three are apart for 60 s and both write: each side stays intact, all converge',
   modes: MODES,
   needs: FAULT_NEEDS,
   run: async (context) => {
@@ -142,13 +142,13 @@ const partition: Scenario = {
     assert.ok(value === 'left' || value === 'right');
     assert.ok(!state.entries.some(({ key }) => key === 'm1-0'));
     for (const side of [left, right]) await assertNobodyFailed(side);
-    context.log(`${written} writes, alike ${tookMs} ms after healing; '${value}' stayed`);
+    context.log(`${written} writes, converged ${tookMs} ms after healing; '${value}' won`);
   },
 };
 
 const stopped: Scenario = {
   peer: 'ours',
-  name: 'a process stands still for 30 s: it is lost, returns by itself, and blames nobody',
+  name: 'a process is paused for 30 s: it fails, rejoins by itself, and blames nobody',
   modes: MODES,
   needs: FAULT_NEEDS,
   run: async (context) => {
@@ -162,11 +162,11 @@ const stopped: Scenario = {
     await assertNobodyFailed(others);
     const { events } = await still!.state();
     assert.ok(!events.some((event) => event.startsWith('fail ')), events.join(', '));
-    context.log(`alike ${tookMs} ms after it went on`);
+    context.log(`converged ${tookMs} ms after it resumed`);
   },
 };
 
-/** Everything that is shown of faults of the network. */
+/** All network fault scenarios. */
 export const faultScenarios: readonly Scenario[] = [
   diagnosis,
   loss,

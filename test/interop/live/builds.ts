@@ -2,9 +2,9 @@ import { spawn } from 'node:child_process';
 import { join, resolve } from 'node:path';
 
 /*
- * The Go programs: what is run, and how each is built. They share their source; which version of which
- * package is under them is said by a go.mod of its own in `test/interop/go/builds/`. Packages come from the Go
- * module proxy and are checked against the go.sum beside it.
+ * The Go programs and how to build them. They share their source, and each pins its package versions
+ * in its own go.mod in `test/interop/go/builds/`. Packages come from the Go module proxy and are
+ * verified against the matching go.sum.
  */
 
 export type Family = 'memberlist' | 'networkdb';
@@ -14,7 +14,7 @@ export type Generation = 'G23' | 'G29' | 'G26';
 
 /** One build of a Go program. */
 export interface GoProgram {
-  /** Stem of its files below `builds/`, and what the rows of the report call it. */
+  /** The base name of its files in `builds/`, also used in the report. */
   readonly name: string;
   /** The Go package: a folder beside `builds/`, or an import path. */
   readonly source: string;
@@ -51,7 +51,7 @@ export const SERF: GoProgram = {
 const BUILD_LIMIT_MS = 300_000;
 const GO_FOLDER = resolve('test/interop/go');
 
-/** Something this machine lacks, in words for whoever runs the suite. */
+/** This machine lacks a prerequisite. The message is meant for the user. */
 export class Missing extends Error {}
 
 interface Outcome {
@@ -92,7 +92,7 @@ function run(
 /**
  * The version of Go on this machine.
  *
- * @throws Missing when there is none
+ * @throws Missing if Go is not installed
  */
 export async function goVersion(): Promise<string> {
   const { code, output } = await run('go', ['version'], process.env);
@@ -106,9 +106,9 @@ export async function goVersion(): Promise<string> {
  * Builds one program.
  *
  * @param folder - where the program goes
- * @param signal - gives the build up
+ * @param signal - cancels the build
  * @returns path of the program
- * @throws Missing when its packages could not be had, or Go is too old to read them
+ * @throws Missing if its packages cannot be downloaded, or Go is too old for them
  * @throws Error when it did not compile
  */
 export async function buildProgram(
@@ -125,6 +125,6 @@ export async function buildProgram(
   const isOffline =
     /proxy\.golang|dial tcp|no such host|i\/o timeout|Forbidden|toolchain not available|requires go >=|invalid go version|unknown directive|GOPROXY|ended after/i;
   throw isOffline.test(output)
-    ? new Missing(`${why}\nIs the Go module proxy in reach?`)
+    ? new Missing(`${why}\nIs the Go module proxy reachable?`)
     : new Error(why);
 }

@@ -3,24 +3,24 @@ import type { Peer } from './peer.ts';
 import type { Ring, RingNode } from './ring.ts';
 
 /*
- * What the members said besides being right in the end. Go logs a warning or an error whenever it cannot read, place or
- * answer something; ours counts it, and warns. A scenario names what it provokes; anything else fails the row. Members that have
- * left, closed or crashed are judged like the others, by what they had said and counted until then.
+ * Checks logs, counters and warnings after a scenario. Go logs a warning or error when it cannot
+ * handle a message; our members count it and warn. A scenario lists the ones it expects, and any
+ * other fails the row. Members that left, closed or crashed are checked up to that point.
  */
 
-/** What a scenario may make the members say. */
+/** The diagnostics that a scenario may cause. */
 export interface Allowed {
   /** Lines of Go's logs. */
   readonly logs?: readonly RegExp[];
-  /** Counters of ours. */
+  /** Our counters. */
   readonly counters?: readonly RegExp[];
-  /** Warnings of ours, as code and cause with a space between. */
+  /** Our warnings, as code and cause separated by a space. */
   readonly warnings?: readonly RegExp[];
-  /** The same of a stranger, which is not in the ring; by default it may say nothing, as the members. */
+  /** The same for a node outside the ring. By default nothing is allowed. */
   readonly stranger?: Omit<Allowed, 'stranger'>;
 }
 
-/** What members say of one that hangs, dies or comes back. */
+/** Diagnostics expected when a member hangs, dies or returns. */
 export const ABOUT_THE_DEAD: Allowed = {
   logs: [
     /Refuting (a suspect|a dead|an alive) message/,
@@ -31,7 +31,7 @@ export const ABOUT_THE_DEAD: Allowed = {
     /Got ping for unexpected node/,
     /memberlist: Failed to (receive|send|push)/,
     /Bulk sync to node .* (failed|timed out)|is unknown to memberlist/i,
-    // A member that left and is back at once asks before its news have arrived.
+    // A member that leaves and rejoins at once requests a sync before its alive message arrives.
     /Error in responding to bulk sync .*: cannot bulk sync with unknown node/,
   ],
   counters: [
@@ -41,21 +41,21 @@ export const ABOUT_THE_DEAD: Allowed = {
   ],
 };
 
-/** The same of one that was killed: it may have been in the middle of a stream. */
+/** A killed member may also leave a truncated stream. */
 export const ABOUT_THE_KILLED: Allowed = {
   logs: [...(ABOUT_THE_DEAD.logs ?? [])],
   counters: [...(ABOUT_THE_DEAD.counters ?? []), /^streams\.rejected\.ERR_CODEC_TRUNCATED$/],
 };
 
 /**
- * What builds of Go do to themselves. Up to Docker 29.5, two bulk syncs with one peer at a time, one begun by each side, make Go
- * wait 30 s for an answer that it has had: its own answer has taken the place where it looks for the other's.
+ * Known bugs of Go builds. Up to Docker 29.5, if two peers start a bulk sync with each other at once,
+ * Go's own reply overwrites its record of the pending request, so it waits 30 s and times out.
  */
 const FLAWS: Readonly<Partial<Record<Generation, readonly RegExp[]>>> = {
   G23: [/Bulk sync to node .* timed out/],
 };
 
-/** Counters that stay at zero while a ring is well. */
+/** Counters that stay at zero in a healthy ring. */
 const TROUBLE: readonly RegExp[] = [
   /^packets\.(dropped|lostParts|oversized|sendFailed)/,
   /^streams\.(rejected|replyFailed)/,
@@ -64,27 +64,27 @@ const TROUBLE: readonly RegExp[] = [
   /^pings\.(badTarget|wrongName)/,
   /^hooks\./,
   /^warnings\./,
-  // Late news of a member that left a network or the ring is dropped by everybody.
+  // Dropping late events from a member that left a network or the ring is normal.
   /^tables\.dropped\.(?!stale$|ownerLeaving$|ownerUnknown$|nodeUnknown$|notAttached$)/,
   /^tables\.(early\.dropped|oversize\.(dropped|failed)|unreadable|sync\.(answerFailed|failed|timedOut|unanswered))/,
 ];
 
-/** What Go says when this machine is too busy for a probe to be answered in time. */
+/** Go logs these when this machine is too busy to answer a probe in time. */
 const LATE: readonly RegExp[] = [
   /Failed fallback (TCP )?ping: .*(timeout|deadline)/,
   /Was able to connect to .* (over TCP but UDP|but other) probes failed/,
   /Refuting a suspect message/,
-  // The answer to a probe over a stream came when the prober had given it up.
+  // The ack of a TCP probe came after the prober had timed out.
   /Failed to send ack: write tcp .*(connection reset|broken pipe)/,
 ];
 
-/** The same counted by ours: a probe over a stream that was given up, too. */
+/** Our equivalent, which includes TCP probes that timed out. */
 const LATE_COUNTER = 'streams.failed';
 
-/** Who gives a probe over a stream up closes the stream, whose bytes may not all have come; never more often than that is said. */
+/** A prober that times out may truncate its stream. Allowed at most once per late probe. */
 const GIVEN_UP_COUNTER = 'streams.rejected.ERR_CODEC_TRUNCATED';
 
-/** How often members found a probe late; shown beside the row, since no bytes are at fault. */
+/** Counts late probes. They are not protocol errors, so the report only notes them. */
 export async function countLate(ring: Ring): Promise<number> {
   const logs = ring.peers.flatMap(linesOf);
   let count = logs.filter((line) => LATE.some((one) => one.test(line))).length;
@@ -94,7 +94,7 @@ export async function countLate(ring: Ring): Promise<number> {
   return count;
 }
 
-/** Everything the members of a ring, and strangers to it, said that the scenario did not provoke. */
+/** Returns the diagnostics of members and outsiders that the scenario does not allow. */
 export async function findTrouble(ring: Ring, allowed: Allowed): Promise<string[]> {
   const { generation } = ring.build;
   const flaws = generation === undefined ? [] : (FLAWS[generation] ?? []);

@@ -1,13 +1,13 @@
 /*
- * What the runner and the programs that host members say to each other: one JSON object a line. The Go side of it is
- * `../go/line/line.go`; the program of ours is `our-peer.ts`. Both kinds know the same verbs, so that a
- * scenario can be played with the roles exchanged.
+ * The protocol between the runner and the programs that host members: one JSON object per line.
+ * `../go/line/line.go` and `our-peer.ts` implement the same verbs, so a scenario can run with the
+ * roles swapped.
  */
 
-/** Anything a line can hold besides its fixed members. */
+/** Any extra fields of a line. */
 export type Fields = Readonly<Record<string, unknown>>;
 
-/** How a member is made. Names are those of the Go program; keys are hexadecimal, durations milliseconds. */
+/** Member options, named as in the Go program. Keys are hexadecimal, durations milliseconds. */
 export interface NodeOptions {
   readonly address: string;
   /** 0 picks a free one. */
@@ -18,7 +18,7 @@ export interface NodeOptions {
   readonly protocolVersion: number;
   readonly delegateVersion: number;
   readonly metadata: string;
-  /** Length of the state handed over in each push/pull. */
+  /** Length of the user state sent in each push/pull. */
   readonly stateBytes: number;
   readonly probeIntervalMs: number;
   readonly probeTimeoutMs: number;
@@ -27,7 +27,7 @@ export interface NodeOptions {
   readonly suspicionMult: number;
 }
 
-/** One request; each verb reads the members it knows. */
+/** One request. Each verb reads the fields it needs. */
 export interface Request {
   readonly id: number;
   readonly node: string;
@@ -44,15 +44,15 @@ export interface Request {
   readonly options?: NodeOptions;
 }
 
-/** The answer to the request of the same id; with `error` it failed. */
+/** The reply to the request with the same id. `error` is set on failure. */
 export interface Reply extends Fields {
   readonly id: number;
   readonly error?: string;
-  /** Code of an error of ours. */
+  /** The error code, from our members only. */
   readonly code?: string;
 }
 
-/** Something that happened, unasked. */
+/** An unsolicited event. */
 export interface PeerEvent extends Fields {
   readonly event: string;
   readonly node: string;

@@ -10,7 +10,7 @@ import { RETURN_SCENARIOS } from './return-scenarios.ts';
 import { STRANGER_SCENARIOS } from './stranger-scenarios.ts';
 import type { Scenario } from './scenario.ts';
 
-/** One line of the report: who, what, how, and whose node acts. */
+/** One line of the report. */
 export interface Row {
   readonly build: Build;
   readonly scenario: Scenario;
@@ -28,13 +28,13 @@ const SCENARIOS: readonly Scenario[] = [
 
 const KINDS: readonly Kind[] = ['ours', 'go'];
 
-/** What a row is called: `--only` looks for its words in here. */
+/** Returns the title that `--only` matches against. */
 export function titleOf({ build, scenario, mode, acting }: Row): string {
   const where = scenario.machines === undefined ? '' : 'faults | ';
   return `${where}${build.name} | ${scenario.name} | ${mode.name} | ${acting} acts`;
 }
 
-/** Every row there is: each build with each scenario, in each mode, with the roles both ways. */
+/** Returns every combination of build, scenario, mode and acting side. */
 export function allRows(): Row[] {
   const rows: Row[] = [];
   for (const build of BUILDS) {
@@ -48,7 +48,7 @@ export function allRows(): Row[] {
   return rows;
 }
 
-/** Each scenario once; builds, modes and roles take turns. */
+/** Returns each scenario once, rotating through builds, modes and roles. */
 export function quickRows(): Row[] {
   return SCENARIOS.map((scenario, at) => {
     const builds = BUILDS.filter(({ family }) => family === scenario.family);

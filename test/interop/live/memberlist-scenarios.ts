@@ -9,7 +9,7 @@ import type { Scenario } from './scenario.ts';
 import { actorAndRest, grow, otherKind, shown } from './scenario.ts';
 
 /*
- * Rings without tables: joining, telling, doubting, leaving, dying, coming back, changing keys.
+ * Scenarios without tables: join, messages, suspicion, leave, crash, rejoin and key rotation.
  */
 
 const LARGE_BYTES = 200_000;
@@ -72,7 +72,7 @@ async function refutes(ring: Ring, acting: Kind): Promise<string> {
   const gone = witness.peer.events.find(
     ({ event, name }) => event === 'fail' && name === actor.name,
   );
-  if (gone !== undefined) throw new Error('the doubt became a death, though the member was back');
+  if (gone !== undefined) throw new Error('the suspect was declared dead although it had resumed');
   return shown(tookMs);
 }
 
@@ -179,7 +179,7 @@ async function speaksEachVersion(ring: Ring, acting: Kind): Promise<undefined> {
   await ring.agree();
 }
 
-/** Packets of version 1 name no ports: all members have the same one, each on an address of its own. */
+/** Version 1 packets carry no ports, so all members use the same port on different addresses. */
 async function speaksVersionOne(ring: Ring, acting: Kind): Promise<undefined> {
   const protocolVersion = 1;
   const { port } = await ring.add(acting, { protocolVersion, address: '127.0.1.1' });
@@ -201,7 +201,7 @@ async function speaksVersionOne(ring: Ring, acting: Kind): Promise<undefined> {
 const family = 'memberlist';
 const isPlain: Scenario['fits'] = ({ name }) => name === 'plain';
 
-/** A hundred start at once: ours may say what Go says, that probes come through by streams alone. */
+/** When 100 members start at once, ours may warn, like Go, that only TCP probes succeed. */
 const CROWDED: Allowed = {
   logs: [...(ABOUT_THE_DEAD.logs ?? [])],
   counters: [...(ABOUT_THE_DEAD.counters ?? []), /^warnings\.WARN_UDP_BLOCKED$/],

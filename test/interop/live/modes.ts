@@ -2,8 +2,8 @@ import type { Family } from './builds.ts';
 import type { NodeOptions } from './lines.ts';
 
 /*
- * What varies between rows besides version and scenario: how the ring is sealed and told apart, whether it
- * compresses, which family of addresses it uses. All loopback.
+ * Settings that vary between rows besides version and scenario: keys, label, compression and address
+ * family. All use loopback.
  */
 
 /** A way to run a ring. */
@@ -14,7 +14,7 @@ export interface Mode {
   readonly families: readonly Family[];
 }
 
-/** A key of that many bytes; another seed, another key. */
+/** Returns a hex key of `bytes` bytes derived from `seed`. */
 export function keyOf(bytes: number, seed: number): string {
   return Buffer.from(Array.from({ length: bytes }, (_, at) => (at * 7 + seed) & 255)).toString(
     'hex',

@@ -10,7 +10,7 @@ import { actorAndRest, otherKind, shown } from './scenario.ts';
 import { growAttached, network, remove, table, write } from './table-steps.ts';
 
 /*
- * Rings with tables, at Docker's own timings: what one writes all show, and what is gone nobody shows.
+ * Scenarios with tables, at Docker's timings. Every write and delete must reach all members.
  */
 
 const MANY = 10_000;
@@ -102,8 +102,8 @@ async function crashes(ring: Ring, acting: Kind): Promise<string> {
 }
 
 /**
- * The entries of one that hangs are shown by nobody, and by all again once it is back. Go up to Docker 29.6 has forgotten
- * them by then, and what networks it is on; ours tells it.
+ * A hung member's entries are hidden everywhere and reappear when it returns. By then Go up to
+ * Docker 29.6 has forgotten the entries and the member's networks, so our members resend them.
  */
 async function hidesAndRestores(ring: Ring, acting: Kind): Promise<string> {
   const [actor, second] = actorAndRest(await growAttached(ring, acting, 4));
@@ -151,8 +151,8 @@ async function changesKeys(ring: Ring, acting: Kind): Promise<string> {
 }
 
 /**
- * Keys change as in a swarm: all hold three, the second is the one in use, and with each change a new one comes, the next is
- * used and the oldest goes, at one member after the other, in the order in which Docker's agent does it.
+ * Rotates keys as a swarm does. Every member holds three keys and uses the second. Each rotation adds
+ * a key, switches to the next and removes the oldest, one member at a time, as Docker's agent does.
  */
 async function changesKeysAsSwarm(ring: Ring, acting: Kind): Promise<string> {
   const [first = ''] = ring.mode.options.keys ?? [];
@@ -183,7 +183,7 @@ async function changesKeysAsSwarm(ring: Ring, acting: Kind): Promise<string> {
   return `${SWARM_CHANGES} changes, ${4 * written} writes`;
 }
 
-/** What ours have beyond Go: settings that last, and a key that one member rotates. Go is sent nothing of it, and named. */
+/** Our extensions: Go members receive no lasting entries, and are named as blocking `rotateKey`. */
 async function keepsSettings(ring: Ring, acting: Kind): Promise<string> {
   await growAttached(ring, acting, 4);
   const [first, second] = actorAndRest(ring.ofKind('ours'));
@@ -204,8 +204,8 @@ async function keepsSettings(ring: Ring, acting: Kind): Promise<string> {
 }
 
 /**
- * Values beyond a packet. Ours sends them over streams. Go leaves them to its bulk sync, which first runs 30 to 60 s after
- * the start and then each 30 s with one random peer; ours fetches them in its own rounds, and sends them on.
+ * Values larger than a packet. We send them over streams. Go leaves them to its bulk sync, which first
+ * runs after 30 to 60 s, then every 30 s with a random peer. Our own syncs fetch and relay them.
  */
 async function writesLarge(ring: Ring, acting: Kind): Promise<string> {
   const [actor] = actorAndRest(await growAttached(ring, acting, 3));
@@ -214,7 +214,7 @@ async function writesLarge(ring: Ring, acting: Kind): Promise<string> {
   return shown(await ring.agree());
 }
 
-/** Two write one key at the same time: which of them stays is open, but it is the same one everywhere. */
+/** Two members write one key at once. Either may win, but all members must agree. */
 async function writesAtOnce(ring: Ring, acting: Kind): Promise<string> {
   const [actor, second] = actorAndRest(await growAttached(ring, acting, 4));
   await write(ring, actor, 'key', 'first');
@@ -228,7 +228,7 @@ async function writesAtOnce(ring: Ring, acting: Kind): Promise<string> {
   return `${first.join()} after ${shown(tookMs)}`;
 }
 
-/** Two write in turn, so fast that the news of one write meets the next on its way. */
+/** Three members write so fast that consecutive writes are in flight together. */
 async function writesQuickly(ring: Ring, acting: Kind): Promise<string> {
   const [actor, second, third] = actorAndRest(await growAttached(ring, acting, 4));
   for (let at = 0; at < 200; at += 1) {
@@ -242,9 +242,9 @@ async function writesQuickly(ring: Ring, acting: Kind): Promise<string> {
 const family = 'networkdb';
 
 /**
- * A Go node that is filled goes over its whole queue for each write, with its lock held: it is late for probes, its own
- * and those of others, gives streams up in
- * the middle, which whoever wrote then ends. Up to Docker 29.5 two bulk syncs at a time lose one's answer.
+ * During a fill, a Go node scans its whole queue under its lock for each write. It is then late for
+ * probes and abandons streams midway, which the writer then closes. Up to Docker 29.5, two
+ * concurrent bulk syncs also lose one reply.
  */
 const BUSY: Allowed = {
   logs: [

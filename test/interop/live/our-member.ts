@@ -5,7 +5,7 @@ import type { Fields, NodeOptions, PeerEvent, Request } from './lines.ts';
 const PATIENCE_MS = 10_000;
 const SHOWN_BYTES = 32;
 
-/** Tells the runner of something. */
+/** Reports an event to the runner. */
 export type Tell = (event: PeerEvent) => void;
 
 export function utf8(text: string): Uint8Array {
@@ -16,7 +16,7 @@ function textOf(bytes: Uint8Array): string {
   return new TextDecoder().decode(bytes);
 }
 
-/** What both our members take from the options that Go's take too. */
+/** Converts the Go program's options to those shared by both our member types. */
 export function commonOptions(name: string, options: NodeOptions): MemberlistOptions {
   const { keys, label } = options;
   return {
@@ -43,7 +43,7 @@ export function changeKeys(ring: Memberlist['keyring'], request: Request): boole
   return true;
 }
 
-/** What both kinds of member can be listened to for. */
+/** The event interface of both member types. */
 interface Reports {
   on<Name extends keyof MemberEventMap>(
     name: Name,
@@ -51,7 +51,7 @@ interface Reports {
   ): unknown;
 }
 
-/** Passes on what both kinds of member report. */
+/** Forwards a member's events to the runner. */
 export function tellOf(source: Reports, node: string, tell: Tell): void {
   for (const event of ['join', 'suspect', 'fail', 'leave', 'update'] as const) {
     source.on(event, ({ name, incarnation }) => tell({ event, node, name, incarnation }));
@@ -64,7 +64,7 @@ export function tellOf(source: Reports, node: string, tell: Tell): void {
   });
 }
 
-/** A member of ours without tables. */
+/** Our member without tables. */
 export class OurMember {
   readonly #list: Memberlist;
   readonly #setMetadata: (text: string) => void;
@@ -151,7 +151,7 @@ export function listed(list: Pick<Memberlist, 'members'>): Fields[] {
   });
 }
 
-/** The text, repeated until it has the wanted length. */
+/** Repeats the text to the requested length. */
 function bodyOf({ text = '', bytes = 0 }: Request): Uint8Array {
   return utf8(bytes > text.length ? text.repeat(bytes / text.length + 1).slice(0, bytes) : text);
 }

@@ -6,7 +6,7 @@ import { OurMember } from './our-member.ts';
 import { OurTables } from './our-tables.ts';
 
 /*
- * Hosts members of ours: `node our-peer.js memberlist|networkdb`. Ends when its input does.
+ * Hosts our members: `node our-peer.js memberlist|networkdb`. Exits when its input ends.
  */
 
 /** A member that answers requests. */

@@ -8,7 +8,7 @@ import { changeKeys, commonOptions, listed, tellOf, utf8 } from './our-member.ts
 
 const PATIENCE_MS = 10_000;
 
-/** A member of ours with tables. Its timings are those of Docker's. */
+/** Our member with tables, using Docker's timings. */
 export class OurTables {
   readonly #db: NetworkDB;
   readonly #networks = new Map<string, Network>();
@@ -36,7 +36,7 @@ export class OurTables {
       case 'join':
         return { count: await db.join(request.targets ?? [], wait) };
       case 'members':
-        // Metadata is between our own nodes; NetworkDB shows it to nobody.
+        // Go's NetworkDB does not expose metadata, so leave it out of the comparison.
         return { members: listed(db).map((member) => ({ ...member, metadata: '' })) };
       case 'peers':
         return { peers: db.peers(name).map((peer) => peer.name) };
@@ -87,7 +87,7 @@ export class OurTables {
     return this.#network(request).table(request.table ?? '');
   }
 
-  /** Entries that belong to the network, which Go does not know. */
+  /** A table with network lifetime, which Go does not support. */
   #lasting(request: Request): Table<string> {
     return this.#network(request).table(request.table ?? '', text(), { lifetime: 'network' });
   }
@@ -111,7 +111,7 @@ export class OurTables {
     }
   }
 
-  /** Number of live entries, a digest over them as the Go program makes it, and the first few. */
+  /** Returns the live entry count, the same digest as the Go program, and the first few entries. */
   #entries(request: Request): Fields {
     const lines = [...this.#table(request).entries()].map(({ key, value }) => {
       return `${key}=${new TextDecoder().decode(value)}`;
@@ -120,7 +120,7 @@ export class OurTables {
   }
 }
 
-/** Digest over lines in the order of their characters. */
+/** Sorts the lines in place and hashes them. */
 export function digestOf(lines: string[]): { readonly digest: string } {
   const digest = createHash('sha256');
   for (const line of lines.sort()) digest.update(`${line}\n`);

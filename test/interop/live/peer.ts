@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import type { Family } from './builds.ts';
 import type { Fields, PeerEvent, Reply, Request } from './lines.ts';
 
-/** Who wrote the program that hosts a member. */
+/** The implementation that hosts a member. */
 export type Kind = 'ours' | 'go';
 
-/** An answer that says that the request failed. */
+/** An error reply. */
 export class RequestFailed extends Error {
   readonly reply: Reply;
 
@@ -21,7 +21,7 @@ export class RequestFailed extends Error {
 
 type Waiter = () => void;
 
-/** Makes of a command one that runs it elsewhere. */
+/** Wraps a command so that it runs elsewhere, such as in a network namespace. */
 export type Wrap = (command: string[]) => string[];
 
 const REPLY_LIMIT_MS = 60_000;
@@ -34,7 +34,7 @@ process.on('exit', () => {
   for (const child of running) child.kill('SIGKILL');
 });
 
-/** A process that hosts members: asks it, keeps what it reports, stops and ends it by its id. */
+/** A process that hosts members. Sends it requests, records its events, and pauses or kills it. */
 export class Peer {
   readonly kind: Kind;
   readonly events: PeerEvent[] = [];
@@ -52,7 +52,7 @@ export class Peer {
     const { stdin, stdout, stderr } = this.#child;
     stdin?.on('error', () => {});
     if (stdout !== null) createInterface({ input: stdout }).on('line', (line) => this.#heard(line));
-    // Whatever is written here was not meant to be: a crash, a race, a library that prints.
+    // Any output on stderr is unexpected: a crash, a race report or a library that prints.
     stderr?.on('data', (chunk: Buffer) => {
       this.#keep({ event: 'stderr', node: '', text: chunk.toString() });
     });
@@ -71,9 +71,9 @@ export class Peer {
   }
 
   /**
-   * Starts a program of ours.
+   * Starts our host program.
    *
-   * @param wrap - makes of a command one that runs it elsewhere, under the same process id
+   * @param wrap - wraps the command and must keep its process id
    */
   static ours(family: Family, wrap: Wrap): Peer {
     return new Peer('ours', wrap([process.execPath, OUR_PROGRAM, family]));
@@ -85,7 +85,7 @@ export class Peer {
   }
 
   /**
-   * Asks and waits for the answer.
+   * Sends a request and waits for the reply.
    *
    * @throws RequestFailed when the answer is an error
    */
@@ -107,9 +107,9 @@ export class Peer {
   }
 
   /**
-   * Waits until an event has come that fits, earlier ones included.
+   * Waits for a matching event. Past events count too.
    *
-   * @returns the event, or null when it did not come in time
+   * @returns the event, or null on timeout
    */
   async event(fits: (event: PeerEvent) => boolean, limitMs: number): Promise<PeerEvent | null> {
     const found = (): PeerEvent | undefined => this.events.find(fits);
@@ -128,7 +128,7 @@ export class Peer {
     });
   }
 
-  /** Holds the process where it is, as a machine that hangs. */
+  /** Suspends the process, to simulate a hung machine. */
   pause(): void {
     this.#child.kill('SIGSTOP');
   }
@@ -137,7 +137,7 @@ export class Peer {
     this.#child.kill('SIGCONT');
   }
 
-  /** Ends the process without a word to anybody; also when it is paused. */
+  /** Kills the process without a leave, even if it is paused. */
   async kill(): Promise<void> {
     this.#child.kill('SIGKILL');
     await this.#ended;

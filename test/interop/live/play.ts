@@ -7,7 +7,7 @@ import { Ring } from './ring.ts';
 
 const SHOWN = 6;
 
-/** Plays one row of the matrix, and ends every process of it. */
+/** Runs one row of the matrix, then kills its processes. */
 export async function playLive(row: Row, program: string, undo: UndoList): Promise<Outcome> {
   const { build, mode, scenario, acting } = row;
   const context = { defer: (step: () => void | Promise<void>): void => undo.add(step) };
@@ -30,6 +30,6 @@ export async function playLive(row: Row, program: string, undo: UndoList): Promi
   } catch (error) {
     problems.push(String(error));
   }
-  for (const error of await undo.run()) problems.push(`putting back: ${error.message}`);
+  for (const error of await undo.run()) problems.push(`cleanup: ${error.message}`);
   return { failure: problems.length === 0 ? null : problems.join('\n'), note, seen: [] };
 }

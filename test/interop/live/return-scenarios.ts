@@ -11,11 +11,11 @@ import { actorAndRest, grow, shown } from './scenario.ts';
 import { growAttached, network, table, write } from './table-steps.ts';
 
 /*
- * A process is killed and another one takes its name: it knows nothing of the first, and is a member like any other soon after. At
- * the address of the first it may come at once; elsewhere Go lets nobody have the name until it has forgotten who had it.
+ * A process is killed, and a fresh one takes its name and must soon be a normal member. At the same
+ * address it can join at once. At a new address, Go rejects it until it has forgotten the old member.
  */
 
-/** Go forgets a failed member 15 s after its death with these options, 30 s after with NetworkDB's, and at the next round of probes. */
+/** Go forgets a dead member in the first probe round after 15 s, or 30 s for NetworkDB. */
 const FORGOTTEN_MS: Readonly<Record<Family, number>> = { memberlist: 60_000, networkdb: 120_000 };
 
 const UNTIL_FORGOTTEN_MS = 45_000;
@@ -23,7 +23,7 @@ const UNTIL_FORGOTTEN_MS = 45_000;
 /** Where the second process listens. */
 type Place = 'there' | 'elsewhere';
 
-/** Starts a process anew under the name of one that was killed, and takes it into the ring. */
+/** Restarts a killed member under the same name and joins it to the ring. */
 async function startAnew(ring: Ring, dead: RingNode, place: Place): Promise<RingNode> {
   const port = place === 'there' ? dead.port : 0;
   const again = await ring.start(dead.kind, { name: dead.name, port });
@@ -31,7 +31,7 @@ async function startAnew(ring: Ring, dead: RingNode, place: Place): Promise<Ring
   return again;
 }
 
-/** Its news reach all others, and theirs reach it. */
+/** Checks that updates flow to and from `node`. */
 async function tellsAndHears(ring: Ring, node: RingNode): Promise<void> {
   const other = ring.nodes.find(({ name }) => name !== node.name) as RingNode;
   for (const each of [node, other]) {
@@ -52,13 +52,13 @@ async function memberReturns(ring: Ring, acting: Kind): Promise<string> {
   const again = await startAnew(ring, actor, 'there');
   const afterDeathMs = await ring.agree();
   await tellsAndHears(ring, again);
-  // And once more, before anybody has missed it.
+  // Restart again, this time before the crash is detected.
   await ring.crash(again);
   ring.drop(again);
   const third = await startAnew(ring, again, 'there');
   const atOnceMs = await ring.agree();
   await tellsAndHears(ring, third);
-  return `back ${shown(afterDeathMs)} after the start, ${shown(atOnceMs)} when nobody had missed it`;
+  return `rejoined in ${shown(afterDeathMs)}, in ${shown(atOnceMs)} after an undetected crash`;
 }
 
 async function memberReturnsElsewhere(ring: Ring, acting: Kind): Promise<string> {
@@ -72,7 +72,7 @@ async function memberReturnsElsewhere(ring: Ring, acting: Kind): Promise<string>
   return `back ${shown(tookMs)} after the start`;
 }
 
-/** What a life writes: its own keys, and a key of another member's for it. */
+/** Writes this run's keys at `node`, and one key at another member. */
 async function writesAnew(ring: Ring, node: RingNode, life: string): Promise<void> {
   const other = ring.nodes.find(({ name }) => name !== node.name) as RingNode;
   for (const key of keysOf(node, life)) await write(ring, node, key, `of the ${life} life`);
@@ -80,14 +80,15 @@ async function writesAnew(ring: Ring, node: RingNode, life: string): Promise<voi
 }
 
 /**
- * Ours has a key that the next life does not write again, and that must be gone. Go never corrects what others hold of an earlier
- * life: its members write the same keys again, as Docker's do for what still runs.
+ * Our member has a key that it does not rewrite after a restart, and that key must disappear. Go never
+ * corrects entries from before a restart, so it rewrites the same keys, as Docker does for running
+ * containers.
  */
 function keysOf(node: RingNode, life: string): string[] {
   return node.kind === 'ours' ? ['mine', `of the ${life} life alone`] : ['mine', 'mine too'];
 }
 
-/** Kills the owner; its entries are nobody's, until the next life writes them. */
+/** Kills the owner and removes its entries from the model. */
 async function crash(ring: Ring, node: RingNode, life: string): Promise<void> {
   await ring.crash(node);
   ring.drop(node);
@@ -109,7 +110,7 @@ async function ownerReturns(ring: Ring, acting: Kind): Promise<string> {
   await ring.attach(network, [third]);
   await writesAnew(ring, third, 'third');
   const atOnceMs = await ring.agree();
-  return `alike ${shown(afterDeathMs)} after the start, ${shown(atOnceMs)} when nobody had missed it`;
+  return `converged in ${shown(afterDeathMs)}, in ${shown(atOnceMs)} after an undetected crash`;
 }
 
 async function ownerReturnsElsewhere(ring: Ring, acting: Kind): Promise<string> {
@@ -118,22 +119,22 @@ async function ownerReturnsElsewhere(ring: Ring, acting: Kind): Promise<string> 
   await ring.agree();
   await crash(ring, actor, 'first');
   await ring.agree();
-  // A Go member waits for the answers of all when it joins a network, and nobody answers a name that is not taken in yet.
+  // Go waits for all peers when it joins a network, and they ignore it until they accept its name.
   if (acting === 'go') await sleep(UNTIL_FORGOTTEN_MS);
   const again = await startAnew(ring, actor, 'elsewhere');
   await ring.attach(network, [again]);
   await writesAnew(ring, again, 'second');
   const tookMs = await ring.agree(FORGOTTEN_MS.networkdb);
-  return `alike ${shown(tookMs)} after the start`;
+  return `converged in ${shown(tookMs)}`;
 }
 
-/** What is said of a name that comes from another address while its dead owner is remembered. */
+/** Diagnostics expected when a name moves to a new address before its dead owner is forgotten. */
 const ELSEWHERE: Allowed = {
   logs: [...(ABOUT_THE_KILLED.logs ?? []), /Conflicting address for/],
   counters: [...(ABOUT_THE_KILLED.counters ?? []), /^claims\.refused\.conflict$/],
 };
 
-/** Go's NetworkDB keeps the first address of a name for a day, and sends to it what is meant for the name. */
+/** Go's NetworkDB keeps sending to a name's first address for a day. */
 const TABLES_ELSEWHERE: Allowed = {
   ...ELSEWHERE,
   logs: [
@@ -145,7 +146,7 @@ const TABLES_ELSEWHERE: Allowed = {
 
 const someModes = ({ name }: Mode): boolean => ['plain', 'aes256', 'ipv6'].includes(name);
 
-/** Processes that are killed and started anew under their name. */
+/** Processes that are killed and restarted under the same name. */
 export const RETURN_SCENARIOS: readonly Scenario[] = [
   {
     name: 'crash and return',

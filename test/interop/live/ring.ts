@@ -14,7 +14,7 @@ export interface RingNode {
   readonly name: string;
   readonly kind: Kind;
   readonly peer: Peer;
-  /** Where others reach it: a join target. */
+  /** The address that others join. */
   readonly target: string;
   readonly port: number;
   /** Where it runs, when the members have machines of their own. */
@@ -23,14 +23,13 @@ export interface RingNode {
   metadata: string;
 }
 
-/** What a member is started with, beyond what the mode says. */
+/** Member options on top of the mode's. */
 export interface StartOptions extends Partial<NodeOptions> {
   readonly name?: string;
-  /** Process to be hosted by; a new one by default. */
+  /** The host process. Defaults to a new one. */
   readonly peer?: Peer;
 }
 
-/** What a member of ours has counted, by name. */
 export type Counters = Readonly<Record<string, number>>;
 
 /** What {@link Ring.agreeOnAny} found. */
@@ -40,30 +39,30 @@ export interface AnyAgreement {
   readonly tookMs: number;
 }
 
-/** Longer than the time after which a member of ours writes an entry anew that a collision endangers. */
+/** Longer than the delay before our member rewrites an entry after a collision. */
 const STEADY_MS = 3_000;
 const LOOK_EVERY_MS = 50;
 const SLACK_MS = 2_000;
-/** Of members that have a machine each. */
+/** Used when each member has its own machine. */
 const PORT = 7946;
 const BUDGET_FACTOR = 2;
 
 /**
- * The members of one row, ours and Go's, and what all of them must agree on. The ring knows who is in it and which entries
- * are live, as a model beside the real ones: agreement is with the model, not only with each other.
+ * The members of one row, ours and Go's. The ring keeps a model of the expected members and live
+ * entries, and members must agree with the model, not only with each other.
  */
 export class Ring {
   readonly build: Build;
   readonly mode: Mode;
   readonly #program: string;
-  /** Those that no member has been started on yet; null when all are on loopback. */
+  /** Unused machines. Null when all members run on loopback. */
   readonly #machines: Machine[] | null;
   readonly #peers = new Set<Peer>();
   readonly #nodes = new Map<string, RingNode>();
-  /** Every member that was started, strangers and those that are gone included. */
+  /** Every member started, including outsiders and departed members. */
   readonly #started: RingNode[] = [];
   readonly #members = new Set<RingNode>();
-  /** What members of ours had counted when they were last heard of, before they went. */
+  /** The final counters of our closed or killed members. */
   readonly #lastCounters = new Map<RingNode, Counters>();
   readonly #entries = new Map<string, Map<string, string>>();
   readonly #attached = new Map<string, Set<RingNode>>();
@@ -91,22 +90,22 @@ export class Ring {
     return BUDGET_FACTOR * pushPullMs(this.build.family) + SLACK_MS;
   }
 
-  /** Every process that ran in this row, the ended ones included. */
+  /** Every process of this row, including exited ones. */
   get peers(): readonly Peer[] {
     return [...this.#peers];
   }
 
-  /** Every member that was started in this row, whatever became of it. */
+  /** Every member started in this row. */
   get started(): readonly RingNode[] {
     return this.#started;
   }
 
-  /** Whether it was ever taken into the ring; who was not is a stranger. */
+  /** Whether the node was ever admitted to the ring. */
   wasMember(node: RingNode): boolean {
     return this.#members.has(node);
   }
 
-  /** What a member of ours has counted; when it is gone, what it had just before it went. */
+  /** Returns our member's counters, or its final counters if it is gone. */
   async countersOf(node: RingNode): Promise<Counters> {
     const last = this.#lastCounters.get(node);
     if (last !== undefined) return last;
@@ -118,7 +117,7 @@ export class Ring {
     return this.nodes.filter((node) => node.kind === kind);
   }
 
-  /** A new process. */
+  /** Starts a host process. */
   host(kind: Kind, machine: Machine | null = null): Peer {
     const wrap = (command: string[]): string[] => machine?.inside(command) ?? command;
     const { family } = this.build;
@@ -152,7 +151,7 @@ export class Ring {
     return node;
   }
 
-  /** Takes a started member into the ring: it joins through the first of the nodes that are there. */
+  /** Joins a started member to the ring, by default through the first node. */
   async admit(node: RingNode, through: RingNode | undefined = this.nodes[0]): Promise<void> {
     this.#members.add(node);
     if (through !== undefined) await this.ask(node, { do: 'join', targets: [through.target] });
@@ -165,13 +164,13 @@ export class Ring {
     return node;
   }
 
-  /** The member is gone, or going; the others must come to know. */
+  /** Removes a member from the model, so the others must drop it too. */
   drop(node: RingNode): void {
     this.#nodes.delete(node.name);
     for (const attached of this.#attached.values()) attached.delete(node);
   }
 
-  /** A member that was dropped is there again by itself, and on that network if one is given. */
+  /** Puts a dropped member back in the model, and on `network` if given. */
   takeBack(node: RingNode, network?: string): void {
     this.#nodes.set(node.name, node);
     if (network !== undefined) this.#attached.get(network)?.add(node);
@@ -180,14 +179,14 @@ export class Ring {
   async ask(node: RingNode, request: Omit<Request, 'id' | 'node'>): Promise<Reply> {
     const reply = await node.peer.ask({ node: node.name, ...request });
     const { counters } = reply;
-    // A member that closes says last what it has counted.
+    // The reply to `close` carries the final counters.
     if (request.do === 'close' && counters !== undefined) {
       this.#lastCounters.set(node, counters as Counters);
     }
     return reply;
   }
 
-  /** Ends the process of a member without a word to anybody, and keeps what the member had counted. */
+  /** Saves a member's counters and kills its process. */
   async crash(node: RingNode): Promise<void> {
     if (node.kind === 'ours') this.#lastCounters.set(node, await this.countersOf(node));
     await node.peer.kill();
@@ -226,7 +225,7 @@ export class Ring {
     this.#attached.get(network)?.delete(node);
   }
 
-  /** The live entries of a table that all must show; scenarios write here what they do. */
+  /** Returns the model of a table's live entries. Scenarios record their writes in it. */
   expected(network: string, table: string): Map<string, string> {
     const name = JSON.stringify([network, table]);
     const entries = this.#entries.get(name) ?? new Map<string, string>();
@@ -237,8 +236,8 @@ export class Ring {
   /**
    * Waits until every member shows the same members, and on each network the same peers and entries.
    *
-   * @returns milliseconds that it took
-   * @throws Error that says who still differed, and how, when the budget was over
+   * @returns the elapsed milliseconds
+   * @throws Error on timeout, listing the remaining differences
    */
   async agree(limitMs: number = this.budgetMs): Promise<number> {
     const from = performance.now();
@@ -254,7 +253,7 @@ export class Ring {
   }
 
   /**
-   * Waits until all on a network show the same entries of a table, whichever they are, for a while.
+   * Waits until all members agree on a table for `STEADY_MS`, whatever its entries are.
    *
    * @returns the entries, and milliseconds until all had them
    */
@@ -318,7 +317,7 @@ export class Ring {
       const reply = await this.ask(node, { do: 'entries', network, table, count: 5 });
       if (reply['digest'] === digestOf(lines).digest) continue;
       const first = JSON.stringify(reply['first']).slice(0, 200);
-      const has = `${String(reply['count'])} entries of ${lines.length} meant, ${first}`;
+      const has = `${String(reply['count'])} entries, expected ${lines.length}, ${first}`;
       differences.push(`${node.name} on ${network}/${table}: ${has}`);
     }
     return differences;
@@ -330,5 +329,5 @@ function compare(what: string, seen: readonly string[], meant: readonly string[]
   const extra = seen.filter((one) => !meant.includes(one));
   if (missing.length + extra.length === 0) return [];
   const few = (list: readonly string[]): string => list.slice(0, 5).join(', ');
-  return [`${what}: lacks ${few(missing) || 'none'}, has besides ${few(extra) || 'none'}`];
+  return [`${what}: missing ${few(missing) || 'none'}, extra ${few(extra) || 'none'}`];
 }

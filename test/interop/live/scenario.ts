@@ -5,24 +5,24 @@ import type { Mode } from './modes.ts';
 import type { Kind } from './peer.ts';
 import type { Ring, RingNode } from './ring.ts';
 
-/** One thing that happens in a ring of ours and Go's; afterwards all must agree. */
+/** A test in a mixed ring of our members and Go's. Afterwards all must agree. */
 export interface Scenario {
   readonly name: string;
   readonly family: Family;
-  /** Modes that it makes sense in; all of the family by default. */
+  /** Selects the applicable modes. Defaults to all modes of the family. */
   readonly fits?: (mode: Mode, build: Build) => boolean;
   readonly allowed?: Allowed;
-  /** Whose node can be the acting one; both kinds by default. */
+  /** The kinds that can be the acting node. Defaults to both. */
   readonly acting?: readonly Kind[];
-  /** Whose node acts in the quick run, where the other way takes minutes; in turn by default. */
+  /** The acting kind in a quick run, if the other takes minutes. Alternates by default. */
   readonly quick?: Kind;
-  /** What may be played beside it; anything by default. */
+  /** Limits which rows may run concurrently. No limit by default. */
   readonly company?: Company;
-  /** Machines of its own, one for each member that is started; all on loopback by default. */
+  /** The number of machines, one per member. By default all members run on loopback. */
   readonly machines?: number;
   /**
-   * @param acting - who does what the scenario is about: a node of ours or one of Go's
-   * @returns what the report shows beside the row, or nothing
+   * @param acting - the kind of node that performs the scenario's action
+   * @returns an optional note for the report
    */
   readonly run: (ring: Ring, acting: Kind) => Promise<string | undefined>;
 }
@@ -31,7 +31,7 @@ export function otherKind(kind: Kind): Kind {
   return kind === 'ours' ? 'go' : 'ours';
 }
 
-/** Adds members, of both kinds in turn beginning with the acting one, and waits until all agree. */
+/** Adds members of alternating kinds, starting with `acting`, and waits until all agree. */
 export async function grow(ring: Ring, acting: Kind, size: number): Promise<RingNode[]> {
   for (let at = 0; at < size; at += 1) {
     await ring.add(at % 2 === 0 ? acting : otherKind(acting));
@@ -40,7 +40,7 @@ export async function grow(ring: Ring, acting: Kind, size: number): Promise<Ring
   return [...ring.nodes];
 }
 
-/** As the report shows a duration. */
+/** Formats a duration for the report. */
 export function shown(ms: number): string {
   return ms < 1_000 ? `${Math.round(ms)} ms` : `${(ms / 1_000).toFixed(1)} s`;
 }

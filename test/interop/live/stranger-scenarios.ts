@@ -13,9 +13,8 @@ import type { Scenario } from './scenario.ts';
 import { grow } from './scenario.ts';
 
 /*
- * Peers that do not belong to the ring: another key, another label, none at all, another version of the
- * protocol above, bytes that break off or that nobody can read. They are refused, our side says why by a
- * code, and the ring stays as it was.
+ * Peers that do not belong in the ring: a wrong or missing key or label, a different delegate version,
+ * truncated or unreadable bytes. Each must be rejected with the right code and leave the ring unchanged.
  */
 
 /** How a stranger differs, and the codes that our side gives for it. */
@@ -23,23 +22,23 @@ interface Stranger {
   readonly name: string;
   readonly fits: (mode: Mode) => boolean;
   readonly options: (mode: Mode) => Partial<NodeOptions>;
-  /** Why a join fails, when a member of the ring tries the stranger. */
+  /** The error code when a member joins the stranger. */
   readonly toStranger: string;
-  /** Why a join fails, when the stranger tries a member. */
+  /** The error code when the stranger joins a member. */
   readonly toMember: string;
-  /** Cause in the warning of a member that the stranger tried; null where only a counter tells. */
+  /** The cause in our member's warning about the stranger. Null if it only counts the attempt. */
   readonly warning: string | null;
-  /** Cause in the warning of the stranger, when it is ours and was tried; null where it has none. */
+  /** The cause in the stranger's own warning, if it is ours. Null if it does not warn. */
   readonly ownWarning: string | null;
-  /** What a Go member says that the stranger tried. */
+  /** The log line of a Go member contacted by the stranger. */
   readonly log: RegExp;
-  /** What the stranger says, when it is Go's and was tried. */
+  /** The log line of a Go stranger contacted by a member. */
   readonly ownLog: RegExp;
 }
 
-/** What Go says of a stream, without its case: that has changed between versions. */
+/** Go's log lines for rejected streams. Capitalisation varies between versions. */
 const GO = {
-  // A member of ours that no key of the cluster fits asks for the current keys, in a packet that Go cannot read.
+  // If none of its keys work, our member requests the current keys in a packet that Go cannot read.
   mismatch:
     /failed to receive: no installed keys could decrypt the message from=|unsupported encryption version 227 from=/i,
   notSealed: /failed to receive: encryption is configured but remote state is not encrypted from=/i,
@@ -122,7 +121,7 @@ const STRANGERS: readonly Stranger[] = [
   },
 ];
 
-/** A join that must fail; on our side for the reason given. */
+/** Checks that a join fails, with `code` if the joiner is ours. */
 async function refusedJoin(ring: Ring, from: RingNode, to: RingNode, code: string): Promise<void> {
   const tries = `${from.name} to ${to.name}`;
   try {
@@ -133,9 +132,9 @@ async function refusedJoin(ring: Ring, from: RingNode, to: RingNode, code: strin
     const { attempts = [] } = error.reply['fields'] as { readonly attempts?: readonly Fields[] };
     const codes = attempts.map((attempt) => attempt['code']);
     if (error.reply.code === 'ERR_JOIN_FAILED' && codes.join() === code) return;
-    throw new Error(`${tries}: ${code} was meant, not ${JSON.stringify(error.reply)}`);
+    throw new Error(`${tries}: expected ${code}, got ${JSON.stringify(error.reply)}`);
   }
-  throw new Error(`${tries}: was taken in`);
+  throw new Error(`${tries}: the join succeeded`);
 }
 
 async function isRefused(stranger: Stranger, ring: Ring, acting: Kind): Promise<undefined> {
@@ -159,7 +158,7 @@ async function isReported(ring: Ring, member: RingNode, cause: string | null): P
   }
 }
 
-/** Waits until a node of ours has counted something. */
+/** Waits until our node's counter is above zero. */
 async function isCounted(ring: Ring, node: RingNode, counter: string): Promise<void> {
   const until = performance.now() + 3 * ring.budgetMs;
   while (performance.now() < until) {
@@ -170,7 +169,7 @@ async function isCounted(ring: Ring, node: RingNode, counter: string): Promise<v
   throw new Error(`${node.name} never counted ${counter}`);
 }
 
-/** Head of a push/pull that says two records follow, as Go writes it; none follow. */
+/** A Go push/pull header that declares two records, without the records. */
 const BROKEN_OFF = Buffer.concat([
   Buffer.of(6, 0x83, 0xa5),
   Buffer.from('Nodes\x02\xacUserStateLen\x00\xa4Join\xc2', 'latin1'),
@@ -182,7 +181,7 @@ const SNAPPY_COMPRESSION = Buffer.concat([
   Buffer.from('Algo\x01\xa3Buf\xa5\x03\x08abc', 'latin1'),
 ]);
 
-/** A push/pull with one member, alive, that speaks versions 6 and 7 of memberlist's protocol and no other. */
+/** A push/pull with one alive member that speaks only memberlist protocol versions 6 and 7. */
 const LATER_VERSION = Buffer.concat([
   Buffer.of(6, 0x83, 0xa5),
   Buffer.from('Nodes\x01\xacUserStateLen\x00\xa4Join\xc2', 'latin1'),
@@ -191,7 +190,7 @@ const LATER_VERSION = Buffer.concat([
   Buffer.from('\xa3Vsn\xa6\x06\x07\x07\x00\x00\x00', 'latin1'),
 ]);
 
-/** Opens a stream, writes, and does nothing more until it is told to end. */
+/** Opens a stream, writes and stalls. Returns a function that closes the stream. */
 function openStream(port: number, bytes: Buffer): () => void {
   const socket = connect(port, '127.0.0.1', () => socket.write(bytes));
   socket.on('error', () => {}).resume();
@@ -236,7 +235,7 @@ async function speaksLaterVersion(ring: Ring): Promise<undefined> {
 const family = 'memberlist';
 const isPlain = ({ name }: Mode): boolean => name === 'plain';
 
-/** What members may say of a stranger, and it of them: what belongs to its kind, and nothing else. */
+/** Allows only the diagnostics expected for this kind of stranger, on both sides. */
 function foreign({ warning, ownWarning, log, ownLog }: Stranger): Allowed {
   return { logs: [log], ...ofCause(warning), stranger: { logs: [ownLog], ...ofCause(ownWarning) } };
 }
@@ -249,7 +248,7 @@ function ofCause(cause: string | null): Pick<Allowed, 'counters' | 'warnings'> {
   };
 }
 
-/** Strangers that are bytes only; none of them tries a Go member, which has nothing to say of it. */
+/** Strangers made of raw bytes. They contact only our members, so Go must log nothing. */
 const BYTES: readonly Pick<Scenario, 'name' | 'run' | 'allowed'>[] = [
   {
     name: 'stops in mid-stream',

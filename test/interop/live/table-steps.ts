@@ -3,7 +3,7 @@ import type { Ring, RingNode } from './ring.ts';
 import { grow } from './scenario.ts';
 
 /*
- * What scenarios with tables have in common: one network, one table, and steps that the model of the ring takes along.
+ * Shared by table scenarios: one network, one table, and operations that also update the ring's model.
  */
 
 export const network = 'net';

@@ -3,8 +3,8 @@ import { Program, run } from '../system/programs.ts';
 import type { ScenarioContext } from '../system/scenario.ts';
 
 /*
- * A Serf agent on loopback. Its log must stay free of complaints, since whatever it could not decode or
- * check would stand there.
+ * A Serf agent on loopback. It logs anything it cannot decode or verify, so its log must have no
+ * warnings or errors.
  */
 
 const START_LIMIT_MS = 15_000;
@@ -18,7 +18,6 @@ export interface SerfMember {
   readonly protocol: Readonly<Record<'min' | 'max' | 'version', number>>;
 }
 
-/** How an agent is started. */
 export interface AgentOptions {
   readonly name: string;
   readonly tags?: Readonly<Record<string, string>>;
@@ -47,7 +46,7 @@ export class SerfAgent {
     this.#rpc = o.rpc;
   }
 
-  /** Starts an agent on free ports of loopback; it ends with the scenario. */
+  /** Starts an agent on free loopback ports. It stops when the scenario ends. */
   static async start(context: ScenarioContext, options: AgentOptions): Promise<SerfAgent> {
     const address = `127.0.0.1:${await freePort()}`;
     const rpc = `127.0.0.1:${await freePort()}`;
@@ -64,7 +63,7 @@ export class SerfAgent {
     return new SerfAgent({ serf, name: options.name, address, rpc, program });
   }
 
-  /** Runs a command of Serf against this agent. */
+  /** Runs a Serf command against this agent. */
   async command(name: string, ...args: string[]): Promise<string> {
     return run([this.#serf, name, `-rpc-addr=${this.#rpc}`, ...args]);
   }
@@ -80,7 +79,7 @@ export class SerfAgent {
     return (await this.members()).find((member) => member.name === name)?.status ?? null;
   }
 
-  /** Lines of the log that tell of an error or a warning. */
+  /** Returns the error and warning lines of the log. */
   complaints(): string[] {
     return this.program.said.split('\n').filter((line) => /\[(ERR|WARN)\]/.test(line));
   }

@@ -4,29 +4,29 @@ import type { Tags } from './messages.ts';
 import { encodeTags } from './messages.ts';
 
 /*
- * A member of ours in a ring of Serf: its bytes, its delegate versions, and tags as metadata.
+ * Our member in a Serf ring: it uses Serf's wire format and delegate versions, with tags as metadata.
  *
- * Serf gossips intents and events as user messages, and every agent passes on each one that it had not heard
- * before. A member that does not is a dead end: an intent that only it was told of is lost, and the
- * ring then takes who left for failed. So this one passes them on too, unread.
+ * Serf gossips intents and events as user messages, and every agent relays the new ones. Without
+ * relaying, a leave intent sent only to us would be lost and the leaver marked failed. So this member
+ * relays them too, without decoding them.
  */
 
 /** The versions that Serf 0.8 and 0.9 compare: they speak 4 or 5. */
 const SERF_VERSIONS = { min: 2, max: 5, current: 4 };
 
-/** A member of ours, and what it has heard. */
+/** Our member, with the events and messages it has received. */
 export interface SerfPeer {
   readonly memberlist: Memberlist;
   /** `join s1`, `fail s2` and the like, in order. */
   readonly events: string[];
-  /** Messages of the layer above, as they came. */
+  /** Raw user messages. */
   readonly messages: Uint8Array[];
   setTags(tags: Tags): Promise<void>;
   /** Gossips a message of Serf's layer. */
   broadcast(message: Uint8Array): void;
 }
 
-/** Starts a member of ours on loopback; it is closed with the scenario. */
+/** Starts our member on loopback. It closes when the scenario ends. */
 export async function startPeer(
   context: ScenarioContext,
   options: { readonly name: string; readonly tags: Tags; readonly key: Uint8Array | null },
@@ -76,7 +76,7 @@ export async function startPeer(
   };
 }
 
-/** What of the queue fits; each message goes out some times, as Serf's own do. */
+/** Returns the queued messages that fit. Each is sent several times, as in Serf. */
 function take(
   queue: { readonly message: Uint8Array; left: number }[],
   overheadBytes: number,

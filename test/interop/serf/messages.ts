@@ -1,7 +1,7 @@
 import { MsgpackReader, MsgpackWriter } from '../../../src/codec/memberlist-wire/msgpack.ts';
 
 /*
- * The little of Serf's own layer that the scenarios need. To memberlist all of it is opaque: tags are
+ * The part of Serf's protocol that the scenarios need. It is opaque to memberlist: tags are
  * metadata, events and leave intents are user messages.
  */
 
@@ -11,7 +11,7 @@ const USER_EVENT = 3;
 
 export type Tags = Readonly<Record<string, string>>;
 
-/** Metadata of a member as Serf 0.4 and later writes it: a mark, then a map of texts. */
+/** Encodes tags as Serf 0.4 and later does: a marker byte, then a map of strings. */
 export function encodeTags(tags: Tags): Uint8Array {
   const writer = new MsgpackWriter();
   writer.begin();
@@ -25,7 +25,7 @@ export function encodeTags(tags: Tags): Uint8Array {
   return writer.finish();
 }
 
-/** @throws Error when the metadata is not of Serf; CodecError when its map cannot be read */
+/** @throws Error if the metadata is not Serf's; CodecError if its map is malformed */
 export function decodeTags(metadata: Uint8Array): Tags {
   if (metadata[0] !== TAGS_MARK) throw new Error('not the metadata of a Serf member');
   const reader = new MsgpackReader(metadata.subarray(1));
@@ -52,7 +52,7 @@ export function encodeUserEvent(event: {
   return writer.finish();
 }
 
-/** Says that a member is about to leave, to be gossiped before it does. */
+/** Encodes the intent that a member gossips before it leaves. */
 export function encodeLeaveIntent(intent: {
   readonly time: number;
   readonly node: string;

@@ -11,12 +11,12 @@ import type { Tags } from './messages.ts';
 import { decodeTags, encodeLeaveIntent, encodeUserEvent, userEventName } from './messages.ts';
 
 /*
- * A member of ours in a ring of Serf agents, plain and encrypted. Serf is memberlist with a layer of its own
- * above; to us that layer is metadata and user messages.
+ * Our member in a ring of Serf agents, plain and encrypted. Serf adds its own layer on top of
+ * memberlist, which we see as metadata and user messages.
  */
 
 const LIMIT_MS = 45_000;
-/** Each look is a process of its own. */
+/** Each poll spawns a process. */
 const POLL_MS = 300;
 const OUR_TAGS: Tags = { role: 'ours', zone: 'b' };
 const AGENT_TAGS: Tags = { role: 'web', dc: 'west' };
@@ -55,7 +55,7 @@ async function hears(member: SerfPeer, event: string): Promise<void> {
   );
 }
 
-/** Nothing of us was odd to the agent, and nothing of it was to us. */
+/** Asserts that neither side reported a protocol error. */
 function assertAtEase(agents: readonly SerfAgent[], member: SerfPeer): void {
   for (const each of agents) assert.deepEqual(each.complaints(), []);
   assert.deepEqual(junkCounters(member.memberlist.stats().counters), []);
@@ -115,7 +115,7 @@ const isJoined: Scenario = {
 
 const failure: Scenario = {
   peer: 'serf',
-  name: 'an agent is killed: we and the other agent find it failed; it leaves: both know that too',
+  name: 'we and another agent see a killed agent as failed and a departed one as left',
   modes: MODES,
   needs: NEEDS,
   run: async (context) => {
@@ -145,7 +145,7 @@ const failure: Scenario = {
 
 const goodBye: Scenario = {
   peer: 'serf',
-  name: 'who leaves with an intent is listed as left, without one and without a good-bye as failed',
+  name: 'a member that leaves with an intent is listed as left, any other as failed',
   modes: MODES,
   needs: NEEDS,
   run: async (context) => {
@@ -188,7 +188,7 @@ const userEvents: Scenario = {
     await first.command('event', '-coalesce=false', 'deploy', 'v1.2');
     const isDeploy = (message: Uint8Array): boolean => userEventName(message) === 'deploy';
     await until('the user event', () => member.messages.some(isDeploy), LIMIT_MS);
-    // A query is answered by packets within its 2 s or not at all: on a busy machine another one may be needed.
+    // Query replies are packets with a 2 s deadline, so a busy machine may need a retry.
     const isAnswered = async (): Promise<boolean> =>
       /Ack from 'agent-2'/.test(await first.command('query', '-timeout=2s', 'uptime'));
     await until('the answer to a query', isAnswered, LIMIT_MS);
@@ -230,7 +230,7 @@ const commandLine: Scenario = {
   },
 };
 
-/** Everything that is shown with Serf. */
+/** All Serf scenarios. */
 export const serfScenarios: readonly Scenario[] = [
   joins,
   isJoined,

@@ -18,14 +18,14 @@ export interface Programs {
   of(build: GoProgram): Built | null;
 }
 
-/** Builds programs one after another, while rows that need none of them are played already. */
+/** Builds programs one at a time while rows that do not need them run. */
 export class GoPrograms implements Programs {
   readonly #built = new Map<GoProgram, Built>();
   readonly #givenUp = new AbortController();
   #building: Promise<void> = Promise.resolve();
 
   /**
-   * Begins to build.
+   * Starts the builds.
    *
    * @param undo - removes the programs
    */
@@ -46,12 +46,12 @@ export class GoPrograms implements Programs {
     await mkdir(folder, { mode: 0o700 });
     undo.add(() => rm(folder, { recursive: true, force: true }));
     programs.#building = programs.#buildAll(builds, folder, say);
-    // Runs before the folder goes: the list is worked off from its end.
+    // Cleanup runs in reverse, so this happens before the folder is removed.
     undo.add(() => programs.stop());
     return programs;
   }
 
-  /** Gives up what is not built yet. */
+  /** Cancels unfinished builds. */
   async stop(): Promise<void> {
     this.#givenUp.abort();
     await this.#building;

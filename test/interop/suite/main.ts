@@ -12,9 +12,8 @@ import type { SuiteRow } from './row.ts';
 import { chooseRows } from './rows.ts';
 
 /*
- * Members of ours beside real programs of others, row by row: rings with Go members, Serf agents, Docker
- * daemons, and networks that fail. `options.ts` lists what can be asked for. Exit codes: 0 all passed, 1 some failed, 2
- * nothing could be played on this machine.
+ * Runs our members against Go members, Serf agents, Docker daemons and faulty networks, row by row.
+ * `options.ts` lists the options. Exit codes: 0 all passed, 1 some failed, 2 nothing could run here.
  */
 
 const LOOK_EVERY_MS = 50;
@@ -23,7 +22,7 @@ function say(line: string): void {
   console.log(line);
 }
 
-/** Gets what the rows need; what cannot be got makes them fail later, with the reason. */
+/** Installs prerequisites. If that fails, the affected rows fail later with the reason. */
 function getNeeds(rows: readonly SuiteRow[]): void {
   try {
     install(
@@ -42,9 +41,9 @@ async function play(rows: readonly SuiteRow[], options: Options): Promise<number
   const end = new AbortController();
   const onSignal = (signal: NodeJS.Signals): void => {
     end.abort();
-    say(`${signal}: putting everything back`);
+    say(`${signal}: cleaning up`);
     void Promise.all([...undos].map((list) => list.run())).then((errors) => {
-      for (const { message } of errors.flat()) say(`putting back: ${message}`);
+      for (const { message } of errors.flat()) say(`cleanup: ${message}`);
       process.exit(1);
     });
   };

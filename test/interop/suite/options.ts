@@ -1,26 +1,25 @@
 import { availableParallelism } from 'node:os';
 
-/** What can be asked for. */
 export const HELP = `npm run test:interop -- [options]
 
-  --quick           each scenario once, with builds, modes and roles in turn
-  --only WORDS      only rows whose title has all of the words, as they are spelt; may be given more than once
-  --skip WORDS      no rows whose title has one of the words
-  --list            prints the rows and ends
-  --jobs N          rows played side by side, 1 or more; default: two per core, 2 to 8. 1 has the best timings
-  --retries N       plays a row that failed again, up to N times, and says so; default 0
-  --minutes N       begins no row later than that after the start; default: no limit
-  --where-possible  a row that lacks something on this machine is NOT RUN instead of failed
-  --no-install      gets nothing with apt-get; else what is missing is got so, as root
-  --verbose         what was seen, also of what passed
-  --help            prints this
+  --quick           run each scenario once, rotating through builds, modes and roles
+  --only WORDS      run only rows whose title has all these words (case-sensitive); repeatable
+  --skip WORDS      skip rows whose title has any of these words
+  --list            print the rows and exit
+  --jobs N          concurrent rows, 1 or more; default: two per core, 2 to 8. Use 1 for timings
+  --retries N       retry a failed row up to N times and report each retry; default 0
+  --minutes N       start no new rows after N minutes; default: no limit
+  --where-possible  report a row with missing prerequisites as NOT RUN instead of failed
+  --no-install      do not install missing programs with apt-get (the default when root)
+  --verbose         print the logs of passing rows too
+  --help            print this help
 
-Exit codes: 0 all passed, 1 some failed or the options are wrong, 2 nothing was played.`;
+Exit codes: 0 all passed, 1 some failed or the options are wrong, 2 nothing ran.`;
 
-/** The command line asks for something that there is not. */
+/** An invalid command line. */
 export class NotUnderstood extends Error {}
 
-/** What the command line asks for. */
+/** The parsed command line. */
 export interface Options {
   readonly isQuick: boolean;
   readonly isList: boolean;

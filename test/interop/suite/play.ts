@@ -6,11 +6,11 @@ import type { Options } from './options.ts';
 import type { Outcome, SuiteRow } from './row.ts';
 
 /*
- * Plays rows side by side, as far as they bear each other, and counts them. A row that was not played is never
- * counted as passed: it is said which, and why.
+ * Runs rows concurrently where they allow it and counts the results. A skipped row never counts as
+ * passed; the report lists it with the reason.
  */
 
-/** What a run needs besides its rows. */
+/** The settings and dependencies of a run. */
 export interface Run extends Pick<
   Options,
   'jobs' | 'retries' | 'limitMs' | 'isLenient' | 'isVerbose'
@@ -18,26 +18,25 @@ export interface Run extends Pick<
   readonly programs: Programs;
   /** Milliseconds since the run began. */
   readonly elapsedMs: () => number;
-  /** Waits a moment before the next look at what may be played. */
+  /** Waits briefly before checking again for a runnable row. */
   readonly pause: () => Promise<void>;
   readonly say: (line: string) => void;
-  /** What is to be put back of the rows that run, should the run be broken off. */
+  /** Cleanup lists of the running rows, in case the run is aborted. */
   readonly undos: Set<UndoList>;
-  /** Begins no more rows once it is aborted. */
+  /** Once aborted, no more rows start. */
   readonly signal?: AbortSignal;
 }
 
-/** How many rows ended how. */
+/** The results of a run. */
 export interface Tally {
   passed: number;
   failed: number;
-  /** Titles, by what the machine lacks for them. */
+  /** Row titles by missing prerequisite. */
   readonly lacking: Map<string, string[]>;
-  /** Titles of those for which there was no time. */
+  /** Titles of rows that did not start in time. */
   readonly late: string[];
 }
 
-/** Plays all rows. */
 export async function playRows(rows: readonly SuiteRow[], run: Run): Promise<Tally> {
   const waiting = [...rows];
   const running = new Set<SuiteRow>();
@@ -67,7 +66,7 @@ export async function playRows(rows: readonly SuiteRow[], run: Run): Promise<Tal
   return tally;
 }
 
-/** Plays a row as often as it may be played, and counts how it ended. */
+/** Runs a row with retries and counts its result. */
 async function settle(row: SuiteRow, run: Run, tally: Tally): Promise<void> {
   const built = (row.build === null ? null : run.programs.of(row.build)) ?? { program: '' };
   const lacks = 'missing' in built ? [built.missing] : missing(row.needs);
@@ -88,7 +87,7 @@ async function settle(row: SuiteRow, run: Run, tally: Tally): Promise<void> {
 }
 
 function fail(row: SuiteRow, why: string, o: { readonly run: Run; readonly tally: Tally }): void {
-  o.run.say(`${row.title} | FAILED, not played\n${indent(why)}`);
+  o.run.say(`${row.title} | FAILED, not run\n${indent(why)}`);
   o.tally.failed += 1;
 }
 
@@ -105,7 +104,7 @@ async function playOnce(
     .catch((error: unknown): Outcome => ({ failure: String(error), note: '', seen: [] }));
   run.undos.delete(undo);
   const took = shown(run.elapsedMs() - began);
-  const result = failure === null ? 'ok' : isLast ? 'FAILED' : 'FAILED, once more';
+  const result = failure === null ? 'ok' : isLast ? 'FAILED' : 'FAILED, retrying';
   const lines = [`${row.title} | ${result} in ${took}${note === '' ? '' : ` | ${note}`}`];
   if (failure !== null || run.isVerbose) lines.push(...seen.map(indent));
   if (failure !== null) lines.push(indent(failure));
@@ -113,7 +112,7 @@ async function playOnce(
   return failure === null;
 }
 
-/** The end of the report. */
+/** Returns the summary lines of the report. */
 export function sumUp({ passed, failed, lacking, late }: Tally, isLenient: boolean): string[] {
   const lines: string[] = [];
   if (late.length > 0) lines.push(`NOT RUN for want of time: ${late.length}`, ...late.map(indent));
@@ -124,7 +123,7 @@ export function sumUp({ passed, failed, lacking, late }: Tally, isLenient: boole
   return [...lines, `${passed} passed, ${failed} failed`];
 }
 
-/** 0 all passed, 1 some failed, 2 nothing could be played here. */
+/** 0 all passed, 1 some failed, 2 nothing could run here. */
 export function exitCodeOf({ passed, failed }: Tally): 0 | 1 | 2 {
   if (failed > 0) return 1;
   return passed === 0 ? 2 : 0;

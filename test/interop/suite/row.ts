@@ -2,43 +2,43 @@ import type { GoProgram } from '../live/builds.ts';
 import type { UndoList } from '../system/undo.ts';
 
 /*
- * What all rows of `npm run test:interop` have in common, whatever is on the other side.
+ * Types shared by all rows of `npm run test:interop`.
  */
 
-/** Kinds of row; the short run takes one of each in turn. */
+/** Kinds of row. A quick run interleaves them. */
 export const FAMILIES = ['memberlist', 'networkdb', 'faults', 'serf', 'swarm'] as const;
 
 export type RowFamily = (typeof FAMILIES)[number];
 
 /**
- * What a row bears beside it: `waits` anything, since it mostly waits itself; `works` no other that works, since it
- * keeps a core busy or changes the machine; `alone` nothing at all.
+ * How a row shares the machine. `waits` is mostly idle and runs beside anything. `works` keeps a core
+ * busy or changes the machine, so only one runs at a time. `alone` runs exclusively.
  */
 export type Company = 'waits' | 'works' | 'alone';
 
-/** What came of a row. */
+/** The result of a row. */
 export interface Outcome {
-  /** What went wrong; null when nothing did. */
+  /** Null if the row passed. */
   readonly failure: string | null;
-  /** What was measured, beside the result. */
+  /** Measurements, printed beside the result. */
   readonly note: string;
-  /** What was seen, shown below a row that failed. */
+  /** Log lines, printed below a failed row. */
   readonly seen: readonly string[];
 }
 
 /** One line of the report. */
 export interface SuiteRow {
-  /** Who, what and how; `--only` looks for its words in here. */
+  /** `--only` matches against this. */
   readonly title: string;
   readonly family: RowFamily;
   /** The Go program that it needs. */
   readonly build: GoProgram | null;
-  /** What else the machine must have; names of `NEEDS`. */
+  /** Other prerequisites, as keys of `NEEDS`. */
   readonly needs: readonly string[];
   readonly company: Company;
   /**
    * @param program - path of the Go program; empty when it needs none
-   * @param undo - takes what must be put back, also when the run is broken off
+   * @param undo - collects cleanup steps, which also run on abort
    */
   readonly play: (program: string, undo: UndoList) => Promise<Outcome>;
 }

@@ -13,14 +13,14 @@ import type { Company, RowFamily, SuiteRow } from './row.ts';
 import { FAMILIES } from './row.ts';
 
 /*
- * The list of everything that can be played: rings with Go members, Serf agents, Docker daemons, broken networks.
+ * All rows: Go members, Serf agents, Docker daemons and network faults.
  */
 
 interface Others {
   readonly family: RowFamily;
   readonly scenarios: readonly Scenario[];
   readonly company: Company;
-  /** What is on the other side: a program that is built first, or null for the installed ones. */
+  /** The peer programs to build. Null stands for the installed program. */
   readonly builds: readonly (GoProgram | null)[];
 }
 
@@ -30,7 +30,6 @@ const OTHERS: readonly Others[] = [
   { family: 'faults', scenarios: faultScenarios, company: 'waits', builds: [null] },
 ];
 
-/** Every row there is. */
 export function allRows(): SuiteRow[] {
   const others = OTHERS.flatMap((list) =>
     list.scenarios.flatMap((scenario) => rowsOf(list, scenario)),
@@ -38,7 +37,7 @@ export function allRows(): SuiteRow[] {
   return [...allLive().map(liveRow), ...others];
 }
 
-/** Each scenario once, with builds, modes and roles in turn; one of each family after the other. */
+/** Returns each scenario once, rotating through builds, modes and roles, with families interleaved. */
 export function quickRows(): SuiteRow[] {
   const others = OTHERS.flatMap((list) =>
     list.scenarios.map((scenario, at) => {
@@ -49,7 +48,7 @@ export function quickRows(): SuiteRow[] {
   return inTurn([...quickLive().map(liveRow), ...others]);
 }
 
-/** The rows that are asked for. */
+/** Returns the rows that the options select. */
 export function chooseRows({ isQuick, only, skip }: Options): SuiteRow[] {
   const rows = isQuick ? quickRows() : allRows();
   return rows.filter(({ title }) => {
@@ -57,7 +56,7 @@ export function chooseRows({ isQuick, only, skip }: Options): SuiteRow[] {
   });
 }
 
-/** One row of each family, then the next of each; those that bear nothing beside them last. */
+/** Interleaves the families and puts exclusive rows last. */
 export function inTurn(rows: readonly SuiteRow[]): SuiteRow[] {
   const ofFamily = FAMILIES.map((family) => rows.filter((row) => row.family === family));
   const longest = Math.max(0, ...ofFamily.map(({ length }) => length));

@@ -17,11 +17,11 @@ import { until } from '../system/until.ts';
 import { isolated, makeFolders } from './isolated.ts';
 
 /*
- * A Docker daemon of the suite's own, in one machine of the suite's own.
+ * A private Docker daemon in one of the suite's machines.
  *
- * It has its own network, process and mount namespaces: ending it ends every container and shim with it
- * and takes all its mounts along. What it would write outside its folder is covered by mounts that it
- * alone sees. Left on the host are a control group and the folders those mounts need, and both are removed.
+ * It has its own network, process and mount namespaces, so killing it removes all its containers, shims
+ * and mounts. Private mounts catch its writes outside its folder. The host gets only a control group
+ * and the mount points, and cleanup removes both.
  */
 
 const START_LIMIT_MS = 60_000;
@@ -42,7 +42,7 @@ export class DockerDaemon {
     this.#socket = o.socket;
   }
 
-  /** Starts a daemon in a machine; it is ended with the scenario. */
+  /** Starts a daemon in a machine. It stops when the scenario ends. */
   static async start(context: ScenarioContext, machine: Machine): Promise<DockerDaemon> {
     for (const name of controlGroups().filter(isLeftover)) await removeControlGroups(name);
     const group = markedName();
@@ -66,24 +66,24 @@ export class DockerDaemon {
     return (await run(['docker', '-H', `unix://${this.#socket}`, ...args])).trim();
   }
 
-  /** What `docker … --format` gives, one line per item. */
+  /** Returns the non-empty output lines of a Docker command. */
   async lines(...args: string[]): Promise<string[]> {
     return (await this.docker(...args)).split('\n').filter((line) => line !== '');
   }
 
-  /** The keys of the swarm's gossip, as the daemon gives them away. */
+  /** Reads the swarm's gossip keys from the daemon's key file or log. */
   gossipKeys(): Uint8Array[] {
     const file = join(this.#folder, 'gossip-keys');
     return keysOfText(existsSync(file) ? readFileSync(file, 'utf8') : this.program.said);
   }
 
-  /** The name under which the daemon takes part in the gossip; a new one at each start. */
+  /** Returns the daemon's gossip node name, which changes at each start. */
   gossipName(): string {
     const [, name = ''] = /will use memberlist nodeID:(\w+)/.exec(this.program.said) ?? [];
     return name;
   }
 
-  /** Lines of the log, of warning or worse, about the gossip. */
+  /** Returns the log's warnings and errors about gossip. */
   complaints(): string[] {
     const isOurs = /memberlist|networkdb|gossip|bulk sync|decod|unmarshal|decrypt/i;
     return this.program.said
@@ -131,7 +131,7 @@ async function removeControlGroups(group: string): Promise<void> {
   }
 }
 
-/** Removes what is empty, deepest first. */
+/** Removes empty groups, deepest first. */
 function removeGroup(path: string): void {
   for (const entry of readdirSync(path, { withFileTypes: true })) {
     if (entry.isDirectory()) removeGroup(join(path, entry.name));

@@ -4,18 +4,18 @@ import { join } from 'node:path';
 import type { Defer } from '../system/scenario.ts';
 
 /*
- * Where a daemon runs: in namespaces for processes and mounts of its own. What it would write outside its
- * folder is covered by mounts that it alone sees.
+ * Runs a daemon in its own process and mount namespaces. Private mounts catch its writes outside its
+ * folder.
  *
- * `INTEROP_DOCKER_ROOT` names a folder with the tree of another system, as debootstrap makes it, whose `dockerd` is run
- * instead of this machine's: that tree becomes the root of all the daemon sees, and nothing is written to it but the
- * empty folders that are covered. docs/interop-serf-swarm.md has how to make one.
+ * `INTEROP_DOCKER_ROOT` can name another root file system, such as one from debootstrap. Its `dockerd`
+ * then runs with that tree as root, and only empty mount points are created in it.
+ * docs/interop-serf-swarm.md explains how to build one.
  */
 
-/** Folders that the daemon writes to whatever it is told. */
+/** Folders that the daemon writes to regardless of its options. */
 const COVERED = ['/etc/docker', '/var/lib/docker', '/opt/containerd', '/run'];
 
-/** The tree that the daemon is run from; null for this machine's own. */
+/** Returns the daemon's root file system, or null for the host's. */
 export function dockerRoot(): string | null {
   const path = process.env['INTEROP_DOCKER_ROOT'] ?? '';
   if (path === '') return null;
@@ -26,7 +26,7 @@ export function dockerRoot(): string | null {
   return path;
 }
 
-/** A command that runs the daemon's in namespaces of its own; `folder` stays the same place for it. */
+/** Wraps `command` to run in its own namespaces, with `folder` at the same path. */
 export function isolated(command: readonly string[], folder: string): string[] {
   const root = dockerRoot();
   const mounts = root === null ? COVERED.map(cover) : inTree(root, folder);
@@ -51,13 +51,13 @@ function inTree(root: string, folder: string): string[] {
     `mount --bind ${folder} ${root}${folder}`,
     `cd ${root}`,
     'pivot_root . mnt',
-    // A tree may be too small to have it; what is mounted there goes with the daemon anyway.
+    // A minimal tree may lack umount. The mount disappears with the daemon anyway.
     'if command -v umount > /dev/null; then umount -l /mnt; fi',
     'cd /',
   ];
 }
 
-/** Folders to mount on, where this machine has none; removed again if nobody has used them. */
+/** Creates missing mount points. Cleanup removes them if they are still empty. */
 export function makeFolders(context: Defer): void {
   for (const path of COVERED.filter((each) => !existsSync(each))) {
     mkdirSync(path);

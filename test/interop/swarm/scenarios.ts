@@ -24,7 +24,7 @@ import {
 } from './swarm.ts';
 
 /*
- * A member of ours in the gossip of real Docker daemons.
+ * Our member in the gossip cluster of real Docker daemons.
  */
 
 const LIMIT_MS = 60_000;
@@ -42,7 +42,7 @@ interface Scene {
   readonly member: RemoteMember;
 }
 
-/** A swarm of so many daemons, an overlay network, and a member of ours that is on it. */
+/** Starts a swarm of `count` daemons and an overlay network, and joins our member to it. */
 async function scene(
   context: ScenarioContext,
   count: number,
@@ -50,7 +50,7 @@ async function scene(
 ): Promise<Scene> {
   const machines = createMachines(context, count + 1);
   const daemons = await startSwarm(context, machines.slice(0, count));
-  context.log(`Docker ${await versionOf(daemons[0]!)}, ${count} of it`);
+  context.log(`Docker ${await versionOf(daemons[0]!)}, daemons: ${count}`);
   await prepare(daemons[0]!);
   const network = await createOverlay(daemons[0]!, 'shop');
   for (const [at, daemon] of daemons.entries()) {
@@ -66,7 +66,7 @@ async function scene(
   return { daemons, network, member };
 }
 
-/** Says good-bye, which the daemons must have heard; nothing may have been odd to either side. */
+/** Asserts that our member saw no protocol errors, leaves, and waits for the daemons to log it. */
 async function part(member: RemoteMember, daemons: readonly DockerDaemon[]): Promise<void> {
   const { counters } = await member.state();
   assert.deepEqual(junkCounters(counters), []);
@@ -125,7 +125,7 @@ const containers: Scenario = {
   },
 };
 
-/** Whether the daemon, with nobody else in its ring, can rename what is in its table. */
+/** Whether the daemon can rename an attached container while alone in its ring. */
 async function renamesAlone(daemon: DockerDaemon): Promise<boolean> {
   await createOverlay(daemon, 'before');
   await startContainer(daemon, { name: 'alone', network: 'before' });
@@ -139,13 +139,13 @@ async function renamesAlone(daemon: DockerDaemon): Promise<boolean> {
 }
 
 /**
- * What `docker rename` does to a running container is the daemon's: of those that were run, each deletes the record and then
- * fails to write it anew, and the container keeps its old name. Ours shows that. Off the network a container can be renamed, and
- * then has another record.
+ * In every daemon tested, `docker rename` on an attached container deletes its record and then fails to
+ * recreate it, so the container keeps its name. Our table must reflect that. A disconnected container
+ * can be renamed, and gets a new record when it reconnects.
  */
 const renamed: Scenario = {
   peer: 'docker',
-  name: 'a container is renamed, and our table shows what the daemon made of it',
+  name: 'a container is renamed, and our table follows the daemon',
   needs: NEEDS,
   run: async (context) => {
     const outcomes: boolean[] = [];
@@ -167,7 +167,7 @@ const renamed: Scenario = {
         !tables.endpoints.has(key) && tables.peers.has(key);
       await tablesBecome('the end of the old name', member, network, isGone);
       assert.equal(await daemon.docker('inspect', '--format', '{{.Name}}', 'first-1'), '/first-1');
-      context.log('the daemon cannot rename, without us neither; the record it deleted is gone');
+      context.log('the daemon cannot rename, even without us; the record it deleted is gone');
       await daemon.docker('network', 'disconnect', 'shop', 'first-1');
       const isOff = ({ peers }: SwarmTables): boolean => !peers.has(key);
       await tablesBecome('the end of its other record', member, network, isOff);
@@ -181,7 +181,7 @@ const renamed: Scenario = {
         [...after.endpoints.values()].map(({ endpointIp }) => endpointIp),
         [address],
       );
-      context.log('off the network, renamed and on it again, it has the new name under a new key');
+      context.log('after disconnect, rename and reconnect, the new name is under a new key');
     }
     await part(member, daemons);
   },
@@ -224,7 +224,7 @@ const services: Scenario = {
 const OUR_ADDRESS = '10.0.99.7';
 const OUR_KEY = 'a'.repeat(64);
 
-/** Publishes an endpoint of ours, as a daemon would one of its containers. */
+/** Publishes an endpoint as a daemon does for a container. */
 async function publish(member: RemoteMember, network: string): Promise<void> {
   const record = endpointRecords.encode({
     name: 'published-by-us',
@@ -240,7 +240,7 @@ async function publish(member: RemoteMember, network: string): Promise<void> {
   await member.setBytes({ network, table: 'endpoint_table', key: OUR_KEY }, record);
 }
 
-/** Waits until a container finds, or finds no more, what we published. */
+/** Waits until the name we published resolves, or stops resolving, in a container. */
 async function resolution(
   daemon: DockerDaemon,
   container: string,
@@ -260,7 +260,7 @@ async function resolution(
 
 const published: Scenario = {
   peer: 'docker',
-  name: 'what we publish, the daemon resolves for its containers, and no longer once we have left',
+  name: 'the daemon resolves the names we publish until we leave',
   needs: NEEDS,
   run: async (context) => {
     const { daemons, network, member } = await scene(context, 1);
@@ -309,7 +309,7 @@ const cutOff: Scenario = {
     await namesBecome('the worker is back', 'first-1', 'meanwhile', 'stays');
     context.log(`back ${Math.round(performance.now() - back)} ms after the link`);
     await resolution(worker, 'stays', { name: 'also-us', isFound: true });
-    context.log('the worker, which had forgotten what is ours, has it again');
+    context.log('the worker had forgotten our entries and has them again');
     const { events } = await member.state();
     assert.ok(!events.includes(`fail ${manager.gossipName()}`));
     await startContainer(worker, { name: 'later', network: 'shop' });
@@ -320,7 +320,7 @@ const cutOff: Scenario = {
 
 const example: Scenario = {
   peer: 'docker',
-  name: 'the program examples/docker-swarm-watch finds the network, tells of a container, and leaves',
+  name: 'examples/docker-swarm-watch finds the network, reports a container, and leaves',
   modes: ['on a machine of its own', 'beside the daemon'],
   needs: NEEDS,
   run: async (context) => {
@@ -375,7 +375,7 @@ const commandLine: Scenario = {
   },
 };
 
-/** Everything that is shown with Docker's daemon. */
+/** All Docker daemon scenarios. */
 export const swarmScenarios: readonly Scenario[] = [
   containers,
   example,

@@ -12,8 +12,7 @@ import { until } from '../system/until.ts';
 import { DockerDaemon } from './daemon.ts';
 
 /*
- * A swarm of daemons of the suite's own, with an image that is nothing but busybox, and what a member of
- * ours sees of it.
+ * Starts a swarm of private daemons with a busybox image, and reads its tables through our member.
  */
 
 const IMAGE = 'networkdb/busybox:1';
@@ -44,17 +43,16 @@ export async function startSwarm(
   return daemons;
 }
 
-/** The daemon's version. */
 export async function versionOf(daemon: DockerDaemon): Promise<string> {
   return daemon.docker('version', '--format', '{{.Server.Version}}');
 }
 
-/** An overlay network that containers may join by themselves. @returns its full id */
+/** Creates an attachable overlay network. @returns its full id */
 export async function createOverlay(manager: DockerDaemon, name: string): Promise<string> {
   return manager.docker('network', 'create', '--driver=overlay', '--attachable', name);
 }
 
-/** Starts a container that waits. @returns its id */
+/** Starts an idle container. @returns its id */
 export async function startContainer(
   daemon: DockerDaemon,
   o: { readonly name: string; readonly network: string; readonly alias?: string },
@@ -68,7 +66,6 @@ export async function startContainer(
   return id;
 }
 
-/** Starts a service. */
 export async function startService(
   manager: DockerDaemon,
   o: { readonly name: string; readonly network: string; readonly replicas: number },
@@ -78,7 +75,7 @@ export async function startService(
   await manager.docker('service', 'create', ...flags, ...replicas, IMAGE, 'sleep', '100000');
 }
 
-/** A member of ours in the gossip of a swarm, not on any network yet. */
+/** Starts our member and joins the swarm's gossip cluster, but no network. */
 export async function joinGossip(
   context: ScenarioContext,
   machine: Machine,
@@ -87,7 +84,7 @@ export async function joinGossip(
   const [manager] = daemons;
   if (manager === undefined) throw new Error('no daemon');
   const keys = manager.gossipKeys().map((key) => Buffer.from(key).toString('hex'));
-  context.log(`${keys.length} gossip keys of the daemon's`);
+  context.log(`read ${keys.length} gossip keys from the daemon`);
   const member = await RemoteMember.start(context, machine, { wire: 'memberlist', keys });
   await member.join(`${manager.machine.host}:7946`);
   return member;
@@ -99,7 +96,7 @@ export interface SwarmTables {
   readonly peers: ReadonlyMap<string, PeerRecord & { readonly owner: string }>;
 }
 
-/** What a member holds of a network; a record that cannot be read throws. */
+/** Returns a member's view of a network. Throws if a record is malformed. */
 export async function tablesOf(member: RemoteMember, network: string): Promise<SwarmTables> {
   const { entries } = await member.state();
   const of = (table: string): EntryState[] =>
@@ -121,7 +118,7 @@ export async function tablesOf(member: RemoteMember, network: string): Promise<S
   };
 }
 
-/** Waits until the tables of a network are as wanted. */
+/** Waits until the tables of a network satisfy `isSo`. */
 export async function tablesBecome(
   what: string,
   member: RemoteMember,

@@ -7,19 +7,19 @@ import { Program } from './programs.ts';
 import type { ScenarioContext } from './scenario.ts';
 
 /*
- * The command line, as an operator types it, beside whatever a scenario has started.
+ * Runs the `networkdb` command against a scenario's cluster.
  */
 
 const COMMAND = fileURLToPath(new URL('../../../src/cli/networkdb.js', import.meta.url));
 const LIMIT_MS = 60_000;
 
-/** What a command said on both outputs, and how it ended. */
+/** A command's combined output and exit code. */
 export interface Ended {
   readonly said: string;
   readonly exitCode: number | null;
 }
 
-/** Runs `networkdb`. @param machine - where; null for this one */
+/** Runs `networkdb`. @param machine - null runs it on the host */
 export async function networkdb(
   context: ScenarioContext,
   machine: Machine | null,
@@ -36,7 +36,7 @@ export async function networkdb(
   }
 }
 
-/** A file with keys, as `--key-file` takes it. @returns its path */
+/** Writes a file for `--key-file`. @returns its path */
 export function keyFile(context: ScenarioContext, keys: readonly Uint8Array[]): string {
   const path = join(context.folder, 'command.keys');
   const lines = keys.map((key) => `hex:${Buffer.from(key).toString('hex')}\n`);

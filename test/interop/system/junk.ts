@@ -13,7 +13,7 @@ const JUNK = [
   'tables.dropped.time',
 ];
 
-/** Counters that tell of something not understood, with what they stand at. */
+/** Returns the non-zero protocol error counters with their values. */
 export function junkCounters(counters: Readonly<Record<string, number>>): string[] {
   return Object.entries(counters)
     .filter(([name, count]) => count > 0 && JUNK.some((word) => name.startsWith(word)))

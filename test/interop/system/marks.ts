@@ -1,13 +1,13 @@
 /*
- * Names of what a run makes outside its own process hold its process id, so that a later run can tell what
- * a killed one has left behind.
+ * A run puts its process id in the names of external resources, so that a later run can find the
+ * leftovers of a killed one.
  */
 
 const PREFIX = 'ndb';
 
 let made = 0;
 
-/** A name that no other run uses, and this one only once. At most 12 characters of plain text. */
+/** Returns a short ASCII name that is unique across concurrent runs. */
 export function markedName(): string {
   made += 1;
   return `${PREFIX}${process.pid}-${made}`;

@@ -1,5 +1,5 @@
 /*
- * What a member in a process of its own is told, and what it answers. Bytes travel as hex.
+ * Commands and replies of a member's child process. Bytes travel as hex.
  */
 
 /** How the member is started; the process gets it as its only argument. */
@@ -12,7 +12,6 @@ export interface MemberSetup {
   readonly keys: readonly string[];
 }
 
-/** One thing to do. */
 export type MemberCommand =
   | { readonly do: 'join'; readonly targets: readonly string[] }
   | { readonly do: 'joinNetwork'; readonly network: string }
@@ -33,7 +32,7 @@ export interface EntryState extends EntryPlace {
   readonly owner: string;
 }
 
-/** What the member knows at a moment. */
+/** A snapshot of the member's state. */
 export interface MemberState {
   readonly name: string;
   /** Names of alive and suspect members, itself included. */
@@ -46,7 +45,7 @@ export interface MemberState {
   readonly counters: Readonly<Record<string, number>>;
 }
 
-/** A command with the number that its answer carries. */
+/** A command with an id that its reply echoes. */
 export interface MemberRequest {
   readonly id: number;
   readonly command: MemberCommand;

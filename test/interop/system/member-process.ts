@@ -10,8 +10,8 @@ import type {
 } from './member-messages.ts';
 
 /*
- * A member in a process of its own, so that it can live in a network namespace. It does what its parent
- * says and ends when the parent is gone.
+ * A member in its own process, so that it can run in a network namespace. It executes its parent's
+ * commands and exits with the parent.
  */
 
 const TABLES = ['endpoint_table', 'overlay_peer_table', 'facts'];

@@ -13,14 +13,14 @@ import type { ScenarioContext } from './scenario.ts';
 import { until } from './until.ts';
 
 /*
- * The parent's side of a member in a process of its own.
+ * The parent's side of a member's child process.
  */
 
 const PROCESS = fileURLToPath(new URL('./member-process.js', import.meta.url));
 const START_LIMIT_MS = 60_000;
 const ANSWER_LIMIT_MS = 45_000;
 
-/** A member of ours in a machine. */
+/** Our member running in a machine. */
 export class RemoteMember {
   readonly machine: Machine;
   readonly name: string;
@@ -39,7 +39,7 @@ export class RemoteMember {
     });
   }
 
-  /** Starts a member in a machine; it is ended with the scenario. */
+  /** Starts a member in a machine. It stops when the scenario ends. */
   static async start(
     context: ScenarioContext,
     machine: Machine,
@@ -68,7 +68,7 @@ export class RemoteMember {
     await this.#ask({ do: 'joinNetwork', network });
   }
 
-  /** Writes a value of text. */
+  /** Writes a text value. */
   async set(at: EntryPlace, value: string): Promise<void> {
     await this.setBytes(at, new TextEncoder().encode(value));
   }
@@ -87,7 +87,7 @@ export class RemoteMember {
     return state;
   }
 
-  /** Says good-bye; the process ends. */
+  /** Leaves the cluster and waits for the process to exit. */
   async leave(): Promise<void> {
     await this.#ask({ do: 'leave' });
     await this.program.ended(ANSWER_LIMIT_MS);

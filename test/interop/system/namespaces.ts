@@ -7,13 +7,13 @@ import { run } from './programs.ts';
 import type { Defer } from './scenario.ts';
 
 /*
- * Machines made of network namespaces, on a network that the machine outside cannot see:
+ * Machines made of network namespaces, on a network that the host cannot see:
  *
  *     [hub: bridge]--veth--[machine 1: eth0 10.77.0.1/24]
  *                  --veth--[machine 2: eth0 10.77.0.2/24] ...
  *
- * The bridge lives in a namespace of its own, so nothing is added to the host but names under /run/netns;
- * those hold the suite's process id, and what a killed run left behind is removed by the next one.
+ * The bridge has its own namespace, so the host gets only names under /run/netns. They contain the
+ * suite's process id, so the next run can remove the leftovers of a killed one.
  */
 
 const NAMESPACES = '/run/netns';
@@ -34,7 +34,7 @@ export class Machine {
     this.host = o.host;
   }
 
-  /** The command that runs another one in this machine. It keeps the process id. */
+  /** Wraps a command to run in this machine, keeping its process id. */
   inside(command: readonly string[]): string[] {
     return ['nsenter', `--net=${NAMESPACES}/${this.#namespace}`, ...command];
   }
@@ -48,23 +48,23 @@ export class Machine {
     ip('-n', this.#hub, 'link', 'set', this.#port, 'up');
   }
 
-  /** Drops all that comes from another machine; what goes there still goes. */
+  /** Drops all traffic from `other`. Traffic to it still passes. */
   async dropFrom(other: Machine): Promise<void> {
     await this.#iptables('-A', 'INPUT', '-s', other.host, '-j', 'DROP');
   }
 
-  /** Drops UDP from another machine alone. */
+  /** Drops only UDP from `other`. */
   async dropPacketsFrom(other: Machine): Promise<void> {
     await this.#iptables('-A', 'INPUT', '-p', 'udp', '-s', other.host, '-j', 'DROP');
   }
 
-  /** Drops a share of what comes in, packets of streams too. */
+  /** Drops a share of incoming packets, including TCP. */
   async lose(share: number): Promise<void> {
     const chance = ['-m', 'statistic', '--mode', 'random', '--probability', String(share)];
     await this.#iptables('-A', 'INPUT', '-i', 'eth0', ...chance, '-j', 'DROP');
   }
 
-  /** Lets everything in again. */
+  /** Removes all drop rules. */
   async heal(): Promise<void> {
     await this.#iptables('-F', 'INPUT');
   }

@@ -3,31 +3,31 @@ import { accessSync, constants } from 'node:fs';
 import { delimiter, join } from 'node:path';
 
 /*
- * What scenarios need of the machine, how it is found, and how it is got. Nothing is passed over in
- * silence: a scenario whose needs are not met fails, and says what to install.
+ * Detects and installs the prerequisites of scenarios. A scenario with a missing prerequisite is not
+ * skipped silently: it fails and says what to install.
  */
 
 const INSTALL_LIMIT_MS = 240_000;
 
-/** What is asked of a machine; tests give another than the one they run on. */
+/** Queries about a machine. Tests supply a fake. */
 export interface Host {
   readonly isRoot: boolean;
-  /** Whether a program is on the path, or where administrators' programs are. */
+  /** Whether a program is on the path or in an sbin folder. */
   has(program: string): boolean;
   /** Whether a command succeeds there. */
   works(command: string): boolean;
 }
 
-/** One thing that a machine has or lacks. */
+/** One prerequisite. */
 export interface Need {
   isMet(host: Host): boolean;
-  /** What is the matter with a machine that lacks it, and what to do about it. */
+  /** Explains what is missing and how to fix it. */
   remedy(host: Host): string;
-  /** Debian package that brings it, if one does. */
+  /** The Debian package that provides it, if any. */
   readonly debianPackage?: string;
 }
 
-/** Whether a program is on the path, or where administrators' programs are. */
+/** Whether a program is on the path or in an sbin folder. */
 export function hasProgram(name: string): boolean {
   const folders = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin', '/sbin'];
   return folders.some((folder) => {
@@ -43,7 +43,7 @@ export function hasProgram(name: string): boolean {
 const TRY_LIMIT_MS = 10_000;
 const tried = new Map<string, boolean>();
 
-/** Whether a command succeeds on this machine; found out once. */
+/** Whether a command succeeds on this machine. The result is cached. */
 function works(command: string): boolean {
   const known = tried.get(command);
   if (known !== undefined) return known;
@@ -75,17 +75,15 @@ function program(name: string, debianPackage: string): Need {
 const NAMESPACES = 'unshare --net --mount --pid --fork true';
 const HALF = '-m statistic --mode random --probability 0.5';
 
-/** Something of the kernel's, which only root can try, in namespaces and with programs that may lack as well. */
+/** A kernel feature. Testing it needs root, namespaces and programs that may also be missing. */
 function ofKernel(o: { what: string; command: string; uses: string; lacking: string }): Need {
   return {
     isMet: (host) => host.isRoot && host.works(`unshare --net ${o.command}`),
     remedy: (host) => {
-      if (!host.isRoot) return `only root can try whether there is ${o.what}: run this as root`;
+      if (!host.isRoot) return `only root can check for ${o.what}: run this as root`;
       const [lacking] = ['unshare', o.uses].filter((name) => !host.has(name));
-      if (lacking !== undefined)
-        return `without ${lacking} nobody can try whether there is ${o.what}`;
-      if (!host.works(NAMESPACES))
-        return `without namespaces nobody can try whether there is ${o.what}`;
+      if (lacking !== undefined) return `${lacking} is needed to check for ${o.what}`;
+      if (!host.works(NAMESPACES)) return `namespaces are needed to check for ${o.what}`;
       return o.lacking;
     },
   };
@@ -101,22 +99,22 @@ export const NEEDS: Readonly<Record<string, Need>> = {
   root: {
     isMet: (host) => host.isRoot && host.works(NAMESPACES),
     remedy: (host) => {
-      if (!host.isRoot) return 'namespaces and daemons of its own need root: run this as root';
-      if (!host.has('unshare')) return 'without the program unshare no namespaces are made';
-      return 'this is root, but may make no namespaces: a container must be privileged for that';
+      if (!host.isRoot) return 'creating namespaces and daemons needs root: run this as root';
+      if (!host.has('unshare')) return 'creating namespaces needs the program unshare';
+      return 'cannot create namespaces even as root: a container must be privileged';
     },
   },
   vxlan: ofKernel({
-    what: 'vxlan, of which overlay networks are made',
+    what: 'vxlan, which overlay networks use',
     command: 'ip link add vx0 type vxlan id 42 dstport 4789',
     uses: 'ip',
-    lacking: 'this kernel makes no links of type vxlan, of which overlay networks are made',
+    lacking: 'this kernel does not support vxlan, which overlay networks use',
   }),
   statistic: ofKernel({
-    what: 'the match `statistic` of iptables, with which packets are lost',
+    what: 'the iptables `statistic` match, which simulates packet loss',
     command: `iptables -A INPUT ${HALF} -j DROP`,
     uses: 'iptables',
-    lacking: 'iptables has no match `statistic` here, with which packets are lost',
+    lacking: 'iptables has no `statistic` match here, which simulates packet loss',
   }),
   serf: program('serf', 'serf'),
   dockerd: program('dockerd', 'docker.io'),
@@ -128,17 +126,17 @@ export const NEEDS: Readonly<Record<string, Need>> = {
   unshare: program('unshare', 'util-linux'),
 };
 
-/** What is missing for these needs, in words; empty when nothing is. */
+/** Returns a message for each unmet prerequisite. */
 export function missing(needs: readonly string[], host: Host = THIS_MACHINE): string[] {
   return needs.flatMap((name) => {
     const need = NEEDS[name];
-    if (need === undefined) return [`nothing is known of the need ${name}`];
+    if (need === undefined) return [`unknown prerequisite ${name}`];
     return need.isMet(host) ? [] : [need.remedy(host)];
   });
 }
 
 /**
- * Installs what is missing with apt-get, where this is root and there is one.
+ * Installs missing packages, if running as root and apt-get exists.
  *
  * @throws Error when apt-get fails or takes too long
  */

@@ -8,9 +8,9 @@ import type { Scenario } from './scenario.ts';
 import type { UndoList } from './undo.ts';
 
 /**
- * Plays one scenario in one of its modes, and puts everything back.
+ * Runs one scenario in one mode, then cleans up.
  *
- * @param program - path of the program on the other side; empty for the installed one
+ * @param program - path of the peer program; empty for the installed one
  */
 export async function playScenario(
   scenario: Scenario,
@@ -39,12 +39,12 @@ export async function playScenario(
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
     problems.push(text.split('\n').filter(isWorthALine).join('\n'));
   }
-  for (const error of await undo.run()) problems.push(`putting back: ${error.message}`);
+  for (const error of await undo.run()) problems.push(`cleanup: ${error.message}`);
   const note = seen.filter((text) => !text.includes('\n')).join('; ');
   return { failure: problems.length === 0 ? null : problems.join('\n'), note, seen };
 }
 
-/** The frames of the runner say nothing; those of the scenario say where. */
+/** Filters out the runner's stack frames and keeps the scenario's. */
 function isWorthALine(line: string): boolean {
   return !/^ {4}at .*interop\/(suite|system)\/|^ {4}at async Promise/.test(line);
 }

@@ -5,8 +5,7 @@ import { hasProgram } from './needs.ts';
 import { until } from './until.ts';
 
 /*
- * Programs of others, started and ended by their own id. What they say is kept, for the checks and for
- * the message when one of them fails.
+ * Starts external programs and stops them by process id. Keeps their output for checks and errors.
  */
 
 const PATH = `${process.env['PATH'] ?? ''}:/usr/sbin:/sbin`;
@@ -14,16 +13,15 @@ const TIE = ['setpriv', '--pdeathsig', 'KILL', '--'];
 const STOP_LIMIT_MS = 15_000;
 const LOG_TAIL_CHARS = 2_000;
 
-/** How a program is started. */
 export interface ProgramOptions {
   readonly env?: Readonly<Record<string, string>>;
   /** Opens a channel for `process.send` beside its output. */
   readonly ipc?: boolean;
-  /** Is killed when this process ends, however that happens. */
+  /** Kills the program when this process exits for any reason. */
   readonly endsWithUs?: boolean;
 }
 
-/** A running program and all it has said. */
+/** A running program and its output. */
 export class Program {
   readonly child: ChildProcess;
   #said = '';
@@ -49,7 +47,7 @@ export class Program {
     });
   }
 
-  /** Both outputs so far. */
+  /** The combined stdout and stderr so far. */
   get said(): string {
     return this.#said;
   }
@@ -62,7 +60,7 @@ export class Program {
     return this.child.pid ?? 0;
   }
 
-  /** Waits for a text. @throws Error with what was said, also when the program ends without it */
+  /** Waits for matching output. @throws Error with the output, on timeout or early exit */
   async hears(pattern: RegExp, limitMs: number): Promise<RegExpExecArray> {
     const look = (): RegExpExecArray | null => {
       const match = pattern.exec(this.#said);
@@ -72,12 +70,12 @@ export class Program {
     return until(String(pattern), look, limitMs, () => this.tail());
   }
 
-  /** The end of what was said. */
+  /** Returns the last part of the output. */
   tail(): string {
     return this.#said.slice(-LOG_TAIL_CHARS);
   }
 
-  /** Asks it to end, and ends it when it does not in time. */
+  /** Sends `signal`, then SIGKILL if the program does not exit in time. */
   async stop(signal: NodeJS.Signals = 'SIGTERM', limitMs: number = STOP_LIMIT_MS): Promise<void> {
     if (this.#isOver) return;
     this.child.kill(signal);
@@ -89,7 +87,7 @@ export class Program {
     }
   }
 
-  /** Waits for the end. @returns the exit code, null after a signal */
+  /** Waits for the exit. @returns the exit code, or null after a signal */
   async ended(limitMs: number): Promise<number | null> {
     await until(
       'the end of a program',
@@ -102,10 +100,10 @@ export class Program {
 }
 
 /**
- * Runs a program to its end.
+ * Runs a program to completion.
  *
- * @returns both of its outputs
- * @throws Error with what it said when it fails or does not end in time
+ * @returns its combined stdout and stderr
+ * @throws Error with the output if it fails or times out
  */
 export async function run(command: readonly string[], limitMs = 60_000): Promise<string> {
   const program = new Program(command);

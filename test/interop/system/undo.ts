@@ -1,8 +1,8 @@
 /*
- * What must be put back, last done first. One step that fails does not keep the others from being done.
+ * Cleanup steps run in reverse order. A failing step does not stop the others.
  */
 
-/** Steps back, to be taken once. */
+/** Cleanup steps that each run once. */
 export class UndoList {
   readonly #steps: (() => void | Promise<void>)[] = [];
 
@@ -10,7 +10,7 @@ export class UndoList {
     this.#steps.push(undo);
   }
 
-  /** Takes all steps. @returns the errors of those that failed */
+  /** Runs all steps. @returns their errors */
   async run(): Promise<Error[]> {
     const errors: Error[] = [];
     for (let undo = this.#steps.pop(); undo !== undefined; undo = this.#steps.pop()) {

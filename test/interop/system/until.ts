@@ -3,14 +3,14 @@ import { setTimeout as pause } from 'node:timers/promises';
 const POLL_MS = 50;
 
 /**
- * Waits until something holds.
+ * Polls until a condition holds.
  *
  * @param what - named in the error
  * @param look - a value that is neither false, null nor undefined ends the wait
  * @param limitMs - milliseconds
- * @param pollMs - milliseconds between two looks
+ * @param pollMs - milliseconds between polls
  * @returns what `look` returned
- * @throws Error that says what did not come, and what was seen last
+ * @throws Error on timeout, with `what` and the result of `seen`
  */
 export async function until<T>(
   what: string,

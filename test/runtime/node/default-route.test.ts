@@ -15,12 +15,12 @@ ${ZERO} 00 ${ZERO} 00 fd000000000000000000000000000001 00000400 00000003 0000000
 ${ZERO} 00 ${ZERO} 00 ${ZERO} ffffffff 00000001 00000000 00200200       lo
 `;
 
-test('an interface with a default route that is up is found, and no other', () => {
+test('only interfaces with an active default route are found', () => {
   assert.deepEqual(defaultRoutesV4(V4), ['eth0']);
   assert.deepEqual(defaultRoutesV6(V6), ['eth7']);
 });
 
-test('tables that are missing or hold something else name none', () => {
+test('empty or malformed route tables give no interfaces', () => {
   for (const text of ['', '\n', 'eth0', '<html>']) {
     assert.deepEqual(defaultRoutesV4(text), []);
     assert.deepEqual(defaultRoutesV6(text), []);

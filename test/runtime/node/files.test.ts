@@ -16,7 +16,7 @@ import type { GossipError } from '../../../src/runtime/index.ts';
 import { nodeFiles } from '../../../src/runtime/node/index.ts';
 import { runReal } from '../../support/drivers.ts';
 
-test('what is appended stands in order in a file that its owner alone can read', async () => {
+test('appends go in order to a file that only its owner can read', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'networkdb-files-'));
   try {
     const files = nodeFiles();
@@ -26,7 +26,7 @@ test('what is appended stands in order in a file that its owner alone can read',
       ends.push(error);
       files.append(path, 'two\n', (again) => ends.push(again));
     });
-    assert.equal(ends.length, 0, 'answered inside the call');
+    assert.equal(ends.length, 0, 'the callback ran synchronously');
     await runReal(() => ends.length === 2);
     assert.equal(ends.filter((error) => error !== null).length, 0);
     assert.equal(readFileSync(path, 'utf8'), 'one\ntwo\n');
@@ -39,7 +39,7 @@ test('what is appended stands in order in a file that its owner alone can read',
   }
 });
 
-test('a file that Windows has saved is read as any other, and one of another encoding is refused', async () => {
+test('a UTF-16 file from Windows is read, and a Latin-1 file is rejected', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'networkdb-files-'));
   try {
     const path = join(folder, 'peers.json');
@@ -58,7 +58,7 @@ test('a file that Windows has saved is read as any other, and one of another enc
   }
 });
 
-/** A folder for one test, and a function that waits for what a call on its files gives. */
+/** Runs a test in a temporary folder. */
 async function inFolder(run: (folder: string) => Promise<void>): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), 'networkdb-files-'));
   try {
@@ -68,7 +68,7 @@ async function inFolder(run: (folder: string) => Promise<void>): Promise<void> {
   }
 }
 
-test('a log that other users can read gets no keys, whoever made it', async () => {
+test('keys are not appended to an existing log that other users can access', async () => {
   await inFolder(async (folder) => {
     for (const mode of [0o644, 0o640, 0o620, 0o604]) {
       const path = join(folder, mode.toString(8));
@@ -84,7 +84,7 @@ test('a log that other users can read gets no keys, whoever made it', async () =
   });
 });
 
-test('what every user can write to is not read; what they can read is told once, through a link too', async () => {
+test('a world-writable file is rejected, and a world-readable one warns once, even via a link', async () => {
   await inFolder(async (folder) => {
     const read = async (path: string): Promise<readonly unknown[]> =>
       new Promise((resolve) => {
@@ -111,7 +111,7 @@ test('what every user can write to is not read; what they can read is told once,
   });
 });
 
-test('a file that is written anew can be read by its owner alone, whatever an earlier attempt has left', async () => {
+test('a rewritten file is private to its owner even if a temporary file was left over', async () => {
   await inFolder(async (folder) => {
     const path = join(folder, 'tables');
     writeFileSync(`${path}.new`, 'half of', { mode: 0o644 });
@@ -124,7 +124,7 @@ test('a file that is written anew can be read by its owner alone, whatever an ea
   });
 });
 
-test('of a log only the damaged line is lost, and it may be larger than other files', async () => {
+test('a log loses only its corrupt line and has its own size limit', async () => {
   await inFolder(async (folder) => {
     const path = join(folder, 'tables');
     writeFileSync(

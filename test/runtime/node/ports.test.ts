@@ -12,7 +12,7 @@ describe("Node's randomness", () => {
     assert.ok(new Set(memory.subarray(32, 64)).size > 8);
   });
 
-  it('gives each byte once, however small the wants', () => {
+  it('never reuses bytes across small requests', () => {
     const entropy = nodeEntropy();
     const given = new Set<string>();
     for (let i = 0; i < 3000; i += 1) {

@@ -7,7 +7,7 @@ import {
 } from '../../../src/runtime/node/transport/receive-buffer.ts';
 import { recordingLogger } from '../../support/recording-logger.ts';
 
-/** A socket on a system that grants so much, in silence as Linux does or with an error as others do. */
+/** A socket capped at `mostBytes`: silently as on Linux, or with an error as on other systems. */
 function socketOn(mostBytes: number, refuses: boolean): Parameters<typeof enlargeReceiveBuffer>[0] {
   let size = 65_536;
   return {
@@ -19,13 +19,13 @@ function socketOn(mostBytes: number, refuses: boolean): Parameters<typeof enlarg
   };
 }
 
-test('the buffer for packets is as large as the system lets it be', () => {
+test('the receive buffer is as large as the system allows', () => {
   assert.equal(enlargeReceiveBuffer(socketOn(8_000_000, false)), 2_097_152);
   assert.equal(enlargeReceiveBuffer(socketOn(212_992, false)), 212_992);
   assert.equal(enlargeReceiveBuffer(socketOn(600_000, true)), 524_288);
 });
 
-test('a limit of the system is told once in a process, with the setting', () => {
+test('a system limit is logged once per process, with the setting to change', () => {
   const logger = recordingLogger();
   tellShortBuffer(2_097_152, logger);
   assert.deepEqual(logger.lines, []);

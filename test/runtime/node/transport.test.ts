@@ -31,7 +31,7 @@ function harnessOn(host: string): TransportHarness {
   };
 }
 
-/** A ring that is closed when the test is over, whatever came of it. */
+/** Returns a ring that closes when the test ends. */
 function ringOn(t: TestContext, harness: TransportHarness): TestRing {
   const ring = new TestRing(harness);
   t.after(() => ring.closeAll());
@@ -42,7 +42,7 @@ for (const host of hasIpv6 ? ['127.0.0.1', '::1'] : ['127.0.0.1']) {
   transportSuite(`sockets on ${host}`, () => harnessOn(host));
 }
 
-/** A port whose UDP half is held and whose TCP half nobody has, other programs included. */
+/** Returns a port that is bound for UDP but free for TCP. */
 async function udpOnlyPort(t: TestContext): Promise<number> {
   for (;;) {
     const holder = dgram.createSocket('udp4');
@@ -65,7 +65,7 @@ async function udpOnlyPort(t: TestContext): Promise<number> {
 }
 
 describe("Node's transport", () => {
-  it('lets go of the TCP port when another process holds the UDP port', async (t) => {
+  it('releases the TCP port when another process holds the UDP port', async (t) => {
     const port = await udpOnlyPort(t);
     const ring = ringOn(t, harnessOn('127.0.0.1'));
     const { error } = await ring.listen(ring.create(), { bindPort: port });
@@ -76,7 +76,7 @@ describe("Node's transport", () => {
     server.close();
   });
 
-  it('tries other ports when the UDP port beside the picked TCP port is taken', async (t) => {
+  it('tries other ports when the chosen TCP port is taken for UDP', async (t) => {
     const ring = ringOn(t, harnessOn('127.0.0.1'));
     await failingUdpBinds(9, async () => {
       const { error } = await ring.listen(ring.create());
@@ -88,9 +88,9 @@ describe("Node's transport", () => {
     });
   });
 
-  it('gives up a dial that nobody answers in time', async (t) => {
-    // A process that listens with the shortest queue and never takes a connection off it: once the
-    // queue is full the system leaves further dials unanswered.
+  it('times out an unanswered dial', async (t) => {
+    // The child listens with the smallest backlog and never accepts. Once the backlog is full, the
+    // kernel leaves further dials unanswered.
     const script = fileURLToPath(new URL('../../support/deaf-listener.js', import.meta.url));
     const listener = fork(script, { stdio: 'inherit' });
     t.after(() => listener.kill('SIGKILL'));
@@ -150,7 +150,7 @@ describe("Node's transport", () => {
     assert.deepEqual(node.transport.counters(), { 'packets.sendFailed': 1, 'streams.refused': 1 });
   });
 
-  it('holds nothing after close, so that the process can end', async () => {
+  it('holds no handles after close, so the process can exit', async () => {
     const script = fileURLToPath(new URL('../../support/exits-alone.js', import.meta.url));
     const { stdout } = await promisify(execFile)(process.execPath, [script], { timeout: 20_000 });
     assert.equal(stdout.trim(), '[]');

@@ -13,7 +13,7 @@ import { slow } from '../../support/slow.ts';
 
 const MAIN = fileURLToPath(new URL('../../../sim/main.js', import.meta.url));
 
-test('options of a campaign that mean nothing together, or name nothing, are refused', () => {
+test('conflicting or invalid campaign options are rejected', () => {
   const refused = (values: Record<string, string>, why: RegExp): void => {
     assert.throws(
       () => ordersOf(values),
@@ -31,7 +31,7 @@ test('options of a campaign that mean nothing together, or name nothing, are ref
   refused({ break: 'suspect' }, /may be one of\n {2}others raise .*\n {2}suspects are never/);
 });
 
-test('a rule to be taken out is found by the one name that contains the word, and goes with all other options', () => {
+test('--break matches a rule by unique substring and combines with other options', () => {
   const values = { seed: '2', keep: '1-3', break: 'never declared', jobs: '4', json: true };
   assert.deepEqual(ordersOf(values), {
     ...{ seed: 2, seeds: 1, jobs: 4, maxFailures: 1, shrinkRuns: 200, isJson: true },
@@ -58,51 +58,45 @@ async function sim(...args: readonly string[]): Promise<Ended> {
   );
 }
 
-slow(
-  'the command replays a part of a seed, as text and as JSON, and refuses what it does not know',
-  async () => {
-    const part = ['--seed', '31', '--nodes', '2', '--keep', 'none', '--off', 'loss'];
-    const [text, json, unknown, rules] = await Promise.all([
-      sim('campaign', ...part),
-      sim('campaign', ...part, '--json'),
-      sim('campaign', '--off', 'gravity'),
-      sim('campaign', '--list', '--json'),
-    ]);
-    assert.deepEqual([text.code, /^seed 31: all well/.test(text.out)], [0, true]);
-    const { seed, again, outcome } = JSON.parse(json.out) as Record<string, unknown>;
-    const line = 'npm run sim -- campaign --seed 31 --seeds 1 --nodes 2 --off loss --keep none';
-    assert.deepEqual([seed, again], [31, line]);
-    assert.equal((outcome as Record<string, unknown>)['problem'], null);
-    assert.equal(unknown.code, 2);
-    assert.match(unknown.err, /--off knows loss/);
-    assert.deepEqual(
-      JSON.parse(rules.out),
-      BREAKAGES.map(({ name }) => name),
-    );
-  },
-);
+slow('the command replays part of a seed as text or JSON, and rejects unknown values', async () => {
+  const part = ['--seed', '31', '--nodes', '2', '--keep', 'none', '--off', 'loss'];
+  const [text, json, unknown, rules] = await Promise.all([
+    sim('campaign', ...part),
+    sim('campaign', ...part, '--json'),
+    sim('campaign', '--off', 'gravity'),
+    sim('campaign', '--list', '--json'),
+  ]);
+  assert.deepEqual([text.code, /^seed 31: all well/.test(text.out)], [0, true]);
+  const { seed, again, outcome } = JSON.parse(json.out) as Record<string, unknown>;
+  const line = 'npm run sim -- campaign --seed 31 --seeds 1 --nodes 2 --off loss --keep none';
+  assert.deepEqual([seed, again], [31, line]);
+  assert.equal((outcome as Record<string, unknown>)['problem'], null);
+  assert.equal(unknown.code, 2);
+  assert.match(unknown.err, /--off knows loss/);
+  assert.deepEqual(
+    JSON.parse(rules.out),
+    BREAKAGES.map(({ name }) => name),
+  );
+});
 
-slow(
-  'a campaign without a rule tells the line that shows it again, which runs that part of that seed',
-  async () => {
-    const rule = ['--break', 'close leaves', '--no-shrink'];
-    const [whole, part] = await Promise.all([
-      sim('campaign', '--seed', '1', '--seeds', '1', '--jobs', '2', ...rule),
-      sim('campaign', '--seed', '1', '--nodes', '2', '--keep', '1', '--json', ...rule),
-    ]);
-    assert.equal(whole.code, 0, whole.err);
-    assert.match(whole.out, /^noticed after 1 runs: a close leaves the tickers running\nseed 1: /);
-    assert.match(
-      whole.out,
-      /again: npm run sim -- campaign --seed 1 --seeds 1 --break 'a close leaves the tickers running'\n/,
-    );
-    const { again, isNoticed } = JSON.parse(part.out) as Record<string, unknown>;
-    assert.deepEqual([part.code, isNoticed], [0, true]);
-    assert.match(String(again), /--keep 1 --break 'a close leaves the tickers running'$/);
-  },
-);
+slow('a campaign with a broken rule prints a command that reproduces the failure', async () => {
+  const rule = ['--break', 'close leaves', '--no-shrink'];
+  const [whole, part] = await Promise.all([
+    sim('campaign', '--seed', '1', '--seeds', '1', '--jobs', '2', ...rule),
+    sim('campaign', '--seed', '1', '--nodes', '2', '--keep', '1', '--json', ...rule),
+  ]);
+  assert.equal(whole.code, 0, whole.err);
+  assert.match(whole.out, /^noticed after 1 runs: a close leaves the tickers running\nseed 1: /);
+  assert.match(
+    whole.out,
+    /again: npm run sim -- campaign --seed 1 --seeds 1 --break 'a close leaves the tickers running'\n/,
+  );
+  const { again, isNoticed } = JSON.parse(part.out) as Record<string, unknown>;
+  assert.deepEqual([part.code, isNoticed], [0, true]);
+  assert.match(String(again), /--keep 1 --break 'a close leaves the tickers running'$/);
+});
 
-slow('npm run test:property runs the campaign by its own names for the options', async () => {
+slow('npm run test:property runs the campaign with its own option names', async () => {
   const missing = ['--break', 'a tombstone', '--no-shrink'];
   const [whole, broken, refused] = await Promise.all([
     sim('property', '--runs', '1', '--seed', '9'),

@@ -8,15 +8,15 @@ import { ordersOf } from '../../../sim/campaign/orders.ts';
 import { slow } from '../../support/slow.ts';
 
 /*
- * The tests put to the test: they notice when a rule is missing, or they prove little when they are silent. Mostly the
- * campaign must; where hardly any run shows the rule, a test of the tables.
+ * Mutation tests: removing a protocol rule must make a test fail. Usually the campaign catches it. A
+ * table test covers the rules that random runs rarely reach.
  */
 
 const BREAK_MAIN = fileURLToPath(new URL('../../../sim/campaign/break-main.js', import.meta.url));
 const RULES = new URL('../../../sim/campaign/breakages.js', import.meta.url).href;
 
 async function outputOf(args: readonly string[]): Promise<string> {
-  // Or a test would talk to the runner of this one.
+  // Otherwise the child's tests would report to this test runner.
   const env = { ...process.env, NODE_TEST_CONTEXT: '' };
   return promisify(execFile)(process.execPath, args, { env }).then(
     ({ stdout }) => stdout,
@@ -39,7 +39,7 @@ async function isNoticedByTest(name: string, path: string): Promise<boolean> {
 }
 
 for (const { name, noticedBy } of BREAKAGES) {
-  slow(`it is noticed when ${name}`, async () => {
+  slow(`the tests fail when ${name}`, async () => {
     if (typeof noticedBy === 'string') return assert.ok(await isNoticedByTest(name, noticedBy));
     const isNoticed =
       (await isNoticedBySeeds(name, noticedBy, 1)) || (await isNoticedBySeeds(name, 1, 150));

@@ -17,7 +17,7 @@ function modelOf(...writes: readonly Partial<Write>[]): Model {
 
 const allowed = (model: Model) => [...model.allowed('n', 't')][0]?.[1];
 
-test('the model lets the greatest write of several writers stand, by time and then by owner', () => {
+test('in the model the latest write wins, with ties broken by owner', () => {
   const value = (time: number, life = a) => ({ time, life, value: `${life.name}${time}` });
   const seen = (life: { name: string }, time: number) => [
     { owner: life.name, value: `${life.name}${time}` },
@@ -28,7 +28,7 @@ test('the model lets the greatest write of several writers stand, by time and th
   assert.deepEqual(allowed(modelOf(value(2), { ...value(3, b), isDeleted: true })), [null]);
 });
 
-test('the model forgets what a process wrote that left or ended', () => {
+test('the model drops the writes of a process that left or exited', () => {
   const left = modelOf({ time: 1 });
   left.left(a, 'n');
   assert.deepEqual(allowed(left), [null]);

@@ -8,7 +8,7 @@ import type { Fault, Plan } from '../../../sim/campaign/run/plan.ts';
 import { FAULTS, faultOf, NO_MTU, planOf, reduced } from '../../../sim/campaign/run/plan.ts';
 import { shrink } from '../../../sim/campaign/shrink.ts';
 
-/* Plans of the campaign: all that there is comes up, and a plan that fails is made small. */
+/* Campaign plans: every fault and setting occurs, and failing plans shrink. */
 
 const SHARES: Partial<Record<Fault, readonly [number, number]>> = {
   tight: [0.05, 0.2],
@@ -38,7 +38,7 @@ test('every fault is on in about half of the runs, and every setting comes up', 
   }
 });
 
-test('a failing plan is made small: steps, nodes and faults that it does not need go', async () => {
+test('shrinking removes the steps, nodes and faults that a failure does not need', async () => {
   const plan = planOf(3);
   const { steps } = plan;
   const needed = [steps[2], steps[7]];
@@ -50,7 +50,7 @@ test('a failing plan is made small: steps, nodes and faults that it does not nee
   assert.equal(smaller.settings.lossRate + smaller.settings.jitterMs, 0);
 });
 
-/** A seed whose plan has all of a fault: its setting, and a step of it where it is one. */
+/** Returns a seed whose plan enables `fault` and, if the fault has steps, includes one. */
 function seedWith(fault: Fault): number {
   const isStep = STEPS_ARE.has(fault);
   for (let seed = 1; ; seed += 1) {
@@ -64,7 +64,7 @@ const OF_SETTINGS = ['loss', 'jitter', 'duplicates', 'reorder', 'mtu', 'return',
 const STEPS_ARE: ReadonlySet<string> = new Set(FAULTS.filter((one) => !OF_SETTINGS.includes(one)));
 
 for (const fault of FAULTS) {
-  test(`a plan without ${fault} has nothing of it, and all of the rest`, () => {
+  test(`turning off ${fault} removes it from a plan and keeps the rest`, () => {
     const whole = planOf(seedWith(fault));
     const { settings, steps } = reduced(whole, { off: [fault] });
     const values: Partial<Record<Fault, readonly [is: number, rest: number]>> = {
@@ -86,7 +86,7 @@ for (const fault of FAULTS) {
   });
 }
 
-test('faults that a failure does not need are left out whole, each in one run', async () => {
+test('unneeded faults are removed with one run each', async () => {
   const plan = planOf(seedWith('crash'));
   const fails = (one: Plan): Promise<boolean> =>
     Promise.resolve(one.steps.some(({ kind }) => kind === 'crash'));
@@ -99,7 +99,7 @@ test('faults that a failure does not need are left out whole, each in one run', 
   assert.deepEqual(none, { plan, runs: 0 });
 });
 
-test('no band of plans comes near to too few rotations of keys', () => {
+test('every range of seeds has ample key rotations', () => {
   const bands = Array.from({ length: 12 }, (_, i) => i * ENOUGH_RUNS);
   for (const from of bands) {
     const counts: Record<string, number> = { 'keys added': 0, 'keys used': 0, 'keys removed': 0 };
@@ -119,7 +119,7 @@ test('no band of plans comes near to too few rotations of keys', () => {
   }
 });
 
-test('the line that a failure prints stands for the very plan that failed', () => {
+test('the replay command of a failure reproduces its exact plan', () => {
   const whole = planOf(9);
   const off = whole.settings.faults.filter((fault) => fault === 'loss' || fault === 'jitter');
   const small = reduced(whole, { nodes: 2, off, keep: new Set([1, 2, 3, 7]) });
@@ -131,7 +131,7 @@ test('the line that a failure prints stands for the very plan that failed', () =
   assert.equal(replayLine(whole), 'npm run sim -- campaign --seed 9 --seeds 1');
 });
 
-test('lists of steps are read as they are written, and nonsense is refused', () => {
+test('step lists round-trip, and invalid ones are rejected', () => {
   for (const numbers of [[0], [1, 2, 3], [0, 2, 3, 9], [5, 7]]) {
     assert.deepEqual([...(rangesOf(rangesText(numbers)) ?? [])], numbers);
   }

@@ -9,12 +9,12 @@ import { planOf } from '../../../sim/campaign/run/plan.ts';
 import { run } from '../../../sim/campaign/run/run.ts';
 import { slow } from '../../support/slow.ts';
 
-/* A fixed band of the campaign; `.ci/run` takes more. */
+/* A fixed range of campaign seeds. `.ci/run` runs more. */
 
 const BAND = 40;
 const QUICK_BAND = 5;
 
-/** What the band must have exercised; the rest is asked of larger campaigns. */
+/** Rare events that only larger campaigns must exercise. */
 const SELDOM =
   /split|cuts|returns|keys|lookups|forgot|ghosts|conflict|reaped|clock|clogged|pause|above/;
 
@@ -51,7 +51,7 @@ slow(
   },
 );
 
-test('a campaign that exercised nothing is told so', () => {
+test('a campaign reports the events that it exercised too rarely', () => {
   const idle = idleOf({ crashes: 40 }, ENOUGH_RUNS);
   assert.ok(idle.includes('leaves: 0 times, at least 20'));
   assert.ok(!idle.some((line) => line.startsWith('crashes:')));
@@ -59,7 +59,7 @@ test('a campaign that exercised nothing is told so', () => {
   assert.ok(idleOf({}, 2 * ENOUGH_RUNS).includes('name conflicts: 0 times, at least 1'));
 });
 
-slow('seeds that are shared out go to no more processes than there are seeds', async () => {
+slow('a parallel campaign starts no more processes than it has seeds', async () => {
   const before = process.getActiveResourcesInfo().filter((what) => what === 'ProcessWrap').length;
   const answers = playShared([9], { jobs: 5, broken: null });
   const first = answers.next();

@@ -20,7 +20,7 @@ function inFolder(t: TestContext): string {
   return join(folder, 'outcomes.jsonl');
 }
 
-test('outcomes are found again by their input, of the same board and commit alone', (t) => {
+test('saved outcomes are found by input, for the same board and commit only', (t) => {
   const path = inFolder(t);
   const first = new KeptOutcomes({ path, board: 'keys', commit: 'abc' });
   first.add(task(1), { lost: 0 });
@@ -36,7 +36,7 @@ test('outcomes are found again by their input, of the same board and commit alon
   }
 });
 
-test('a line that was cut short is none, and of changed files nothing is written', (t) => {
+test('a truncated line is ignored, and a dirty working tree saves nothing', (t) => {
   const path = inFolder(t);
   new KeptOutcomes({ path, board: 'keys', commit: 'abc' }).add(task(1), 7);
   appendFileSync(path, '{"board":"keys","comm');
@@ -48,7 +48,7 @@ test('a line that was cut short is none, and of changed files nothing is written
   assert.equal(readFileSync(path, 'utf8'), before);
 });
 
-test('what follows a line that was cut short stands on a line of its own', (t) => {
+test('an outcome saved after a truncated line starts on a new line', (t) => {
   const path = inFolder(t);
   const options = { path, board: 'keys', commit: 'abc' };
   new KeptOutcomes(options).add(task(1), 7);
@@ -58,7 +58,7 @@ test('what follows a line that was cut short stands on a line of its own', (t) =
   assert.deepEqual([again.find(task(1)), again.find(task(2))], [7, 8]);
 });
 
-test('a file that holds something else than outcomes is refused and left as it is', (t) => {
+test('a file with other content is rejected and left untouched', (t) => {
   const path = inFolder(t);
   const record = '{"board":"keys","commit":"abc","input":1,"outcome":7}\n';
   for (const text of ['# Notes', '# Notes\n', `${record}{}\n`, `{"board":"ke\n${record}`]) {
@@ -68,7 +68,7 @@ test('a file that holds something else than outcomes is refused and left as it i
   }
 });
 
-test('the folder of the file is created at once, and a file that cannot be written is refused at once', (t) => {
+test('the constructor creates the folder and rejects an unwritable file', (t) => {
   const path = inFolder(t);
   const options = { board: 'keys', commit: 'abc' };
   const kept = new KeptOutcomes({ ...options, path: join(path, 'a', 'b') });
@@ -81,7 +81,7 @@ test('the folder of the file is created at once, and a file that cannot be writt
   );
 });
 
-test('of an input nothing is written down that is secret, and inputs are told apart all the same', (t) => {
+test('secrets in an input are not saved, but still distinguish inputs', (t) => {
   const path = inFolder(t);
   const [plain, base64] = ['0707'.repeat(8), Buffer.alloc(32, 9).toString('base64')];
   const task = (key: string) => ({

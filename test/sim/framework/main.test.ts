@@ -38,33 +38,27 @@ async function sim(...args: string[]): Promise<Ended> {
 
 const TINY = ['delivery', '--nodes', '3', '--loss', '0', '--events', '1', '--jobs', '1'];
 
-slow(
-  'without a command, or with a wrong one, the exit code is 2 and the commands are named',
-  async () => {
-    for (const { code, out, err } of await Promise.all([sim(), sim('nonsense')])) {
-      assert.equal(code, 2);
-      for (const { name } of BOARDS) assert.ok(`${out}${err}`.includes(`  ${name}  `), name);
-    }
-  },
-);
+slow('a missing or unknown command lists the commands and exits with 2', async () => {
+  for (const { code, out, err } of await Promise.all([sim(), sim('nonsense')])) {
+    assert.equal(code, 2);
+    for (const { name } of BOARDS) assert.ok(`${out}${err}`.includes(`  ${name}  `), name);
+  }
+});
 
-slow(
-  'what is wrong with the options is told with exit code 2 and where the options of that command stand',
-  async () => {
-    const [value, unknown] = await Promise.all([
-      sim('delivery', '--nodes', '1'),
-      sim('delivery', '--gravity'),
-    ]);
-    assert.match(value.err, /^--nodes must be an integer of 2 to \d+, not 1\n/);
-    assert.match(unknown.err, /^Unknown option '--gravity'\n/);
-    for (const { code, err } of [value, unknown]) {
-      assert.equal(code, 2);
-      assert.match(err, /\n\n`npm run sim -- delivery --help` prints the options\.\n$/);
-    }
-  },
-);
+slow('an invalid option exits with 2 and points to the help of its command', async () => {
+  const [value, unknown] = await Promise.all([
+    sim('delivery', '--nodes', '1'),
+    sim('delivery', '--gravity'),
+  ]);
+  assert.match(value.err, /^--nodes must be an integer of 2 to \d+, not 1\n/);
+  assert.match(unknown.err, /^Unknown option '--gravity'\n/);
+  for (const { code, err } of [value, unknown]) {
+    assert.equal(code, 2);
+    assert.match(err, /\n\n`npm run sim -- delivery --help` prints the options\.\n$/);
+  }
+});
 
-slow('-h is --help and so is help, of all and of one command', async () => {
+slow('-h and help work like --help, globally and per command', async () => {
   const [all, one, word, helped] = await Promise.all([
     sim('-h'),
     sim('keys', '-h'),
@@ -77,7 +71,7 @@ slow('-h is --help and so is help, of all and of one command', async () => {
   assert.match(one.out, /--asleep S/);
 });
 
-test('a number that is none is refused by its own words', () => {
+test('the error for an invalid number quotes the input', () => {
   const refusal = (given: string): string => {
     try {
       return String(numberOf({ nodes: given }, 'nodes', 1, { min: 1, max: 9 }));
@@ -91,7 +85,7 @@ test('a number that is none is refused by its own words', () => {
   assert.equal(refusal(' '), '--nodes must be an integer of 1 to 9, not empty');
 });
 
-test('options that leave nothing to play are refused', () => {
+test('options that leave nothing to run are rejected', () => {
   const refused = { name: 'UsageError', message: /nothing is left to play/ };
   const small = { nodes: '2', changes: 'join-network' };
   assert.throws(() => tasksOf(convergence, small, 1), refused);
@@ -99,7 +93,7 @@ test('options that leave nothing to play are refused', () => {
   assert.throws(() => tasksOf(lifeguard, slow, 1), refused);
 });
 
-test('options that would be passed over are refused', () => {
+test('options that would be ignored are rejected', () => {
   const refused = (board: Board, values: Record<string, string>): string => {
     try {
       return String(board.plan(values, 1).length);
@@ -121,7 +115,7 @@ test('options that would be passed over are refused', () => {
   );
 });
 
-test('what is asked for twice is one sample', () => {
+test('duplicate values give one sample', () => {
   const twice = { nodes: '3,3', changes: 'create-entry,create-entry', seeds: '2' };
   const seeds = tasksOf(convergence, twice, 5).map(({ input }) => input);
   assert.deepEqual(seeds, [
@@ -130,30 +124,27 @@ test('what is asked for twice is one sample', () => {
   ]);
 });
 
-slow(
-  'where nothing can be saved or kept a sentence says so before anything is played',
-  async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'sim-'));
-    const file = join(folder, 'file');
-    writeFileSync(file, '');
-    try {
-      // Runs that would take a day.
-      const long = ['delivery', '--nodes', '2000', '--events', '1000000', '--jobs', '1'];
-      const [saved, kept] = await Promise.all([
-        sim(...long, '--save', join(file, 'here')),
-        sim(...long, '--keep', folder),
-      ]);
-      assert.deepEqual([saved.code, kept.code], [2, 2]);
-      assert.match(saved.err, /^--save: \S+delivery\.json cannot be written: .*\n$/);
-      assert.match(kept.err, /^--keep: \S+ cannot be written: .*\n$/);
-      assert.deepEqual(readdirSync(folder), ['file']);
-    } finally {
-      rmSync(folder, { recursive: true });
-    }
-  },
-);
+slow('an unwritable --save or --keep path fails before any run starts', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'sim-'));
+  const file = join(folder, 'file');
+  writeFileSync(file, '');
+  try {
+    // Runs that would take a day.
+    const long = ['delivery', '--nodes', '2000', '--events', '1000000', '--jobs', '1'];
+    const [saved, kept] = await Promise.all([
+      sim(...long, '--save', join(file, 'here')),
+      sim(...long, '--keep', folder),
+    ]);
+    assert.deepEqual([saved.code, kept.code], [2, 2]);
+    assert.match(saved.err, /^--save: \S+delivery\.json cannot be written: .*\n$/);
+    assert.match(kept.err, /^--keep: \S+ cannot be written: .*\n$/);
+    assert.deepEqual(readdirSync(folder), ['file']);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+});
 
-test('a command knows its own options and those of all, and no others', () => {
+test('a command accepts only its own options and the common ones', () => {
   const command = boardCommand(delivery);
   assert.match(command.help, /--events N/);
   assert.match(command.help, /--jobs N/);
@@ -161,37 +152,34 @@ test('a command knows its own options and those of all, and no others', () => {
   assert.throws(() => readValues(command, ['--speed', '3']), UsageError);
 });
 
-slow(
-  'a report is printed as JSON, and saved with seed and commit and what makes it again',
-  async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'sim-'));
-    try {
-      const { code, out } = await sim(...TINY, '--seed', '7', '--json', '--save', folder);
-      assert.equal(code, 0);
-      const printed = JSON.parse(out) as Record<string, unknown>;
-      assert.equal(printed['seed'], 7);
-      assert.equal(
-        printed['command'],
-        'npm run sim -- delivery --nodes 3 --loss 0 --events 1 --seed 7',
-      );
-      assert.deepEqual(JSON.parse(readFileSync(join(folder, 'delivery.json'), 'utf8')), printed);
-      const page = readFileSync(join(folder, 'delivery.md'), 'utf8');
-      assert.match(page, /Seed 7, commit (?:[0-9a-f]{12}\+?|unknown), Node/);
-      assert.match(page, /!\[.*\]\(delivery-speed\.svg\)/);
-      assert.match(readFileSync(join(folder, 'delivery-speed.svg'), 'utf8'), /^<svg /);
-    } finally {
-      rmSync(folder, { recursive: true });
-    }
-  },
-);
+slow('a report is printed as JSON and saved with its seed, commit and command', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'sim-'));
+  try {
+    const { code, out } = await sim(...TINY, '--seed', '7', '--json', '--save', folder);
+    assert.equal(code, 0);
+    const printed = JSON.parse(out) as Record<string, unknown>;
+    assert.equal(printed['seed'], 7);
+    assert.equal(
+      printed['command'],
+      'npm run sim -- delivery --nodes 3 --loss 0 --events 1 --seed 7',
+    );
+    assert.deepEqual(JSON.parse(readFileSync(join(folder, 'delivery.json'), 'utf8')), printed);
+    const page = readFileSync(join(folder, 'delivery.md'), 'utf8');
+    assert.match(page, /Seed 7, commit (?:[0-9a-f]{12}\+?|unknown), Node/);
+    assert.match(page, /!\[.*\]\(delivery-speed\.svg\)/);
+    assert.match(readFileSync(join(folder, 'delivery-speed.svg'), 'utf8'), /^<svg /);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+});
 
-slow('the lives of a trace are one JSON value', async () => {
+slow('trace --json prints all runs as one JSON value', async () => {
   const { out } = await sim('trace', '--nodes', '3', '--seconds', '1', '--json');
   const { lives, seconds } = JSON.parse(out) as { lives: { wire: string }[]; seconds: number };
   assert.deepEqual([lives.map(({ wire }) => wire), seconds], [['protobuf', 'memberlist'], 1]);
 });
 
-slow('how far a run is stands there from its beginning on', async () => {
+slow('progress is shown from the start of a run', async () => {
   const small = ['--nodes', '3', '--seeds', '1', '--minutes', '0.1', '--entries', '1'];
   const [one, two] = await Promise.all([
     sim('forecast', ...small, '--jobs', '1'),
@@ -203,14 +191,14 @@ slow('how far a run is stands there from its beginning on', async () => {
   }
 });
 
-slow('the phases of a timed ring are told', async () => {
+slow('the speed command prints its phases', async () => {
   const { code, err } = await sim('speed', '--nodes', '2', '--seconds', '1');
   assert.equal(code, 0);
   assert.match(err, /^ {2}0 % {2}2 nodes start\n/);
   assert.match(err, /1 s of quiet\n/);
 });
 
-/** A folder of which git knows the commit, with nothing changed in it. */
+/** Creates a clean git repository with one commit. */
 function repository(t: TestContext): string {
   const folder = mkdtempSync(join(tmpdir(), 'sim-'));
   t.after(() => {
@@ -226,32 +214,29 @@ function repository(t: TestContext): string {
   return folder;
 }
 
-slow(
-  'a signal ends a shared run without a word of its processes, and says how to go on',
-  async (t) => {
-    const folder = repository(t);
-    const long = ['keys', '--nodes', '30', '--minutes', '500', '--jobs', '2', '--keep', 'kept'];
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) {
-      const child = spawn(process.execPath, [resolvePath('.test-dist/sim/main.js'), ...long], {
-        cwd: folder,
-        stdio: ['ignore', 'ignore', 'pipe'],
-      });
-      let err = '';
-      child.stderr.setEncoding('utf8').on('data', (text: string) => {
-        err += text;
-        if (/ 0 %/.test(text)) child.kill(signal);
-      });
-      // Its processes have the same stderr: it is closed when they are gone, too.
-      const [code, by] = (await once(child, 'close')) as [number | null, string | null];
-      assert.deepEqual([code, by], [null, signal]);
-      const words = err.split('\n').filter((line) => !/^ *0 %/.test(line) && line !== '');
-      const kept = '0 of 2 outcomes are in kept; the same command goes on with them';
-      assert.deepEqual(words, [kept, kept]);
-    }
-  },
-);
+slow('a signal stops a parallel run without worker output and says how to resume', async (t) => {
+  const folder = repository(t);
+  const long = ['keys', '--nodes', '30', '--minutes', '500', '--jobs', '2', '--keep', 'kept'];
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+    const child = spawn(process.execPath, [resolvePath('.test-dist/sim/main.js'), ...long], {
+      cwd: folder,
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
+    let err = '';
+    child.stderr.setEncoding('utf8').on('data', (text: string) => {
+      err += text;
+      if (/ 0 %/.test(text)) child.kill(signal);
+    });
+    // The workers share its stderr, so 'close' also waits for them.
+    const [code, by] = (await once(child, 'close')) as [number | null, string | null];
+    assert.deepEqual([code, by], [null, signal]);
+    const words = err.split('\n').filter((line) => !/^ *0 %/.test(line) && line !== '');
+    const kept = '0 of 2 outcomes are in kept; the same command goes on with them';
+    assert.deepEqual(words, [kept, kept]);
+  }
+});
 
-test('a process that plays ends in silence when the one that it tells is gone', async () => {
+test('a worker exits silently when its parent disconnects', async () => {
   const player = fork('.test-dist/sim/player.js', { stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
   let err = '';
   player.stderr?.setEncoding('utf8').on('data', (text: string) => (err += text));

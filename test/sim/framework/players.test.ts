@@ -13,7 +13,7 @@ import { playAll } from '../../../sim/players.ts';
 import { nowAndThen } from '../../../sim/telling.ts';
 import { slow } from '../../support/slow.ts';
 
-/** A board whose runs double a number; -1 cannot be played. */
+/** A board whose runs double a number and fail on -1. */
 const DOUBLING: Board = {
   name: 'doubling',
   summary: '',
@@ -27,14 +27,14 @@ const DOUBLING: Board = {
   report: () => ({ tables: [], aims: [], plots: [] }),
 };
 
-/** A forecast of seconds. */
+/** A forecast that covers a few seconds. */
 const TINY = { nodes: '3', minutes: '0.1', entries: '2', seeds: '1' };
 
 const UNWATCHED = { onDone: () => undefined };
 
 const task = (input: number): Task => ({ title: `run of ${input}`, input });
 
-test('outcomes come in the order of the tasks, and each is told of', async () => {
+test('outcomes keep the order of the tasks, and each is reported', async () => {
   const done: string[] = [];
   const outcomes = await playAll(DOUBLING, [task(3), task(1), task(2)], 1, {
     onDone: ({ title }) => done.push(title),
@@ -52,7 +52,7 @@ test('an error names its run, and no other run begins after it', async () => {
   assert.deepEqual(done, ['run of 1']);
 });
 
-/** Events of a small ring; the first ring takes longest. */
+/** Returns a task on a small ring for each event count. */
 function rings(events: readonly number[]): readonly Task[] {
   return events.map((each) => {
     const ring = { way: 'go', wire: 'memberlist', nodes: 3, lossPercent: 0, seed: 1 };
@@ -80,7 +80,7 @@ slow('an error in another process names its run, too', async () => {
   await assert.rejects(playAll(delivery, [good, bad], 2, UNWATCHED), /'no ring' failed: /);
 });
 
-slow('what a run says of its input is handed on as it is, from another process too', async () => {
+slow('an InputError is passed on unchanged, even from a worker', async () => {
   const [task] = forecast.plan({ nodes: '3', latency: '3000', seeds: '1' }, 1) as [Task];
   for (const jobs of [1, 2]) {
     await assert.rejects(
@@ -90,30 +90,27 @@ slow('what a run says of its input is handed on as it is, from another process t
   }
 });
 
-slow(
-  'a run tells how far it is from its beginning to its end, from another process too',
-  async () => {
-    const [task] = forecast.plan(TINY, 1) as [Task];
-    for (const jobs of [1, 2]) {
-      const told: { share: number; what: string }[] = [];
-      let toldAtEnd = 0;
-      await playAll(forecast, [task], jobs, {
-        onDone: () => (toldAtEnd = told.length),
-        onTold: (of, share, what) => {
-          assert.equal(of, task);
-          told.push({ share, what });
-        },
-      });
-      const shares = told.map(({ share }) => share);
-      assert.ok(toldAtEnd >= 1 && toldAtEnd === told.length, `${jobs} jobs: ${toldAtEnd}`);
-      assert.ok(shares.every((share, at) => share >= (shares[at - 1] ?? 0) && share <= 1));
-      assert.equal(shares[0], 0);
-      assert.match(told[0]?.what ?? '', /joined: 0 of 3/);
-    }
-  },
-);
+slow('a run reports progress from start to end, even from a worker', async () => {
+  const [task] = forecast.plan(TINY, 1) as [Task];
+  for (const jobs of [1, 2]) {
+    const told: { share: number; what: string }[] = [];
+    let toldAtEnd = 0;
+    await playAll(forecast, [task], jobs, {
+      onDone: () => (toldAtEnd = told.length),
+      onTold: (of, share, what) => {
+        assert.equal(of, task);
+        told.push({ share, what });
+      },
+    });
+    const shares = told.map(({ share }) => share);
+    assert.ok(toldAtEnd >= 1 && toldAtEnd === told.length, `${jobs} jobs: ${toldAtEnd}`);
+    assert.ok(shares.every((share, at) => share >= (shares[at - 1] ?? 0) && share <= 1));
+    assert.equal(shares[0], 0);
+    assert.match(told[0]?.what ?? '', /joined: 0 of 3/);
+  }
+});
 
-/** What each board tells of a small run. */
+/** Options for a small run of each board. */
 const SMALL: readonly (readonly [Board, Record<string, string>])[] = [
   [forecast, TINY],
   [delivery, { nodes: '4', loss: '0', events: '2', seeds: '1', rows: 'default' }],
@@ -123,7 +120,7 @@ const SMALL: readonly (readonly [Board, Record<string, string>])[] = [
   [rapid, { nodes: '4', faults: 'crash', rules: 'ours', seeds: '1' }],
 ];
 
-test('what boards tell rises in steps from 0 to 1', async () => {
+test('the progress of each board rises in steps from 0 to 1', async () => {
   for (const [board, values] of SMALL) {
     for (const { title, input } of board.plan(values, 1).slice(0, 1)) {
       const shares: number[] = [];

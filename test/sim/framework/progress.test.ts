@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Progress } from '../../../sim/progress.ts';
 import { nowAndThen, stage } from '../../../sim/telling.ts';
 
-/** Lines of a progress, at real times that the test sets. */
+/** Captures progress lines, with a clock that the test controls. */
 function shown(total: number): { lines: string[]; progress: Progress; at: { ms: number } } {
   const lines: string[] = [];
   const at = { ms: 0 };
@@ -13,7 +13,7 @@ function shown(total: number): { lines: string[]; progress: Progress; at: { ms: 
   return { lines, progress, at };
 }
 
-test('a first line is there at once, the next ones now and then, with what is under way counted', () => {
+test('progress prints at once, then periodically, and counts unfinished runs', () => {
   const { lines, progress, at } = shown(4);
   const [first, second] = [{}, {}];
   progress.tell(0, '4 runs');
@@ -30,7 +30,7 @@ test('a first line is there at once, the next ones now and then, with what is un
   ]);
 });
 
-test('how long it takes is not said of the first moments, whose runs may be the small ones', () => {
+test('no time estimate is shown at first, because early runs may be small', () => {
   const { lines, progress, at } = shown(1000);
   at.ms = 20_000;
   progress.add(1, 'a small run');
@@ -39,7 +39,7 @@ test('how long it takes is not said of the first moments, whose runs may be the 
   assert.deepEqual(lines, ['  0 %  a small run\n', ' 10 %, 6 min left  a large one\n']);
 });
 
-test('what is told is heard now and then, and costs nothing in between', () => {
+test('progress reports are throttled, and skipped ones are not computed', () => {
   const heard: number[] = [];
   let ms = 0;
   let asked = 0;

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { Report } from '../../../sim/report.ts';
 import { cellText, reportText, tableText } from '../../../sim/report.ts';
 
-test('a figure is shown with as many digits as mean something', () => {
+test('numbers are rounded to their significant digits', () => {
   const shown = [0, 7, -3, 123.456, 45.678, 3.14159, 0.1234, 0.0123, 0.00041, -0.5].map(cellText);
   assert.deepEqual(shown, [
     '0',
@@ -20,7 +20,7 @@ test('a figure is shown with as many digits as mean something', () => {
   ]);
 });
 
-test('what is no figure is shown as it is, as nothing, or as a dash', () => {
+test('text is shown as is, null as empty, and non-finite numbers as a dash', () => {
   assert.deepEqual(['as is', null, Number.NaN, Infinity].map(cellText), ['as is', '', '-', '-']);
 });
 
@@ -48,7 +48,7 @@ A note.
   );
 });
 
-test('a short row ends in empty cells, and a bar in a cell does not end it', () => {
+test('short rows are padded, and pipes in cells are escaped', () => {
   const text = tableText({ title: 'T', columns: ['a', 'b'], rows: [['x | y']] });
   assert.match(text, /\| x \\\| y \| {3}\|/);
 });

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { mean, median, quantile, ratioOfSums, shareOf } from '../../../sim/statistics.ts';
 
-test('a quantile lies between the samples beside it, whatever their order', () => {
+test('a quantile interpolates between neighbouring samples, in any input order', () => {
   const samples = [40, 10, 30, 20];
   assert.equal(quantile(samples, 0), 10);
   assert.equal(quantile(samples, 1), 40);
@@ -12,11 +12,11 @@ test('a quantile lies between the samples beside it, whatever their order', () =
   assert.deepEqual(samples, [40, 10, 30, 20]);
 });
 
-test('samples are ordered as numbers, not as texts', () => {
+test('samples are sorted numerically', () => {
   assert.equal(median([9, 100, 20]), 20);
 });
 
-test('without samples there is no figure', () => {
+test('statistics of no samples are NaN', () => {
   assert.ok(Number.isNaN(quantile([], 0.5)));
   assert.ok(Number.isNaN(mean([])));
   assert.ok(Number.isNaN(shareOf(0, 0).share));
@@ -30,7 +30,7 @@ test("a share has Wilson's interval", () => {
   assert.deepEqual([one.low.toFixed(4), one.high.toFixed(4)], ['0.0061', '0.1718']);
 });
 
-test('a share of none or all keeps an interval that ends within 0 and 1', () => {
+test('the interval for a share of 0 or 1 stays between 0 and 1', () => {
   const none = shareOf(0, 20);
   assert.equal(none.low, 0);
   assert.equal(none.high.toFixed(4), '0.1611');
@@ -39,7 +39,7 @@ test('a share of none or all keeps an interval that ends within 0 and 1', () => 
   assert.equal(all.high, 1);
 });
 
-test('a ratio of sums weighs trials by their size and repeats itself', () => {
+test('a ratio of sums weights trials by size and is deterministic', () => {
   const pairs = [
     { ours: 1, base: 100 },
     { ours: 9, base: 100 },
@@ -52,13 +52,13 @@ test('a ratio of sums weighs trials by their size and repeats itself', () => {
   assert.deepEqual(ratioOfSums(pairs), ratio);
 });
 
-test('trials that agree leave no doubt about their ratio', () => {
+test('trials with equal ratios give an interval of zero width', () => {
   const pairs = Array.from({ length: 5 }, (_, at) => ({ ours: at + 1, base: 10 * (at + 1) }));
   const { share, low, high } = ratioOfSums(pairs);
   for (const each of [share, low, high]) assert.ok(Math.abs(each - 0.1) < 1e-12);
 });
 
-test('draws without anything to hold against are left out of the interval', () => {
+test('resamples with a zero base are left out of the interval', () => {
   const ratio = ratioOfSums([
     { ours: 0, base: 0 },
     { ours: 2, base: 4 },

@@ -29,7 +29,7 @@ const PLOT: Plot = {
   ],
 };
 
-/** Throws unless every tag is closed in its order and no bare sign stands in the text. */
+/** Throws unless all tags are properly nested and all special characters are escaped. */
 function checkXml(text: string): void {
   const open: string[] = [];
   const rest = text.replace(
@@ -51,14 +51,14 @@ function linesOf(svg: string): number[][][] {
   });
 }
 
-test('a drawing is well-formed, and its texts are escaped', () => {
+test('a plot is well-formed XML with escaped text', () => {
   const svg = plotSvg(PLOT);
   checkXml(svg);
   assert.match(svg, /Losses &lt; 5 % &amp; "more"/);
   assert.match(svg, /ours &lt;b&gt;/);
 });
 
-test('every curve is drawn from left to right and from the bottom up, the dashed one dashed', () => {
+test('axes grow to the right and upwards, and isDashed draws a dashed curve', () => {
   const svg = plotSvg(PLOT);
   const [ours = [], peer = []] = linesOf(svg);
   assert.equal(ours.length, 3);
@@ -69,7 +69,7 @@ test('every curve is drawn from left to right and from the bottom up, the dashed
   assert.equal(svg.match(/<polyline[^>]*stroke-dasharray/g)?.length, 1);
 });
 
-test('on a logarithmic axis equal factors are equal distances, and zero has no place', () => {
+test('a logarithmic axis spaces equal factors evenly and omits zero', () => {
   const points = [
     [0, 1],
     [1, 1],
@@ -85,7 +85,7 @@ test('on a logarithmic axis equal factors are equal distances, and zero has no p
   assert.ok(Math.abs(b - a - (c - b)) < 0.2 && b > a);
 });
 
-test('ticks of a logarithmic axis are told apart however small', () => {
+test('small ticks on a logarithmic axis have distinct labels', () => {
   const curves = [
     {
       label: 'c',
@@ -101,7 +101,7 @@ test('ticks of a logarithmic axis are told apart however small', () => {
   }
 });
 
-test('curves without points, of one point or without a height are drawn too', () => {
+test('empty, single-point and flat curves can be drawn', () => {
   for (const points of [
     [],
     [[3, 4]],

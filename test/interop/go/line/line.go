@@ -1,12 +1,12 @@
-// Package line lets a parent process drive members hosted here: one JSON object a line comes in on
-// standard input, answers and events go out on standard output. Nothing else may write there.
+// Package line lets a parent process drive the members hosted here, with one JSON object per line.
+// Requests arrive on stdin. Replies and events go to stdout, which nothing else may write to.
 //
 //	in   {"id": 1, "node": "go1", "do": "join", ...}
 //	out  {"id": 1, "count": 2}    or    {"id": 1, "error": "..."}
 //	out  {"event": "join", "node": "go1", ...}
 //
-// Requests run side by side, so that one that waits does not hold up the others. The program ends when
-// its input does, or its time is over: no run can leave one behind.
+// Requests run concurrently, so a slow one does not block the others. The program exits when its
+// input ends or its time limit expires, so no run can leave it behind.
 package line
 
 import (
@@ -20,10 +20,10 @@ import (
 	"time"
 )
 
-// Fields are the members of one line.
+// Fields is the JSON object of one line.
 type Fields = map[string]any
 
-// Request is one line of input; each verb reads the members it knows.
+// Request is one line of input. Each verb reads the fields it needs.
 type Request struct {
 	ID      int      `json:"id"`
 	Node    string   `json:"node"`
@@ -40,7 +40,7 @@ type Request struct {
 	Options Options  `json:"options"`
 }
 
-// Options say how a member is made. Durations are in milliseconds, keys in hexadecimal.
+// Options configures a member. Durations are in milliseconds, keys in hexadecimal.
 type Options struct {
 	Address         string   `json:"address"`
 	Port            int      `json:"port"`
@@ -98,7 +98,7 @@ func Serve(answer func(Request) (Fields, error)) {
 	}
 }
 
-// Log takes what a library logs, line by line, and passes warnings and errors on.
+// Log forwards the warning and error lines of a library log.
 type Log struct{ Node string }
 
 func (l Log) Write(text []byte) (int, error) {

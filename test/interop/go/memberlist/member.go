@@ -102,7 +102,7 @@ func (m *member) members() []line.Fields {
 	return found
 }
 
-// send sends the text, repeated until it has the wanted length.
+// send repeats the text to the requested length and sends it.
 func (m *member) send(r line.Request) error {
 	body := []byte(r.Text)
 	if r.Bytes > len(body) {
@@ -134,7 +134,7 @@ func (m *member) changeKeys(r line.Request) error {
 	return m.ring.RemoveKey(key)
 }
 
-// What the library calls.
+// Delegate callbacks.
 
 func (m *member) NodeMeta(int) []byte               { return []byte(*m.metadata.Load()) }
 func (m *member) GetBroadcasts(int, int) [][]byte   { return nil }

@@ -27,7 +27,7 @@ func find(name string) (*member, error) {
 	return nil, fmt.Errorf("no member %q here", name)
 }
 
-// levels gives the lines of the library's logger the form that memberlist's have.
+// levels formats log lines the way memberlist does.
 type levels struct{}
 
 func (levels) Format(entry *logrus.Entry) ([]byte, error) {

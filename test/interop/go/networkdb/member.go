@@ -66,7 +66,7 @@ func (m *member) members() []line.Fields {
 	return found
 }
 
-// entries gives the number of live entries and a digest over keys and values, sorted, and the first few.
+// entries returns the live entry count, a digest of the sorted entries, and the first few.
 func (m *member) entries(r line.Request) line.Fields {
 	lines := []string{}
 	for key, element := range m.db.GetTableByNetwork(r.Table, r.Network) {

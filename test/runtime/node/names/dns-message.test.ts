@@ -20,7 +20,7 @@ describe('an answer', () => {
     aaaa('fd00::1'),
   ]).subarray(2);
 
-  it('is read whatever stands in its other sections', () => {
+  it('decodes whatever its other sections contain', () => {
     const bytes = Buffer.concat([answer, Buffer.alloc(30, 0xff)]);
     bytes.writeUInt16BE(9, 8);
     bytes.writeUInt16BE(9, 10);
@@ -33,7 +33,7 @@ describe('an answer', () => {
     assert.deepEqual(bytes, before);
   });
 
-  it('of any bytes gives addresses or a typed error', () => {
+  it('with arbitrary bytes gives addresses or a typed error', () => {
     const damaged = fc
       .tuple(fc.nat(answer.length - 1), fc.nat(255), fc.nat(answer.length))
       .map(([at, byte, end]) => {
@@ -54,7 +54,7 @@ describe('an answer', () => {
   });
 
   it('costs the same however its names point at each other', () => {
-    // A record of no known kind hides a chain of 8000 pointers; 4000 records are named by its end.
+    // A record of unknown type hides a chain of 8000 pointers. About 3000 names point at its end.
     const bytes = Buffer.alloc(65_535);
     bytes.writeUInt16BE(0x8000, 2);
     const nameless = Buffer.from([0, 3, 231, 0, 1, 0, 0, 0, 0, 0x3f, 0xa0]);
@@ -71,7 +71,7 @@ describe('an answer', () => {
     assert.throws(() => decodeAnswer(bytes), CodecError);
   });
 
-  it('is refused where an address is not as long as its kind', () => {
+  it('is rejected if an address has the wrong length for its type', () => {
     const bytes = Uint8Array.from(answer);
     const at = answer.indexOf(Buffer.of(0, 4, 10, 0, 0, 1));
     bytes.set([0, 3], at);
@@ -79,7 +79,7 @@ describe('an answer', () => {
   });
 });
 
-test('a question is what an independent implementation writes', () => {
+test('a query encodes the same as in an independent implementation', () => {
   for (const record of ['A', 'AAAA'] as const) {
     for (const host of ['a.b', 'members.cluster.internal.', `${'x'.repeat(63)}.y`]) {
       const expected = encode({
@@ -93,7 +93,7 @@ test('a question is what an independent implementation writes', () => {
   }
 });
 
-test('names that DNS cannot carry are told apart', () => {
+test('invalid DNS names are detected', () => {
   for (const name of ['a.b', 'a.b.', 'x_y.z', `${'x'.repeat(63)}.y`]) assert.ok(isDnsName(name));
   const long = `${'x'.repeat(63)}.`.repeat(4);
   for (const name of [

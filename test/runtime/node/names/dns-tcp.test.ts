@@ -23,7 +23,8 @@ import {
 } from '../../../support/name-server.ts';
 
 /*
- * One question over TCP. Whatever the server does, it ends once, in time, with addresses or a typed error.
+ * A DNS query over TCP must complete once, in time, with addresses or a typed error, whatever the
+ * server does.
  */
 
 type Outcome = { readonly error: GossipError | null; readonly hosts: readonly string[] };
@@ -41,8 +42,8 @@ function ask(
   });
 }
 
-describe('a question over TCP', () => {
-  it('finds every address of its kind', async (t) => {
+describe('a DNS query over TCP', () => {
+  it('finds every address of the requested type', async (t) => {
     const many = Array.from({ length: 300 }, (_, i) => a(`10.0.${i >> 8}.${i & 255}`));
     const server = await NameServer.start(t, answering(many, [aaaa('fd00::1')]));
     const { error, hosts } = await ask(server.port);
@@ -53,7 +54,7 @@ describe('a question over TCP', () => {
     assert.deepEqual(server.questions, [`A ${HOST}`, `AAAA ${HOST}`]);
   });
 
-  it('follows a CNAME that the server has followed, and passes other records over', async (t) => {
+  it('accepts a CNAME that the server has resolved, and skips other records', async (t) => {
     const chain: Answer[] = [
       { type: 'CNAME', name: HOST, data: 'real.internal' },
       a('10.0.0.9', 'real.internal'),
@@ -63,7 +64,7 @@ describe('a question over TCP', () => {
     assert.deepEqual(await ask(server.port), { error: null, hosts: ['10.0.0.9'] });
   });
 
-  it('understands an answer in pieces', async (t) => {
+  it('reads an answer that arrives in chunks', async (t) => {
     const server = await NameServer.start(t, (socket, question) => {
       const bytes = answerTo(question, [a('10.0.0.1')]);
       let at = 0;
@@ -77,7 +78,7 @@ describe('a question over TCP', () => {
     assert.deepEqual(await ask(server.port), { error: null, hosts: ['10.0.0.1'] });
   });
 
-  it('finds nothing where the server knows no such name or refuses, and that is no error', async (t) => {
+  it('gives an empty result if the name is unknown or the server refuses', async (t) => {
     for (const responseCode of [2, 3, 4, 5]) {
       const server = await NameServer.start(t, (socket, question) => {
         socket.write(answerTo(question, [a('10.0.0.1')], { responseCode }));
@@ -86,7 +87,7 @@ describe('a question over TCP', () => {
     }
   });
 
-  it('ends with a typed error when the exchange breaks off or is none', async (t) => {
+  it('fails with a typed error on a truncated or invalid answer', async (t) => {
     const behaviours: [string, Behaviour][] = [
       ['ERR_CODEC_MALFORMED', (s, q) => s.write(answerTo(q, [], { id: (q.id! + 77) & 0xffff }))],
       ['ERR_CODEC_MALFORMED', (s, q) => s.write(framed(encode({ ...q, type: 'query' })))],
@@ -104,7 +105,7 @@ describe('a question over TCP', () => {
     }
   });
 
-  it('ends in its time when the server is silent, or announces more than it sends', async (t) => {
+  it('times out if the server is silent or sends less than it declares', async (t) => {
     const behaviours: Behaviour[] = [
       () => undefined,
       (socket) => socket.write(Buffer.of(0xff, 0xff, 1, 2, 3)),
@@ -116,7 +117,7 @@ describe('a question over TCP', () => {
     }
   });
 
-  it('fails where nobody listens', async () => {
+  it('fails if no server is listening', async () => {
     const gone = createServer().listen(0, '127.0.0.1');
     await once(gone, 'listening');
     const { port } = gone.address() as AddressInfo;

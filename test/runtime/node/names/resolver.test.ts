@@ -23,8 +23,8 @@ import {
 } from '../../../support/name-server.ts';
 
 /*
- * What the system says decides, and a name server over TCP completes it. Both are stand-ins, so that no question leaves
- * the machine.
+ * The system resolver takes precedence, and a name server over TCP completes its answer. Both are
+ * fakes, so no query leaves the machine.
  */
 
 type Outcome = { readonly error: GossipError | null; readonly hosts: readonly string[] };
@@ -52,7 +52,7 @@ function find(host: string, options: NodeResolverOptions): Promise<Outcome> {
   });
 }
 
-/** A resolv.conf that names the server, on a path that is not the system's. */
+/** Writes a temporary resolv.conf. */
 function configFile(t: TestContext, text: string): string {
   const folder = mkdtempSync(join(tmpdir(), 'networkdb-dns-'));
   t.after(() => rmSync(folder, { recursive: true }));
@@ -72,14 +72,14 @@ async function serverAt(
 const THREE = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
 
 describe("Node's resolver", () => {
-  it('answers IP literals in canonical form, later, and asks nobody', async () => {
+  it('returns IP literals in canonical form, asynchronously and without a lookup', async () => {
     const options = { system: () => assert.fail() };
     assert.deepEqual((await find('10.1.2.3', options)).hosts, ['10.1.2.3']);
     assert.deepEqual((await find('[0:0::1]', options)).hosts, ['::1']);
     assert.deepEqual((await find('::ffff:10.1.2.3', options)).hosts, ['10.1.2.3']);
     const told: unknown[] = [];
     nodeResolver().lookup('10.1.2.3', (error) => told.push(error));
-    assert.equal(told.length, 0, 'answered inside the call');
+    assert.equal(told.length, 0, 'the callback ran synchronously');
   });
 
   it('finds the local host through the real system', async () => {
@@ -105,16 +105,16 @@ describe("Node's resolver", () => {
     }
   });
 
-  it('believes the system, not a name server that gives the name another meaning', async (t) => {
+  it('trusts the system over a name server that disagrees', async (t) => {
     const { server, dnsConfigPath } = await serverAt(t, answering([a('10.9.9.9')], []));
     for (const addresses of [['10.0.0.1'], THREE]) {
       const options = { dnsConfigPath, system: system({ [HOST]: addresses }) };
       assert.deepEqual(await find(HOST, options), { error: null, hosts: addresses });
     }
-    assert.deepEqual(server.questions, [`A ${HOST}`], 'one address is never a part of more');
+    assert.deepEqual(server.questions, [`A ${HOST}`], 'a single address is not a truncated answer');
   });
 
-  it('completes an answer that may be cut, each kind of address by itself', async (t) => {
+  it('completes a possibly truncated answer, per address family', async (t) => {
     const all = [...THREE, '10.0.0.4'].reverse().map((each) => a(each));
     const { server, dnsConfigPath } = await serverAt(t, answering(all, [aaaa('fd00::9')]));
     const options = { dnsConfigPath, system: system({ [HOST]: [...THREE, 'fd00::1'] }) };
@@ -123,7 +123,7 @@ describe("Node's resolver", () => {
     assert.deepEqual(server.questions, [`A ${HOST}`]);
   });
 
-  it('keeps the answer of the system when the name server fails, whatever it does', async (t) => {
+  it('keeps the system answer if the name server fails in any way', async (t) => {
     const behaviours: Behaviour[] = [
       (socket) => socket.resetAndDestroy(),
       (socket) => socket.write(Buffer.alloc(64, 0xff)),
@@ -142,7 +142,7 @@ describe("Node's resolver", () => {
     assert.deepEqual((await find(HOST, missing)).hosts, THREE);
   });
 
-  it('asks a name server of its own for what the system does not know', async (t) => {
+  it('asks a configured name server for names that the system cannot resolve', async (t) => {
     const { dnsConfigPath } = await serverAt(t, answering([a('10.0.0.1')], [aaaa('fd00::1')]));
     const options = { dnsConfigPath, system: system({}) };
     assert.deepEqual((await find(HOST, options)).hosts, ['10.0.0.1', 'fd00::1']);
@@ -151,7 +151,7 @@ describe("Node's resolver", () => {
     assert.deepEqual((await find(HOST, late)).hosts, ['10.0.0.1', 'fd00::1']);
   });
 
-  it('uses the IPv4 answer of that server when the other question fails', async (t) => {
+  it('uses the IPv4 answer of that server if the IPv6 query fails', async (t) => {
     const withoutV6: Behaviour[] = [
       (socket, question) => socket.write(answerTo(question, [], { responseCode: 2 })),
       () => undefined,
@@ -168,7 +168,7 @@ describe("Node's resolver", () => {
     }
   });
 
-  it('asks no name server for names without a dot and what DNS cannot carry', async (t) => {
+  it('does not query the name server for dotless or invalid names', async (t) => {
     const { server, dnsConfigPath } = await serverAt(t, answering([a('10.0.0.1')], []));
     for (const host of ['api', 'é.x']) {
       const { error } = await find(host, { dnsConfigPath, system: system({}) });
@@ -177,9 +177,9 @@ describe("Node's resolver", () => {
     assert.equal(server.connections, 0);
   });
 
-  it('is told what to ask by the options of a node, and of nobody when TCP is off', async (t) => {
+  it('follows the dns options of a node and queries no server when TCP is off', async (t) => {
     const { server, dnsConfigPath: configPath } = await serverAt(t, answering([a('10.0.0.1')], []));
-    // The system gives this without asking anybody, and DNS knows it not.
+    // The system resolves this without a query, and DNS does not know it.
     const host = '127.1';
     const ask = (dns: object): Promise<readonly string[]> => {
       const { memberlist } = resolveNetworkDBConfig({ dns: { configPath, ...dns } });
@@ -196,8 +196,8 @@ describe("Node's resolver", () => {
   });
 });
 
-describe('the system', () => {
-  /** Answers per kind of address; a kind that is left out is never answered. */
+describe('the system resolver', () => {
+  /** Answers by address family. An omitted family never gets an answer. */
   const answers =
     (by: Partial<Record<Family, Error | readonly string[]>>, asked: Family[] = []): SystemLookup =>
     (_host, family, done) => {
@@ -210,7 +210,7 @@ describe('the system', () => {
       });
     };
 
-  it('is asked once for both kinds of addresses, as any program asks it', async () => {
+  it('is asked once for both address families', async () => {
     const asked: Family[] = [];
     const options = { system: answers({ 0: ['10.0.0.1', 'fd00::1'] }, asked) };
     assert.deepEqual((await find(HOST, options)).hosts, ['10.0.0.1', 'fd00::1']);
@@ -221,7 +221,7 @@ describe('the system', () => {
     assert.deepEqual(missing, [0]);
   });
 
-  it('gives one kind when the question for the other fails', async () => {
+  it('returns one family if the query for the other fails', async () => {
     const cases: Partial<Record<Family, Error | readonly string[]>>[] = [
       { 0: tryAgain(), 4: ['10.0.0.1'], 6: tryAgain() },
       { 0: tryAgain(), 4: ['10.0.0.1'] },
@@ -233,7 +233,7 @@ describe('the system', () => {
     }
   });
 
-  it('is given up when it says nothing', async () => {
+  it('times out if it does not answer', async () => {
     const { error } = await find(HOST, { system: answers({}), timeoutMs: 20 });
     assert.match(error?.message ?? '', /the system did not answer within 20 ms/);
     const failing = answers({ 0: tryAgain(), 4: tryAgain(), 6: tryAgain() });
