@@ -99,7 +99,7 @@ test('a usage or configuration error prints its cause on one line and sets the e
   const cases: readonly [args: string[], input: string, exitCode: number, told: RegExp][] = [
     [['members', '-s', '10.1.0.1'], '', 3, /encrypted: give its key with --key-file/],
     [['members', ...withKey], '08'.repeat(32), 3, /do not use this key/],
-    [['members', ...withKey], 'abc', 2, /no key from standard input: line 1 is no key/],
+    [['members', ...withKey], 'abc', 2, /no key from standard input: line 1 is not a key/],
     [['members', ...withKey], '', 2, /no key from standard input: it holds no key/],
     [['members', '-s', '10.1.0.2'], '', 3, /another label, none was given/],
     [['members', '-s', '10.1.0.2', '-l', 'test'], '', 3, /another label, it is not "test"/],

@@ -53,19 +53,19 @@ test('a key file accepts common encodings, line endings, comments and separators
 });
 
 test('a key file error names the line and reveals no key', () => {
-  const rule = 'is no key: it must be 32 bytes: text of 64 hex digits or 44 base64 characters';
+  const rule = 'is not a key: it must be 32 bytes: text of 64 hex digits or 44 base64 characters';
   const cases: readonly (readonly [string, string])[] = [
     [`# keys\n${A.slice(1)}`, `line 2 ${rule}`],
     [`${A}\n\nCLUSTER_KEY=${B}`, `line 3 ${rule}`],
     ['\n# nothing yet\n', 'it holds no key'],
-    [`networkdb-keys 2\n${A}`, 'line 1 is of another version: this one reads version 1'],
+    [`networkdb-keys 2\n${A}`, 'line 1 has an unsupported version: expected version 1'],
     [
       `cluster "prod"\n${A}`,
       'line 1 says that these are the keys of another cluster: this member has no label',
     ],
     [
       `rotation many\n${A}`,
-      'line 1 is no rotation: remove the line, and the keys count as written by hand',
+      'line 1 is not a valid rotation: remove the line to treat the keys as hand-written',
     ],
     [[A, B, C, A, B, C].join('\n'), 'line 6 has key 6; keep the newest ones'],
   ];
@@ -157,7 +157,7 @@ test('an invalid key file edit warns without revealing keys, and the current key
   files.set(PATH, `${B}\n${C.slice(2)}\n`);
   ring.runFor(5000);
   assert.equal(warnings.length, 1);
-  assert.match(warnings[0] ?? '', /^WARN_KEY_FILE the key file \/etc\/keys: line 2 is no key/);
+  assert.match(warnings[0] ?? '', /^WARN_KEY_FILE the key file \/etc\/keys: line 2 is not a key/);
   assert.ok(!warnings[0]?.includes(C.slice(2, 10)) && !warnings[0]?.includes(B.slice(0, 8)));
   assert.equal(member.keyring.list()[0]?.fingerprint, before?.fingerprint);
   await ring.close();
@@ -186,7 +186,7 @@ test('a rotation continues on a full disk and warns that a restart would load ol
   ring.runFor(5000);
   assert.equal(member.keyring.list()[0]?.fingerprint, fingerprint);
   assert.deepEqual(warnings, [
-    'cannot write /etc/keys: no space left on device; the member has the keys, but would start again with former ones',
+    'cannot write /etc/keys: no space left on device; the member has the current keys, but would restart with the old ones',
   ]);
   await ring.close();
 });
@@ -207,7 +207,7 @@ test('starting without a key fails with an error that says where to put one', as
   const start = ring.spawn({ encryption: { keyFile: PATH } }, { files: new MemoryFiles() });
   await assert.rejects(start, {
     code: 'ERR_FILE',
-    message: `the key file ${PATH}: there is none, and encryption.keys is empty`,
+    message: `the key file ${PATH}: it does not exist, and encryption.keys is empty`,
   });
   await ring.close();
 });

@@ -52,7 +52,7 @@ test('debug: the address, streams, push/pulls, unanswered probes and failed join
     find('a join target was not contacted').map(({ fields }) => fields['target']),
     ['10.0.7.7', '10.0.7.8'],
   );
-  assert.equal(find('a push/pull begins').length, 2);
+  assert.equal(find('starting a push/pull').length, 2);
   await ring.settle(raw.request({ host: HOST }, raw.pushPull()));
   assert.equal(find('a stream was opened')[0]?.fields['host'], raw.address.host);
   assert.ok(ring.runUntil(() => find('no direct answer to a probe').length > 0, 5_000));
@@ -97,7 +97,7 @@ test('warn: refutations, probes for another name, truncated packets, junk and ig
     find(message).map(({ level, fields }) => [level, fields['node'] ?? fields['host']]);
   assert.deepEqual(counted('refuting a claim about this node'), [['warn', undefined]]);
   assert.deepEqual(counted('a probe was meant for another name'), [['warn', 'former']]);
-  assert.deepEqual(counted('a packet was cut'), [['warn', '10.0.9.9']]);
+  assert.deepEqual(counted('a packet was truncated'), [['warn', '10.0.9.9']]);
   assert.deepEqual(counted('junk was refused'), [['warn', '10.0.9.9']]);
   assert.deepEqual(counted('a claim was ignored'), [
     ['warn', 'bad'],

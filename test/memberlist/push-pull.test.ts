@@ -145,7 +145,7 @@ test('a state with an incompatible member merges nothing at all', async () => {
   assert.equal(node.member.nodes().length, 1);
   raw.onRequest = () => raw.pushPull([...crowd(5), old]);
   await assert.rejects(ring.settle(node.member.join([raw.address.host])), (error: Error) => {
-    return error.message.includes('speaks no version all understand');
+    return error.message.includes('uses a protocol version that not all members support');
   });
   assert.equal(node.member.nodes().length, 1);
   await ring.close();

@@ -131,7 +131,10 @@ test('a firewall that blocks inbound UDP causes warnings until it is opened', as
   ring.network.dropPacket = (_from, to) => to.host === '10.0.0.2';
   assert.ok(ring.runUntil(() => told.length > 0, 5 * MINUTE));
   assert.equal(told[0], 'n2 WARN_UNREACHED packets');
-  assert.match(warnings[0]?.message ?? '', /probed it over UDP at 10\.0\.0\.2:7946: let UDP in/);
+  assert.match(
+    warnings[0]?.message ?? '',
+    /probed it over UDP at 10\.0\.0\.2:7946: allow inbound UDP/,
+  );
   ring.network.dropPacket = null;
   ring.runFor(10_000);
   told.length = 0;
