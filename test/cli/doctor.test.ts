@@ -104,8 +104,8 @@ test('five staged faults are found, each with its fix', async () => {
   const expected: readonly [problem: RegExp, fix: RegExp][] = [
     [/^the event loop of d2 stalls: up to 2 s|3 s/, /worker thread/],
     [/d3 is the name of .* and of 10\.1\.0\.6/, /nodeName of its own/],
-    [/WARN_FOREIGN_TRAFFIC.*10\.1\.0\.7.* key/, /at the sender/],
-    [/WARN_FOREIGN_TRAFFIC.*10\.1\.0\.7.* label/, /at the sender/],
+    [/WARN_FOREIGN_TRAFFIC.*10\.1\.0\.7.* key/, /to the sender/],
+    [/WARN_FOREIGN_TRAFFIC.*10\.1\.0\.7.* label/, /to the sender/],
     [/^d8 has another profile: probe\.intervalMs 5000/, /same profile/],
     [/^d9 at 10\.1\.0\.200:7946 is dead/, /advertiseAddress/],
     [/^d1 has used 9 of 10 of limits\.maxEntries/, /raise limits\.maxEntries/],
