@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { ERROR_CODES } from '../src/index.ts';
-import { counterNames, documentedCounters } from './support/counter-names.ts';
-import { readFiles } from './support/source-files.ts';
+import { counterNames, documentedCounters } from './support/repo/counter-names.ts';
+import { readFiles } from './support/repo/source-files.ts';
 
 /*
  * The operations docs must list every counter, warning and log message that operators can see.

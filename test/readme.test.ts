@@ -9,9 +9,9 @@ import { test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 
 import { freePort } from './interop/system/ports.ts';
-import type { DocBlock } from './support/doc-blocks.ts';
-import { compileBlocks, runnableModule, tsBlocks } from './support/doc-blocks.ts';
-import { readFiles } from './support/source-files.ts';
+import type { DocBlock } from './support/repo/doc-blocks.ts';
+import { compileBlocks, runnableModule, tsBlocks } from './support/repo/doc-blocks.ts';
+import { readFiles } from './support/repo/source-files.ts';
 import { slow } from './support/slow.ts';
 
 /*

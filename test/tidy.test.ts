@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 
 import { ERROR_CODES } from '../src/runtime/errors.ts';
-import type { SourceFile } from './support/source-files.ts';
-import { readFiles } from './support/source-files.ts';
+import type { SourceFile } from './support/repo/source-files.ts';
+import { readFiles } from './support/repo/source-files.ts';
 import {
   checkAmbient,
   checkCycles,
@@ -13,7 +13,7 @@ import {
   checkLeftovers,
   checkLengths,
   checkSwitchedOff,
-} from './support/tidy-rules.ts';
+} from './support/repo/tidy-rules.ts';
 
 /*
  * Checks that would otherwise fall to code review. Each rule is tested twice: the project must pass it,

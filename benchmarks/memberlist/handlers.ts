@@ -5,7 +5,7 @@ import { Memberlist } from '../../src/memberlist/public.ts';
 import { SeededRandom } from '../../src/runtime/index.ts';
 import { nodeClock } from '../../src/runtime/node/index.ts';
 import { createMemoryRuntime, MemoryNetwork } from '../../src/simulator/index.ts';
-import { RawPeer } from '../../test/support/raw-peer.ts';
+import { RawPeer } from '../../test/support/peers/raw-peer.ts';
 import { ThreadClock } from '../rings/loop-delay.ts';
 
 /*

@@ -1,5 +1,5 @@
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
-import { encode, FakeCluster } from '../../test/support/fake-membership.ts';
+import { encode, FakeCluster } from '../../test/support/peers/fake-membership.ts';
 
 /*
  * Who lacks what after gossip alone, bulk sync being off: single writes by random members, packets lost

@@ -8,8 +8,8 @@ import {
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../src/codec/index.ts';
-import { FakeCluster } from '../../test/support/fake-membership.ts';
-import type { FakeNode } from '../../test/support/fake-membership.ts';
+import { FakeCluster } from '../../test/support/peers/fake-membership.ts';
+import type { FakeNode } from '../../test/support/peers/fake-membership.ts';
 import { eventOf, NETWORK, nodeName } from '../workload.ts';
 
 /* Two nodes on one network without sockets: what their tables cost, and nothing else. */

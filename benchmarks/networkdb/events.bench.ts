@@ -1,5 +1,5 @@
 import type { Address } from '../../src/runtime/index.ts';
-import type { FakeNode } from '../../test/support/fake-membership.ts';
+import type { FakeNode } from '../../test/support/peers/fake-membership.ts';
 import type { AnyBench, Figures } from '../bench.ts';
 import { benchOf, check, checkSame } from '../bench.ts';
 import { cpuMs } from '../timing.ts';

@@ -1,4 +1,4 @@
-import type { FakeNode } from '../../test/support/fake-membership.ts';
+import type { FakeNode } from '../../test/support/peers/fake-membership.ts';
 import type { AnyBench } from '../bench.ts';
 import { benchOf, check } from '../bench.ts';
 import { NETWORK } from '../workload.ts';

@@ -8,7 +8,7 @@ import type { Breakage } from './break-hooks.ts';
  * any more throws, so that the list follows the sources.
  *
  * Not listed, since other tests hold it: refutation, whose loss only a whole bound of waiting shows
- * (test/memberlist/state-rules.test.ts); that an alive claim needs a higher incarnation, which two places hold; the
+ * (test/memberlist/claims/claims.test.ts); that an alive claim needs a higher incarnation, which two places hold; the
  * tombstones that a leaver keeps for itself, and attachments ahead of the entries of a bulk sync, whose lack other
  * rules mend (test/networkdb/).
  */
@@ -41,14 +41,14 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/events/handlers.js',
     find: 'const { isDeleted } = event;',
     replace: 'const { isDeleted } = event; if (held === undefined && isDeleted) return;',
-    noticedBy: 'networkdb/handlers',
+    noticedBy: 'networkdb/events/handlers',
   },
   {
     name: 'early events are not kept',
     file: 'networkdb/events/pending-events.js',
     find: 'keep(event) {',
     replace: 'keep(event) { return;',
-    noticedBy: 'networkdb/engine',
+    noticedBy: 'networkdb/engine/engine',
   },
   {
     name: 'entries of failed members are not hidden',
@@ -69,7 +69,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/sync/reinstatement.js',
     find: 'tick() {',
     replace: 'tick() { return;',
-    noticedBy: 'networkdb/strays',
+    noticedBy: 'networkdb/sync/reinstatement',
   },
   {
     name: 'entries that claim to be ours are not answered',
@@ -83,7 +83,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/events/refutations.js',
     find: 'answerAttachment(event, time) {',
     replace: 'answerAttachment(event, time) { return;',
-    noticedBy: 'networkdb/engine',
+    noticedBy: 'networkdb/engine/engine',
   },
   {
     name: 'joining a network does not wait for the exchange',
@@ -104,14 +104,14 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/sync/sync-content.js',
     find: 'residualReapSeconds: isExpiring ? Math.max(1, Math.floor(leftMs / 1000)) : 0,',
     replace: 'residualReapSeconds: 0,',
-    noticedBy: 'networkdb/handlers',
+    noticedBy: 'networkdb/events/handlers',
   },
   {
     name: 'writes of others are not passed on',
     file: 'networkdb/gossip/publisher.js',
     find: 'relayWrite(address, inner, path, from) {',
     replace: 'relayWrite(address, inner, path, from) { return;',
-    noticedBy: 'networkdb/handlers',
+    noticedBy: 'networkdb/events/handlers',
   },
   {
     name: 'what a member wrote stays when it leaves the network',
@@ -125,14 +125,14 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/sync/reinstatement.js',
     find: 'state.activate(record);',
     replace: 'return;',
-    noticedBy: 'networkdb/strays',
+    noticedBy: 'networkdb/sync/reinstatement',
   },
   {
     name: 'who joins a network alone does not catch up on meeting others',
     file: 'networkdb/sync/sync-rounds.js',
     find: 'participantAdded(network, node) {',
     replace: 'participantAdded(network, node) { return;',
-    noticedBy: 'networkdb/first-exchange',
+    noticedBy: 'networkdb/sync/first-exchange',
   },
   {
     name: 'watchers do not hear that a group of entries goes',
@@ -146,7 +146,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/gossip/publisher.js',
     find: 'oversize.send(address, message);',
     replace: '',
-    noticedBy: 'networkdb/engine',
+    noticedBy: 'networkdb/engine/engine',
   },
   {
     name: 'witnessing a time does not move the clock',

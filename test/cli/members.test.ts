@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { json } from '../../src/networkdb/index.ts';
 import { Cluster } from '../support/cluster.ts';
 import { runCommand } from '../support/command.ts';
-import { RawPeer } from '../support/raw-peer.ts';
+import { RawPeer } from '../support/peers/raw-peer.ts';
 import { Ring } from '../support/ring.ts';
 import { slow } from '../support/slow.ts';
 

@@ -12,8 +12,8 @@ import { COUNTERS } from '../../src/diagnostics/metrics.ts';
 import type { NetworkDB } from '../../src/index.ts';
 import { json } from '../../src/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import { counterNames } from '../support/counter-names.ts';
-import { readFiles } from '../support/source-files.ts';
+import { counterNames } from '../support/repo/counter-names.ts';
+import { readFiles } from '../support/repo/source-files.ts';
 
 interface Answered {
   readonly status: number;

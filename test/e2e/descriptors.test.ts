@@ -5,7 +5,9 @@ import { promisify } from 'node:util';
 import { slow } from '../support/slow.ts';
 
 slow('a process out of file descriptors warns and blames no other member', async () => {
-  const script = fileURLToPath(new URL('../support/without-descriptors.js', import.meta.url));
+  const script = fileURLToPath(
+    new URL('../support/programs/without-descriptors.js', import.meta.url),
+  );
   const command = 'ulimit -n 128; exec "$0" "$1"';
   const options = { timeout: 20_000 };
   const run = promisify(execFile)('sh', ['-c', command, process.execPath, script], options);

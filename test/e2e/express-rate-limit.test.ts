@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
 
-import { projectWith } from '../support/project.ts';
+import { projectWith } from '../support/repo/project.ts';
 import { slow } from '../support/slow.ts';
 
 /*

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 
 import { freePort } from '../interop/system/ports.ts';
-import { projectWith } from '../support/project.ts';
+import { projectWith } from '../support/repo/project.ts';
 import { slow } from '../support/slow.ts';
 
 /*

@@ -6,7 +6,7 @@ import { Etcd } from '../../src/etcd/etcd.ts';
 import { decodeAgent } from '../../src/etcd/agents.ts';
 import type { SimNode } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import { FakeEtcd } from '../support/fake-etcd.ts';
+import { FakeEtcd } from '../support/etcd/fake-etcd.ts';
 import { slow } from '../support/slow.ts';
 
 /*

@@ -8,7 +8,7 @@ import {
   suspicionMinMs,
   suspicionTotalMs,
 } from '../../src/memberlist/members/formulas.ts';
-import { readVectors } from '../support/vectors.ts';
+import { readVectors } from '../support/peers/vectors.ts';
 import type { Comparison, Outcome, Vector } from './check.ts';
 import { bytesOf, compare, hexOf, vectorsOf } from './check.ts';
 import { envelopeSizeHolds } from './memberlist-framing.ts';

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Change, Watch } from '../../src/networkdb/index.ts';
-import { decode, FakeCluster } from '../support/fake-membership.ts';
-import type { FakeNode } from '../support/fake-membership.ts';
-import type { GoState, Step } from '../support/go-scenarios.ts';
-import { applyStep, scenarios } from '../support/go-scenarios.ts';
+import { decode, FakeCluster } from '../support/peers/fake-membership.ts';
+import type { FakeNode } from '../support/peers/fake-membership.ts';
+import type { GoState, Step } from '../support/peers/go-scenarios.ts';
+import { applyStep, scenarios } from '../support/peers/go-scenarios.ts';
 
 /*
  * Replays messages, calls and member events recorded from Docker's NetworkDB (moby b985e2313a86)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { RawPeer } from '../support/raw-peer.ts';
+import { RawPeer } from '../support/peers/raw-peer.ts';
 import type { RingNode } from '../support/ring.ts';
 import { Ring } from '../support/ring.ts';
 import { alive, dead, RulesBench, suspect } from '../support/rules-bench.ts';

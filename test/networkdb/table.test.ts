@@ -3,8 +3,8 @@ import { test } from 'node:test';
 
 import type { TableCodec, Unreadable } from '../../src/networkdb/index.ts';
 import { bytes, json, Network, utf8 } from '../../src/networkdb/index.ts';
-import type { FakeNode } from '../support/fake-membership.ts';
-import { encode, FakeCluster } from '../support/fake-membership.ts';
+import type { FakeNode } from '../support/peers/fake-membership.ts';
+import { encode, FakeCluster } from '../support/peers/fake-membership.ts';
 
 /*
  * The public handles: networks and typed tables.

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { Logger } from '../../src/runtime/index.ts';
 import { quietLogger } from '../../src/runtime/index.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
-import { recordingLogger } from '../support/recording-logger.ts';
+import { recordingLogger } from '../support/ports/recording-logger.ts';
 
 function bench(): [Logger, ReturnType<typeof recordingLogger>, VirtualClock] {
   const clock = new VirtualClock();

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
-import { clockSuite } from '../support/clock-suite.ts';
+import { clockSuite } from '../support/ports/clock-suite.ts';
 import { runVirtual } from '../support/drivers.ts';
 
 clockSuite('virtual', () => {

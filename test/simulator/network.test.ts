@@ -5,8 +5,8 @@ import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
 import type { LinkSettings } from '../../src/simulator/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simulator/index.ts';
 import { runVirtual } from '../support/drivers.ts';
-import type { TestNode } from '../support/transport-harness.ts';
-import { assertCode, pattern, TestRing } from '../support/transport-harness.ts';
+import type { TestNode } from '../support/ports/transport-harness.ts';
+import { assertCode, pattern, TestRing } from '../support/ports/transport-harness.ts';
 
 const [A, B, C] = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 

@@ -7,8 +7,8 @@ import { SeededRandom } from '../../src/runtime/index.ts';
 import type { MemoryTransport, SimNode, World } from '../../src/simulator/index.ts';
 import { MemoryNetwork, simulate, VirtualClock } from '../../src/simulator/index.ts';
 import { runVirtual } from '../support/drivers.ts';
-import type { TestNode } from '../support/transport-harness.ts';
-import { pattern, TestRing } from '../support/transport-harness.ts';
+import type { TestNode } from '../support/ports/transport-harness.ts';
+import { pattern, TestRing } from '../support/ports/transport-harness.ts';
 
 /*
  * Tests the buffered input of a paused process that ends before it resumes.

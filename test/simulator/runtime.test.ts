@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 
 import { SeededRandom } from '../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simulator/index.ts';
-import { LIMITS } from '../support/transport-harness.ts';
+import { LIMITS } from '../support/ports/transport-harness.ts';
 
 function world(): { clock: VirtualClock; network: MemoryNetwork } {
   const clock = new VirtualClock();

@@ -1,7 +1,7 @@
 import { SeededRandom } from '../../src/runtime/index.ts';
 import { MemoryNetwork, VirtualClock } from '../../src/simulator/index.ts';
 import { runVirtual } from '../support/drivers.ts';
-import { transportSuite } from '../support/transport-suite.ts';
+import { transportSuite } from '../support/ports/transport-suite.ts';
 
 for (const host of ['10.0.0.1', 'fd00::1']) {
   transportSuite(`memory on ${host}`, () => {

@@ -15,7 +15,7 @@ import {
 } from '../../src/codec/index.ts';
 import { GossipError, SeededRandom } from '../../src/runtime/index.ts';
 import { countingEntropy, joinBytes, keyOf, noise, utf8 } from '../codec/support.ts';
-import { RawPeer } from '../support/raw-peer.ts';
+import { RawPeer } from '../support/peers/raw-peer.ts';
 import { Ring } from '../support/ring.ts';
 
 function packetsOf(wire: WireName, key: number | null, label = '') {

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
 import { toHexText } from '../codec/support.ts';
-import { RawPeer } from '../support/raw-peer.ts';
-import { recordedTransport } from '../support/recorder.ts';
+import { RawPeer } from '../support/peers/raw-peer.ts';
+import { recordedTransport } from '../support/peers/recorder.ts';
 import type { RingNode } from '../support/ring.ts';
 import { Ring } from '../support/ring.ts';
 import { slow } from '../support/slow.ts';

@@ -8,8 +8,8 @@ import { bytes } from '../../src/networkdb/index.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
 import { noise } from '../codec/support.ts';
 import { Cluster } from '../support/cluster.ts';
-import { RawPeer } from '../support/raw-peer.ts';
-import { recordedTransport } from '../support/recorder.ts';
+import { RawPeer } from '../support/peers/raw-peer.ts';
+import { recordedTransport } from '../support/peers/recorder.ts';
 import { slow } from '../support/slow.ts';
 
 /** Records a node's table fetch and replays it after each of `waitsMs`. */

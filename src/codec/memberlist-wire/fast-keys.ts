@@ -2,7 +2,7 @@
  * Nearly all claims, pings and acks on the memberlist wire share one layout: keys in Go's order, short ASCII
  * names, and Go's encoding of lengths and numbers. `fast-encode.ts` and `fast-decode.ts` handle it directly.
  * Everything else falls back to the general code in `packet-messages.ts`, which makes all rejections.
- * `test/codec/usual-messages.test.ts` checks that both paths agree. Measured by `swim-memberlist` and
+ * `test/codec/memberlist-wire/fast-messages.test.ts` checks that both paths agree. Measured by `swim-memberlist` and
  * `compound` in benchmarks/.
  *
  *   alive      86 Addr Incarnation Meta Node Port Vsn

@@ -13,7 +13,7 @@ import { toWireTime } from '../bytes/wire-time.ts';
  * A table write, the most frequent message. Nearly all have short ASCII names, fields in ascending order
  * and a time below 2^53. A fast path encodes those here and decodes them in `table-event-reader.ts`.
  * Everything else falls back to the generated code, which makes all rejections.
- * `test/codec/table-event.test.ts` checks that both paths agree.
+ * `test/codec/tables/table-event.test.ts` checks that both paths agree.
  *
  *   08 kind  10 time  1a owner  22 network  2a table  32 key  3a value  40 residual time
  */

@@ -11,9 +11,9 @@ import type { Etcd, EtcdOptions } from '../../../src/etcd/index.ts';
 import { etcd } from '../../../src/etcd/index.ts';
 import { NetworkDB } from '../../../src/index.ts';
 import { GrpcChannel } from '../../../src/runtime/node/http2/index.ts';
-import { Authority } from '../../support/certificates.ts';
-import type { CertificateFiles } from '../../support/certificates.ts';
-import { EtcdServer } from '../../support/etcd-server.ts';
+import { Authority } from '../../support/etcd/certificates.ts';
+import type { CertificateFiles } from '../../support/etcd/certificates.ts';
+import { EtcdServer } from '../../support/etcd/etcd-server.ts';
 
 /*
  * Tests authentication and its error messages.

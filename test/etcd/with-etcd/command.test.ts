@@ -6,7 +6,7 @@ import { run } from '../../../src/cli/run.ts';
 import { etcd } from '../../../src/etcd/index.ts';
 import { NetworkDB } from '../../../src/index.ts';
 import { recordingTerminal } from '../../support/command.ts';
-import { EtcdServer } from '../../support/etcd-server.ts';
+import { EtcdServer } from '../../support/etcd/etcd-server.ts';
 
 /*
  * Tests `networkdb nodes` against a real etcd.

@@ -10,7 +10,7 @@ import { NetworkDB } from '../../../src/index.ts';
 import type { GossipError } from '../../../src/runtime/index.ts';
 import { utf8 } from '../../../src/runtime/index.ts';
 import { nodeClock } from '../../../src/runtime/node/index.ts';
-import { EtcdServer } from '../../support/etcd-server.ts';
+import { EtcdServer } from '../../support/etcd/etcd-server.ts';
 
 /*
  * Tests a three-member etcd that loses a member and then quorum, and concurrent compactors.
@@ -72,7 +72,7 @@ test('two compactors compact once per interval, even after one is killed', async
   const everyMs = 300;
   const since = performance.now();
   const compactors = [1, 2].map(() => {
-    const script = '.test-dist/test/support/compacting.js';
+    const script = '.test-dist/test/support/etcd/compacting.js';
     const child = spawn(process.execPath, [script, server.url, String(everyMs)]);
     t.after(() => child.kill('SIGKILL'));
     return child;

@@ -10,7 +10,7 @@ import { NetworkDB } from '../../../src/index.ts';
 import { utf8 } from '../../../src/runtime/index.ts';
 import { nodeClock, nodeRandom } from '../../../src/runtime/node/index.ts';
 import { runReal } from '../../support/drivers.ts';
-import { EtcdServer } from '../../support/etcd-server.ts';
+import { EtcdServer } from '../../support/etcd/etcd-server.ts';
 
 /*
  * Kills, freezes, wipes and compacts a real etcd. These tests check outcomes only;

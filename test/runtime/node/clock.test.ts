@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { describe, it } from 'node:test';
 
 import { nodeClock } from '../../../src/runtime/node/index.ts';
-import { clockSuite } from '../../support/clock-suite.ts';
+import { clockSuite } from '../../support/ports/clock-suite.ts';
 import { runReal } from '../../support/drivers.ts';
 
 clockSuite('Node', () => ({ clock: nodeClock(), run: runReal }));

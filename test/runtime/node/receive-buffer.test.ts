@@ -5,7 +5,7 @@ import {
   enlargeReceiveBuffer,
   tellShortBuffer,
 } from '../../../src/runtime/node/transport/receive-buffer.ts';
-import { recordingLogger } from '../../support/recording-logger.ts';
+import { recordingLogger } from '../../support/ports/recording-logger.ts';
 
 /** A socket capped at `mostBytes`: silently as on Linux, or with an error as on other systems. */
 function socketOn(mostBytes: number, refuses: boolean): Parameters<typeof enlargeReceiveBuffer>[0] {

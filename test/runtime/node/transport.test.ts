@@ -12,10 +12,10 @@ import { promisify } from 'node:util';
 
 import { NodeTransport } from '../../../src/runtime/node/index.ts';
 import { runReal, settleReal } from '../../support/drivers.ts';
-import { recordingLogger } from '../../support/recording-logger.ts';
-import type { TransportHarness } from '../../support/transport-harness.ts';
-import { assertCode, StreamLog, TestRing } from '../../support/transport-harness.ts';
-import { transportSuite } from '../../support/transport-suite.ts';
+import { recordingLogger } from '../../support/ports/recording-logger.ts';
+import type { TransportHarness } from '../../support/ports/transport-harness.ts';
+import { assertCode, StreamLog, TestRing } from '../../support/ports/transport-harness.ts';
+import { transportSuite } from '../../support/ports/transport-suite.ts';
 
 const own = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
 const hasIpv6 = own.some(({ address }) => address === '::1');
@@ -91,7 +91,9 @@ describe("Node's transport", () => {
   it('times out an unanswered dial', async (t) => {
     // The child listens with the smallest backlog and never accepts. Once the backlog is full, the
     // kernel leaves further dials unanswered.
-    const script = fileURLToPath(new URL('../../support/deaf-listener.js', import.meta.url));
+    const script = fileURLToPath(
+      new URL('../../support/programs/deaf-listener.js', import.meta.url),
+    );
     const listener = fork(script, { stdio: 'inherit' });
     t.after(() => listener.kill('SIGKILL'));
     const [port] = (await once(listener, 'message')) as [number];
@@ -151,7 +153,7 @@ describe("Node's transport", () => {
   });
 
   it('holds no handles after close, so the process can exit', async () => {
-    const script = fileURLToPath(new URL('../../support/exits-alone.js', import.meta.url));
+    const script = fileURLToPath(new URL('../../support/programs/exits-alone.js', import.meta.url));
     const { stdout } = await promisify(execFile)(process.execPath, [script], { timeout: 20_000 });
     assert.equal(stdout.trim(), '[]');
   });

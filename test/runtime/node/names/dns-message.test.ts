@@ -11,7 +11,7 @@ import {
   encodeQuestion,
   isDnsName,
 } from '../../../../src/runtime/node/names/dns-message.ts';
-import { a, aaaa, answerTo, HOST } from '../../../support/name-server.ts';
+import { a, aaaa, answerTo, HOST } from '../../../support/ports/name-server.ts';
 
 describe('an answer', () => {
   const answer = answerTo({ id: 7, questions: [{ type: 'A', name: HOST }] } as DecodedPacket, [

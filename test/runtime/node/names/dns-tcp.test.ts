@@ -11,7 +11,7 @@ import type { GossipError } from '../../../../src/runtime/index.ts';
 import type { AddressRecord } from '../../../../src/runtime/node/names/dns-message.ts';
 import { askOverTcp } from '../../../../src/runtime/node/names/dns-tcp.ts';
 import { runReal } from '../../../support/drivers.ts';
-import type { Behaviour } from '../../../support/name-server.ts';
+import type { Behaviour } from '../../../support/ports/name-server.ts';
 import {
   a,
   aaaa,
@@ -20,7 +20,7 @@ import {
   framed,
   HOST,
   NameServer,
-} from '../../../support/name-server.ts';
+} from '../../../support/ports/name-server.ts';
 
 /*
  * A DNS query over TCP must complete once, in time, with addresses or a typed error, whatever the

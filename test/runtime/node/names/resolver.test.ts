@@ -11,7 +11,7 @@ import type { GossipError } from '../../../../src/runtime/index.ts';
 import { nodeResolver } from '../../../../src/runtime/node/index.ts';
 import type { NodeResolverOptions } from '../../../../src/runtime/node/index.ts';
 import type { Family, SystemLookup } from '../../../../src/runtime/node/names/system-lookup.ts';
-import type { Behaviour } from '../../../support/name-server.ts';
+import type { Behaviour } from '../../../support/ports/name-server.ts';
 import {
   a,
   aaaa,
@@ -20,7 +20,7 @@ import {
   HOST,
   NameServer,
   typeOf,
-} from '../../../support/name-server.ts';
+} from '../../../support/ports/name-server.ts';
 
 /*
  * The system resolver takes precedence, and a name server over TCP completes its answer. Both are

@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { ComparedRange, Comparison } from '../../../src/codec/index.ts';
+import {
+  decodeComparison,
+  encodeComparison,
+  MAX_COMPARED_IDS,
+  MAX_COMPARED_RANGES,
+} from '../../../src/codec/index.ts';
+import { CodecError } from '../../../src/runtime/errors.ts';
+
+const range: ComparedRange = {
+  ...{ owner: 'n1', time: 2 ** 50 + 3, hash: 0xffff_fffe },
+  ...{ kind: 'ids', hashes: [1, -2, 0x7fff_ffff, -0x8000_0000], late: [5, 6] },
+};
+
+function comparisonOf(ranges: readonly ComparedRange[]): Comparison {
+  return {
+    node: 'n2',
+    isAnswer: false,
+    number: 3,
+    settled: 9,
+    spaces: [{ name: 'prod\0', ranges }],
+  };
+}
+
+test('a comparison round-trips, and a truncated one throws or decodes to less', () => {
+  const comparison = comparisonOf([
+    range,
+    { ...range, kind: 'same', hashes: [], late: [] },
+    { ...range, kind: 'sum', hashes: [7, -7], late: [] },
+    { ...range, kind: 'differs', hashes: [], late: [] },
+  ]);
+  const bytes = encodeComparison(comparison);
+  assert.deepEqual(decodeComparison(bytes), comparison);
+  for (let length = 0; length < bytes.length; length += 1) {
+    let read: unknown = null;
+    try {
+      read = decodeComparison(bytes.subarray(0, length));
+    } catch (error) {
+      assert.ok(error instanceof CodecError);
+    }
+    assert.notDeepEqual(read, comparison);
+  }
+});
+
+test('ranges over a limit, of unknown kind or with a malformed sum are rejected', () => {
+  const refuses = (ranges: readonly ComparedRange[], code: string): void => {
+    const bytes = encodeComparison(comparisonOf(ranges));
+    assert.throws(() => decodeComparison(bytes), { name: 'CodecError', code });
+  };
+  const many = Array.from({ length: 2 * MAX_COMPARED_IDS + 2 }, () => 1);
+  refuses([{ ...range, hashes: many }], 'ERR_CODEC_LIMIT');
+  refuses([{ ...range, late: many }], 'ERR_CODEC_LIMIT');
+  refuses(new Array<ComparedRange>(MAX_COMPARED_RANGES + 1).fill(range), 'ERR_CODEC_LIMIT');
+  refuses([{ ...range, late: [1] }], 'ERR_CODEC_MALFORMED');
+  refuses([{ ...range, kind: 'sum' }], 'ERR_CODEC_MALFORMED');
+  refuses([{ ...range, kind: 'other' as 'sum' }], 'ERR_CODEC_MALFORMED');
+  assert.throws(() => decodeComparison(new Uint8Array(0)), { code: 'ERR_CODEC_MALFORMED' });
+});

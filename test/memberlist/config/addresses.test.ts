@@ -1,0 +1,178 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+
+import { chooseBindHost } from '../../../src/memberlist/config/advertise.ts';
+import type { Memberlist, MemberlistOptions, Warning } from '../../../src/memberlist/index.ts';
+import { ConfigError, resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
+import type { InterfaceAddress } from '../../../src/runtime/index.ts';
+import { createMemoryRuntime } from '../../../src/simulator/index.ts';
+import { MovingTransport } from '../../support/ports/moving-transport.ts';
+import type { RingNode } from '../../support/ring.ts';
+import { Ring } from '../../support/ring.ts';
+
+/*
+ * Bind and advertised addresses. An unreachable member must report the reason.
+ */
+
+/** Returns the validation error message, or an empty string for valid options. */
+function problem(options: MemberlistOptions): string {
+  try {
+    resolveMemberlistConfig(options);
+    return '';
+  } catch (error) {
+    assert.ok(error instanceof ConfigError);
+    return error.message;
+  }
+}
+
+function interfaces(...hosts: string[]): InterfaceAddress[] {
+  return hosts.map((host) => ({ host, prefixBits: 24, isInternal: false }));
+}
+
+describe('the advertised address', () => {
+  it('must be in an address family that the member listens on', () => {
+    const refused: [string, string][] = [
+      ['127.0.0.1', '::1'],
+      ['0.0.0.0', 'fd00::1'],
+      ['fd00::1', '10.0.0.1'],
+    ];
+    for (const [bindAddress, advertiseAddress] of refused) {
+      const text = problem({ bindAddress, advertiseAddress });
+      assert.match(text, /advertiseAddress: must be an IPv[46] address.*bindAddress '::'/);
+    }
+    for (const advertiseAddress of ['10.0.0.1', 'fd00::1']) {
+      assert.equal(problem({ advertiseAddress }), '');
+      assert.equal(problem({ bindAddress: '::', advertiseAddress }), '');
+    }
+  });
+
+  it('determines the default bind address', async () => {
+    assert.equal(chooseBindHost('fd00::1', interfaces('10.0.0.1')), '::');
+    assert.equal(chooseBindHost('10.0.0.1', interfaces('fd00::1')), '0.0.0.0');
+    const ring = new Ring();
+    const options = { bindAddress: undefined } as unknown as { bindAddress: string };
+    const a = await ring.spawn({ ...options, advertiseAddress: 'fd00::1' }, { host: 'fd00::1' });
+    const b = await ring.spawn({ bindAddress: '::' }, { host: 'fd00::2' });
+    assert.equal(await ring.settle(b.member.join(['[fd00::1]:7946'])), 1);
+    assert.equal(a.member.memberCount, 2);
+    await ring.close();
+  });
+
+  it('is detected on an IPv6-only machine', async () => {
+    const ring = new Ring();
+    const options = { bindAddress: undefined } as unknown as { bindAddress: string };
+    const { member } = await ring.spawn(options, { host: 'fd00::7' });
+    const warnings: string[] = [];
+    member.on('warning', ({ code }) => warnings.push(code));
+    ring.runFor(1);
+    assert.equal(member.localMember.host, 'fd00::7');
+    assert.deepEqual(warnings, []);
+    await ring.close();
+    assert.equal(chooseBindHost(null, interfaces('fd00::7', 'fe80::7', '127.0.0.1')), '::');
+    assert.equal(chooseBindHost(null, interfaces('fd00::7', '10.0.0.7')), '0.0.0.0');
+    assert.equal(chooseBindHost(null, interfaces('fe80::7', '127.0.0.1')), '0.0.0.0');
+  });
+});
+
+describe('a link-local IPv6 address', () => {
+  it('is rejected with an explanation by options, join and ping', async () => {
+    const why = /link-local IPv6 address is not reachable/;
+    const ring = new Ring();
+    const { member } = await ring.spawn();
+    for (const host of ['fe80::1%eth0', 'fe80::1']) {
+      assert.match(problem({ bindAddress: host }), why);
+      assert.match(problem({ advertiseAddress: host }), why);
+      for (const target of [host, `[${host}]:7946`, `web/[${host}]:7946`, { host }]) {
+        await assert.rejects(member.join([target]), why);
+      }
+      await assert.rejects(member.ping({ host, port: 7946 }), why);
+    }
+    await ring.close();
+  });
+
+  it('is never chosen', async () => {
+    const ring = new Ring();
+    const { member } = await ring.spawn({ bindAddress: '::' }, { host: 'fe80::7' });
+    assert.equal(member.localMember.host, '::1');
+    await ring.close();
+  });
+});
+
+describe('a machine whose address changes', () => {
+  const bridge = { host: '172.17.0.1', prefixBits: 16, isInternal: false };
+  const loopback = { host: '127.0.0.1', prefixBits: 8, isInternal: true };
+
+  /** A ring of four, one of them on a machine that can move. */
+  async function start(options: MemberlistOptions = {}): Promise<{
+    ring: Ring;
+    moving: MovingTransport;
+    member: Memberlist;
+    warnings: Warning[];
+  }> {
+    const ring = new Ring();
+    const others = await ring.spawnJoined(3);
+    const host = '10.0.1.1';
+    const runtime = createMemoryRuntime({ network: ring.network, host, seed: 9 });
+    const card = { host, prefixBits: 24, isInternal: false, hasDefaultRoute: true };
+    const first = ring.network.transport({ host, interfaces: [card, bridge, loopback] });
+    const moving = new MovingTransport(first);
+    const { member } = await ring.spawn({
+      nodeName: 'laptop',
+      bindAddress: '0.0.0.0',
+      runtime: { ...runtime, transport: moving },
+      ...options,
+    });
+    const warnings: Warning[] = [];
+    member.on('warning', (warning) => {
+      if (warning.code === 'WARN_ADDRESS_CHANGED') warnings.push(warning);
+    });
+    await ring.settle(member.join([others[0]!.host]));
+    ring.runFor(5_000);
+    assert.equal(member.localMember.host, host);
+    return { ring, moving, member, warnings };
+  }
+
+  it('advertises its new address, and never falls back to a container bridge', async () => {
+    const { ring, moving, member, warnings } = await start();
+    moving.unplug([bridge, loopback]);
+    ring.runFor(3_000);
+    assert.equal(member.localMember.host, '10.0.1.1');
+    const card = { host: '10.0.2.2', prefixBits: 24, isInternal: false, hasDefaultRoute: true };
+    const next = ring.network.transport({ host: card.host, interfaces: [card, bridge, loopback] });
+    moving.plugIn(next, () => undefined);
+    const knows = ({ member: other }: RingNode): boolean => {
+      const known = other.member('laptop');
+      return known?.host === card.host && known.state === 'alive';
+    };
+    assert.ok(ring.runUntil(() => ring.nodes.slice(0, 3).every(knows), 10_000));
+    ring.runFor(60_000);
+    assert.ok(ring.nodes.slice(0, 3).every(knows));
+    assert.deepEqual(
+      warnings.map(({ fields }) => fields),
+      [{ former: '10.0.1.1', host: card.host }],
+    );
+    await ring.close();
+  });
+
+  it('warns that it needs a restart if the address was configured', async () => {
+    const { ring, moving, member, warnings } = await start({ advertiseAddress: '10.0.1.1' });
+    moving.unplug([{ ...bridge, host: '10.0.2.2' }]);
+    ring.runFor(10_000);
+    assert.equal(member.localMember.host, '10.0.1.1');
+    assert.equal(warnings.length, 1);
+    assert.match(warnings[0]!.message, /restart it with .*advertiseAddress.*10\.0\.2\.2/);
+    await ring.close();
+  });
+
+  it('does not warn if the advertised address is forwarded from elsewhere', async () => {
+    const ring = new Ring();
+    const { member } = await ring.spawn({ advertiseAddress: '10.9.9.9' });
+    await ring.spawn();
+    const warnings: string[] = [];
+    member.on('warning', ({ code }) => warnings.push(code));
+    await ring.settle(member.join([ring.nodes[1]!.host]));
+    ring.runFor(10_000);
+    assert.ok(!warnings.includes('WARN_ADDRESS_CHANGED'));
+    await ring.close();
+  });
+});

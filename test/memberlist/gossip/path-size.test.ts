@@ -1,0 +1,162 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+
+import { createWire, Keyring, splitCompound } from '../../../src/codec/index.ts';
+import type { MemberlistOptions, Warning } from '../../../src/memberlist/index.ts';
+import { SeededRandom } from '../../../src/runtime/index.ts';
+import { seededEntropy } from '../../../src/simulator/index.ts';
+import type { RingNode } from '../../support/ring.ts';
+import { Ring } from '../../support/ring.ts';
+import { slow } from '../../support/slow.ts';
+
+/*
+ * Some paths, such as a filtered VPN, silently drop large packets while small ones get through.
+ */
+
+/** The UDP payload that fits a 1280-byte MTU over IPv4. */
+const NARROW = { maxPacketBytes: 1_252 };
+
+/** Starts joined members and records the path MTU warnings of each. */
+async function start(
+  ring: Ring,
+  count: number,
+  options: MemberlistOptions = {},
+): Promise<{ nodes: RingNode[]; warnings: Map<string, Warning[]> }> {
+  const nodes = await ring.spawnJoined(count, options);
+  const warnings = new Map<string, Warning[]>();
+  for (const { member } of nodes) {
+    const told: Warning[] = [];
+    warnings.set(member.name, told);
+    member.on('warning', (warning) => {
+      if (warning.code === 'WARN_PATH_MTU') told.push(warning);
+    });
+  }
+  return { nodes, warnings };
+}
+
+/** Returns each member's maximum user message size, in bytes. */
+function rooms(nodes: readonly RingNode[]): number[] {
+  return nodes.map(({ member }) => member.packetRoomBytes());
+}
+
+describe('a path that drops full packets', () => {
+  it('makes each member shrink its packets and warn once with the option to set', async () => {
+    for (const wire of ['protobuf', 'memberlist'] as const) {
+      const ring = new Ring(NARROW);
+      const { nodes, warnings } = await start(ring, 5, { wire });
+      const [before = 0] = rooms(nodes);
+      ring.runFor(30_000);
+      assert.deepEqual(new Set(rooms(nodes)), new Set([before - (1_400 - 1_232)]));
+      ring.runFor(300_000);
+      for (const told of warnings.values()) {
+        assert.equal(told.length, 1);
+        const [{ message, fields } = assert.fail()] = told;
+        assert.match(message, /set maxPacketBytes to 1232 on all members/);
+        assert.equal(fields['packetBytes'], 1_232);
+      }
+      await ring.close();
+    }
+  });
+
+  slow('to one member shrinks the packets of the affected senders until it is fixed', async () => {
+    const ring = new Ring();
+    const { nodes } = await start(ring, 4);
+    const [a, b, c, narrow] = nodes as [RingNode, RingNode, RingNode, RingNode];
+    const [before = 0] = rooms(nodes);
+    ring.runFor(10_000);
+    assert.deepEqual(rooms(nodes), [before, before, before, before]);
+    const link = { maxPacketBytes: 1_000 };
+    ring.network.setLink(a.host, narrow.host, link);
+    ring.network.setLink(b.host, narrow.host, link);
+    ring.runFor(20 * 60_000);
+    const least = before - (1_400 - 512);
+    assert.deepEqual(rooms([a, b, c, narrow]), [least, least, before, before]);
+    ring.network.setLink(a.host, narrow.host, { maxPacketBytes: 65_507 });
+    ring.runFor(20 * 60_000);
+    assert.deepEqual(rooms([a, b]), [before, least]);
+    await ring.settle(narrow.member.leave());
+    ring.runFor(3 * 60_000);
+    assert.deepEqual(rooms([a, b]), [before, before]);
+    await ring.close();
+  });
+
+  slow('around one member is detected by all others within three probe rounds', async () => {
+    const ring = new Ring();
+    const { nodes } = await start(ring, 19);
+    const { member, host } = await ring.spawn();
+    for (const other of nodes) {
+      ring.network.setLink(host, other.host, NARROW);
+      ring.network.setLink(other.host, host, NARROW);
+    }
+    await ring.settle(member.join([nodes[0]!.host]));
+    const [before = 0] = rooms(nodes);
+    ring.runFor(3 * 20_000 + 10_000);
+    assert.deepEqual(new Set(rooms(nodes)), new Set([before - (1_400 - 1_232)]));
+    await ring.close();
+  });
+
+  slow('is not inferred from random packet loss or a stalled member', async () => {
+    for (const lossRate of [0.05, 0.3]) {
+      const ring = new Ring({ lossRate, jitterMs: 50 });
+      const { nodes, warnings } = await start(ring, 5, { suspicion: { mult: 10 } });
+      for (let minute = 0; minute < 15; minute += 1) {
+        nodes[minute % 5]!.runtime.pause(2_000);
+        ring.runFor(60_000);
+      }
+      assert.deepEqual([...warnings.values()].flat(), [], `${lossRate}`);
+      await ring.close();
+    }
+  });
+
+  slow('is not probed for when packets already have the minimum size', async () => {
+    const ring = new Ring();
+    const sizes: number[] = [];
+    ring.network.onPacket = (_from, _to, bytes) => sizes.push(bytes.length);
+    await start(ring, 3, { maxPacketBytes: 512 });
+    ring.runFor(60_000);
+    assert.ok(Math.max(...sizes) < 512);
+    await ring.close();
+  });
+});
+
+describe('a padded ping', () => {
+  slow(
+    'has the size under test in every envelope, and uses only existing message types',
+    async () => {
+      const key = new Uint8Array(32).fill(7);
+      const cases: MemberlistOptions[] = [
+        {},
+        { label: 'ring', encryption: { keys: [key] } },
+        { wire: 'memberlist' },
+        { wire: 'memberlist', label: 'ring', encryption: { keys: [key] } },
+        { wire: 'memberlist', protocolVersion: 5 },
+      ];
+      for (const options of cases) {
+        const ring = new Ring();
+        const datagrams: Uint8Array[] = [];
+        ring.network.onPacket = (_from, _to, bytes) => datagrams.push(bytes.slice());
+        await start(ring, 2, options);
+        ring.runFor(5_000);
+        const padded = datagrams.filter(({ length }) => length > 1_300);
+        assert.equal(padded.length, 2, 'one for each direction');
+        const { wire: name = 'protobuf', label = '', encryption } = options;
+        const wire = createWire(name, {
+          keyring: new Keyring(encryption?.keys ?? [], [32]),
+          label: new TextEncoder().encode(label),
+          entropy: seededEntropy(new SeededRandom(1)),
+          verifyIncoming: true,
+          verifyOutgoing: true,
+          compression: true,
+        });
+        for (const datagram of padded) {
+          assert.ok(datagram.length >= 1_397 && datagram.length <= 1_400, `${datagram.length}`);
+          const { parts } = splitCompound(wire.packets.open(datagram).message);
+          const [ping, filler] = parts.map((part) => wire.decodePacketMessage(part));
+          assert.equal(ping?.type, 'ping');
+          assert.ok(filler?.type === 'ack' && filler.seq === 0);
+        }
+        await ring.close();
+      }
+    },
+  );
+});

@@ -1,0 +1,114 @@
+// A key may be text or bytes. Errors end up in logs, so they reveal only its type and length.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { inspect } from 'node:util';
+
+import { keyFingerprint, Keyring } from '../../../src/codec/index.ts';
+import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
+import { resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
+import { resolveNetworkDBConfig } from '../../../src/networkdb/index.ts';
+import { GossipError } from '../../../src/runtime/index.ts';
+import { checkNodeConfig } from '../../../src/simulator/spawn-options.ts';
+import { Ring } from '../../support/ring.ts';
+
+const KEY = Buffer.from('k3y!'.repeat(8));
+const TEXTS = [KEY.toString('hex'), KEY.toString('base64'), KEY.toString('latin1')];
+
+/** Key formats that both wires reject. */
+const WRONG: readonly unknown[] = [
+  ...TEXTS.map((text) => `${text}${text.slice(0, 9)}`),
+  `hex:${TEXTS[1]}`,
+  KEY.subarray(1),
+  [...KEY],
+  KEY.toJSON(),
+  { key: TEXTS[0] },
+];
+
+function assertHidden(error: unknown): void {
+  assert.ok(error instanceof GossipError, inspect(error));
+  const limits = { depth: 9, maxArrayLength: null, maxStringLength: null };
+  const shown = `${error.message}\n${inspect(error, limits)}\n${JSON.stringify(error)}`;
+  for (const part of [...TEXTS.map((text) => text.slice(0, 8)), '6b 33 79', '107']) {
+    assert.ok(!shown.includes(part), shown);
+  }
+}
+
+function errorOf(call: () => unknown): unknown {
+  try {
+    call();
+  } catch (error) {
+    return error;
+  }
+  return assert.fail('nothing was thrown');
+}
+
+test('a config error for a malformed or misplaced key does not reveal the key', () => {
+  const [hex, base64] = TEXTS as [string, string];
+  const groups: unknown[] = [
+    ...WRONG.map((key) => ({ encryption: { keys: [key] } })),
+    ...[hex, KEY, [hex]].map((encryption) => ({ encryption })),
+    ...[hex, KEY, { 0: hex }].map((keys) => ({ encryption: { keys } })),
+    ...[hex, [...KEY]].map((key) => ({ encryption: { keys: [KEY], key } })),
+    ...[hex, KEY, [base64], Object.fromEntries(KEY.entries())].map((encryptionKey) => ({
+      encryptionKey,
+    })),
+  ];
+  for (const options of groups as MemberlistOptions[]) {
+    for (const wire of ['protobuf', 'memberlist'] as const) {
+      const given = { ...options, wire };
+      assertHidden(errorOf(() => resolveMemberlistConfig(given)));
+      assertHidden(errorOf(() => resolveNetworkDBConfig(given)));
+      assertHidden(errorOf(() => checkNodeConfig(given)));
+    }
+  }
+  const encryption = { keys: ['x'.repeat(31), KEY.subarray(1)] };
+  assert.match(
+    String(errorOf(() => resolveMemberlistConfig({ encryption }))),
+    /keys\[0\].*\(got a string of 31 characters\)\n.*keys\[1\].*\(got a Uint8Array of 31 bytes\)/,
+  );
+});
+
+test('a keyring rejects a malformed key without revealing it', async () => {
+  const ring = new Ring();
+  for (const wire of ['protobuf', 'memberlist'] as const) {
+    const { member } = await ring.spawn({ wire, encryption: { keys: [KEY] } });
+    const { keyring } = member;
+    for (const wrong of WRONG as string[]) {
+      for (const call of [
+        () => keyring.add(wrong),
+        () => keyring.use(wrong),
+        () => keyring.remove(wrong),
+        () => keyring.replaceKeys([wrong], KEY),
+        () => keyring.replaceKeys([KEY], wrong),
+        () => keyring.replaceKeys(wrong as unknown as string[], KEY),
+        () => new Keyring([wrong], [32]),
+      ]) {
+        assertHidden(errorOf(call));
+      }
+    }
+    assert.deepEqual(
+      keyring.list().map(({ fingerprint }) => fingerprint),
+      [keyFingerprint(KEY)],
+    );
+  }
+  await ring.close();
+});
+
+test('a key works as text wherever it works as bytes', async () => {
+  const next = Buffer.alloc(32, 9);
+  const ring = new Ring();
+  for (const wire of ['protobuf', 'memberlist'] as const) {
+    const { member } = await ring.spawn({ wire, encryption: { keys: [KEY.toString('hex')] } });
+    const { keyring } = member;
+    const shown = (): string[] => keyring.list().map(({ fingerprint }) => fingerprint);
+    assert.deepEqual(shown(), [keyFingerprint(KEY)]);
+    keyring.add(next.toString('base64'));
+    keyring.use(`base64:${next.toString('base64')}`);
+    assert.deepEqual(shown(), [next, KEY].map(keyFingerprint));
+    keyring.remove(`hex:${KEY.toString('hex')}`);
+    assert.deepEqual(shown(), [keyFingerprint(next.toString('hex'))]);
+    keyring.replaceKeys([KEY.toString('base64'), next], KEY.toString('hex'));
+    assert.deepEqual(shown(), [KEY, next].map(keyFingerprint));
+  }
+  await ring.close();
+});

@@ -1,0 +1,213 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+
+import { fileText, GossipError } from '../../../src/runtime/index.ts';
+import type { Clock, FileStore } from '../../../src/runtime/index.ts';
+import { parseKeyFile } from '../../../src/memberlist/keys/rotation/key-file-text.ts';
+import { MemoryFiles } from '../../../src/simulator/index.ts';
+import type { RingNode } from '../../support/ring.ts';
+import { Ring } from '../../support/ring.ts';
+import { slow } from '../../support/slow.ts';
+
+/*
+ * Key files, both edited by hand and written by the cluster.
+ */
+
+const PATH = '/etc/keys';
+const A = 'a1'.repeat(32);
+const B = 'b2'.repeat(32);
+const C = 'c3'.repeat(32);
+const base64 = (hex: string): string => Buffer.from(hex, 'hex').toString('base64');
+const RULES = { label: '', lengths: [32] };
+
+function keysOf(text: string | Uint8Array): string[] {
+  const read = fileText(typeof text === 'string' ? new TextEncoder().encode(text) : text);
+  return parseKeyFile(read, RULES).ring.map((key) => Buffer.from(key.bytes).toString('hex'));
+}
+
+/** Returns the fingerprints of a member's keys, primary first. */
+function ringOf({ member }: RingNode): string {
+  const names = member.keyring.list().map(({ fingerprint }) => fingerprint);
+  return names.join();
+}
+
+test('a key file accepts common encodings, line endings, comments and separators', () => {
+  const utf16 = new Uint8Array(Buffer.from(`\ufeff${A}\r\n`, 'utf16le'));
+  const cases: readonly (readonly [string | Uint8Array, readonly string[]])[] = [
+    [A, [A]],
+    [`${A.toUpperCase()}\n`, [A]],
+    [`\ufeff${base64(A)}\r\n`, [A]],
+    [utf16, [A]],
+    [
+      `# the new one\r\n\r\n  hex:${B}   # from Ann\r\n; the old one\r\nbase64:${base64(A)}\r\n`,
+      [B, A],
+    ],
+    [`${A}, ${B}\n`, [A, B]],
+    [`"${A}"\n'${B}'`, [A, B]],
+    [`hex: ${A}`, [A]],
+    [`[\n  "${base64(A)}",\n  "${base64(B)}"\n]\n`, [A, B]],
+    [`${A}\r${B}\r`, [A, B]],
+  ];
+  for (const [text, keys] of cases) assert.deepEqual(keysOf(text), keys);
+});
+
+test('a key file error names the line and reveals no key', () => {
+  const rule = 'is not a key: it must be 32 bytes: text of 64 hex digits or 44 base64 characters';
+  const cases: readonly (readonly [string, string])[] = [
+    [`# keys\n${A.slice(1)}`, `line 2 ${rule}`],
+    [`${A}\n\nCLUSTER_KEY=${B}`, `line 3 ${rule}`],
+    ['\n# nothing yet\n', 'it holds no key'],
+    [`networkdb-keys 2\n${A}`, 'line 1 has an unsupported version: expected version 1'],
+    [
+      `cluster "prod"\n${A}`,
+      'line 1 says that these are the keys of another cluster: this member has no label',
+    ],
+    [
+      `rotation many\n${A}`,
+      'line 1 is not a valid rotation: remove the line to treat the keys as hand-written',
+    ],
+    [[A, B, C, A, B, C].join('\n'), 'line 6 has key 6; keep the newest ones'],
+  ];
+  for (const [text, message] of cases) {
+    assert.throws(() => parseKeyFile(text, RULES), { name: 'SyntaxError', message });
+  }
+});
+
+test('the golden version 1 key file is parsed correctly', () => {
+  const text = readFileSync('test/golden/key-file-1.txt', 'utf8');
+  const { admitting, ring, state, usedAt } = parseKeyFile(text, { ...RULES, label: 'prod' });
+  assert.deepEqual(
+    [ring, admitting].map((keys) => keys.map((key) => Buffer.from(key.bytes).toString('hex'))),
+    [[B, C], [A]],
+  );
+  const newKey = ring[0]?.fingerprint;
+  assert.deepEqual(state, { rotation: 7, step: 'used', newKey, isByFile: false, isRevoking: true });
+  assert.equal(usedAt, 1_766_293_200_000);
+});
+
+slow('every member saves a rotation to its key file and loads it after a restart', async () => {
+  const ring = new Ring();
+  const disks = [new MemoryFiles(), new MemoryFiles(), new MemoryFiles()];
+  const encryption = { keys: [A], keyFile: PATH };
+  const nodes: RingNode[] = [];
+  for (const files of disks) nodes.push(await ring.spawn({ encryption }, { files }));
+  const [first, ...others] = nodes as [RingNode, ...RingNode[]];
+  for (const { member } of others) await ring.settle(member.join([first.host]));
+  ring.runFor(1000);
+  await ring.settle(first.member.rotateKey());
+  ring.runFor(1000);
+  const rotated = ringOf(first);
+  for (const { member } of nodes) await ring.settle(member.close());
+  // All were down, and the configuration still has the first key.
+  const later: RingNode[] = [];
+  for (const files of disks) later.push(await ring.spawn({ encryption }, { files }));
+  assert.deepEqual(later.map(ringOf), [rotated, rotated, rotated]);
+  const newcomer = await ring.spawn({ encryption: { keys: [A] } });
+  await ring.settle(newcomer.member.join([(later[0] as RingNode).host]));
+  assert.equal(ringOf(newcomer), rotated, 'the file keeps what admits new members');
+  await ring.close();
+});
+
+slow(
+  'a key added to the files by hand is never sent, and is used once all members have it',
+  async () => {
+    const ring = new Ring({ lossRate: 0.1 });
+    const disks = [new MemoryFiles(), new MemoryFiles(), new MemoryFiles()];
+    const encryption = { keys: [A], keyFile: PATH };
+    const nodes: RingNode[] = [];
+    for (const files of disks) nodes.push(await ring.spawn({ encryption }, { files }));
+    const [first, ...others] = nodes as [RingNode, ...RingNode[]];
+    for (const { member } of others) await ring.settle(member.join([first.host]));
+    ring.runFor(5000);
+    const before = ringOf(first);
+    const warnings: string[] = [];
+    first.member.on('warning', ({ code, message }) => warnings.push(`${code} ${message}`));
+    disks[0]?.set(PATH, `${B}\n`);
+    disks[1]?.set(PATH, `\ufeff${base64(B)}\r\n`);
+    ring.runFor(60_000);
+    assert.ok(
+      nodes.every((node) => ringOf(node).startsWith(before)),
+      'one member lacks it',
+    );
+    assert.equal(ringOf(nodes[2] as RingNode), before, 'nobody has sent it');
+    assert.match(warnings[0] ?? '', /^WARN_KEY_ROTATION .* waits for n3: put the key into their/);
+    disks[2]?.set(PATH, `${B}\n`);
+    const isNew = (): boolean =>
+      nodes.every((node) => !ringOf(node).includes(before) && !ringOf(node).includes(','));
+    assert.ok(ring.runUntil(isNew, 60_000));
+    ring.runFor(10_000);
+    assert.ok(nodes.every(({ member }) => member.memberCount === 3));
+    const leaked = await ring.spawn({ encryption: { keys: [A] } });
+    await assert.rejects(ring.settle(leaked.member.join([first.host])), {
+      code: 'ERR_JOIN_FAILED',
+    });
+    await ring.close();
+  },
+);
+
+test('an invalid key file edit warns without revealing keys, and the current keys stay', async () => {
+  const ring = new Ring();
+  const files = new MemoryFiles();
+  const { member } = await ring.spawn({ encryption: { keys: [A], keyFile: PATH } }, { files });
+  const warnings: string[] = [];
+  member.on('warning', ({ code, message }) => warnings.push(`${code} ${message}`));
+  ring.runFor(5000);
+  const [before] = member.keyring.list();
+  files.set(PATH, `${B}\n${C.slice(2)}\n`);
+  ring.runFor(5000);
+  assert.equal(warnings.length, 1);
+  assert.match(warnings[0] ?? '', /^WARN_KEY_FILE the key file \/etc\/keys: line 2 is not a key/);
+  assert.ok(!warnings[0]?.includes(C.slice(2, 10)) && !warnings[0]?.includes(B.slice(0, 8)));
+  assert.equal(member.keyring.list()[0]?.fingerprint, before?.fingerprint);
+  await ring.close();
+});
+
+/** A disk that fails every write. */
+class FullDisk extends MemoryFiles {
+  override store(clock: Clock): FileStore {
+    const write: FileStore['write'] = (path, _, done) => {
+      clock.schedule(0, () => {
+        done(new GossipError('ERR_FILE', `cannot write ${path}: no space left on device`));
+      });
+    };
+    return { ...super.store(clock), write };
+  }
+}
+
+test('a rotation continues on a full disk and warns that a restart would load old keys', async () => {
+  const ring = new Ring();
+  const files = new FullDisk();
+  files.set(PATH, A);
+  const { member } = await ring.spawn({ encryption: { keyFile: PATH } }, { files });
+  const warnings: string[] = [];
+  member.on('warning', ({ message }) => warnings.push(message));
+  const { fingerprint } = await ring.settle(member.rotateKey());
+  ring.runFor(5000);
+  assert.equal(member.keyring.list()[0]?.fingerprint, fingerprint);
+  assert.deepEqual(warnings, [
+    'cannot write /etc/keys: no space left on device; the member has the current keys, but would restart with the old ones',
+  ]);
+  await ring.close();
+});
+
+test('a rotation just before close is saved with its timestamp', async () => {
+  const ring = new Ring();
+  const files = new MemoryFiles();
+  const { member } = await ring.spawn({ encryption: { keys: [A], keyFile: PATH } }, { files });
+  const { fingerprint } = await ring.settle(member.rotateKey());
+  await ring.settle(member.close());
+  ring.runFor(100);
+  assert.match(files.get(PATH) ?? '', new RegExp(`^rotation 1 removed ${fingerprint} \\d+$`, 'm'));
+  await ring.close();
+});
+
+test('starting without a key fails with an error that says where to put one', async () => {
+  const ring = new Ring();
+  const start = ring.spawn({ encryption: { keyFile: PATH } }, { files: new MemoryFiles() });
+  await assert.rejects(start, {
+    code: 'ERR_FILE',
+    message: `the key file ${PATH}: it does not exist, and encryption.keys is empty`,
+  });
+  await ring.close();
+});

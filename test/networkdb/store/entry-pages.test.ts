@@ -1,0 +1,125 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { Place } from '../../../src/networkdb/store/entries/entry-pages.ts';
+import {
+  comparePlaces,
+  EntryPages,
+  FIRST_PLACE,
+  LAST_PLACE,
+} from '../../../src/networkdb/store/entries/entry-pages.ts';
+import type { OwnerGroup } from '../../../src/networkdb/store/entries/entry.ts';
+import { StoredEntry } from '../../../src/networkdb/store/entries/entry.ts';
+import { addSum, hashOf, noSum } from '../../../src/networkdb/store/entries/sums.ts';
+import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
+
+const group = { network: 'n', owner: 'a', failureCount: 0 } as OwnerGroup;
+
+function entryAt(time: number, key: string, isDeleted = false): StoredEntry {
+  const version = { time, isDeleted, value: `value of ${key}` };
+  return new StoredEntry(group, { table: 't', key }, version, isDeleted ? 1 : 0);
+}
+
+function assertHolds(pages: EntryPages<StoredEntry>, expected: ReadonlySet<StoredEntry>): void {
+  assert.equal(pages.size, expected.size);
+  assert.deepEqual(new Set(pages.toArray()), expected);
+  assert.deepEqual(new Set(pages), expected);
+}
+
+test('pages track added and deleted entries and the checksum of every range', () => {
+  const random = new SeededRandom(3);
+  const pages = new EntryPages<StoredEntry>();
+  const held = new Set<StoredEntry>();
+  for (let step = 0; step < 6_000; step += 1) {
+    // The set grows, nearly empties and grows again. Most timestamps are new.
+    const grows = step < 2_500 || step > 4_800;
+    if (held.size === 0 || randomBelow(random, 10) < (grows ? 8 : 2)) {
+      const time = randomBelow(random, 4) === 0 ? randomBelow(random, step + 1) : step;
+      const entry = entryAt(time, `k${step}`, step % 7 === 0);
+      pages.add(entry);
+      held.add(entry);
+    } else {
+      const entry = [...held][randomBelow(random, held.size)] as StoredEntry;
+      if (randomBelow(random, 3) === 0) pages.uncount(entry);
+      assert.equal(pages.delete(entry), true);
+      assert.equal(pages.delete(entry), false);
+      held.delete(entry);
+    }
+    if (step % 500 !== 0) continue;
+    assertHolds(pages, held);
+    const places: Place[] = [FIRST_PLACE, ...held, LAST_PLACE];
+    const ends = [0, 1].map(() => places[randomBelow(random, places.length)] as Place);
+    const [after, upTo] = ends.sort(comparePlaces) as [Place, Place];
+    const within = [...held].filter(
+      (entry) => comparePlaces(after, entry) < 0 && comparePlaces(entry, upTo) <= 0,
+    );
+    const sum = noSum();
+    for (const entry of within) if (entry.isCounted) addSum(sum, entry);
+    assert.deepEqual(pages.within({ after, upTo }), { size: within.length, sum });
+    const pieces = [...pages.ends({ after, upTo }, 40)];
+    assert.equal(
+      pieces.reduce((count, { size }) => count + size, 0),
+      within.length,
+    );
+    for (const [at, piece] of pieces.entries()) {
+      assert.ok(piece.size <= 40);
+      const before = pieces[at - 1]?.upTo ?? after;
+      assert.deepEqual(pages.within({ after: before, upTo: piece.upTo }).sum, {
+        hashA: piece.sum.hashA,
+        hashB: piece.sum.hashB,
+      });
+    }
+  }
+});
+
+test('page iteration visits every remaining entry once despite concurrent deletes and adds', () => {
+  const pages = new EntryPages<StoredEntry>();
+  const entries = Array.from({ length: 2_000 }, (_, at) => entryAt(at, `${at}`));
+  for (const entry of entries) pages.add(entry);
+  const met: StoredEntry[] = [];
+  const gone = new Set<StoredEntry>();
+  let at = 0;
+  for (const entry of pages) {
+    met.push(entry);
+    const other = entries[(at * 7) % 2_000] as StoredEntry;
+    if (at % 2 === 0 && pages.delete(other)) gone.add(other);
+    if (at % 3 === 0) pages.add(entryAt((at * 13) % 2_000, `new ${at}`));
+    at += 1;
+  }
+  assert.equal(new Set(met).size, met.length, 'nothing is met twice');
+  const seen = new Set(met);
+  for (const entry of entries) assert.ok(gone.has(entry) || seen.has(entry), entry.key);
+});
+
+test('thousands of identical writes are all stored and form a single range', () => {
+  const pages = new EntryPages<StoredEntry>();
+  const entry = entryAt(5, 'forged');
+  const copies = Array.from({ length: 3_000 }, () => entryAt(5, 'forged'));
+  for (const copy of [entry, ...copies]) pages.add(copy);
+  assertHolds(pages, new Set([entry, ...copies]));
+  assert.equal([...pages.ends({ after: FIRST_PLACE, upTo: LAST_PLACE }, 10)].length, 1);
+});
+
+test('the hash covers owner, table, key, time, kind and value, but not how the value is stored', () => {
+  const one = { owner: 'a', table: 't', text: 'k', time: 2 ** 40 + 1, isDeleted: false };
+  const bytes = Uint8Array.from({ length: 700 }, (_, i) => i & 255);
+  const changed = bytes.slice();
+  changed[699] = 0;
+  const hashes = [
+    hashOf(one, 'v'),
+    hashOf({ ...one, owner: 'b' }, 'v'),
+    hashOf({ ...one, owner: 'at', table: '' }, 'v'),
+    hashOf({ ...one, text: 'kv' }, ''),
+    hashOf({ ...one, time: 1 }, 'v'),
+    hashOf({ ...one, isDeleted: true }, 'v'),
+    hashOf(one, 'w'),
+    hashOf(one, bytes),
+    hashOf(one, changed),
+  ];
+  assert.equal(new Set(hashes.map(({ hashA, hashB }) => `${hashA} ${hashB}`)).size, hashes.length);
+  const text = String.fromCharCode(...bytes.subarray(10, 210));
+  const place = { bytes, start: 10, end: 210 };
+  assert.deepEqual(hashOf(one, text), hashOf(one, place));
+  assert.deepEqual(hashOf(one, bytes.subarray(10, 210)), hashOf(one, place));
+  assert.deepEqual(hashOf(one, bytes), hashOf(one, { bytes, start: 0, end: 700 }));
+});

@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { NodeRecord, NodeState } from '../../../src/networkdb/store/nodes.ts';
+import { NodeTable } from '../../../src/networkdb/store/nodes.ts';
+
+function record(name: string, host: string, state: NodeState = 'active'): NodeRecord {
+  const address = { host, port: 7946 };
+  const isMember = state === 'active';
+  const [metadata, startId] = [new Uint8Array(0), new Uint8Array(0)];
+  return { name, address, metadata, startId, state, isMember, time: 0, expiresAt: 0 };
+}
+
+test('a node is found by its current address until it is removed', () => {
+  const nodes = new NodeTable();
+  const a = record('a', '10.0.0.1');
+  const there = { host: '10.0.0.1', port: 7946 };
+  const elsewhere = { host: '10.0.0.2', port: 7946 };
+  nodes.add(a);
+  assert.equal(nodes.atAddress(there, 'b'), a);
+  assert.equal(nodes.atAddress(there, 'a'), undefined);
+  assert.equal(nodes.atAddress({ ...there, port: 1 }, 'b'), undefined);
+  nodes.setAddress(a, elsewhere);
+  assert.equal(nodes.atAddress(there, 'b'), undefined);
+  assert.equal(nodes.atAddress(elsewhere, 'b'), a);
+  const again = record('a', '10.0.0.1');
+  nodes.add(again);
+  assert.equal(nodes.atAddress(elsewhere, 'b'), undefined);
+  assert.equal(nodes.atAddress(there, 'b'), again);
+  nodes.remove('a');
+  assert.equal(nodes.atAddress(there, 'b'), undefined);
+});
+
+test('an address lookup prefers active nodes, then failed ones', () => {
+  const nodes = new NodeTable();
+  const at = { host: '10.0.0.1', port: 7946 };
+  for (const state of ['left', 'failed', 'active'] as const) {
+    const newest = record(state, at.host, state);
+    nodes.add(newest);
+    assert.equal(nodes.atAddress(at, 'newcomer'), newest);
+  }
+  assert.equal(nodes.atAddress(at, 'active')?.name, 'failed');
+  assert.deepEqual(nodes.names('left'), ['left']);
+});
