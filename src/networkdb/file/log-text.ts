@@ -76,7 +76,7 @@ export class LogReader {
     this.#lines += 1;
     const line = written.trim();
     if (line === '' || line.startsWith('#')) return null;
-    const [, word = '', rest = ''] = /^(\S+) (.*)$/.exec(line) ?? [];
+    const [, word = '', rest = ''] = /^(\S+) (.*)$/s.exec(line) ?? [];
     if (word === VERSION_WORD) this.#readVersion(rest);
     else if (word === LABEL_WORD) this.#readLabel(rest);
     else {

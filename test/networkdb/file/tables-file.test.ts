@@ -230,3 +230,9 @@ test('an incompatible file fails startup with the line and cause, and is left un
     assert.equal(files.get(PATH), text);
   }
 });
+
+test('a key with a Unicode line separator survives a restart', () => {
+  const key = 'a\u2028b\u2029c';
+  const { held, damaged } = read(`${logHead('')}${line(key, '1', 1)}\n`);
+  assert.deepEqual([held, damaged], [{ [key]: '1' }, []]);
+});
