@@ -138,3 +138,17 @@ test('a node list prints as a table with control characters escaped', () => {
     ['a', 'b'],
   );
 });
+
+test('concurrent calls all fail over from a broken endpoint to the healthy one', async (t) => {
+  const broken = await listen(
+    t,
+    createServer((socket) => socket.destroy()),
+  );
+  const healthy = await answering(t, encode(CALLS.range[2], { header: { revision: 7n } }));
+  const both = store(t, [broken, healthy.url]);
+  const lists = await Promise.all([both.nodes(), both.nodes()]);
+  assert.deepEqual(
+    lists.map((list) => list.length),
+    [0, 0],
+  );
+});

@@ -129,7 +129,8 @@ export class EtcdClient implements Rpc {
         return;
       }
       const failure = error === LATE ? await late(url, channel) : failureOf(url, error);
-      if (failure.code !== 'ERR_STORE_FAILED') this.#at += 1;
+      // Concurrent calls fail together. Only the first moves on, or they would skip a healthy endpoint.
+      if (failure.code !== 'ERR_STORE_FAILED' && channel === this.#endpoint.channel) this.#at += 1;
       throw new EndpointError(failure);
     } finally {
       timer?.cancel();
