@@ -25,7 +25,7 @@ export async function playLive(row: Row, program: string, undo: UndoList): Promi
     } catch (error) {
       problems.push(String(error));
     }
-    const trouble = await findTrouble(ring, scenario.allowed ?? {}).catch(() => []);
+    const trouble = await findTrouble(ring, scenario.allowed ?? {});
     problems.push(...trouble.slice(0, SHOWN));
   } catch (error) {
     problems.push(String(error));
