@@ -56,7 +56,7 @@ export async function tryPaths(
       found.set(name, trials);
     }
   };
-  await Promise.all(Array.from({ length: ABREAST }, work));
+  await Promise.all(Array.from({ length: CONCURRENCY }, work));
   return names.flatMap((a, at) =>
     names.slice(at + 1).flatMap((b) => {
       const fromA = found.get(a)?.get(b) ?? null;
@@ -81,7 +81,7 @@ export function chooseForPaths(
 }
 
 /** Prints a note if the limit left some members unprobed. */
-export function tellUntried(
+export function reportUntried(
   surveyed: readonly Surveyed[],
   tried: readonly Surveyed[],
   terminal: Terminal,
@@ -112,5 +112,5 @@ function numberOr(value: unknown): number | null {
 }
 
 /** Number of members that probe concurrently. */
-const ABREAST = 4;
+const CONCURRENCY = 4;
 const MAX_MEMBERS = 50;

@@ -90,12 +90,12 @@ const HELP = `networkdb COMMAND [options]: shows any gossip cluster, without joi
 
 ${COMMAND_LINES.join('\n')}
 
-  -s, --seed HOST:PORT   a member to ask; else those in NETWORKDB_SEEDS, else 127.0.0.1:7946
+  -s, --seed HOST:PORT   a member to ask (default: NETWORKDB_SEEDS, or 127.0.0.1:7946)
   -k, --key-file PATH    file with the cluster's key; - for standard input
   -l, --label TEXT       label of the cluster
-      --wire NAME        protobuf or memberlist (Serf, Consul, Docker); else both are tried
+      --wire NAME        protobuf or memberlist (Serf, Consul, Docker); by default both are tried
       --json             JSON instead of a table
       --version, --help
 
-Exit codes: 0 all is well, 1 something is wrong, 2 typed wrongly, 3 no member answers.
+Exit codes: 0 all is well, 1 something is wrong, 2 usage error, 3 no member answers.
 `;

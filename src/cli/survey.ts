@@ -20,7 +20,7 @@ export interface Surveyed {
   /** The other lines. */
   readonly lines: readonly AnswerLine[];
   /** Why its status is missing, if the query failed or was skipped. */
-  readonly silence: string | null;
+  readonly queryError: string | null;
 }
 
 /** Fetches the status of all members concurrently. Go members are only pinged. */
@@ -31,7 +31,7 @@ export async function survey(session: Session): Promise<readonly Surveyed[]> {
   const work = async (): Promise<void> => {
     for (const [at, node] of waiting) surveyed[at] = await visit(session, node, endsAt);
   };
-  await Promise.all(Array.from({ length: ABREAST }, work));
+  await Promise.all(Array.from({ length: CONCURRENCY }, work));
   return surveyed;
 }
 
@@ -49,9 +49,9 @@ async function visit({ visitor }: Session, node: PushPullNode, endsAt: number): 
   const address = { host: hostFromBytes(node.address) ?? '', port };
   const canAnswer = announcesAnswers(node);
   const isMember = state === 'alive' || state === 'suspect';
-  const known = { name, address, state, canAnswer, status: null, lines: [], silence: null };
+  const known = { name, address, state, canAnswer, status: null, lines: [], queryError: null };
   if (!isMember || address.host === '') return { ...known, roundTripMs: null };
-  if (visitor.now() > endsAt) return { ...known, roundTripMs: null, silence: NOT_ASKED };
+  if (visitor.now() > endsAt) return { ...known, roundTripMs: null, queryError: NOT_ASKED };
   // Take the faster of two pings: the first may be lost or delayed by our own work.
   const place = { name, endpoint: address };
   const pings = [await visitor.ping(place, PING_MS), await visitor.ping(place, PING_MS)];
@@ -64,28 +64,28 @@ async function visit({ visitor }: Session, node: PushPullNode, endsAt: number): 
     const [status = null, ...lines] = told;
     return { ...known, status, lines, roundTripMs };
   } catch (error) {
-    return { ...known, silence: (error as Error).message, roundTripMs };
+    return { ...known, queryError: (error as Error).message, roundTripMs };
   }
 }
 
 /** Prints why members did not report their status, grouped by reason. */
-export function tellSilence(surveyed: readonly Surveyed[], terminal: Terminal): void {
+export function reportQueryErrors(surveyed: readonly Surveyed[], terminal: Terminal): void {
   const byReason = new Map<string, string[]>();
-  for (const { name, address, silence } of surveyed) {
-    if (silence === null) continue;
-    const reason = silence.replace(formatAddress(address), '').trim();
+  for (const { name, address, queryError } of surveyed) {
+    if (queryError === null) continue;
+    const reason = queryError.replace(formatAddress(address), '').trim();
     byReason.set(reason, [...(byReason.get(reason) ?? []), name]);
   }
   for (const [reason, [first = '', ...others]] of byReason) {
     const more = others.length === 0 ? '' : ` and ${others.length} more`;
-    terminal.tell(`note: ${printable(first)}${more}: ${reason}`);
+    terminal.tell(`note: ${printable(first)}${more}: ${printable(reason)}`);
   }
 }
 
 /** The reason given for a member that the survey skipped. */
 export const NOT_ASKED = 'not asked, since the others took more than 10 s';
 /** Number of members queried concurrently. */
-const ABREAST = 128;
+const CONCURRENCY = 128;
 /** No query starts after this deadline. Many unresponsive members would otherwise take minutes. */
 const LIMIT_MS = 10_000;
 const STATUS_MS = 5_000;

@@ -18,7 +18,7 @@ export function metricsText(db: NetworkDB): string {
     ...family(
       'networkdb_members',
       'gauge',
-      'Nodes that this one knows, by state; alive and suspect ones are members.',
+      'Known nodes by state; alive and suspect ones are members.',
       Object.entries(stats.membership.states).map(([state, count]) => [{ state }, count]),
     ),
     ...family(
@@ -42,7 +42,7 @@ export function metricsText(db: NetworkDB): string {
     lines.push(...family(name, 'counter', help, [[{}, sumOf(counters, counted)]]));
   }
   const stalled = stats.membership.stalledMs / 1_000;
-  const help = 'Time that the event loop stood still, in stalls of 0.1 s or more.';
+  const help = 'Time that the event loop was blocked, in stalls of 0.1 s or more.';
   lines.push(...family('networkdb_loop_stalled_seconds_total', 'counter', help, [[{}, stalled]]));
   return `${lines.join('\n')}\n`;
 }
@@ -111,8 +111,12 @@ export const COUNTERS: readonly (readonly [string, string, string])[] = [
   ['networkdb_probes_failed_total', 'Probes without an answer.', 'probes.failed'],
   ['networkdb_deaths_total', 'Members that failed or left.', 'claims.dead'],
   ['networkdb_refutations_total', 'Times others wrongly suspected this node.', 'refutations'],
-  ['networkdb_exchanges_failed_total', 'Exchanges of members that failed.', 'pushPulls.failed'],
-  ['networkdb_events_received_total', 'Writes of others that were stored.', 'tables.accepted'],
+  ['networkdb_exchanges_failed_total', 'Failed push/pulls.', 'pushPulls.failed'],
+  [
+    'networkdb_events_received_total',
+    'Writes received from other members and stored.',
+    'tables.accepted',
+  ],
   ['networkdb_events_sent_total', 'Table events sent.', 'tables.sent.events'],
   ['networkdb_syncs_total', 'Bulk syncs of tables that were answered.', 'tables.sync.ok'],
   ['networkdb_syncs_failed_total', 'Bulk syncs of tables that failed.', 'tables.sync.failed'],

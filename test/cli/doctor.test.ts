@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { chooseForPaths, tellUntried } from '../../src/cli/paths.ts';
+import { chooseForPaths, reportUntried } from '../../src/cli/paths.ts';
 import type { Surveyed } from '../../src/cli/survey.ts';
 import { json } from '../../src/networkdb/index.ts';
 import { Cluster } from '../support/cluster.ts';
@@ -102,7 +102,7 @@ test('five staged faults are found, each with its fix', async () => {
   cluster.runFor(10_000);
   const found = await findings(cluster);
   const expected: readonly [problem: RegExp, fix: RegExp][] = [
-    [/^the event loop of d2 stalls: up to 2 s|3 s/, /worker thread/],
+    [/^the event loop of d2 stalls: up to [23] s/, /worker thread/],
     [/d3 is the name of .* and of 10\.1\.0\.6/, /nodeName of its own/],
     [/WARN_FOREIGN_TRAFFIC.*10\.1\.0\.7.* key/, /to the sender/],
     [/WARN_FOREIGN_TRAFFIC.*10\.1\.0\.7.* label/, /to the sender/],
@@ -136,14 +136,14 @@ test('doctor pings Go members from this machine, and reach explains why it canno
 test('at most 50 members are probed, and the command says so', () => {
   const surveyed = Array.from({ length: 52 }, (_, at): Surveyed => {
     const address = { host: `10.0.0.${at}`, port: 7946 };
-    const told = { status: null, lines: [], silence: null, roundTripMs: 1, canAnswer: true };
+    const told = { status: null, lines: [], queryError: null, roundTripMs: 1, canAnswer: true };
     return { name: `m${at}`, address, state: 'alive', ...told };
   });
   const { terminal, told } = recordingTerminal([]);
   const chosen = chooseForPaths(surveyed);
-  tellUntried(surveyed, chosen, terminal);
+  reportUntried(surveyed, chosen, terminal);
   assert.equal(chosen.length, 50);
   assert.match(told[0] ?? '', /^note: the paths of 50 of 52 members were tried/);
-  tellUntried(surveyed, chooseForPaths(surveyed, ['m50', 'm51']), terminal);
+  reportUntried(surveyed, chooseForPaths(surveyed, ['m50', 'm51']), terminal);
   assert.equal(told.length, 1);
 });

@@ -145,3 +145,12 @@ test('rotate-key installs a new key, and the command still works with the old on
   assert.match(after.output, new RegExp(`^d1 +${fingerprint} +-$`, 'm'));
   await cluster.close();
 });
+
+test('rotate-key does not report success for a member that it cannot ask', async () => {
+  const cluster = await shop();
+  const hosts = cluster.dbs.map(({ host }) => host);
+  cluster.network.dropDial = (from, to) => !hosts.includes(from) && to.host === hosts[1];
+  const { output, exitCode } = await runCommand(cluster, ['rotate-key', ...withKey], typed);
+  assert.deepEqual([exitCode, output], [1, 'these members have not confirmed the new key: d2\n']);
+  await cluster.close();
+});

@@ -28,11 +28,8 @@ test('with NETWORKDB_SEEDS set, create() joins automatically', async (t) => {
   const seed = await start(t);
   assert.equal(seed.members().length, 1);
   process.env['NETWORKDB_SEEDS'] = `127.0.0.1:${seed.localMember.port}`;
-  const lines: string[] = [];
-  const hear = (_fields: unknown, text: string): number => lines.push(text);
-  const logger = { debug: hear, info: hear, warn: hear, error: hear };
-  const told = await start(t, { logger });
-  assert.equal(told.members().length, 2);
+  const joiner = await start(t);
+  assert.equal(joiner.members().length, 2);
 
   process.env['NETWORKDB_SEEDS'] = 'consul://10.0.0.1';
   await assert.rejects(start(t), { code: 'ERR_CONFIG_INVALID', message: /NETWORKDB_SEEDS/ });

@@ -3,13 +3,13 @@ import type { Command } from '../command.ts';
 import type { Session } from '../connect.ts';
 import { EXIT } from '../failure.ts';
 import type { Pair, PairFault } from '../paths.ts';
-import { chooseForPaths, faultOf, tellUntried, tryPaths } from '../paths.ts';
+import { chooseForPaths, faultOf, reportUntried, tryPaths } from '../paths.ts';
 import type { Surveyed } from '../survey.ts';
-import { NOT_ASKED, survey, tellSilence } from '../survey.ts';
+import { NOT_ASKED, survey, reportQueryErrors } from '../survey.ts';
 
 /** `networkdb doctor`: what is wrong, and what to do about it. */
 export const doctor: Command = {
-  summary: 'what is wrong in the cluster, and the fix for each',
+  summary: 'finds problems in the cluster and suggests a fix for each',
   run: async ({ session: connect, options, terminal }) => {
     const session = await connect();
     const surveyed = await survey(session);
@@ -27,13 +27,14 @@ export const doctor: Command = {
     if (options.isJson) {
       await terminal.write(`${JSON.stringify({ findings }, null, 2)}\n`);
     } else {
-      tellSilence(
+      reportQueryErrors(
         surveyed.filter(
-          ({ silence }) => silence === NOT_ASKED || silence?.includes('refuses') === true,
+          ({ queryError }) =>
+            queryError === NOT_ASKED || queryError?.includes('refuses to answer') === true,
         ),
         terminal,
       );
-      tellUntried(surveyed, present, terminal);
+      reportUntried(surveyed, present, terminal);
       for (const { problem, fix } of findings) {
         await terminal.write(`- ${printable(problem)}\n  fix: ${printable(fix)}\n`);
       }
@@ -59,7 +60,7 @@ async function findGone({ visitor }: Session, surveyed: readonly Surveyed[]): Pr
   return Promise.all(
     gone.map(async ({ name, address }) => {
       const where = `${name} at ${formatAddress(address)}`;
-      const outcome = await visitor.knock({ name, endpoint: address }, PATIENCE_MS);
+      const outcome = await visitor.knock({ name, endpoint: address }, TIMEOUT_MS);
       if (outcome === 'answered') {
         return {
           problem: `${where} is dead to the others, and answers this machine`,
@@ -79,18 +80,21 @@ async function findGone({ visitor }: Session, surveyed: readonly Surveyed[]): Pr
 function findUnanswered(surveyed: readonly Surveyed[]): Finding[] {
   return surveyed
     .filter(
-      ({ silence }) => silence !== null && silence !== NOT_ASKED && !silence.includes('refuses'),
+      ({ queryError }) =>
+        queryError !== null &&
+        queryError !== NOT_ASKED &&
+        !queryError.includes('refuses to answer'),
     )
-    .map(({ name, address, silence, roundTripMs }) => {
+    .map(({ name, address, queryError, roundTripMs }) => {
       const where = `${name} at ${formatAddress(address)}`;
-      if (silence?.includes('in time') === true && roundTripMs === null) {
+      if (queryError?.includes('in time') === true && roundTripMs === null) {
         return {
           problem: `${where} accepts connections but does not answer: its process is stopped, or its event loop is blocked`,
           fix: `look for long synchronous work in that process (node --cpu-prof), or resume it (kill -CONT)`,
         };
       }
       return {
-        problem: `${where} could not be asked: ${silence ?? ''}`,
+        problem: `${where} could not be asked: ${queryError ?? ''}`,
         fix: `let TCP in at that port from this machine, or run the command where the members are`,
       };
     });
@@ -148,7 +152,7 @@ const PATH_FAULTS: Readonly<Record<PairFault, Finding>> = {
 /** Go members cannot probe their paths, so use the pings from this machine instead. */
 function findFromHere(surveyed: readonly Surveyed[]): Finding[] {
   const others = surveyed.filter(
-    ({ state, canAnswer, silence }) => state === 'alive' && !canAnswer && silence === null,
+    ({ state, canAnswer, queryError }) => state === 'alive' && !canAnswer && queryError === null,
   );
   const silent = others.filter(({ roundTripMs }) => roundTripMs === null);
   return silent.slice(0, MAX_NAMED).map(({ name, address }) => ({
@@ -189,11 +193,11 @@ function findDifferences(surveyed: readonly Surveyed[]): Finding[] {
       .map(([name, value]) => `${name} ${value}`)
       .join(', ');
   return [
-    ...oddOnes(answered, keyOf).map(({ names, value, usual }) => ({
+    ...outliers(answered, keyOf).map(({ names, value, usual }) => ({
       problem: `${names} has the keys ${value || 'none'}, and most members have ${usual || 'none'}`,
       fix: 'finish the key rotation: call db.rotateKey(), or give all members the same key file',
     })),
-    ...oddOnes(answered, timingsOf).map(({ names, value, usual }) => ({
+    ...outliers(answered, timingsOf).map(({ names, value, usual }) => ({
       problem: `${names} has another profile: ${value}; most members have ${usual}`,
       fix: 'give all members the same profile and the same probe, gossip and suspicion options',
     })),
@@ -207,7 +211,7 @@ interface Odd {
 }
 
 /** Returns the members whose value differs from the most common one. */
-function oddOnes(
+function outliers(
   surveyed: readonly Surveyed[],
   valueOf: (member: Surveyed) => string,
 ): readonly Odd[] {
@@ -242,10 +246,10 @@ function findWarnings(surveyed: readonly Surveyed[]): Finding[] {
   for (const { name, lines } of surveyed) {
     for (const { warning, message, agoMs } of lines) {
       if (typeof warning !== 'string' || typeof message !== 'string') continue;
-      if (Number(agoMs) > RECENT_MS || PASSED_OVER.has(warning)) continue;
+      if (Number(agoMs) > RECENT_MS || IGNORED_WARNINGS.has(warning)) continue;
       const place =
         WARNING_FIXES[warning] ??
-        'the message says what to do; docs/operations.md has more on each code';
+        'the message says what to do; docs/operations/troubleshooting.md has more on each code';
       const subject = message.replace(/:\d+\b/g, '');
       const finding = {
         problem: `${name} warned ${duration(Number(agoMs))} ago, ${warning}: ${message}`,
@@ -264,10 +268,10 @@ const WARNING_FIXES: Readonly<Record<string, string>> = {
     'apply the advice in the message to the sender. Running this command with a wrong key or label also causes this warning',
 };
 /** The path probes cover the first two. An unreachable seed is not a cluster fault. */
-const PASSED_OVER = new Set(['WARN_UDP_BLOCKED', 'WARN_PATH_MTU', 'WARN_JOIN_PARTIAL']);
+const IGNORED_WARNINGS = new Set(['WARN_UDP_BLOCKED', 'WARN_PATH_MTU', 'WARN_JOIN_PARTIAL']);
 const RECENT_MS = 600_000;
 const LONG_STALL_MS = 500;
 const NEAR_LIMIT = 0.8;
-const PATIENCE_MS = 1_000;
+const TIMEOUT_MS = 1_000;
 /** Maximum members listed per fault. */
 const MAX_NAMED = 10;

@@ -6,7 +6,7 @@ import { tableText } from '../table.ts';
 
 /** `networkdb get`: one value, or all entries of a table. */
 export const get: Command = {
-  summary: 'the value of a key, or the entries of a table',
+  summary: 'prints the value of a key, or the entries of a table',
   words: 'NETWORK TABLE [KEY]',
   wordCount: [2, 3],
   run: async ({ session: connect, options, terminal }) => {

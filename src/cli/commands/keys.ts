@@ -1,17 +1,17 @@
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
 import type { Surveyed } from '../survey.ts';
-import { survey, tellSilence } from '../survey.ts';
+import { survey, reportQueryErrors } from '../survey.ts';
 import type { Column } from '../table.ts';
 import { tableText } from '../table.ts';
 
 /** `networkdb keys`: which keys each member has, by fingerprint. */
 export const keys: Command = {
-  summary: 'fingerprints of the keys that each member has',
+  summary: 'lists the key fingerprints of each member',
   run: async ({ session, options, terminal }) => {
     const surveyed = await survey(await session());
     const rows = surveyed.filter(({ status }) => status !== null).map(describe);
-    tellSilence(surveyed, terminal);
+    reportQueryErrors(surveyed, terminal);
     if (rows.length === 0)
       throw new Failure(EXIT.noAnswer, 'no member reports its keys: only members of networkdb can');
     if (options.isJson) await terminal.write(`${JSON.stringify({ members: rows }, null, 2)}\n`);

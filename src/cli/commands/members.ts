@@ -2,20 +2,20 @@ import { duration, formatAddress } from '../../runtime/index.ts';
 import type { Command } from '../command.ts';
 import { EXIT } from '../failure.ts';
 import type { Surveyed } from '../survey.ts';
-import { survey, tellSilence } from '../survey.ts';
+import { survey, reportQueryErrors } from '../survey.ts';
 import type { Column } from '../table.ts';
 import { tableText } from '../table.ts';
 
 /** `networkdb members`: lists the members and their health. */
 export const members: Command = {
-  summary: 'who is in the cluster, and how each member is',
+  summary: 'lists the members and their health',
   run: async ({ session, options, terminal }) => {
     const surveyed = await survey(await session());
     const rows = describe(surveyed);
     const isFine = rows.every(({ state }) => state === 'alive' || state === 'left');
     if (options.isJson) await terminal.write(`${JSON.stringify({ members: rows }, null, 2)}\n`);
     else await terminal.write(tableText(COLUMNS, rows, terminal));
-    tellSilence(surveyed, terminal);
+    reportQueryErrors(surveyed, terminal);
     return isFine ? EXIT.fine : EXIT.problem;
   },
 };

@@ -6,7 +6,7 @@ import { EXIT, Failure } from '../failure.ts';
 
 /** `networkdb nodes`: lists the nodes registered in etcd, including those that are down. */
 export const nodes: Command = {
-  summary: 'the list of nodes in an etcd, those that are down too',
+  summary: 'lists the nodes registered in etcd, including those that are down',
   words: '[http://ETCD:2379]',
   wordCount: [0, 8],
   run: async ({ options, terminal }) => {

@@ -1,22 +1,22 @@
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
 import type { Pair } from '../paths.ts';
-import { chooseForPaths, faultOf, tellUntried, tryPaths } from '../paths.ts';
-import { survey, tellSilence } from '../survey.ts';
+import { chooseForPaths, faultOf, reportUntried, tryPaths } from '../paths.ts';
+import { survey, reportQueryErrors } from '../survey.ts';
 import type { Column } from '../table.ts';
 import { tableText } from '../table.ts';
 
 /** `networkdb reach`: which members reach each other, and how. */
 export const reach: Command = {
-  summary: 'pairs of members: UDP, TCP, round trip, largest packet',
+  summary: 'tests pairs of members: UDP, TCP, round trip, largest packet',
   words: '[MEMBER ...]',
   wordCount: [0, 50],
   run: async ({ session: connect, options, terminal }) => {
     const session = await connect();
     const surveyed = await survey(session);
     const chosen = chooseForPaths(surveyed, options.words);
-    tellSilence(chosen, terminal);
-    tellUntried(surveyed, chosen, terminal);
+    reportQueryErrors(chosen, terminal);
+    reportUntried(surveyed, chosen, terminal);
     if (chosen.every(({ status }) => status === null)) throw new Failure(EXIT.noAnswer, NO_ANSWERS);
     const pairs = await tryPaths(session, chosen);
     const rows = pairs

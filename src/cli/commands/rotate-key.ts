@@ -1,3 +1,4 @@
+import { printable } from '../../runtime/index.ts';
 import type { Command } from '../command.ts';
 import type { Session } from '../connect.ts';
 import { EXIT, Failure } from '../failure.ts';
@@ -13,8 +14,9 @@ export const rotateKey: Command = {
     const fingerprint = await order(session);
     terminal.tell(`the members change to the key ${fingerprint}`);
     let missing: readonly string[] = [];
-    for (let waitedMs = 0; waitedMs < PATIENCE_MS; waitedMs += LOOK_EVERY_MS) {
-      await session.visitor.pause(LOOK_EVERY_MS);
+    const deadline = session.visitor.now() + TIMEOUT_MS;
+    while (session.visitor.now() < deadline) {
+      await session.visitor.pause(POLL_MS);
       missing = (await survey(session))
         .filter((member) => !hasOnly(member, fingerprint))
         .map(({ name }) => name);
@@ -24,7 +26,10 @@ export const rotateKey: Command = {
       await terminal.write(`${JSON.stringify({ fingerprint, missing }, null, 2)}\n`);
     else if (missing.length === 0)
       await terminal.write(`all members use ${fingerprint}, and no other key\n`);
-    else await terminal.write(`these members have not followed: ${missing.join(', ')}\n`);
+    else
+      await terminal.write(
+        `these members have not confirmed the new key: ${printable(missing.join(', '))}\n`,
+      );
     return missing.length === 0 ? EXIT.fine : EXIT.problem;
   },
 };
@@ -37,7 +42,7 @@ async function order(session: Session): Promise<string> {
     for await (const line of session.visitor.ask(holder?.address ?? session.seed, {
       ask: 'rotate',
     })) {
-      if (typeof line['fingerprint'] === 'string') fingerprint = line['fingerprint'];
+      if (typeof line['fingerprint'] === 'string') fingerprint = printable(line['fingerprint']);
     }
   } catch (error) {
     const { message } = error as Error;
@@ -48,11 +53,12 @@ async function order(session: Session): Promise<string> {
   return fingerprint;
 }
 
-/** Members that are gone or report no status count as done. */
-function hasOnly({ status }: Surveyed, fingerprint: string): boolean {
+/** Members that are gone count as done. A member whose query failed does not. */
+function hasOnly({ status, queryError }: Surveyed, fingerprint: string): boolean {
+  if (queryError !== null) return false;
   const keys = status?.['keys'] as readonly { fingerprint: string }[] | undefined;
   return keys === undefined || (keys.length === 1 && keys[0]?.fingerprint === fingerprint);
 }
 
-const LOOK_EVERY_MS = 500;
-const PATIENCE_MS = 60_000;
+const POLL_MS = 500;
+const TIMEOUT_MS = 60_000;

@@ -1,3 +1,4 @@
+import { printable } from '../../runtime/index.ts';
 import type { AnswerLine } from '../../memberlist/index.ts';
 import type { Command } from '../command.ts';
 import type { Session } from '../connect.ts';
@@ -8,7 +9,7 @@ import { tableText } from '../table.ts';
 
 /** `networkdb tables`: lists the tables and whether every member has all entries. */
 export const tables: Command = {
-  summary: 'networks and tables, and whether all members have all entries',
+  summary: 'lists tables, and whether every member has every entry',
   run: async ({ session, options, terminal }) => {
     const { networks, failures } = await askAll(await session());
     const rows = networks.flatMap(describe);
@@ -17,7 +18,9 @@ export const tables: Command = {
     else if (failures.length === 0) await terminal.write('no member is on a network\n');
     const [first, ...others] = failures;
     if (first !== undefined) {
-      terminal.tell(`note: ${first}${others.length === 0 ? '' : `, and ${others.length} more`}`);
+      terminal.tell(
+        `note: ${printable(first)}${others.length === 0 ? '' : `, and ${others.length} more`}`,
+      );
     }
     if (rows.length === 0 && first !== undefined) return EXIT.noAnswer;
     return rows.every(({ missing }) => missing === 0) ? EXIT.fine : EXIT.problem;
@@ -60,7 +63,7 @@ async function askAll(session: Session): Promise<{
       }
     }
   };
-  await Promise.all(Array.from({ length: ABREAST }, work));
+  await Promise.all(Array.from({ length: CONCURRENCY }, work));
   const sorted = [...networks.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   return { networks: sorted, failures };
 }
@@ -105,4 +108,4 @@ const COLUMNS: readonly Column<Row>[] = [
   },
   { title: 'AT', cell: ({ missingAt }) => missingAt },
 ];
-const ABREAST = 64;
+const CONCURRENCY = 64;

@@ -8,7 +8,7 @@ import { tableText } from '../table.ts';
 
 /** `networkdb top`: totals and the busiest members, refreshed every two seconds. Prints once in a pipe. */
 export const top: Command = {
-  summary: 'totals and the busiest members, again and again',
+  summary: 'shows totals and the busiest members, live',
   run: async ({ session: connect, options, terminal }) => {
     const session = await connect();
     const isLive = terminal.columns !== null && !options.isJson;

@@ -6,7 +6,7 @@ import { findOnNetwork, holdersOf, valueShown } from '../holders.ts';
 
 /** `networkdb watch`: prints the current entries, then every change until interrupted. */
 export const watch: Command = {
-  summary: 'entries as they are now, then every change',
+  summary: 'prints the current entries, then every change',
   words: '[NETWORK [TABLE]]',
   wordCount: [0, 2],
   run: async ({ session: connect, options, terminal }) => {
