@@ -3,13 +3,14 @@ import { WebSocket } from 'ws';
 import type { Agent } from '../../src/agent/index.ts';
 import { connectAgent } from '../../src/agent/index.ts';
 
-/* Clients of both sides. They hear of numbers that count up, and stay connected. */
+/* The clients of both sides. They stay connected and receive increasing numbers. */
 
 /** One client. */
 export interface BenchClient {
-  readonly isConnected: boolean;
-  /** The last number that it heard. */
-  readonly heard: number;
+  /** How many times it has connected. */
+  readonly connections: number;
+  /** The last number that it received. */
+  readonly received: number;
   close(): void;
 }
 
@@ -17,11 +18,15 @@ export interface BenchClient {
 export function agentClient(id: string, gateways: readonly string[]): BenchClient {
   const agent: Agent = connectAgent({ gateways, token: id, WebSocket });
   const news = agent.table<number>('news');
+  let connections = 0;
+  agent.listen((event) => {
+    if (event.kind === 'status' && event.status === 'connected') connections += 1;
+  });
   return {
-    get isConnected() {
-      return agent.status === 'connected';
+    get connections() {
+      return connections;
     },
-    get heard() {
+    get received() {
       return news.get('last') ?? 0;
     },
     close: () => {
@@ -30,12 +35,12 @@ export function agentClient(id: string, gateways: readonly string[]): BenchClien
   };
 }
 
-/** A client of socket.io that knows no more of its protocol than this takes: version 4 of Engine.IO, over WebSocket. */
+/** A minimal socket.io client: Engine.IO version 4 over WebSocket. */
 export function socketIoClient(url: string): BenchClient {
   const socket = new WebSocket(url);
   const client = {
-    isConnected: false,
-    heard: 0,
+    connections: 0,
+    received: 0,
     close: () => {
       socket.close();
     },
@@ -45,9 +50,9 @@ export function socketIoClient(url: string): BenchClient {
     const text = data.toString();
     if (text.startsWith('0')) socket.send('40');
     else if (text === '2') socket.send('3');
-    else if (text.startsWith('40')) client.isConnected = true;
+    else if (text.startsWith('40')) client.connections += 1;
     else if (text.startsWith('42'))
-      client.heard = (JSON.parse(text.slice(2)) as [string, number])[1];
+      client.received = (JSON.parse(text.slice(2)) as [string, number])[1];
   });
   return client;
 }

@@ -12,33 +12,38 @@ import { outputOf, temporaryFolder } from '../output.ts';
 import { startRedis } from '../redis/server.ts';
 import type { BenchClient } from './clients.ts';
 import { agentClient, socketIoClient } from './clients.ts';
-import type { Figures, ServerNews, ServerOrder } from './messages.ts';
+import type { Figures, ServerCommand, ServerReply } from './messages.ts';
 
 /*
- * Agents beside socket.io with its Redis adapter, in one run: three server processes of each side, and this process as all of
- * their clients. Both sides have their defaults: an agent sends a beat every 20 s, socket.io pings every 25 s. The
- * time of rest has to hold two of each.
+ * Compares gateways with socket.io and its Redis adapter. Each server is a process, and this process
+ * runs all clients. Both sides use their defaults: a heartbeat every 20 s, a ping every 25 s.
  *
- *   node .test-dist/benchmarks/agents/main.js [--idle 10000] [--spread 1000] [--rest 50]
+ *   node .test-dist/benchmarks/agents/main.js [idle] [fanout] [failover] [options]
+ *
+ *   --idle 10000    clients of the idle server
+ *   --rest 50       seconds over which idle CPU is measured
+ *   --spread 1000   clients that receive each change
+ *   --lost 1000     agents on the gateway that is killed
+ *   --others 2000   agents on the two surviving gateways
+ *   --settle 30     seconds to wait for down reports; must cover failure detection and the grace period
  */
 
-const { values } = parseArgs({
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
   options: {
     idle: { type: 'string', default: '10000' },
-    spread: { type: 'string', default: '1000' },
     rest: { type: 'string', default: '50' },
+    spread: { type: 'string', default: '1000' },
+    lost: { type: 'string', default: '1000' },
+    others: { type: 'string', default: '2000' },
+    settle: { type: 'string', default: '30' },
   },
 });
-const [idle, spread, restSeconds] = [values.idle, values.spread, values.rest].map(Number) as [
-  number,
-  number,
-  number,
-];
 
 const SERVER = fileURLToPath(new URL('server.js', import.meta.url));
-const CHANGES = 20;
-/** Clients that are opened at once. */
-const AT_ONCE = 100;
+const PARTS = ['idle', 'fanout', 'failover'];
+const CHANGES = 40;
+const PARALLEL_CONNECTS = 100;
 
 interface Server {
   readonly child: ChildProcess;
@@ -46,148 +51,157 @@ interface Server {
   readonly member: string;
 }
 
-type Connect = (at: number, servers: readonly Server[]) => BenchClient;
-
-async function start(args: readonly string[]): Promise<Server> {
-  const child = fork(SERVER, args, { execArgv: ['--expose-gc'] });
-  const [news] = (await once(child, 'message')) as [ServerNews];
-  if (news.kind !== 'started') throw new Error('a server began with something else');
-  return { child, url: news.url, member: news.member };
+/** One of the two products. */
+interface Side {
+  readonly name: string;
+  readonly args: (running: readonly Server[]) => readonly string[];
+  readonly connect: (index: number, url: string) => BenchClient;
 }
 
-function order({ child }: Server, what: ServerOrder): void {
-  child.send(what);
-}
+const GATEWAY: Side = {
+  name: 'gateway',
+  args: (running) => ['networkdb', ...running.map(({ member }) => member)],
+  connect: (index, url) => agentClient(`${new URL(url).port}-${index}`, [url]),
+};
 
-async function figuresOf(server: Server): Promise<Figures> {
-  order(server, { kind: 'figures' });
-  const [news] = (await once(server.child, 'message')) as [ServerNews];
-  if (news.kind !== 'figures') throw new Error('a server answered something else');
-  return news.figures;
-}
-
-async function until(condition: () => boolean, what: string, limitMs = 120_000): Promise<number> {
-  const since = performance.now();
-  while (!condition()) {
-    if (performance.now() - since > limitMs) throw new Error(`not within ${limitMs} ms: ${what}`);
-    await wait(1);
-  }
-  return performance.now() - since;
-}
-
-async function connectAll(
-  count: number,
-  connect: (at: number) => BenchClient,
-): Promise<BenchClient[]> {
-  const clients: BenchClient[] = [];
-  while (clients.length < count) {
-    const next = Math.min(AT_ONCE, count - clients.length);
-    for (let at = 0; at < next; at += 1) clients.push(connect(clients.length));
-    await until(() => clients.every(({ isConnected }) => isConnected), 'all clients are connected');
-  }
-  return clients;
-}
-
-/** What clients cost one server while nothing happens. */
-async function playIdle(server: Server, connect: Connect): Promise<string[]> {
-  const before = await figuresOf(server);
-  const clients = await connectAll(idle, (at) => connect(at, [server]));
-  await wait(5_000);
-  const connected = await figuresOf(server);
-  await wait(restSeconds * 1_000);
-  const rested = await figuresOf(server);
-  for (const client of clients) client.close();
-  await wait(3_000);
-  const kilobytes = (bytes: number): string => (bytes / idle / 1_024).toFixed(1);
-  const share = (rested.cpuMs.before - connected.cpuMs.after) / (restSeconds * 10);
-  return [
-    `memory of a client, of ${idle}: ${kilobytes(connected.heap - before.heap)} KiB in use, ${kilobytes(connected.rss - before.rss)} KiB resident`,
-    `CPU of its server at rest: ${share.toFixed(1)} % of a core`,
-  ];
-}
-
-/** How long one change takes to reach everybody. */
-async function playSpread(
-  servers: readonly Server[],
-  connect: Connect,
-): Promise<{ readonly clients: BenchClient[]; readonly line: string }> {
-  const clients = await connectAll(spread, (at) => connect(at, servers));
-  await wait(2_000);
-  const tookMs: number[] = [];
-  for (let change = 1; change <= CHANGES; change += 1) {
-    order(servers[change % servers.length] as Server, { kind: 'change', value: change });
-    tookMs.push(await until(() => clients.every(({ heard }) => heard === change), 'a change'));
-    await wait(150);
-  }
-  tookMs.sort((a, b) => a - b);
-  const at = (share: number): string => (tookMs[Math.floor(tookMs.length * share)] ?? 0).toFixed(0);
-  const line = `one change until the last of ${spread} clients has it: ${at(0.5)} ms (median), ${at(0.95)} ms (95 %)`;
-  return { clients, line };
-}
-
-/** Kills one of three gateways. */
-async function playLoss(
-  servers: readonly Server[],
-  clients: readonly BenchClient[],
-): Promise<string> {
-  const [killed, ...others] = servers as [Server, ...Server[]];
-  killed.child.kill('SIGKILL');
-  await until(() => clients.some(({ isConnected }) => !isConnected), 'a loss is noticed');
-  const tookMs = await until(() => clients.every(({ isConnected }) => isConnected), 'all are back');
-  await wait(20_000);
-  const downs = (await Promise.all(others.map(figuresOf))).map((each) => each.downs);
-  return `after SIGKILL of one of three gateways all agents were connected after ${tookMs.toFixed(0)} ms; reported down: ${Math.max(...downs)}`;
-}
-
-async function playAgents(): Promise<string[]> {
-  const connect: Connect = (at, servers) =>
-    agentClient(
-      `a${at}`,
-      servers.map(({ url }) => url),
-    );
-  const alone = await start(['networkdb']);
-  const lines = await playIdle(alone, connect);
-  alone.child.kill();
-  const servers = [await start(['networkdb'])];
-  for (let at = 0; at < 2; at += 1) {
-    servers.push(await start(['networkdb', ...servers.map(({ member }) => member)]));
-  }
-  const { clients, line } = await playSpread(servers, connect);
-  lines.push(line, await playLoss(servers, clients));
-  for (const client of clients) client.close();
-  for (const { child } of servers) child.kill();
-  return lines;
-}
-
-async function playSocketIo(): Promise<string[]> {
+async function installSocketIo(): Promise<Side> {
   const folder = temporaryFolder('networkdb-bench-socket.io-');
   for (const file of ['package.json', 'package-lock.json']) {
     copyFileSync(join('benchmarks/agents/package', file), join(folder, file));
   }
   await outputOf('npm', ['ci', '--no-audit', '--no-fund'], { cwd: folder, timeout: 120_000 });
   const redis = await startRedis();
-  const connect: Connect = (at, servers) => {
-    return socketIoClient((servers[at % servers.length] as Server).url);
+  process.once('exit', () => {
+    redis.stop();
+  });
+  return {
+    name: 'socket.io',
+    args: () => ['socket.io', folder, String(redis.port)],
+    connect: (_, url) => socketIoClient(url),
   };
-  const args = ['socket.io', folder, String(redis.port)];
-  const alone = await start(args);
-  const lines = await playIdle(alone, connect);
-  alone.child.kill();
-  const servers = [await start(args), await start(args), await start(args)];
-  const { clients, line } = await playSpread(servers, connect);
-  lines.push(line);
-  for (const client of clients) client.close();
-  for (const { child } of servers) child.kill();
-  redis.stop();
-  return lines;
 }
 
+async function start(side: Side, count: number): Promise<[Server, ...Server[]]> {
+  const servers: Server[] = [];
+  while (servers.length < count) {
+    const child = fork(SERVER, side.args(servers), { execArgv: ['--expose-gc'] });
+    const [reply] = (await once(child, 'message')) as [ServerReply];
+    if (reply.kind !== 'started') throw new Error(`unexpected reply: ${reply.kind}`);
+    servers.push({ child, url: reply.url, member: reply.member });
+  }
+  return servers as [Server, ...Server[]];
+}
+
+function stop(servers: readonly Server[], clients: readonly BenchClient[]): void {
+  for (const { child } of servers) child.kill();
+  for (const client of clients) client.close();
+}
+
+function send({ child }: Server, command: ServerCommand): void {
+  child.send(command);
+}
+
+async function figuresOf(server: Server): Promise<Figures> {
+  send(server, { kind: 'figures' });
+  const [reply] = (await once(server.child, 'message')) as [ServerReply];
+  if (reply.kind !== 'figures') throw new Error(`unexpected reply: ${reply.kind}`);
+  return reply.figures;
+}
+
+/** Returns the milliseconds until each client has met the condition. */
+async function untilAll(
+  clients: readonly BenchClient[],
+  condition: (client: BenchClient) => boolean,
+): Promise<number> {
+  const since = performance.now();
+  for (const client of clients) {
+    while (!condition(client)) {
+      if (performance.now() - since > 120_000) throw new Error(`timed out: ${String(condition)}`);
+      await wait(1);
+    }
+  }
+  return performance.now() - since;
+}
+
+async function connectAll(
+  side: Side,
+  servers: readonly Server[],
+  count: number,
+): Promise<BenchClient[]> {
+  const clients: BenchClient[] = [];
+  for (let at = 1; at <= count; at += 1) {
+    clients.push(side.connect(at, (servers[at % servers.length] as Server).url));
+    if (at % PARALLEL_CONNECTS !== 0 && at < count) continue;
+    await untilAll(clients.slice(-PARALLEL_CONNECTS), ({ connections }) => connections > 0);
+  }
+  return clients;
+}
+
+/** Measures memory and CPU time of one server with idle clients. */
+async function measureIdle(side: Side): Promise<void> {
+  const [count, seconds] = [Number(values.idle), Number(values.rest)];
+  const [server] = await start(side, 1);
+  const before = await figuresOf(server);
+  const clients = await connectAll(side, [server], count);
+  await wait(5_000);
+  const connected = await figuresOf(server);
+  await wait(seconds * 1_000);
+  const rested = await figuresOf(server);
+  stop([server], clients);
+  const each = (kind: 'heap' | 'rss'): string =>
+    ((rested[kind] - before[kind]) / count / 1_024).toFixed(1);
+  const percent = (rested.cpuMs.before - connected.cpuMs.after) / (seconds * 10);
+  console.log(
+    `${side.name}, ${count} idle clients: ${each('heap')} KiB in use and ${each('rss')} KiB resident each, ${percent.toFixed(1)} % of a core`,
+  );
+}
+
+/** Measures how long a change takes to reach every client of three servers. */
+async function measureFanout(side: Side): Promise<void> {
+  const servers = await start(side, 3);
+  const clients = await connectAll(side, servers, Number(values.spread));
+  await wait(2_000);
+  let value = 0;
+  // Without a pause, each change has to wait for the gateway's next batch.
+  for (const pauseMs of [150, 0]) {
+    const times: number[] = [];
+    while (times.length < CHANGES) {
+      await wait(pauseMs);
+      value += 1;
+      send(servers[value % servers.length] as Server, { kind: 'change', value });
+      times.push(await untilAll(clients, ({ received }) => received === value));
+    }
+    times.sort((a, b) => a - b);
+    const at = (share: number): string => (times[Math.floor(CHANGES * share)] ?? 0).toFixed(0);
+    console.log(
+      `${side.name}, a change to ${clients.length} clients after a pause of ${pauseMs} ms: median ${at(0.5)} ms, p95 ${at(0.95)} ms`,
+    );
+  }
+  stop(servers, clients);
+}
+
+/** Kills one of three gateways. */
+async function measureFailover(): Promise<void> {
+  const [victim, ...survivors] = await start(GATEWAY, 3);
+  const others = await connectAll(GATEWAY, survivors, Number(values.others));
+  const clients = await connectAll(GATEWAY, [victim], Number(values.lost));
+  await wait(2_000);
+  victim.child.kill('SIGKILL');
+  const ms = await untilAll(clients, ({ connections }) => connections > 1);
+  await wait(Number(values.settle) * 1_000);
+  const downs = (await Promise.all(survivors.map(figuresOf))).map((each) => each.downs);
+  stop(survivors, [...clients, ...others]);
+  console.log(
+    `SIGKILL of a gateway with ${clients.length} agents: all reconnected after ${ms.toFixed(0)} ms, ${Math.max(...downs)} reported down within ${values.settle} s`,
+  );
+}
+
+const parts = positionals.length > 0 ? positionals : PARTS;
+if (parts.some((part) => !PARTS.includes(part))) throw new Error(`choose from ${PARTS.join(', ')}`);
 console.log(`Node ${process.version}, ${availableParallelism()} cores, ${cpus()[0]?.model ?? ''}`);
-for (const [name, play] of [
-  ['networkdb/gateway', playAgents],
-  ['socket.io with its Redis adapter', playSocketIo],
-] as const) {
-  console.log(`\n${name}`);
-  for (const line of await play()) console.log(`  ${line}`);
+const sides = parts.every((part) => part === 'failover') ? [] : [GATEWAY, await installSocketIo()];
+for (const part of parts) {
+  if (part === 'failover') await measureFailover();
+  else for (const side of sides) await (part === 'idle' ? measureIdle : measureFanout)(side);
 }
 process.exit();

@@ -1,4 +1,4 @@
-/** What a server process costs. */
+/** Resource usage of a server process. */
 export interface Figures {
   readonly rss: number;
   /** Bytes in use, in the heap and outside of it, after a collection. */
@@ -9,11 +9,11 @@ export interface Figures {
   readonly downs: number;
 }
 
-/** What a server process is told. */
-export type ServerOrder =
+/** A message to a server process. */
+export type ServerCommand =
   { readonly kind: 'figures' } | { readonly kind: 'change'; readonly value: number };
 
-/** What a server process tells. */
-export type ServerNews =
+/** A message from a server process. */
+export type ServerReply =
   | { readonly kind: 'started'; readonly url: string; readonly member: string }
   | { readonly kind: 'figures'; readonly figures: Figures };

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 
 import { serveAgents } from '../../src/gateway/index.ts';
 import { json, NetworkDB } from '../../src/index.ts';
-import type { Figures, ServerNews, ServerOrder } from './messages.ts';
+import type { Figures, ServerCommand, ServerReply } from './messages.ts';
 
 /*
  * One server process of either side: `server.js networkdb [SEED...]`, or `server.js socket.io FOLDER REDIS-PORT`.
@@ -73,7 +73,7 @@ function cpuMs(): number {
 }
 
 function figures(downs: number): Figures {
-  // The collections are not part of what is measured: it is read before and after them.
+  // Read the CPU time before and after the forced collections, so that they are not counted.
   const before = cpuMs();
   for (let round = 0; round < 3; round += 1) globalThis.gc?.();
   const { rss, heapUsed, external } = process.memoryUsage();
@@ -81,12 +81,12 @@ function figures(downs: number): Figures {
 }
 
 const served = side === 'networkdb' ? await serveNetworkdb(rest) : serveSocketIo(rest);
-const tell = (news: ServerNews): void => {
-  process.send?.(news);
+const reply = (message: ServerReply): void => {
+  process.send?.(message);
 };
-process.on('message', (order: ServerOrder) => {
-  if (order.kind === 'figures') tell({ kind: 'figures', figures: figures(served.downs()) });
-  else served.change(order.value);
+process.on('message', (command: ServerCommand) => {
+  if (command.kind === 'figures') reply({ kind: 'figures', figures: figures(served.downs()) });
+  else served.change(command.value);
 });
 process.once('disconnect', () => process.exit());
-tell({ kind: 'started', ...served.started });
+reply({ kind: 'started', ...served.started });

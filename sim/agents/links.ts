@@ -105,7 +105,7 @@ export class SimSocket implements AgentSocket {
     this.#later = later;
     this.#toGateway(({ gateway }) => {
       if (gateway.isFull('')) return this.closeLater(CLOSED_ABNORMALLY, '');
-      this.#handlers = gateway.accept(this.#gatewayEnd(), {}, '');
+      this.#handlers = gateway.accept(this.#gatewayEnd(), {}, {});
       this.#toAgent(() => this.onopen?.(undefined as never));
     });
     this.#later(LATENCY_MS, () => {

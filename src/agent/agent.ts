@@ -1,46 +1,48 @@
 import type { AgentPorts, AgentSocket, AgentSocketClass } from './ports.ts';
 
 /*
- * A light client of a cluster: it connects to any gateway, sends beats when it is told to, and is sent the tables that are
- * meant for it. It opens no port.
+ * A light client of a cluster. It connects to any gateway, sends heartbeats at the gateway's pace and
+ * receives its tables. It opens no port.
  *
  *   dial ──> hello ──> next: the time until the next beat ──> beat ──> next …
  *    ↑                                              └──> no answer, or the socket is closed
  *    └── some time later, another gateway <─────────────────┘
  *
- * It is written in closures, since browsers download it: they become smaller than classes.
+ * Browsers download this file, so it uses closures, which minify better than classes.
  */
 
-/** How to connect. */
+/** Options of `connectAgent`. */
 export interface AgentOptions<State = unknown> {
-  /** URLs of some gateways, `wss://…`; the list of all of them comes from the gateways. */
+  /** `wss:` URLs of one or more gateways. The agent learns the full list when it connects. */
   readonly gateways: readonly string[];
-  /** Proves who this is; a function is asked for each connection. It is sent in the first message, never in a URL. */
+  /** The id that this agent claims. The gateway's `authorize` receives it and decides the real id. */
+  readonly id?: string | undefined;
+  /** Sent in the first message, never in a URL. A function is called for each connection. */
   readonly token?: string | (() => string | Promise<string>) | undefined;
-  /** What all members see of this agent, as JSON. */
+  /** A JSON value that all gateways can see. */
   readonly state?: State | undefined;
   /**
-   * Hosts that may be connected to: `gw.example.com`, or `*.example.com` for all below it. Gateways elsewhere are ignored.
+   * Hosts to connect to: `gw.example.com`, or `*.example.com` for all subdomains. Others are ignored.
    *
    * @defaultValue the hosts in `gateways`
    */
   readonly allowedHosts?: readonly string[] | undefined;
-  /** The class of the package `ws`, for Node 20. */
+  /** The class from the `ws` package, for Node 20. */
   readonly WebSocket?: AgentSocketClass | undefined;
 }
 
-/** Why a request failed, or an agent was turned away. */
+/** A failed request, or a refusal by a gateway. */
 export interface AgentError extends Error {
   readonly code: string;
 }
 
-/** What a listener hears. */
+/** A change of the connection status or of a table. */
 export type AgentEvent =
   | { readonly kind: 'status'; readonly status: AgentStatus; readonly error?: AgentError }
   | { readonly kind: 'table'; readonly table: string; readonly keys: readonly string[] }
   | { readonly kind: 'table'; readonly table: string; readonly error: AgentError };
 
-/** `closed` is final: by `close()`, or since the gateways turned the agent away. */
+/** `closed` is final: `close()` was called, or a gateway refused the agent. */
 export type AgentStatus = 'connecting' | 'connected' | 'closed';
 
 /** A connected agent. */
@@ -48,18 +50,18 @@ export interface Agent<State = unknown> {
   readonly status: AgentStatus;
   /** The gateway that it is, or was last, connected to. */
   readonly gateway: string;
-  /** A table as far as this agent may see it. The map is always the same one, and changes by itself. */
+  /** Returns the visible part of a table as a live map. Each call returns the same map. */
   table<T>(name: string): ReadonlyMap<string, T>;
-  /** Replaces what members see of this agent. */
+  /** Replaces the agent's state. Updates are sent at most every 100 ms. */
   set(state: State): void;
   /**
-   * Asks the members. Without a connection it waits for one.
+   * Sends a request to the leader. If the agent is disconnected, the request waits for a connection.
    *
-   * @throws AgentError `ERR_REQUEST_LOST`: perhaps it was carried out; `ERR_LEADER_UNKNOWN`: it was not, try again;
+   * @throws AgentError `ERR_REQUEST_LOST`: it may have run; `ERR_LEADER_UNKNOWN`: it did not run, retry;
    * `ERR_REQUEST_FAILED`, `ERR_AGENT_LIMIT`, `ERR_CLOSED`; the signal's reason
    */
   request<T>(body: unknown, options?: { readonly signal?: AbortSignal | undefined }): Promise<T>;
-  /** Hears of each change. @returns what takes the listener back */
+  /** Adds a listener. @returns a function that removes it */
   listen(listener: (event: AgentEvent) => void): () => void;
   close(): void;
 }
@@ -75,6 +77,7 @@ interface Message {
   readonly ask?: unknown;
   readonly gateways?: readonly GatewayRecord[];
   readonly table?: string;
+  readonly prefix?: string;
   readonly all?: readonly [string, unknown][];
   readonly changes?: readonly [string, unknown?][];
   readonly answer?: number;
@@ -82,91 +85,92 @@ interface Message {
   readonly error?: string;
 }
 
-interface Waiting {
+interface Pending {
   readonly text: string;
   isSent: boolean;
   end(error: unknown, body?: unknown): void;
 }
 
-/** Starts an agent on ports of choice. */
+/** Starts an agent with the given sockets, timers and random numbers. */
 export function startAgent<State>(options: AgentOptions<State>, ports: AgentPorts): Agent<State> {
   const { gateways, token } = options;
   const allowedHosts = options.allowedHosts ?? gateways.map(hostOf);
   const isAllowed = (url: string): boolean => {
     const host = hostOf(url);
-    const isSafe = url.startsWith('wss:') || /^(localhost|127\..*|\[::1\])$/.test(host);
+    const isSafe = url.startsWith('wss:') || /^(localhost|127[.\d]+|\[::1\])$/.test(host);
     const fits = (one: string): boolean =>
       one.startsWith('*.') ? host.endsWith(one.slice(1)) : host === one;
     return (isSafe || token === undefined) && host !== '' && allowedHosts.some(fits);
   };
-  const first = gateways.filter(isAllowed);
-  if (first.length === 0) {
+  const seeds = gateways.filter(isAllowed).map((url) => ({ url, weight: 1 }));
+  if (seeds.length === 0) {
     throw fault('ERR_ARGUMENT_INVALID', 'no gateway is a wss: URL on an allowed host');
   }
   const { after, random } = ports;
   const session = random().toString(36).slice(2);
   const tables = new Map<string, Map<string, unknown>>();
-  const waiting = new Map<number, Waiting>();
+  const synced = new Set<string>();
+  const pending = new Map<number, Pending>();
   const listeners = new Set<(event: AgentEvent) => void>();
-  let known: readonly GatewayRecord[] = first.map((url) => ({ url, weight: 1 }));
+  let known: readonly GatewayRecord[] = seeds;
   let { state } = options;
-  let toldState = state;
+  let isDirty = false;
   let status: AgentStatus = 'connecting';
   let gateway = '';
   let socket: AgentSocket | null = null;
   let [dials, failures, spreadMs, asked] = [0, 0, 0, 0];
-  // Two timers: the next thing to do, and the end of patience.
+  // One timer runs the next heartbeat or reconnect, the other waits for the gateway's reply.
   let cancelNext = nothing;
-  let cancelPatience = nothing;
+  let cancelTimeout = nothing;
   let cancelState: (() => void) | null = null;
 
-  const tell = (event: AgentEvent): void => {
+  const emit = (event: AgentEvent): void => {
     for (const listener of [...listeners]) listener(event);
   };
-  const become = (next: AgentStatus, error?: AgentError): void => {
+  const setStatus = (next: AgentStatus, error?: AgentError): void => {
     if (next === status && !error) return;
     status = next;
-    tell({ kind: 'status', status, ...(error && { error }) });
+    emit({ kind: 'status', status, ...(error && { error }) });
   };
   const send = (message: object): void => socket?.send(JSON.stringify(message));
 
   const pick = (): string => {
-    const open = known.filter(({ url, weight }) => weight > 0 && isAllowed(url));
+    const listed = known.filter(({ url, weight }) => weight > 0 && isAllowed(url));
+    // Every listed gateway may have been replaced, so every fourth attempt uses the configured URLs.
+    const open = listed.length > 0 && failures % 4 < 3 ? listed : seeds;
     const others = open.filter(({ url }) => url !== gateway);
-    const from = others.length > 0 ? others : open;
-    let at = random() * from.reduce((sum, { weight }) => sum + weight, 0);
-    const found = from.find(({ weight }) => (at -= weight) < 0) ?? from[0];
-    return found?.url ?? first[dials % first.length] ?? gateway;
+    let at = random() * others.reduce((sum, { weight }) => sum + weight, 0);
+    return others.find(({ weight }) => (at -= weight) < 0)?.url ?? gateway;
   };
 
   const end = (error?: AgentError): void => {
     const last = socket;
     socket = null;
     cancelNext();
-    cancelPatience();
-    for (const each of [...waiting.values()]) {
+    cancelTimeout();
+    for (const each of [...pending.values()]) {
       each.end(error ?? fault('ERR_CLOSED', 'the agent is closed'));
     }
     last?.close(1000);
-    become('closed', error);
+    setStatus('closed', error);
   };
 
   const lost = (code: number, reason: string): void => {
     socket = null;
     cancelNext();
-    cancelPatience();
-    // 44xx is final, but for a refused token that can be replaced.
+    cancelTimeout();
+    // 44xx is final, unless the token was refused and a function can supply a new one.
     const error =
       code > 4000 ? fault(reason, `the gateway closed the connection: ${reason}`) : undefined;
     const isFinal = code >= 4400 && code < 4500;
     if (isFinal && !(code === REFUSED && typeof token === 'function')) return end(error);
-    for (const each of [...waiting.values()]) {
+    for (const each of [...pending.values()]) {
       if (each.isSent)
         each.end(fault('ERR_REQUEST_LOST', 'the connection ended before the answer'));
     }
-    become('connecting', error);
+    setStatus('connecting', error);
     const most = Math.min(
-      MAX_PAUSE_MS,
+      MAX_BACKOFF_MS,
       Math.max(100 * 2 ** failures, failures === 0 ? spreadMs : 0),
     );
     if (status === 'connecting') cancelNext = after(random() * most, dial);
@@ -174,10 +178,10 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
   };
 
   /** Gives up on the gateway unless it answers in time. */
-  const expectNews = (withinMs: number): void => {
+  const expectReply = (withinMs: number): void => {
     const current = socket;
-    cancelPatience();
-    cancelPatience = after(withinMs, () => {
+    cancelTimeout();
+    cancelTimeout = after(withinMs, () => {
       if (current !== socket) return;
       current?.close();
       lost(0, '');
@@ -187,33 +191,33 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
   const beat = (): void => {
     cancelNext();
     send({ beat: 1 });
-    expectNews(PATIENCE_MS);
+    expectReply(TIMEOUT_MS);
   };
 
-  const tellState = (): void => {
-    if (status !== 'connected' || toldState === state) return;
-    toldState = state;
-    send({ state });
+  const sendState = (): void => {
+    if (status !== 'connected' || !isDirty) return;
+    isDirty = false;
+    send({ state: state ?? null });
   };
 
-  const hear = (message: Message): void => {
+  const receive = (message: Message): void => {
     const { next, table, answer } = message;
     if (next !== undefined) {
-      cancelPatience();
+      cancelTimeout();
       cancelNext();
       cancelNext = after(next, beat);
       spreadMs = message.spread ?? 0;
       failures = 0;
       if (status === 'connected') return;
-      become('connected');
-      tellState();
-      for (const each of waiting.values()) transmit(each);
+      setStatus('connected');
+      sendState();
+      for (const each of pending.values()) transmit(each);
     } else if (message.ask !== undefined) beat();
     else if (message.gateways !== undefined) known = message.gateways;
     else if (table !== undefined) update(table, message);
     else if (answer !== undefined) {
       const { error, body } = message;
-      waiting.get(answer)?.end(error && fault(error, `the request failed: ${error}`), body);
+      pending.get(answer)?.end(error && fault(error, `the request failed: ${error}`), body);
     }
   };
 
@@ -223,21 +227,30 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
     return map;
   };
 
-  const update = (table: string, { all, changes = all ?? [], error }: Message): void => {
+  const update = (
+    table: string,
+    { all, changes = all ?? [], prefix = '', error }: Message,
+  ): void => {
     const map = mapOf(table);
-    const keys = new Set(all && map.keys());
-    if (all) map.clear();
+    const keys = new Set<string>();
+    // The first snapshot on a connection replaces the whole map. Later ones replace only their prefix.
+    for (const key of all ? map.keys() : []) {
+      if (synced.has(table) && !key.startsWith(prefix)) continue;
+      keys.add(key);
+      map.delete(key);
+    }
+    synced.add(table);
     for (const [key, ...values] of changes) {
       keys.add(key);
       if (values.length > 0) map.set(key, values[0]);
       else map.delete(key);
     }
     if (error)
-      tell({ kind: 'table', table, error: fault(error, `the table is too large: ${table}`) });
-    else tell({ kind: 'table', table, keys: [...keys] });
+      emit({ kind: 'table', table, error: fault(error, `the table is too large: ${table}`) });
+    else emit({ kind: 'table', table, keys: [...keys] });
   };
 
-  const transmit = (request: Waiting): void => {
+  const transmit = (request: Pending): void => {
     if (request.isSent || status !== 'connected') return;
     request.isSent = true;
     socket?.send(request.text);
@@ -245,17 +258,18 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
 
   const dial = (): void => {
     dials += 1;
+    synced.clear();
     gateway = pick();
     const current = ports.open(gateway);
     socket = current;
-    expectNews(PATIENCE_MS * 2 ** Math.min(failures, 4));
+    expectReply(TIMEOUT_MS * 2 ** Math.min(failures, 4));
     const isCurrent = (): boolean => socket === current;
     current.onopen = () => {
-      void Promise.resolve(typeof token === 'function' ? token() : token).then(
+      void new Promise((resolve) => resolve(typeof token === 'function' ? token() : token)).then(
         (secret) => {
           if (!isCurrent()) return;
-          toldState = state;
-          send({ hello: { token: secret, state, session, dial: dials } });
+          isDirty = false;
+          send({ hello: { id: options.id, token: secret, state, session, dial: dials } });
         },
         () => {
           if (isCurrent()) current.close();
@@ -267,9 +281,9 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
       try {
         message = JSON.parse(String(data)) as Message | null;
       } catch {
-        current.close(); // It is no gateway.
+        current.close(); // The server is not a gateway.
       }
-      if (message !== null && isCurrent()) hear(message);
+      if (message !== null && isCurrent()) receive(message);
     };
     current.onerror = nothing;
     current.onclose = ({ code, reason }) => {
@@ -288,9 +302,10 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
     table: <T>(name: string) => mapOf(name) as ReadonlyMap<string, T>,
     set: (value) => {
       state = value;
+      isDirty = true;
       cancelState ??= after(STATE_MS, () => {
         cancelState = null;
-        tellState();
+        sendState();
       });
     },
     request: <T>(body: unknown, { signal }: { readonly signal?: AbortSignal | undefined } = {}) =>
@@ -299,24 +314,24 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
         if (status === 'closed') throw fault('ERR_CLOSED', 'the agent is closed');
         const ask = (asked += 1);
         const text = JSON.stringify({ ask, body });
-        if (waiting.size >= MAX_WAITING || text.length > MAX_CHARACTERS) {
-          throw fault('ERR_AGENT_LIMIT', 'the request is too large, or too many wait');
+        if (pending.size >= MAX_PENDING || text.length > MAX_CHARACTERS) {
+          throw fault('ERR_AGENT_LIMIT', 'the request is too large, or too many are pending');
         }
         const onAbort = (): void => request.end(signal?.reason);
-        const request: Waiting = {
+        const request: Pending = {
           text,
           isSent: false,
           end: (error, answer) => {
-            waiting.delete(ask);
+            pending.delete(ask);
             signal?.removeEventListener('abort', onAbort);
             if (error === undefined) return resolve(answer as T);
-            // The caller gets the reason of its signal back, error or not.
+            // Pass on the signal's reason, even if it is not an Error.
             // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
             reject(error);
           },
         };
         signal?.addEventListener('abort', onAbort);
-        waiting.set(ask, request);
+        pending.set(ask, request);
         transmit(request);
       }),
     listen: (listener) => {
@@ -330,10 +345,10 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
 }
 
 function nothing(): void {
-  // Where there is nothing to cancel or to do.
+  // Default for callbacks that have nothing to do.
 }
 
-/** Empty for what is no URL of a WebSocket. */
+/** Returns '' for anything but a WebSocket URL. */
 function hostOf(url: string): string {
   try {
     const { protocol, hostname } = new URL(url);
@@ -348,8 +363,8 @@ function fault(code: string, message: string): AgentError {
 }
 
 const REFUSED = 4403;
-const PATIENCE_MS = 5_000;
-const MAX_PAUSE_MS = 30_000;
+const TIMEOUT_MS = 5_000;
+const MAX_BACKOFF_MS = 30_000;
 const STATE_MS = 100;
-const MAX_WAITING = 64;
+const MAX_PENDING = 64;
 const MAX_CHARACTERS = 16_384;

@@ -10,9 +10,9 @@ export type { Agent, AgentError, AgentEvent, AgentOptions, AgentStatus } from '.
 export type { AgentSocket, AgentSocketClass } from './ports.ts';
 
 /**
- * Connects to one of the gateways, and to another one whenever that is lost.
+ * Connects to a gateway, and reconnects to another whenever the connection is lost.
  *
- * @throws AgentError `ERR_ARGUMENT_INVALID` when a token would go to no `wss:` URL; TypeError without a `WebSocket`
+ * @throws AgentError `ERR_ARGUMENT_INVALID` if no gateway URL is allowed; TypeError without a `WebSocket`
  */
 export function connectAgent<State = unknown>(options: AgentOptions<State>): Agent<State> {
   return startAgent(options, ambientPorts(options.WebSocket));

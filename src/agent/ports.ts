@@ -1,5 +1,5 @@
 /*
- * What an agent takes from the browser, or from Node: sockets, timers, random numbers. Simulations give it others.
+ * The agent's only access to sockets, timers and random numbers. Simulations replace them.
  */
 
 /** The part of a WebSocket that an agent uses. */
@@ -12,15 +12,15 @@ export interface AgentSocket {
   close(code?: number): void;
 }
 
-/** The class `WebSocket` of browsers, of Node 22 or of the package `ws`. */
+/** The `WebSocket` class of a browser, Node 22 or the `ws` package. */
 export type AgentSocketClass = new (url: string) => AgentSocket;
 
-/** See the head of the file. */
+/** The platform functions that an agent needs. */
 export interface AgentPorts {
   readonly open: (url: string) => AgentSocket;
-  /** Runs something later. @returns what cancels it */
+  /** Starts a timer. @returns a function that cancels it */
   readonly after: (ms: number, run: () => void) => () => void;
-  /** A number from 0 to below 1. */
+  /** Returns a number in [0, 1). */
   readonly random: () => number;
 }
 
@@ -28,7 +28,7 @@ export interface AgentPorts {
 export function ambientPorts(given: AgentSocketClass | undefined): AgentPorts {
   const Socket = given ?? (globalThis as { WebSocket?: AgentSocketClass }).WebSocket;
   if (Socket === undefined) {
-    throw new TypeError('there is no WebSocket here: give the one of the package ws as an option');
+    throw new TypeError('no global WebSocket: pass the one from ws as an option');
   }
   return {
     open: (url) => new Socket(url),

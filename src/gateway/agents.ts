@@ -1,14 +1,14 @@
 import type { Presence, PresenceEntry } from '../networkdb/index.ts';
 
 /*
- * All agents of the cluster, one by id. While an agent moves, two gateways have an entry of it; the newer one counts.
+ * While an agent moves, two gateways have a presence entry for it. The newer entry wins.
  */
 
-/** What gateways share of an agent. */
+/** The presence state that a gateway publishes for an agent. */
 export interface AgentRecord<State> {
   readonly session: string;
   readonly dial: number;
-  /** Milliseconds since 1970 at which it came. */
+  /** When the agent came up, in milliseconds since 1970. */
   readonly since: number;
   readonly state?: State;
 }
@@ -16,16 +16,16 @@ export interface AgentRecord<State> {
 /** One agent. */
 export interface AgentInfo<State = unknown> {
   readonly id: string;
-  /** `unknown`: its gateway has ended, and it has not been heard elsewhere yet. `down` is only told by `watch`. */
+  /** `unknown`: its gateway is gone and it has not reconnected yet. Only `watch` reports `down`. */
   readonly status: 'up' | 'unknown' | 'down';
-  /** Name of the member that it is connected to, or was. */
+  /** Name of the member that it is, or last was, connected to. */
   readonly gateway: string;
-  /** Milliseconds since 1970 at which it came. */
+  /** When the agent came up, in milliseconds since 1970. */
   readonly since: number;
   readonly state: State | undefined;
 }
 
-/** See the head of the file. */
+/** All agents of the cluster, one per id. The list is eventually consistent. */
 export class Agents<State = unknown> {
   readonly #presence: Presence<AgentRecord<State>>;
 
@@ -34,7 +34,7 @@ export class Agents<State = unknown> {
     this.#presence = presence;
   }
 
-  /** Those that are up or unknown. @throws StateError `ERR_CLOSED` */
+  /** Returns the agents that are up or unknown. @throws StateError `ERR_CLOSED` */
   list(): readonly AgentInfo<State>[] {
     const newest = new Map<string, PresenceEntry<AgentRecord<State>>>();
     for (const entry of this.#presence.entries()) {
@@ -44,7 +44,7 @@ export class Agents<State = unknown> {
     return [...newest.values()].map(infoOf);
   }
 
-  /** One of them. @throws StateError `ERR_CLOSED` */
+  /** Returns an agent that is up or unknown. @throws StateError `ERR_CLOSED` */
   get(id: string): AgentInfo<State> | undefined {
     const [first, ...others] = this.#presence.entries({ id });
     if (first === undefined) return undefined;
@@ -52,31 +52,31 @@ export class Agents<State = unknown> {
   }
 
   /**
-   * Those that are there now, then every change, until the signal. An agent that is `down` is told once more, as it was.
+   * Yields the current agents, then every change. A `down` agent is yielded once, with its last state.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`; the signal's reason
    */
   async *watch(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncGenerator<AgentInfo<State>, void, undefined> {
-    const told = new Map<string, AgentInfo<State>>();
+    const reported = new Map<string, AgentInfo<State>>();
     for await (const { joins, updates, leaves } of this.#presence.watch(options)) {
       for (const id of new Set([...joins, ...updates, ...leaves].map((entry) => entry.id))) {
-        const former = told.get(id);
+        const previous = reported.get(id);
         const now = this.get(id);
         if (now !== undefined) {
-          told.set(id, now);
-          if (former === undefined || !isSame(former, now)) yield now;
-        } else if (former !== undefined) {
-          told.delete(id);
-          yield Object.freeze({ ...former, status: 'down' });
+          reported.set(id, now);
+          if (previous === undefined || !isSame(previous, now)) yield now;
+        } else if (previous !== undefined) {
+          reported.delete(id);
+          yield Object.freeze({ ...previous, status: 'down' });
         }
       }
     }
   }
 }
 
-/** One that is up comes before one that is not; the same agent counts its connections, others go by time. */
+/** Compares by status, then by connection count within a session, or by write time across sessions. */
 export function isNewer<State>(
   one: PresenceEntry<AgentRecord<State>>,
   other: PresenceEntry<AgentRecord<State>>,
@@ -92,6 +92,6 @@ function infoOf<State>(entry: PresenceEntry<AgentRecord<State>>): AgentInfo<Stat
 }
 
 function isSame<State>(one: AgentInfo<State>, other: AgentInfo<State>): boolean {
-  const isThere = one.status === other.status && one.gateway === other.gateway;
-  return isThere && JSON.stringify(one.state) === JSON.stringify(other.state);
+  const isUnmoved = one.status === other.status && one.gateway === other.gateway;
+  return isUnmoved && JSON.stringify(one.state) === JSON.stringify(other.state);
 }

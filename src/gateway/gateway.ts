@@ -11,25 +11,27 @@ import {
 } from '../runtime/index.ts';
 import type { AgentRecord } from './agents.ts';
 import { Agents } from './agents.ts';
-import { Door } from './door.ts';
-import { Fleet, isHeartbeat, isWeight } from './fleet.ts';
-import { Holding } from './holding.ts';
+import type { RawSocket } from './handshakes.ts';
+import { Handshakes } from './handshakes.ts';
+import { GatewayDirectory, isHeartbeat, isWeight } from './directory.ts';
+import { Sessions } from './sessions.ts';
+import { MAX_UNREAD_BYTES } from './messages.ts';
 import type { AgentStore } from './recorder.ts';
 import { Recorder } from './recorder.ts';
-import { Requests } from './requests.ts';
+import { RequestRouter } from './requests.ts';
+import { Subscriptions } from './subscriptions.ts';
 import type { TableView } from './views.ts';
-import { MAX_UNREAD_BYTES, Views } from './views.ts';
 
-/** What a gateway does, whatever its links are. */
+/** Gateway options that do not depend on the transport. */
 export interface GatewayOptions<State = unknown, Request = unknown> {
   /** Where agents reach this gateway, `wss://gw-1.example.com/agents`. */
   readonly url: string;
   /**
-   * Says who an agent is. Its id is text of at most 255 bytes without a slash. An agent is refused when this throws or gives
-   * nothing, and it has 5 s.
+   * Returns the agent's id: at most 255 bytes, without a slash. To refuse the agent, throw or return
+   * nothing. It must finish within 5 s. `hello.id` is only the agent's claim, so verify it before use.
    */
   readonly authorize: (
-    hello: { readonly token?: string },
+    hello: { readonly id?: string; readonly token?: string },
     request: Request,
   ) => string | null | undefined | Promise<string | null | undefined>;
   /**
@@ -38,30 +40,37 @@ export interface GatewayOptions<State = unknown, Request = unknown> {
    * @defaultValue none
    */
   readonly tables?: ((agent: { readonly id: string }) => readonly TableView[]) | undefined;
-  /** Answers a request, at the leader; what it returns has a form in JSON. What it throws is logged, not told. */
+  /** Answers a request on the leader with a JSON value. Errors are logged, and the agent gets only a code. */
   readonly onRequest?: ((id: string, body: unknown) => unknown) | undefined;
   /**
-   * Name of the member that answers requests now.
+   * Rate limit for each agent's requests, 10 to 1000000. Faster requests are delayed, and refused with
+   * `ERR_AGENT_LIMIT` once 64 are pending.
    *
-   * @defaultValue each gateway answers those of its own agents
+   * @defaultValue 100
+   */
+  readonly requestsPerSecond?: number | undefined;
+  /**
+   * Returns the name of the member that currently answers requests.
+   *
+   * @defaultValue each gateway answers its own agents
    */
   readonly leader?: (() => string | undefined) | undefined;
   /**
-   * Share of the agents beside other gateways, 0 to 1000.
+   * This gateway's share of reconnecting agents, relative to other gateways: 0 to 1000.
    *
    * @defaultValue 1
    */
   readonly weight?: number | undefined;
   /**
-   * Milliseconds between two beats of an agent, 1000 to 600000, until `setHeartbeat` sets it for all gateways. An agent that is
-   * silent for three beats is down. Beats are most of what agents cost at rest.
+   * Milliseconds between heartbeats, 1000 to 600000, until `setHeartbeat` sets it for all gateways.
+   * An agent that misses three is down. Heartbeats cause most of the idle CPU load.
    *
    * @defaultValue 20000
    */
   readonly heartbeatMs?: number | undefined;
   /**
-   * Milliseconds that agents of a gateway that has ended stay `unknown`, unless they connect elsewhere. The same at all
-   * gateways.
+   * Milliseconds that the agents of a lost gateway stay `unknown` unless they reconnect. Use the same
+   * value on all gateways.
    *
    * @defaultValue 15000
    */
@@ -69,51 +78,51 @@ export interface GatewayOptions<State = unknown, Request = unknown> {
   /**
    * Where the gateways record which agents are up or down: `etcd(…)` of `networkdb/etcd`, whose `nodes()` then lists agents.
    *
-   * @defaultValue nowhere; all gateways know it by gossip
+   * @defaultValue none; gateways share the statuses by gossip only
    */
   readonly store?: AgentStore | undefined;
-  /** For the type of what agents say of themselves. @internal */
+  /** Carries the type of the agents' state. @internal */
   readonly state?: State;
 }
 
-/** How to drain. */
+/** Options of `drain`. */
 export interface DrainOptions extends Pick<WaitOptions, 'signal'> {
   /**
-   * Milliseconds over which the agents are sent away.
+   * Milliseconds over which to disconnect the agents.
    *
-   * @defaultValue one for each agent
+   * @defaultValue 1 ms per agent
    */
   readonly overMs?: number | undefined;
 }
 
-/** Figures of a gateway. */
+/** Statistics of a gateway. */
 export interface GatewayStats {
-  /** Agents that it holds, those on their way back included. */
+  /** Agents of this gateway, including disconnected ones that are not down yet. */
   readonly agents: number;
-  /** Links on which nobody has said yet who it is. */
+  /** Connections that are not authorized yet. */
   readonly waiting: number;
-  /** `refused.*` before an agent was let in, `closed.*` after it. */
+  /** `refused.*` counts connections closed before admission, `closed.*` those closed after it. */
   readonly counters: Readonly<Record<string, number>>;
 }
 
-/** Serves agents: light clients that are no members. */
+/** Serves agents: light clients that are not cluster members. */
 export class Gateway<State = unknown, Request = unknown> implements AsyncDisposable {
   /** All agents of the cluster. */
   readonly agents: Agents<State>;
   readonly #network: Network;
   readonly #counters = new Counters();
-  readonly #fleet: Fleet;
-  readonly #views: Views;
-  readonly #requests: Requests;
-  readonly #holding: Holding<State>;
-  readonly #door: Door<Request>;
+  readonly #directory: GatewayDirectory;
+  readonly #subscriptions: Subscriptions;
+  readonly #requests: RequestRouter;
+  readonly #sessions: Sessions<State>;
+  readonly #handshakes: Handshakes<Request>;
   readonly #end = new AbortController();
   readonly #onClose: () => void;
 
   /**
    * Use `serveAgents`.
    *
-   * @param network - its own, joined for it; left when it closes
+   * @param network - joined for this gateway, which leaves it on close
    * @internal
    */
   constructor(network: Network, options: GatewayOptions<State, Request>, onClose: () => void) {
@@ -125,47 +134,48 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
     const graceMs = options.graceMs ?? 15_000;
     const presence = network.presence('agents', json(readRecord<State>), { graceMs });
     this.agents = new Agents(presence);
-    this.#fleet = new Fleet(network, options.url, heartbeatMs);
-    this.#views = new Views({ clock, logger, counters });
-    this.#requests = new Requests(
+    this.#directory = new GatewayDirectory(network, options.url, heartbeatMs);
+    this.#subscriptions = new Subscriptions({ clock, logger, counters });
+    this.#requests = new RequestRouter(
       { network, leader: leader ?? (() => localName), handle: onRequest ?? noRequests },
       signal,
     );
-    this.#holding = new Holding<State>({
-      ...{ clock, random, counters, logger, localName, presence },
-      fleet: this.#fleet,
-      views: this.#views,
+    this.#sessions = new Sessions<State>({
+      ...{ clock, random, counters, logger, localName, presence, graceMs },
+      directory: this.#directory,
+      subscriptions: this.#subscriptions,
       viewsOf: (id) => tables?.({ id }) ?? [],
-      ask: (id, body) => this.#requests.ask(id, body),
-      swept: () => {
-        this.#fleet.refresh();
-        this.#views.catchUp();
+      ask: (id, body, delayMs) => this.#requests.ask(id, body, delayMs),
+      requestsPerSecond: options.requestsPerSecond ?? 100,
+      onSweep: () => {
+        this.#directory.refresh();
+        this.#subscriptions.sweep();
         this.#requests.sweep();
       },
     });
-    this.#door = new Door<Request>({
+    this.#handshakes = new Handshakes<Request>({
       ...{ clock, counters, authorize },
-      enter: (greeting) => this.#holding.enter(greeting),
+      admit: (admission) => this.#sessions.admit(admission),
     });
-    this.#fleet.setWeight(weight);
-    void this.#follow(this.#fleet.follow(signal, () => this.#tellGateways()));
-    void this.#follow(this.#watchRivals(presence, signal));
+    this.#directory.setWeight(weight);
+    void this.#supervise(this.#directory.follow(signal, () => this.#pushGatewayList()));
+    void this.#supervise(this.#watchDuplicates(presence, signal));
     const { store } = options;
     if (store) new Recorder({ store, network, agents: this.agents, graceMs }, signal);
   }
 
-  /** A new link of an agent. @param address - of its host, to limit links from there. @internal */
-  accept(link: Link, request: Request, address: string): LinkHandlers {
-    return this.#door.accept(link, request, address);
+  /** Accepts a new connection. @internal */
+  accept(link: Link, request: Request, socket: RawSocket): LinkHandlers {
+    return this.#handshakes.accept(link, request, socket);
   }
 
-  /** Whether a link more from there is too many. @internal */
+  /** Whether another connection from this address must be refused. @internal */
   isFull(address: string): boolean {
-    return this.#end.signal.aborted || this.#door.isFull(address);
+    return this.#end.signal.aborted || this.#handshakes.isFull(address);
   }
 
   /**
-   * Sets how often all agents of the cluster send beats. They hear of it with their next one.
+   * Sets the heartbeat interval for the whole cluster. Each agent learns it with its next heartbeat.
    *
    * @param ms - 1000 to 600000
    * @throws ConfigError `ERR_CONFIG_INVALID`; StateError `ERR_CLOSED`
@@ -175,11 +185,11 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
     const validator = new Validator();
     validator.check(isHeartbeat(ms), 'ms', ms, 'milliseconds from 1000 to 600000');
     validator.throwIfAny();
-    this.#fleet.setHeartbeat(ms);
+    this.#directory.setHeartbeat(ms);
   }
 
   /**
-   * Changes this gateway's share of the agents that connect from now on; with 0 none come.
+   * Changes this gateway's share of the agents that reconnect from now on. With 0 they avoid it.
    *
    * @throws ConfigError `ERR_CONFIG_INVALID`; StateError `ERR_CLOSED`
    */
@@ -188,13 +198,13 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
     const validator = new Validator();
     validator.check(isWeight(weight), 'weight', weight, 'a number from 0 to 1000');
     validator.throwIfAny();
-    this.#fleet.setWeight(weight);
+    this.#directory.setWeight(weight);
   }
 
   /**
-   * Sends all agents to other gateways, evenly over some time. Call it before a deployment, and `close()` after it.
+   * Sets the weight to 0 and gradually moves all agents to other gateways. Call it before `close()`.
    *
-   * @throws StateError `ERR_CLOSED`, `ERR_ARGUMENT_INVALID`; ConfigError; the signal's reason, the weight is 0 then
+   * @throws StateError `ERR_CLOSED`, `ERR_ARGUMENT_INVALID`; ConfigError; the signal's reason (the weight stays 0)
    */
   async drain(options: DrainOptions = {}): Promise<void> {
     this.#assertOpen();
@@ -205,34 +215,34 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
       validator.duration('overMs', options.overMs);
       validator.throwIfAny();
     }
-    this.#fleet.setWeight(0);
+    this.#directory.setWeight(0);
     const { clock } = this.#network;
     const signal = AbortSignal.any([this.#end.signal, ...(options.signal ? [options.signal] : [])]);
-    const links = this.#holding.links();
+    const links = this.#sessions.links();
     const beganAt = clock.now();
     const { overMs = links.length } = options;
-    // First they hear of the new list.
-    await sleep(clock, TELL_MS, signal);
+    // Let the new gateway list reach the agents first.
+    await sleep(clock, LIST_PUSH_MS, signal);
     for (const [at, link] of links.entries()) {
-      const waitMs = beganAt + TELL_MS + (overMs * at) / links.length - clock.now();
+      const waitMs = beganAt + LIST_PUSH_MS + (overMs * at) / links.length - clock.now();
       if (waitMs > 0) await sleep(clock, waitMs, signal);
-      this.#holding.shed(link);
+      this.#sessions.shed(link);
     }
   }
 
   /** Sizes and counters, as a plain object. */
   stats(): GatewayStats {
     const counters = this.#counters.snapshot();
-    return { agents: this.#holding.size, waiting: this.#door.count, counters };
+    return { agents: this.#sessions.size, waiting: this.#handshakes.count, counters };
   }
 
-  /** Ends it; its agents go to other gateways. The node and the HTTP server stay. Idempotent. */
+  /** Closes the gateway, and its agents move to others. The node and HTTP server keep running. Idempotent. */
   close(): void {
     if (this.#end.signal.aborted) return;
     this.#end.abort(closed());
     this.#onClose();
-    this.#holding.close();
-    this.#views.stop();
+    this.#sessions.close();
+    this.#subscriptions.stop();
     this.#requests.stop();
     try {
       this.#network.leave();
@@ -246,30 +256,33 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
     await Promise.resolve();
   }
 
-  /** A task that ends by itself does so because the node is closed. */
-  async #follow(task: Promise<void>): Promise<void> {
+  /** Closes the gateway when a background task ends, which happens when the node closes. */
+  async #supervise(task: Promise<void>): Promise<void> {
     try {
       await task;
     } catch (error) {
       if (!this.#end.signal.aborted) {
-        this.#network.logger.error({ error }, 'gateway: it ends, as it cannot follow its tables');
+        this.#network.logger.error({ error }, 'gateway: closing because a table watch failed');
       }
     }
     this.close();
   }
 
-  async #watchRivals(presence: Presence<AgentRecord<State>>, signal: AbortSignal): Promise<void> {
+  async #watchDuplicates(
+    presence: Presence<AgentRecord<State>>,
+    signal: AbortSignal,
+  ): Promise<void> {
     for await (const { joins, updates } of presence.watch({ signal })) {
       for (const { id, member, status } of [...joins, ...updates]) {
-        if (status === 'up' && member !== this.#network.localName) this.#holding.noteRival(id);
+        if (status === 'up' && member !== this.#network.localName) this.#sessions.noteDuplicate(id);
       }
     }
   }
 
-  async #tellGateways(): Promise<void> {
-    const { message } = this.#fleet;
-    for (const [at, link] of this.#holding.links().entries()) {
-      // One that does not read gets the list when it connects again.
+  async #pushGatewayList(): Promise<void> {
+    const { message } = this.#directory;
+    for (const [at, link] of this.#sessions.links().entries()) {
+      // An agent that is not reading gets the list when it reconnects.
       if (link.waitingBytes <= MAX_UNREAD_BYTES) link.send(message);
       if (at % SLICE !== SLICE - 1) continue;
       await new Promise<void>((resolve) => {
@@ -288,16 +301,16 @@ function closed(): StateError {
 }
 
 function noRequests(): never {
-  throw new StateError('ERR_ARGUMENT_INVALID', 'an agent asked, and there is no onRequest');
+  throw new StateError('ERR_ARGUMENT_INVALID', 'an agent sent a request, but onRequest is not set');
 }
 
 function readRecord<State>(value: unknown): AgentRecord<State> {
   const { session, dial, since } = value as Record<string, unknown>;
   const isRecord = typeof session === 'string' && Number.isFinite(dial) && Number.isFinite(since);
   if (isRecord) return value as AgentRecord<State>;
-  throw new TypeError('not an agent');
+  throw new TypeError('invalid agent record');
 }
 
-/** Agents hear of a changed list within this time. */
-const TELL_MS = 200;
+/** A changed gateway list reaches the agents within this time. */
+const LIST_PUSH_MS = 200;
 const SLICE = 256;

@@ -1,35 +1,41 @@
 import type { Link } from '../runtime/index.ts';
 
 /*
- * What agents may say, and how they are turned away. Everything is JSON text:
+ * The agent protocol and its close codes. All messages are JSON text:
  *
- *   agent ──> {hello: {token, state, session, dial}}   first, and once
+ *   agent ──> {hello: {id, token, state, session, dial}}   once, first
  *             {beat: 1}  {state}  {ask: number, body}
- *   gateway ──> {next: ms, spread: ms}                 when to send the next beat; over how long to return after a loss
- *               {ask: 1}                               a beat, now
+ *   gateway ──> {next: ms, spread: ms}                 time until the next heartbeat; reconnect window
+ *               {ask: 1}                               send a heartbeat now
  *               {gateways: [{url, weight}]}
- *               {table, all: [[key, value]]}  {table, changes: [[key, value] or [key]]}
+ *               {table, prefix, all: [[key, value]]}  {table, changes: [[key, value] or [key]]}
  *               {answer: number, body}  {answer: number, error}
  */
 
+/** The fields of a hello that `authorize` sees. */
+export interface Credentials {
+  readonly id?: string;
+  readonly token?: string;
+}
+
 /** First message of an agent. */
 export interface Hello {
-  readonly token: string | undefined;
+  readonly credentials: Credentials;
   readonly state: unknown;
-  /** Drawn when the agent started: another one with the same id has another. */
+  /** Chosen at random when the agent starts, to distinguish agents with the same id. */
   readonly session: string;
-  /** Counts its connections. */
+  /** Number of this connection attempt. */
   readonly dial: number;
 }
 
-/** What an agent said. */
+/** A message from an agent. */
 export type AgentMessage =
   | { readonly kind: 'hello'; readonly hello: Hello }
   | { readonly kind: 'beat' }
   | { readonly kind: 'state'; readonly state: unknown }
   | { readonly kind: 'ask'; readonly ask: number; readonly body: unknown };
 
-/** Reads a message; null for what is none, down to an unknown field. */
+/** Parses a message. Returns null if it is malformed or has an unknown field. */
 export function readAgentMessage(text: string | null): AgentMessage | null {
   const message = objectOf(parse(text));
   const [first] = Object.keys(message ?? {});
@@ -43,6 +49,7 @@ export function readAgentMessage(text: string | null): AgentMessage | null {
     case 'state':
       return hasOnly(message, ['state']) ? { kind: 'state', state } : null;
     case 'ask':
+    case 'body':
       if (!hasOnly(message, ['ask', 'body']) || !Number.isSafeInteger(ask)) return null;
       return { kind: 'ask', ask: ask as number, body };
     default:
@@ -52,12 +59,12 @@ export function readAgentMessage(text: string | null): AgentMessage | null {
 
 function readHello(value: unknown): AgentMessage | null {
   const hello = objectOf(value);
-  if (hello === null || !hasOnly(hello, ['token', 'state', 'session', 'dial'])) return null;
-  const { token, state, session, dial } = hello;
-  if (token !== undefined && typeof token !== 'string') return null;
+  if (hello === null || !hasOnly(hello, ['id', 'token', 'state', 'session', 'dial'])) return null;
+  const { state, session, dial, ...credentials } = hello;
+  if (Object.values(credentials).some((field) => typeof field !== 'string')) return null;
   if (typeof session !== 'string' || session.length > MAX_SESSION) return null;
   if (!Number.isSafeInteger(dial)) return null;
-  return { kind: 'hello', hello: { token, state, session, dial: dial as number } };
+  return { kind: 'hello', hello: { credentials, state, session, dial: dial as number } };
 }
 
 function parse(text: string | null): unknown {
@@ -77,7 +84,7 @@ function hasOnly(value: object, fields: readonly string[]): boolean {
   return Object.keys(value).every((field) => fields.includes(field));
 }
 
-/** Why a link is closed: codes from 4400 are final, those from 4500 let the agent come back. */
+/** Close codes. 44xx is final; after any other code the agent reconnects. */
 const REFUSALS = {
   message: [4400, 'ERR_AGENT_MESSAGE'],
   refused: [4403, 'ERR_AGENT_REFUSED'],
@@ -86,7 +93,7 @@ const REFUSALS = {
   failed: [4500, 'ERR_INTERNAL'],
   silent: [4508, 'ERR_TIMEOUT'],
   limit: [4529, 'ERR_AGENT_LIMIT'],
-  /** The gateway ends, or sheds its agents. */
+  /** The gateway is closing or draining. */
   elsewhere: [1012, ''],
 } as const;
 
@@ -100,7 +107,9 @@ export function refuse(link: Link, kind: RefusalKind): void {
 }
 
 const MAX_SESSION = 64;
-/** Bytes of a hello or of a state. */
+/** Maximum size of a hello or a state. */
 export const MAX_HELLO_BYTES = 4_096;
-/** Bytes of any message. */
+/** Maximum size of any message. */
 export const MAX_MESSAGE_BYTES = 65_536;
+/** The gateway stops sending to an agent that has more unread bytes than this. */
+export const MAX_UNREAD_BYTES = 262_144;

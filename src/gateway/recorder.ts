@@ -3,12 +3,12 @@ import { sleep } from '../runtime/index.ts';
 import type { AgentInfo } from './agents.ts';
 
 /*
- * Records in a store which agents are up and which are down. Only changes are written, in batches; beats never get there.
+ * Only status changes are written, in batches. Heartbeats never reach the store.
  *
- * Each gateway writes for its own agents. For those of a gateway that is gone, the members agree on one that does.
+ * Each gateway records its own agents. If a gateway is gone, `membersFor` picks a replacement per agent.
  */
 
-/** What has become of an agent. */
+/** A status change of an agent. */
 export interface AgentRecording {
   readonly id: string;
   readonly status: 'up' | 'down';
@@ -16,13 +16,13 @@ export interface AgentRecording {
   readonly since: number;
 }
 
-/** Where agents are recorded: the store of `networkdb/etcd`, or one of yours. */
+/** A store for agent statuses: `networkdb/etcd`, or your own. */
 export interface AgentStore {
   recordAgents(
     agents: readonly AgentRecording[],
     options: { readonly signal: AbortSignal },
   ): Promise<void>;
-  /** What is recorded, and whatever else there is. */
+  /** Lists the recorded agents. The list may include nodes with other roles. */
   nodes(): Promise<
     Iterable<{
       readonly name: string;
@@ -33,7 +33,7 @@ export interface AgentStore {
   >;
 }
 
-/** What the recorder needs. */
+/** Dependencies of {@link Recorder}. */
 export interface RecorderParts {
   readonly store: AgentStore;
   readonly network: Network;
@@ -41,34 +41,34 @@ export interface RecorderParts {
     get(id: string): AgentInfo | undefined;
     watch(options: { readonly signal: AbortSignal }): AsyncIterable<AgentInfo>;
   };
-  /** After so long, agents that were left as up and have not come back are down. */
+  /** Time after which an agent that is recorded as up, but has not reconnected, is marked down. */
   readonly graceMs: number;
 }
 
-/** See the head of the file. */
+/** Records in a store which agents are up and which are down. */
 export class Recorder {
   readonly #parts: RecorderParts;
   readonly #signal: AbortSignal;
-  /** The latest of each agent that is still to be written. */
+  /** The latest unwritten change of each agent. */
   readonly #pending = new Map<string, AgentRecording>();
-  /** What this gateway wrote last of each agent that is up. */
+  /** The agents that this gateway has recorded as up. */
   readonly #written = new Map<string, string>();
   #isWriting = false;
 
   constructor(parts: RecorderParts, signal: AbortSignal) {
     this.#parts = parts;
     this.#signal = signal;
-    void this.#until(this.#follow());
-    void this.#until(this.#lookAtLeftOvers());
+    void this.#supervise(this.#follow());
+    void this.#supervise(this.#expireOrphans());
   }
 
-  /** It ends with the gateway, or with its node. */
-  async #until(task: Promise<void>): Promise<void> {
+  /** Logs the failure of a background task, unless the gateway was closed. */
+  async #supervise(task: Promise<void>): Promise<void> {
     try {
       await task;
     } catch (error) {
       if (this.#signal.aborted) return;
-      this.#parts.network.logger.error({ error }, 'gateway: agents are recorded no more');
+      this.#parts.network.logger.error({ error }, 'gateway: stopped recording agents');
     }
   }
 
@@ -77,9 +77,9 @@ export class Recorder {
   }
 
   #note({ id, status, gateway, since }: AgentInfo): void {
-    // Those that are unknown are either up or down soon.
+    // An unknown agent soon becomes up or down.
     if (status === 'unknown') return;
-    if (!this.#isOurs(id, status, gateway)) {
+    if (!this.#isResponsible(id, status, gateway)) {
       this.#pending.delete(id);
       this.#written.delete(id);
       return;
@@ -90,7 +90,7 @@ export class Recorder {
     this.#add({ id, status, gateway, since });
   }
 
-  #isOurs(id: string, status: 'up' | 'down', gateway: string): boolean {
+  #isResponsible(id: string, status: 'up' | 'down', gateway: string): boolean {
     const { network } = this.#parts;
     if (gateway === network.localName) return true;
     const isGone = status === 'down' && !network.peers().includes(gateway);
@@ -101,7 +101,7 @@ export class Recorder {
     this.#pending.set(recording.id, recording);
     if (this.#isWriting) return;
     this.#isWriting = true;
-    void this.#until(this.#write());
+    void this.#supervise(this.#write());
   }
 
   async #write(): Promise<void> {
@@ -115,7 +115,7 @@ export class Recorder {
         pauseMs = BATCH_MS;
       } catch (error) {
         this.#signal.throwIfAborted();
-        network.logger.warn({ error }, 'gateway: agents could not be recorded, trying again');
+        network.logger.warn({ error }, 'gateway: failed to record agents, retrying');
         pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS);
         continue;
       }
@@ -126,21 +126,21 @@ export class Recorder {
     this.#isWriting = false;
   }
 
-  /** Agents that are recorded as up by a gateway that ended when no other one was there to see it. */
-  async #lookAtLeftOvers(): Promise<void> {
+  /** Marks agents down whose gateway died while no other gateway was running. */
+  async #expireOrphans(): Promise<void> {
     const { store, network, agents, graceMs } = this.#parts;
     for (let pauseMs = graceMs; ; pauseMs = MAX_PAUSE_MS) {
       await sleep(network.clock, pauseMs, this.#signal);
       try {
         for (const { name: id, role, status, gateway = '' } of await store.nodes()) {
-          const isLeft = role === 'agent' && status !== 'down' && agents.get(id) === undefined;
-          if (!isLeft || !this.#isOurs(id, 'down', gateway)) continue;
+          const isOrphan = role === 'agent' && status !== 'down' && agents.get(id) === undefined;
+          if (!isOrphan || !this.#isResponsible(id, 'down', gateway)) continue;
           this.#add({ id, status: 'down', gateway, since: 0 });
         }
         return;
       } catch (error) {
         this.#signal.throwIfAborted();
-        network.logger.warn({ error }, 'gateway: the recorded agents could not be read');
+        network.logger.warn({ error }, 'gateway: failed to read the recorded agents');
       }
     }
   }

@@ -3,24 +3,25 @@ import { json } from '../networkdb/index.ts';
 import type { ErrorCode, Logger, Timer } from '../runtime/index.ts';
 
 /*
- * Requests of agents. The leader answers them; any other gateway relays them to it, all through the one stream that a
- * channel has to each member.
+ * The leader answers agents' requests. Other gateways relay them through a channel, which keeps one
+ * connection per member.
  */
 
-/** What an agent is told: `{"body":…}` or `{"error":code}` as text, written once wherever it goes. */
+/** `{"body":…}` or `{"error":code}`, serialized once and relayed as text. */
 export type Answer = string;
 
-/** What requests need. */
+/** Dependencies of {@link RequestRouter}. */
 export interface RequestParts {
   readonly network: Network;
-  /** Name of the member that answers now; undefined when there is none. */
+  /** Name of the current leader, if there is one. */
   readonly leader: () => string | undefined;
   readonly handle: (id: string, body: unknown) => unknown;
 }
 
-interface Relayed {
-  readonly leader: string;
-  readonly timer: Timer;
+interface Pending {
+  /** Undefined until the request is dispatched. */
+  leader: string | undefined;
+  timer: Timer | null;
   readonly resolve: (answer: Answer) => void;
 }
 
@@ -28,12 +29,12 @@ type RelayMessage =
   | { readonly ask: number; readonly id: string; readonly body?: unknown }
   | { readonly answer: number; readonly text: Answer };
 
-/** See the head of the file. */
-export class Requests {
+/** Routes requests to the leader and answers back. */
+export class RequestRouter {
   readonly #parts: RequestParts;
   readonly #logger: Logger;
   readonly #channel: Channel<RelayMessage>;
-  readonly #relayed = new Map<number, Relayed>();
+  readonly #pending = new Map<number, Pending>();
   #count = 0;
 
   constructor(parts: RequestParts, signal: AbortSignal) {
@@ -43,37 +44,52 @@ export class Requests {
     void this.#listen(signal);
   }
 
-  /** Has a request answered; never rejects. */
-  async ask(id: string, body: unknown): Promise<Answer> {
-    const leader = this.#leader();
-    const { localName, clock } = this.#parts.network;
-    if (leader === localName) return this.#handle(id, body);
-    if (leader === undefined || this.#relayed.size >= MAX_RELAYED) return UNKNOWN;
+  /** Passes a request to the leader after `delayMs`. Never rejects. */
+  async ask(id: string, body: unknown, delayMs: number): Promise<Answer> {
+    if (this.#pending.size >= MAX_PENDING) return UNKNOWN;
     this.#count += 1;
-    const number = this.#count;
+    const request = { ask: this.#count, id, body };
     return new Promise((resolve) => {
-      const timer = clock.schedule(PATIENCE_MS, () => {
-        this.#end(number, LOST);
-      });
-      this.#relayed.set(number, { leader, timer, resolve });
-      this.#channel.send(leader, { ask: number, id, body }).catch(() => {
-        this.#end(number, LOST);
-      });
+      const pending: Pending = { leader: undefined, timer: null, resolve };
+      this.#pending.set(request.ask, pending);
+      const dispatch = (): void => {
+        this.#dispatch(request, pending).catch(() => {
+          this.#end(request.ask, LOST);
+        });
+      };
+      if (delayMs === 0) dispatch();
+      else pending.timer = this.#parts.network.clock.schedule(delayMs, dispatch);
     });
   }
 
-  /** Requests that wait for members that are gone are lost. */
+  /** Fails the requests whose leader is gone. */
   sweep(): void {
-    if (this.#relayed.size === 0) return;
-    const peers = new Set(this.#parts.network.peers());
-    for (const [number, { leader }] of this.#relayed) {
-      if (!peers.has(leader)) this.#end(number, LOST);
+    if (this.#pending.size === 0) return;
+    const { network } = this.#parts;
+    const alive = new Set([network.localName, ...network.peers()]);
+    for (const [number, { leader }] of this.#pending) {
+      if (leader !== undefined && !alive.has(leader)) this.#end(number, LOST);
     }
   }
 
-  /** Ends all that wait. */
+  /** Fails all pending requests. */
   stop(): void {
-    for (const number of this.#relayed.keys()) this.#end(number, LOST);
+    for (const number of this.#pending.keys()) this.#end(number, LOST);
+  }
+
+  async #dispatch(
+    request: Extract<RelayMessage, { ask: number }>,
+    pending: Pending,
+  ): Promise<void> {
+    const { localName, clock } = this.#parts.network;
+    const { ask, id, body } = request;
+    pending.leader = this.#leader();
+    if (pending.leader === undefined) return this.#end(ask, UNKNOWN);
+    pending.timer = clock.schedule(TIMEOUT_MS, () => {
+      this.#end(ask, LOST);
+    });
+    if (pending.leader === localName) this.#end(ask, await this.#handle(id, body));
+    else await this.#channel.send(pending.leader, request);
   }
 
   #leader(): string | undefined {
@@ -85,7 +101,7 @@ export class Requests {
     }
   }
 
-  /** What the handler throws is for this side: it may name things that agents must not know. */
+  /** The handler's errors may contain secrets, so the agent receives only a code. */
   async #handle(id: string, body: unknown): Promise<Answer> {
     try {
       return JSON.stringify({ body: (await this.#parts.handle(id, body)) ?? null });
@@ -100,18 +116,18 @@ export class Requests {
       for await (const { from, message } of this.#channel.watch({ signal })) {
         if ('answer' in message) {
           // Only the member that was asked can answer.
-          const isAsked = this.#relayed.get(message.answer)?.leader === from;
+          const isAsked = this.#pending.get(message.answer)?.leader === from;
           if (isAsked) this.#end(message.answer, message.text);
         } else void this.#answer(from, message);
       }
     } catch (error) {
-      if (!signal.aborted) this.#logger.error({ error }, 'gateway: requests are relayed no more');
+      if (!signal.aborted) this.#logger.error({ error }, 'gateway: stopped relaying requests');
     }
   }
 
   async #answer(from: string, ask: Extract<RelayMessage, { ask: number }>): Promise<void> {
-    const isOurs = this.#leader() === this.#parts.network.localName;
-    const answer = isOurs ? await this.#handle(ask.id, ask.body) : UNKNOWN;
+    const isLeader = this.#leader() === this.#parts.network.localName;
+    const answer = isLeader ? await this.#handle(ask.id, ask.body) : UNKNOWN;
     try {
       await this.#channel.send(from, { answer: ask.ask, text: answer });
     } catch (error) {
@@ -120,11 +136,11 @@ export class Requests {
   }
 
   #end(number: number, answer: Answer): void {
-    const relayed = this.#relayed.get(number);
-    if (relayed === undefined) return;
-    this.#relayed.delete(number);
-    relayed.timer.cancel();
-    relayed.resolve(answer);
+    const pending = this.#pending.get(number);
+    if (pending === undefined) return;
+    this.#pending.delete(number);
+    pending.timer?.cancel();
+    pending.resolve(answer);
   }
 }
 
@@ -134,10 +150,10 @@ function readRelayMessage(value: unknown): RelayMessage {
   if (isAsk || (Number.isSafeInteger(answer) && typeof text === 'string')) {
     return value as RelayMessage;
   }
-  throw new TypeError('not a relayed request');
+  throw new TypeError('invalid relay message');
 }
 
-/** The answer when there is none. */
+/** Builds an answer that carries an error code. */
 export function errorAnswer(code: ErrorCode): Answer {
   return JSON.stringify({ error: code });
 }
@@ -145,5 +161,5 @@ export function errorAnswer(code: ErrorCode): Answer {
 const FAILED = errorAnswer('ERR_REQUEST_FAILED');
 const LOST = errorAnswer('ERR_REQUEST_LOST');
 const UNKNOWN = errorAnswer('ERR_LEADER_UNKNOWN');
-const PATIENCE_MS = 30_000;
-const MAX_RELAYED = 16_384;
+const TIMEOUT_MS = 30_000;
+const MAX_PENDING = 16_384;

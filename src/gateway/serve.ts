@@ -2,20 +2,20 @@ import type { NetworkDB } from '../networkdb/index.ts';
 import { Validator } from '../runtime/index.ts';
 import type { HttpRequest, HttpServer } from '../runtime/node/websocket/index.ts';
 import { serveWebSockets } from '../runtime/node/websocket/index.ts';
-import { isHeartbeat, isWeight, MAX_URL } from './fleet.ts';
+import { isHeartbeat, isWeight, MAX_URL } from './directory.ts';
 import type { GatewayOptions } from './gateway.ts';
 import { Gateway } from './gateway.ts';
 import { MAX_MESSAGE_BYTES } from './messages.ts';
 import type { AgentStore } from './recorder.ts';
 
-/** How to serve agents. */
+/** Options of `serveAgents`. */
 export interface ServeAgentsOptions<State = unknown> extends GatewayOptions<State, HttpRequest> {
-  /** An HTTP server of yours; requests for other paths stay yours. */
+  /** Your HTTP server. The gateway handles only WebSocket upgrades for the path of `url`. */
   readonly server: HttpServer;
   /**
-   * Origins whose pages may connect, `https://app.example.com`. Agents that are no browsers send none, and are let through.
+   * Origins whose pages may connect, such as `https://app.example.com`. Clients without an origin are allowed.
    *
-   * @defaultValue the one of `url`
+   * @defaultValue the origin of `url`
    */
   readonly origins?: readonly string[] | undefined;
 }
@@ -23,7 +23,7 @@ export interface ServeAgentsOptions<State = unknown> extends GatewayOptions<Stat
 /**
  * Lets light clients take part through this node: browsers, phones, processes behind NAT. They use `networkdb/agent`.
  *
- * Needs the package `ws`. All gateways of a cluster find each other by the network `networkdb.agents`.
+ * Requires the `ws` package. Gateways find each other through the network `networkdb.agents`.
  *
  * @param db - a node that has joined its cluster
  * @throws ConfigError `ERR_CONFIG_INVALID`, also without the package `ws`
@@ -49,7 +49,7 @@ export async function serveAgents<State = unknown>(
         if (origin !== undefined && !origins.includes(origin)) return 403;
         return gateway.isFull(socket.remoteAddress ?? '') ? 503 : null;
       },
-      accept: (link, request) => gateway.accept(link, request, request.socket.remoteAddress ?? ''),
+      accept: (link, request) => gateway.accept(link, request, request.socket),
     });
   } catch (error) {
     gateway.close();
@@ -58,7 +58,6 @@ export async function serveAgents<State = unknown>(
   return gateway;
 }
 
-/** Pages of the same host. */
 function originOf({ protocol, host }: URL): string {
   return `${protocol === 'wss:' ? 'https:' : 'http:'}//${host}`;
 }
@@ -75,6 +74,7 @@ function check(options: object): URL {
     weight = 1,
     heartbeatMs = 20_000,
     graceMs = 1,
+    requestsPerSecond = 100,
   } = given ?? {};
   const isServer = typeof (server as HttpServer | undefined)?.listenerCount === 'function';
   validator.check(isServer, 'server', isServer, 'an HTTP or HTTPS server');
@@ -92,8 +92,8 @@ function check(options: object): URL {
   );
   validator.check(typeof authorize === 'function', 'authorize', authorize, 'a function');
   for (const name of ['tables', 'onRequest', 'leader'] as const) {
-    const isFine = given?.[name] === undefined || typeof given[name] === 'function';
-    validator.check(isFine, name, given?.[name], 'a function');
+    const isValid = given?.[name] === undefined || typeof given[name] === 'function';
+    validator.check(isValid, name, given?.[name], 'a function');
   }
   const { recordAgents } = (given?.['store'] ?? { recordAgents: check }) as Partial<AgentStore>;
   const isStore = typeof recordAgents === 'function';
@@ -102,11 +102,14 @@ function check(options: object): URL {
   const rule = 'milliseconds from 1000 to 600000';
   validator.check(isHeartbeat(heartbeatMs), 'heartbeatMs', heartbeatMs, rule);
   validator.duration('graceMs', graceMs);
+  const isRate =
+    typeof requestsPerSecond === 'number' && requestsPerSecond >= 10 && requestsPerSecond <= 1e6;
+  validator.check(isRate, 'requestsPerSecond', requestsPerSecond, 'a number from 10 to 1000000');
   validator.throwIfAny();
   return parsed as URL;
 }
 
-/** As browsers send it: without a path, not even a slash. */
+/** An origin as browsers send it: no path and no trailing slash. */
 function isOrigin(value: unknown): boolean {
   return typeof value === 'string' && URL.canParse(value) && new URL(value).origin === value;
 }
@@ -114,5 +117,5 @@ function isOrigin(value: unknown): boolean {
 const NETWORK = 'networkdb.agents';
 const KNOWN = [
   ...['server', 'url', 'origins', 'authorize', 'tables', 'onRequest', 'leader'],
-  ...['weight', 'heartbeatMs', 'graceMs', 'store'],
+  ...['weight', 'heartbeatMs', 'graceMs', 'store', 'requestsPerSecond'],
 ];

@@ -143,11 +143,12 @@ test('an expired token ends an agent, unless a function gives new ones', async (
   assert.equal(renewed.agent.status, 'connecting');
 });
 
-test('the agent imports nothing, and is smaller than 3 KB compressed', () => {
+test('the agent imports nothing, and is smaller than 3 KB compressed', (t) => {
   const sources = readdirSync('src/agent').map((name) => readFileSync(`src/agent/${name}`, 'utf8'));
   const compilerOptions = { target: ts.ScriptTarget.ES2023, removeComments: true };
   const outputs = sources.map((text) => ts.transpileModule(text, { compilerOptions }).outputText);
   for (const text of outputs) assert.doesNotMatch(text, /(from|import\() *'(?!\.\/)/);
   const sizeBytes = gzipSync(outputs.join('\n').replace(/^ +/gm, '')).length;
+  t.diagnostic(`${sizeBytes} bytes`);
   assert.ok(sizeBytes < 3_000, `${sizeBytes} bytes`);
 });

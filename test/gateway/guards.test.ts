@@ -40,7 +40,7 @@ async function gatewayOf(world: World, options: Partial<GatewayOptions> = {}) {
   const gateway = new Gateway(await db.joinNetwork('networkdb.agents'), given, () => undefined);
   const open = (address = 'one'): TestLink => {
     const link = new TestLink();
-    link.handlers = gateway.accept(link, {}, address);
+    link.handlers = gateway.accept(link, {}, { remoteAddress: address });
     return link;
   };
   const enter = async (id: string): Promise<TestLink> => {

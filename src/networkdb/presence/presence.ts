@@ -6,14 +6,14 @@ import { PASSED_OVER } from '../reading/watch-feed.ts';
 import type { FeedListener } from '../reading/watch-feed.ts';
 import type { Feed } from '../reading/watch.ts';
 import { Watch } from '../reading/watch.ts';
-import type { Place, Present } from './roster.ts';
+import type { Slot, RawEntry } from './roster.ts';
 import type { OwnEntry, Topic } from './topic.ts';
 
-/** How to open a topic. */
+/** Options of `network.presence`. */
 export interface PresenceOptions {
   /**
-   * Milliseconds that entries stay, as `unknown`, after the process that tracked them has ended. Longer than clients need to
-   * reach another process.
+   * Milliseconds that entries stay `unknown` after the process that tracked them has ended. Allow enough
+   * time for clients to reconnect to another process.
    *
    * @defaultValue 10000
    */
@@ -22,23 +22,23 @@ export interface PresenceOptions {
 
 /** One user, device or process that is present. */
 export interface PresenceEntry<T> {
-  /** What `track` was given. Several entries may have the same one: devices, tabs. */
+  /** The id passed to `track`. Several entries can share one, for example one per device or tab. */
   readonly id: string;
   readonly state: T;
   /** `unknown` when the process that tracked it has ended, and nobody has tracked it again yet. */
   readonly status: 'up' | 'unknown';
-  /** Name of the member that tracks it, or did. */
+  /** Name of the member that tracks it, or last tracked it. */
   readonly member: string;
-  /** When the state was written, in the Lamport time of the tables: of two entries the later one has the higher time. */
+  /** Lamport time of the last write. A later write has a higher time. */
   readonly time: number;
 }
 
-/** What has changed since the reader was told last. */
+/** The changes since the previous read. */
 export interface PresenceChanges<T> {
   readonly joins: readonly PresenceEntry<T>[];
-  /** Another state, status or member. */
+  /** Entries whose state, status or member changed. */
   readonly updates: readonly PresenceEntry<T>[];
-  /** As they were told last. */
+  /** Entries that left, as last reported. */
   readonly leaves: readonly PresenceEntry<T>[];
 }
 
@@ -50,17 +50,17 @@ export interface Tracked<T> {
    * @throws StateError `ERR_ENTRY_NOT_FOUND` after `end`, and what `Table.set` throws
    */
   update(state: T): void;
-  /** Says that it has left. Idempotent, and harmless on a node that is closed. */
+  /** Removes the entry. Idempotent, and safe to call on a closed node. */
   end(): void;
 }
 
-/** What a presence is made of. */
+/** Dependencies of {@link Presence}. */
 export interface PresenceParts<T> {
   readonly topic: Topic;
   readonly codec: TableCodec<T>;
   readonly clock: Clock;
   /** Counts a state that the codec cannot read. */
-  readonly unreadable: (present: Present, error: unknown) => void;
+  readonly unreadable: (present: RawEntry, error: unknown) => void;
 }
 
 /**
@@ -70,27 +70,27 @@ export interface PresenceParts<T> {
  */
 export class Presence<T> {
   readonly #parts: PresenceParts<T>;
-  readonly #read = new WeakMap<Present, PresenceEntry<T> | null>();
+  readonly #read = new WeakMap<RawEntry, PresenceEntry<T> | null>();
 
   /** @throws StateError `ERR_ARGUMENT_INVALID` */
   constructor(parts: PresenceParts<T>) {
     const given = (parts.codec as TableCodec<T> | null) ?? ({} as Partial<TableCodec<T>>);
     if (typeof given.encode !== 'function' || typeof given.decode !== 'function') {
-      const text = 'the codec of a presence has the functions encode and decode';
+      const text = 'a presence codec must have encode and decode functions';
       throw new StateError('ERR_ARGUMENT_INVALID', text, { codec: parts.codec });
     }
     this.#parts = parts;
   }
 
   /**
-   * Says that somebody is there, until `end()` or until this process ends.
+   * Adds an entry that lasts until `end()` is called or this process ends.
    *
-   * @param id - text that is not empty, of at most some 700 bytes
+   * @param id - a non-empty string of up to about 700 bytes
    * @throws StateError `ERR_ARGUMENT_INVALID`, and what `Table.set` throws
    */
   track(id: string, state: T): Tracked<T> {
     if (typeof id !== 'string' || id === '') {
-      throw new StateError('ERR_ARGUMENT_INVALID', 'track: id must be text that is not empty', {
+      throw new StateError('ERR_ARGUMENT_INVALID', 'track: id must be a non-empty string', {
         id,
       });
     }
@@ -99,7 +99,7 @@ export class Presence<T> {
     return {
       update: (next) => {
         if (entry === null) {
-          const text = `presence: ${JSON.stringify(id)} was ended, track it again`;
+          const text = `presence: ${JSON.stringify(id)} has ended; track it again`;
           throw new StateError('ERR_ENTRY_NOT_FOUND', text, { id });
         }
         topic.write(entry, encodeValue(codec, next));
@@ -113,7 +113,7 @@ export class Presence<T> {
   }
 
   /**
-   * All that are present now, or those of one id. States that the codec cannot read are left out and counted as
+   * Returns all entries, or those of one id. States that the codec cannot decode are skipped and counted as
    * `tables.unreadable`.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
@@ -126,8 +126,8 @@ export class Presence<T> {
   }
 
   /**
-   * Those that are present now as joins, then every change, in groups of up to 100. A slow reader gets what has changed since
-   * it read last: nothing is lost, and nothing piles up. It ends with a leave of the network.
+   * Yields the current entries as joins, then every change, in batches of up to 100. Changes are merged for
+   * a slow reader, so no backlog builds up. The watch ends when this node leaves the network.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
    */
@@ -136,13 +136,13 @@ export class Presence<T> {
     checkFields('presence', options, ['signal']);
     const { topic, clock } = this.#parts;
     topic.assertOpen();
-    const read = (present: Present): PresenceEntry<T> | null => this.#entry(present);
+    const read = (present: RawEntry): PresenceEntry<T> | null => this.#entry(present);
     return Watch.over({ clock, signal: options.signal }, (listener) => {
       return new PresenceFeed<T>(topic, listener, read);
     });
   }
 
-  #entry(present: Present): PresenceEntry<T> | null {
+  #entry(present: RawEntry): PresenceEntry<T> | null {
     const known = this.#read.get(present);
     if (known !== undefined) return known;
     let entry: PresenceEntry<T> | null = null;
@@ -158,13 +158,13 @@ export class Presence<T> {
   }
 }
 
-/** What one reader has still to be told: the places that changed, and what it knows of them. */
+/** One reader's unread slots, and the entries last reported to it. */
 class PresenceFeed<T> implements Feed<PresenceChanges<T>> {
   readonly #topic: Topic;
   readonly #listener: FeedListener;
-  readonly #read: (present: Present) => PresenceEntry<T> | null;
-  readonly #told = new Map<Place, PresenceEntry<T>>();
-  readonly #changed = new Set<Place>();
+  readonly #read: (present: RawEntry) => PresenceEntry<T> | null;
+  readonly #reported = new Map<Slot, PresenceEntry<T>>();
+  readonly #changed = new Set<Slot>();
   readonly #forgetEnd: () => void;
   #next = noChanges<T>();
   readonly readableSince = 0;
@@ -172,7 +172,7 @@ class PresenceFeed<T> implements Feed<PresenceChanges<T>> {
   constructor(
     topic: Topic,
     listener: FeedListener,
-    read: (present: Present) => PresenceEntry<T> | null,
+    read: (present: RawEntry) => PresenceEntry<T> | null,
   ) {
     this.#topic = topic;
     this.#listener = listener;
@@ -191,19 +191,19 @@ class PresenceFeed<T> implements Feed<PresenceChanges<T>> {
   }
 
   attach(): void {
-    for (const place of this.#topic.roster.places()) this.#changed.add(place);
+    for (const slot of this.#topic.roster.slots()) this.#changed.add(slot);
     this.#topic.roster.readers.add(this);
   }
 
-  changed(place: Place): void {
-    this.#changed.add(place);
+  changed(slot: Slot): void {
+    this.#changed.add(slot);
     this.#listener.news();
   }
 
-  /** Looks at one place in each call, so that the watch can pause between them. */
+  /** Handles one slot per call, so that the watch can yield in between. */
   take(): PresenceChanges<T> | typeof PASSED_OVER | null {
-    const [place] = this.#changed;
-    if (place !== undefined) this.#note(place);
+    const [slot] = this.#changed;
+    if (slot !== undefined) this.#note(slot);
     const { joins, updates, leaves } = this.#next;
     const count = joins.length + updates.length + leaves.length;
     if (this.#changed.size > 0 && count < MAX_CHANGES) return PASSED_OVER;
@@ -217,19 +217,19 @@ class PresenceFeed<T> implements Feed<PresenceChanges<T>> {
     this.#forgetEnd();
     this.#topic.roster.readers.delete(this);
     this.#changed.clear();
-    this.#told.clear();
+    this.#reported.clear();
   }
 
-  #note(place: Place): void {
-    this.#changed.delete(place);
-    const told = this.#told.get(place);
-    const present = place.present === null ? null : this.#read(place.present);
+  #note(slot: Slot): void {
+    this.#changed.delete(slot);
+    const reported = this.#reported.get(slot);
+    const present = slot.present === null ? null : this.#read(slot.present);
     if (present === null) {
-      this.#told.delete(place);
-      if (told !== undefined) this.#next.leaves.push(told);
-    } else if (told !== present) {
-      this.#told.set(place, present);
-      (told === undefined ? this.#next.joins : this.#next.updates).push(present);
+      this.#reported.delete(slot);
+      if (reported !== undefined) this.#next.leaves.push(reported);
+    } else if (reported !== present) {
+      this.#reported.set(slot, present);
+      (reported === undefined ? this.#next.joins : this.#next.updates).push(present);
     }
   }
 }
@@ -238,7 +238,7 @@ function noChanges<T>(): Record<keyof PresenceChanges<T>, PresenceEntry<T>[]> {
   return { joins: [], updates: [], leaves: [] };
 }
 
-/** A node that has left or is closed has taken its entries along. */
+/** If the node has left or closed, its entries are already gone. */
 function endQuietly(topic: Topic, entry: OwnEntry): void {
   try {
     topic.end(entry);

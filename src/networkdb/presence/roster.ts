@@ -1,47 +1,47 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
 
 /*
- * Everything that is present under one topic, as this member sees it.
+ * The life cycle of an entry:
  *
  *   tracked ──> up ──> ended ──> gone
  *                └──> its process ended ──> unknown ──> grace period over ──> gone
- *                                              └──> same id tracked anew, or the process is back ──> up
+ *                                              └──> same id tracked again, or the process is back ──> up
  *
- * An entry that is tracked anew elsewhere keeps its place here. So readers see an update, and not that somebody left and came.
+ * An entry that is tracked again elsewhere keeps its slot, so readers see an update, not a leave and a join.
  */
 
-/** What is known of one present entry; replaced, never changed. */
-export interface Present {
+/** An immutable, undecoded presence entry. */
+export interface RawEntry {
   readonly id: string;
-  /** The member that tracks it, or did until it ended. */
+  /** The member that tracks it, or last tracked it. */
   readonly member: string;
   readonly status: 'up' | 'unknown';
   /** Its value in the table. */
   readonly value: Uint8Array;
-  /** When that was written, in Lamport time. */
+  /** Lamport time of the last write. */
   readonly time: number;
 }
 
-/** The place of one entry, from its join to its leave. */
-export interface Place {
+/** Identifies an entry from its join to its leave. */
+export interface Slot {
   /** Null once it has left. */
-  present: Present | null;
+  present: RawEntry | null;
 }
 
-/** Hears which places have changed. */
+/** Receives the slots that changed. */
 export interface RosterReader {
-  changed(place: Place): void;
+  changed(slot: Slot): void;
 }
 
-/** See the head of the file. */
+/** This member's view of the entries of one topic. */
 export class Roster {
   readonly readers: Set<RosterReader> = new Set();
   readonly #clock: Clock;
   readonly #graceMs: number;
-  readonly #byKey = new Map<string, Place>();
-  readonly #byId = new Map<string, Set<Place>>();
-  /** Unknown ones with their keys and the end of their grace period, the first to end first. */
-  readonly #unknown = new Map<Place, { readonly key: string; readonly endsAt: number }>();
+  readonly #byKey = new Map<string, Slot>();
+  readonly #byId = new Map<string, Set<Slot>>();
+  /** Unknown entries, ordered by the end of their grace period. */
+  readonly #unknown = new Map<Slot, { readonly key: string; readonly endsAt: number }>();
   #timer: Timer | null = null;
 
   constructor(clock: Clock, graceMs: number) {
@@ -54,91 +54,91 @@ export class Roster {
     return [...this.#byKey.keys()];
   }
 
-  /** All that is present, or that of one id. */
-  *present(id?: string): Generator<Present, void> {
+  /** Yields all entries, or those of one id. */
+  *present(id?: string): Generator<RawEntry, void> {
     const groups = id === undefined ? this.#byId.values() : [this.#byId.get(id) ?? []];
     for (const group of groups) {
       for (const { present } of group) if (present !== null) yield present;
     }
   }
 
-  /** All places that are taken. */
-  *places(): Generator<Place, void> {
+  /** Yields all occupied slots. */
+  *slots(): Generator<Slot, void> {
     for (const group of this.#byId.values()) yield* group;
   }
 
-  /** A key has this entry now. */
-  up(key: string, present: Omit<Present, 'status'>): void {
+  /** Adds or updates the entry of a key. */
+  up(key: string, present: Omit<RawEntry, 'status'>): void {
     const { id, member, time } = present;
     const known = this.#byKey.get(key);
-    const former = known?.present;
-    if (former?.time === time && former.status === 'up' && former.member === member) return;
-    const place = known ?? this.#takeUnknown(id) ?? { present: null };
-    if (place.present === null) this.#group(id).add(place);
-    this.#unknown.delete(place);
-    this.#byKey.set(key, place);
-    this.#set(place, { ...present, status: 'up' });
+    const previous = known?.present;
+    if (previous?.time === time && previous.status === 'up' && previous.member === member) return;
+    const slot = known ?? this.#takeUnknown(id) ?? { present: null };
+    if (slot.present === null) this.#group(id).add(slot);
+    this.#unknown.delete(slot);
+    this.#byKey.set(key, slot);
+    this.#set(slot, { ...present, status: 'up' });
   }
 
-  /** The entry of a key was ended. */
+  /** Removes the entry of a key. */
   ended(key: string): void {
-    const place = this.#byKey.get(key);
+    const slot = this.#byKey.get(key);
     this.#byKey.delete(key);
-    if (place !== undefined) this.#remove(place);
+    if (slot !== undefined) this.#remove(slot);
   }
 
-  /** A key has no entry any more, and nobody ended it: its process did. */
+  /** Marks an entry as unknown because its process is gone. */
   lost(key: string): void {
-    const place = this.#byKey.get(key);
-    if (place?.present?.status !== 'up') return;
-    this.#unknown.set(place, { key, endsAt: this.#clock.now() + this.#graceMs });
-    this.#set(place, { ...place.present, status: 'unknown' });
+    const slot = this.#byKey.get(key);
+    if (slot?.present?.status !== 'up') return;
+    this.#unknown.set(slot, { key, endsAt: this.#clock.now() + this.#graceMs });
+    this.#set(slot, { ...slot.present, status: 'unknown' });
     this.#arm();
   }
 
-  /** Nothing more is told. */
+  /** Stops the expiry timer. */
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
   }
 
-  /** The place of an unknown entry of the id, for the one that follows it. */
-  #takeUnknown(id: string): Place | undefined {
+  /** Claims the slot of an unknown entry with this id, if there is one. */
+  #takeUnknown(id: string): Slot | undefined {
     if (this.#unknown.size === 0) return undefined;
-    for (const place of this.#byId.get(id) ?? []) {
-      const unknown = this.#unknown.get(place);
+    for (const slot of this.#byId.get(id) ?? []) {
+      const unknown = this.#unknown.get(slot);
       if (unknown === undefined) continue;
       this.#byKey.delete(unknown.key);
-      return place;
+      return slot;
     }
     return undefined;
   }
 
-  #group(id: string): Set<Place> {
+  #group(id: string): Set<Slot> {
     const group = this.#byId.get(id) ?? new Set();
     this.#byId.set(id, group);
     return group;
   }
 
-  #set(place: Place, present: Present | null): void {
-    place.present = present;
-    for (const reader of this.readers) reader.changed(place);
+  #set(slot: Slot, present: RawEntry | null): void {
+    slot.present = present;
+    for (const reader of this.readers) reader.changed(slot);
   }
 
-  #remove(place: Place): void {
-    const id = place.present?.id ?? '';
+  #remove(slot: Slot): void {
+    const id = slot.present?.id ?? '';
     const group = this.#byId.get(id);
-    group?.delete(place);
+    group?.delete(slot);
     if (group?.size === 0) this.#byId.delete(id);
-    this.#unknown.delete(place);
-    this.#set(place, null);
+    this.#unknown.delete(slot);
+    this.#set(slot, null);
   }
 
   #arm(): void {
     const [first] = this.#unknown.values();
     if (this.#timer !== null || first === undefined) return;
     this.#timer = this.#clock.schedule(first.endsAt - this.#clock.now(), () => {
-      // After a stall, news of those that were tracked anew may wait.
+      // After a stall, read pending input first: it may show that entries were tracked again.
       this.#timer = this.#clock.afterPendingInput(() => {
         this.#timer = null;
         this.#expire();

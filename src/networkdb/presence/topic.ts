@@ -4,13 +4,13 @@ import type { Table } from '../table.ts';
 import { Roster } from './roster.ts';
 
 /*
- * One topic of a network on this member: its table, and the roster that follows from it.
+ * Each topic is stored in a table with keys of the form `[id, number, member]`.
  *
- * A key of the table is `[id, number, member]`. A process that ends takes its entries along, as in every table; so that
- * others can tell that from an entry that was ended on purpose, the latter first becomes empty and is deleted later.
+ * As in any table, a process's entries disappear when it ends. To distinguish that from a deliberate
+ * leave, `end` first writes an empty value and deletes the key later.
  */
 
-/** What a topic needs of its member. */
+/** Dependencies of {@link Topic}. */
 export interface TopicParts {
   readonly table: Table<Uint8Array>;
   readonly clock: Clock;
@@ -18,7 +18,7 @@ export interface TopicParts {
   readonly graceMs: number;
 }
 
-/** See the head of the file. */
+/** Keeps the roster of one topic in sync with its table. */
 export class Topic {
   readonly graceMs: number;
   readonly roster: Roster;
@@ -27,7 +27,7 @@ export class Topic {
   readonly #localName: string;
   /** Numbers in use by this member, by id. */
   readonly #own = new Map<string, Set<number>>();
-  /** Keys that this member ended and has yet to delete, with when, the first to go first. */
+  /** Ended keys and when to delete each, earliest first. */
   readonly #ended = new Map<string, number>();
   readonly #listeners = new Set<() => void>();
   readonly #leaving = new AbortController();
@@ -49,13 +49,13 @@ export class Topic {
     return this.#isOver;
   }
 
-  /** Hears once when it is over. @returns what takes the listener back */
+  /** Calls the listener once when the topic closes. @returns a function that removes it */
   onOver(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Writes a new entry. @returns its place in the table. @throws what `Table.set` throws */
+  /** Writes a new entry. @throws the errors of `Table.set` */
   track(id: string, state: Uint8Array): OwnEntry {
     this.assertOpen();
     const numbers = this.#own.get(id) ?? new Set();
@@ -68,7 +68,7 @@ export class Topic {
     return entry;
   }
 
-  /** Writes an entry anew. @throws what `Table.set` throws */
+  /** Overwrites an entry. @throws the errors of `Table.set` */
   write({ key }: OwnEntry, state: Uint8Array): void {
     const value = new Uint8Array(state.length + 1);
     value[0] = FORMAT;
@@ -77,7 +77,7 @@ export class Topic {
     this.#refresh(key);
   }
 
-  /** Ends an entry. @throws what `Table.set` throws */
+  /** Ends an entry. @throws the errors of `Table.set` */
   end({ id, number, key }: OwnEntry): void {
     const numbers = this.#own.get(id);
     numbers?.delete(number);
@@ -88,7 +88,7 @@ export class Topic {
     this.#arm();
   }
 
-  /** This member has left the network. */
+  /** Called when this member leaves the network. */
   leave(): void {
     this.#leaving.abort();
     this.#stop();
@@ -102,7 +102,7 @@ export class Topic {
     if (this.#isOver) throw closedError();
   }
 
-  /** What changed is only a hint: the table says what is there now. So neither order nor a lost change matters. */
+  /** Reads the key's current value, so reordered or merged changes do not matter. */
   #refresh(key: string): void {
     const id = idOf(key);
     if (id === null) return;
@@ -125,7 +125,7 @@ export class Topic {
         }
       }
     } catch {
-      // The node was closed in the middle of it, or has left the network.
+      // The node has closed or left the network.
     }
     this.#stop();
   }
@@ -179,7 +179,7 @@ export interface OwnEntry {
   readonly key: string;
 }
 
-/** The id in a key; null for a key that is none of ours. */
+/** Returns the id in a key, or null if the key is malformed. */
 function idOf(key: string): string | null {
   try {
     const [id] = JSON.parse(key) as unknown[];

@@ -3,19 +3,19 @@ import { json } from '../networkdb/index.ts';
 import { utf8 } from '../runtime/index.ts';
 
 /*
- * What gateways agree on: which of them there are, with which weights, and how often agents send beats. The rate is in a
- * table whose entries outlive their writers, so it outlives the gateway that set it.
+ * Gateways agree on the gateway list, the weights and the heartbeat interval. The interval is stored
+ * with the lifetime `network`, so it outlives the gateway that set it.
  */
 
-/** One gateway, for agents that choose one. */
+/** An entry of the gateway list. */
 interface GatewayRecord {
   readonly url: string;
   /** Share of the agents; 0 for none. */
   readonly weight: number;
 }
 
-/** See the head of the file. */
-export class Fleet {
+/** The gateway list and the settings that all gateways share. */
+export class GatewayDirectory {
   readonly #network: Network;
   readonly #url: string;
   readonly #heartbeatMs: number;
@@ -32,19 +32,19 @@ export class Fleet {
     this.#settings = network.table('settings', json(readHeartbeat), { lifetime: 'network' });
   }
 
-  /** Milliseconds between two beats of an agent. */
+  /** Milliseconds between heartbeats. */
   get heartbeatMs(): number {
     this.#agreedMs ??= this.#settings.get(RATE) ?? this.#heartbeatMs;
     return this.#agreedMs;
   }
 
-  /** Sets it for all gateways. */
+  /** Sets the interval for all gateways. */
   setHeartbeat(ms: number): void {
     this.#settings.set(RATE, ms);
     this.#agreedMs = ms;
   }
 
-  /** Tells the others of this gateway. */
+  /** Publishes this gateway with the given weight. */
   setWeight(weight: number): void {
     this.#gateways.set(this.#network.localName, { url: this.#url, weight });
     this.#list = null;
@@ -59,7 +59,7 @@ export class Fleet {
     return this.#list;
   }
 
-  /** Calls after each change of the list, until the signal. */
+  /** Calls `changed` after each change of the list, until the signal aborts. */
   async follow(signal: AbortSignal, changed: () => Promise<void>): Promise<void> {
     const options = { signal, local: true, overflow: 'resync', batch: {} } as const;
     const changes = this.#gateways.watch(options);
@@ -69,7 +69,7 @@ export class Fleet {
     }
   }
 
-  /** Looks up the rate again. */
+  /** Clears the cached heartbeat interval. */
   refresh(): void {
     this.#agreedMs = null;
   }
@@ -79,25 +79,25 @@ function readGateway(value: unknown): GatewayRecord {
   const { url, weight } = value as Partial<GatewayRecord>;
   const isUrl = typeof url === 'string' && url.length <= MAX_URL && /^wss?:\/\//.test(url);
   if (isUrl && isWeight(weight)) return { url, weight };
-  throw new TypeError('not a gateway');
+  throw new TypeError('invalid gateway record');
 }
 
 function readHeartbeat(value: unknown): number {
   if (isHeartbeat(value)) return value;
-  throw new TypeError('not a heartbeat');
+  throw new TypeError('invalid heartbeat interval');
 }
 
-/** Whether agents can be told to send beats so often. */
+/** Whether the value is a valid heartbeat interval. */
 export function isHeartbeat(value: unknown): value is number {
   return typeof value === 'number' && value >= MIN_HEARTBEAT_MS && value <= MAX_HEARTBEAT_MS;
 }
 
-/** Whether it is a share of the agents. */
+/** Whether the value is a valid weight. */
 export function isWeight(value: unknown): value is number {
   return typeof value === 'number' && value >= 0 && value <= MAX_WEIGHT;
 }
 
-/** Longest URL of a gateway. */
+/** Maximum length of a gateway URL. */
 export const MAX_URL = 1_024;
 const RATE = 'heartbeatMs';
 const MAX_GATEWAYS = 256;

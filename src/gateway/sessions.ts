@@ -1,0 +1,400 @@
+import type { Presence, Tracked } from '../networkdb/index.ts';
+import type {
+  Clock,
+  Counters,
+  Link,
+  LinkHandlers,
+  Logger,
+  Random,
+  Timer,
+} from '../runtime/index.ts';
+import { randomFraction, utf8Length } from '../runtime/index.ts';
+import type { AgentRecord } from './agents.ts';
+import { isNewer } from './agents.ts';
+import type { Admission } from './handshakes.ts';
+import type { GatewayDirectory } from './directory.ts';
+import type { AgentMessage, RefusalKind } from './messages.ts';
+import { MAX_HELLO_BYTES, MAX_UNREAD_BYTES, readAgentMessage, refuse } from './messages.ts';
+import type { Answer } from './requests.ts';
+import { errorAnswer } from './requests.ts';
+import type { Subscriptions } from './subscriptions.ts';
+import { TokenBucket } from './token-bucket.ts';
+import type { TableView } from './views.ts';
+
+/*
+ *   heartbeat ──> silent for 1.5 intervals ──> probed ──> silent for 3 intervals ──> down
+ *
+ * An agent is down when its deadline passes, not when its link closes, because it may be reconnecting.
+ * Hidden browser tabs delay timers by up to a minute but still answer messages, hence the probe.
+ * If this process stalls, all deadlines are extended by the length of the stall.
+ */
+
+/** Dependencies of {@link Sessions}. */
+export interface SessionParts<State> {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly counters: Counters;
+  readonly logger: Logger;
+  readonly localName: string;
+  readonly directory: GatewayDirectory;
+  readonly presence: Presence<AgentRecord<State>>;
+  readonly subscriptions: Subscriptions;
+  readonly viewsOf: (id: string) => readonly TableView[];
+  readonly ask: (id: string, body: unknown, delayMs: number) => Promise<Answer>;
+  readonly requestsPerSecond: number;
+  readonly graceMs: number;
+  /** Called once a second, after the deadlines are checked. */
+  readonly onSweep: () => void;
+}
+
+interface Session<State> {
+  readonly id: string;
+  record: AgentRecord<State>;
+  /** Null until the record is published. */
+  tracked: Tracked<AgentRecord<State>> | null;
+  publishTimer: Timer | null;
+  /** Null while the agent is disconnected. */
+  link: Link | null;
+  readonly views: readonly TableView[];
+  /** When to probe the agent, and when to declare it down. */
+  probeAt: number;
+  downAt: number;
+  isProbed: boolean;
+  /** Limits heartbeats, states and refused requests. */
+  readonly messages: TokenBucket;
+  /** Survives a reconnect, so that reconnecting does not reset the limits. */
+  readonly requests: { readonly rate: TokenBucket; pending: number };
+}
+
+/** The agents of this gateway, with their heartbeat deadlines and rate limits. */
+export class Sessions<State> {
+  readonly #parts: SessionParts<State>;
+  /** Ordered by last heartbeat, oldest first, so that a sweep visits only the late agents. */
+  readonly #sessions = new Map<string, Session<State>>();
+  /** Ids that another gateway may also track, and when each was noticed. */
+  readonly #duplicates = new Map<string, number>();
+  #timer: Timer | null = null;
+  /** Agents that arrived from other gateways since the last sweep. */
+  #recentMoves = 0;
+  #isClosed = false;
+
+  constructor(parts: SessionParts<State>) {
+    this.#parts = parts;
+    this.#arm();
+  }
+
+  /** Number of agents, including disconnected ones that are not down yet. */
+  get size(): number {
+    return this.#sessions.size;
+  }
+
+  /** Returns the links of all connected agents. */
+  links(): readonly Link[] {
+    return [...this.#sessions.values()].map(({ link }) => link).filter((link) => link !== null);
+  }
+
+  /** Starts or resumes the session of an authorized agent. */
+  admit({ id, hello, link }: Admission): LinkHandlers {
+    const { dial } = hello;
+    const previous = this.#sessions.get(id);
+    if (this.#isClosed) return this.#reject(link, 'elsewhere');
+    const isSame = previous?.record.session === hello.session;
+    // An older connection of the same agent can arrive late.
+    if (isSame && previous.record.dial > dial) return this.#reject(link, 'replaced');
+    if (previous?.link) this.#disconnect(previous, isSame ? 'elsewhere' : 'replaced');
+    let session: Session<State>;
+    try {
+      const views = this.#parts.viewsOf(id);
+      const state = hello.state as State;
+      const { clock, presence } = this.#parts;
+      const known = presence.entries({ id });
+      // An agent that moves keeps the time at which it came up.
+      const since = Math.min(
+        ...known.map((entry) => entry.state.since),
+        clock.wallTime?.() ?? clock.now(),
+      );
+      const record = { session: hello.session, dial, since, state };
+      const isListed = known.some(
+        (entry) => entry.status === 'up' && entry.state.session === hello.session,
+      );
+      const isMove = isListed && previous === undefined;
+      session = this.#open({ id, record, link, views }, isMove ? this.#publishDelayMs() : 0);
+      if (known.length > 0) this.noteDuplicate(id);
+    } catch (error) {
+      this.#parts.logger.error({ agent: id, error }, 'gateway: failed to admit an agent');
+      return this.#reject(link, 'failed');
+    }
+    link.send(this.#parts.directory.message);
+    this.#scheduleHeartbeat(session);
+    this.#guard(session, () => {
+      for (const view of session.views) this.#parts.subscriptions.subscribe(link, view);
+    });
+    return {
+      message: (text) => {
+        if (session.link === link) this.#guard(session, () => this.#receive(session, link, text));
+      },
+      closed: (code) => {
+        if (session.link !== link) return;
+        this.#release(session);
+        if (code === NORMAL_CLOSURE) this.#down(session);
+      },
+    };
+  }
+
+  /** Notes that another gateway may also track this id. */
+  noteDuplicate(id: string): void {
+    if (this.#sessions.has(id) && !this.#duplicates.has(id))
+      this.#duplicates.set(id, this.#parts.clock.now());
+  }
+
+  /** Sends an agent to another gateway. */
+  shed(link: Link): void {
+    refuse(link, 'elsewhere');
+  }
+
+  /** Disconnects all agents. Other gateways list them as unknown once this one has left. */
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    for (const link of this.links()) refuse(link, 'elsewhere');
+    for (const { publishTimer } of this.#sessions.values()) publishTimer?.cancel();
+    this.#sessions.clear();
+    this.#duplicates.clear();
+  }
+
+  /** Table reads and writes throw once the node has left or closed. */
+  #guard(session: Session<State>, run: () => void): void {
+    try {
+      run();
+    } catch (error) {
+      this.#parts.logger.error({ agent: session.id, error }, 'gateway: failed to serve an agent');
+      this.#evict(session, 'failed');
+    }
+  }
+
+  #open(
+    given: Pick<Session<State>, 'id' | 'record' | 'link' | 'views'>,
+    publishAfterMs: number,
+  ): Session<State> {
+    const { id, record, link, views } = given;
+    const perSecond = this.#parts.requestsPerSecond;
+    const previous = this.#sessions.get(id);
+    previous?.publishTimer?.cancel();
+    const session: Session<State> = {
+      id,
+      record,
+      link,
+      views,
+      tracked: previous?.tracked ?? null,
+      publishTimer: null,
+      probeAt: Infinity,
+      downAt: Infinity,
+      isProbed: false,
+      messages: new TokenBucket(MESSAGES_PER_SECOND, MESSAGE_BURST),
+      requests: previous?.requests ?? { rate: new TokenBucket(perSecond, perSecond), pending: 0 },
+    };
+    if (publishAfterMs === 0) this.#publish(session);
+    else {
+      session.publishTimer = this.#parts.clock.schedule(publishAfterMs, () => {
+        this.#guard(session, () => this.#publish(session));
+      });
+    }
+    this.#sessions.set(id, session);
+    return session;
+  }
+
+  /**
+   * Gossiping a presence entry costs about as much as accepting the connection. When many agents move
+   * at once, accept them first: their old entries keep them listed for much longer than this delay.
+   */
+  #publishDelayMs(): number {
+    const { graceMs, directory } = this.#parts;
+    this.#recentMoves += 1;
+    if (this.#recentMoves <= PROMPT_MOVES) return 0;
+    return Math.min(MAX_PUBLISH_DELAY_MS, graceMs / 10, directory.heartbeatMs / 10);
+  }
+
+  #publish(session: Session<State>): void {
+    session.publishTimer?.cancel();
+    session.publishTimer = null;
+    if (session.tracked !== null) session.tracked.update(session.record);
+    else session.tracked = this.#parts.presence.track(session.id, session.record);
+  }
+
+  #receive(session: Session<State>, link: Link, text: string | null): void {
+    const message = readAgentMessage(text);
+    if (message === null || message.kind === 'hello') return this.#evict(session, 'message');
+    if (message.kind === 'ask') return this.#ask(session, link, message);
+    if (!this.#isAllowed(session)) return this.#evict(session, 'limit');
+    if (message.kind === 'beat') return this.#scheduleHeartbeat(session);
+    if (utf8Length(text ?? '') > MAX_HELLO_BYTES) return this.#evict(session, 'tooLarge');
+    session.record = { ...session.record, state: message.state as State };
+    this.#publish(session);
+  }
+
+  #ask(
+    session: Session<State>,
+    link: Link,
+    { ask, body }: Extract<AgentMessage, { kind: 'ask' }>,
+  ): void {
+    const answer = (given: Answer): void => {
+      link.send(`{"answer":${ask},${given.slice(1)}`);
+    };
+    // The agent sends requests but does not read the answers.
+    if (link.waitingBytes > MAX_UNREAD_BYTES) return this.#evict(session, 'limit');
+    const { requests } = session;
+    if (requests.pending >= MAX_PENDING_REQUESTS) {
+      return this.#isAllowed(session)
+        ? answer(errorAnswer('ERR_AGENT_LIMIT'))
+        : this.#evict(session, 'limit');
+    }
+    requests.pending += 1;
+    const delayMs = requests.rate.reserve(this.#parts.clock.now());
+    void this.#parts.ask(session.id, body, delayMs).then((given) => {
+      requests.pending -= 1;
+      answer(given);
+    });
+  }
+
+  /** Renews the agent's deadlines and tells it when to send the next heartbeat. */
+  #scheduleHeartbeat(session: Session<State>): void {
+    const { clock, random, directory } = this.#parts;
+    const beatMs = directory.heartbeatMs;
+    const next = Math.round(beatMs * (1 - JITTER + 2 * JITTER * randomFraction(random)));
+    this.#sessions.delete(session.id);
+    this.#sessions.set(session.id, session);
+    session.probeAt = clock.now() + PROBE_AFTER * beatMs;
+    session.downAt = clock.now() + DOWN_AFTER * beatMs;
+    session.isProbed = false;
+    // Do not queue more messages for an agent that is not reading.
+    if (session.link === null || session.link.waitingBytes > MAX_UNREAD_BYTES) return;
+    session.link.send(`{"next":${next},"spread":${reconnectWindowMs(this.#sessions.size)}}`);
+  }
+
+  #isAllowed({ messages }: Session<State>): boolean {
+    return messages.reserve(this.#parts.clock.now()) === 0;
+  }
+
+  #arm(): void {
+    const { clock } = this.#parts;
+    const dueAt = clock.now() + SWEEP_MS;
+    this.#timer = clock.schedule(SWEEP_MS, () => {
+      const lateMs = clock.now() - dueAt;
+      if (lateMs > STALL_MS) this.#extend(lateMs);
+      this.#timer = clock.afterPendingInput(() => {
+        this.#arm();
+        this.#recentMoves = 0;
+        this.#checkDeadlines(clock.now());
+        for (const [id, since] of [...this.#duplicates])
+          this.#resolveDuplicate(id, clock.now() - since);
+        this.#parts.onSweep();
+      });
+    });
+  }
+
+  #extend(ms: number): void {
+    for (const session of this.#sessions.values()) {
+      session.probeAt += ms;
+      session.downAt += ms;
+    }
+  }
+
+  /** After the interval is shortened, a check can be late by up to 1.5 of the old intervals. */
+  #checkDeadlines(now: number): void {
+    for (const session of this.#sessions.values()) {
+      if (now < session.probeAt) return;
+      if (now >= session.downAt) this.#down(session);
+      else if (!session.isProbed) {
+        session.isProbed = true;
+        session.link?.send('{"ask":1}');
+      }
+    }
+  }
+
+  /**
+   * Two gateways track the same id. Usually the agent has moved, and the gateway with the closed link
+   * drops its entry. If both links stay open, there are two agents, and the older one is closed.
+   */
+  #resolveDuplicate(id: string, forMs: number): void {
+    const session = this.#sessions.get(id);
+    const others = session === undefined ? [] : this.#remoteEntries(id);
+    if (session === undefined || others.length === 0) {
+      this.#duplicates.delete(id);
+      return;
+    }
+    if (forMs < (session.link === null ? HANDOVER_MS : REPLACE_MS)) return;
+    const entries = this.#parts.presence.entries({ id });
+    const own = entries.find(({ member }) => member === this.#parts.localName);
+    const isOlder = own !== undefined && others.some((other) => isNewer(other, own));
+    if (session.link !== null && !isOlder) return;
+    if (session.link !== null) this.#evict(session, 'replaced');
+    this.#down(session);
+  }
+
+  #remoteEntries(id: string): ReturnType<Presence<AgentRecord<State>>['entries']> {
+    const { presence, localName } = this.#parts;
+    return presence
+      .entries({ id })
+      .filter(({ member, status }) => member !== localName && status === 'up');
+  }
+
+  #evict(session: Session<State>, kind: RefusalKind): void {
+    this.#parts.counters.add(`closed.${kind}`);
+    this.#disconnect(session, kind);
+  }
+
+  #disconnect(session: Session<State>, kind: RefusalKind): void {
+    const { link } = session;
+    this.#release(session);
+    if (link !== null) refuse(link, kind);
+  }
+
+  #release(session: Session<State>): void {
+    if (session.link === null) return;
+    for (const view of session.views) this.#parts.subscriptions.unsubscribe(session.link, view);
+    session.link = null;
+  }
+
+  /** Ends the session and its presence entry. */
+  #down(session: Session<State>): void {
+    const { link } = session;
+    this.#release(session);
+    link?.drop();
+    if (this.#sessions.get(session.id) !== session) return;
+    this.#sessions.delete(session.id);
+    session.publishTimer?.cancel();
+    session.tracked?.end();
+  }
+
+  #reject(link: Link, kind: RefusalKind): LinkHandlers {
+    this.#parts.counters.add(`refused.${kind}`);
+    refuse(link, kind);
+    return { message: () => undefined, closed: () => undefined };
+  }
+}
+
+/**
+ * Time over which a gateway's agents spread their reconnects: 250 ms for 1,000 agents, 10 s for 10,000.
+ * Listen backlogs absorb a short burst, but a large crowd must not arrive faster than it is admitted.
+ */
+function reconnectWindowMs(agents: number): number {
+  return Math.ceil(Math.min(MAX_SPREAD_MS, agents * Math.max(0.25, agents / 10_000)));
+}
+
+const JITTER = 0.1;
+/** In heartbeat intervals. */
+const PROBE_AFTER = 1.5;
+const DOWN_AFTER = 3;
+const SWEEP_MS = 1_000;
+const STALL_MS = 1_000;
+/** Moves per sweep that are published without delay. */
+const PROMPT_MOVES = 32;
+const MAX_PUBLISH_DELAY_MS = 1_000;
+const HANDOVER_MS = 2_000;
+const REPLACE_MS = 6_000;
+const MAX_PENDING_REQUESTS = 64;
+const MESSAGE_BURST = 40;
+const MESSAGES_PER_SECOND = 15;
+const MAX_SPREAD_MS = 10_000;
+/** Close code of an agent that shuts down cleanly. */
+const NORMAL_CLOSURE = 1_000;

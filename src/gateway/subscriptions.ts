@@ -1,0 +1,234 @@
+import type { Table } from '../networkdb/index.ts';
+import type { Clock, Counters, Link, Logger, Timer } from '../runtime/index.ts';
+import { MAX_UNREAD_BYTES } from './messages.ts';
+import type { PrefixListener } from './prefix-watch.ts';
+import { PrefixWatch } from './prefix-watch.ts';
+import type { TableView, ViewSnapshot } from './views.ts';
+import { encodeChanges, encodeSnapshot, MAX_VIEW_ENTRIES } from './views.ts';
+
+/*
+ * Sends tables to agents. Agents with the same table handle and prefix share a feed, which encodes
+ * each message once. Names cannot identify a feed: two networks may have tables of the same name.
+ *
+ *   change ──> waiting ──> next 100 ms tick, or 100 keys ──> ready ──> sent
+ *
+ * The ticks stop when nothing is waiting, so the first change after a quiet period goes out at once.
+ *
+ * A feed stores only the changed keys and reads their values when it sends them. A snapshot therefore
+ * replaces all earlier batches, and a slow reader gets one snapshot instead of a backlog.
+ */
+
+interface Subscriber {
+  readonly link: Link;
+  readonly feed: Feed;
+  /** Number of the last batch that it has. */
+  version: number;
+}
+
+interface Feed extends PrefixListener {
+  readonly view: TableView;
+  readonly subscribers: Map<Link, Subscriber>;
+  /** Keys that still have to be sent; null if the whole view does. */
+  dirty: Set<string> | null;
+  version: number;
+  /** Cached until the view changes. */
+  snapshot: ViewSnapshot | null;
+}
+
+/** Dependencies of {@link Subscriptions}. */
+export interface SubscriptionParts {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly counters: Counters;
+}
+
+/** The table subscriptions of all agents of one gateway. */
+export class Subscriptions {
+  readonly #parts: SubscriptionParts;
+  readonly #watches = new Map<Table<unknown>, readonly PrefixWatch<Feed>[]>();
+  readonly #waiting = new Set<Feed>();
+  readonly #ready = new Set<Feed>();
+  /** Slow readers, and when each fell behind. */
+  readonly #behind = new Map<Subscriber, number>();
+  #tickTimer: Timer | null = null;
+  #sendTimer: Timer | null = null;
+
+  constructor(parts: SubscriptionParts) {
+    this.#parts = parts;
+  }
+
+  /** Sends a snapshot of the view, and its changes from then on. */
+  subscribe(link: Link, view: TableView): void {
+    const known = this.#watchOf(view)?.get(view.prefix ?? '');
+    const snapshot = known ? this.#snapshotOf(known) : encodeSnapshot(view, this.#parts.logger);
+    link.send(snapshot.message);
+    if (snapshot.isTooLarge) return;
+    const feed = known ?? this.#openFeed(view);
+    feed.subscribers.set(link, { link, feed, version: feed.version });
+  }
+
+  unsubscribe(link: Link, view: TableView): void {
+    const { table, prefix = '' } = view;
+    const watch = this.#watchOf(view);
+    const subscriber = watch?.get(prefix)?.subscribers.get(link);
+    if (watch === undefined || subscriber === undefined) return;
+    this.#behind.delete(subscriber);
+    subscriber.feed.subscribers.delete(link);
+    if (subscriber.feed.subscribers.size === 0) watch.delete(prefix);
+    if (!watch.isEmpty) return;
+    watch.stop();
+    const others = this.#watches.get(table)?.filter((each) => each !== watch) ?? [];
+    if (others.length === 0) this.#watches.delete(table);
+    else this.#watches.set(table, others);
+  }
+
+  /** Sends a snapshot to slow readers that have caught up, and drops those that read nothing. */
+  sweep(): void {
+    const { clock, counters } = this.#parts;
+    for (const [subscriber, since] of this.#behind) {
+      this.#catchUp(subscriber);
+      if (!this.#behind.has(subscriber) || clock.now() - since < UNREAD_MS) continue;
+      this.#behind.delete(subscriber);
+      counters.add('closed.unread');
+      subscriber.link.drop();
+    }
+  }
+
+  stop(): void {
+    for (const watch of [...this.#watches.values()].flat()) watch.stop();
+    for (const each of [this.#watches, this.#waiting, this.#ready, this.#behind]) each.clear();
+    this.#tickTimer?.cancel();
+    this.#sendTimer?.cancel();
+  }
+
+  #watchOf({ table, prefix = '' }: TableView): PrefixWatch<Feed> | undefined {
+    return this.#watches.get(table)?.find(({ scope }) => prefix.startsWith(scope));
+  }
+
+  /** A handle has at most two watches: one for its first prefix, and one for all other prefixes. */
+  #openWatch({ table, prefix = '' }: TableView): PrefixWatch<Feed> {
+    const others = this.#watches.get(table) ?? [];
+    const watch = new PrefixWatch<Feed>(table, others.length === 0 ? prefix : '', (error) => {
+      this.#parts.logger.error({ table: table.name, error }, 'gateway: stopped watching a table');
+    });
+    this.#watches.set(table, [...others, watch]);
+    return watch;
+  }
+
+  #openFeed(view: TableView): Feed {
+    const feed: Feed = {
+      view,
+      subscribers: new Map(),
+      dirty: new Set(),
+      version: 0,
+      snapshot: null,
+      changed: (key) => {
+        if (feed.dirty !== null && feed.dirty.add(key).size > MAX_VIEW_ENTRIES) feed.dirty = null;
+        this.#enqueue(feed);
+      },
+      resync: () => {
+        feed.dirty = null;
+        this.#enqueue(feed);
+      },
+    };
+    (this.#watchOf(view) ?? this.#openWatch(view)).set(view.prefix ?? '', feed);
+    return feed;
+  }
+
+  #enqueue(feed: Feed): void {
+    feed.snapshot = null;
+    this.#waiting.add(feed);
+    if (this.#tickTimer === null) this.#tick();
+    else if ((feed.dirty?.size ?? 0) >= BATCH_SIZE) this.#markReady(feed);
+  }
+
+  #tick(): void {
+    this.#tickTimer = null;
+    if (this.#waiting.size === 0) return;
+    this.#tickTimer = this.#parts.clock.schedule(BATCH_MS, () => {
+      this.#tick();
+    });
+    for (const feed of this.#waiting) this.#markReady(feed);
+  }
+
+  #markReady(feed: Feed): void {
+    this.#ready.add(feed);
+    if (this.#sendTimer === null) this.#sendInSlices(this.#sendReady());
+  }
+
+  /** Yields to the event loop between slices, so that thousands of subscribers do not block it. */
+  #sendInSlices(steps: Generator<void, void>): void {
+    this.#sendTimer = this.#parts.clock.afterPendingInput(() => {
+      try {
+        for (let count = 1; steps.next().done !== true; count += 1) {
+          if (count === SLICE) return this.#sendInSlices(steps);
+        }
+      } catch (error) {
+        this.#parts.logger.error({ error }, 'gateway: failed to send table changes');
+      }
+      this.#sendTimer = null;
+    });
+  }
+
+  /** Takes one step per encoded key and one per subscriber. */
+  *#sendReady(): Generator<void, void> {
+    for (const feed of this.#ready) {
+      const keys = this.#takeBatch(feed);
+      const message =
+        keys === null
+          ? this.#snapshotOf(feed).message
+          : encodeChanges(feed.view, keys, this.#parts.logger);
+      feed.version += 1;
+      for (const subscriber of feed.subscribers.values()) {
+        this.#send(subscriber, message);
+        yield;
+      }
+      for (let left = keys?.length ?? SLICE; left > 0; left -= 1) yield;
+    }
+  }
+
+  /** Returns the next keys to send, or null for a snapshot. Any remaining keys queue up again. */
+  #takeBatch(feed: Feed): readonly string[] | null {
+    this.#ready.delete(feed);
+    this.#waiting.delete(feed);
+    if (feed.dirty === null) {
+      feed.dirty = new Set();
+      return null;
+    }
+    const keys: string[] = [];
+    for (const key of feed.dirty) {
+      feed.dirty.delete(key);
+      if (keys.push(key) === BATCH_SIZE) break;
+    }
+    if (feed.dirty.size > 0) this.#enqueue(feed);
+    return keys;
+  }
+
+  #send(subscriber: Subscriber, message: Uint8Array): void {
+    const { link, feed } = subscriber;
+    if (this.#behind.has(subscriber)) return this.#catchUp(subscriber);
+    // It received a snapshot while this batch was being sent.
+    if (subscriber.version === feed.version) return;
+    subscriber.version = feed.version;
+    if (link.waitingBytes > MAX_UNREAD_BYTES) this.#behind.set(subscriber, this.#parts.clock.now());
+    else link.send(message);
+  }
+
+  #catchUp(subscriber: Subscriber): void {
+    const { feed, link } = subscriber;
+    if (link.waitingBytes > 0) return;
+    this.#behind.delete(subscriber);
+    subscriber.version = feed.version;
+    link.send(this.#snapshotOf(feed).message);
+  }
+
+  #snapshotOf(feed: Feed): ViewSnapshot {
+    feed.snapshot ??= encodeSnapshot(feed.view, this.#parts.logger);
+    return feed.snapshot;
+  }
+}
+
+const BATCH_SIZE = 100;
+const BATCH_MS = 100;
+const SLICE = 256;
+const UNREAD_MS = 30_000;
