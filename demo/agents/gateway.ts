@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { serveAgents } from '../../src/gateway/index.ts';
 import { json, NetworkDB } from '../../src/index.ts';
 
-/* One gateway of the demo: `gateway.js NAME ORIGIN [SEED...]`. It tells its parent where it is, and the page what it sees. */
+/* One demo gateway: `gateway.js NAME ORIGIN [SEED...]`. It publishes its agent counts for the page. */
 
 const [nodeName = '', origin = '', ...seeds] = process.argv.slice(2);
 const bind = { bindAddress: '127.0.0.1', bindPort: 0, profile: 'local' } as const;
@@ -22,7 +22,7 @@ const { port } = server.address() as AddressInfo;
 const url = `ws://127.0.0.1:${port}/`;
 const gateway = await serveAgents(db, {
   ...{ server, url, origins: [origin] },
-  authorize: ({ token }) => token, // a demo: anybody is who they say
+  authorize: ({ token }) => token, // The demo trusts every agent.
   // One agent of each page is enough to show what the members see.
   tables: ({ id }) => (id.endsWith('-0') ? [{ table: seen }, { table: downs }] : []),
 });

@@ -42,7 +42,7 @@ function send(response: ServerResponse, type: string, body: string | Buffer): vo
 
 async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { method, url: path = '/', headers } = request;
-  // A page from elsewhere must not kill anything here.
+  // Other sites must not be able to kill a gateway.
   const isOwn = headers.host === `${HOST}:${port}` && (headers.origin ?? origin) === origin;
   const [, action, name = ''] = /^\/(kill|start)\/([\w-]+)$/.exec(path) ?? [];
   const file = /^\/agent\/(\w+\.js)$/.exec(path)?.[1];
@@ -68,11 +68,11 @@ await once(server, 'listening');
 const { port } = server.address() as AddressInfo;
 const origin = `http://${HOST}:${port}`;
 for (const name of NAMES) await start(name, origin);
-console.log(`three gateways run, and a page shows their agents: ${origin}/   (Ctrl-C ends it)`);
+console.log(`Three gateways are running. Watch their agents at ${origin}/   (Ctrl-C to stop)`);
 
 if (!process.argv.includes('--no-open')) {
   const opener = { darwin: 'open', win32: 'explorer' }[process.platform as string] ?? 'xdg-open';
-  // Without a browser the link above is there.
+  // If no browser opens, the user can follow the printed link.
   spawn(opener, [origin], { stdio: 'ignore' }).on('error', () => undefined);
 }
 

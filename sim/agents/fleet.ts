@@ -38,7 +38,7 @@ export class SimFleet {
     return served;
   }
 
-  /** Starts an agent that knows all gateways of now. */
+  /** Starts an agent that knows all current gateways. */
   connect<State>(
     id: string,
     options: Partial<AgentOptions<State>> = {},

@@ -5,8 +5,8 @@ import { randomFraction } from '../../src/runtime/index.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
 
 /*
- * WebSockets in virtual time, between agents and gateways. What a gateway hears comes by its own process's clock: one that
- * stands still hears it later, one that is dead never. A dead process's links are closed by its host, and a cut one is silent.
+ * Simulated WebSockets. Messages arrive on the gateway's own clock, so a paused gateway receives them
+ * late. The links of a dead process are closed, while a cut link silently drops everything.
  */
 
 const LATENCY_MS = 5;
@@ -31,7 +31,7 @@ export class Links {
     this.#world = world;
   }
 
-  /** A gateway can be dialled from now on. */
+  /** Makes a gateway reachable. */
   add(gateway: SimGateway): void {
     this.#gateways.set(gateway.url, gateway);
   }
@@ -42,7 +42,7 @@ export class Links {
     this.ended(url);
   }
 
-  /** The process of a gateway has ended: its host closes the links. */
+  /** Closes the links of a gateway that has stopped, as its operating system would. */
   ended(url: string): void {
     this.#gateways.delete(url);
     for (const socket of this.#sockets) {
@@ -50,7 +50,7 @@ export class Links {
     }
   }
 
-  /** What an agent is given. @param heard - called when a gateway hears the agent */
+  /** Returns the ports for an agent. @param heard - called when a gateway receives one of its messages */
   ports(heard: () => void = () => undefined): AgentPorts {
     const { clock } = this.#world.network;
     return {
@@ -74,13 +74,13 @@ export class Links {
     return this.#gateways.get(url);
   }
 
-  /** A socket is over. */
+  /** Forgets a closed socket. */
   drop(socket: SimSocket): void {
     this.#sockets.delete(socket);
   }
 }
 
-/** The agent's end of a link, and the gateway's as seen from there. */
+/** Both ends of one simulated connection. */
 export class SimSocket implements AgentSocket {
   onopen: AgentSocket['onopen'] = null;
   onmessage: AgentSocket['onmessage'] = null;

@@ -7,29 +7,29 @@ import { SimFleet } from './fleet.ts';
 import type { SimGateway } from './links.ts';
 
 /*
- * Agents connect all at once, and then everything happens to their gateways that may: they are killed and replaced, stand
- * still, are drained, cannot be reached by agents, or not by each other. Members write a table meanwhile.
+ * All agents connect at once. Gateways are then killed and replaced, paused, drained, cut off from agents
+ * and partitioned from each other, while members write to a table.
  *
- * At any time: no gateway reports an agent down that is connected and sends its beats, unless a partition is between them; and
- * no agent stays unknown for longer than twice the grace period. Once things are calm: all agents are connected, every gateway
- * lists them all as up, and each agent's table is that of the members.
+ * Always: no agent that sends its heartbeats is reported down, except across a partition, and no agent
+ * stays unknown for more than twice the grace period.
+ * After the faults: every agent is connected, is listed as up everywhere and sees the members' table.
  */
 
-/** What to play. */
+/** Parameters of one run. */
 export interface AgentPlay {
   readonly seed: number;
   readonly agents: number;
   readonly faults: number;
 }
 
-/** How it went. */
+/** Result of one run. */
 export interface AgentOutcome {
   /** How often each fault happened. */
   readonly faults: Readonly<Record<Fault, number>>;
   /** How often an agent was reported down or unknown. */
   readonly downs: number;
   readonly unknowns: number;
-  /** What broke a rule; empty when all held. */
+  /** Invariant violations. */
   readonly problems: readonly string[];
 }
 
@@ -39,34 +39,34 @@ type Fault = (typeof FAULTS)[number];
 const GATEWAYS = 3;
 const GRACE_MS = 15_000;
 const BEAT_MS = 5_000;
-/** An agent that was connected for so long is known to all. */
+/** All gateways know an agent after it has been connected this long. */
 const KNOWN_MS = 3_000;
 const CALM_MS = 120_000;
 
-/** Plays it. */
+/** Runs one random scenario. */
 export async function playAgents(play: AgentPlay): Promise<AgentOutcome> {
   const options = { seed: play.seed, nodes: GATEWAYS, network: { jitterMs: 2, lossRate: 0.01 } };
   const trace = { maxLines: 200, logLevel: 'none' } as const;
-  const run = await simulate({ ...options, trace }, (world) => new Play(world, play).run());
+  const run = await simulate({ ...options, trace }, (world) => new Scenario(world, play).run());
   return run.value;
 }
 
-/** An agent, and what the play knows of it. */
+/** An agent and the times that the checks need. */
 interface Watched {
   readonly agent: Agent;
   heardAt: number;
   connectedAt: number;
 }
 
-class Play {
+class Scenario {
   readonly #world: World;
   readonly #play: AgentPlay;
   readonly #fleet: SimFleet;
   readonly #agents = new Map<string, Watched>();
   readonly #faults: Record<Fault, number> = { kill: 0, pause: 0, drain: 0, cut: 0, partition: 0 };
   readonly #problems: string[] = [];
-  /** Until when gateways may not know of each other's agents. */
-  #partedUntil = 0;
+  /** Until this time, a partition may hide agents from other gateways. */
+  #partitionedUntil = 0;
   #downs = 0;
   #unknowns = 0;
   #writes = 0;
@@ -83,7 +83,7 @@ class Play {
     for (let at = 0; at < this.#play.agents; at += 1) this.#connect(`a${at}`);
     await world.sleep(5_000);
     for (let fault = 0; fault < this.#play.faults; fault += 1) {
-      await this.#disturb(FAULTS[this.#below(FAULTS.length)] as Fault);
+      await this.#inject(FAULTS[this.#below(FAULTS.length)] as Fault);
       this.#write();
       await world.sleep(this.#below(20_000));
     }
@@ -127,7 +127,7 @@ class Play {
     node.every(1_000, () => {
       for (const [id, since] of unknownSince) {
         if (this.#world.now - since <= 2 * GRACE_MS) continue;
-        this.#report(`${node.name} has ${id} as unknown since ${since} ms`);
+        this.#report(`${node.name} has listed ${id} as unknown since ${since} ms`);
         unknownSince.delete(id);
       }
     });
@@ -149,7 +149,7 @@ class Play {
     const now = this.#world.now;
     const { heardAt = 0, connectedAt = Infinity } = this.#agents.get(id) ?? {};
     const sendsBeats = now - connectedAt > KNOWN_MS && now - heardAt < 2 * BEAT_MS;
-    if (sendsBeats && now > this.#partedUntil) this.#report(`${by} reports ${id} down`);
+    if (sendsBeats && now > this.#partitionedUntil) this.#report(`${by} reports ${id} down`);
   }
 
   #report(problem: string): void {
@@ -160,10 +160,14 @@ class Play {
     const network = this.#world.nodes[0]?.db.network('prod');
     const table = network?.table('news', json<number>(), { lifetime: 'network' });
     this.#writes += 1;
-    table?.set(`k${this.#below(20)}`, this.#writes);
+    for (let count = 0; count < 5; count += 1) {
+      const key = `k${this.#below(20)}`;
+      if (count === 0 && table?.has(key) === true) table.delete(key);
+      else table?.set(key, this.#writes);
+    }
   }
 
-  async #disturb(fault: Fault): Promise<void> {
+  async #inject(fault: Fault): Promise<void> {
     const world = this.#world;
     const gateway = this.#fleet.gateways[this.#below(GATEWAYS)] as SimGateway;
     const { node, url } = gateway;
@@ -188,11 +192,11 @@ class Play {
         return;
       case 'partition':
         world.partition([[node], world.nodes.filter((each) => each !== node)]);
-        this.#partedUntil = Infinity;
+        this.#partitionedUntil = Infinity;
         await world.sleep(this.#below(40_000));
         world.heal();
         // Members find each other again within a minute.
-        this.#partedUntil = world.now + 60_000;
+        this.#partitionedUntil = world.now + 60_000;
     }
   }
 
@@ -204,7 +208,7 @@ class Play {
       [...(table?.entries() ?? [])].map(({ key, value }) => [key, value]),
     );
     for (const [id, { agent }] of this.#agents) {
-      if (agent.status !== 'connected') this.#report(`${id} is ${agent.status} when all is calm`);
+      if (agent.status !== 'connected') this.#report(`${id} is ${agent.status} after the faults`);
       const seen = JSON.stringify([...agent.table('news')].sort(([a], [b]) => (a < b ? -1 : 1)));
       if (seen !== expected) this.#report(`${id} sees ${seen}, and the table is ${expected}`);
     }

@@ -3,7 +3,7 @@ import type { Command } from '../command.ts';
 import { numberOf } from '../command.ts';
 import { Progress } from '../progress.ts';
 
-/** Agents while everything happens to their gateways. */
+/** Runs agents against gateways with random faults. */
 export const agents: Command = {
   name: 'agents',
   summary: 'light clients while gateways are killed, paused, drained and cut off',

@@ -84,7 +84,10 @@ export class RequestRouter {
     const { localName, clock } = this.#parts.network;
     const { ask, id, body } = request;
     pending.leader = this.#leader();
-    if (pending.leader === undefined) return this.#end(ask, UNKNOWN);
+    if (pending.leader === undefined) {
+      this.#end(ask, UNKNOWN);
+      return;
+    }
     pending.timer = clock.schedule(TIMEOUT_MS, () => {
       this.#end(ask, LOST);
     });

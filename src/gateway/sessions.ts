@@ -117,7 +117,8 @@ export class Sessions<State> {
       const isListed = known.some(
         (entry) => entry.status === 'up' && entry.state.session === hello.session,
       );
-      const isMove = isListed && previous === undefined;
+      // With several old entries, each of their gateways may drop its own in favour of another's.
+      const isMove = isListed && known.length === 1 && previous === undefined;
       session = this.#open({ id, record, link, views }, isMove ? this.#publishDelayMs() : 0);
       if (known.length > 0) this.noteDuplicate(id);
     } catch (error) {
@@ -377,7 +378,7 @@ export class Sessions<State> {
  * Time over which a gateway's agents spread their reconnects: 250 ms for 1,000 agents, 10 s for 10,000.
  * Listen backlogs absorb a short burst, but a large crowd must not arrive faster than it is admitted.
  */
-function reconnectWindowMs(agents: number): number {
+export function reconnectWindowMs(agents: number): number {
   return Math.ceil(Math.min(MAX_SPREAD_MS, agents * Math.max(0.25, agents / 10_000)));
 }
 

@@ -10,7 +10,7 @@ import { startAgent } from '../../src/agent/agent.ts';
 import type { AgentSocket } from '../../src/agent/ports.ts';
 
 /*
- * What an agent does on its own. Its sockets are doubles that reach nobody.
+ * The agent alone, with fake sockets and timers.
  */
 
 class TestSocket implements AgentSocket {
@@ -33,7 +33,7 @@ class TestSocket implements AgentSocket {
     this.onclose = null;
   }
 
-  hear(message: object): void {
+  receive(message: object): void {
     this.onmessage?.({ data: JSON.stringify(message) });
   }
 }
@@ -66,7 +66,7 @@ function started(options: AgentOptions): {
   return { agent, sockets, pending };
 }
 
-test('an agent gives its token to no gateway outside the allowed hosts, and to none without TLS', async () => {
+test('an agent sends its token only to allowed hosts, and only over TLS', async () => {
   const token = 'secret';
   const { sockets, pending } = started({ gateways: ['wss://gw.example.com/'], token });
   const forged = [
@@ -82,15 +82,21 @@ test('an agent gives its token to no gateway outside the allowed hosts, and to n
     await Promise.resolve();
     await Promise.resolve();
     assert.match(socket.sent[0]!, /"token":"secret"/);
-    socket.hear({ gateways: forged.map((url) => ({ url, weight: 1_000 })) });
-    socket.hear({ next: 5_000, spread: 0 });
+    socket.receive({ gateways: forged.map((url) => ({ url, weight: 1_000 })) });
+    socket.receive({ next: 5_000, spread: 0 });
     socket.onclose?.({ code: 1006, reason: '' });
     const [next] = pending;
     pending.clear();
     next!.run();
   }
   assert.equal(sockets.length, 11);
-  for (const gateways of [['ws://gw.example.com/'], ['https://x.test/'], ['no URL'], []]) {
+  for (const gateways of [
+    ['ws://gw.example.com/'],
+    ['ws://127.example.com/'],
+    ['https://x.test/'],
+    ['no URL'],
+    [],
+  ]) {
     assert.throws(() => started({ gateways, token }), { code: 'ERR_ARGUMENT_INVALID' });
   }
   const below = started({
@@ -98,31 +104,52 @@ test('an agent gives its token to no gateway outside the allowed hosts, and to n
     allowedHosts: ['*.example.com'],
     token,
   });
-  below.sockets[0]!.hear({ gateways: [{ url: 'wss://b.example.com/', weight: 1 }] });
+  below.sockets[0]!.receive({ gateways: [{ url: 'wss://b.example.com/', weight: 1 }] });
   below.sockets[0]!.onclose?.({ code: 1006, reason: '' });
   [...below.pending][0]!.run();
   assert.equal(below.sockets[1]!.url, 'wss://b.example.com/');
   assert.equal(started({ gateways: ['ws://127.0.0.1:80/'], token }).sockets.length, 1);
 });
 
-test('pauses and patience grow with each failure', () => {
+test('the backoff and the connect timeout grow with each failure', () => {
   const { sockets, pending } = started({ gateways: ['wss://gw.example.com/'] });
-  const patience: number[] = [];
+  const timeouts: number[] = [];
   const pauses: number[] = [];
   for (let dial = 0; dial < 12; dial += 1) {
-    patience.push([...pending][0]!.ms);
+    timeouts.push([...pending][0]!.ms);
     sockets.at(-1)!.onclose?.({ code: 1006, reason: '' });
     const [pause] = pending;
     pauses.push(Math.round(pause!.ms / 0.99));
     pending.clear();
     pause!.run();
   }
-  assert.deepEqual(patience.slice(0, 6), [5_000, 10_000, 20_000, 40_000, 80_000, 80_000]);
+  assert.deepEqual(timeouts.slice(0, 6), [5_000, 10_000, 20_000, 40_000, 80_000, 80_000]);
   assert.deepEqual(pauses.slice(0, 4), [100, 200, 400, 800]);
   assert.equal(pauses.at(-1), 30_000);
 });
 
-test('an expired token ends an agent, unless a function gives new ones', async () => {
+test('the first reconnect waits a random part of the window that the gateway sent', () => {
+  const { sockets, pending } = started({ gateways: ['wss://gw.example.com/'] });
+  sockets[0]!.receive({ next: 5_000, spread: 2_000 });
+  sockets[0]!.onclose?.({ code: 1006, reason: '' });
+  assert.equal([...pending][0]!.ms, 1_980);
+});
+
+test('an agent avoids the gateway it just lost, and falls back to its configured URLs', () => {
+  const [seed, a, b] = ['seed', 'a', 'b'].map((path) => `wss://gw.example.com/${path}`);
+  const { sockets, pending } = started({ gateways: [seed!] });
+  sockets[0]!.receive({ gateways: [a, b].map((url) => ({ url, weight: 1 })) });
+  for (let dial = 0; dial < 3; dial += 1) {
+    sockets.at(-1)!.onclose?.({ code: 1006, reason: '' });
+    [...pending][0]!.run();
+  }
+  assert.deepEqual(
+    sockets.map(({ url }) => url),
+    [seed, b, a, seed],
+  );
+});
+
+test('an expired token closes the agent, unless a function supplies a new one', async () => {
   const refusal = { code: 4403, reason: 'ERR_AGENT_REFUSED' };
   const gateways = ['wss://gw.example.com/'];
   const fixed = started({ gateways, token: 'old' });

@@ -73,7 +73,7 @@ test('agents see tables as live maps, and members see agents with their state', 
   });
 });
 
-test('agents of a killed gateway are connected elsewhere within a second, and none was reported down', async () => {
+test('agents of a killed gateway reconnect within a second, and none is reported down', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const { fleet, gateways } = await served(world);
     const agents = Array.from({ length: 60 }, (_, at) => fleet.connect(`a${at}`));
@@ -84,7 +84,7 @@ test('agents of a killed gateway are connected elsewhere within a second, and no
       counts.join(),
     );
     await world.sleep(2_000);
-    const told = follow(world, gateways[1]!);
+    const reported = follow(world, gateways[1]!);
     await world.sleep(100);
     fleet.links.kill(gateways[0]!);
     await world.sleep(10);
@@ -94,7 +94,7 @@ test('agents of a killed gateway are connected elsewhere within a second, and no
     assert.ok(world.now - since < 1_000, String(world.now - since));
     await world.sleep(60_000);
     assert.deepEqual(
-      told.filter((line) => line.endsWith('down')),
+      reported.filter((line) => line.endsWith('down')),
       [],
     );
     assert.equal(gateways[1]!.gateway.agents.list().length, 60);
@@ -102,26 +102,26 @@ test('agents of a killed gateway are connected elsewhere within a second, and no
   });
 });
 
-test('an agent that ends without a word is down after three beats, and one that returns is not', async () => {
+test('a silent agent is down after three heartbeats, and up again when it reconnects', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const { fleet, gateways } = await served(world);
-    const told = follow(world, gateways[1]!);
+    const reported = follow(world, gateways[1]!);
     const [first] = gateways;
     fleet.connect('ann', { gateways: [first!.url], allowedHosts: ['n1.test'] });
     await world.sleep(1_000);
-    // The link is cut for both, and nobody hears of it.
+    // Cut the link without notifying either side.
     fleet.links.cut.add(first!.url);
     await world.sleep(10_000);
-    assert.deepEqual(told, ['ann up']);
-    await world.until(() => told.length > 1, { withinMs: 8_000 });
-    assert.deepEqual(told, ['ann up', 'ann down']);
+    assert.deepEqual(reported, ['ann up']);
+    await world.until(() => reported.length > 1, { withinMs: 8_000 });
+    assert.deepEqual(reported, ['ann up', 'ann down']);
     fleet.links.cut.clear();
-    await world.until(() => told.length > 2, { withinMs: 60_000 });
-    assert.equal(told[2], 'ann up');
+    await world.until(() => reported.length > 2, { withinMs: 60_000 });
+    assert.equal(reported[2], 'ann up');
   });
 });
 
-test('one rate of beats holds for all gateways, and outlives the one that set it', async () => {
+test('the heartbeat interval applies to all gateways and outlives the gateway that set it', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const { fleet, gateways } = await served(world);
     gateways[0]!.gateway.setHeartbeat(60_000);
@@ -129,14 +129,14 @@ test('one rate of beats holds for all gateways, and outlives the one that set it
     fleet.links.kill(gateways[0]!);
     await world.sleep(20_000);
     const later = await fleet.serve(await world.spawn({ name: 'late' }));
-    const told = follow(world, later);
+    const reported = follow(world, later);
     fleet.connect('ann', { gateways: [later.url], allowedHosts: ['late.test'] });
     await world.sleep(1_000);
     fleet.links.cut.add(later.url);
     await world.sleep(170_000);
-    assert.deepEqual(told, ['ann up']);
+    assert.deepEqual(reported, ['ann up']);
     await world.sleep(12_000);
-    assert.deepEqual(told, ['ann up', 'ann down']);
+    assert.deepEqual(reported, ['ann up', 'ann down']);
   });
 });
 
@@ -146,7 +146,7 @@ test('a drained gateway loses its agents to the others, and gets none until its 
     const agents = Array.from({ length: 30 }, (_, at) => fleet.connect(`a${at}`));
     await world.until(() => connected(agents));
     await world.sleep(2_000);
-    const told = follow(world, gateways[1]!);
+    const reported = follow(world, gateways[1]!);
     await gateways[0]!.gateway.drain({ overMs: 3_000 });
     await world.sleep(3_000);
     assert.ok(agents.every(({ gateway }) => gateway !== gateways[0]!.url));
@@ -158,13 +158,13 @@ test('a drained gateway loses its agents to the others, and gets none until its 
     await world.sleep(3_000);
     assert.ok(gateways[0]!.gateway.stats().agents > 0);
     assert.deepEqual(
-      told.filter((line) => line.endsWith('down')),
+      reported.filter((line) => line.endsWith('down')),
       [],
     );
   });
 });
 
-test('requests are answered by the leader, and those that it took along can be repeated', async () => {
+test('the leader answers requests, and agents stay connected when it changes', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     let leader: string | undefined = 'n1';
     const held: (() => void)[] = [];
@@ -176,7 +176,7 @@ test('requests are answered by the leader, and those that it took along can be r
     };
     const { fleet, gateways } = await served(world, { onRequest, leader: () => leader });
     const ann = fleet.connect('ann', { gateways: [gateways[1]!.url] });
-    // It waits for the connection.
+    // The request waits for the connection.
     assert.deepEqual(await ann.request('x'), { id: 'ann', body: 'x', by: 'n1' });
     const failed = async (body: string, code: string, message = /./): Promise<void> => {
       await assert.rejects(ann.request(body), (error: Error & { code?: string }) => {
@@ -213,7 +213,7 @@ test('requests are answered by the leader, and those that it took along can be r
   });
 });
 
-test('of two agents with one id the older is turned away for good, and one that moves is not', async () => {
+test('a second agent with the same id replaces the first', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const { fleet, gateways } = await served(world);
     const at = (index: number): { gateways: string[] } => ({ gateways: [gateways[index]!.url] });
@@ -240,41 +240,41 @@ test('of two agents with one id the older is turned away for good, and one that 
   });
 });
 
-test('a gateway that stood still reports nobody down that sent beats', async () => {
+test('a paused gateway reports no live agent down', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const { fleet, gateways } = await served(world);
     const agents = Array.from({ length: 20 }, (_, at) => fleet.connect(`a${at}`));
     await world.until(() => connected(agents));
-    const told = follow(world, gateways[0]!);
+    const reported = follow(world, gateways[0]!);
     for (const ms of [900, 4_000, 20_000]) {
       world.node('n1').pause(ms);
       await world.sleep(40_000);
     }
     assert.deepEqual(
-      told.filter((line) => line.endsWith('down')),
+      reported.filter((line) => line.endsWith('down')),
       [],
     );
     assert.ok(connected(agents));
   });
 });
 
-test('a closed gateway leaves its agents unknown to the others, until they have come', async () => {
+test('agents of a closed gateway move without being reported down', async () => {
   await simulate({ nodes: 2, checks: true }, async (world) => {
     const { fleet, gateways } = await served(world);
     const agents = Array.from({ length: 20 }, (_, at) => fleet.connect(`a${at}`));
     await world.until(() => connected(agents));
     await world.sleep(1_000);
-    const told = follow(world, gateways[1]!);
+    const reported = follow(world, gateways[1]!);
     gateways[0]!.gateway.close();
     gateways[0]!.gateway.close();
     assert.throws(() => gateways[0]!.gateway.setWeight(1), { code: 'ERR_CLOSED' });
     await world.sleep(30_000);
     assert.equal(gateways[1]!.gateway.agents.list().length, 20);
     assert.deepEqual(
-      told.filter((line) => line.endsWith('down')),
+      reported.filter((line) => line.endsWith('down')),
       [],
     );
-    // It can serve again.
+    // The node can run a new gateway.
     await fleet.serve(world.node('n1'));
     for (const agent of agents) agent.close();
     await world.sleep(1_000);
@@ -300,5 +300,83 @@ test('a view that is too large is refused, and the others are sent', async () =>
     await world.until(() => ann.table('small').size === 1);
     assert.deepEqual(errors, ['large ERR_AGENT_LIMIT']);
     assert.equal(ann.table('large').size, 0);
+  });
+});
+
+test('reconnecting agents choose gateways by their latest weights', async () => {
+  await simulate({ nodes: 4 }, async (world) => {
+    const { fleet, gateways } = await served(world);
+    const agents = Array.from({ length: 200 }, (_, at) =>
+      fleet.connect(`a${at}`, { gateways: [gateways[0]!.url] }),
+    );
+    await world.sleep(1_000);
+    gateways[1]!.gateway.setWeight(4);
+    gateways[3]!.gateway.setWeight(0);
+    await world.sleep(1_000);
+    fleet.links.kill(gateways[0]!);
+    await world.sleep(1_000);
+    const [, heavy, light, none] = gateways.map(({ gateway }) => gateway.stats().agents);
+    assert.ok(connected(agents));
+    assert.ok(heavy! > 135 && light! > 15 && none === 0, `${heavy}, ${light}, ${none}`);
+  });
+});
+
+test('after a failover a gateway accepts the agents first and publishes them within a second', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const { fleet, gateways } = await served(world);
+    const agents = Array.from({ length: 100 }, (_, at) =>
+      fleet.connect(`a${at}`, { gateways: [gateways[0]!.url] }),
+    );
+    await world.sleep(2_000);
+    const reported = follow(world, gateways[1]!);
+    const moved = (): number =>
+      gateways[1]!.gateway.agents.list().filter(({ gateway }) => gateway === 'n2').length;
+    fleet.links.kill(gateways[0]!);
+    await world.sleep(200);
+    assert.ok(connected(agents) && moved() < 100);
+    await world.sleep(1_000);
+    assert.equal(moved(), 100);
+    await world.sleep(60_000);
+    assert.ok(reported.every((line) => line.endsWith('up')));
+  });
+});
+
+test('authorize sees the claimed id and decides the real one', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { fleet, gateways } = await served(world, {
+      authorize: ({ id, token }) => `${token}:${id}`,
+    });
+    fleet.connect('ann', { id: 'phone' });
+    await world.sleep(100);
+    assert.equal(gateways[0]!.gateway.agents.list()[0]?.id, 'ann:phone');
+  });
+});
+
+test('set sends a mutated object again, and undefined as null', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { fleet, gateways } = await served(world);
+    const state = { count: 0 };
+    const ann = fleet.connect<unknown>('ann', { state });
+    await world.sleep(100);
+    state.count = 1;
+    for (const next of [state, undefined]) {
+      ann.set(next);
+      await world.sleep(200);
+      assert.deepEqual(gateways[0]!.gateway.agents.get('ann')?.state, next ?? null);
+    }
+  });
+});
+
+test('an agent retries when its token function throws', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { fleet } = await served(world);
+    let calls = 0;
+    const token = (): string => {
+      if ((calls += 1) === 1) throw new Error('not logged in');
+      return 'ann';
+    };
+    const ann = fleet.connect('ann', { token });
+    await world.sleep(1_000);
+    assert.equal(ann.status, 'connected');
   });
 });

@@ -1,58 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Gateway } from '../../src/gateway/gateway.ts';
-import type { GatewayOptions } from '../../src/gateway/gateway.ts';
-import type { Link, LinkHandlers } from '../../src/runtime/index.ts';
+import { reconnectWindowMs } from '../../src/gateway/sessions.ts';
 import { json } from '../../src/index.ts';
-import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
+import type { TestLink } from './test-link.ts';
+import { gatewayOf } from './test-link.ts';
 
 /*
- * What links can make a gateway do: a double of a link says what it likes, and reads when it likes.
+ * Limits and deadlines of a gateway, tested through fake links.
  */
 
-class TestLink implements Link {
-  waitingBytes = 0;
-  readonly sent: string[] = [];
-  end = '';
-  handlers: LinkHandlers | null = null;
-
-  send(text: string | Uint8Array): void {
-    this.sent.push(typeof text === 'string' ? text : new TextDecoder().decode(text));
-  }
-
-  close(code: number, reason: string): void {
-    this.end ||= `${code} ${reason}`;
-    this.handlers?.closed(code);
-  }
-
-  drop(): void {
-    this.end ||= 'dropped';
-    this.handlers?.closed(1006);
-  }
-}
-
-async function gatewayOf(world: World, options: Partial<GatewayOptions> = {}) {
-  const { db } = world.node('n1');
-  const authorize: GatewayOptions['authorize'] = ({ token }) => token;
-  const given = { url: 'ws://n1.test/', authorize, heartbeatMs: 5_000, ...options };
-  const gateway = new Gateway(await db.joinNetwork('networkdb.agents'), given, () => undefined);
-  const open = (address = 'one'): TestLink => {
-    const link = new TestLink();
-    link.handlers = gateway.accept(link, {}, { remoteAddress: address });
-    return link;
-  };
-  const enter = async (id: string): Promise<TestLink> => {
-    const link = open();
-    link.handlers?.message(JSON.stringify({ hello: { token: id, session: id, dial: 1 } }));
-    await world.sleep(1);
-    return link;
-  };
-  return { db, gateway, open, enter };
-}
-
-test('a link without a hello is closed after 5 s, and there are so many in all and of one address', async () => {
+test('links without a hello close after 5 s and are limited in total and per address', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { gateway, open } = await gatewayOf(world);
     const links = Array.from({ length: 1_023 }, () => open());
@@ -71,7 +30,7 @@ test('a link without a hello is closed after 5 s, and there are so many in all a
   });
 });
 
-test('an authorize that never answers keeps nobody waiting for more than 5 s', async () => {
+test('a hanging authorize times out after 5 s', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { enter } = await gatewayOf(world, { authorize: () => new Promise(() => undefined) });
     const link = await enter('ann');
@@ -80,7 +39,7 @@ test('an authorize that never answers keeps nobody waiting for more than 5 s', a
   });
 });
 
-test('beats and states that come too often end the link, and the agent can come back', async () => {
+test('too many heartbeats or states close the link, and the agent can reconnect', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { enter } = await gatewayOf(world);
     const link = await enter('ann');
@@ -93,7 +52,7 @@ test('beats and states that come too often end the link, and the agent can come 
   });
 });
 
-test('an agent that stops reading is sent no more, gets the whole table when it reads, and is closed after 30 s', async () => {
+test('a slow reader gets a snapshot when it catches up, or is dropped after 30 s', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const prod = await world.node('n1').db.joinNetwork('prod');
     const table = prod.table('news', json<number>());
@@ -119,7 +78,7 @@ test('an agent that stops reading is sent no more, gets the whole table when it 
   });
 });
 
-test('an agent that asks and does not read the answers is closed', async () => {
+test('an agent that does not read its answers is disconnected', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { enter } = await gatewayOf(world, { onRequest: () => 'x'.repeat(1_000) });
     const link = await enter('ann');
@@ -132,7 +91,7 @@ test('an agent that asks and does not read the answers is closed', async () => {
   });
 });
 
-test('an agent that sends beats and reads nothing lets no more than a limit wait', async () => {
+test('nothing more is queued for an agent that sends heartbeats but does not read', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { gateway, enter } = await gatewayOf(world);
     const link = await enter('ann');
@@ -152,7 +111,7 @@ test('an agent that sends beats and reads nothing lets no more than a limit wait
   });
 });
 
-test('an agent whose beats stay out is asked for one before it is called down', async () => {
+test('a silent agent is probed before it is declared down', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { gateway, enter } = await gatewayOf(world);
     const link = await enter('ann');
@@ -165,5 +124,93 @@ test('an agent whose beats stay out is asked for one before it is called down', 
     await world.sleep(17_000);
     assert.equal(gateway.agents.get('ann'), undefined);
     assert.equal(link.end, 'dropped');
+  });
+});
+
+test('heartbeat intervals are jittered by up to 10 %', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { enter } = await gatewayOf(world);
+    const intervals: number[] = [];
+    for (let at = 0; at < 100; at += 1) {
+      const { sent } = await enter(`a${at}`);
+      intervals.push((JSON.parse(sent[1]!) as { next: number }).next);
+    }
+    const [min, max] = [Math.min(...intervals), Math.max(...intervals)];
+    assert.ok(min >= 4_500 && min < 4_700 && max > 5_300 && max <= 5_500, `${min} to ${max}`);
+  });
+});
+
+test('the reconnect window grows with the number of agents', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { enter } = await gatewayOf(world);
+    for (let at = 1; at < 200; at += 1) await enter(`a${at}`);
+    assert.match((await enter('last')).sent[1]!, /"spread":50}/);
+    assert.deepEqual(
+      [1_000, 5_000, 10_000, 50_000].map(reconnectWindowMs),
+      [250, 2_500, 10_000, 10_000],
+    );
+  });
+});
+
+test('a stall of the gateway extends the deadlines by its length', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { gateway, enter } = await gatewayOf(world);
+    const link = await enter('ann');
+    world.node('n1').pause(60_000);
+    await world.sleep(72_000);
+    assert.equal(gateway.agents.get('ann')?.status, 'up');
+    await world.sleep(5_000);
+    assert.equal(link.end, 'dropped');
+  });
+});
+
+test('requests above the rate are delayed, then refused, and a flood closes the link', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    let handled = 0;
+    const { enter } = await gatewayOf(world, {
+      requestsPerSecond: 10,
+      onRequest: () => (handled += 1),
+    });
+    const ask = ({ handlers }: TestLink, count: number): void => {
+      for (let at = 1; at <= count; at += 1) handlers?.message(`{"body":0,"ask":${at}}`);
+    };
+    const link = await enter('ann');
+    ask(link, 65);
+    assert.equal(handled, 10);
+    assert.equal(link.sent.at(-1), '{"answer":65,"error":"ERR_AGENT_LIMIT"}');
+    await world.sleep(1_050);
+    assert.equal(handled, 20);
+    ask(link, 100);
+    assert.equal(link.end, '4529 ERR_AGENT_LIMIT');
+    const again = await enter('ann');
+    ask(again, 1);
+    assert.match(again.sent.at(-1)!, /ERR_AGENT_LIMIT/);
+    ask(await enter('bob'), 1);
+    assert.equal(handled, 21);
+  });
+});
+
+test('a request that the local handler never answers fails after 30 s', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const onRequest = (): Promise<never> => new Promise(() => undefined);
+    const { enter } = await gatewayOf(world, { heartbeatMs: 60_000, onRequest });
+    const link = await enter('ann');
+    link.handlers?.message('{"ask":1}');
+    await world.sleep(29_900);
+    assert.equal(link.sent.length, 2);
+    await world.sleep(200);
+    assert.equal(link.sent[2], '{"answer":1,"error":"ERR_REQUEST_LOST"}');
+  });
+});
+
+test('an id with markup is refused if it has a slash, and is otherwise kept as data', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { gateway, enter } = await gatewayOf(world);
+    assert.equal((await enter('<b>x</b>')).end, '4403 ERR_AGENT_REFUSED');
+    await enter('<script>"]');
+    assert.deepEqual(
+      gateway.agents.list().map(({ id }) => id),
+      ['<script>"]'],
+    );
   });
 });

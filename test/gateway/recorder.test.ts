@@ -10,10 +10,10 @@ import { FakeEtcd } from '../support/etcd/fake-etcd.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * Agents in the list of nodes of an etcd.
+ * Agents in etcd's node list.
  */
 
-slow('a store lists agents, hears of changes in batches, and of no beat', async () => {
+slow('a store receives status changes in batches, and no heartbeats', async () => {
   await simulate({ nodes: 3, maxVirtualMs: 200_000_000 }, async (world) => {
     const fake = new FakeEtcd(world.network.clock);
     const storeOf = ({ runtime: { clock, random } }: SimNode): Etcd => {
@@ -43,7 +43,7 @@ slow('a store lists agents, hears of changes in batches, and of no beat', async 
     fake.isAway = false;
     await world.sleep(30_000);
     assert.deepEqual(await counts(), { 'agent up': 200, 'agent down': 50 });
-    // All gateways end at once, with their agents. A new one finds what they left.
+    // All gateways and agents die at once. A new gateway cleans up their records.
     for (const agent of agents) agent.close();
     for (const gateway of fleet.gateways) fleet.links.kill(gateway);
     const late = await world.spawn({ join: false, name: 'late' });
@@ -56,7 +56,7 @@ slow('a store lists agents, hears of changes in batches, and of no beat', async 
   });
 });
 
-test('the record of an agent is read as version 1 wrote it', () => {
+test('version 1 agent records can be decoded', () => {
   const agent = { status: 'up', gateway: 'api-1', since: 1_797_580_800_000 };
   const sample = '{"version":1,"status":"up","gateway":"api-1","since":1797580800000}';
   assert.deepEqual(decodeAgent(sample), agent);

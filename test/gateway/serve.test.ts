@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import type { Server } from 'node:http';
+import type { IncomingMessage, Server } from 'node:http';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
@@ -16,7 +16,7 @@ import { json, NetworkDB } from '../../src/index.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * A gateway on a real HTTP server, and everything that it refuses. One node and one server serve all tests but the last.
+ * A gateway on a real HTTP server.
  */
 
 const SECRET = 'token-that-nobody-may-see';
@@ -56,7 +56,7 @@ async function start(options: Partial<ServeAgentsOptions> = {}) {
   return { db, gateway, url, port, connect, end };
 }
 
-/** Opens a socket, sends it something, and waits for its end. */
+/** Sends the messages on a new socket, and returns its close code and reason. */
 async function closeOf(url: string, ...messages: (string | Buffer)[]): Promise<string> {
   const socket = new WebSocket(url);
   await once(socket, 'open');
@@ -90,7 +90,7 @@ const hello = (fields: object = {}): string => {
   return JSON.stringify({ hello: { token: `${SECRET}x`, session: 's', dial: 1, ...fields } });
 };
 
-test('what is no message of an agent is refused with a code', async () => {
+test('malformed messages are refused with a code', async () => {
   const { gateway, url, end } = await start();
   const message = '4400 ERR_AGENT_MESSAGE';
   assert.equal(await closeOf(url, 'no JSON'), message);
@@ -111,7 +111,7 @@ test('what is no message of an agent is refused with a code', async () => {
   await end();
 });
 
-test('ids that are empty or hold a slash are refused, whatever authorize says', async () => {
+test('invalid ids from authorize are refused', async () => {
   const { connect, end } = await start();
   for (const id of ['', 'a/b', '\ud800', 'x'.repeat(256)]) {
     const agent = connect(id);
@@ -120,7 +120,7 @@ test('ids that are empty or hold a slash are refused, whatever authorize says', 
   await end();
 });
 
-test('pages of other origins are turned away before anybody is asked who they are', async () => {
+test('an unlisted origin gets 403 before authorize runs', async () => {
   let asked = 0;
   const authorize = (): string => `a${(asked += 1)}`;
   const { url, port, end } = await start({ authorize, origins: ['https://app.example.com'] });
@@ -131,12 +131,12 @@ test('pages of other origins are turned away before anybody is asked who they ar
   const socket = new WebSocket(url, { headers: { origin: 'https://app.example.com' } });
   await once(socket, 'open');
   socket.terminate();
-  // The rest of the server is as it was.
+  // Ordinary HTTP requests still reach the server.
   assert.equal(await (await fetch(`http://127.0.0.1:${port}/agents`)).text(), 'page');
   await end();
 });
 
-test('a token is in no URL, log line, error or figure', async () => {
+test('tokens never appear in URLs, logs, errors or stats', async () => {
   lines.length = 0;
   const onRequest = (): never => {
     throw new Error('no');
@@ -162,17 +162,24 @@ test('a token is in no URL, log line, error or figure', async () => {
   await end();
 });
 
-test('wrong options are refused all at once, and a node serves agents once', async () => {
+test('invalid options are reported together, and a node runs only one gateway', async () => {
   const { db, end, url } = await start();
   const server = createServer();
   const wrong = { server: {}, url: 'http://x', origins: ['https://x/'], authorize: 1, weight: -1 };
   await assert.rejects(
-    serveAgents(db, { ...wrong, heartbeatMs: 10, graceMs: 0, tables: [], hosts: [] } as never),
+    serveAgents(db, {
+      ...wrong,
+      heartbeatMs: 10,
+      graceMs: 0,
+      requestsPerSecond: 0,
+      tables: [],
+      hosts: [],
+    } as never),
     ({ problems }: { problems: { path: string }[] }) => {
       const paths = ['hosts', 'server', 'url', 'origins', 'authorize', 'tables', 'weight'];
       assert.deepEqual(
         problems.map(({ path }) => path),
-        [...paths, 'heartbeatMs', 'graceMs'],
+        [...paths, 'heartbeatMs', 'graceMs', 'requestsPerSecond'],
       );
       return true;
     },
@@ -182,7 +189,16 @@ test('wrong options are refused all at once, and a node serves agents once', asy
   await end();
 });
 
-slow('1,000 agents hear of one change', async () => {
+test('the gateway declines compression', async () => {
+  const { url, end } = await start();
+  const socket = new WebSocket(url); // `ws` offers permessage-deflate by default.
+  const [{ headers }] = (await once(socket, 'upgrade')) as [IncomingMessage];
+  socket.terminate();
+  await end();
+  assert.equal(headers['sec-websocket-extensions'], undefined);
+});
+
+slow('one change reaches 1,000 agents', async () => {
   const { db, connect, end, gateway } = await start({
     tables: () => [{ table: db.network('prod')!.table('news', json<string>()) }],
   });

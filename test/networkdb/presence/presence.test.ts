@@ -7,7 +7,7 @@ import type { World } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 
 /*
- * Who is there, on a cluster whose members come and go.
+ * Presence in a cluster whose members join and leave.
  */
 
 interface Tab {
@@ -26,7 +26,7 @@ const shown = (entries: readonly PresenceEntry<Tab>[]): string[] => {
   return entries.map(({ id, status, state }) => `${id} ${state.tab} ${status}`).sort();
 };
 
-/** Everything that a reader is told, one line a change. */
+/** Collects a watch's changes, one line each. */
 function follow(world: World, presence: Presence<Tab>): string[] {
   const lines: string[] = [];
   const read = async (): Promise<void> => {
@@ -42,7 +42,7 @@ function follow(world: World, presence: Presence<Tab>): string[] {
   return lines;
 }
 
-test('all members see who is tracked, with several entries of one id', async () => {
+test('all members see tracked entries, including several per id', async () => {
   await simulate({ nodes: 3, checks: true }, async (world) => {
     const [a, b, c] = online(await joined(world));
     const told = follow(world, c!);
@@ -67,7 +67,7 @@ test('all members see who is tracked, with several entries of one id', async () 
       'updates: ann cart up',
     ]);
     await world.sleep(20_000);
-    // What was ended leaves nothing behind, and its place is used again.
+    // An ended entry leaves nothing behind, and its key is reused.
     const table = world.node('n3').db.network('prod')!.table('presence:online');
     assert.equal(table.size, 2);
     a!.track('ann', { tab: 'new' });
@@ -77,7 +77,7 @@ test('all members see who is tracked, with several entries of one id', async () 
   });
 });
 
-test('entries of a process that ended are unknown until another one tracks them, or the grace period is over', async () => {
+test('entries of a dead process are unknown until tracked again or the grace period ends', async () => {
   for (const end of ['crash', 'stop'] as const) {
     await simulate({ nodes: 3, checks: true }, async (world) => {
       const [a, b, c] = online(await joined(world));
@@ -106,7 +106,7 @@ test('entries of a process that ended are unknown until another one tracks them,
   }
 });
 
-test('a member that was cut off for less than the grace period loses nobody', async () => {
+test('a partition shorter than the grace period loses no entries', async () => {
   await simulate({ nodes: 3 }, async (world) => {
     const networks = await joined(world);
     const [a, b] = networks.map((each) => each.presence('x', utf8(), { graceMs: 60_000 }));
@@ -141,7 +141,7 @@ test('a process that restarts under its name leaves its entries unknown, and tak
   });
 });
 
-test('a slow reader gets what has changed since it read last', async () => {
+test('a slow reader gets the net changes since its last read', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const [presence] = online(await joined(world));
     const watch = presence!.watch();
@@ -163,7 +163,7 @@ test('a slow reader gets what has changed since it read last', async () => {
   });
 });
 
-test('wrong arguments and states that cannot be read are refused or left out', async () => {
+test('invalid arguments are rejected and undecodable states are skipped', async () => {
   await simulate({ nodes: 2 }, async (world) => {
     const networks = await joined(world);
     const [a, b] = online(networks);

@@ -1,0 +1,120 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { SimFleet } from '../../sim/agents/fleet.ts';
+import { json } from '../../src/index.ts';
+import { simulate } from '../../src/simulator/index.ts';
+import { slow } from '../support/slow.ts';
+import type { TestLink } from './test-link.ts';
+import { gatewayOf } from './test-link.ts';
+
+function batches({ sent }: TestLink): unknown[][] {
+  return sent
+    .map((text) => (JSON.parse(text) as { changes?: unknown[] }).changes)
+    .filter((rows) => rows !== undefined);
+}
+
+test('the first change goes out at once, and later ones every 100 ms', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json<number>());
+    table.set('old', 0);
+    const { enter } = await gatewayOf(world, { tables: () => [{ table }] });
+    const link = await enter('ann');
+    for (const key of ['a', 'b', 'c']) {
+      table.set(key, 1);
+      await world.sleep(30);
+      assert.deepEqual(batches(link), [[['a', 1]]]);
+    }
+    await world.sleep(15);
+    assert.equal(batches(link)[1]?.length, 2);
+    await world.sleep(150);
+    table.delete('old');
+    await world.sleep(5);
+    assert.deepEqual(batches(link)[2], [['old']]);
+  });
+});
+
+test('a batch holds at most 100 changes, and a full batch does not wait', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json<number>());
+    const { enter } = await gatewayOf(world, { tables: () => [{ table }] });
+    const link = await enter('ann');
+    table.set('first', 0);
+    await world.sleep(5);
+    for (let at = 0; at < 250; at += 1) table.set(`k${at}`, at);
+    const sizes = (): number[] => batches(link).map(({ length }) => length);
+    await world.sleep(20);
+    assert.deepEqual(sizes(), [1, 100, 100]);
+    await world.sleep(100);
+    assert.deepEqual(sizes(), [1, 100, 100, 50]);
+  });
+});
+
+test('agents with their own prefixes share watches, which end with the last agent', async (t) => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json<number>());
+    const watch = t.mock.method(table, 'watch');
+    const { enter } = await gatewayOf(world, { tables: ({ id }) => [{ table, prefix: `${id}/` }] });
+    const links: TestLink[] = [];
+    for (let at = 0; at < 300; at += 1) links.push(await enter(`a${at}`));
+    for (const at of links.keys()) table.set(`a${at}/task`, at);
+    await world.sleep(200);
+    for (const [at, link] of links.entries()) {
+      assert.deepEqual(batches(link), [[[`a${at}/task`, at]]]);
+      link.drop();
+    }
+    assert.deepEqual(
+      watch.mock.calls.map((call) => call.arguments[0]?.signal?.aborted),
+      [true, true],
+    );
+  });
+});
+
+test('tables of the same name in different networks stay separate', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { db } = world.node('n1');
+    const red = (await db.joinNetwork('red')).table('news', json<number>());
+    const blue = (await db.joinNetwork('blue')).table('news', json<number>());
+    const { enter } = await gatewayOf(world, {
+      tables: ({ id }) => [{ table: id === 'red' ? red : blue }],
+    });
+    const links = [await enter('red'), await enter('blue')];
+    red.set('r', 1);
+    blue.set('b', 2);
+    await world.sleep(200);
+    assert.deepEqual(links.map(batches), [[[['r', 1]]], [[['b', 2]]]]);
+  });
+});
+
+test('an agent sees several prefixes of a table, and forgets one that it loses', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json<number>());
+    for (const key of ['all/1', 'ann/1', 'bob/1']) table.set(key, 1);
+    const views = ['all/', 'ann/'].map((prefix) => ({ table, prefix }));
+    const fleet = new SimFleet(world, { tables: () => [...views] });
+    const { gateway } = await fleet.serve(world.node('n1'));
+    const map = fleet.connect('ann').table('news');
+    await world.sleep(100);
+    assert.deepEqual([...map.keys()], ['all/1', 'ann/1']);
+    views.pop();
+    await gateway.drain();
+    await world.sleep(1_000);
+    assert.deepEqual([...map.keys()], ['all/1']);
+  });
+});
+
+slow('agents get a snapshot when the watch overflows', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json<number>());
+    table.set('old', 0);
+    const { enter } = await gatewayOf(world, { tables: () => [{ table }] });
+    const link = await enter('ann');
+    for (let at = 1; at <= 70_000; at += 1) table.set('count', at);
+    table.delete('old');
+    await world.sleep(1_000);
+    assert.equal(link.sent.at(-1), '{"table":"news","all":[["count",70000]]}');
+    table.set('count', 0);
+    await world.sleep(200);
+    assert.deepEqual(batches(link).at(-1), [['count', 0]]);
+  });
+});

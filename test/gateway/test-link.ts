@@ -1,0 +1,57 @@
+import type { GatewayOptions } from '../../src/gateway/gateway.ts';
+import { Gateway } from '../../src/gateway/gateway.ts';
+import type { Link, LinkHandlers } from '../../src/runtime/index.ts';
+import type { World } from '../../src/simulator/index.ts';
+
+/** A link that records what it is sent. */
+export class TestLink implements Link {
+  waitingBytes = 0;
+  readonly sent: string[] = [];
+  end = '';
+  handlers: LinkHandlers | null = null;
+
+  send(text: string | Uint8Array): void {
+    this.sent.push(typeof text === 'string' ? text : new TextDecoder().decode(text));
+  }
+
+  close(code: number, reason: string): void {
+    this.end ||= `${code} ${reason}`;
+    this.handlers?.closed(code);
+  }
+
+  drop(): void {
+    this.end ||= 'dropped';
+    this.handlers?.closed(1006);
+  }
+}
+
+interface TestGateway {
+  readonly gateway: Gateway;
+  readonly open: (address?: string) => TestLink;
+  /** Opens a link and sends a valid hello. */
+  readonly enter: (id: string) => Promise<TestLink>;
+}
+
+/** Starts a gateway on n1, with a heartbeat of 5 s. */
+export async function gatewayOf(
+  world: World,
+  options: Partial<GatewayOptions> = {},
+): Promise<TestGateway> {
+  const { db } = world.node('n1');
+  const authorize: GatewayOptions['authorize'] = ({ token }) => token;
+  const given = { url: 'ws://n1.test/', authorize, heartbeatMs: 5_000, ...options };
+  const gateway = new Gateway(await db.joinNetwork('networkdb.agents'), given, () => undefined);
+  await world.sleep(200); // Let the gateway push its first list.
+  const open = (address = 'one'): TestLink => {
+    const link = new TestLink();
+    link.handlers = gateway.accept(link, {}, { remoteAddress: address });
+    return link;
+  };
+  const enter = async (id: string): Promise<TestLink> => {
+    const link = open();
+    link.handlers?.message(JSON.stringify({ hello: { token: id, session: id, dial: 1 } }));
+    await world.sleep(1);
+    return link;
+  };
+  return { gateway, open, enter };
+}
