@@ -146,7 +146,7 @@ export const BREAKAGES: readonly Breakage[] = [
     file: 'networkdb/gossip/publisher.js',
     find: 'oversize.send(address, message);',
     replace: '',
-    noticedBy: 'networkdb/engine/engine',
+    noticedBy: 'networkdb/gossip/large-events',
   },
   {
     name: 'witnessing a time does not move the clock',

@@ -1,15 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { decodeGossip, GOSSIP_TYPE } from '../../../src/codec/index.ts';
 import { MAX_PEER_SYNCS, PeerSyncs } from '../../../src/networkdb/sync/sync-stats.ts';
-import {
-  decode,
-  encode,
-  FakeCluster,
-  FIRST_FEATURES,
-  view,
-} from '../../support/peers/fake-membership.ts';
+import { encode, FakeCluster, FIRST_FEATURES, view } from '../../support/peers/fake-membership.ts';
 
 /*
  * Several engines exchange encoded messages in virtual time. The tests cover the guarantees that
@@ -71,8 +64,6 @@ test('an event is buffered until its attachment is known, then applied', () => {
   // Only the write gets through at first: the attachment is lost with its packets and its sync.
   const taken: Uint8Array[] = [];
   b.engine.joinNetwork('lost');
-  const { message } = b.engine.events;
-  assert.equal(typeof message, 'function');
   const realPacket = cluster.packet.bind(cluster);
   const realStream = cluster.stream.bind(cluster);
   cluster.packet = (from, to, bytes) => {
@@ -101,11 +92,11 @@ test('writes with equal Lamport times converge and raise one conflict', () => {
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
   const [a, b] = nodes;
   assert.ok(a && b);
-  assert.equal(a.engine.stats().clocks.table, a.engine.stats().clocks.table);
   const gap = b.engine.stats().clocks.table - a.engine.stats().clocks.table;
   for (let i = 0; i < Math.abs(gap); i += 1) {
     (gap > 0 ? a : b).engine.set(at('filler'), encode(`${i}`));
   }
+  assert.equal(a.engine.stats().clocks.table, b.engine.stats().clocks.table);
   a.engine.create(at('k'), encode('from a'));
   b.engine.create(at('k'), encode('from b'));
   cluster.clock.runFor(5_000);
@@ -312,101 +303,6 @@ test('a multi-chunk sync arrives completely before the join finishes', () => {
   assert.equal(late.engine.get(at('key-11'))?.value[0], 11);
 });
 
-test('a value too large for a packet reaches every member by stream', () => {
-  const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
-  const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e', 'f']);
-  const [a] = nodes;
-  assert.ok(a);
-  a.engine.create(at('big'), new Uint8Array(100_000).fill(7));
-  a.engine.create(at('small'), encode('s'));
-  cluster.clock.runFor(500);
-  for (const node of nodes) {
-    assert.equal(node.engine.get(at('big'))?.value.length, 100_000);
-    assert.equal(node.engine.get(at('small'))?.value.length, 1);
-    assert.equal(node.engine.stats().queued.oversize, 0);
-  }
-});
-
-test('members that join a network simultaneously receive large values from each other', () => {
-  const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
-  cluster.startOn('prod', ['d', 'e']);
-  const nodes = cluster.startAll(['a', 'b', 'c']);
-  const [a] = nodes;
-  assert.ok(a);
-  cluster.clock.runFor(1_000);
-  for (const node of nodes) node.engine.joinNetwork('prod');
-  a.engine.create(at('big'), new Uint8Array(10_000).fill(7));
-  a.engine.create(at('gone'), new Uint8Array(10_000).fill(7));
-  a.engine.set(at('gone'), encode('small'));
-  cluster.clock.runFor(2_000);
-  for (const node of nodes) {
-    assert.equal(node.engine.get(at('big'))?.value.length, 10_000, node.localName);
-    assert.equal(node.engine.get(at('gone'))?.value.length, 5, node.localName);
-  }
-});
-
-test('large values that a joiner got by bulk sync are not sent again', () => {
-  const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
-  const [a, b] = cluster.startOn('prod', ['a', 'b']);
-  assert.ok(a && b);
-  for (let i = 0; i < 5; i += 1) a.engine.create(at(`big${i}`), new Uint8Array(10_000).fill(i));
-  cluster.clock.runFor(1_000);
-  const before = a.engine.stats().counters;
-  const late = cluster.start('late');
-  cluster.join(late);
-  late.engine.joinNetwork('prod');
-  cluster.clock.runFor(3_000);
-  assert.equal(late.engine.stats().entries, 5);
-  const after = a.engine.stats().counters;
-  assert.equal(after['tables.sent.bytes'], before['tables.sent.bytes']);
-});
-
-test('a large value is not sent to later members after its writer has left', () => {
-  const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
-  const [a, b] = cluster.startOn('prod', ['a', 'b']);
-  assert.ok(a && b);
-  b.engine.leaveNetwork('prod');
-  cluster.clock.runFor(1_000);
-  a.engine.create(at('big'), new Uint8Array(10_000).fill(7));
-  a.engine.leaveNetwork('prod');
-  cluster.clock.runFor(1_000);
-  a.engine.joinNetwork('prod');
-  const send = a.sendStream.bind(a);
-  const types = new Set<number>();
-  a.sendStream = (node, message, done) => {
-    types.add(decodeGossip(message).type);
-    send(node, message, done);
-  };
-  b.engine.joinNetwork('prod');
-  cluster.clock.runFor(1_000);
-  assert.equal(b.engine.get(at('big')), undefined);
-  assert.deepEqual([...types], [GOSSIP_TYPE.bulkSync]);
-});
-
-test('a large value written right after rejoining a network reaches all members', () => {
-  const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
-  const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
-  const [a] = nodes;
-  assert.ok(a);
-  a.engine.leaveNetwork('prod');
-  cluster.clock.runFor(1_000);
-  // Delay the rejoin announcement so that the value overtakes it.
-  const send = a.sendStream.bind(a);
-  a.nudge = () => undefined;
-  a.sendStream = (node, message, done) => {
-    const isSync = decodeGossip(message).type === GOSSIP_TYPE.bulkSync;
-    cluster.clock.schedule(isSync ? 50 : 0, () => {
-      send(node, message, done);
-    });
-  };
-  a.engine.joinNetwork('prod');
-  a.engine.create(at('big'), new Uint8Array(10_000).fill(7));
-  cluster.clock.runFor(2_000);
-  for (const node of nodes) {
-    assert.equal(node.engine.get(at('big'))?.value.length, 10_000, node.localName);
-  }
-});
-
 test('no packet exceeds the size limit', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
@@ -579,7 +475,6 @@ test('the same seed gives the same run', () => {
     return JSON.stringify(nodes.map((node) => [node.sent, node.engine.stats()]));
   };
   assert.equal(run(), run());
-  assert.equal(decode(encode('x')), 'x');
 });
 
 test('leaving a network with many own entries is done in slices, and a quick return is consistent', () => {

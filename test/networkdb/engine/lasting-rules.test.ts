@@ -35,7 +35,7 @@ test('first-release and Go members receive no lasting entries and keep working',
   assert.ok(a && first && c && go && e);
   first.metadata = encodeCapabilities(FEATURE.ownOnlySync, NO_BYTES);
   go.metadata = NO_BYTES;
-  const heard = [...heardBy(first), ...heardBy(go)];
+  const heard = [first, go].map(heardBy);
   for (const node of nodes) cluster.join(node);
   const flags = [a, c, e].map(flagsOf);
   const services = [first, go].map(({ engine }) => new Network(engine, 'prod').table('up', utf8()));
@@ -54,7 +54,8 @@ test('first-release and Go members receive no lasting entries and keep working',
     assert.equal(table.has('gone'), false);
   }
   assert.equal(services[1]?.get('first'), 'here');
-  const text = Buffer.concat(heard).toString('latin1');
+  const text = Buffer.concat(heard.flat()).toString('latin1');
+  assert.match(text, /here/);
   assert.doesNotMatch(text, /a flag|prod\0/);
   for (const { engine } of [first, go])
     assert.equal(engine.stats().counters['tables.dropped.type'], undefined);
