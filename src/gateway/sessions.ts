@@ -8,7 +8,7 @@ import type {
   Random,
   Timer,
 } from '../runtime/index.ts';
-import { randomFraction, utf8Length } from '../runtime/index.ts';
+import { randomFraction, TokenBucket, utf8Length } from '../runtime/index.ts';
 import type { AgentRecord } from './agents.ts';
 import { isNewer } from './agents.ts';
 import type { Admission } from './handshakes.ts';
@@ -18,7 +18,6 @@ import { MAX_HELLO_BYTES, MAX_UNREAD_BYTES, readAgentMessage, refuse } from './m
 import type { Answer } from './requests.ts';
 import { errorAnswer } from './requests.ts';
 import type { Subscriptions } from './subscriptions.ts';
-import { TokenBucket } from './token-bucket.ts';
 import type { TableView } from './views.ts';
 
 /*
@@ -178,7 +177,7 @@ export class Sessions<State> {
     publishAfterMs: number,
   ): Session<State> {
     const { id, record, link, views } = given;
-    const perSecond = this.#parts.requestsPerSecond;
+    const { clock, requestsPerSecond: perSecond } = this.#parts;
     const previous = this.#sessions.get(id);
     previous?.publishTimer?.cancel();
     const session: Session<State> = {
@@ -191,8 +190,11 @@ export class Sessions<State> {
       probeAt: Infinity,
       downAt: Infinity,
       isProbed: false,
-      messages: new TokenBucket(MESSAGES_PER_SECOND, MESSAGE_BURST),
-      requests: previous?.requests ?? { rate: new TokenBucket(perSecond, perSecond), pending: 0 },
+      messages: new TokenBucket(clock, { perSecond: MESSAGES_PER_SECOND, burst: MESSAGE_BURST }),
+      requests: previous?.requests ?? {
+        rate: new TokenBucket(clock, { perSecond, burst: perSecond }),
+        pending: 0,
+      },
     };
     if (publishAfterMs === 0) this.#publish(session);
     else {
@@ -250,7 +252,7 @@ export class Sessions<State> {
         : this.#evict(session, 'limit');
     }
     requests.pending += 1;
-    const delayMs = requests.rate.reserve(this.#parts.clock.now());
+    const delayMs = requests.rate.reserve();
     void this.#parts.ask(session.id, body, delayMs).then((given) => {
       requests.pending -= 1;
       answer(given);
@@ -273,7 +275,7 @@ export class Sessions<State> {
   }
 
   #isAllowed({ messages }: Session<State>): boolean {
-    return messages.reserve(this.#parts.clock.now()) === 0;
+    return messages.reserve() === 0;
   }
 
   #arm(): void {

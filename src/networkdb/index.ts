@@ -42,8 +42,8 @@ export type {
 } from './presence/presence.ts';
 export { Presence } from './presence/presence.ts';
 export type { NodeState } from './store/nodes.ts';
-export type { OversizePolicy, TableLimits, TablesOptions } from './config/options.ts';
-export { DEFAULT_TABLES_OPTIONS } from './config/options.ts';
+export type { OversizePolicy, TableLimits, TablesOptions } from './config/config.ts';
+export { DEFAULT_TABLES_OPTIONS } from './config/config.ts';
 export type { RadixRange, RadixReader, RadixSnapshot } from './store/radix/radix.ts';
 export { RadixTree } from './store/radix/radix.ts';
 export type { SliceCounts } from './store/slices.ts';

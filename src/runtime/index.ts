@@ -39,6 +39,7 @@ export { randomBelow, randomFraction, sample, SeededRandom, shuffle } from './ra
 export { sleep } from './time/sleep.ts';
 export type { Terminal } from './terminal.ts';
 export type { TickerOptions } from './time/ticker.ts';
+export { TokenBucket } from './time/token-bucket.ts';
 export { Ticker } from './time/ticker.ts';
 export type { BindTarget, StreamCloseReason } from './network/transport-errors.ts';
 export {

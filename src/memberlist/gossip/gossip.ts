@@ -1,11 +1,10 @@
 import type { Timer } from '../../runtime/index.ts';
-import { Ticker } from '../../runtime/index.ts';
+import { Ticker, TokenBucket } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { COMPOUND_HEADER_BYTES } from '../../codec/index.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { NewcomerGossip } from './newcomer-gossip.ts';
 import type { PacketSender } from './packet-sender.ts';
-import { ByteBudget } from './byte-budget.ts';
 
 /**
  * Gossips updates to random members.
@@ -20,7 +19,7 @@ export class Gossip {
   readonly #core: MemberContext;
   readonly #sender: PacketSender;
   readonly #ticker: Ticker | null;
-  readonly #budget: ByteBudget;
+  readonly #budget: TokenBucket;
   readonly #newcomers: NewcomerGossip;
   #prompt: Timer | null = null;
   #isOpen = false;
@@ -31,7 +30,7 @@ export class Gossip {
     this.#core = core;
     this.#sender = sender;
     const { intervalMs, maxBytesPerSecond } = core.config.gossip;
-    this.#budget = new ByteBudget(core.ports.clock, maxBytesPerSecond);
+    this.#budget = new TokenBucket(core.ports.clock, { perSecond: maxBytesPerSecond });
     this.#newcomers = new NewcomerGossip(core, sender, this.#budget);
     this.#ticker =
       intervalMs === false
@@ -80,7 +79,7 @@ export class Gossip {
   round(): void {
     if (!this.#sender.mayHaveNews()) return;
     for (const target of this.#targets()) {
-      if (!this.#budget.mayPass()) return;
+      if (!this.#budget.hasCredit()) return;
       const parts = this.#sender.collectNews(this.#limitBytes(), false);
       if (parts.length === 0) return;
       this.#send([target], parts);
@@ -121,7 +120,7 @@ export class Gossip {
       this.#slotStartedAt = now;
       this.#slotPackets = 0;
     }
-    while (this.#slotPackets < MAX_PROMPT_PACKETS && this.#budget.mayPass()) {
+    while (this.#slotPackets < MAX_PROMPT_PACKETS && this.#budget.hasCredit()) {
       const targets = this.#targets();
       if (targets.length === 0) return;
       const parts = this.#sender.collectNews(this.#limitBytes(), true);

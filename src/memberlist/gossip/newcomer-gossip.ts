@@ -1,6 +1,5 @@
 import { COMPOUND_HEADER_BYTES, COMPOUND_PART_BYTES } from '../../codec/index.ts';
-import type { Timer } from '../../runtime/index.ts';
-import type { ByteBudget } from './byte-budget.ts';
+import type { Timer, TokenBucket } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
 import type { MemberRecord } from '../members/member.ts';
@@ -16,13 +15,13 @@ import type { PacketSender } from './packet-sender.ts';
 export class NewcomerGossip {
   readonly #core: MemberContext;
   readonly #sender: PacketSender;
-  readonly #budget: ByteBudget;
+  readonly #budget: TokenBucket;
   #timer: Timer | null = null;
   #isOpen = false;
   #sentAt = Number.NEGATIVE_INFINITY;
 
   /** @param budget - shared with this member's other gossip */
-  constructor(core: MemberContext, sender: PacketSender, budget: ByteBudget) {
+  constructor(core: MemberContext, sender: PacketSender, budget: TokenBucket) {
     this.#core = core;
     this.#sender = sender;
     this.#budget = budget;
@@ -60,7 +59,7 @@ export class NewcomerGossip {
     if (newcomers.length === 0) return;
     this.nudge();
     const room = this.#room();
-    for (let packet = 0; packet < MAX_REPEATED_PACKETS && this.#budget.mayPass(); packet += 1) {
+    for (let packet = 0; packet < MAX_REPEATED_PACKETS && this.#budget.hasCredit(); packet += 1) {
       const repeat = newcomers.takeRepeat(room, now, intervalMs / 2);
       if (repeat === null) return;
       this.#send([...repeat.to, ...this.#others(repeat.isUnheard ? 1 : 0)], repeat.messages);
@@ -70,7 +69,7 @@ export class NewcomerGossip {
   #sendFresh(): void {
     const { config, neighbours, newcomers, ports } = this.#core;
     const room = this.#room();
-    for (let packet = 0; packet < MAX_FRESH_PACKETS && this.#budget.mayPass(); packet += 1) {
+    for (let packet = 0; packet < MAX_FRESH_PACKETS && this.#budget.hasCredit(); packet += 1) {
       const beside = neighbours.both();
       if (beside.length === 0) return;
       const messages = newcomers.takeFresh(room, ports.clock.now());

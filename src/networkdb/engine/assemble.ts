@@ -17,7 +17,7 @@ import { TableGossip } from '../gossip/gossip.ts';
 import type { HandlerParts } from '../events/handlers.ts';
 import { Inbound } from '../events/inbound.ts';
 import type { Membership } from '../config/ports.ts';
-import type { TablesOptions } from '../config/options.ts';
+import type { TablesOptions } from '../config/config.ts';
 import { LargeEventSender } from '../gossip/large-events.ts';
 import { Overruled } from '../events/overruled.ts';
 import { Publisher } from '../gossip/publisher.ts';

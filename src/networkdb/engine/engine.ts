@@ -1,5 +1,11 @@
 import type { Clock, Logger, Random } from '../../runtime/index.ts';
-import { closedError, silentLogger, StateError, Waiters } from '../../runtime/index.ts';
+import {
+  closedError,
+  silentLogger,
+  StateError,
+  TokenBucket,
+  Waiters,
+} from '../../runtime/index.ts';
 import type { Channels, MessagesLost } from '../channels/channels.ts';
 import type { Change } from '../reading/change.ts';
 import type { WriteConflict } from '../events/conflicts.ts';
@@ -19,10 +25,9 @@ import type { ForgottenDeletes } from '../store/entries/forgotten-deletes.ts';
 import { checkName } from '../store/names.ts';
 import { spacesOf } from '../store/spaces.ts';
 import type { NodeState } from '../store/nodes.ts';
-import type { TablesOptions } from '../config/options.ts';
-import { attachmentRetentionMs } from '../config/options.ts';
+import type { TablesOptions } from '../config/config.ts';
+import { attachmentRetentionMs } from '../config/config.ts';
 import type { PresenceWatcher } from '../store/presence-watcher.ts';
-import { RateLimit } from '../gossip/rate-limit.ts';
 import type { TableStats } from './stats.ts';
 import { collectStats } from './stats.ts';
 import type { StoreWatcher } from '../store/store.ts';
@@ -86,7 +91,7 @@ export class TableEngine {
   readonly #membership: Membership;
   readonly #hooks: EngineHooks;
   readonly #onListenerThrow: EnginePorts['onListenerThrow'];
-  readonly #warnings: RateLimit;
+  readonly #warnings: TokenBucket;
   readonly #parts: EngineParts;
   readonly #state: TableState;
   /** Pending leave announcements. Each ends by its timeout or when the engine stops. */
@@ -109,7 +114,7 @@ export class TableEngine {
     this.#membership = membership;
     this.#hooks = hooks;
     this.#onListenerThrow = ports.onListenerThrow;
-    this.#warnings = new RateLimit(ports.clock, WARNINGS);
+    this.#warnings = new TokenBucket(ports.clock, WARNINGS);
     const parts = buildParts(ports, membership, options, {
       conflict: (conflict) => {
         hooks.writeConflict?.(conflict);

@@ -6,7 +6,7 @@ import type { Inbound } from '../events/inbound.ts';
 import type { LargeEventSender } from '../gossip/large-events.ts';
 import type { PeerSyncStats } from '../sync/sync-stats.ts';
 import type { Reassertions } from '../go/reassertions.ts';
-import type { TableLimits } from '../config/options.ts';
+import type { TableLimits } from '../config/config.ts';
 import type { SliceCounts, Slices } from '../store/slices.ts';
 import type { TableState } from './table-state.ts';
 

@@ -11,7 +11,7 @@ import type { EventPath } from '../gossip/event-path.ts';
 import type { StaleStateRefuter } from './refutations.ts';
 import type { LamportClock } from '../store/lamport.ts';
 import { isValidName } from '../store/names.ts';
-import { MAX_RESIDUAL_MS } from '../config/options.ts';
+import { MAX_RESIDUAL_MS } from '../config/config.ts';
 import type { Overruled } from './overruled.ts';
 import { writeAnew } from '../gossip/own-write.ts';
 import type { Publisher } from '../gossip/publisher.ts';

@@ -3,7 +3,7 @@ import { placeKey, tupleKey } from '../gossip/broadcasts.ts';
 import type { EntryAddress, EntryVersion, StoredEntry } from '../store/entries/entry.ts';
 import { compareVersions } from '../store/entries/entry.ts';
 import type { OwnerNotices } from '../go/owner-notices.ts';
-import { MAX_RESIDUAL_MS } from '../config/options.ts';
+import { MAX_RESIDUAL_MS } from '../config/config.ts';
 import type { Reassertions } from '../go/reassertions.ts';
 import { eventOf } from '../sync/sync-content.ts';
 import type { TableState } from '../engine/table-state.ts';

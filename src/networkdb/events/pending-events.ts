@@ -1,5 +1,5 @@
 import type { Clock, Counters, Timer } from '../../runtime/index.ts';
-import type { TableLimits } from '../config/options.ts';
+import type { TableLimits } from '../config/config.ts';
 import { copyOf } from '../store/order.ts';
 
 /*

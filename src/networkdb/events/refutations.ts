@@ -4,7 +4,7 @@ import type { EntryVersion } from '../store/entries/entry.ts';
 import { compareVersions } from '../store/entries/entry.ts';
 import { writeAnew } from '../gossip/own-write.ts';
 import type { Publisher } from '../gossip/publisher.ts';
-import { RateLimit } from '../gossip/rate-limit.ts';
+import { TokenBucket } from '../../runtime/index.ts';
 import type { Slices } from '../store/slices.ts';
 import type { TableState } from '../engine/table-state.ts';
 
@@ -41,7 +41,7 @@ export interface GhostParts {
 /** Answers events about ourselves. */
 export class StaleStateRefuter {
   readonly #parts: GhostParts;
-  readonly #limit: RateLimit;
+  readonly #limit: TokenBucket;
   #isSuspended = false;
   #held: (() => void)[] | null = null;
   #heldBytes = 0;
@@ -49,7 +49,7 @@ export class StaleStateRefuter {
 
   constructor(parts: GhostParts) {
     this.#parts = parts;
-    this.#limit = new RateLimit(parts.clock, ANSWERS);
+    this.#limit = new TokenBucket(parts.clock, ANSWERS);
   }
 
   /** Suspends answers while another process uses our name. */

@@ -3,7 +3,7 @@ import { encodeTableEventMessage } from '../../codec/index.ts';
 import type { Clock } from '../../runtime/index.ts';
 import type { Membership } from '../config/ports.ts';
 import type { Publisher } from '../gossip/publisher.ts';
-import { RateLimit } from '../gossip/rate-limit.ts';
+import { TokenBucket } from '../../runtime/index.ts';
 import { Cooldown } from './cooldown.ts';
 import type { TablePacing } from '../gossip/table-pacing.ts';
 import type { TableState } from '../engine/table-state.ts';
@@ -28,12 +28,12 @@ export interface ForwardsParts {
 /** Forwards writes to their affected owners, each at most once in 30 s. */
 export class OwnerNotices {
   readonly #parts: ForwardsParts;
-  readonly #limit: RateLimit;
+  readonly #limit: TokenBucket;
   readonly #sent = new Cooldown();
 
   constructor(parts: ForwardsParts) {
     this.#parts = parts;
-    this.#limit = new RateLimit(parts.clock, FORWARDS);
+    this.#limit = new TokenBucket(parts.clock, FORWARDS);
   }
 
   /**

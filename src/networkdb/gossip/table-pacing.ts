@@ -1,4 +1,5 @@
 import type { Clock } from '../../runtime/index.ts';
+import { TokenBucket } from '../../runtime/index.ts';
 
 /*
  * Limits a node's total send rate for table events. Credit accumulates up to 100 ms worth. Any positive
@@ -22,18 +23,13 @@ export const GO_PACKETS = 128;
 const GO_BURST_MS = 1_000;
 const GO_PACKET_MS = GO_BURST_MS / GO_PACKETS;
 
-const BURST_MS = 100;
-
 /** Send budget of a node. */
-export class TablePacing {
+export class TablePacing extends TokenBucket {
   readonly #clock: Clock;
-  readonly #bytesPerMs: number;
   readonly #isGo: (peer: string) => boolean;
   readonly #packetsTo = new Map<string, number>();
   /** When each Go node's budget is full again, least recently used first. */
   readonly #goDueAt = new Map<string, number>();
-  #credit: number;
-  #creditedAt: number;
   #windowStartedAt: number;
 
   /**
@@ -41,35 +37,15 @@ export class TablePacing {
    * @param isGo - whether a peer is a Go node
    */
   constructor(clock: Clock, bytesPerSecond: number, isGo: (peer: string) => boolean = nobody) {
+    super(clock, { perSecond: bytesPerSecond });
     this.#clock = clock;
     this.#isGo = isGo;
-    this.#bytesPerMs = bytesPerSecond / 1000;
-    this.#credit = this.#bytesPerMs * BURST_MS;
-    this.#creditedAt = clock.now();
-    this.#windowStartedAt = this.#creditedAt;
-  }
-
-  /** Whether anything may be sent now. */
-  hasCredit(): boolean {
-    this.#refill();
-    return this.#credit > 0;
-  }
-
-  /** Milliseconds until something may be sent; 0 for now. */
-  msUntilCredit(): number {
-    this.#refill();
-    return this.#credit > 0 ? 0 : Math.ceil(-this.#credit / this.#bytesPerMs) + 1;
-  }
-
-  /** Deducts sent bytes from the credit. */
-  spend(bytes: number): void {
-    this.#credit -= bytes;
+    this.#windowStartedAt = clock.now();
   }
 
   /** Whether there is credit for retransmissions. Half is reserved for new events. */
   hasSpareCredit(): boolean {
-    this.#refill();
-    return this.#credit > (this.#bytesPerMs * BURST_MS) / 2;
+    return this.hasCredit(0.5);
   }
 
   /** Whether every peer can take another packet in this window. */
@@ -98,13 +74,6 @@ export class TablePacing {
       if (itsDueAt > now) return;
       this.#goDueAt.delete(longestUnsent);
     }
-  }
-
-  #refill(): void {
-    const now = this.#clock.now();
-    const earned = (now - this.#creditedAt) * this.#bytesPerMs;
-    this.#credit = Math.min(this.#credit + earned, this.#bytesPerMs * BURST_MS);
-    this.#creditedAt = now;
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Clock } from '../../runtime/index.ts';
 import { Reminders } from '../../memberlist/index.ts';
-import type { TableLimits } from '../config/options.ts';
+import type { TableLimits } from '../config/config.ts';
 
 /*
  * Warns the operator when a table limit is reached, at most once a minute per option. The warning

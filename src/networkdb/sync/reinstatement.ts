@@ -1,5 +1,5 @@
 import type { NodeRecord } from '../store/nodes.ts';
-import { NODE_RETENTION_MS } from '../config/options.ts';
+import { NODE_RETENTION_MS } from '../config/config.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*

@@ -2,9 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { AliveMessage } from '../../../src/codec/index.ts';
-import { ByteBudget } from '../../../src/memberlist/gossip/byte-budget.ts';
 import type { MemberlistDelegates } from '../../../src/memberlist/index.ts';
-import { VirtualClock } from '../../../src/simulator/index.ts';
 import { RawPeer } from '../../support/peers/raw-peer.ts';
 import type { RingNode } from '../../support/ring.ts';
 import { Ring } from '../../support/ring.ts';
@@ -201,35 +199,6 @@ test('a flood of broadcasts is paced by packets per member and by bytes per seco
   }
   await ring.close();
   await ring.settle(raw.close());
-});
-
-test('a pacer allows a short burst, then enforces the rate, and idle time does not enlarge the burst', () => {
-  const clock = new VirtualClock();
-  const budget = new ByteBudget(clock, 10_000);
-  const sendAll = (): number => {
-    let sent = 0;
-    while (budget.mayPass()) {
-      budget.spend(100);
-      sent += 100;
-    }
-    return sent;
-  };
-  assert.equal(sendAll(), 1000);
-  clock.runFor(50);
-  assert.equal(sendAll(), 500);
-  clock.runFor(100_000);
-  assert.equal(sendAll(), 1000);
-});
-
-test('an overdrawn pacer blocks until the debt is paid', () => {
-  const clock = new VirtualClock();
-  const budget = new ByteBudget(clock, 10_000);
-  budget.spend(2000);
-  assert.equal(budget.mayPass(), false);
-  clock.runFor(100);
-  assert.equal(budget.mayPass(), false);
-  clock.runFor(1);
-  assert.equal(budget.mayPass(), true);
 });
 
 test('with periodic gossip off, updates still spread by prompt sends and piggybacking', async () => {

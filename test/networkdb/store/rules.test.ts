@@ -25,9 +25,8 @@ import {
   PACKETS_PER_WINDOW,
   TablePacing,
 } from '../../../src/networkdb/gossip/table-pacing.ts';
-import { RateLimit } from '../../../src/networkdb/gossip/rate-limit.ts';
-import { Slices } from '../../../src/networkdb/store/slices.ts';
 import { Counters, utf8Length } from '../../../src/runtime/index.ts';
+import { Slices } from '../../../src/networkdb/store/slices.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { encode } from '../../support/peers/fake-membership.ts';
 
@@ -244,17 +243,6 @@ test('each Go node has its own limit of packets per second', () => {
   clock.runFor(2_000);
   assert.ok(Math.abs(sendFor('go1', 30) - GO_PACKETS) <= 4, 'after a pause all of it again');
   assert.ok(sendFor('ours', 1_000) > 10 * GO_PACKETS);
-});
-
-test('a rate limit allows a burst and then refills', () => {
-  const clock = new VirtualClock();
-  const limit = new RateLimit(clock, { perSecond: 2, burst: 3 });
-  const take = (): number => [1, 2, 3, 4, 5].filter(() => limit.tryTake()).length;
-  assert.equal(take(), 3);
-  clock.runFor(1_000);
-  assert.equal(take(), 2);
-  clock.runFor(60_000);
-  assert.equal(take(), 3);
 });
 
 test('long jobs take turns in slices of bounded size', () => {
