@@ -60,7 +60,7 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'entries of returned members stay hidden',
     file: 'networkdb/engine/table-state.js',
-    find: "this.store.restore(group); this.watches.tellGroup(group, 'create');",
+    find: "this.store.restore(group); this.watches.notifyGroup(group, 'create');",
     replace: '',
     noticedBy: 9,
   },
@@ -74,15 +74,15 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'entries that claim to be ours are not answered',
     file: 'networkdb/events/refutations.js',
-    find: 'answerWrite(event, time) {',
-    replace: 'answerWrite(event, time) { return;',
+    find: 'refuteWrite(event, time) {',
+    replace: 'refuteWrite(event, time) { return;',
     noticedBy: 12,
   },
   {
     name: 'attachments that claim to be ours are not answered',
     file: 'networkdb/events/refutations.js',
-    find: 'answerAttachment(event, time) {',
-    replace: 'answerAttachment(event, time) { return;',
+    find: 'refuteAttachment(event, time) {',
+    replace: 'refuteAttachment(event, time) { return;',
     noticedBy: 'networkdb/engine/engine',
   },
   {

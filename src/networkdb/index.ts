@@ -44,8 +44,8 @@ export { Presence } from './presence/presence.ts';
 export type { NodeState } from './store/nodes.ts';
 export type { OversizePolicy, TableLimits, TablesOptions } from './config/config.ts';
 export { DEFAULT_TABLES_OPTIONS } from './config/config.ts';
-export type { RadixRange, RadixReader, RadixSnapshot } from './store/radix/radix.ts';
-export { RadixTree } from './store/radix/radix.ts';
+export type { RadixRange, RadixReader, RadixSnapshot } from './store/radix.ts';
+export { RadixTree } from './store/radix.ts';
 export type { SliceCounts } from './store/slices.ts';
 export type { PeerSyncStats } from './sync/sync-stats.ts';
 export type { NetworkStats, TableStats } from './engine/stats.ts';
@@ -68,8 +68,8 @@ export type {
 export { DEFAULT_WATCH_BUFFER } from './reading/watch-options.ts';
 export { Watch } from './reading/watch.ts';
 export type { WritersPolicy } from './events/writer.ts';
-export type { TableLifetime } from './store/spaces.ts';
-export { isLasting, networkOf } from './store/spaces.ts';
+export type { TableLifetime } from './store/names.ts';
+export { isLasting, networkOf } from './store/names.ts';
 export type { NetworkDBConfig, NetworkDBOptions, TableTimings } from './config/config.ts';
 export { resolveNetworkDBConfig } from './config/config.ts';
 export type {

@@ -21,8 +21,8 @@ import { hasBatch } from './reading/watch-options.ts';
 import type { Watch } from './reading/watch.ts';
 import { checkFields, StateError, Validator } from '../runtime/index.ts';
 import type { FlushOptions, FlushResult } from './sync/flush.ts';
-import type { TableLifetime } from './store/spaces.ts';
-import { spaceOf } from './store/spaces.ts';
+import type { TableLifetime } from './store/names.ts';
+import { spaceOf } from './store/names.ts';
 
 /*
  * A handle to a joined network. After a leave, writes through it are rejected and reads find no

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 
 import fc from 'fast-check';
 
-import type { RadixSnapshot } from '../../src/networkdb/store/radix/radix.ts';
-import { RadixTree } from '../../src/networkdb/store/radix/radix.ts';
+import type { RadixSnapshot } from '../../src/networkdb/store/radix.ts';
+import { RadixTree } from '../../src/networkdb/store/radix.ts';
 import { slow } from '../support/slow.ts';
 
 /*

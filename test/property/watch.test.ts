@@ -8,7 +8,7 @@ import type { Notice } from '../../src/networkdb/reading/notices.ts';
 import { Slices } from '../../src/networkdb/store/slices.ts';
 import { FrozenView } from '../../src/networkdb/reading/table-view.ts';
 import { TableState } from '../../src/networkdb/engine/table-state.ts';
-import { PASSED_OVER, WatchFeed } from '../../src/networkdb/reading/watch-feed.ts';
+import { SKIPPED, WatchFeed } from '../../src/networkdb/reading/watch-feed.ts';
 import { Counters } from '../../src/runtime/index.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
 import { slow } from '../support/slow.ts';
@@ -55,7 +55,7 @@ class Follower {
     for (let i = 0; i < count; i += 1) {
       const notice = this.#feed.take();
       if (notice === null) return;
-      if (notice !== PASSED_OVER) this.#hear(notice);
+      if (notice !== SKIPPED) this.#hear(notice);
     }
   }
 

@@ -2,8 +2,7 @@ import type { MessageReader } from '../../codec/index.ts';
 import type { Clock, Timer } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import { Fifo } from '../store/fifo.ts';
-import type { PASSED_OVER } from '../reading/watch-feed.ts';
-import type { FeedListener } from '../reading/watch-feed.ts';
+import type { FeedListener, SKIPPED } from '../reading/watch-feed.ts';
 import type { Feed } from '../reading/watch.ts';
 import type { Arrival } from './inbox.ts';
 
@@ -24,7 +23,7 @@ export interface ChannelFeedParts<T> {
   readonly clock: Clock;
   readonly listener: FeedListener;
   /** What the reader gets of a message; must not throw. */
-  readonly read: (bytes: Uint8Array, from: string) => ChannelMessage<T> | typeof PASSED_OVER;
+  readonly read: (bytes: Uint8Array, from: string) => ChannelMessage<T> | typeof SKIPPED;
   /** The feed wants to hear the channel from now on. */
   readonly attach: () => void;
   /** And no more. */
@@ -84,7 +83,7 @@ export class ChannelFeed<T> implements Feed<ChannelMessage<T>>, ChannelReader {
     this.#parts.listener.news();
   }
 
-  take(): ChannelMessage<T> | typeof PASSED_OVER | null {
+  take(): ChannelMessage<T> | typeof SKIPPED | null {
     this.#hasRead = true;
     for (;;) {
       const message = this.#reader.next();

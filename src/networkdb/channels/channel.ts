@@ -5,7 +5,7 @@ import type { TableEngine } from '../engine/engine.ts';
 import type { TableCodec } from '../reading/codecs.ts';
 import { decodeValue, encodeValue } from '../reading/codecs.ts';
 import { Watch } from '../reading/watch.ts';
-import { PASSED_OVER } from '../reading/watch-feed.ts';
+import { SKIPPED } from '../reading/watch-feed.ts';
 import { checkName } from '../store/names.ts';
 import type { ChannelMessage } from './channel-feed.ts';
 import { ChannelFeed } from './channel-feed.ts';
@@ -91,12 +91,12 @@ export class Channel<T> {
     const { engine, codec, network } = this.#parts;
     const channels = engine.channelsOf(network);
     const { clock } = engine;
-    const read = (bytes: Uint8Array, from: string): ChannelMessage<T> | typeof PASSED_OVER => {
+    const read = (bytes: Uint8Array, from: string): ChannelMessage<T> | typeof SKIPPED => {
       try {
         return { from, message: decodeValue(codec, bytes) };
       } catch (error) {
         engine.noteUnreadableMessage({ network, channel: this.name, from, error });
-        return PASSED_OVER;
+        return SKIPPED;
       }
     };
     return Watch.over({ clock, signal: options.signal }, (listener) => {

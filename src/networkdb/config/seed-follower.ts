@@ -60,7 +60,7 @@ export class SeedFollower {
     this.#ended = Promise.allSettled([
       follow(),
       this.#contactAgain(),
-      this.#tellLoneliness(),
+      this.#warnIfAlone(),
       this.#giveUpFirst(first),
     ]);
   }
@@ -126,7 +126,7 @@ export class SeedFollower {
     }
   }
 
-  async #tellLoneliness(): Promise<void> {
+  async #warnIfAlone(): Promise<void> {
     await this.#sleep(ALONE_WARNING_MS);
     if (!this.#isAlone) return;
     const text = `nobody found within ${ALONE_WARNING_MS / 1_000} s: this node is a cluster of its own`;

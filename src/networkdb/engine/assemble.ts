@@ -9,7 +9,7 @@ import { Collisions } from '../go/equal-times.ts';
 import type { WriteConflict } from '../events/conflicts.ts';
 import { Conflicts } from '../events/conflicts.ts';
 import { EarlyEvents } from '../events/pending-events.ts';
-import { FormerLives } from '../events/former-lives.ts';
+import { RestartFilter } from '../events/restart-filter.ts';
 import { OwnerNotices } from '../go/owner-notices.ts';
 import { StaleStateRefuter } from '../events/refutations.ts';
 import { GoPeers } from '../go/go-peers.ts';
@@ -60,11 +60,10 @@ export interface EngineParts {
   readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
   readonly rounds: SyncRounds;
-  readonly strays: Reinstatement;
   readonly reaper: Reaper;
   readonly early: EarlyEvents;
-  readonly formerLives: FormerLives;
-  readonly ghosts: StaleStateRefuter;
+  readonly restartFilter: RestartFilter;
+  readonly refuter: StaleStateRefuter;
   readonly rewrites: Reassertions;
   readonly handlers: HandlerParts;
   readonly inbound: Inbound;
@@ -138,7 +137,7 @@ export function buildParts(
       inbound.whenMerged(run);
     },
   });
-  const strays = new Reinstatement({
+  const reinstatement = new Reinstatement({
     state,
     returned: ({ name }) => {
       rounds.nodeReturned(name);
@@ -146,16 +145,16 @@ export function buildParts(
       bulkSync.nodeJoined(name);
     },
   });
-  const reaper = new Reaper({ clock, random, state, broadcasts, slices, strays });
+  const reaper = new Reaper({ clock, random, state, broadcasts, slices, reinstatement });
   const early = new EarlyEvents(clock, options.limits, counters, (limit, node) => {
     state.limits.reached(limit, { node });
   });
-  const formerLives = new FormerLives(clock, state);
-  const ghosts = new StaleStateRefuter({ clock, state, publisher, slices });
+  const restartFilter = new RestartFilter(clock, state);
+  const refuter = new StaleStateRefuter({ clock, state, publisher, slices });
   const rewrites = new Reassertions({ clock, state, publisher });
-  const forwards = new OwnerNotices({ clock, state, membership, publisher, pacer });
-  const collisions = new Collisions({ random, state, rewrites, forwards });
-  const overruled = new Overruled({ state, rewrites, forwards });
+  const notices = new OwnerNotices({ clock, state, membership, publisher, pacer });
+  const collisions = new Collisions({ random, state, rewrites, notices });
+  const overruled = new Overruled({ state, rewrites, notices });
   const conflicts = new Conflicts((conflict) => {
     counters.add('tables.writeConflicts');
     hooks.conflict(conflict);
@@ -164,7 +163,7 @@ export function buildParts(
     state,
     publisher,
     early,
-    ghosts,
+    refuter,
     conflicts,
     collisions,
     overruled,
@@ -176,7 +175,7 @@ export function buildParts(
   };
   const inbound = new Inbound({
     handlers,
-    formerLives,
+    restartFilter,
     slices,
     bulkSync,
     comparison,
@@ -198,11 +197,10 @@ export function buildParts(
     bulkSync,
     comparison,
     rounds,
-    strays,
     reaper,
     early,
-    formerLives,
-    ghosts,
+    restartFilter,
+    refuter,
     rewrites,
     handlers,
     inbound,

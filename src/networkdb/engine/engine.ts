@@ -16,14 +16,13 @@ import { isVisible } from '../store/entries/entry.ts';
 import type { SavedEntry } from '../file/log-text.ts';
 import type { Notice } from '../reading/notices.ts';
 import { toChange } from '../reading/notices.ts';
-import type { RadixRange } from '../store/radix/radix.ts';
+import type { RadixRange } from '../store/radix.ts';
 import type { EntryView } from '../reading/table-view.ts';
 import { FrozenView, liveWithin, viewOf } from '../reading/table-view.ts';
 import { MembershipHandler } from '../events/membership-events.ts';
 import type { Membership, MembershipEvents } from '../config/ports.ts';
 import type { ForgottenDeletes } from '../store/entries/forgotten-deletes.ts';
-import { checkName } from '../store/names.ts';
-import { spacesOf } from '../store/spaces.ts';
+import { checkName, spacesOf } from '../store/names.ts';
 import type { NodeState } from '../store/nodes.ts';
 import type { TablesOptions } from '../config/config.ts';
 import { attachmentRetentionMs } from '../config/config.ts';
@@ -95,7 +94,7 @@ export class TableEngine {
   readonly #parts: EngineParts;
   readonly #state: TableState;
   /** Pending leave announcements. Each ends by its timeout or when the engine stops. */
-  readonly #farewells = new Set<(isTold: boolean) => void>();
+  readonly #pendingLeaves = new Set<(isSent: boolean) => void>();
   readonly #waiters: Waiters;
   #isClosed = false;
   #death: (() => StateError) | null = null;
@@ -162,8 +161,8 @@ export class TableEngine {
     this.#parts.rounds.stop();
     this.#parts.reaper.stop();
     this.#parts.early.stop();
-    this.#parts.formerLives.stop();
-    this.#parts.ghosts.stop();
+    this.#parts.restartFilter.stop();
+    this.#parts.refuter.stop();
     this.#parts.rewrites.stop();
     this.#parts.comparison.stop();
     this.#waiters.failAll(closedError());
@@ -172,7 +171,7 @@ export class TableEngine {
     this.#parts.channels.stop(closedError());
     this.#parts.broadcasts.clear();
     this.#state.watches.end();
-    for (const finish of [...this.#farewells]) finish(false);
+    for (const finish of [...this.#pendingLeaves]) finish(false);
   }
 
   /**
@@ -353,10 +352,10 @@ export class TableEngine {
   }
 
   /** Counts a value that a table's codec could not decode, and calls the listener if there is one. */
-  noteUnreadable<U>(unreadable: U, hear: ((unreadable: U) => void) | undefined): void {
+  noteUnreadable<U>(unreadable: U, listener: ((unreadable: U) => void) | undefined): void {
     this.#state.counters.add('tables.unreadable');
     try {
-      hear?.(unreadable);
+      listener?.(unreadable);
     } catch (error) {
       this.logger.error({ error }, 'tables: a listener of unreadable values threw');
       this.#onListenerThrow?.(error);
@@ -404,12 +403,12 @@ export class TableEngine {
 
   /** Suspends corrections while another process uses our name. */
   setNameConflict(isOpen: boolean): void {
-    this.#parts.ghosts.setSuspended(isOpen);
+    this.#parts.refuter.setSuspended(isOpen);
   }
 
   /** Delays corrections until the membership layer knows whether another process uses our name. */
   holdCorrections(durationMs: number): void {
-    this.#parts.ghosts.hold(durationMs);
+    this.#parts.refuter.hold(durationMs);
   }
 
   /** Announces this node to the cluster. This only advances the peers' clocks. */
@@ -424,21 +423,21 @@ export class TableEngine {
    * @param done - called once, with true if all retransmissions were sent within 5 seconds and before
    * the engine stopped
    */
-  announceLeave(done: (isTold: boolean) => void): void {
+  announceLeave(done: (isSent: boolean) => void): void {
     this.#checkOpen();
     this.#hasLeft = true;
     const time = this.#state.networkClock.increment();
-    this.#state.nodes.watcher?.farewell(time);
+    this.#state.nodes.watcher?.leaving(time);
     if (this.#state.nodes.activeCount <= 1) {
       done(true);
       return;
     }
-    const finish = (isTold: boolean): void => {
-      if (!this.#farewells.delete(finish)) return;
+    const finish = (isSent: boolean): void => {
+      if (!this.#pendingLeaves.delete(finish)) return;
       timer.cancel();
-      done(isTold);
+      done(isSent);
     };
-    this.#farewells.add(finish);
+    this.#pendingLeaves.add(finish);
     const timer = this.clock.schedule(LEAVE_TIMEOUT_MS, () => {
       finish(false);
     });

@@ -22,7 +22,7 @@ import { attachmentRetentionMs, NODE_RETENTION_MS } from '../config/config.ts';
 import type { PresenceWatcher } from '../store/presence-watcher.ts';
 import { compareBytes } from '../store/order.ts';
 import { ForgottenDeletes } from '../store/entries/forgotten-deletes.ts';
-import { isLasting, lastingExpiry, spaceOf } from '../store/spaces.ts';
+import { isLasting, lastingExpiry, spaceOf } from '../store/names.ts';
 import { EntryStore } from '../store/store.ts';
 import type { Origin } from '../reading/watch-hub.ts';
 import { WatchHub } from '../reading/watch-hub.ts';
@@ -130,8 +130,8 @@ export class TableState {
       this.limits.reached('maxEntries', { entries: this.store.occupied });
     }
     // Network-owned entries never count as local.
-    const told = isLasting(network) ? 'remote' : origin;
-    this.watches.tellWrite(previous, isVisible(entry) ? entry : undefined, told);
+    const reported = isLasting(network) ? 'remote' : origin;
+    this.watches.notifyWrite(previous, isVisible(entry) ? entry : undefined, reported);
   }
 
   /** Reaper time at which a tombstone created now expires. @param time - its Lamport time */
@@ -166,7 +166,7 @@ export class TableState {
       expiresAt: 0,
     };
     this.nodes.add(record);
-    this.watches.tellNode('nodeJoin', record);
+    this.watches.notifyNode('nodeJoin', record);
     for (const group of this.store.groupsOfOwner(name)) this.#retire(group); // as in `activate`
   }
 
@@ -177,7 +177,7 @@ export class TableState {
     if (compareBytes(record.metadata, node.metadata) !== 0) this.attachments.refresh(record.name);
     record.metadata = node.metadata;
     if (record.state !== 'active' || sameAddress(previous, node.address)) return;
-    this.watches.tellNode('nodeUpdate', record, previous);
+    this.watches.notifyNode('nodeUpdate', record, previous);
   }
 
   /** Reactivates a node that had failed or left. */
@@ -185,7 +185,7 @@ export class TableState {
     const wasAway = record.state !== 'active';
     if (wasAway) this.nodes.setState(record, 'active');
     record.expiresAt = 0;
-    if (wasAway) this.watches.tellNode('nodeJoin', record);
+    if (wasAway) this.watches.notifyNode('nodeJoin', record);
     for (const network of this.attachments.networksOf(record.name)) {
       const attachment = this.attachments.peer(record.name, network);
       if (attachment?.isLeaving === false) this.addParticipant(network, record.name);
@@ -205,7 +205,7 @@ export class TableState {
   fail(record: NodeRecord): void {
     this.nodes.setState(record, 'failed');
     this.#retain(record);
-    this.watches.tellNode('nodeGone', record);
+    this.watches.notifyNode('nodeGone', record);
     for (const network of this.attachments.networksOf(record.name)) {
       this.attachments.removeParticipant(network, record.name);
     }
@@ -220,7 +220,7 @@ export class TableState {
     const wasActive = record.state === 'active';
     this.nodes.setState(record, 'left');
     this.#retain(record);
-    if (wasActive) this.watches.tellNode('nodeGone', record);
+    if (wasActive) this.watches.notifyNode('nodeGone', record);
     this.forgetState(record.name);
   }
 
@@ -300,7 +300,7 @@ export class TableState {
       if (this.options.file === null) this.#retire(group);
       else this.#hide(group, lastingExpiry(0));
     }
-    return this.#entomb(entries, this.countdown.after(this.options.reapEntryMs));
+    return this.#writeTombstones(entries, this.countdown.after(this.options.reapEntryMs));
   }
 
   /** Reports the current nodes and attachments to the watcher, then every change. */
@@ -321,7 +321,7 @@ export class TableState {
     nodes.watcher = watcher;
   }
 
-  *#entomb(entries: readonly StoredEntry[], expiresAt: number): Generator<number, void> {
+  *#writeTombstones(entries: readonly StoredEntry[], expiresAt: number): Generator<number, void> {
     for (const entry of entries) {
       const { network, table, key, value, owner } = entry;
       if (this.store.get(network, table, key) === undefined) {
@@ -355,12 +355,12 @@ export class TableState {
 
   #hide(group: OwnerGroup, hiddenUntil: number): void {
     this.store.hide(group, hiddenUntil);
-    this.watches.tellGroup(group, 'delete');
+    this.watches.notifyGroup(group, 'delete');
   }
 
   #show(group: OwnerGroup): void {
     this.store.restore(group);
-    this.watches.tellGroup(group, 'create');
+    this.watches.notifyGroup(group, 'create');
   }
 
   #isGone(owner: string): boolean {
@@ -376,6 +376,6 @@ export class TableState {
     this.store.retire(group);
     this.#hooks.retired();
     // The group still has its entries, because the sweep runs in a later turn.
-    if (wasPresent) this.watches.tellGroup(group, 'delete');
+    if (wasPresent) this.watches.notifyGroup(group, 'delete');
   }
 }

@@ -1,6 +1,6 @@
 import type { EntryAddress, EntryVersion } from '../store/entries/entry.ts';
 import { placeKey, tupleKey } from '../gossip/broadcasts.ts';
-import { networkOf } from '../store/spaces.ts';
+import { networkOf } from '../store/names.ts';
 
 /*
  * Two nodes can write the same key at the same Lamport time. All nodes pick the same winner. The other

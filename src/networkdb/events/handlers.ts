@@ -7,16 +7,13 @@ import type { Conflicts } from './conflicts.ts';
 import type { EarlyEvent, EarlyEvents } from './pending-events.ts';
 import type { EntryAddress, EntryVersion, StoredEntry } from '../store/entries/entry.ts';
 import { compareVersions } from '../store/entries/entry.ts';
-import type { EventPath } from '../gossip/event-path.ts';
+import type { EventPath, Publisher } from '../gossip/publisher.ts';
 import type { StaleStateRefuter } from './refutations.ts';
 import type { LamportClock } from '../store/lamport.ts';
-import { isValidName } from '../store/names.ts';
+import { isLasting, isValidName, lastingExpiry, networkOf } from '../store/names.ts';
 import { MAX_RESIDUAL_MS } from '../config/config.ts';
 import type { Overruled } from './overruled.ts';
-import { writeAnew } from '../gossip/own-write.ts';
-import type { Publisher } from '../gossip/publisher.ts';
 import type { TableComparison } from '../sync/comparison.ts';
-import { isLasting, lastingExpiry, networkOf } from '../store/spaces.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
@@ -46,7 +43,7 @@ export interface HandlerParts {
   readonly state: TableState;
   readonly publisher: Publisher;
   readonly early: EarlyEvents;
-  readonly ghosts: StaleStateRefuter;
+  readonly refuter: StaleStateRefuter;
   readonly conflicts: Conflicts;
   readonly collisions: Collisions;
   readonly overruled: Overruled;
@@ -98,7 +95,7 @@ export function handleNetworkEvent(
   if (!isValidName('network', network)) return drop(state, 'name');
   const time = witnessed(parts, state.networkClock, event.time, node);
   if (time === null) return;
-  if (node === state.localName) return parts.ghosts.answerAttachment(event, time);
+  if (node === state.localName) return parts.refuter.refuteAttachment(event, time);
   const known = state.attachments.peer(node, network);
   if (known !== undefined && known.time >= time) return drop(state, 'stale');
   if (known === undefined) {
@@ -145,8 +142,8 @@ export function handleTableEvent(
     const claimedTime = judged(parts, state.tableClock, event.time, owner);
     if (claimedTime === null) return;
     const own = state.store.get(network, table, key);
-    if (from !== undefined && isSame(event, claimedTime, own)) publisher.heardAgain(event, from);
-    else parts.ghosts.answerWrite(event.toEvent(), claimedTime);
+    if (from !== undefined && isSame(event, claimedTime, own)) publisher.acknowledge(event, from);
+    else parts.refuter.refuteWrite(event.toEvent(), claimedTime);
     return;
   }
   const time = witnessed(parts, state.tableClock, event.time, owner);
@@ -164,7 +161,7 @@ export function handleTableEvent(
   const held = state.store.get(network, table, key);
   const { isDeleted } = event;
   if (!wins(parts, event, version, held)) {
-    if (from !== undefined && isSame(event, time, held)) publisher.heardAgain(event, from);
+    if (from !== undefined && isSame(event, time, held)) publisher.acknowledge(event, from);
     else if (held !== undefined) parts.overruled.passedOver(version, held);
     if (path === 'repair' && held !== undefined) parts.comparison.standsAbove(held);
     return drop(state, 'stale');
@@ -207,14 +204,14 @@ function handleLastingEvent(
   const held = state.store.get(network, table, key);
   if (!wins(parts, event, version, held)) {
     const isKnown = held !== undefined && compareVersions(version, held) === 0;
-    if (from !== undefined && isKnown) publisher.heardAgain(event, from);
+    if (from !== undefined && isKnown) publisher.acknowledge(event, from);
     return drop(state, 'stale');
   }
   if (held === undefined && state.forgotten.isForgotten(network, time)) {
     if (isDeleted) return drop(state, 'stale');
     // The sender was offline when the entry was deleted.
     if (time <= state.forgotten.recordOf(network)) {
-      writeAnew(parts, { network, table, key }, { isDeleted: true, value: '' });
+      publisher.rewrite({ network, table, key }, { isDeleted: true, value: '' });
       return drop(state, 'stale');
     }
   }

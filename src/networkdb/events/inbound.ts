@@ -15,8 +15,8 @@ import type { TableComparison } from '../sync/comparison.ts';
 import { InOrder } from '../sync/in-order.ts';
 import { ByteRange } from './byte-range.ts';
 import type { EarlyEvent } from './pending-events.ts';
-import type { FormerLives } from './former-lives.ts';
-import type { EventPath } from '../gossip/event-path.ts';
+import type { RestartFilter } from './restart-filter.ts';
+import type { EventPath } from '../gossip/publisher.ts';
 import type { HandlerParts } from './handlers.ts';
 import { drop, handleNetworkEvent, handleNodeEvent, handleTableEvent } from './handlers.ts';
 import { mergePushPull } from './attachment-exchange.ts';
@@ -30,7 +30,7 @@ import { SLICE_BYTES } from '../store/slices.ts';
  */
 
 /** Messages up to this size, which covers packets, are handled immediately. */
-const AT_ONCE_BYTES = 2_048;
+const MAX_INLINE_BYTES = 2_048;
 
 /** Slice budget charged per event, on top of its size. */
 const PART_BYTES = 32;
@@ -40,7 +40,7 @@ interface Source {
   readonly path: EventPath;
   readonly from: Address | undefined;
   /** The sender's name, for a bulk sync. */
-  readonly teller?: string;
+  readonly sender?: string;
 }
 
 const STREAM: Source = { path: 'stream', from: undefined };
@@ -48,7 +48,7 @@ const STREAM: Source = { path: 'stream', from: undefined };
 /** Collaborators of {@link Inbound}. */
 export interface InboundParts {
   readonly handlers: HandlerParts;
-  readonly formerLives: FormerLives;
+  readonly restartFilter: RestartFilter;
   readonly slices: Slices;
   readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
@@ -91,7 +91,7 @@ export class Inbound {
    */
   message(bytes: Uint8Array, from?: Address): void {
     if (bytes.length === 0) return;
-    if (bytes.length <= AT_ONCE_BYTES) {
+    if (bytes.length <= MAX_INLINE_BYTES) {
       this.#work(bytes, { path: 'gossip', from }, () => undefined);
     } else if (isBulkSync(bytes)) {
       // Decode the envelope now, so that chunks start in arrival order.
@@ -167,7 +167,7 @@ export class Inbound {
   #run(bytes: Uint8Array, steps: Iterable<number>, done: () => void): boolean {
     const { handlers, slices } = this.#parts;
     const guarded = this.#guarded(steps);
-    if (bytes.length <= AT_ONCE_BYTES) {
+    if (bytes.length <= MAX_INLINE_BYTES) {
       slices.start(guarded, done);
       return true;
     }
@@ -216,7 +216,7 @@ export class Inbound {
    */
   #openParts(data: Uint8Array, source: Source, depth: number): IterableIterator<number, void> {
     const parts = new CompoundReader(data);
-    const told = { done: false as const, value: 0 };
+    const result = { done: false as const, value: 0 };
     let inner: Iterator<number, void> | null = null;
     const next = (): IteratorResult<number, void> => {
       for (;;) {
@@ -224,10 +224,10 @@ export class Inbound {
         if (step?.done === false) return step;
         inner = null;
         if (!parts.next()) return { done: true, value: undefined };
-        told.value = PART_BYTES + parts.end - parts.start;
+        result.value = PART_BYTES + parts.end - parts.start;
         if (parts.enters(GOSSIP_TYPE.tableEvent)) {
-          this.#usualPart(parts, source);
-          return told;
+          this.#tableEventFast(parts, source);
+          return result;
         }
         inner = this.#openPart(parts.view(), source, depth + 1);
       }
@@ -241,7 +241,7 @@ export class Inbound {
   }
 
   /** Fast path for a table event in a compound. Allocates no view or generator. */
-  #usualPart({ bytes, start, end }: CompoundReader, source: Source): void {
+  #tableEventFast({ bytes, start, end }: CompoundReader, source: Source): void {
     const at = this.#at;
     at.move(bytes, start, end);
     try {
@@ -257,9 +257,9 @@ export class Inbound {
     this.#write(event, new ByteRange(inner), source);
   }
 
-  #write(event: TableEventReader, at: ByteRange, { path, from, teller }: Source): void {
-    const { handlers, formerLives } = this.#parts;
-    if (event.owner !== teller && formerLives.isEcho(event)) drop(handlers.state, 'stale');
+  #write(event: TableEventReader, at: ByteRange, { path, from, sender }: Source): void {
+    const { handlers, restartFilter } = this.#parts;
+    if (event.owner !== sender && restartFilter.isStale(event)) drop(handlers.state, 'stale');
     else handleTableEvent(handlers, event, at, path, from);
   }
 
@@ -312,7 +312,7 @@ export class Inbound {
     if (time > 0) state.tableClock.witness(time);
     const isRepair = message.networks.length === 0;
     const kind = isRepair ? 'repair' : 'bulk-sync';
-    const source = { path: kind, from: undefined, teller: message.node } as const;
+    const source = { path: kind, from: undefined, sender: message.node } as const;
     const end = this.#bulkSyncs.begin(message.node);
     this.#workStream(message.payload, source, (isHandled) => {
       end(() => {

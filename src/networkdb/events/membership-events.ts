@@ -4,7 +4,7 @@ import type { Broadcasts } from '../gossip/broadcasts.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import type { TableComparison } from '../sync/comparison.ts';
 import type { EarlyEvents } from './pending-events.ts';
-import type { FormerLives } from './former-lives.ts';
+import type { RestartFilter } from './restart-filter.ts';
 import type { HandlerParts } from './handlers.ts';
 import { drop } from './handlers.ts';
 import type { Inbound } from './inbound.ts';
@@ -15,7 +15,6 @@ import { localPushPull } from './attachment-exchange.ts';
 import type { NodeRecord } from '../store/nodes.ts';
 import { compareBytes } from '../store/order.ts';
 import type { StreamSpread } from '../gossip/stream-gossip.ts';
-import type { Reinstatement } from '../sync/reinstatement.ts';
 import type { SyncRounds } from '../sync/sync-rounds.ts';
 import type { TableState } from '../engine/table-state.ts';
 
@@ -24,18 +23,17 @@ import type { TableState } from '../engine/table-state.ts';
  */
 
 /** Collaborators of {@link MembershipHandler}. */
-export interface MembershipPortParts {
+export interface MembershipHandlerParts {
   readonly state: TableState;
   readonly handlers: HandlerParts;
   readonly broadcasts: Broadcasts;
   readonly early: EarlyEvents;
-  readonly formerLives: FormerLives;
+  readonly restartFilter: RestartFilter;
   readonly inbound: Inbound;
   readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
   readonly streams: StreamSpread;
   readonly channels: Channels;
-  readonly strays: Reinstatement;
   readonly rounds: SyncRounds;
   readonly logger: Logger;
   readonly isClosed: () => boolean;
@@ -45,9 +43,9 @@ const NO_BYTES = new Uint8Array(0);
 
 /** The engine's entry point for the membership layer. */
 export class MembershipHandler implements MembershipEvents {
-  readonly #parts: MembershipPortParts;
+  readonly #parts: MembershipHandlerParts;
 
-  constructor(parts: MembershipPortParts) {
+  constructor(parts: MembershipHandlerParts) {
     this.#parts = parts;
   }
 
@@ -61,7 +59,7 @@ export class MembershipHandler implements MembershipEvents {
       state.renew(known, node);
       known.isMember = true;
       if (known.state === 'active') return;
-      if (isRestart) this.#parts.formerLives.end(node.name);
+      if (isRestart) this.#parts.restartFilter.dropEntries(node.name);
       state.activate(known);
       this.#parts.logger.info({ node: node.name }, 'tables: node is back');
       if (isRestart) rounds.nodeRestarted(node.name);

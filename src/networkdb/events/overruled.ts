@@ -37,7 +37,7 @@ const MAX_OWNER_LENGTH = 1_400;
 export interface OverruledParts {
   readonly state: TableState;
   readonly rewrites: Reassertions;
-  readonly forwards: OwnerNotices;
+  readonly notices: OwnerNotices;
 }
 
 /** A received write and its address. */
@@ -54,9 +54,9 @@ export class Overruled {
   /** Handles a peer's write that lost to the stored entry. */
   passedOver(told: ToldWrite, held: StoredEntry): void {
     if (told.isDeleted || held.group.state !== 'hidden' || held.owner === told.owner) return;
-    const { state, forwards } = this.#parts;
+    const { state, notices } = this.#parts;
     const id = tupleKey(placeKey(told), tupleKey(told.owner, held.owner));
-    forwards.send(told.owner, id, () => eventOf(state, held));
+    notices.send(told.owner, id, () => eventOf(state, held));
   }
 
   /** Handles a write whose owner is not known to be on the network. */
@@ -85,7 +85,7 @@ export class Overruled {
       address: mine,
       mine,
       delayMs: UNHEARD_MS,
-      stands: (held) => isOverruled(held) && state.attachments.peer(owner, network) === undefined,
+      isNeeded: (held) => isOverruled(held) && state.attachments.peer(owner, network) === undefined,
     });
   }
 

@@ -24,14 +24,14 @@ export interface EarlyEvent {
   readonly inner: Uint8Array;
 }
 
-type FullHearer = (limit: 'maxEarlyEvents' | 'maxEarlyEventsPerOwner', node: string) => void;
+type FullListener = (limit: 'maxEarlyEvents' | 'maxEarlyEventsPerOwner', node: string) => void;
 
 /** The buffered events, oldest first. */
 export class EarlyEvents {
   readonly #clock: Clock;
   readonly #limits: TableLimits;
   readonly #counters: Counters;
-  readonly #onFull: FullHearer;
+  readonly #onFull: FullListener;
   readonly #byNode = new Map<string, Set<EarlyEvent>>();
   readonly #due = new Map<EarlyEvent, number>();
   #bytes = 0;
@@ -42,7 +42,7 @@ export class EarlyEvents {
     clock: Clock,
     limits: TableLimits,
     counters: Counters,
-    onFull: FullHearer = () => undefined,
+    onFull: FullListener = () => undefined,
   ) {
     this.#clock = clock;
     this.#limits = limits;

@@ -2,7 +2,6 @@ import type { NetworkEvent, ReadTableEvent } from '../../codec/index.ts';
 import type { Clock, Timer } from '../../runtime/index.ts';
 import type { EntryVersion } from '../store/entries/entry.ts';
 import { compareVersions } from '../store/entries/entry.ts';
-import { writeAnew } from '../gossip/own-write.ts';
 import type { Publisher } from '../gossip/publisher.ts';
 import { TokenBucket } from '../../runtime/index.ts';
 import type { Slices } from '../store/slices.ts';
@@ -31,7 +30,7 @@ const MAX_HELD_BYTES = 8_388_608;
 const ANSWER_BYTES = 1_024;
 
 /** Collaborators of {@link StaleStateRefuter}. */
-export interface GhostParts {
+export interface RefuterParts {
   readonly clock: Clock;
   readonly state: TableState;
   readonly publisher: Publisher;
@@ -40,14 +39,14 @@ export interface GhostParts {
 
 /** Answers events about ourselves. */
 export class StaleStateRefuter {
-  readonly #parts: GhostParts;
+  readonly #parts: RefuterParts;
   readonly #limit: TokenBucket;
   #isSuspended = false;
   #held: (() => void)[] | null = null;
   #heldBytes = 0;
   #holdTimer: Timer | null = null;
 
-  constructor(parts: GhostParts) {
+  constructor(parts: RefuterParts) {
     this.#parts = parts;
     this.#limit = new TokenBucket(parts.clock, ANSWERS);
   }
@@ -76,8 +75,8 @@ export class StaleStateRefuter {
   }
 
   /** Answers a write attributed to this node. `time` must already be validated. */
-  answerWrite(event: ReadTableEvent, time: number): void {
-    if (this.#isHeld(event.value.length, () => this.answerWrite(event, time))) return;
+  refuteWrite(event: ReadTableEvent, time: number): void {
+    if (this.#isHeld(event.value.length, () => this.refuteWrite(event, time))) return;
     const { state } = this.#parts;
     const { network, table, key, owner, value } = event;
     if (state.attachments.joined(network) === undefined) return;
@@ -85,20 +84,21 @@ export class StaleStateRefuter {
     const held = state.store.get(network, table, key);
     const isOurs = held?.owner === state.localName;
     if (held !== undefined && compareVersions(claimed, held) <= 0) {
-      const isOfEarlierLife = isOurs && time === held.time && !claimed.isDeleted && !held.isDeleted;
-      if (!isOfEarlierLife || compareVersions(claimed, held) === 0) return;
+      const isFromBeforeRestart =
+        isOurs && time === held.time && !claimed.isDeleted && !held.isDeleted;
+      if (!isFromBeforeRestart || compareVersions(claimed, held) === 0) return;
     }
     state.tableClock.witness(time);
     if (claimed.isDeleted && !isOurs) return;
     if (!this.#mayAnswer()) return;
     const isDeleted = !isOurs || held.isDeleted;
-    writeAnew(this.#parts, event, { isDeleted, value: isOurs ? held.value : value });
+    this.#parts.publisher.rewrite(event, { isDeleted, value: isOurs ? held.value : value });
     state.counters.add('tables.ghosts.entries');
   }
 
   /** Answers a join or leave attributed to this node. `time` must already be validated and witnessed. */
-  answerAttachment(event: NetworkEvent, time: number): void {
-    if (this.#isHeld(0, () => this.answerAttachment(event, time))) return;
+  refuteAttachment(event: NetworkEvent, time: number): void {
+    if (this.#isHeld(0, () => this.refuteAttachment(event, time))) return;
     const { state, publisher } = this.#parts;
     const own = state.attachments.own(event.network);
     const isJoined = own?.isLeaving === false;

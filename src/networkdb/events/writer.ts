@@ -3,8 +3,7 @@ import { compareKept, keepBytes } from '../../codec/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import type { EntryAddress, EntryVersion, StoredEntry } from '../store/entries/entry.ts';
 import { isVisible } from '../store/entries/entry.ts';
-import { checkName } from '../store/names.ts';
-import { isLasting, networkOf } from '../store/spaces.ts';
+import { checkName, isLasting, networkOf } from '../store/names.ts';
 import type { Publisher } from '../gossip/publisher.ts';
 import type { TableState } from '../engine/table-state.ts';
 

@@ -2,9 +2,8 @@ import type { KeptBytes } from '../../codec/index.ts';
 import { bytesOf, crc32, keepBytes, toHex } from '../../codec/index.ts';
 import { isWellFormed, utf8 } from '../../runtime/index.ts';
 import type { EntryAddress, EntryVersion } from '../store/entries/entry.ts';
-import { isValidName } from '../store/names.ts';
+import { isValidName, networkOf, spaceOf } from '../store/names.ts';
 import { MAX_ACCEPTED_TIME } from '../store/lamport.ts';
-import { networkOf, spaceOf } from '../store/spaces.ts';
 
 /*
  * The file format for network-owned entries:

@@ -3,7 +3,7 @@ import { TransportError, utf8Length } from '../../runtime/index.ts';
 import { placeKey } from '../gossip/broadcasts.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import type { ForgottenDeletes } from '../store/entries/forgotten-deletes.ts';
-import { isLasting } from '../store/spaces.ts';
+import { isLasting } from '../store/names.ts';
 import { Slices } from '../store/slices.ts';
 import type { SavedEntry } from './log-text.ts';
 import { entryLine, LogReader, logHead, recordLine } from './log-text.ts';

@@ -28,7 +28,7 @@ export interface CollisionsParts {
   readonly random: Random;
   readonly state: TableState;
   readonly rewrites: Reassertions;
-  readonly forwards: OwnerNotices;
+  readonly notices: OwnerNotices;
 }
 
 /** Two writes with the same key and time, by different owners or by one owner across a restart. */
@@ -74,7 +74,7 @@ export class Collisions {
     const owners = tupleKey(winner.owner, loser.owner);
     const id = tupleKey(placeKey(address), tupleKey(`${winner.time}`, owners));
     const news = isForeignWinner ? winner : loser;
-    this.#parts.forwards.send(actor, id, () => this.#event(address, news));
+    this.#parts.notices.send(actor, id, () => this.#event(address, news));
   }
 
   #event(
@@ -94,7 +94,7 @@ export class Collisions {
       mine,
       delayMs: DELAY_MIN_MS + randomFraction(random) * DELAY_SPAN_MS,
       // Nothing was written since: the key holds our write, or the one that beat it.
-      stands: ({ time, owner }) =>
+      isNeeded: ({ time, owner }) =>
         time === mine.time && (owner === mine.owner || state.nodes.isForeign(owner)),
     });
   }

@@ -34,7 +34,7 @@ interface Reminder {
   readonly owners: readonly string[];
 }
 
-const NOBODY: ReadonlySet<string> = new Set();
+const NO_NAMES: ReadonlySet<string> = new Set();
 
 /** Serves the Go nodes assigned to this node. */
 export class GoPeers {
@@ -43,7 +43,7 @@ export class GoPeers {
   readonly #waiting: Reminder[] = [];
   /** Visits in progress. On a slow link one may span rounds, and a second would send everything twice. */
   readonly #visited = new Set<string>();
-  #isTelling = false;
+  #isSending = false;
   #isStopped = false;
   #turn = 0;
 
@@ -65,7 +65,7 @@ export class GoPeers {
    */
   visit(met: ReadonlySet<string>): void {
     if (this.#isStopped) return;
-    const share = [...this.#share(NOBODY)];
+    const share = [...this.#share(NO_NAMES)];
     for (let tries = 0; tries < share.length; tries += 1) {
       const [peer, networks] = share[this.#turn % share.length] as [string, string[]];
       this.#turn += 1;
@@ -100,15 +100,15 @@ export class GoPeers {
       if (this.#waiting.length < MAX_REMINDERS) this.#waiting.push({ peer, networks, owners });
       else counters.add('tables.sync.tellFailed');
     }
-    if (!this.#isTelling) this.#tellNext();
+    if (!this.#isSending) this.#sendNext();
   }
 
-  #tellNext(): void {
+  #sendNext(): void {
     const next = this.#waiting.shift();
-    this.#isTelling = next !== undefined && !this.#isStopped;
+    this.#isSending = next !== undefined && !this.#isStopped;
     if (next === undefined || this.#isStopped) return;
     this.#parts.bulkSync.tell(next, () => {
-      this.#tellNext();
+      this.#sendNext();
     });
   }
 

@@ -14,10 +14,10 @@ import type { TableState } from '../engine/table-state.ts';
  * thousands of keys. Each write too large for a packet takes a stream and uses the shared send budget.
  */
 
-const FORWARDS = { perSecond: 100, burst: 1_000 };
+const NOTICE_RATE = { perSecond: 100, burst: 1_000 };
 
 /** Collaborators of {@link OwnerNotices}. */
-export interface ForwardsParts {
+export interface OwnerNoticesParts {
   readonly clock: Clock;
   readonly state: TableState;
   readonly membership: Membership;
@@ -27,13 +27,13 @@ export interface ForwardsParts {
 
 /** Forwards writes to their affected owners, each at most once in 30 s. */
 export class OwnerNotices {
-  readonly #parts: ForwardsParts;
+  readonly #parts: OwnerNoticesParts;
   readonly #limit: TokenBucket;
   readonly #sent = new Cooldown();
 
-  constructor(parts: ForwardsParts) {
+  constructor(parts: OwnerNoticesParts) {
     this.#parts = parts;
-    this.#limit = new TokenBucket(parts.clock, FORWARDS);
+    this.#limit = new TokenBucket(parts.clock, NOTICE_RATE);
   }
 
   /**

@@ -1,7 +1,6 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
 import { placeKey } from '../gossip/broadcasts.ts';
 import type { EntryAddress, EntryVersion, StoredEntry } from '../store/entries/entry.ts';
-import { writeAnew } from '../gossip/own-write.ts';
 import type { Publisher } from '../gossip/publisher.ts';
 import { MAX_RECENT, Cooldown } from './cooldown.ts';
 import type { TableState } from '../engine/table-state.ts';
@@ -19,7 +18,7 @@ const SLICE = 128;
 const MAX_WAITING_BYTES = 8_388_608;
 
 /** Collaborators of {@link Reassertions}. */
-export interface RewritesParts {
+export interface ReassertionsParts {
   readonly clock: Clock;
   readonly state: TableState;
   readonly publisher: Publisher;
@@ -32,7 +31,7 @@ export interface Rewrite {
   readonly mine: EntryVersion;
   readonly delayMs: number;
   /** Whether the rewrite is still needed, given the entry stored when it is due. */
-  readonly stands: (held: StoredEntry) => boolean;
+  readonly isNeeded: (held: StoredEntry) => boolean;
 }
 
 interface Waiting extends Omit<Rewrite, 'delayMs'> {
@@ -41,7 +40,7 @@ interface Waiting extends Omit<Rewrite, 'delayMs'> {
 
 /** Schedules and performs rewrites of local entries. */
 export class Reassertions {
-  readonly #parts: RewritesParts;
+  readonly #parts: ReassertionsParts;
   readonly #waiting = new Map<string, Waiting>();
   /** Recently rewritten keys. */
   readonly #done = new Cooldown();
@@ -49,7 +48,7 @@ export class Reassertions {
   #timer: Timer | null = null;
   #armedFor = Infinity;
 
-  constructor(parts: RewritesParts) {
+  constructor(parts: ReassertionsParts) {
     this.#parts = parts;
   }
 
@@ -59,7 +58,7 @@ export class Reassertions {
   }
 
   /** Schedules a rewrite, unless one is already queued for this or a later write of the key. */
-  plan({ address, mine, delayMs, stands }: Rewrite): void {
+  plan({ address, mine, delayMs, isNeeded }: Rewrite): void {
     const { clock, state } = this.#parts;
     const place = placeKey(address);
     const earlier = this.#waiting.get(place);
@@ -74,7 +73,7 @@ export class Reassertions {
     }
     const dueAt = Math.max(now + delayMs, this.#done.freeAt(place));
     const { network, table, key } = address;
-    this.#waiting.set(place, { address: { network, table, key }, mine, dueAt, stands });
+    this.#waiting.set(place, { address: { network, table, key }, mine, dueAt, isNeeded });
     this.#waitingBytes = bytes;
     this.#arm(dueAt);
   }
@@ -111,18 +110,18 @@ export class Reassertions {
       room -= 1;
       this.#waiting.delete(place);
       this.#waitingBytes -= waiting.mine.value.length;
-      if (!this.#stands(waiting)) continue;
+      if (!this.#isNeeded(waiting)) continue;
       this.#done.add(place, now);
-      writeAnew(this.#parts, waiting.address, waiting.mine);
+      this.#parts.publisher.rewrite(waiting.address, waiting.mine);
       this.#parts.state.counters.add('tables.rewrites.written');
     }
     return soonest;
   }
 
-  #stands({ address: { network, table, key }, stands }: Waiting): boolean {
+  #isNeeded({ address: { network, table, key }, isNeeded }: Waiting): boolean {
     const { attachments, store } = this.#parts.state;
     if (attachments.joined(network) === undefined) return false;
     const held = store.get(network, table, key);
-    return held !== undefined && stands(held);
+    return held !== undefined && isNeeded(held);
   }
 }

@@ -6,7 +6,7 @@ import type { TakeBudget, WaitingEvent } from './event-list.ts';
 import { EventList } from './event-list.ts';
 import type { Neighbours, Side } from './ring.ts';
 import { SIDES } from './ring.ts';
-import { networkOf, spacesOf } from '../store/spaces.ts';
+import { networkOf, spacesOf } from '../store/names.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
@@ -117,20 +117,20 @@ export class Broadcasts {
   /**
    * Queues a table event, replacing older ones for its key.
    *
-   * @param heardFrom - the neighbour that it came from, which does not need it
+   * @param ackedBy - the neighbour that it came from, which does not need it
    */
   queueTableEvent(
     list: NewsList,
     address: EntryAddress,
     message: Uint8Array,
-    heardFrom: Side | null = null,
+    ackedBy: Side | null = null,
   ): void {
     const news = this.#tables.get(address.network);
     if (news === undefined) return;
     const key = tupleKey(address.table, address.key);
     for (const each of allLists(news)) each.delete(key);
-    const event: WaitingEvent = { key, message, sends: 0, sentAt: 0, heardFrom: null };
-    if (heardFrom !== null) noteHeard(event, heardFrom);
+    const event: WaitingEvent = { key, message, sends: 0, sentAt: 0, ackedBy: null };
+    if (ackedBy !== null) noteAck(event, ackedBy);
     news[list].put(event);
     this.#busy.add(address.network);
   }
@@ -146,12 +146,12 @@ export class Broadcasts {
   }
 
   /** Records that a neighbour has an event, because it sent us a copy. */
-  heardAgain(address: EntryAddress, from: Side): void {
+  acknowledge(address: EntryAddress, from: Side): void {
     const news = this.#tables.get(address.network);
     if (news === undefined) return;
     const key = tupleKey(address.table, address.key);
     const unsent = news.relay.get(key);
-    if (unsent !== undefined) noteHeard(unsent, from);
+    if (unsent !== undefined) noteAck(unsent, from);
     else if (news[from].delete(key)) this.#state.counters.add('tables.relay.confirmed');
   }
 
@@ -251,7 +251,7 @@ export class Broadcasts {
     const all = [...own, ...relayed];
     for (const event of all) {
       for (const side of SIDES) {
-        if (event.heardFrom?.[side] === true || neighbours[side] === null) continue;
+        if (event.ackedBy?.[side] === true || neighbours[side] === null) continue;
         this.#putBack(news[side], event, now, Math.max(limit, NEIGHBOUR_SENDS));
       }
     }
@@ -274,7 +274,7 @@ export class Broadcasts {
     return asDrained(events);
   }
 
-  /** Takes one stream of unsent events, or returns null. Only `giveBack` requeues them. */
+  /** Takes one stream of unsent events, or returns null. Only `requeue` requeues them. */
   drainStream(network: string, list: NewsList, limitBytes: number): Drained | null {
     const overheadBytes = LARGE_PART_OVERHEAD_BYTES;
     const news = this.#tables.get(network);
@@ -289,7 +289,7 @@ export class Broadcasts {
    * @param now - returns the current time, which advances between steps
    * @returns a generator that requeues one event per step and yields its size
    */
-  *giveBack(
+  *requeue(
     network: string,
     list: NewsList,
     events: readonly WaitingEvent[],
@@ -374,15 +374,15 @@ function allLists({ own, relay, streamed, next, previous }: TableNews): readonly
   return [own, relay, streamed, next, previous];
 }
 
-function noteHeard(event: WaitingEvent, from: Side): void {
-  event.heardFrom ??= { next: false, previous: false };
-  event.heardFrom[from] = true;
+function noteAck(event: WaitingEvent, from: Side): void {
+  event.ackedBy ??= { next: false, previous: false };
+  event.ackedBy[from] = true;
 }
 
 function packetBudget(roomBytes: number, which: TakeBudget['which']): TakeBudget {
   const limitBytes = roomBytes - COMPOUND_OVERHEAD_BYTES;
-  const mostBytes = limitBytes - PART_OVERHEAD_BYTES;
-  return { overheadBytes: PART_OVERHEAD_BYTES, limitBytes, which, mostBytes };
+  const maxEventBytes = limitBytes - PART_OVERHEAD_BYTES;
+  return { overheadBytes: PART_OVERHEAD_BYTES, limitBytes, which, maxEventBytes };
 }
 
 function asDrained(events: readonly WaitingEvent[]): Drained | null {

@@ -27,7 +27,7 @@ export interface WaitingEvent {
   /** Time of the last send. Meaningless while `sends` is 0. */
   readonly sentAt: number;
   /** Neighbours that have it, null for none. */
-  heardFrom: Record<Side, boolean> | null;
+  ackedBy: Record<Side, boolean> | null;
 }
 
 /** Limits for one `take`. */
@@ -39,7 +39,7 @@ export interface TakeBudget {
   /** Only events that were never sent, or only those last sent at this time or before. */
   readonly which: 'fresh' | { readonly sentUntil: number };
   /** Drops larger events, which no longer fit because packet space has shrunk. Default: no limit. */
-  readonly mostBytes?: number;
+  readonly maxEventBytes?: number;
 }
 
 interface Slot {
@@ -124,7 +124,7 @@ export class EventList {
   }
 
   /** Removes and returns events: least often sent first, then oldest first. */
-  take({ overheadBytes, limitBytes, which, mostBytes = Infinity }: TakeBudget): WaitingEvent[] {
+  take({ overheadBytes, limitBytes, which, maxEventBytes = Infinity }: TakeBudget): WaitingEvent[] {
     const taken: Slot[] = [];
     const tooLarge: Slot[] = [];
     const tiers = which === 'fresh' ? this.#tiers.slice(0, 1) : this.#tiers.slice(1);
@@ -140,7 +140,7 @@ export class EventList {
         // Each queue is ordered by send time.
         if (which !== 'fresh' && event.sentAt > which.sentUntil) break;
         if (event.message.length > left) {
-          if (event.message.length > mostBytes) tooLarge.push(slot);
+          if (event.message.length > maxEventBytes) tooLarge.push(slot);
           else passes -= 1;
           continue;
         }

@@ -31,7 +31,7 @@ import type { TableState } from '../engine/table-state.ts';
 
 const PROMPT_DELAY_MS = 4;
 const STREAM_ABOVE_BYTES = 65_536;
-const LEAST_STREAM_BYTES = 16_384;
+const MIN_STREAM_BYTES = 16_384;
 
 /** Yield to the event loop after this many packets, since there may be thousands of networks. */
 const TRIES_PER_TURN = 128;
@@ -156,9 +156,9 @@ export class TableGossip {
       this.#spread(network, 'streamed', BATCH_BYTES);
       return;
     }
-    this.#spread(network, 'streamed', LEAST_STREAM_BYTES);
+    this.#spread(network, 'streamed', MIN_STREAM_BYTES);
     const leftBytes = broadcasts.freshBytes(network, 'streamed');
-    if (leftBytes > 0 && leftBytes <= LEAST_STREAM_BYTES) broadcasts.demoteStreamed(network);
+    if (leftBytes > 0 && leftBytes <= MIN_STREAM_BYTES) broadcasts.demoteStreamed(network);
   }
 
   /** Sends batches while there is more than `aboveBytes` and the pace allows. */
@@ -221,9 +221,9 @@ export class TableGossip {
       const name = neighbours[side];
       if (name !== null) isMore = this.#repeatList(network, side, () => [name]) || isMore;
     }
-    const anybody = (): readonly string[] =>
+    const randomPeers = (): readonly string[] =>
       ring.random(random, network, state.options.gossipNodes, 'all');
-    return this.#repeatList(network, 'own', anybody) || isMore;
+    return this.#repeatList(network, 'own', randomPeers) || isMore;
   }
 
   /** @returns whether any events were deferred */

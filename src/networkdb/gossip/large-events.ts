@@ -3,7 +3,7 @@ import { placeKey, tupleKey } from './broadcasts.ts';
 import type { EntryAddress } from '../store/entries/entry.ts';
 import type { Membership } from '../config/ports.ts';
 import type { Ring } from './ring.ts';
-import { networkOf } from '../store/spaces.ts';
+import { networkOf } from '../store/names.ts';
 import type { TablePacing } from './table-pacing.ts';
 import type { TableState } from '../engine/table-state.ts';
 
@@ -20,7 +20,7 @@ import type { TableState } from '../engine/table-state.ts';
  * We resend after the initial sync, whose request tells them that we are a member.
  */
 
-const STREAMS_AT_ONCE = 8;
+const MAX_STREAMS = 8;
 
 /** A peer that appears within this time after a write still receives it. */
 const RECENT_MS = 5_000;
@@ -33,7 +33,7 @@ const KEPT_MS = RECENT_MS + ASKING_MS;
 const MAX_RECENT = 1_024;
 const MAX_RECENT_BYTES = 8_388_608;
 
-interface Parcel {
+interface Delivery {
   readonly message: Uint8Array;
   readonly peers: string[];
 }
@@ -46,7 +46,7 @@ interface Recent {
 }
 
 /** Collaborators of {@link LargeEventSender}. */
-export interface OversizeParts {
+export interface LargeEventParts {
   readonly clock: Clock;
   readonly membership: Membership;
   readonly state: TableState;
@@ -58,8 +58,8 @@ export interface OversizeParts {
 
 /** Sends large events by stream. */
 export class LargeEventSender {
-  readonly #parts: OversizeParts;
-  readonly #parcels = new Map<string, Parcel>();
+  readonly #parts: LargeEventParts;
+  readonly #queue = new Map<string, Delivery>();
   readonly #recent = new Map<string, Recent>();
   #recentBytes = 0;
   #bytes = 0;
@@ -69,13 +69,13 @@ export class LargeEventSender {
   readonly #newcomers = new Map<string, Timer>();
   #isStopped = false;
 
-  constructor(parts: OversizeParts) {
+  constructor(parts: LargeEventParts) {
     this.#parts = parts;
   }
 
   /** Number of queued events. */
   get length(): number {
-    return this.#parcels.size;
+    return this.#queue.size;
   }
 
   /**
@@ -93,14 +93,14 @@ export class LargeEventSender {
     if (peers.length === 0) return;
     const key = placeKey(address);
     this.#remove(key);
-    for (const oldest of this.#parcels.keys()) {
-      const isFull = this.#parcels.size >= maxQueuedEvents;
+    for (const oldest of this.#queue.keys()) {
+      const isFull = this.#queue.size >= maxQueuedEvents;
       if (!isFull && this.#bytes + message.length <= maxWaitingBytes) break;
       state.counters.add('tables.oversize.dropped');
       state.limits.reached(isFull ? 'maxQueuedEvents' : 'maxWaitingBytes');
       this.#remove(oldest);
     }
-    this.#parcels.set(key, { message, peers: [...peers] });
+    this.#queue.set(key, { message, peers: [...peers] });
     this.#bytes += message.length;
     state.counters.add('tables.oversize.events');
     this.#pump();
@@ -151,10 +151,10 @@ export class LargeEventSender {
         recent.told.add(peer);
         if (!ring.members(recent.address.network).includes(peer)) continue;
         if (recent.sentAt < toldUntil) continue;
-        const waiting = this.#parcels.get(key);
+        const waiting = this.#queue.get(key);
         if (waiting !== undefined) waiting.peers.push(peer);
         else {
-          this.#parcels.set(key, { message: recent.message, peers: [peer] });
+          this.#queue.set(key, { message: recent.message, peers: [peer] });
           this.#bytes += recent.message.length;
         }
       }
@@ -170,13 +170,13 @@ export class LargeEventSender {
     this.#timer = null;
     for (const timer of this.#newcomers.values()) timer.cancel();
     this.#newcomers.clear();
-    this.#parcels.clear();
+    this.#queue.clear();
   }
 
   #pump(): void {
     const { clock, pacer } = this.#parts;
-    while (this.#inFlight < STREAMS_AT_ONCE && !this.#isStopped) {
-      const [next] = this.#parcels;
+    while (this.#inFlight < MAX_STREAMS && !this.#isStopped) {
+      const [next] = this.#queue;
       if (next === undefined || this.#timer !== null) return;
       if (!pacer.hasCredit()) {
         this.#timer = clock.schedule(pacer.msUntilCredit(), () => {
@@ -185,10 +185,10 @@ export class LargeEventSender {
         });
         return;
       }
-      const [key, parcel] = next;
-      const peer = parcel.peers.shift();
-      if (parcel.peers.length === 0) this.#remove(key);
-      if (peer !== undefined) this.#sendTo(peer, parcel.message);
+      const [key, delivery] = next;
+      const peer = delivery.peers.shift();
+      if (delivery.peers.length === 0) this.#remove(key);
+      if (peer !== undefined) this.#sendTo(peer, delivery.message);
     }
   }
 
@@ -229,9 +229,9 @@ export class LargeEventSender {
   }
 
   #remove(key: string): void {
-    const parcel = this.#parcels.get(key);
-    if (parcel === undefined) return;
-    this.#parcels.delete(key);
-    this.#bytes -= parcel.message.length;
+    const delivery = this.#queue.get(key);
+    if (delivery === undefined) return;
+    this.#queue.delete(key);
+    this.#bytes -= delivery.message.length;
   }
 }

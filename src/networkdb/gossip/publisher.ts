@@ -11,7 +11,6 @@ import type { Broadcasts } from './broadcasts.ts';
 import { EVENT_OVERHEAD_BYTES } from './broadcasts.ts';
 import type { EntryAddress, EntryVersion } from '../store/entries/entry.ts';
 import type { TableGossip } from './gossip.ts';
-import type { EventPath } from './event-path.ts';
 import type { Membership } from '../config/ports.ts';
 import type { LargeEventSender } from './large-events.ts';
 import type { Ring } from './ring.ts';
@@ -27,7 +26,14 @@ import type { TableState } from '../engine/table-state.ts';
 const MAX_RELAYED_ON_SYNC = 16_384;
 
 /** Maximum number of members notified directly when we join or leave a network. */
-const TOLD_BY_OURSELVES = 128;
+const MAX_NOTIFIED = 128;
+
+/**
+ * How an event arrived: gossip by packet or stream, a bulk sync, a repair after a table comparison, or
+ * a push/pull. Gossip and bulk-synced table events are relayed. Repairs are relayed only if some member
+ * cannot compare tables.
+ */
+export type EventPath = 'gossip' | 'stream' | 'bulk-sync' | 'repair' | 'push-pull';
 
 /** Collaborators of {@link Publisher}. */
 export interface PublisherParts {
@@ -54,21 +60,21 @@ export class Publisher {
     const { localName } = this.#parts.state;
     const inner = encodeNetworkEvent({ kind, time, node: localName, network });
     this.relayNetworkEvent(network, localName, inner);
-    this.#tellMembers(network, inner);
+    this.#notifyMembers(network, inner);
   }
 
   /**
    * Notifies members directly, because gossip takes a tick or two to reach a few dozen. Until then, peers
    * keep showing our entries after a leave, and buffer or reject our writes after a join.
    */
-  #tellMembers(network: string, inner: Uint8Array): void {
+  #notifyMembers(network: string, inner: Uint8Array): void {
     const { membership, pacer, random, state } = this.#parts;
     if (!pacer.hasCredit()) return;
     const message = wrapGossip(GOSSIP_TYPE.networkEvent, inner);
     const others = state.attachments
       .participants(network)
       .filter((name) => name !== state.localName);
-    const members = sample(random, others, TOLD_BY_OURSELVES);
+    const members = sample(random, others, MAX_NOTIFIED);
     membership.sendPackets(members, message);
     pacer.spend(message.length * members.length);
   }
@@ -83,19 +89,17 @@ export class Publisher {
   /** Tells the cluster that we joined or are leaving. */
   nodeEvent(kind: 'join' | 'leave', time: number, finished?: () => void): void {
     const inner = encodeNodeEvent({ kind, time, node: this.#parts.state.localName });
+    this.relayNodeEvent(inner, finished);
+  }
+
+  /** Relays a node event. */
+  relayNodeEvent(inner: Uint8Array, finished?: () => void): void {
     const message = wrapGossip(GOSSIP_TYPE.nodeEvent, inner);
     this.#parts.broadcasts.queueNodeEvent(message, finished);
     this.#parts.membership.nudge();
   }
 
-  /** Relays a node event. */
-  relayNodeEvent(inner: Uint8Array): void {
-    const message = wrapGossip(GOSSIP_TYPE.nodeEvent, inner);
-    this.#parts.broadcasts.queueNodeEvent(message);
-    this.#parts.membership.nudge();
-  }
-
-  /** Encodes a local write. */
+  /** Encodes a new write. A tombstone gets the full retention time. */
   encodeWrite(
     kind: 'create' | 'update' | 'delete',
     address: EntryAddress,
@@ -112,6 +116,19 @@ export class Publisher {
   /** Size of the largest table message that fits in a packet. */
   packetRoomBytes(): number {
     return this.#parts.membership.packetRoomBytes() - EVENT_OVERHEAD_BYTES;
+  }
+
+  /** Stores and publishes an entry or tombstone as ours, with a new Lamport time. */
+  rewrite(
+    address: EntryAddress,
+    { isDeleted, value }: Pick<EntryVersion, 'isDeleted' | 'value'>,
+  ): void {
+    const { state } = this.#parts;
+    const time = state.tableClock.increment();
+    const version: EntryVersion = { time, owner: state.localName, isDeleted, value };
+    const expiresAt = isDeleted ? state.tombstoneExpiry(address.network, time) : 0;
+    state.write(address, version, expiresAt, 'local');
+    this.write(address, this.encodeWrite(isDeleted ? 'delete' : 'update', address, version));
   }
 
   /** Publishes a local write. */
@@ -164,9 +181,9 @@ export class Publisher {
   }
 
   /** Stops retransmitting a write to the neighbour that just sent us a copy. */
-  heardAgain(address: EntryAddress, from: Address): void {
+  acknowledge(address: EntryAddress, from: Address): void {
     const { broadcasts, ring } = this.#parts;
     const side = ring.sideOf(address.network, from);
-    if (side !== null) broadcasts.heardAgain(address, side);
+    if (side !== null) broadcasts.acknowledge(address, side);
   }
 }

@@ -3,7 +3,7 @@ import { randomBelow, sameAddress } from '../../runtime/index.ts';
 import type { Attachments } from '../store/attachments.ts';
 import { FEATURE } from '../store/capabilities.ts';
 import type { NodeTable } from '../store/nodes.ts';
-import { isLasting, networkOf } from '../store/spaces.ts';
+import { isLasting, networkOf } from '../store/names.ts';
 
 /*
  * The members of a network form a ring in name order, so nodes with the same member list see the same
@@ -11,7 +11,7 @@ import { isLasting, networkOf } from '../store/spaces.ts';
  * neighbours have sent it. Random gossip alone needs about 14 copies per member to miss only one in a
  * million. With the ring, a member is missed only if both neighbours fail to reach it.
  *
- * Network-owned entries (`spaces.ts`) use a separate ring of the members that support them.
+ * Network-owned entries (`names.ts`) use a separate ring of the members that support them.
  */
 
 /** This node's neighbours in the ring. */
@@ -28,7 +28,7 @@ export type Side = keyof Neighbours;
 /** Both sides, in sending order. */
 export const SIDES: readonly Side[] = ['next', 'previous'];
 
-const NOBODY: Neighbours = { next: null, previous: null };
+const NO_NEIGHBOURS: Neighbours = { next: null, previous: null };
 
 /** This node's position in the ring of one space. */
 interface Place {
@@ -133,7 +133,7 @@ export class Ring {
 }
 
 function neighboursAt(members: readonly string[], at: number): Neighbours {
-  if (at < 0 || members.length < 2) return NOBODY;
+  if (at < 0 || members.length < 2) return NO_NEIGHBOURS;
   const next = members[(at + 1) % members.length] as string;
   const previous = members[(at + members.length - 1) % members.length] as string;
   return { next, previous: previous === next ? null : previous };

@@ -113,7 +113,7 @@ export class StreamSpread {
       // A batch may hold thousands of events, and a member that is gone leaves many batches.
       const { network, list, events } = batch;
       const now = (): number => clock.now();
-      slices.run(broadcasts.giveBack(network, list, events, now), () => undefined);
+      slices.run(broadcasts.requeue(network, list, events, now), () => undefined);
       return;
     }
     const served = { peer, batch, at: clock.now() };

@@ -36,7 +36,7 @@ export class TablePacing extends TokenBucket {
    * @param bytesPerSecond - above 0
    * @param isGo - whether a peer is a Go node
    */
-  constructor(clock: Clock, bytesPerSecond: number, isGo: (peer: string) => boolean = nobody) {
+  constructor(clock: Clock, bytesPerSecond: number, isGo: (peer: string) => boolean = () => false) {
     super(clock, { perSecond: bytesPerSecond });
     this.#clock = clock;
     this.#isGo = isGo;
@@ -75,8 +75,4 @@ export class TablePacing extends TokenBucket {
       this.#goDueAt.delete(longestUnsent);
     }
   }
-}
-
-function nobody(): boolean {
-  return false;
 }

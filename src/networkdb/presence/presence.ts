@@ -2,7 +2,7 @@ import type { Clock } from '../../runtime/index.ts';
 import { checkFields, checkWait, GossipError, StateError } from '../../runtime/index.ts';
 import type { TableCodec } from '../reading/codecs.ts';
 import { decodeValue, encodeValue } from '../reading/codecs.ts';
-import { PASSED_OVER } from '../reading/watch-feed.ts';
+import { SKIPPED } from '../reading/watch-feed.ts';
 import type { FeedListener } from '../reading/watch-feed.ts';
 import type { Feed } from '../reading/watch.ts';
 import { Watch } from '../reading/watch.ts';
@@ -201,12 +201,12 @@ class PresenceFeed<T> implements Feed<PresenceChanges<T>> {
   }
 
   /** Handles one slot per call, so that the watch can yield in between. */
-  take(): PresenceChanges<T> | typeof PASSED_OVER | null {
+  take(): PresenceChanges<T> | typeof SKIPPED | null {
     const [slot] = this.#changed;
     if (slot !== undefined) this.#note(slot);
     const { joins, updates, leaves } = this.#next;
     const count = joins.length + updates.length + leaves.length;
-    if (this.#changed.size > 0 && count < MAX_CHANGES) return PASSED_OVER;
+    if (this.#changed.size > 0 && count < MAX_CHANGES) return SKIPPED;
     if (count === 0) return null;
     const changes = this.#next;
     this.#next = noChanges();

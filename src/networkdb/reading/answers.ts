@@ -1,7 +1,7 @@
 import type { AnswerLine, AnswersAbove, Question } from '../../memberlist/index.ts';
 import type { TableEngine } from '../engine/engine.ts';
 import { valueText } from '../file/log-text.ts';
-import { spacesOf } from '../store/spaces.ts';
+import { spacesOf } from '../store/names.ts';
 import { toChange } from './notices.ts';
 
 /*

@@ -5,7 +5,7 @@ import { utf8 } from '../../runtime/index.ts';
 import type { ClusterChange, EntryChange } from './change.ts';
 import { NODE_TABLE } from './change.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
-import { networkOf } from '../store/spaces.ts';
+import { networkOf } from '../store/names.ts';
 
 /*
  * Queued changes. Their bytes are shared with the store and copied when they are read.

@@ -6,7 +6,7 @@ import { decodeValue } from './codecs.ts';
 import type { EntryAddress } from '../store/entries/entry.ts';
 import type { Notice } from './notices.ts';
 import { toChange } from './notices.ts';
-import type { RadixRange } from '../store/radix/radix.ts';
+import type { RadixRange } from '../store/radix.ts';
 import type { EntryView, FrozenView } from './table-view.ts';
 
 /*

@@ -1,8 +1,8 @@
 import { bytesOf } from '../../codec/index.ts';
 import type { EntryAddress, OwnerGroup, StoredEntry } from '../store/entries/entry.ts';
 import { compareText } from '../store/order.ts';
-import type { RadixRange, RadixSnapshot } from '../store/radix/radix.ts';
-import { networkOf } from '../store/spaces.ts';
+import type { RadixRange, RadixSnapshot } from '../store/radix.ts';
+import { networkOf } from '../store/names.ts';
 import type { EntryStore } from '../store/store.ts';
 
 /*

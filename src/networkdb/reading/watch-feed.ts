@@ -6,8 +6,8 @@ import { Fifo } from '../store/fifo.ts';
 import type { NodeTable } from '../store/nodes.ts';
 import type { Notice } from './notices.ts';
 import { createOf } from './notices.ts';
-import type { TableLifetime } from '../store/spaces.ts';
-import { isLasting, spaceOf, spacesOf } from '../store/spaces.ts';
+import type { TableLifetime } from '../store/names.ts';
+import { isLasting, spaceOf, spacesOf } from '../store/names.ts';
 import type { EntryStore, FrozenTable } from '../store/store.ts';
 import type { WatchFilter, WatchOptions } from './watch-options.ts';
 import { DEFAULT_WATCH_BUFFER } from './watch-options.ts';
@@ -64,10 +64,10 @@ export interface FeedListener {
 }
 
 /** Marks a run of skipped entries, so that the reader can count the work. */
-export const PASSED_OVER: unique symbol = Symbol('entries passed over');
+export const SKIPPED: unique symbol = Symbol('skipped entries');
 
 /** This many skipped entries count as one read. */
-const PASSED_OVER_ENTRIES = 16;
+const SKIPS_PER_READ = 16;
 
 /** Supplies one watch with a snapshot followed by buffered changes. */
 export class WatchFeed {
@@ -79,7 +79,7 @@ export class WatchFeed {
   readonly #limit: number;
   readonly #listener: FeedListener;
   readonly #buffer = new Fifo<Notice>();
-  #start: Iterator<Notice | typeof PASSED_OVER> | null = null;
+  #start: Iterator<Notice | typeof SKIPPED> | null = null;
   #startsAfter = 0;
   #readableSince = 0;
   /** Changes were lost since the snapshot. */
@@ -145,7 +145,7 @@ export class WatchFeed {
   }
 
   /** Returns the next item, or null if none is available. */
-  take(): Notice | typeof PASSED_OVER | null {
+  take(): Notice | typeof SKIPPED | null {
     for (;;) {
       const step = this.#start?.next();
       if (step !== undefined && step.done !== true) return step.value;
@@ -228,11 +228,11 @@ export class WatchFeed {
     readonly nodes: readonly Notice[];
     readonly tables: readonly FrozenTable[];
     readonly groups: ReadonlyMap<string, ReadonlySet<OwnerGroup>>;
-  }): Generator<Notice | typeof PASSED_OVER, void> {
+  }): Generator<Notice | typeof SKIPPED, void> {
     if (moment.isResync) yield { kind: 'resync' };
     yield* moment.nodes;
     const { localName } = this.#source;
-    let passedOver = 0;
+    let skipped = 0;
     for (const { network, entries } of moment.tables) {
       const groups = moment.groups.get(network);
       for (const [, entry] of entries.entries(this.#filter.prefix)) {
@@ -240,8 +240,8 @@ export class WatchFeed {
         if (isWanted && !entry.isDeleted && groups?.has(entry.group) === true) {
           yield createOf(entry);
         } else {
-          passedOver += 1;
-          if (passedOver % PASSED_OVER_ENTRIES === 0) yield PASSED_OVER;
+          skipped += 1;
+          if (skipped % SKIPS_PER_READ === 0) yield SKIPPED;
         }
       }
     }

@@ -29,7 +29,7 @@ export interface WatchHubParts {
 }
 
 /** A group of changes, delivered one per step. */
-interface Happening {
+interface ChangeSet {
   readonly sequence: number;
   readonly origin: Origin;
   /** The affected space, or empty for a node change. */
@@ -40,10 +40,10 @@ interface Happening {
 }
 
 /** Above this many undelivered changes, the backlog is delivered synchronously. */
-const MAX_UNTOLD = 1_048_576;
+const MAX_PENDING = 1_048_576;
 
 /** Slice budget charged per change and watcher. */
-const TELLING_BYTES = 64;
+const DELIVERY_BYTES = 64;
 
 /** All watchers of one node. */
 export class WatchHub implements WatchSource {
@@ -53,9 +53,9 @@ export class WatchHub implements WatchSource {
   readonly clock: Clock;
   readonly #inSlices: WatchHubParts['inSlices'];
   readonly #feeds = new Set<WatchFeed>();
-  readonly #happenings = new Fifo<Happening>();
-  #untold = 0;
-  #isTelling = false;
+  readonly #backlog = new Fifo<ChangeSet>();
+  #pendingCount = 0;
+  #isSending = false;
   #sequence = 0;
 
   constructor(parts: WatchHubParts) {
@@ -84,7 +84,7 @@ export class WatchHub implements WatchSource {
   }
 
   /** Reports a replaced entry, if the change is visible to readers. */
-  tellWrite(
+  notifyWrite(
     previous: StoredEntry | undefined,
     current: StoredEntry | undefined,
     origin: Origin,
@@ -92,18 +92,18 @@ export class WatchHub implements WatchSource {
     if (this.#feeds.size === 0) return;
     const change = changeBetween(previous, current);
     const network = (current ?? previous)?.network;
-    if (change !== null && network !== undefined) this.#tell(network, origin, 1, () => change);
+    if (change !== null && network !== undefined) this.#enqueue(network, origin, 1, () => change);
   }
 
   /** Reports that all live entries of a group appeared or disappeared. */
-  tellGroup(group: OwnerGroup, kind: 'create' | 'delete'): void {
+  notifyGroup(group: OwnerGroup, kind: 'create' | 'delete'): void {
     const { network } = group;
-    const isHeard = [...this.#feeds].some((feed) => feed.concerns(network, this.#sequence + 1));
-    if (!isHeard) return;
+    const isWatched = [...this.#feeds].some((feed) => feed.concerns(network, this.#sequence + 1));
+    if (!isWatched) return;
     if (group.entries.size === 0) return;
     // Entries are immutable, so a copy of the list is a snapshot.
     const entries = group.entries.toArray();
-    this.#tell(network, 'remote', entries.length, (index) => {
+    this.#enqueue(network, 'remote', entries.length, (index) => {
       const entry = entries[index] as StoredEntry;
       if (entry.isDeleted) return null;
       return kind === 'create' ? createOf(entry) : deleteOf(entry);
@@ -111,7 +111,7 @@ export class WatchHub implements WatchSource {
   }
 
   /** Reports that a node joined, left, failed or changed address. */
-  tellNode(
+  notifyNode(
     kind: 'nodeJoin' | 'nodeUpdate' | 'nodeGone',
     record: NodeRecord,
     previousAddress: Address = record.address,
@@ -121,7 +121,7 @@ export class WatchHub implements WatchSource {
     const origin = name === this.localName ? 'local' : 'remote';
     const hasLeft = state === 'left';
     const notice: Notice = { kind, node: name, address, previousAddress, hasLeft };
-    this.#tell('', origin, 1, () => notice);
+    this.#enqueue('', origin, 1, () => notice);
   }
 
   /** Delivers all pending changes, then ends every watch. */
@@ -130,51 +130,51 @@ export class WatchHub implements WatchSource {
     for (const feed of [...this.#feeds]) feed.end();
   }
 
-  #tell(
+  #enqueue(
     network: string,
     origin: Origin,
     length: number,
     noticeAt: (index: number) => Notice | null,
   ): void {
     this.#sequence += 1;
-    this.#happenings.push({ sequence: this.#sequence, origin, network, length, noticeAt, next: 0 });
-    this.#untold += length;
-    if (this.#untold > MAX_UNTOLD) while (this.#step());
-    if (this.#isTelling) return;
+    this.#backlog.push({ sequence: this.#sequence, origin, network, length, noticeAt, next: 0 });
+    this.#pendingCount += length;
+    if (this.#pendingCount > MAX_PENDING) while (this.#step());
+    if (this.#isSending) return;
     // The usual case, a single change with no backlog, needs no job.
-    if (length === 1 && this.#happenings.length === 1) {
+    if (length === 1 && this.#backlog.length === 1) {
       this.#step();
       return;
     }
-    this.#isTelling = true;
+    this.#isSending = true;
     this.#inSlices(this.#steps());
   }
 
   *#steps(): Generator<number, void> {
-    while (this.#step()) yield TELLING_BYTES * this.#feeds.size;
-    this.#isTelling = false;
+    while (this.#step()) yield DELIVERY_BYTES * this.#feeds.size;
+    this.#isSending = false;
   }
 
   /** Delivers one change. Returns false if none is queued. */
   #step(): boolean {
-    const happening = this.#happenings.peek();
-    if (happening === undefined) return false;
+    const changes = this.#backlog.peek();
+    if (changes === undefined) return false;
     if (this.#feeds.size === 0) {
-      this.#happenings.clear();
-      this.#untold = 0;
+      this.#backlog.clear();
+      this.#pendingCount = 0;
       return false;
     }
-    const { sequence, origin, network, length, noticeAt } = happening;
-    const notice = noticeAt(happening.next);
+    const { sequence, origin, network, length, noticeAt } = changes;
+    const notice = noticeAt(changes.next);
     if (notice !== null) {
       for (const feed of this.#feeds) {
         if (origin === 'local' && !feed.isLocal) continue;
         if (feed.concerns(network, sequence)) feed.push(notice);
       }
     }
-    happening.next += 1;
-    this.#untold -= 1;
-    if (happening.next >= length) this.#happenings.take();
+    changes.next += 1;
+    this.#pendingCount -= 1;
+    if (changes.next >= length) this.#backlog.take();
     return true;
   }
 }

@@ -6,7 +6,7 @@ import { SLICE_ITEMS } from '../store/slices.ts';
 import type { Gatherer } from './watch-batch.ts';
 import { Batcher, oneByOne } from './watch-batch.ts';
 import type { FeedFilter, FeedListener, WatchSource } from './watch-feed.ts';
-import { PASSED_OVER, WatchFeed } from './watch-feed.ts';
+import { SKIPPED, WatchFeed } from './watch-feed.ts';
 import type { BatchSize, WatchOptions } from './watch-options.ts';
 
 /*
@@ -35,7 +35,7 @@ export interface Feed<N> {
   readonly isEnded: boolean;
   readonly bufferedCount: number;
   /** Returns the next item, or null if none is available. */
-  take(): N | typeof PASSED_OVER | null;
+  take(): N | typeof SKIPPED | null;
   /** Ends the feed and discards queued items. */
   drop(): void;
 }
@@ -227,7 +227,7 @@ export class Watch<R = Change> implements AsyncIterableIterator<R, undefined>, A
       const notice = feed.take();
       if (notice === null) return null;
       this.#budget -= 1;
-      const change = notice === PASSED_OVER ? null : map(notice);
+      const change = notice === SKIPPED ? null : map(notice);
       if (change !== null) return change;
     }
   }

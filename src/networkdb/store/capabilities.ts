@@ -40,7 +40,7 @@ export const FEATURE: {
 } = Object.freeze({
   /** Reads and honours `own_only` of a bulk sync. */
   ownOnlySync: 1,
-  /** Holds entries that belong to their network: see `spaces.ts`. */
+  /** Holds entries that belong to their network: see `names.ts`. */
   lastingEntries: 2,
   /** Takes part when the key of the cluster is rotated. */
   keyRotation: 4,

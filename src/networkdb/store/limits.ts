@@ -30,12 +30,12 @@ export type LimitReached = (message: string, fields: Readonly<Record<string, unk
 export class LimitWarnings {
   readonly #limits: TableLimits;
   readonly #reminders: Reminders;
-  readonly #hear: LimitReached;
+  readonly #listener: LimitReached;
 
-  constructor(clock: Clock, limits: TableLimits, hear: LimitReached) {
+  constructor(clock: Clock, limits: TableLimits, listener: LimitReached) {
     this.#limits = limits;
     this.#reminders = new Reminders(clock);
-    this.#hear = hear;
+    this.#listener = listener;
   }
 
   /** @param fields - context, such as the affected node or network */
@@ -44,6 +44,6 @@ export class LimitWarnings {
     if (!this.#reminders.isDue('limit', option)) return;
     const limit = this.#limits[name];
     const message = `${option}: the limit of ${limit} is reached: ${CONSEQUENCES[name]}`;
-    this.#hear(message, { option, limit, ...fields });
+    this.#listener(message, { option, limit, ...fields });
   }
 }

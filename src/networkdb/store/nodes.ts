@@ -90,7 +90,7 @@ export class NodeTable {
   add(record: NodeRecord): void {
     this.remove(record.name);
     this.#records.set(record.name, record);
-    this.#enter(record);
+    this.#index(record);
     this.#counts[record.state] += 1;
     this.watcher?.node(record, 'changed');
   }
@@ -103,9 +103,9 @@ export class NodeTable {
   }
 
   setAddress(record: NodeRecord, address: Address): void {
-    this.#strike(record);
+    this.#unindex(record);
     record.address = address;
-    this.#enter(record);
+    this.#index(record);
   }
 
   remove(name: string): void {
@@ -113,7 +113,7 @@ export class NodeTable {
     if (record === undefined) return;
     this.#counts[record.state] -= 1;
     this.#records.delete(name);
-    this.#strike(record);
+    this.#unindex(record);
     this.watcher?.node(record, 'forgotten');
   }
 
@@ -148,7 +148,7 @@ export class NodeTable {
     for (const record of this.#records.values()) if (record.state !== 'active') yield record;
   }
 
-  #enter(record: NodeRecord): void {
+  #index(record: NodeRecord): void {
     const key = sharedAddressText(record.address);
     const there = this.#byAddress.get(key);
     if (there === undefined) this.#byAddress.set(key, record);
@@ -156,7 +156,7 @@ export class NodeTable {
     else this.#byAddress.set(key, new Set([there, record]));
   }
 
-  #strike(record: NodeRecord): void {
+  #unindex(record: NodeRecord): void {
     const key = formatAddress(record.address);
     const there = this.#byAddress.get(key);
     if (there instanceof Set) there.delete(record);

@@ -1,14 +1,14 @@
 import type { Address } from '../../runtime/index.ts';
 
 /** An attachment as reported to a watcher. */
-export interface ToldAttachment {
+export interface ObservedAttachment {
   /** Lamport time of the newest join or leave. */
   readonly time: number;
   readonly isLeaving: boolean;
 }
 
 /** A node as reported to a watcher. */
-export interface ToldNode {
+export interface ObservedNode {
   readonly name: string;
   readonly address: Address;
   readonly state: 'active' | 'failed' | 'left';
@@ -22,11 +22,11 @@ export interface ToldNode {
  */
 export interface PresenceWatcher {
   /** This node announced that it is, or is not, on a network. */
-  announced(network: string, attachment: ToldAttachment): void;
+  announced(network: string, attachment: ObservedAttachment): void;
   /** This node announced that it is leaving the cluster. */
-  farewell(time: number): void;
+  leaving(time: number): void;
   /** A peer's attachment changed, or was removed (null). */
-  attachment(node: string, network: string, attachment: ToldAttachment | null): void;
+  attachment(node: string, network: string, attachment: ObservedAttachment | null): void;
   /** A node record changed or was removed. */
-  node(record: ToldNode, what: 'changed' | 'forgotten'): void;
+  node(record: ObservedNode, what: 'changed' | 'forgotten'): void;
 }

@@ -2,12 +2,12 @@ import { EntryPages } from './entries/entry-pages.ts';
 import type { EntryAddress, NewVersion, OwnerGroup, Retention } from './entries/entry.ts';
 import { StoredEntry } from './entries/entry.ts';
 import { sortedTexts } from './order.ts';
-import { isLasting, spaceOf, spacesOf } from './spaces.ts';
+import { isLasting, spaceOf, spacesOf } from './names.ts';
 import type { Sum } from './entries/sums.ts';
 import { addSum, noSum } from './entries/sums.ts';
 import { Tombstones } from './entries/tombstones.ts';
-import type { RadixSnapshot } from './radix/radix.ts';
-import { RadixTree } from './radix/radix.ts';
+import type { RadixSnapshot } from './radix.ts';
+import { RadixTree } from './radix.ts';
 
 /*
  * Stores all entries in three indexes: by network, table and key (a radix tree per table, for reads and
@@ -95,8 +95,8 @@ export class EntryStore {
   }
 
   /** Yields the tombstones that have just come close to expiry. See {@link Tombstones}. */
-  grownLate(lateUntil: number): Iterable<StoredEntry> {
-    return this.#tombstones.grownLate(lateUntil);
+  nearExpiry(lateUntil: number): Iterable<StoredEntry> {
+    return this.#tombstones.nearExpiry(lateUntil);
   }
 
   /** Returns the entry, even if hidden or deleted, or undefined. */

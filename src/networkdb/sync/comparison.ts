@@ -12,7 +12,7 @@ import type { Membership } from '../config/ports.ts';
 import { FEATURE } from '../store/capabilities.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import type { Slices } from '../store/slices.ts';
-import { networkOf, spacesOf } from '../store/spaces.ts';
+import { networkOf, spacesOf } from '../store/names.ts';
 import type { Sum } from '../store/entries/sums.ts';
 import { addSum, isSameSum, noSum } from '../store/entries/sums.ts';
 import type { TableState } from '../engine/table-state.ts';

@@ -4,7 +4,7 @@ import type { Broadcasts } from '../gossip/broadcasts.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import { expiryOf } from '../store/entries/entry.ts';
 import type { Slices } from '../store/slices.ts';
-import { spaceOf } from '../store/spaces.ts';
+import { spaceOf } from '../store/names.ts';
 import type { Reinstatement } from './reinstatement.ts';
 import type { TableState } from '../engine/table-state.ts';
 
@@ -30,7 +30,7 @@ export interface ReaperParts {
   readonly state: TableState;
   readonly broadcasts: Broadcasts;
   readonly slices: Slices;
-  readonly strays: Reinstatement;
+  readonly reinstatement: Reinstatement;
 }
 
 /** The periodic clean-up. */
@@ -67,7 +67,7 @@ export class Reaper {
     this.#reapOwn();
     this.#reapNodes();
     this.#settleForgotten();
-    this.#parts.strays.tick();
+    this.#parts.reinstatement.tick();
     if (this.#isReaping) return;
     this.#isReaping = true;
     slices.run(this.#reapSteps(), () => {
@@ -106,7 +106,7 @@ export class Reaper {
       if (firstTombstone === undefined || !this.#isExpired(firstTombstone)) break;
       yield reap(firstTombstone);
     }
-    for (const tombstone of store.grownLate(countdown.after(options.reapEntryMs / 6))) {
+    for (const tombstone of store.nearExpiry(countdown.after(options.reapEntryMs / 6))) {
       tombstone.group.entries.uncount(tombstone);
       yield REMOVAL_BYTES;
     }

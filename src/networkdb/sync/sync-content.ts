@@ -2,7 +2,7 @@ import type { BulkSyncWriter, KeptTableEvent } from '../../codec/index.ts';
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../codec/index.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import { expiryOf } from '../store/entries/entry.ts';
-import { isLasting, spaceOf } from '../store/spaces.ts';
+import { isLasting, spaceOf } from '../store/names.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
@@ -14,7 +14,7 @@ import type { TableState } from '../engine/table-state.ts';
  * newer one in its relay queue. It learns them from push/pull and gossip instead. The exception is a
  * returning member, whose attachments it has dropped: they are resent with its entries (`go-peers.ts`).
  *
- * Network-owned entries (`spaces.ts`) have no owner to send them. So unless there are many, every answer
+ * Network-owned entries (`names.ts`) have no owner to send them. So unless there are many, every answer
  * includes all of them, even with the `own` scope. A joiner then has whatever any responder had.
  */
 

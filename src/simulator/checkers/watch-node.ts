@@ -1,7 +1,12 @@
 import { bytesOf } from '../../codec/index.ts';
-import type { NetworkDB, OwnerGroup, StoredEntry } from '../../networkdb/index.ts';
+import type {
+  NetworkDB,
+  NetworkDBConfig,
+  NetworkDBOptions,
+  OwnerGroup,
+  StoredEntry,
+} from '../../networkdb/index.ts';
 import { isLasting, networkOf, resolveNetworkDBConfig } from '../../networkdb/index.ts';
-import type { NetworkDBConfig, NetworkDBOptions } from '../../networkdb/index.ts';
 import type { AttachmentFact, Fact, LastingFact, SizeFact } from './facts.ts';
 import { Growth } from './growth.ts';
 
@@ -56,7 +61,7 @@ export function watchNode(
       announced: (network, attached) => {
         tell({ ...attachment(name, network, attached), isOwn: true });
       },
-      farewell: (time) => {
+      leaving: (time) => {
         tell({ kind: 'farewell', atMs: now(), life, node: name, time });
       },
       attachment: (node, network, attached) => {

@@ -17,7 +17,7 @@ const put = (
     message: new Uint8Array(o.size ?? 10),
     sends: o.sends ?? 0,
     sentAt: o.at ?? 0,
-    heardFrom: null,
+    ackedBy: null,
   });
 };
 
@@ -45,8 +45,8 @@ test('events that no longer fit in a packet are dropped and do not block others'
   for (let i = 0; i < 40; i += 1) put(list, `large ${i}`, { size: 90 });
   put(list, 'again', { size: 90, sends: 1 });
   put(list, 'small', { size: 10 });
-  assert.deepEqual(keysOf(list, { ...fresh(80), mostBytes: 80 }), ['small']);
-  const repeats = { ...fresh(80), mostBytes: 80, which: { sentUntil: 0 } };
+  assert.deepEqual(keysOf(list, { ...fresh(80), maxEventBytes: 80 }), ['small']);
+  const repeats = { ...fresh(80), maxEventBytes: 80, which: { sentUntil: 0 } };
   assert.deepEqual(keysOf(list, repeats), []);
   assert.deepEqual([list.length, list.bytes, list.droppedCount], [0, 0, 41]);
 });

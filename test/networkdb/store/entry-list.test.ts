@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { EntryList } from '../../../src/networkdb/store/entries/entry-list.ts';
-import { EntryPages } from '../../../src/networkdb/store/entries/entry-pages.ts';
+import { EntryList, EntryPages } from '../../../src/networkdb/store/entries/entry-pages.ts';
 import type { OwnerGroup } from '../../../src/networkdb/store/entries/entry.ts';
 import { StoredEntry } from '../../../src/networkdb/store/entries/entry.ts';
 

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { utf8Bytes, utf8Text } from '../../../src/networkdb/store/radix/radix-text.ts';
-import type { RadixReader } from '../../../src/networkdb/store/radix/radix.ts';
-import { RadixTree } from '../../../src/networkdb/store/radix/radix.ts';
+import { RadixTree, utf8Bytes, utf8Text } from '../../../src/networkdb/store/radix.ts';
+import type { RadixReader } from '../../../src/networkdb/store/radix.ts';
 import { slow } from '../../support/slow.ts';
 
 function treeOf(...keys: string[]): RadixTree<string> {

@@ -33,9 +33,9 @@ function setUp(): { state: TableState; tickFor: (ms: number) => void } {
     state.admit({ name, address, metadata: new Uint8Array(0) });
   }
   const broadcasts = new Broadcasts(state);
-  const strays = new Reinstatement({ state, returned: () => {} });
+  const reinstatement = new Reinstatement({ state, returned: () => {} });
   const random = new SeededRandom(1);
-  const reaper = new Reaper({ clock, random, state, broadcasts, slices, strays });
+  const reaper = new Reaper({ clock, random, state, broadcasts, slices, reinstatement });
   const tickFor = (ms: number): void => {
     for (let passed = 0; passed < ms; passed += TICK_MS) reaper.tick();
     clock.runFor(0);

@@ -1,5 +1,3 @@
-import type { Listed } from './entry-list.ts';
-import { EntryList } from './entry-list.ts';
 import type { Sum } from './sums.ts';
 import { addSum, noSum } from './sums.ts';
 
@@ -243,4 +241,58 @@ function pageOf<T extends Paged>(entries: readonly T[], upTo: Place): Page<T> {
 
 function isWithin({ after, upTo }: Span, entry: Place): boolean {
   return comparePlaces(after, entry) < 0 && comparePlaces(entry, upTo) <= 0;
+}
+
+/** An item of an {@link EntryList}. */
+export interface Listed {
+  /** The item's index, managed by the list. Negative when it is not in one. */
+  place: number;
+}
+
+/**
+ * An unordered list. Each item stores its index, and removal moves the last item into the gap. Adding and
+ * removing take constant time, whereas a large `Set` pauses for many milliseconds each time it grows.
+ * An item is in at most one list.
+ */
+export class EntryList<T extends Listed> implements Iterable<T> {
+  readonly #places: T[] = [];
+
+  get size(): number {
+    return this.#places.length;
+  }
+
+  /** The last item, which is the cheapest to remove. */
+  get last(): T | undefined {
+    return this.#places[this.#places.length - 1];
+  }
+
+  add(item: T): void {
+    item.place = this.#places.length;
+    this.#places.push(item);
+  }
+
+  /** @returns false if the item is not in this list */
+  delete(item: T): boolean {
+    const { place } = item;
+    if (place < 0 || this.#places[place] !== item) return false;
+    const last = this.#places.pop() as T;
+    if (last !== item) {
+      this.#places[place] = last;
+      last.place = place;
+    }
+    item.place = -1;
+    return true;
+  }
+
+  /** Iterates backwards. Items may be removed meanwhile, and every remaining item is still visited. */
+  *[Symbol.iterator](): Generator<T, void> {
+    for (let at = this.size - 1; at >= 0; at = Math.min(at, this.size) - 1) {
+      yield this.#places[at] as T;
+    }
+  }
+
+  /** Returns a copy of the items. */
+  toArray(): T[] {
+    return this.#places.slice();
+  }
 }

@@ -1,10 +1,9 @@
 import type { BytePlace, KeptBytes } from '../../../codec/index.ts';
 import { compareKept, fitsPage, lastPage, pageText, putInPage } from '../../../codec/index.ts';
-import type { Listed } from './entry-list.ts';
-import type { EntryPages, Paged } from './entry-pages.ts';
+import type { EntryPages, Listed, Paged } from './entry-pages.ts';
 import { compareText } from '../order.ts';
-import type { Leaf } from '../radix/radix-node.ts';
-import { utf8Bytes, utf8Text } from '../radix/radix-text.ts';
+import type { Leaf } from '../radix.ts';
+import { utf8Bytes, utf8Text } from '../radix.ts';
 import { hashOf } from './sums.ts';
 
 /*

@@ -1,4 +1,4 @@
-import { EntryList } from './entry-list.ts';
+import { EntryList } from './entry-pages.ts';
 import type { Retention, StoredEntry } from './entry.ts';
 
 /*
@@ -49,10 +49,10 @@ export class Tombstones {
   }
 
   /** Advances the cutoff and yields the tombstones that it newly covers. */
-  *grownLate(lateUntil: number): Generator<StoredEntry, void> {
-    const grown = this.#expiries.filter((each) => each > this.#lateUntil && each <= lateUntil);
+  *nearExpiry(lateUntil: number): Generator<StoredEntry, void> {
+    const covered = this.#expiries.filter((each) => each > this.#lateUntil && each <= lateUntil);
     this.#lateUntil = Math.max(this.#lateUntil, lateUntil);
-    for (const expiry of grown) {
+    for (const expiry of covered) {
       for (const { entry } of this.#byExpiry.get(expiry) ?? []) yield entry;
     }
   }

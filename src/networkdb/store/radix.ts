@@ -1,7 +1,3 @@
-import type { Leaf, Node } from './radix-node.ts';
-import { Branch, childIndex, commonLength, find, onlyChild, walk, walkBack } from './radix-node.ts';
-import { utf8Bytes } from './radix-text.ts';
-
 /*
  * An ordered map from text to values: a radix tree, walked in the order of the keys' UTF-8 bytes,
  * whose snapshots cost nothing until something is written.
@@ -23,8 +19,156 @@ import { utf8Bytes } from './radix-text.ts';
  * the tree does not track whether a snapshot is still in use.
  *
  * Nothing recurses, so long keys cannot overflow the stack. Keys are stored with one byte per character
- * (`radix-text.ts`), which leaves ASCII keys unchanged.
+ * (`utf8Bytes`), which leaves ASCII keys unchanged.
  */
+
+/** An immutable key (as UTF-8 bytes) and value. The value may be the leaf itself, which saves an object. */
+export interface Leaf<V> {
+  readonly text: string;
+  readonly item: V;
+}
+
+/**
+ * A node where keys diverge after `end` bytes. It is mutable only in the generation that created it.
+ * `heads` holds each child's next byte, so a lookup touches one node per level. Comparing the children
+ * themselves would cause a cache miss for each in a large tree.
+ */
+class Branch<V> {
+  text: string;
+  readonly end: number;
+  leaf: Leaf<V> | null;
+  heads: string;
+  children: Node<V>[];
+  readonly generation: number;
+
+  constructor(
+    text: string,
+    end: number,
+    leaf: Leaf<V> | null,
+    heads: string,
+    children: Node<V>[],
+    generation: number,
+  ) {
+    this.text = text;
+    this.end = end;
+    this.leaf = leaf;
+    this.heads = heads;
+    this.children = children;
+    this.generation = generation;
+  }
+}
+
+/** A node of the tree. */
+type Node<V> = Leaf<V> | Branch<V>;
+
+/** Returns a branch's only child or leaf, or null if it has several. */
+function onlyChild<V>(branch: Branch<V>): Node<V> | null {
+  if (branch.children.length === 0) return branch.leaf;
+  if (branch.children.length > 1 || branch.leaf !== null) return null;
+  return branch.children[0] ?? null;
+}
+
+/** The leaf of a key, or null. */
+function find<V>(root: Node<V> | null, text: string): Leaf<V> | null {
+  let node = root;
+  while (node instanceof Branch) {
+    const branch: Branch<V> = node;
+    if (branch.end === text.length) node = branch.leaf;
+    else if (branch.end > text.length) node = null;
+    else node = branch.children[childIndex(branch, text.charCodeAt(branch.end))] ?? null;
+  }
+  return node !== null && node.text === text ? node : null;
+}
+
+/** Where the child for `byte` is, or the complement of where it would be inserted. */
+function childIndex<V>(branch: Branch<V>, byte: number): number {
+  const { heads } = branch;
+  let low = 0;
+  let high = heads.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    const at = heads.charCodeAt(middle);
+    if (at === byte) return middle;
+    if (at < byte) low = middle + 1;
+    else high = middle;
+  }
+  return ~low;
+}
+
+/** How many of the first `end` bytes agree, given that the first `start` do. */
+function commonLength(a: string, b: string, start: number, end: number): number {
+  const limit = Math.min(a.length, end);
+  let at = start;
+  while (at < limit && a.charCodeAt(at) === b.charCodeAt(at)) at += 1;
+  return at;
+}
+
+/** The top of the subtree that holds exactly the keys starting with `prefix`. */
+function subtree<V>(root: Node<V> | null, prefix: string): Node<V> | null {
+  let node = root;
+  while (node instanceof Branch && node.end < prefix.length) {
+    const branch: Branch<V> = node;
+    node = branch.children[childIndex(branch, prefix.charCodeAt(branch.end))] ?? null;
+  }
+  return node?.text.startsWith(prefix) === true ? node : null;
+}
+
+/** Key bounds of a walk, as UTF-8 bytes, one per character. `to` is exclusive. */
+interface WalkBounds {
+  readonly prefix: string;
+  readonly from: string;
+  readonly to: string | null;
+}
+
+/**
+ * Yields leaves in order, using an explicit stack.
+ *
+ * An empty `from` means no lower bound. Branches entirely before `from` are skipped, and the check stops
+ * once a key has passed it. The walk ends at the first key at or after `to`.
+ */
+function* walk<V>(
+  root: Node<V> | null,
+  { prefix, from, to }: WalkBounds,
+): Generator<[string, V], undefined, undefined> {
+  const top = subtree(root, prefix);
+  const pending: Node<V>[] = top === null ? [] : [top];
+  let bound = from;
+  for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
+    if (!(node instanceof Branch)) {
+      if (node.text < bound) continue;
+      bound = '';
+      if (to !== null && node.text >= to) return;
+      yield [utf8Text(node.text), node.item];
+    } else if (bound === '' || node.text.slice(0, node.end) >= bound.slice(0, node.end)) {
+      for (let at = node.children.length - 1; at >= 0; at -= 1) {
+        pending.push(node.children[at] as Node<V>);
+      }
+      if (node.leaf !== null) pending.push(node.leaf);
+    }
+  }
+}
+
+/** Leaves from the last to the first; the mirror image of {@link walk}. */
+function* walkBack<V>(
+  root: Node<V> | null,
+  { prefix, from, to }: WalkBounds,
+): Generator<[string, V], undefined, undefined> {
+  const top = subtree(root, prefix);
+  const pending: Node<V>[] = top === null ? [] : [top];
+  let bound = to;
+  for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
+    if (!(node instanceof Branch)) {
+      if (bound !== null && node.text >= bound) continue;
+      bound = null;
+      if (node.text < from) return;
+      yield [utf8Text(node.text), node.item];
+    } else if (bound === null || node.text.slice(0, node.end) < bound) {
+      // All keys below share this prefix. If it is not before the bound, no key is.
+      if (node.leaf !== null) pending.push(node.leaf);
+      for (const child of node.children) pending.push(child);
+    }
+  }
+}
 
 /** A key range and direction. Omitted fields do not restrict it. */
 export interface RadixRange {
@@ -290,4 +434,52 @@ export class RadixTree<V> implements RadixReader<V> {
 /** Returns a copy with the item inserted. Growing in place would leave spare capacity in each branch. */
 export function inserted<T>(items: readonly T[], at: number, item: T): T[] {
   return items.toSpliced(at, 0, item);
+}
+
+/*
+ * Converts text to and from a string with one character per UTF-8 byte. JavaScript compares strings by
+ * UTF-16 unit, which puts U+E000..U+FFFF after U+10000 and up. The converted strings compare in byte
+ * order, on which all nodes must agree. ASCII is unchanged.
+ *
+ * Name validation rejects lone surrogates earlier. If one did get here, it would be encoded like any
+ * three-byte character and still round-trip.
+ */
+
+const ASCII = /^[\0-\x7f]*$/;
+
+/** The UTF-8 bytes of `text`, one per character. */
+export function utf8Bytes(text: string): string {
+  if (ASCII.test(text)) return text;
+  const units: string[] = [];
+  for (const character of text) {
+    const code = character.codePointAt(0) as number;
+    if (code < 0x80) units.push(character);
+    else if (code < 0x800) units.push(String.fromCharCode(0xc0 | (code >> 6), tail(code)));
+    else if (code < 0x10000) {
+      units.push(String.fromCharCode(0xe0 | (code >> 12), tail(code >> 6), tail(code)));
+    } else {
+      const [first, second, third] = [0xf0 | (code >> 18), tail(code >> 12), tail(code >> 6)];
+      units.push(String.fromCharCode(first, second, third, tail(code)));
+    }
+  }
+  return units.join('');
+}
+
+/** The text whose UTF-8 bytes, one per character, are `bytes`; the inverse of {@link utf8Bytes}. */
+export function utf8Text(bytes: string): string {
+  if (ASCII.test(bytes)) return bytes;
+  const units: string[] = [];
+  for (let at = 0; at < bytes.length;) {
+    const first = bytes.charCodeAt(at);
+    const length = first < 0x80 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+    let code = length === 1 ? first : first & (0xff >> (length + 1));
+    for (let i = 1; i < length; i += 1) code = (code << 6) | (bytes.charCodeAt(at + i) & 0x3f);
+    units.push(String.fromCodePoint(code));
+    at += length;
+  }
+  return units.join('');
+}
+
+function tail(code: number): number {
+  return 0x80 | (code & 0x3f);
 }

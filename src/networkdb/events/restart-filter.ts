@@ -12,18 +12,18 @@ import type { TableState } from '../engine/table-state.ts';
  */
 
 /** How long the snapshot is kept. */
-const ECHO_MS = 10_000;
+const SNAPSHOT_MS = 10_000;
 
-interface FormerLife {
+interface DroppedEntries {
   readonly tables: readonly FrozenTable[];
   readonly timer: Timer;
 }
 
 /** Recognizes late writes from a node's previous process. */
-export class FormerLives {
+export class RestartFilter {
   readonly #clock: Clock;
   readonly #state: TableState;
-  readonly #byOwner = new Map<string, FormerLife>();
+  readonly #byOwner = new Map<string, DroppedEntries>();
 
   constructor(clock: Clock, state: TableState) {
     this.#clock = clock;
@@ -31,18 +31,18 @@ export class FormerLives {
   }
 
   /** Drops the entries of a restarted node's previous process. */
-  end(owner: string): void {
+  dropEntries(owner: string): void {
     const { store } = this.#state;
     const tables = store.groupsOfOwner(owner).flatMap((group) => store.snapshot(group));
     this.#state.forgetEntries(owner);
     if (tables.length === 0) return;
     this.#byOwner.get(owner)?.timer.cancel();
-    const timer = this.#clock.schedule(ECHO_MS, () => this.#byOwner.delete(owner));
+    const timer = this.#clock.schedule(SNAPSHOT_MS, () => this.#byOwner.delete(owner));
     this.#byOwner.set(owner, { tables, timer });
   }
 
   /** Whether a write is one of those that were dropped. */
-  isEcho(event: TableEventReader): boolean {
+  isStale(event: TableEventReader): boolean {
     const { network, table, key, owner, isDeleted } = event;
     const former = this.#byOwner.get(owner)?.tables;
     const frozen = former?.find((each) => each.network === network && each.table === table);
