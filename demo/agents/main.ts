@@ -48,8 +48,9 @@ async function answer(request: IncomingMessage, response: ServerResponse): Promi
   const file = /^\/agent\/(\w+\.js)$/.exec(path)?.[1];
   if (!isOwn) response.writeHead(403).end();
   else if (method === 'POST' && action !== undefined && NAMES.includes(name)) {
-    if (action === 'kill') gateways.get(name)?.child.kill('SIGKILL');
-    else if (!gateways.has(name)) await start(name, origin);
+    const child = gateways.get(name)?.child;
+    if (action === 'start' && child === undefined) await start(name, origin);
+    if (action === 'kill' && child?.kill('SIGKILL') === true) await once(child, 'exit');
     response.writeHead(204).end();
   } else if (method !== 'GET') response.writeHead(405).end();
   else if (path === '/') send(response, TYPES['html'] ?? '', readFileSync('demo/agents/page.html'));

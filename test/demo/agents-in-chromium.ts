@@ -33,9 +33,11 @@ const FLAGS = [
 async function openPage(t: TestContext, url: string): Promise<Call> {
   const profile = mkdtempSync(join(tmpdir(), 'networkdb-chromium-'));
   const browser = spawn('chromium', [...FLAGS, `--user-data-dir=${profile}`, 'about:blank'], {
-    stdio: ['ignore', 'ignore', 'ignore', 'pipe', 'pipe'],
+    stdio: ['ignore', 'ignore', 'pipe', 'pipe', 'pipe'],
   });
-  const exited = once(browser, 'exit');
+  // Chromium's child processes inherit stderr, so 'close' also waits until they stop using the profile.
+  browser.stderr?.resume();
+  const exited = once(browser, 'close');
   t.after(async () => {
     browser.kill();
     await exited;
