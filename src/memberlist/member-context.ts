@@ -71,7 +71,11 @@ export interface MemberContext {
   readonly delegates: MemberlistDelegates;
   readonly allowedNetworks: AllowedNetworks;
   /** The current packet size limit: `maxPacketBytes`, or less if the path to a member is narrower. */
-  readonly path: { packetBytes: number };
+  readonly path: {
+    packetBytes: number;
+    /** Size of the largest user message that fits. Both change only through {@link setPacketBytes}. */
+    userBytes: number;
+  };
   /** The local record; also in the table once the node has announced itself. */
   readonly local: MemberRecord;
 }
@@ -105,6 +109,15 @@ export function aliveClaim(record: MemberRecord): AliveMessage {
     versions: record.versions,
     startId: record.startId,
   };
+}
+
+/** Size of the type prefix of a user message. */
+export const USER_TYPE_BYTES = 1;
+
+/** Sets the packet size. Call it again when encryption is turned on, which leaves less room. */
+export function setPacketBytes({ path, wire }: MemberContext, packetBytes: number): void {
+  path.packetBytes = packetBytes;
+  path.userBytes = packetBytes - wire.packets.overheadBytes(NEWEST_PEER) - USER_TYPE_BYTES;
 }
 
 /** Returns the size in bytes of the largest message that can be gossiped. */

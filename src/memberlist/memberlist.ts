@@ -45,6 +45,8 @@ export class Memberlist implements AsyncDisposable {
   readonly keyring: RingKeys;
   /** Long-lived streams. @internal */
   readonly standing: Parts['standing'];
+  /** Holds the value of `packetRoomBytes()`, which the tables read at every write. @internal */
+  readonly path: { readonly userBytes: number };
   readonly #parts: Parts;
   readonly #config: MemberlistConfig;
   readonly #waiters: Waiters;
@@ -59,6 +61,7 @@ export class Memberlist implements AsyncDisposable {
   private constructor(parts: Parts, config: MemberlistConfig) {
     this.#parts = parts;
     this.#config = config;
+    this.path = parts.core.path;
     this.#waiters = new Waiters(parts.core.ports.clock);
     const assertOpen = (): void => {
       this.#assertOpen();
@@ -300,7 +303,7 @@ export class Memberlist implements AsyncDisposable {
   /** Returns the size of the largest `sendBestEffort` message that fits within `maxPacketBytes`. */
   packetRoomBytes(): number {
     this.#assertOpen();
-    return this.#parts.messages.roomBytes();
+    return this.path.userBytes;
   }
 
   /**

@@ -32,7 +32,7 @@ import { delegatesOf, MembershipAdapter } from './events/membership-adapter.ts';
 import { openTablesFile } from './file/open-file.ts';
 import type { TablesFile } from './file/tables-file.ts';
 import { Network } from './network.ts';
-import { toChange } from './reading/notices.ts';
+import { toChange } from './reading/change.ts';
 import { SeedFollower } from './config/seed-follower.ts';
 import { seedsFromEnvironment } from './config/seeds-variable.ts';
 import type { TableStats } from './engine/stats.ts';

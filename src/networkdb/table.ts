@@ -5,7 +5,6 @@ import { encodeValue } from './reading/codecs.ts';
 import type { TableEngine } from './engine/engine.ts';
 import type { EntryAddress } from './store/entries/entry.ts';
 import { checkName, spaceOf } from './store/names.ts';
-import type { Notice } from './reading/notices.ts';
 import type { TableLifetime } from './store/names.ts';
 import type { KeyRange, TableEntry, Unreadable } from './reading/table-values.ts';
 import { checkRange, TableSnapshot, ValueReader } from './reading/table-values.ts';
@@ -211,7 +210,7 @@ export class Table<T> {
     const { lifetime = 'owner' } = this.#parts.options;
     const { prefix } = (options as TableWatchOptions | null) ?? {};
     const filter = { network, table: name, prefix, lifetime };
-    const map = (notice: Notice): Change<T> | null => this.#reader.change(notice);
+    const map = this.#reader.change.bind(this.#reader);
     return hasBatch(options)
       ? engine.watchBatchesAs(filter, options, map)
       : engine.watchAs(filter, options, map);

@@ -76,8 +76,11 @@ slow('the tree and all its snapshots agree with a map under any writes', () => {
             ...(name === '' ? [] : [name.codePointAt(0) as number]),
           );
           assert.deepEqual([...tree.entries(first)], sorted(model, first));
-          assert.deepEqual([...tree.entriesFrom(name)], sorted(model, '', name));
-          assert.deepEqual([...tree.entriesFrom(name, first)], sorted(model, first, name));
+          assert.deepEqual([...tree.range({ from: name })], sorted(model, '', name));
+          assert.deepEqual(
+            [...tree.range({ from: name, prefix: first })],
+            sorted(model, first, name),
+          );
           const to = `${first}b`;
           for (const from of ['', name]) {
             const inside = sorted(model, first, from).filter(([at]) => isBefore(at, to));

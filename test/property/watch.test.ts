@@ -4,7 +4,7 @@ import fc from 'fast-check';
 
 import { DEFAULT_TABLES_OPTIONS } from '../../src/networkdb/index.ts';
 import type { NodeRecord } from '../../src/networkdb/store/nodes.ts';
-import type { Notice } from '../../src/networkdb/reading/notices.ts';
+import type { Notice } from '../../src/networkdb/reading/change.ts';
 import { Slices } from '../../src/networkdb/store/slices.ts';
 import { FrozenView } from '../../src/networkdb/reading/table-view.ts';
 import { TableState } from '../../src/networkdb/engine/table-state.ts';

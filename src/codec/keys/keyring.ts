@@ -58,6 +58,8 @@ export type SealedObserver = (key: RingKey, sealedMessages: number) => void;
  * A key is bytes or text: `hex:…`, `base64:…`, or without the prefix if the encoding is unambiguous.
  */
 export class Keyring {
+  /** Called when the first key is added. A keyring never becomes empty again. @internal */
+  onEnabled: (() => void) | null = null;
   readonly #allowedLengths: readonly number[];
   readonly #onSealed: SealedObserver | null;
   /** Messages sealed with each key since it was added. */
@@ -143,6 +145,7 @@ export class Keyring {
     const bytes = this.#read(key);
     if (this.has(bytes)) return;
     this.#entries = Object.freeze([...this.#entries, ringKeyOf(bytes)]);
+    if (this.#entries.length === 1) this.onEnabled?.();
   }
 
   /**

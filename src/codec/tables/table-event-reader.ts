@@ -49,6 +49,12 @@ export class TableEventReader implements ReadTableEvent {
   key = '';
   residualReapSeconds = 0;
   readonly #value: Mutable<BytePlace> = { bytes: new Uint8Array(0), start: 0, end: 0 };
+  readonly #input: Mutable<BytePlace> = { bytes: this.#value.bytes, start: 0, end: 0 };
+
+  /** Returns the encoded event without copying. Made on demand, because most bulk sync events need no view. */
+  encoded(): Uint8Array {
+    return this.#input.bytes.subarray(this.#input.start, this.#input.end);
+  }
 
   /** The location of the value in the input. */
   get valuePlace(): BytePlace {
@@ -76,6 +82,9 @@ export class TableEventReader implements ReadTableEvent {
    * @throws CodecError for invalid input, which leaves the fields meaningless
    */
   read(bytes: Uint8Array, start: number, end: number): this {
+    this.#input.bytes = bytes;
+    this.#input.start = start;
+    this.#input.end = end;
     if (!this.#readShort(bytes, start, end)) this.#readAny(plainBytes(bytes).subarray(start, end));
     this.isDeleted = this.kind === 'delete';
     return this;

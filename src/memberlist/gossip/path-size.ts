@@ -2,7 +2,7 @@ import type { Address } from '../../runtime/index.ts';
 import { formatAddress, sharedAddress } from '../../runtime/index.ts';
 import { leastPacketBytes } from '../config/config.ts';
 import type { MemberContext } from '../member-context.ts';
-import { broadcastRoomBytes } from '../member-context.ts';
+import { broadcastRoomBytes, setPacketBytes } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 
@@ -124,7 +124,7 @@ export class PathSize {
     const { config, path, queue, userQueue } = this.#core;
     for (const known of this.#narrow.keys()) if (!isMember(known)) this.#narrow.delete(known);
     const former = path.packetBytes;
-    path.packetBytes = Math.min(config.maxPacketBytes, ...this.#narrow.values());
+    setPacketBytes(this.#core, Math.min(config.maxPacketBytes, ...this.#narrow.values()));
     if (path.packetBytes >= former) return;
     const roomBytes = broadcastRoomBytes(this.#core);
     for (const each of [queue, userQueue]) each.dropLongerThan(roomBytes);

@@ -7,7 +7,7 @@ import {
   StateError,
 } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { broadcastRoomBytes, requireBytes } from '../member-context.ts';
+import { broadcastRoomBytes, requireBytes, USER_TYPE_BYTES } from '../member-context.ts';
 import type { PacketSender } from './packet-sender.ts';
 import { asUserMessage } from './packet-sender.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
@@ -55,11 +55,6 @@ export class Messages {
     this.#core = core;
     this.#sender = sender;
     this.#client = client;
-  }
-
-  /** Returns the size of the largest user message that fits within `maxPacketBytes`. */
-  roomBytes(): number {
-    return this.#sender.roomBytes() - USER_TYPE_BYTES;
   }
 
   /**
@@ -161,5 +156,3 @@ export class Messages {
     throw new StateError('ERR_PACKET_TOO_LARGE', text, { sizeBytes, limitBytes });
   }
 }
-
-const USER_TYPE_BYTES = 1;

@@ -29,6 +29,7 @@ import {
   callHook,
   probeIntervalMs,
   requireBytes,
+  setPacketBytes,
 } from '../member-context.ts';
 import type { MemberlistDelegates } from '../events/delegates.ts';
 import { MemberEvents } from '../events/events.ts';
@@ -413,8 +414,12 @@ function createCore(
     }),
     delegates,
     allowedNetworks: new AllowedNetworks(config.allowedNetworks),
-    path: { packetBytes: config.maxPacketBytes },
+    path: { packetBytes: 0, userBytes: 0 },
     local,
+  };
+  setPacketBytes(core, config.maxPacketBytes);
+  keyring.onEnabled = () => {
+    setPacketBytes(core, core.path.packetBytes);
   };
   return { core, keyUse: new KeyUse(table) };
 }

@@ -20,8 +20,6 @@ export interface ClusterNode {
 /** Calls from the tables to the membership layer. */
 export interface Membership {
   readonly localName: string;
-  /** Nodes that are alive or suspect, the local one included. */
-  memberCount(): number;
   /** Whether a node is suspected of failure and can still refute it. */
   isSuspect(node: string): boolean;
   /** Size of the largest best-effort message that fits in a packet. */

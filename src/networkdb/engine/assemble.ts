@@ -108,9 +108,7 @@ export function buildParts(
   const pacer = new TablePacing(clock, options.maxBytesPerSecond, (peer) =>
     state.nodes.isForeign(peer),
   );
-  const broadcasts = new Broadcasts(state, () => {
-    gossip.repeatQueued();
-  });
+  const broadcasts = new Broadcasts(state);
   const ring = new Ring(state.attachments, state.nodes, state.localName);
   const sending = { clock, random, membership, state, broadcasts, ring, pacer };
   const streams = new StreamSpread({ ...sending, slices });

@@ -7,15 +7,14 @@ import {
   Waiters,
 } from '../../runtime/index.ts';
 import type { Channels, MessagesLost } from '../channels/channels.ts';
-import type { Change } from '../reading/change.ts';
+import type { Change, Notice } from '../reading/change.ts';
 import type { WriteConflict } from '../events/conflicts.ts';
 import type { EngineParts, EnginePorts } from './assemble.ts';
 import { buildParts } from './assemble.ts';
 import type { EntryAddress, StoredEntry } from '../store/entries/entry.ts';
 import { isVisible } from '../store/entries/entry.ts';
 import type { SavedEntry } from '../file/log-text.ts';
-import type { Notice } from '../reading/notices.ts';
-import { toChange } from '../reading/notices.ts';
+import { toChange } from '../reading/change.ts';
 import type { RadixRange } from '../store/radix.ts';
 import type { EntryView } from '../reading/table-view.ts';
 import { FrozenView, liveWithin, viewOf } from '../reading/table-view.ts';
@@ -96,7 +95,6 @@ export class TableEngine {
   /** Pending leave announcements. Each ends by its timeout or when the engine stops. */
   readonly #pendingLeaves = new Set<(isSent: boolean) => void>();
   readonly #waiters: Waiters;
-  #isClosed = false;
   #death: (() => StateError) | null = null;
   #hasLeft = false;
 
@@ -132,11 +130,7 @@ export class TableEngine {
     });
     this.#parts = parts;
     this.#state = parts.state;
-    this.events = new MembershipHandler({
-      ...parts,
-      logger: this.logger,
-      isClosed: () => this.#isClosed,
-    });
+    this.events = new MembershipHandler({ ...parts, logger: this.logger });
   }
 
   /** Name of this node. */
@@ -154,8 +148,8 @@ export class TableEngine {
 
   /** Stops immediately without announcing a leave. Idempotent. */
   stop(): void {
-    if (this.#isClosed) return;
-    this.#isClosed = true;
+    if (this.#state.isClosed) return;
+    this.#state.isClosed = true;
     this.#parts.gossip.stop();
     this.#parts.oversize.stop();
     this.#parts.rounds.stop();
@@ -508,7 +502,7 @@ export class TableEngine {
 
   #checkOpen(): void {
     if (this.#death !== null) throw this.#death();
-    if (this.#isClosed) throw closedError();
+    if (this.#state.isClosed) throw closedError();
   }
 }
 

@@ -2,6 +2,7 @@ import type { Clock, Counters } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import type { Attachment } from '../store/attachments.ts';
 import { Attachments } from '../store/attachments.ts';
+import { featuresOf } from '../store/capabilities.ts';
 import { Countdown } from '../store/countdown.ts';
 import type {
   EntryAddress,
@@ -81,6 +82,8 @@ export class TableState {
   readonly watches: WatchHub;
   /** Reports each limit that is reached. */
   readonly limits: LimitWarnings;
+  /** Whether the engine has stopped. */
+  isClosed = false;
   readonly #hooks: StateHooks;
 
   constructor(base: StateBase, hooks: StateHooks) {
@@ -159,6 +162,7 @@ export class TableState {
       name,
       address,
       metadata,
+      features: featuresOf(metadata),
       state: 'active',
       startId: NO_BYTES,
       isMember: true,
@@ -176,6 +180,7 @@ export class TableState {
     this.nodes.setAddress(record, node.address);
     if (compareBytes(record.metadata, node.metadata) !== 0) this.attachments.refresh(record.name);
     record.metadata = node.metadata;
+    record.features = featuresOf(node.metadata);
     if (record.state !== 'active' || sameAddress(previous, node.address)) return;
     this.watches.notifyNode('nodeUpdate', record, previous);
   }

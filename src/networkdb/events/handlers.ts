@@ -1,7 +1,6 @@
 import type { NetworkEvent, NodeEvent, TableEventReader } from '../../codec/index.ts';
 import { encodeNetworkEvent } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
-import type { ByteRange } from './byte-range.ts';
 import type { Collisions } from '../go/equal-times.ts';
 import type { Conflicts } from './conflicts.ts';
 import type { EarlyEvent, EarlyEvents } from './pending-events.ts';
@@ -127,7 +126,6 @@ export function handleNetworkEvent(
 export function handleTableEvent(
   parts: HandlerParts,
   event: TableEventReader,
-  inner: ByteRange,
   path: EventPath,
   from?: Address,
 ): void {
@@ -137,7 +135,7 @@ export function handleTableEvent(
   if (problem === 'value') state.limits.reached('maxValueBytes', { node: owner });
   if (problem === 'value') state.forgotten.drop(network);
   if (problem !== null) return drop(state, problem);
-  if (isLasting(network)) return handleLastingEvent(parts, event, inner, path, from);
+  if (isLasting(network)) return handleLastingEvent(parts, event, path, from);
   if (owner === state.localName) {
     const claimedTime = judged(parts, state.tableClock, event.time, owner);
     if (claimedTime === null) return;
@@ -153,7 +151,7 @@ export function handleTableEvent(
   const version = event as TableEventReader & EntryVersion;
   const attachment = state.attachments.peer(owner, network);
   if (attachment === undefined) {
-    early.keep({ kind: 'table', node: owner, network, inner: inner.view() });
+    early.keep({ kind: 'table', node: owner, network, inner: event.encoded() });
     parts.overruled.told(version);
     return drop(state, 'ownerUnknown');
   }
@@ -183,14 +181,13 @@ export function handleTableEvent(
   // waits for the next sync). An old one was already reaped here and would circulate forever.
   const isUnknownDelete = held === undefined && isDeleted;
   if (isUnknownDelete && residualMs <= state.options.reapEntryMs / 6) return;
-  publisher.relayWrite(event, inner.view(), path, from);
+  publisher.relayWrite(event, event.encoded(), path, from);
 }
 
 /** Handles a write to a network-owned entry. The writer may be any node, even a departed one or this one. */
 function handleLastingEvent(
   parts: HandlerParts,
   event: TableEventReader,
-  inner: ByteRange,
   path: EventPath,
   from?: Address,
 ): void {
@@ -220,7 +217,7 @@ function handleLastingEvent(
     return;
   }
   if (path === 'repair') state.counters.add('tables.comparisons.fetched');
-  if (own.isSynced || path === 'gossip') publisher.relayWrite(event, inner.view(), path, from);
+  if (own.isSynced || path === 'gossip') publisher.relayWrite(event, event.encoded(), path, from);
 }
 
 /** Stores a winning write. @returns false if a limit prevented it */

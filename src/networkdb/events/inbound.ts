@@ -13,7 +13,6 @@ import { CodecError } from '../../runtime/index.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import type { TableComparison } from '../sync/comparison.ts';
 import { InOrder } from '../sync/in-order.ts';
-import { ByteRange } from './byte-range.ts';
 import type { EarlyEvent } from './pending-events.ts';
 import type { RestartFilter } from './restart-filter.ts';
 import type { EventPath } from '../gossip/publisher.ts';
@@ -62,9 +61,7 @@ export class Inbound {
   readonly #afterMerges: (() => void)[] = [];
   /** Messages of bulk syncs that are being applied, by node. */
   readonly #bulkSyncs = new InOrder();
-  /** Location of the current event. Safe to reuse because handlers never overlap. */
-  readonly #at = new ByteRange(new Uint8Array(0));
-  /** The current event, also reused. */
+  /** The current event. Safe to reuse because handlers never overlap. */
   readonly #event = new TableEventReader();
   #waitingBytes = 0;
   #merges = 0;
@@ -184,13 +181,18 @@ export class Inbound {
     return true;
   }
 
-  /** Runs the steps until they reach malformed bytes. */
-  *#guarded(steps: Iterable<number>): Generator<number, void> {
+  /**
+   * Runs the steps until they reach malformed bytes.
+   *
+   * @param partBytes - the size of a compound's part, which is charged to the slice even if it is malformed
+   */
+  *#guarded(steps: Iterable<number>, partBytes?: number): Generator<number, void> {
     try {
       yield* steps;
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       drop(this.#parts.handlers.state, 'malformed');
+      if (partBytes !== undefined) yield partBytes + PART_BYTES;
     }
   }
 
@@ -229,7 +231,8 @@ export class Inbound {
           this.#tableEventFast(parts, source);
           return result;
         }
-        inner = this.#openPart(parts.view(), source, depth + 1);
+        const part = parts.view();
+        inner = this.#guarded(this.#open(part, source, depth + 1), part.length);
       }
     };
     return {
@@ -242,10 +245,8 @@ export class Inbound {
 
   /** Fast path for a table event in a compound. Allocates no view or generator. */
   #tableEventFast({ bytes, start, end }: CompoundReader, source: Source): void {
-    const at = this.#at;
-    at.move(bytes, start, end);
     try {
-      this.#write(this.#event.read(bytes, start, end), at, source);
+      this.#write(this.#event.read(bytes, start, end), source);
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       drop(this.#parts.handlers.state, 'malformed');
@@ -254,24 +255,13 @@ export class Inbound {
 
   #tableEvent(inner: Uint8Array, source: Source): void {
     const event = new TableEventReader().read(inner, 0, inner.length);
-    this.#write(event, new ByteRange(inner), source);
+    this.#write(event, source);
   }
 
-  #write(event: TableEventReader, at: ByteRange, { path, from, sender }: Source): void {
+  #write(event: TableEventReader, { path, from, sender }: Source): void {
     const { handlers, restartFilter } = this.#parts;
     if (event.owner !== sender && restartFilter.isStale(event)) drop(handlers.state, 'stale');
-    else handleTableEvent(handlers, event, at, path, from);
-  }
-
-  /** Drops a malformed part without affecting the other parts. */
-  *#openPart(part: Uint8Array, source: Source, depth: number): Generator<number, void> {
-    try {
-      yield* this.#open(part, source, depth);
-    } catch (error) {
-      if (!(error instanceof CodecError)) throw error;
-      drop(this.#parts.handlers.state, 'malformed');
-      yield part.length + PART_BYTES;
-    }
+    else handleTableEvent(handlers, event, path, from);
   }
 
   #dispatch(type: number, data: Uint8Array, source: Source): void {

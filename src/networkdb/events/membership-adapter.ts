@@ -36,16 +36,12 @@ export class MembershipAdapter implements Membership {
     this.#memberlist = memberlist;
   }
 
-  memberCount(): number {
-    return this.#memberlist?.memberCount ?? 1;
-  }
-
   isSuspect(node: string): boolean {
     return this.#memberlist?.member(node)?.state === 'suspect';
   }
 
   packetRoomBytes(): number {
-    return this.#memberlist?.packetRoomBytes() ?? 0;
+    return this.#memberlist?.path.userBytes ?? 0;
   }
 
   sendPackets(nodes: readonly string[], message: Uint8Array): void {
@@ -117,16 +113,11 @@ export function delegatesOf(events: MembershipEvents, goLevel: number | null): M
     user: {
       localMetadata: () => encodeCapabilities(LOCAL_FEATURES, NO_BYTES, goLevel),
       followsKeyRotation: (metadata) => announces(metadata, FEATURE.keyRotation),
-      onUserMessage: (message, from) => {
-        events.message(message, from);
-      },
-      getBroadcasts: (overhead, limit, freshOnly) =>
-        events.getBroadcasts(overhead, limit, freshOnly),
-      hasBroadcasts: () => events.hasBroadcasts(),
-      localState: (join) => events.localState(join),
-      mergeRemoteState: (state, join) => {
-        events.mergeRemoteState(state, join);
-      },
+      onUserMessage: events.message.bind(events),
+      getBroadcasts: events.getBroadcasts.bind(events),
+      hasBroadcasts: events.hasBroadcasts.bind(events),
+      localState: events.localState.bind(events),
+      mergeRemoteState: events.mergeRemoteState.bind(events),
     },
     ping: {
       ackPayload: (asker) => events.probedBy(asker),

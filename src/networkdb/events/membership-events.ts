@@ -36,7 +36,6 @@ export interface MembershipHandlerParts {
   readonly channels: Channels;
   readonly rounds: SyncRounds;
   readonly logger: Logger;
-  readonly isClosed: () => boolean;
 }
 
 const NO_BYTES = new Uint8Array(0);
@@ -50,8 +49,8 @@ export class MembershipHandler implements MembershipEvents {
   }
 
   nodeJoined(node: ClusterNode): void {
-    const { state, early, handlers, rounds, isClosed } = this.#parts;
-    if (isClosed()) return;
+    const { state, early, handlers, rounds } = this.#parts;
+    if (state.isClosed) return;
     this.#forgetFailedAt(node);
     const known = state.nodes.get(node.name);
     if (known !== undefined) {
@@ -78,9 +77,9 @@ export class MembershipHandler implements MembershipEvents {
   }
 
   nodeGone(node: ClusterNode): void {
-    const { state, bulkSync, isClosed } = this.#parts;
+    const { state, bulkSync } = this.#parts;
     const record = state.nodes.get(node.name);
-    if (isClosed() || record === undefined || node.name === state.localName) return;
+    if (state.isClosed || record === undefined || node.name === state.localName) return;
     record.isMember = false;
     record.startId = node.startId ?? NO_BYTES;
     const isReplaced = state.nodes.atAddress(record.address, record.name)?.state === 'active';
@@ -100,35 +99,35 @@ export class MembershipHandler implements MembershipEvents {
   }
 
   probedBy(node: string): Uint8Array {
-    return this.#parts.isClosed() ? NO_BYTES : this.#parts.comparison.sumFor(node);
+    return this.#parts.state.isClosed ? NO_BYTES : this.#parts.comparison.sumFor(node);
   }
 
   probeAnswered(node: string, bytes: Uint8Array): void {
-    if (!this.#parts.isClosed()) this.#parts.comparison.heardSum(node, bytes);
+    if (!this.#parts.state.isClosed) this.#parts.comparison.heardSum(node, bytes);
   }
 
   readonly streamOffered: StandingAcceptor = (greeting, stream) =>
     this.#parts.channels.accept(greeting, stream);
 
   message(bytes: Uint8Array, from?: Address): void {
-    if (!this.#parts.isClosed()) this.#parts.inbound.message(bytes, from);
+    if (!this.#parts.state.isClosed) this.#parts.inbound.message(bytes, from);
   }
 
   getBroadcasts(overheadBytes: number, limitBytes: number, freshOnly: boolean): Uint8Array[] {
-    if (this.#parts.isClosed()) return [];
+    if (this.#parts.state.isClosed) return [];
     return this.#parts.broadcasts.drainCluster(overheadBytes, limitBytes, freshOnly);
   }
 
   hasBroadcasts(): boolean {
-    return !this.#parts.isClosed() && this.#parts.broadcasts.hasClusterNews;
+    return !this.#parts.state.isClosed && this.#parts.broadcasts.hasClusterNews;
   }
 
   localState(join: boolean): Uint8Array {
-    return this.#parts.isClosed() ? NO_BYTES : localPushPull(this.#parts.state, join);
+    return this.#parts.state.isClosed ? NO_BYTES : localPushPull(this.#parts.state, join);
   }
 
   mergeRemoteState(state: Uint8Array): void {
-    if (!this.#parts.isClosed()) this.#parts.inbound.pushPull(state);
+    if (!this.#parts.state.isClosed) this.#parts.inbound.pushPull(state);
   }
 
   /**

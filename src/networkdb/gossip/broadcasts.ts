@@ -1,6 +1,7 @@
 import { encodeCompoundMessage } from '../../codec/index.ts';
 import type { Broadcast } from '../../memberlist/index.ts';
 import { BroadcastQueue, retransmitLimit } from '../../memberlist/index.ts';
+import type { Ticker } from '../../runtime/index.ts';
 import type { EntryAddress } from '../store/entries/entry.ts';
 import type { TakeBudget, WaitingEvent } from './event-list.ts';
 import { EventList } from './event-list.ts';
@@ -19,6 +20,10 @@ import type { TableState } from '../engine/table-state.ts';
  *   streamed         peers' events that arrived by stream and will be relayed by stream
  *   next, previous   events that a neighbour may lack: retransmitted until it sends them to us or
  *                    the limit is reached
+ *
+ * Table comparison is too slow to replace the last two lists. Without them, 16 of 1,000 events had not
+ * reached every member after 5 s at 10% loss, and 273 at 25%. With them, all arrive within 0.8 s
+ * (`npm run sim -- delivery --nodes 25 --loss 10,25 --rows default`).
  *
  * Invariant: an event is in one of the first three lists until its first send, and only the newest
  * event of each key is queued.
@@ -61,18 +66,17 @@ interface TableNews {
 
 /** All gossip queues of a node. */
 export class Broadcasts {
+  /** Woken whenever a table event is queued for retransmission. */
+  ticker: Ticker | null = null;
   readonly #state: TableState;
   readonly #networkEvents: BroadcastQueue;
   readonly #nodeEvents: BroadcastQueue;
   readonly #tables = new Map<string, TableNews>();
   /** Networks with queued events. Emptied ones are removed lazily. */
   readonly #busy = new Set<string>();
-  readonly #onRepeat: () => void;
 
-  /** @param onRepeat - called whenever a table event is queued for retransmission */
-  constructor(state: TableState, onRepeat: () => void = () => undefined) {
+  constructor(state: TableState) {
     this.#state = state;
-    this.#onRepeat = onRepeat;
     this.#networkEvents = this.#newQueue();
     this.#nodeEvents = this.#newQueue();
   }
@@ -346,7 +350,7 @@ export class Broadcasts {
     const sends = event.sends + 1;
     if (sends >= limit) return;
     list.put({ ...event, sends, sentAt: now });
-    this.#onRepeat();
+    this.ticker?.wake();
   }
 
   #sendLimit(network: string): number {

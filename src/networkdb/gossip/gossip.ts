@@ -79,6 +79,7 @@ export class TableGossip {
       },
       isIdle: () => !parts.broadcasts.hasRepeats,
     });
+    parts.broadcasts.ticker = this.#ticker;
   }
 
   start(): void {
@@ -100,11 +101,6 @@ export class TableGossip {
   /** Schedules a send, after a new event was queued or a new peer appeared. */
   newsQueued(): void {
     this.#promptIn(PROMPT_DELAY_MS);
-  }
-
-  /** Wakes the retransmission ticker. */
-  repeatQueued(): void {
-    this.#ticker.wake();
   }
 
   #promptIn(delayMs: number): void {

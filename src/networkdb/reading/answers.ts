@@ -2,7 +2,7 @@ import type { AnswerLine, AnswersAbove, Question } from '../../memberlist/index.
 import type { TableEngine } from '../engine/engine.ts';
 import { valueText } from '../file/log-text.ts';
 import { spacesOf } from '../store/names.ts';
-import { toChange } from './notices.ts';
+import { toChange } from './change.ts';
 
 /*
  * Answers operators' questions about this node's tables. See `memberlist/questions/question.ts`.

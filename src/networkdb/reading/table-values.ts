@@ -1,11 +1,10 @@
 import type { GossipError } from '../../runtime/index.ts';
 import { checkFields, StateError } from '../../runtime/index.ts';
-import type { Change, ClusterChange } from './change.ts';
+import type { Change, ClusterChange, Notice } from './change.ts';
 import type { TableCodec } from './codecs.ts';
 import { decodeValue } from './codecs.ts';
 import type { EntryAddress } from '../store/entries/entry.ts';
-import type { Notice } from './notices.ts';
-import { toChange } from './notices.ts';
+import { toChange } from './change.ts';
 import type { RadixRange } from '../store/radix.ts';
 import type { EntryView, FrozenView } from './table-view.ts';
 

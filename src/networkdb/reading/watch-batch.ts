@@ -16,24 +16,8 @@ export interface ReadStatus {
   readonly readableSince: number;
 }
 
-/** Groups changes into the items that a watch yields. */
-export interface Gatherer<C, R> {
-  /**
-   * @param take - returns the next change, or null if none is available
-   * @returns the next item, or null if it is not ready
-   */
-  gather(take: () => C | null, status: () => ReadStatus): R | null;
-  /** Discards pending changes and timers. */
-  cancel(): void;
-}
-
-/** Yields changes individually. */
-export function oneByOne<C>(): Gatherer<C, C> {
-  return { gather: (take) => take(), cancel: () => undefined };
-}
-
 /** Yields arrays of changes. */
-export class Batcher<C> implements Gatherer<C, readonly C[]> {
+export class Batcher<C> {
   readonly #clock: Clock;
   readonly #size: BatchSize;
   readonly #onTimeUp: () => void;
@@ -48,6 +32,10 @@ export class Batcher<C> implements Gatherer<C, readonly C[]> {
     this.#onTimeUp = onTimeUp;
   }
 
+  /**
+   * @param take - returns the next change, or null if none is available
+   * @returns the next batch, or null if it is not ready
+   */
   gather(take: () => C | null, status: () => ReadStatus): readonly C[] | null {
     while (this.#held.length < this.#size.max) {
       const { readableSince } = status();
@@ -71,6 +59,7 @@ export class Batcher<C> implements Gatherer<C, readonly C[]> {
     return batch;
   }
 
+  /** Discards pending changes and timers. */
   cancel(): void {
     this.#held = [];
     this.#timer?.cancel();

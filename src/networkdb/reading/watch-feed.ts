@@ -1,11 +1,10 @@
 import type { Clock } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
-import { NODE_TABLE } from './change.ts';
+import { createOf, NODE_TABLE } from './change.ts';
 import type { OwnerGroup } from '../store/entries/entry.ts';
 import { Fifo } from '../store/fifo.ts';
 import type { NodeTable } from '../store/nodes.ts';
-import type { Notice } from './notices.ts';
-import { createOf } from './notices.ts';
+import type { Notice } from './change.ts';
 import type { TableLifetime } from '../store/names.ts';
 import { isLasting, spaceOf, spacesOf } from '../store/names.ts';
 import type { EntryStore, FrozenTable } from '../store/store.ts';
@@ -121,6 +120,11 @@ export class WatchFeed {
   /** Whether local writes are included. */
   get isLocal(): boolean {
     return this.#options.local === true;
+  }
+
+  /** Subscribes to the hub. */
+  attach(): void {
+    this.#source.attach(this);
   }
 
   /** Whether this feed needs a notice with this space (empty for a node) and sequence number. */

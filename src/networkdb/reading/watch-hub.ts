@@ -2,8 +2,8 @@ import type { Address, Clock } from '../../runtime/index.ts';
 import type { OwnerGroup, StoredEntry } from '../store/entries/entry.ts';
 import { Fifo } from '../store/fifo.ts';
 import type { NodeRecord, NodeTable } from '../store/nodes.ts';
-import type { Notice } from './notices.ts';
-import { changeBetween, createOf, deleteOf } from './notices.ts';
+import type { Notice } from './change.ts';
+import { changeBetween, createOf, deleteOf } from './change.ts';
 import type { EntryStore } from '../store/store.ts';
 import type { WatchFeed, WatchSource } from './watch-feed.ts';
 

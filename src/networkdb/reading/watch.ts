@@ -1,10 +1,9 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
 import { addAbortListener, removeAbortListener } from '../../runtime/index.ts';
-import type { Change } from './change.ts';
-import type { Notice } from './notices.ts';
+import type { Change, Notice } from './change.ts';
 import { SLICE_ITEMS } from '../store/slices.ts';
-import type { Gatherer } from './watch-batch.ts';
-import { Batcher, oneByOne } from './watch-batch.ts';
+import type { ReadStatus } from './watch-batch.ts';
+import { Batcher } from './watch-batch.ts';
 import type { FeedFilter, FeedListener, WatchSource } from './watch-feed.ts';
 import { SKIPPED, WatchFeed } from './watch-feed.ts';
 import type { BatchSize, WatchOptions } from './watch-options.ts';
@@ -36,6 +35,8 @@ export interface Feed<N> {
   readonly bufferedCount: number;
   /** Returns the next item, or null if none is available. */
   take(): N | typeof SKIPPED | null;
+  /** Subscribes the feed to its source. */
+  attach(): void;
   /** Ends the feed and discards queued items. */
   drop(): void;
 }
@@ -44,9 +45,7 @@ export interface Feed<N> {
 interface Reading<R> {
   readonly feed: Feed<unknown>;
   readonly gather: () => R | null;
-  readonly cancel: () => void;
-  /** Subscribes the feed to its source. */
-  readonly attach: () => void;
+  readonly cancel?: () => void;
 }
 
 interface Waiter<R> {
@@ -63,7 +62,7 @@ export class Watch<R = Change> implements AsyncIterableIterator<R, undefined>, A
   readonly #clock: Clock;
   readonly #signal: AbortSignal | undefined;
   readonly #gather: () => R | null;
-  readonly #cancelGather: () => void;
+  readonly #cancelGather: (() => void) | undefined;
   readonly #waiters: Waiter<R>[] = [];
   #budget = SLICE_ITEMS;
   #pause: Timer | null = null;
@@ -76,7 +75,7 @@ export class Watch<R = Change> implements AsyncIterableIterator<R, undefined>, A
   ) {
     this.#clock = o.clock;
     this.#signal = o.signal;
-    const { feed, gather, cancel, attach } = readingOf(this, {
+    const { feed, gather, cancel } = readingOf(this, {
       news: () => {
         if (feed.isEnded) this.#release();
         this.#serve();
@@ -90,66 +89,44 @@ export class Watch<R = Change> implements AsyncIterableIterator<R, undefined>, A
     this.#cancelGather = cancel;
     if (this.#signal?.aborted === true) this.#onAbort();
     else addAbortListener(this.#signal, this.#onAbort);
-    attach();
+    feed.attach();
   }
 
   /** Creates a watch over a custom feed. @internal */
   static over<C>(
     o: { readonly clock: Clock; readonly signal: AbortSignal | undefined },
-    feedOf: (listener: FeedListener) => Feed<C> & { attach(): void },
+    feedOf: (listener: FeedListener) => Feed<C>,
   ): Watch<C> {
     return new Watch<C>(o, (watch, listener) => {
       const feed = feedOf(listener);
-      return {
-        feed,
-        gather: () => watch.#take(feed, (item) => item),
-        cancel: () => undefined,
-        attach: () => {
-          feed.attach();
-        },
-      };
+      return { feed, gather: () => watch.#take(feed, (item) => item) };
     });
   }
 
   /** Creates a watch that yields single changes. */
-  static single<C>(parts: WatchParts<C>): Watch<C> {
-    return Watch.#open(parts, () => oneByOne<C>());
+  static single<C>({ source, filter, options, map }: WatchParts<C>): Watch<C> {
+    return new Watch<C>({ clock: source.clock, signal: options.signal }, (watch, listener) => {
+      const feed = new WatchFeed(source, filter, options, listener);
+      return { feed, gather: () => watch.#take(feed, map) };
+    });
   }
 
   /** Creates a watch that yields arrays of changes. */
   static batches<C>(parts: WatchParts<C>, size: BatchSize): Watch<readonly C[]> {
-    return Watch.#open<C, readonly C[]>(
-      parts,
-      (watch) =>
-        new Batcher<C>(parts.source.clock, size, () => {
-          watch.#serve();
-        }),
-    );
-  }
-
-  static #open<C, R>(
-    { source, filter, options, map }: WatchParts<C>,
-    gathererOf: (watch: Watch<R>) => Gatherer<C, R>,
-  ): Watch<R> {
-    return new Watch<R>({ clock: source.clock, signal: options.signal }, (watch, listener) => {
+    const { source, filter, options, map } = parts;
+    const { clock } = source;
+    return new Watch<readonly C[]>({ clock, signal: options.signal }, (watch, listener) => {
       const feed = new WatchFeed(source, filter, options, listener);
-      const gatherer = gathererOf(watch);
+      const batcher = new Batcher<C>(clock, size, () => {
+        watch.#serve();
+      });
       const take = (): C | null => watch.#take(feed, map);
-      const status = (): ReturnType<Parameters<typeof gatherer.gather>[1]> => ({
+      const status = (): ReadStatus => ({
         isEnded: feed.isEnded && watch.#pause === null,
         isPaused: watch.#pause !== null,
         readableSince: feed.readableSince,
       });
-      return {
-        feed,
-        gather: () => gatherer.gather(take, status),
-        cancel: () => {
-          gatherer.cancel();
-        },
-        attach: () => {
-          source.attach(feed);
-        },
-      };
+      return { feed, gather: () => batcher.gather(take, status), cancel: () => batcher.cancel() };
     });
   }
 
@@ -251,7 +228,7 @@ export class Watch<R = Change> implements AsyncIterableIterator<R, undefined>, A
     this.#release();
     this.#pause?.cancel();
     this.#pause = null;
-    this.#cancelGather();
+    this.#cancelGather?.();
     this.#feed.drop();
     for (const waiter of this.#waiters.splice(0)) waiter.resolve({ done: true, value: undefined });
   }

@@ -67,9 +67,9 @@ const GO_LEVEL_ATTACHMENTS = 1;
 /** The level that this version announces to Go nodes. */
 export const LOCAL_GO_LEVEL: number = GO_LEVEL_ATTACHMENTS;
 
-/** Whether the metadata comes from this library. Any other node is treated as a Go node. */
-export function isOurMetadata(metadata: Uint8Array): boolean {
-  return readFeatures(metadata) !== null;
+/** Returns the announced feature bits, or null if the metadata does not come from this library. */
+export function featuresOf(metadata: Uint8Array): number | null {
+  return readFeatures(metadata)?.features ?? null;
 }
 
 /**
@@ -84,7 +84,7 @@ export function announces(metadata: Uint8Array, feature: number): boolean {
 
 /** Whether a bulk sync to a node with such metadata may carry attachments. */
 export function takesAttachments(metadata: Uint8Array): boolean {
-  return isOurMetadata(metadata) || (metadata[0] ?? 0) >= GO_LEVEL_ATTACHMENTS;
+  return featuresOf(metadata) !== null || (metadata[0] ?? 0) >= GO_LEVEL_ATTACHMENTS;
 }
 
 /**

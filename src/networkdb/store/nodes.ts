@@ -1,6 +1,6 @@
 import type { Address } from '../../runtime/index.ts';
 import { formatAddress, sharedAddressText } from '../../runtime/index.ts';
-import { announces, isOurMetadata, takesAttachments } from './capabilities.ts';
+import { takesAttachments } from './capabilities.ts';
 import { sortedTexts } from './order.ts';
 import type { PresenceWatcher } from './presence-watcher.ts';
 
@@ -24,6 +24,8 @@ export interface NodeRecord {
   /** Changed by {@link NodeTable.setAddress} only. */
   address: Address;
   metadata: Uint8Array;
+  /** The feature bits in `metadata`, or null for a Go node. */
+  features: number | null;
   state: NodeState;
   /** Start ID of its last process that failed or left. Empty if there was none or the ID is unknown. */
   startId: Uint8Array;
@@ -71,14 +73,12 @@ export class NodeTable {
 
   /** Whether the node is known and does not run this library. Such a node is treated as a Go node. */
   isForeign(name: string): boolean {
-    const record = this.#records.get(name);
-    return record !== undefined && !isOurMetadata(record.metadata);
+    return this.#records.get(name)?.features === null;
   }
 
   /** Whether the node has announced a feature, a bit of `FEATURE`. */
   announces(name: string, feature: number): boolean {
-    const record = this.#records.get(name);
-    return record !== undefined && announces(record.metadata, feature);
+    return ((this.#records.get(name)?.features ?? 0) & feature) !== 0;
   }
 
   /** Whether a bulk sync to the node may carry attachments. */

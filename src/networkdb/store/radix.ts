@@ -192,8 +192,6 @@ export interface RadixReader<V> {
   has(key: string): boolean;
   /** The keys that start with `prefix` and their values, in the order of the keys' UTF-8 bytes. */
   entries(prefix?: string): IterableIterator<[string, V]>;
-  /** Like `entries`, but starts at the first key at or after `from`. */
-  entriesFrom(from: string, prefix?: string): IterableIterator<[string, V]>;
   /**
    * Iterates over the keys and values in a range, in UTF-8 byte order or in reverse.
    *
@@ -224,10 +222,6 @@ class Snapshot<V> implements RadixReader<V> {
 
   entries(prefix = ''): IterableIterator<[string, V]> {
     return this.range({ prefix });
-  }
-
-  entriesFrom(from: string, prefix = ''): IterableIterator<[string, V]> {
-    return this.range({ prefix, from });
   }
 
   range({ prefix = '', from = '', to, reverse }: RadixRange): IterableIterator<[string, V]> {
@@ -343,11 +337,6 @@ export class RadixTree<V> implements RadixReader<V> {
   /** Iterates over a snapshot, so later writes do not appear. */
   entries(prefix = ''): IterableIterator<[string, V]> {
     return this.snapshot().entries(prefix);
-  }
-
-  /** Iterates over a snapshot, so later writes do not appear. */
-  entriesFrom(from: string, prefix = ''): IterableIterator<[string, V]> {
-    return this.snapshot().entriesFrom(from, prefix);
   }
 
   /** Iterates over a snapshot, so later writes do not appear. */

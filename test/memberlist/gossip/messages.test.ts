@@ -55,6 +55,19 @@ test('a best-effort message of packetRoomBytes fills a packet, and one more byte
   }
 });
 
+test('packetRoomBytes shrinks when the first key turns encryption on', async () => {
+  const ring = new Ring();
+  const { a } = await pair(ring, {});
+  const plainBytes = a.member.packetRoomBytes();
+  a.member.keyring.add(KEY);
+  assert.ok(a.member.packetRoomBytes() < plainBytes);
+  const sizes: number[] = [];
+  ring.network.onPacket = (_from, _to, bytes) => sizes.push(bytes.length);
+  a.member.sendBestEffort('n2', new Uint8Array(a.member.packetRoomBytes()));
+  assert.deepEqual(sizes, [1400]);
+  await ring.close();
+});
+
 test('maxDirectPacketBytes applies only to direct packets', async () => {
   const ring = new Ring();
   const { a, heard } = await pair(ring, { maxDirectPacketBytes: 9000 });

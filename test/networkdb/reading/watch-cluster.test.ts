@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import type { ClusterChange, Watch } from '../../../src/networkdb/index.ts';
 import { json, NODE_TABLE, utf8 } from '../../../src/networkdb/index.ts';
-import { toChange } from '../../../src/networkdb/reading/notices.ts';
+import { toChange } from '../../../src/networkdb/reading/change.ts';
 import { Cluster } from '../../support/cluster.ts';
 import { decode, encode, FakeCluster } from '../../support/peers/fake-membership.ts';
 

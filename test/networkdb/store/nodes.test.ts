@@ -8,7 +8,17 @@ function record(name: string, host: string, state: NodeState = 'active'): NodeRe
   const address = { host, port: 7946 };
   const isMember = state === 'active';
   const [metadata, startId] = [new Uint8Array(0), new Uint8Array(0)];
-  return { name, address, metadata, startId, state, isMember, time: 0, expiresAt: 0 };
+  return {
+    name,
+    address,
+    metadata,
+    features: null,
+    startId,
+    state,
+    isMember,
+    time: 0,
+    expiresAt: 0,
+  };
 }
 
 test('a node is found by its current address until it is removed', () => {

@@ -77,7 +77,7 @@ test('a prefix scan returns exactly the keys with that prefix', () => {
 test('a scan can start at any key, present or not', () => {
   const tree = treeOf('a', 'ab', 'abc', 'b/1', 'b/2', 'c');
   const from = (start: string, prefix?: string) =>
-    [...tree.entriesFrom(start, prefix)].map(([key]) => key);
+    [...tree.range({ from: start, prefix })].map(([key]) => key);
   assert.deepEqual(from(''), keysOf(tree));
   assert.deepEqual(from('ab'), ['ab', 'abc', 'b/1', 'b/2', 'c']);
   assert.deepEqual(from('aba'), ['abc', 'b/1', 'b/2', 'c']);
@@ -128,7 +128,7 @@ test('a snapshot is unaffected by adds, updates and deletes', () => {
   tree.delete('b');
   assert.deepEqual(keysOf(frozen), ['a', 'ab', 'abc', 'b']);
   assert.deepEqual([frozen.size, frozen.get('ab'), frozen.has('abd')], [4, 'value of ab', false]);
-  assert.deepEqual([...frozen.entriesFrom('b')], [['b', 'value of b']]);
+  assert.deepEqual([...frozen.range({ from: 'b' })], [['b', 'value of b']]);
   assert.deepEqual(keysOf(tree), ['', 'ab', 'abc', 'abd']);
   tree.clear();
   assert.deepEqual([tree.size, frozen.size], [0, 4]);

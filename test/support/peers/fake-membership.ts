@@ -4,8 +4,11 @@ import type {
   Membership,
   TablesOptions,
 } from '../../../src/networkdb/index.ts';
-import { encodeCapabilities } from '../../../src/networkdb/index.ts';
-import { DEFAULT_TABLES_OPTIONS, TableEngine } from '../../../src/networkdb/index.ts';
+import {
+  DEFAULT_TABLES_OPTIONS,
+  encodeCapabilities,
+  TableEngine,
+} from '../../../src/networkdb/index.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../../src/networkdb/store/capabilities.ts';
 import type { StandingDialler } from '../../../src/memberlist/index.ts';
 import type { Address, Clock } from '../../../src/runtime/index.ts';
@@ -116,10 +119,6 @@ export class FakeNode implements Membership {
   asClusterNode(hasLeft = false): ClusterNode {
     const { localName: name, address, metadata } = this;
     return { name, address, metadata, hasLeft };
-  }
-
-  memberCount(): number {
-    return this.known.size;
   }
 
   isSuspect(): boolean {
