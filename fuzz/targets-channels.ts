@@ -2,11 +2,11 @@ import { MessageType } from 'socket.io-adapter';
 
 import {
   BatchWriter,
-  channelPlace,
   decodeBatch,
   decodeChannelGreeting,
   decodeChannelReceipt,
   encodeChannelGreeting,
+  encodeChannelId,
   encodeChannelReceipt,
   pieceBatches,
   RecordOpener,
@@ -19,12 +19,12 @@ import type { FuzzTarget } from './target.ts';
 
 /* Messages of channels, and the records that carry them. */
 
-const place = channelPlace('prod', 'chat');
+const place = encodeChannelId('prod', 'chat');
 const whole = new BatchWriter(place);
 for (const text of ['a', '', 'a longer message'.repeat(20)]) whole.add(utf8(text));
 const batches = [
   whole.finish(),
-  new BatchWriter(channelPlace('ñ', 'x'.repeat(255))).finish(),
+  new BatchWriter(encodeChannelId('ñ', 'x'.repeat(255))).finish(),
   ...pieceBatches(place, utf8('large '.repeat(300))).map(joined),
 ];
 const greeting = { from: 'n1', to: 'n2', process: new Uint8Array(8).fill(3), session: 2 };

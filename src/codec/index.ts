@@ -15,7 +15,7 @@ export { Refusal } from './common/refusal.ts';
 export type { BatchMessages, ChannelBatch, MessageReader } from './channels/batch.ts';
 export {
   BatchWriter,
-  channelPlace,
+  encodeChannelId,
   decodeBatch,
   MAX_BATCH_BYTES,
   pieceBatches,
@@ -36,7 +36,7 @@ export {
   STANDING_SECRET_BYTES,
   standingKeys,
 } from './channels/record-cipher.ts';
-export { sharedBytes } from './common/record-cache.ts';
+export { sharedBytes } from './common/shared-records.ts';
 export type { ComparedRange, ComparedSpace, Comparison } from './tables/comparison.ts';
 export { decodeComparison, encodeComparison } from './tables/comparison.ts';
 export { BulkSyncWriter } from './tables/bulk-sync-writer.ts';

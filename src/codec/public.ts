@@ -1,5 +1,5 @@
 export { AES_KEY_LENGTHS } from './memberlist-wire/aes-gcm.ts';
-export { addChecksum, CHECKSUM_HEADER_BYTES, crc32, removeChecksum } from './common/checksum.ts';
+export { addChecksum, CHECKSUM_HEADER_BYTES, crc32, removeChecksum } from './common/headers.ts';
 export type { SplitCompound } from './common/compound.ts';
 export {
   COMPOUND_HEADER_BYTES,
@@ -32,8 +32,8 @@ export {
 } from './tables/envelope.ts';
 export type { KeyInfo, RingKey } from './keys/keyring.ts';
 export { keyFingerprint, Keyring } from './keys/keyring.ts';
-export type { SplitLabel } from './common/label.ts';
-export { labelHeader, requireLabel, splitLabel } from './common/label.ts';
+export type { SplitLabel } from './common/headers.ts';
+export { labelHeader, requireLabel, splitLabel } from './common/headers.ts';
 export * from './limits.ts';
 export * from './messages.ts';
 export type {
@@ -61,9 +61,9 @@ export type { EntropySource } from './protobuf-wire/secretbox.ts';
 export { SECRETBOX_KEY_LENGTHS } from './protobuf-wire/secretbox.ts';
 /** @internal */
 export { StreamCodec } from './protobuf-wire/stream.ts';
-export { hasStreamEnded } from './common/stream-end.ts';
+export { hasStreamEnded } from './common/stream-reader.ts';
 export { decodePacketMessage, encodePacketMessage } from './protobuf-wire/packet-messages.ts';
-export type { StreamReader, StreamReaderLimits } from './protobuf-wire/stream-messages.ts';
+export type { StreamReader, StreamReaderLimits } from './common/stream-reader.ts';
 export {
   createStreamReader,
   DEFAULT_STREAM_READER_LIMITS,

@@ -17,11 +17,11 @@ import { recordBlocks } from './protobuf-wire/record-blocks.ts';
 import { SECRETBOX_KEY_LENGTHS } from './protobuf-wire/secretbox.ts';
 import { StreamCodec } from './protobuf-wire/stream.ts';
 import {
-  keepingMessages,
-  keepingNodes,
-  sharingMessages,
-  sharingNodes,
-} from './common/record-cache.ts';
+  cachedMessageDecoder,
+  cachedMessageEncoder,
+  cachedNodeDecoder,
+  cachedNodeEncoder,
+} from './common/shared-records.ts';
 import {
   decodeGoNode,
   decodeGoPacketMessage,
@@ -29,7 +29,7 @@ import {
   encodeGoPacketMessage,
 } from './memberlist-wire/packet-messages.ts';
 import { decodePacketMessage, encodePacketMessage } from './protobuf-wire/packet-messages.ts';
-import type { StreamReader, StreamReaderLimits } from './protobuf-wire/stream-messages.ts';
+import type { StreamReader, StreamReaderLimits } from './common/stream-reader.ts';
 import {
   createStreamReader,
   decodeNodeRecord,
@@ -45,7 +45,7 @@ export type WireName = (typeof WIRE_NAMES)[number];
 /**
  * Hides the differences between wires, so that one state machine serves them all.
  *
- * Member claims and push/pull records are shared (`record-cache.ts`), so callers must not modify
+ * Member claims and push/pull records are shared (`shared-records.ts`), so callers must not modify
  * decoded values or encoded bytes.
  */
 export interface Wire {
@@ -147,11 +147,11 @@ type MessageCodec = Pick<
 
 /** Each wire's message codec is shared by the whole process. */
 const PROTOBUF_MESSAGES: MessageCodec = ((): MessageCodec => {
-  const encodeNode = keepingNodes(encodeNodeRecord);
-  const decodeNode = sharingNodes(decodeNodeRecord);
+  const encodeNode = cachedNodeEncoder(encodeNodeRecord);
+  const decodeNode = cachedNodeDecoder(decodeNodeRecord);
   return {
-    encodePacketMessage: keepingMessages(encodePacketMessage),
-    decodePacketMessage: sharingMessages(decodePacketMessage),
+    encodePacketMessage: cachedMessageEncoder(encodePacketMessage),
+    decodePacketMessage: cachedMessageDecoder(decodePacketMessage),
     encodeStreamMessage: (message) => encodeStreamMessage(message, encodeNode, recordBlocks),
     createStreamReader: (limits) => createStreamReader(limits, decodeNode, recordBlocks),
     sharedNodes: (nodes) => {
@@ -167,11 +167,11 @@ const PROTOBUF_MESSAGES: MessageCodec = ((): MessageCodec => {
 })();
 
 const GO_MESSAGES: MessageCodec = ((): MessageCodec => {
-  const encodeNode = keepingNodes(encodeGoNode);
-  const decodeNode = sharingNodes(decodeGoNode);
+  const encodeNode = cachedNodeEncoder(encodeGoNode);
+  const decodeNode = cachedNodeDecoder(decodeGoNode);
   return {
-    encodePacketMessage: keepingMessages(encodeGoPacketMessage),
-    decodePacketMessage: sharingMessages(decodeGoPacketMessage),
+    encodePacketMessage: cachedMessageEncoder(encodeGoPacketMessage),
+    decodePacketMessage: cachedMessageDecoder(decodeGoPacketMessage),
     encodeStreamMessage: (message) => encodeGoStreamMessage(message, encodeNode),
     createStreamReader: (limits) => createGoStreamReader(limits, decodeNode),
     sharedNodes: (nodes) => nodes,

@@ -12,7 +12,7 @@ import {
   utf8,
   Validator,
 } from '../runtime/index.ts';
-import { nodeClock, nodeRandom, nodeToday } from '../runtime/node/index.ts';
+import { nodeClock, nodeRandom, nodeWallClock } from '../runtime/node/index.ts';
 import type { RecordedAgent } from './agents.ts';
 import { recordAgents } from './agents.ts';
 import { COMPARE } from './grpc/api.ts';
@@ -242,7 +242,7 @@ export function etcd(url: string | readonly string[], options: EtcdOptions = {})
     rpc: new EtcdClient(clock, client),
     clock,
     random: nodeRandom(),
-    today: nodeToday,
+    today: nodeWallClock,
     prefix,
     onProblem: (error) => {
       const code = error instanceof GossipError ? error.code : null;

@@ -41,7 +41,7 @@ export type { Terminal } from './terminal.ts';
 export type { TickerOptions } from './time/ticker.ts';
 export { TokenBucket } from './time/token-bucket.ts';
 export { Ticker } from './time/ticker.ts';
-export type { BindTarget, StreamCloseReason } from './network/transport-errors.ts';
+export type { BindTarget, StreamCloseReason } from './network/transport.ts';
 export {
   addressInUse,
   addressUnavailable,
@@ -51,7 +51,7 @@ export {
   sendFailed,
   streamClosed,
   streamTooLong,
-} from './network/transport-errors.ts';
+} from './network/transport.ts';
 export type {
   Address,
   InterfaceAddress,

@@ -1,8 +1,7 @@
 import $protobuf from 'protobufjs/minimal.js';
 
 import { CodecError, GossipError } from '../../runtime/errors.ts';
-import { malformedError, plainBytes, varintBytes, writeVarint } from './bytes.ts';
-import { cutBytes } from './slab.ts';
+import { malformedError, plainBytes, slabAlloc, varintBytes, writeVarint } from './bytes.ts';
 
 /*
  * Wraps protobufjs and converts its decoding errors to CodecError. Readers are constructed directly
@@ -75,14 +74,14 @@ export function encodeBody<P>(encoder: GeneratedEncoder<P>, properties: P): Uint
   return new Uint8Array(body);
 }
 
-/** Encodes a message after its type byte. The result is a view; see `slab.ts`. */
+/** Encodes a message after its type byte. The result is a view; see `slabAlloc`. */
 export function encodeTyped<P>(
   type: number,
   encoder: GeneratedEncoder<P>,
   properties: P,
 ): Uint8Array {
   const body = encodeScratch(encoder, properties);
-  const out = cutBytes(1 + body.length);
+  const out = slabAlloc(1 + body.length);
   out[0] = type;
   out.set(body, 1);
   return out;

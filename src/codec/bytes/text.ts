@@ -26,11 +26,17 @@ export function encodeText(text: string): Uint8Array {
 /** @throws CodecError `ERR_CODEC_MALFORMED` for bytes that are not UTF-8 */
 export function decodeText(bytes: Uint8Array): string {
   const short = bytes.length <= SHORT_TEXT_BYTES ? decodeAscii(bytes) : null;
-  if (short !== null) return short;
+  const text = short ?? tryDecodeText(bytes);
+  if (text === null) throw malformedError('text is not UTF-8');
+  return text;
+}
+
+/** Decodes UTF-8 strictly. Returns null for invalid bytes. */
+export function tryDecodeText(bytes: Uint8Array): string | null {
   try {
     return decoder.decode(bytes);
-  } catch (error) {
-    throw malformedError('text is not UTF-8', error);
+  } catch {
+    return null;
   }
 }
 

@@ -2,36 +2,34 @@ import {
   concatBytes,
   limitError,
   malformedError,
+  slabCopy,
   truncatedError,
   varintBytes,
   writeVarint,
 } from '../bytes/bytes.ts';
-import { cutCopy } from '../bytes/slab.ts';
-import { decodeText, encodeText } from '../bytes/text.ts';
-import { TextCache } from '../bytes/text-cache.ts';
+import { encodeText } from '../bytes/text.ts';
+import { decodeName } from '../bytes/cache.ts';
 
 /*
- * Messages of one channel on their way, as a record of a standing stream:
+ * A batch of channel messages is one record on a persistent stream:
  *
- *   01 | place | (length as varint | message)*       whole messages
- *   02 | place | length of all as varint | piece     a piece of a message too large for one batch
+ *   01 | names | (length as varint | message)*      whole messages
+ *   02 | names | total length as varint | piece     a piece of a message too large for one batch
  *
- * where place is the network's name and the channel's, each behind its length as a varint. A sender makes each batch once
- * for all receivers. Pieces of one message follow one another.
+ * The names are those of the network and the channel, each with a varint length prefix. The sender
+ * encodes each batch once for all receivers. The pieces of a message are consecutive.
  */
 
-/** Bytes of messages that go into one batch. */
+/** Maximum payload of one batch. */
 export const MAX_BATCH_BYTES = 65_536;
 
 const WHOLE = 1;
 const PIECE = 2;
-const FIRST_ROOM_BYTES = 512;
+const INITIAL_BYTES = 512;
 const MAX_VARINT_BYTES = 5;
 
-const names = new TextCache();
-
-/** The bytes that name a channel, made once for all of its batches. */
-export function channelPlace(network: string, channel: string): Uint8Array {
+/** Encodes the names that identify a channel in each of its batches. */
+export function encodeChannelId(network: string, channel: string): Uint8Array {
   const parts = [network, channel].map((name) => {
     const text = encodeText(name);
     const length = new Uint8Array(varintBytes(text.length));
@@ -47,11 +45,11 @@ export class BatchWriter {
   #bytes: Uint8Array;
   #at: number;
 
-  constructor(place: Uint8Array) {
-    this.#bytes = new Uint8Array(1 + place.length + FIRST_ROOM_BYTES);
+  constructor(id: Uint8Array) {
+    this.#bytes = new Uint8Array(1 + id.length + INITIAL_BYTES);
     this.#bytes[0] = WHOLE;
-    this.#bytes.set(place, 1);
-    this.#headerBytes = 1 + place.length;
+    this.#bytes.set(id, 1);
+    this.#headerBytes = 1 + id.length;
     this.#at = this.#headerBytes;
   }
 
@@ -59,7 +57,7 @@ export class BatchWriter {
     return this.#at === this.#headerBytes;
   }
 
-  /** Whether another message fits; into an empty one every message of half a batch does. */
+  /** Whether the message fits. An empty batch accepts any message up to half the maximum size. */
   fits(message: Uint8Array): boolean {
     return this.#at + MAX_VARINT_BYTES + message.length <= MAX_BATCH_BYTES;
   }
@@ -83,17 +81,17 @@ export class BatchWriter {
 
   /** Returns a copy of the batch and starts the next one. */
   finish(): Uint8Array {
-    const batch = cutCopy(this.#bytes, 0, this.#at);
+    const batch = slabCopy(this.#bytes, 0, this.#at);
     this.#at = this.#headerBytes;
     return batch;
   }
 }
 
-/** The batches of one large message, each in two parts, of which the second is a view of the message. */
-export function pieceBatches(place: Uint8Array, message: Uint8Array): Uint8Array[][] {
+/** Splits a large message into batches, each a header and a view of the message. */
+export function pieceBatches(id: Uint8Array, message: Uint8Array): Uint8Array[][] {
   const length = new Uint8Array(varintBytes(message.length));
   writeVarint(length, 0, message.length);
-  const head = concatBytes([Uint8Array.of(PIECE), place, length]);
+  const head = concatBytes([Uint8Array.of(PIECE), id, length]);
   const batches: Uint8Array[][] = [];
   for (let at = 0; at < message.length; at += MAX_BATCH_BYTES) {
     batches.push([head, message.subarray(at, at + MAX_BATCH_BYTES)]);
@@ -101,7 +99,7 @@ export function pieceBatches(place: Uint8Array, message: Uint8Array): Uint8Array
   return batches;
 }
 
-/** What a batch holds. */
+/** A decoded batch. */
 export type ChannelBatch = {
   readonly network: string;
   readonly channel: string;
@@ -110,23 +108,22 @@ export type ChannelBatch = {
   | { readonly kind: 'piece'; readonly messageBytes: number; readonly piece: Uint8Array }
 );
 
-/** The messages of a batch, each found when it is asked for. */
+/** The messages of a batch, read lazily. */
 export interface BatchMessages {
-  /** How many there are. */
   readonly count: number;
-  /** Bytes that they hold in memory. */
+  /** Memory that the messages occupy. */
   readonly sizeBytes: number;
-  /** Begins to read them. */
+  /** Returns a reader at the first message. */
   open(): MessageReader;
 }
 
 /** Reads messages one after the other. */
 export interface MessageReader {
-  /** The next one, a view of the batch; null behind the last. */
+  /** Returns a view of the next message, or null at the end. */
   next(): Uint8Array | null;
 }
 
-/** Reads a batch, all of whose lengths have been checked then. @throws CodecError */
+/** Decodes a batch and validates all its lengths. @throws CodecError */
 export function decodeBatch(record: Uint8Array): ChannelBatch {
   const reader = new BatchReader(record, 1);
   const network = reader.name();
@@ -135,7 +132,7 @@ export function decodeBatch(record: Uint8Array): ChannelBatch {
     const messageBytes = reader.length();
     return { network, channel, kind: 'piece', messageBytes, piece: record.subarray(reader.at) };
   }
-  if (record[0] !== WHOLE) throw malformedError('a batch of a channel is of no known kind');
+  if (record[0] !== WHOLE) throw malformedError('unknown kind of channel batch');
   const startsAt = reader.at;
   let count = 0;
   for (; reader.at < record.length; count += 1) reader.skip();
@@ -144,7 +141,7 @@ export function decodeBatch(record: Uint8Array): ChannelBatch {
   return { network, channel, kind: 'whole', messages };
 }
 
-/** Goes through pieces that stand behind their lengths. */
+/** Reads length-prefixed fields. */
 class BatchReader implements MessageReader {
   readonly #bytes: Uint8Array;
   at: number;
@@ -156,7 +153,9 @@ class BatchReader implements MessageReader {
 
   name(): string {
     const length = this.skip();
-    return names.get(this.#bytes, this.at - length, length, decodeText) as string;
+    const name = decodeName(this.#bytes, this.at - length, length);
+    if (name === null) throw malformedError('text is not UTF-8');
+    return name;
   }
 
   next(): Uint8Array | null {
@@ -165,11 +164,11 @@ class BatchReader implements MessageReader {
     return this.#bytes.subarray(this.at - length, this.at);
   }
 
-  /** Steps over the next piece. @returns its length */
+  /** Skips the next field. @returns its length */
   skip(): number {
     const length = this.length();
     this.at += length;
-    if (this.at > this.#bytes.length) throw truncatedError('batch of a channel');
+    if (this.at > this.#bytes.length) throw truncatedError('channel batch');
     return length;
   }
 
@@ -177,11 +176,11 @@ class BatchReader implements MessageReader {
     let value = 0;
     for (let i = 0; i < MAX_VARINT_BYTES; i += 1) {
       const byte = this.#bytes[this.at];
-      if (byte === undefined) throw truncatedError('batch of a channel');
+      if (byte === undefined) throw truncatedError('channel batch');
       this.at += 1;
       value += (byte & 0x7f) * (1 << (7 * i));
       if (byte < 0x80) return value;
     }
-    throw limitError('length in a batch of a channel', value, 2 ** 32);
+    throw limitError('length in a channel batch', value, 2 ** 32);
   }
 }

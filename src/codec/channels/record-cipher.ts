@@ -1,34 +1,41 @@
 import { createCipheriv, createDecipheriv, createHash } from 'node:crypto';
 
 import { CryptoError } from '../../runtime/errors.ts';
-import { ByteQueue, limitError, plainBytes, readUint32, writeUint32 } from '../bytes/bytes.ts';
-import { cutBytes } from '../bytes/slab.ts';
+import {
+  ByteQueue,
+  limitError,
+  plainBytes,
+  readUint32,
+  slabAlloc,
+  writeUint32,
+} from '../bytes/bytes.ts';
 import { encodeText } from '../bytes/text.ts';
 import { KeyStream, MAX_SMALL_RECORD_BYTES, RECORD_KEY_BYTES, TAG_BYTES } from './stream-cipher.ts';
 
 /*
- * What follows on a stream that stays open, in each direction:
+ * After its handshake, a persistent stream carries records in each direction:
  *
  *   length (4 bytes, big-endian) | sealed record | tag (16)
  *
- * Each side has told the other a secret in the opening exchange, which the ring's key seals. A direction has a key stream
- * (`stream-cipher.ts`) of its own, under
+ * Each side sends a secret in the handshake, which the cluster key encrypts. Each direction has its own
+ * key stream (`stream-cipher.ts`), with the key
  *
  *   SHA-256(domain | 00 | secret of the dialler | secret of the acceptor)
  *
- * so what was recorded opens nothing later, since the acceptor's secret is new each time. Records up to 1 KiB are sealed with
- * the key stream itself. Each larger one takes a key from it, for AES-256-GCM, which costs ten times as much to set up.
+ * The acceptor's secret is always fresh, so a recorded stream cannot be replayed. Records up to 1 KiB are
+ * encrypted with the key stream itself. Each larger one takes a key from it for AES-256-GCM, which costs
+ * ten times as much to set up.
  */
 
-/** Bytes of the secret that each side draws. */
+/** Size of each side's random secret. */
 export const STANDING_SECRET_BYTES = 32;
-/** The largest record: 64 KiB, and room for what stands in front. */
+/** Maximum record size: 64 KiB plus a header. */
 export const MAX_RECORD_BYTES = 69_632;
 
 const LENGTH_BYTES = 4;
 const CIPHER = 'aes-256-gcm';
 const OPTIONS = { authTagLength: TAG_BYTES };
-/** Every key seals one record. */
+/** A fixed nonce is safe because each key encrypts only one record. */
 const NONCE = new Uint8Array(12);
 
 /** The keys of both directions. */
@@ -37,7 +44,7 @@ export interface StandingKeys {
   readonly ofAcceptor: Uint8Array;
 }
 
-/** Derives the keys from what both sides have told. */
+/** Derives the keys from the secrets of both sides. */
 export function standingKeys(dialler: Uint8Array, acceptor: Uint8Array): StandingKeys {
   const derive = (domain: string): Uint8Array => {
     const hash = createHash('sha256').update(encodeText(domain)).update(Uint8Array.of(0));
@@ -58,14 +65,14 @@ export class RecordSealer {
   }
 
   /**
-   * @param parts - of one record, in order; they may be used again at once
+   * @param parts - the parts of one record, in order; the caller may reuse them immediately
    * @throws CodecError `ERR_CODEC_LIMIT`
    */
   seal(parts: readonly Uint8Array[]): Uint8Array {
     let length = 0;
     for (const part of parts) length += part.length;
-    if (length > MAX_RECORD_BYTES) throw limitError('record of a stream', length, MAX_RECORD_BYTES);
-    const out = cutBytes(LENGTH_BYTES + length + TAG_BYTES);
+    if (length > MAX_RECORD_BYTES) throw limitError('stream record', length, MAX_RECORD_BYTES);
+    const out = slabAlloc(LENGTH_BYTES + length + TAG_BYTES);
     writeUint32(out, 0, length);
     if (length > MAX_SMALL_RECORD_BYTES) this.#sealLarge(parts, out);
     else {
@@ -99,8 +106,8 @@ export class RecordOpener {
   /**
    * Takes the next bytes of the stream.
    *
-   * @returns the records that they complete; small ones share memory of 4 KiB
-   * @throws CodecError `ERR_CODEC_LIMIT`, CryptoError `ERR_KEY_MISMATCH`; the stream is of no use afterwards
+   * @returns the completed records; small ones share a 4 KiB buffer
+   * @throws CodecError `ERR_CODEC_LIMIT`, CryptoError `ERR_KEY_MISMATCH`; the stream is unusable afterwards
    */
   push(bytes: Uint8Array): Uint8Array[] {
     const queue = this.#queue;
@@ -121,7 +128,7 @@ export class RecordOpener {
     while (at + LENGTH_BYTES <= bytes.length) {
       const length = readUint32(bytes, at);
       if (length > MAX_RECORD_BYTES) {
-        throw limitError('record of a stream', length, MAX_RECORD_BYTES);
+        throw limitError('stream record', length, MAX_RECORD_BYTES);
       }
       const start = at + LENGTH_BYTES;
       const end = start + length + TAG_BYTES;
@@ -130,7 +137,7 @@ export class RecordOpener {
         length <= MAX_SMALL_RECORD_BYTES
           ? this.#stream.open(bytes, start, length)
           : this.#openLarge(bytes.subarray(start, end), length);
-      if (record === null) throw notOpened();
+      if (record === null) throw decryptionError();
       records.push(record);
       at = end;
     }
@@ -144,14 +151,14 @@ export class RecordOpener {
     try {
       decipher.final();
     } catch (cause) {
-      throw notOpened(cause);
+      throw decryptionError(cause);
     }
     return record;
   }
 }
 
-function notOpened(cause?: unknown): CryptoError {
-  return new CryptoError('ERR_KEY_MISMATCH', 'a record of a stream does not open', { cause });
+function decryptionError(cause?: unknown): CryptoError {
+  return new CryptoError('ERR_KEY_MISMATCH', 'cannot decrypt a stream record', { cause });
 }
 
 function put(parts: readonly Uint8Array[], out: Uint8Array, from: number): void {

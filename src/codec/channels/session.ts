@@ -4,57 +4,57 @@ import { requireName } from '../common/field-checks.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
 
 /*
- * How a sender of channels and a receiver agree on what has arrived. Batches are counted from 1, modulo 2^32.
+ * The handshake and receipts of a channel session. Batches are numbered from 1, modulo 2^32.
  */
 
-/** Bytes that tell one process from another. */
+/** Size of the random id of a process. */
 export const PROCESS_ID_BYTES = 8;
 
-/** What a sender asks for. */
+/** The sender's request to start or resume a session. */
 export interface ChannelGreeting {
   /** The sender's name. */
   readonly from: string;
-  /** Who is meant: another node may have its address by now. */
+  /** The intended receiver. Another node may have taken over its address. */
   readonly to: string;
-  /** 8 bytes that the sender drew at its start. */
+  /** 8 random bytes that identify the sender's process. */
   readonly process: Uint8Array;
-  /** uint32; rises with each session that this process begins. */
+  /** uint32; increases with each session that the process starts. */
   readonly session: number;
-  /** Last batch of the session that is known to have arrived; 0 at its start. */
+  /** The last acknowledged batch, or 0 in a new session. */
   readonly arrived: number;
 }
 
-/** What a receiver tells, as its answer and then again and again. */
+/** The receiver's acknowledgement of the greeting, and later of batches. */
 export interface ChannelReceipt {
   /** Last batch of the session that has arrived. */
   readonly arrived: number;
-  /** Whether its readers have enough waiting. */
+  /** Whether the sender must pause because a reader's queue is full. */
   readonly isFull: boolean;
 }
 
-/** The bytes of a greeting. */
+/** Encodes a greeting. */
 export function encodeChannelGreeting(greeting: ChannelGreeting): Uint8Array {
   return encodeBody(schema.ChannelGreeting, greeting);
 }
 
 /** Reads a greeting. @throws CodecError */
 export function decodeChannelGreeting(bytes: Uint8Array): ChannelGreeting {
-  return decodeGuarded('greeting of channels', () => {
+  return decodeGuarded('channel greeting', () => {
     const m = schema.ChannelGreeting.decode(readerOf(bytes));
-    if (m.process.length !== PROCESS_ID_BYTES) throw malformedError('a process has 8 bytes');
+    if (m.process.length !== PROCESS_ID_BYTES) throw malformedError('a process id must be 8 bytes');
     const [from, to] = [requireName(m.from), requireName(m.to)];
     return { from, to, process: copyBytes(m.process), session: m.session, arrived: m.arrived };
   });
 }
 
-/** The bytes of a receipt. */
+/** Encodes a receipt. */
 export function encodeChannelReceipt(receipt: ChannelReceipt): Uint8Array {
   return encodeBody(schema.ChannelReceipt, receipt);
 }
 
 /** Reads a receipt. @throws CodecError */
 export function decodeChannelReceipt(bytes: Uint8Array): ChannelReceipt {
-  return decodeGuarded('receipt of channels', () => {
+  return decodeGuarded('channel receipt', () => {
     const { arrived, isFull } = schema.ChannelReceipt.decode(readerOf(bytes));
     return { arrived, isFull };
   });

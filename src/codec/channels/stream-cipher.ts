@@ -2,29 +2,28 @@ import { createCipheriv } from 'node:crypto';
 
 import nacl from 'tweetnacl';
 
-import { plainBytes } from '../bytes/bytes.ts';
-import { cutCopy } from '../bytes/slab.ts';
+import { plainBytes, slabCopy } from '../bytes/bytes.ts';
 
 /*
- * One long AES-256-CTR key stream, which both sides compute natively and far ahead, so that nothing is set up for a small record.
- * A record takes the next bytes of it: first the 32 of a key for Poly1305, which makes the tag of what is sealed, then as many as
- * the record has, to be combined with them. NaCl makes its boxes in the same way, with another key stream.
+ * Both sides precompute one long AES-256-CTR key stream, so a small record needs no cipher setup. Each
+ * record consumes 32 bytes as a Poly1305 key, which authenticates the ciphertext, and is XORed with the
+ * bytes that follow. NaCl's secretbox uses the same construction with a different key stream.
  *
- * No byte of the stream is used twice, so the order of records is part of the seal.
+ * No key stream byte is used twice, so reordered records fail authentication.
  */
 
-/** Bytes of a key that a record has for itself. */
+/** Size of a record's one-time key. */
 export const RECORD_KEY_BYTES = 32;
 /** Bytes of a tag. */
 export const TAG_BYTES = 16;
-/** The largest record that one can seal. */
+/** The largest record that is encrypted directly with the key stream. */
 export const MAX_SMALL_RECORD_BYTES = 1_024;
 
 const BLOCK_BYTES = 16;
-/** Combined with the key stream they give the stream itself, so much of it at a time. */
+/** Encrypting zeros yields the next chunk of the key stream. */
 const ZEROS = new Uint8Array(4_096);
 
-/** Poly1305, which the types of the package leave out. */
+/** Poly1305, which is missing from the package's type declarations. */
 interface Authenticator {
   crypto_onetimeauth(
     ...args: [out: Uint8Array, at: number, m: Uint8Array, from: number, d: number, k: Uint8Array]
@@ -38,18 +37,18 @@ const expected = new Uint8Array(TAG_BYTES);
 /** One end of the key stream of one direction. */
 export class KeyStream {
   readonly #cipher: ReturnType<typeof createCipheriv>;
-  #ready: Uint8Array = ZEROS;
+  #chunk: Uint8Array = ZEROS;
   #at = ZEROS.length;
 
-  /** @param key - of 32 bytes, for this stream alone */
+  /** @param key - 32 bytes, used only for this stream */
   constructor(key: Uint8Array) {
     this.#cipher = createCipheriv('aes-256-ctr', key, new Uint8Array(BLOCK_BYTES));
   }
 
-  /** Seals the record of `length` bytes that stands in `bytes` from `at` on, and puts the tag behind it. */
+  /** Encrypts a range in place and writes the tag after it. */
   seal(bytes: Uint8Array, at: number, length: number): void {
     const key = this.take(RECORD_KEY_BYTES + length);
-    combine(bytes, at, length, key);
+    xor(bytes, at, length, key);
     authenticator.crypto_onetimeauth(bytes, at + length, bytes, at, length, key);
   }
 
@@ -58,23 +57,23 @@ export class KeyStream {
     const key = this.take(RECORD_KEY_BYTES + length);
     authenticator.crypto_onetimeauth(expected, 0, bytes, at, length, key);
     if (authenticator.crypto_verify_16(expected, 0, bytes, at + length) !== 0) return null;
-    const record = cutCopy(bytes, at, at + length);
-    combine(record, 0, length, key);
+    const record = slabCopy(bytes, at, at + length);
+    xor(record, 0, length, key);
     return record;
   }
 
-  /** The next bytes, at most 4 KiB, as a view; what is left of a part is passed over when it is too short. */
+  /** Returns a view of the next bytes, at most 4 KiB. Skips the rest of a chunk that is too short. */
   take(length: number): Uint8Array {
     if (this.#at + length > ZEROS.length) {
-      this.#ready = plainBytes(this.#cipher.update(ZEROS));
+      this.#chunk = plainBytes(this.#cipher.update(ZEROS));
       this.#at = 0;
     }
     this.#at += length;
-    return this.#ready.subarray(this.#at - length, this.#at);
+    return this.#chunk.subarray(this.#at - length, this.#at);
   }
 }
 
-function combine(bytes: Uint8Array, at: number, length: number, key: Uint8Array): void {
+function xor(bytes: Uint8Array, at: number, length: number, key: Uint8Array): void {
   for (let i = 0; i < length; i += 1) {
     bytes[at + i] = (bytes[at + i] as number) ^ (key[RECORD_KEY_BYTES + i] as number);
   }

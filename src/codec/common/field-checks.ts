@@ -12,8 +12,8 @@ import { requireText } from '../bytes/text.ts';
 export const MAX_UINT32 = 0xffff_ffff;
 /** Largest port. */
 export const MAX_PORT = 65_535;
-
-const VERSION_BYTES = 6;
+/** Size of a version vector. */
+export const VERSION_BYTES = 6;
 
 /** @throws CodecError `ERR_CODEC_MALFORMED` for a name that is empty or has no UTF-8 form */
 export function requireName(name: string): string {

@@ -12,7 +12,7 @@ import { LZW_CLEAR, LZW_END, LZW_FIRST_WIDTH, LZW_MAX_CODE } from './lzw-encoder
 const MAX_WIDTH = 12;
 
 /** Why a step stopped: the input ran out, the output is full, or the end code was read. */
-export type LzwStop = 'hungry' | 'full' | 'ended';
+export type LzwStop = 'needsInput' | 'full' | 'ended';
 
 /** The code table. Decoders may reuse it, one at a time. */
 export interface LzwCodes {
@@ -97,7 +97,7 @@ export class LzwDecoder {
           bitCount += 8;
         }
         if (bitCount < width) {
-          stop = 'hungry';
+          stop = 'needsInput';
           break;
         }
         code = bits & ((1 << width) - 1);

@@ -58,7 +58,7 @@ export function decompressLzw(input: Uint8Array, maxBytes: number): Uint8Array {
     const stop = decoder.decode(input, inAt, out, outAt);
     ({ inAt, outAt } = decoder);
     if (stop === 'ended') return out.slice(0, outAt);
-    if (stop === 'hungry') throw truncatedError('compressed bytes');
+    if (stop === 'needsInput') throw truncatedError('compressed bytes');
     const wanted = outAt + decoder.neededBytes;
     if (wanted > maxBytes) throw limitError('inflated bytes', wanted, maxBytes);
     const larger = new Uint8Array(Math.min(maxBytes, Math.max(out.length * 2, wanted)));
@@ -78,7 +78,7 @@ export function decompressLzwInto(out: Uint8Array, input: Uint8Array): Uint8Arra
   const stop = decoder.decode(input, 0, out, 0);
   const { outAt } = decoder;
   if (stop === 'ended') return out.subarray(0, outAt);
-  if (stop === 'hungry') throw truncatedError('compressed bytes');
+  if (stop === 'needsInput') throw truncatedError('compressed bytes');
   throw limitError('inflated bytes', outAt + decoder.neededBytes, out.length);
 }
 

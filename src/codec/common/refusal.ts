@@ -1,4 +1,5 @@
 import type { ErrorCode, GossipError } from '../../runtime/errors.ts';
+import { CryptoError } from '../../runtime/errors.ts';
 import { malformedError, truncatedError } from '../bytes/bytes.ts';
 
 /**
@@ -25,7 +26,7 @@ export function accepted<Taken>(result: Taken | Refusal): Taken {
 }
 
 /** Rejects truncated input. */
-export function refuseCut(what: string): Refusal {
+export function refuseTruncated(what: string): Refusal {
   return new Refusal('ERR_CODEC_TRUNCATED', () => truncatedError(what));
 }
 
@@ -33,3 +34,20 @@ export function refuseCut(what: string): Refusal {
 export function refuseMalformed(what: string): Refusal {
   return new Refusal('ERR_CODEC_MALFORMED', () => malformedError(what));
 }
+
+/** Rejects a packet that none of the installed keys decrypts. */
+export function refuseKey(sizeBytes: number, keys: number): Refusal {
+  return new Refusal('ERR_KEY_MISMATCH', () => {
+    const fields = { sizeBytes, keys };
+    return new CryptoError('ERR_KEY_MISMATCH', 'no installed key decrypts the packet', fields);
+  });
+}
+
+export const TRUNCATED_PACKET: Refusal = refuseTruncated('packet');
+export const EMPTY_PACKET: Refusal = refuseTruncated('message of a packet');
+export const SEALED: Refusal = new Refusal('ERR_SEALED', () => {
+  return new CryptoError('ERR_SEALED', 'a packet is sealed, and we have no key');
+});
+export const NOT_SEALED: Refusal = new Refusal('ERR_NOT_SEALED', () => {
+  return new CryptoError('ERR_NOT_SEALED', 'a packet is not sealed, and we have keys');
+});

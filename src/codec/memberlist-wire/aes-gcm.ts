@@ -3,7 +3,7 @@ import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { CodecError } from '../../runtime/errors.ts';
 import { ByteChunks } from '../bytes/byte-chunks.ts';
 import { concatBytes, plainBytes } from '../bytes/bytes.ts';
-import { Refusal, refuseCut, refuseMalformed } from '../common/refusal.ts';
+import { Refusal, refuseMalformed, refuseTruncated } from '../common/refusal.ts';
 
 /*
  * Go memberlist's envelope: AES-GCM with a key of 16, 24 or 32 bytes.
@@ -134,14 +134,14 @@ export function* openEnvelopeInSteps(
 
 /** Checks an envelope's version and size, which needs no key. Returns null if both are valid. */
 export function findEnvelopeFault(version: number | undefined, sizeBytes: number): Refusal | null {
-  if (version === undefined) return CUT_ENVELOPE;
+  if (version === undefined) return TRUNCATED_ENVELOPE;
   if (version !== 0 && version !== 1) {
     return new Refusal('ERR_CODEC_UNSUPPORTED', () => {
       const text = `unsupported envelope version ${version}`;
       return new CodecError('ERR_CODEC_UNSUPPORTED', text, { version });
     });
   }
-  return sizeBytes < envelopeOverheadBytes(version) ? CUT_ENVELOPE : null;
+  return sizeBytes < envelopeOverheadBytes(version) ? TRUNCATED_ENVELOPE : null;
 }
 
 /**
@@ -196,5 +196,5 @@ function algorithmOf(key: Uint8Array): 'aes-128-gcm' | 'aes-192-gcm' | 'aes-256-
   return 'aes-256-gcm';
 }
 
-const CUT_ENVELOPE = refuseCut('sealed message');
+const TRUNCATED_ENVELOPE = refuseTruncated('sealed message');
 const WRONG_PADDING = refuseMalformed('the padding of a sealed message is wrong');

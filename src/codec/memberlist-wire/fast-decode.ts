@@ -8,18 +8,16 @@ import type {
   SuspectMessage,
 } from '../messages.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
-import { TextCache } from '../bytes/text-cache.ts';
-import { decodeText } from '../bytes/text.ts';
+import { decodeName } from '../bytes/cache.ts';
 import {
   ACCUSATION_FROM,
   ACK_PAYLOAD,
   ALIVE_ADDRESS,
   BARE_PING_NODE,
   INCARNATION,
-  MAX_USUAL_BYTES,
-  MAX_USUAL_NAME,
+  MAX_FAST_BYTES,
+  MAX_FAST_NAME,
   METADATA,
-  NIL,
   NODE,
   PING_NODE,
   PORT,
@@ -27,16 +25,16 @@ import {
   SOURCE_ADDRESS,
   SOURCE_NODE,
   SOURCE_PORT,
-  VERSION_BYTES,
   VERSIONS,
 } from './fast-keys.ts';
+import { MAX_PORT, VERSION_BYTES } from '../common/field-checks.ts';
+import { NIL } from './msgpack.ts';
 
 /*
  * Fast path for decoding common memberlist messages; see `fast-keys.ts`. Each step consumes the expected
  * bytes or marks the message as unusual, in which case the result is discarded.
  */
 
-const MAX_PORT = 0xffff;
 const NO_BYTES = new Uint8Array(0);
 const NO_TYPE = -1;
 /** The header of a two-entry map. */
@@ -47,13 +45,13 @@ const BARE_PING_MAP = BARE_PING_NODE[0];
  *
  * @returns the message with its byte fields copied, or null to fall back to the general decoder
  */
-export function decodeUsual(bytes: Uint8Array): PacketMessage | null {
-  const reader = new UsualReader(plainBytes(bytes));
+export function decodeFast(bytes: Uint8Array): PacketMessage | null {
+  const reader = new FastReader(plainBytes(bytes));
   const message = readMessage(reader, bytes[0] ?? NO_TYPE);
-  return reader.isUsual ? message : null;
+  return reader.isMatch ? message : null;
 }
 
-function readMessage(reader: UsualReader, type: number): PacketMessage | null {
+function readMessage(reader: FastReader, type: number): PacketMessage | null {
   switch (type) {
     case MESSAGE_TYPE.alive:
       return readAlive(reader);
@@ -69,7 +67,7 @@ function readMessage(reader: UsualReader, type: number): PacketMessage | null {
   return null;
 }
 
-function readAlive(reader: UsualReader): AliveMessage {
+function readAlive(reader: FastReader): AliveMessage {
   reader.pass(ALIVE_ADDRESS);
   const address = reader.address();
   reader.pass(INCARNATION);
@@ -87,7 +85,7 @@ function readAlive(reader: UsualReader): AliveMessage {
 }
 
 function readAccusation(
-  reader: UsualReader,
+  reader: FastReader,
   type: 'suspect' | 'dead',
 ): SuspectMessage | DeadMessage {
   reader.pass(ACCUSATION_FROM);
@@ -99,7 +97,7 @@ function readAccusation(
   return { type, incarnation, node, from };
 }
 
-function readPing(reader: UsualReader): PingMessage {
+function readPing(reader: FastReader): PingMessage {
   const isBare = reader.next === BARE_PING_MAP;
   reader.pass(isBare ? BARE_PING_NODE : PING_NODE);
   const node = reader.name();
@@ -117,29 +115,18 @@ function readPing(reader: UsualReader): PingMessage {
   return { type: 'ping', seq, node, sourceAddress, sourcePort, sourceNode };
 }
 
-function readAck(reader: UsualReader): AckMessage {
+function readAck(reader: FastReader): AckMessage {
   reader.pass(ACK_PAYLOAD);
   const payload = reader.bytesOrNil();
   reader.pass(SEQ);
   return { type: 'ack', seq: reader.integer(), payload };
 }
 
-const names = new TextCache();
-
-/** Returns null for invalid UTF-8, leaving the general decoder to report the error. */
-function readText(bytes: Uint8Array): string | null {
-  try {
-    return decodeText(bytes);
-  } catch {
-    return null;
-  }
-}
-
-/** Reads the fields after the type byte. Its results are meaningless once `isUsual` is false. */
-class UsualReader {
+/** Reads the fields after the type byte. Its results are meaningless once `isMatch` is false. */
+class FastReader {
   readonly #bytes: Uint8Array;
   #at = 1;
-  #isUsual = true;
+  #isMatch = true;
 
   /** @param bytes - not a Node Buffer, because `slice` must copy */
   constructor(bytes: Uint8Array) {
@@ -147,8 +134,8 @@ class UsualReader {
   }
 
   /** Whether everything so far has matched the common layout. */
-  get isUsual(): boolean {
-    return this.#isUsual;
+  get isMatch(): boolean {
+    return this.#isMatch;
   }
 
   /** The byte that comes next. */
@@ -162,7 +149,7 @@ class UsualReader {
     const start = this.#at;
     for (let i = 0; i < wanted.length; i += 1) {
       if (bytes[start + i] !== wanted[i]) {
-        this.#isUsual = false;
+        this.#isMatch = false;
         return;
       }
     }
@@ -188,10 +175,10 @@ class UsualReader {
   name(): string {
     const length = this.#length();
     const start = this.#at;
-    const isUsual = length > 0 && length <= MAX_USUAL_NAME && start + length <= this.#bytes.length;
-    const name = isUsual ? names.get(this.#bytes, start, length, readText) : null;
+    const isMatch = length > 0 && length <= MAX_FAST_NAME && start + length <= this.#bytes.length;
+    const name = isMatch ? decodeName(this.#bytes, start, length) : null;
     if (name === null) {
-      this.#isUsual = false;
+      this.#isMatch = false;
       return '';
     }
     this.#at = start + length;
@@ -202,7 +189,7 @@ class UsualReader {
   address(): Uint8Array {
     const length = this.#length();
     if (length === 4 || length === 16) return this.take(length);
-    this.#isUsual = false;
+    this.#isMatch = false;
     return NO_BYTES;
   }
 
@@ -212,8 +199,8 @@ class UsualReader {
       return NO_BYTES;
     }
     const length = this.#length();
-    if (length <= MAX_USUAL_BYTES) return this.take(length);
-    this.#isUsual = false;
+    if (length <= MAX_FAST_BYTES) return this.take(length);
+    this.#isMatch = false;
     return NO_BYTES;
   }
 
@@ -222,7 +209,7 @@ class UsualReader {
     const start = this.#at;
     this.#at = start + length;
     if (this.#at <= this.#bytes.length) return this.#bytes.slice(start, this.#at);
-    this.#isUsual = false;
+    this.#isMatch = false;
     return NO_BYTES;
   }
 
@@ -247,7 +234,7 @@ class UsualReader {
   }
 
   #fail(): number {
-    this.#isUsual = false;
+    this.#isMatch = false;
     return 0;
   }
 }

@@ -1,4 +1,4 @@
-import { writeUint32 } from '../bytes/bytes.ts';
+import { slabAlloc, writeUint32 } from '../bytes/bytes.ts';
 import type {
   AckMessage,
   AliveMessage,
@@ -8,17 +8,15 @@ import type {
   SuspectMessage,
 } from '../messages.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
-import { cutBytes } from '../bytes/slab.ts';
 import {
   ACCUSATION_FROM,
   ACK_PAYLOAD,
   ALIVE_ADDRESS,
   BARE_PING_NODE,
   INCARNATION,
-  MAX_USUAL_BYTES,
-  MAX_USUAL_NAME,
+  MAX_FAST_BYTES,
+  MAX_FAST_NAME,
   METADATA,
-  NIL,
   NODE,
   PING_NODE,
   PORT,
@@ -26,9 +24,10 @@ import {
   SOURCE_ADDRESS,
   SOURCE_NODE,
   SOURCE_PORT,
-  VERSION_BYTES,
   VERSIONS,
 } from './fast-keys.ts';
+import { VERSION_BYTES } from '../common/field-checks.ts';
+import { NIL } from './msgpack.ts';
 
 /* Fast path for encoding common memberlist messages into exactly sized arrays; see `fast-keys.ts`. */
 
@@ -44,7 +43,7 @@ const PING_BYTES = 1 + sum(PING_NODE, SEQ, SOURCE_ADDRESS, SOURCE_NODE, SOURCE_P
 const ACK_BYTES = 1 + sum(ACK_PAYLOAD, SEQ);
 
 /**
- * Encodes the type byte and body of a common message. The result is a view; see `slab.ts`.
+ * Encodes the type byte and body of a common message. The result is a view; see `slabAlloc`.
  *
  * @returns null to fall back to the general encoder
  */
@@ -67,9 +66,9 @@ export function encodeFast(message: PacketMessage): Uint8Array | null {
 
 function encodeAlive(message: AliveMessage): Uint8Array | null {
   const { incarnation, node, address, port, metadata, versions } = message;
-  if (!isUsualName(node) || !isAddress(address) || versions.length !== VERSION_BYTES) return null;
-  if (!isUint32(incarnation) || !isPort(port) || metadata.length > MAX_USUAL_BYTES) return null;
-  const out = cutBytes(
+  if (!isShortName(node) || !isAddress(address) || versions.length !== VERSION_BYTES) return null;
+  if (!isUint32(incarnation) || !isPort(port) || metadata.length > MAX_FAST_BYTES) return null;
+  const out = slabAlloc(
     ALIVE_BYTES +
       rawBytes(address.length) +
       integerBytes(incarnation) +
@@ -92,8 +91,8 @@ function encodeAlive(message: AliveMessage): Uint8Array | null {
 
 function encodeAccusation(message: SuspectMessage | DeadMessage): Uint8Array | null {
   const { type, incarnation, node, from } = message;
-  if (!isUsualName(node) || !isUsualName(from) || !isUint32(incarnation)) return null;
-  const out = cutBytes(
+  if (!isShortName(node) || !isShortName(from) || !isUint32(incarnation)) return null;
+  const out = slabAlloc(
     ACCUSATION_BYTES + rawBytes(from.length) + integerBytes(incarnation) + rawBytes(node.length),
   );
   out[0] = MESSAGE_TYPE[type];
@@ -106,13 +105,13 @@ function encodeAccusation(message: SuspectMessage | DeadMessage): Uint8Array | n
 
 function encodePing(message: PingMessage): Uint8Array | null {
   const { seq, node, sourceAddress, sourcePort, sourceNode } = message;
-  if (!isUsualName(node) || !isUint32(seq)) return null;
+  if (!isShortName(node) || !isUint32(seq)) return null;
   const isBare = sourceAddress.length === 0 && sourcePort === 0 && sourceNode === '';
   if (!isBare) {
-    const isWhole = isAddress(sourceAddress) && isUsualName(sourceNode);
+    const isWhole = isAddress(sourceAddress) && isShortName(sourceNode);
     if (!isWhole || !isPort(sourcePort) || sourcePort === 0) return null;
   }
-  const out = cutBytes(
+  const out = slabAlloc(
     rawBytes(node.length) +
       integerBytes(seq) +
       (isBare
@@ -135,16 +134,16 @@ function encodePing(message: PingMessage): Uint8Array | null {
 }
 
 function encodeAck({ seq, payload }: AckMessage): Uint8Array | null {
-  if (!isUint32(seq) || payload.length > MAX_USUAL_BYTES) return null;
-  const out = cutBytes(ACK_BYTES + bytesOrNilBytes(payload) + integerBytes(seq));
+  if (!isUint32(seq) || payload.length > MAX_FAST_BYTES) return null;
+  const out = slabAlloc(ACK_BYTES + bytesOrNilBytes(payload) + integerBytes(seq));
   out[0] = MESSAGE_TYPE.ack;
   const at = putBytesOrNil(out, put(out, 1, ACK_PAYLOAD), payload);
   putInteger(out, put(out, at, SEQ), seq);
   return out;
 }
 
-function isUsualName(name: string): boolean {
-  return name.length > 0 && name.length <= MAX_USUAL_NAME;
+function isShortName(name: string): boolean {
+  return name.length > 0 && name.length <= MAX_FAST_NAME;
 }
 
 function isAddress(address: Uint8Array): boolean {

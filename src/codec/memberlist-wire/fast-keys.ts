@@ -1,3 +1,5 @@
+import { VERSION_BYTES } from '../common/field-checks.ts';
+
 /*
  * Nearly all claims, pings and acks on the memberlist wire share one layout: keys in Go's order, short ASCII
  * names, and Go's encoding of lengths and numbers. `fast-encode.ts` and `fast-decode.ts` handle it directly.
@@ -14,11 +16,9 @@
  */
 
 /** Longest name on the fast path. */
-export const MAX_USUAL_NAME = 127;
+export const MAX_FAST_NAME = 127;
 /** Largest metadata or payload on the fast path. */
-export const MAX_USUAL_BYTES = 512;
-export const VERSION_BYTES = 6;
-export const NIL = 0xc0;
+export const MAX_FAST_BYTES = 512;
 
 /** Builds a byte constant. Numbers become raw bytes and strings become map keys. */
 function constant(...parts: readonly (number | string)[]): Uint8Array {

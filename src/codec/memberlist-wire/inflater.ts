@@ -1,8 +1,14 @@
 import { CodecError } from '../../runtime/errors.ts';
 import { ByteChunks } from '../bytes/byte-chunks.ts';
-import { ByteQueue, limitError, malformedError, truncatedError } from '../bytes/bytes.ts';
+import {
+  ByteQueue,
+  concatBytes,
+  limitError,
+  malformedError,
+  truncatedError,
+} from '../bytes/bytes.ts';
 import { LzwDecoder } from '../common/lzw-decoder.ts';
-import { MsgpackReader } from './msgpack.ts';
+import { MsgpackReader, NIL } from './msgpack.ts';
 import { MsgpackScanner } from './msgpack-scanner.ts';
 
 /*
@@ -85,10 +91,10 @@ export class Inflater {
         rest = rest.subarray(piece.length);
         this.#head.push(piece);
         while (this.#readHead());
-        if (this.#isBehindHead()) {
+        if (this.#isPastHeader()) {
           const behind = this.#head.take(this.#head.length).slice();
           this.#head.clear();
-          rest = behind.length === 0 ? rest : joined(behind, rest);
+          rest = behind.length === 0 ? rest : concatBytes([behind, rest]);
         }
       }
     }
@@ -143,7 +149,7 @@ export class Inflater {
   /** Sizes the output by the input, so small messages use little memory. An extra step is harmless. */
   #roomBytes(): number {
     const waitingBytes = this.#body.length + this.#chunk.length - this.#chunkAt;
-    return Math.min(INFLATE_STEP_BYTES, Math.max(LEAST_ROOM_BYTES, ROOM_FACTOR * waitingBytes));
+    return Math.min(INFLATE_STEP_BYTES, Math.max(MIN_OUTPUT_BYTES, OUTPUT_FACTOR * waitingBytes));
   }
 
   #requireWhole(): void {
@@ -151,13 +157,13 @@ export class Inflater {
     if (this.#inflatedBytes === 0) throw truncatedError('compressed message');
   }
 
-  #isBehindHead(): boolean {
+  #isPastHeader(): boolean {
     return this.#step === 'bytes' || this.#step === 'ended';
   }
 
   /** Reads one key or value. Returns false if it needs more input or the header is over. */
   #readHead(): boolean {
-    if (this.#isBehindHead()) return false;
+    if (this.#isPastHeader()) return false;
     if (this.#step === 'map') return this.#readMap();
     if (this.#step === 'buffer' && !this.#isArray()) return this.#readBufferHeader();
     const value = this.#takeValue();
@@ -232,8 +238,8 @@ export class Inflater {
 }
 
 /** Longer than any one expansion, which must fit into an empty step. */
-const LEAST_ROOM_BYTES = 8_192;
-const ROOM_FACTOR = 8;
+const MIN_OUTPUT_BYTES = 8_192;
+const OUTPUT_FACTOR = 8;
 /** Bytes examined at a time while parsing the map. */
 const HEAD_PIECE_BYTES = 256;
 const MAP_HEADER_BYTES: Readonly<Record<number, number>> = { 0xde: 3, 0xdf: 5 };
@@ -246,7 +252,6 @@ const BYTES_HEADER_BYTES: Readonly<Record<number, number>> = {
   0xdb: 5,
 };
 const STEP_OF_KEY: Readonly<Record<string, Step>> = { Algo: 'algorithm', Buf: 'buffer' };
-const NIL = 0xc0;
 
 function announcedBytes(header: Uint8Array): number {
   const first = header[0] as number;
@@ -266,11 +271,4 @@ export function requireLzw(algorithm: number): void {
   throw new CodecError('ERR_CODEC_UNSUPPORTED', `compression ${algorithm} is not supported`, {
     algorithm,
   });
-}
-
-function joined(first: Uint8Array, second: Uint8Array): Uint8Array {
-  const whole = new Uint8Array(first.length + second.length);
-  whole.set(first);
-  whole.set(second, first.length);
-  return whole;
 }

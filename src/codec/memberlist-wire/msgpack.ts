@@ -11,7 +11,7 @@ import { decodeAscii, decodeText, encodeText, requireText } from '../bytes/text.
  * It checks each length against the available input before using it.
  */
 
-const NIL = 0xc0;
+export const NIL = 0xc0;
 const FALSE = 0xc2;
 const TRUE = 0xc3;
 const TWO_32 = 0x1_0000_0000;

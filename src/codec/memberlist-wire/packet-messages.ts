@@ -21,7 +21,7 @@ import {
   requireVersions,
 } from '../common/field-checks.ts';
 import { refuseType } from '../common/packet-types.ts';
-import { decodeUsual } from './fast-decode.ts';
+import { decodeFast } from './fast-decode.ts';
 import { encodeFast } from './fast-encode.ts';
 
 /*
@@ -35,7 +35,7 @@ import { encodeFast } from './fast-encode.ts';
  */
 
 /**
- * Encodes a packet message's type byte and body. The result is a view; see `slab.ts`.
+ * Encodes a packet message's type byte and body. The result is a view; see `slabAlloc`.
  *
  * @throws CodecError `ERR_CODEC_MALFORMED` for an invalid message, `ERR_CODEC_LIMIT` for too much metadata
  */
@@ -84,7 +84,7 @@ export function encodeAnyGoPacketMessage(message: PacketMessage): Uint8Array {
  * body, `ERR_CODEC_TRUNCATED` or `ERR_CODEC_MALFORMED` for invalid input, `ERR_CODEC_LIMIT`
  */
 export function decodeGoPacketMessage(bytes: Uint8Array): PacketMessage {
-  return decodeUsual(bytes) ?? decodeAnyGoPacketMessage(bytes);
+  return decodeFast(bytes) ?? decodeAnyGoPacketMessage(bytes);
 }
 
 /** The general decoder, which handles every message and reports errors. */

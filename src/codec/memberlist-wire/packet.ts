@@ -1,4 +1,4 @@
-import { CodecError, CryptoError } from '../../runtime/errors.ts';
+import { CodecError } from '../../runtime/errors.ts';
 import type { EnvelopeVersion } from './aes-gcm.ts';
 import {
   AES_NONCE_BYTES,
@@ -8,7 +8,13 @@ import {
   sealEnvelope,
 } from './aes-gcm.ts';
 import { concatBytes, copyBytes, plainBytes } from '../bytes/bytes.ts';
-import { addChecksum, CHECKSUM_HEADER_BYTES, takeChecksum } from '../common/checksum.ts';
+import {
+  addChecksum,
+  CHECKSUM_HEADER_BYTES,
+  labelHeader,
+  takeChecksum,
+  takeLabel,
+} from '../common/headers.ts';
 import { compressIfSmaller } from './compressed-message.ts';
 import type {
   OpenedPacket,
@@ -18,9 +24,17 @@ import type {
   StreamEnvelopeOptions,
 } from '../envelope.ts';
 import { isProtobufBody } from './message-shapes.ts';
-import { labelHeader, takeLabel } from '../common/label.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
-import { accepted, Refusal, refuseCut } from '../common/refusal.ts';
+import {
+  accepted,
+  EMPTY_PACKET,
+  NOT_SEALED,
+  Refusal,
+  refuseKey,
+  SEALED,
+  TRUNCATED_PACKET,
+} from '../common/refusal.ts';
+import { isMsgpackBody } from '../protobuf-wire/packet-messages.ts';
 import { SEALED_MARK } from '../protobuf-wire/secretbox.ts';
 
 /*
@@ -96,7 +110,7 @@ export class GoPacketCodec implements PacketEnvelope {
     const isStripped = this.#options.skipInboundLabelCheck === true;
     const rest = takeLabel(plainBytes(datagram), { expected: this.#label, isStripped });
     if (rest instanceof Refusal) return rest;
-    if (rest.length === 0) return CUT_PACKET;
+    if (rest.length === 0) return TRUNCATED_PACKET;
     if (rest[0] === SEALED_MARK) return OTHER_WIRE;
     const { keyring } = this.#options;
     const opened = keyring.isEnabled ? this.#openWithKeys(rest) : openWithoutKeys(rest);
@@ -127,10 +141,7 @@ export class GoPacketCodec implements PacketEnvelope {
       const nonce = bytes.subarray(1, 1 + AES_NONCE_BYTES);
       if (message !== null) return { message, keyFingerprint: fingerprint, nonce };
     }
-    return new Refusal('ERR_KEY_MISMATCH', () => {
-      const fields = { sizeBytes: bytes.length, keys: keyring.size };
-      return new CryptoError('ERR_KEY_MISMATCH', 'no installed key decrypts the packet', fields);
-    });
+    return refuseKey(bytes.length, keyring.size);
   }
 }
 
@@ -144,16 +155,12 @@ function hasChecksum({ peerMaxVersion = 0 }: PacketOptions): boolean {
 }
 
 function openWithoutKeys(bytes: Uint8Array): ReadPacket | Refusal {
-  const isSealed = (bytes[0] as number) <= MESSAGE_TYPE.indirectPing && !isMap(bytes[1] ?? 0);
+  const isSealed = (bytes[0] as number) <= MESSAGE_TYPE.indirectPing && !isMsgpackBody(bytes, 1);
   return isSealed ? SEALED : plainPacket(bytes);
 }
 
 function plainPacket(message: Uint8Array): ReadPacket {
   return { message, keyFingerprint: null, nonce: null };
-}
-
-function isMap(first: number): boolean {
-  return (first >= 0x80 && first <= 0x8f) || first === 0xde || first === 0xdf;
 }
 
 /** Explains a decryption failure: the packet may use the other wire, or not be encrypted at all. */
@@ -173,9 +180,8 @@ function reasonFor(bytes: Uint8Array, refusal: Refusal): Refusal {
  * never does.
  */
 function hasNamedFields(message: Uint8Array): boolean {
-  const [, map = 0, key = 0] = message;
-  const letters = key - 0xa0;
-  if (!isMap(map) || letters < LEAST_KEY_LETTERS || letters > 0x1f) return false;
+  const letters = (message[2] ?? 0) - 0xa0;
+  if (!isMsgpackBody(message, 1) || letters < MIN_KEY_LETTERS || letters > 0x1f) return false;
   for (let i = 3; i < 3 + letters; i += 1) if (!isLetter(message[i])) return false;
   return true;
 }
@@ -186,16 +192,8 @@ function isLetter(byte = 0): boolean {
 }
 
 /** No message starts with a key shorter than `Addr`, `Node` or `From`. */
-const LEAST_KEY_LETTERS = 4;
+const MIN_KEY_LETTERS = 4;
 const NO_TYPE = 0xff;
-const CUT_PACKET = refuseCut('packet');
-const EMPTY_PACKET = refuseCut('message of a packet');
-const SEALED = new Refusal('ERR_SEALED', () => {
-  return new CryptoError('ERR_SEALED', 'a packet is sealed, and we have no key');
-});
-const NOT_SEALED = new Refusal('ERR_NOT_SEALED', () => {
-  return new CryptoError('ERR_NOT_SEALED', 'a packet is not sealed, and we have keys');
-});
 const OTHER_WIRE = new Refusal('ERR_CODEC_OTHER_WIRE', () => {
   return new CodecError('ERR_CODEC_OTHER_WIRE', 'a packet uses the protobuf wire');
 });

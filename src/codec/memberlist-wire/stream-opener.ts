@@ -6,14 +6,13 @@ import {
   concatBytes,
   copyBytes,
   limitError,
-  malformedError,
   readUint32,
   truncatedError,
 } from '../bytes/bytes.ts';
 import type { StreamOpener } from '../envelope.ts';
 import { Inflater } from './inflater.ts';
 import type { RingKey } from '../keys/keyring.ts';
-import { requireLabel, splitLabel } from '../common/label.ts';
+import { takeStreamLabel } from '../common/headers.ts';
 import { MAX_GO_SEALED_BYTES, MAX_GO_STREAM_BYTES, MAX_REFUSAL_BYTES } from '../limits.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
 import { createGoStreamReader } from './stream-messages.ts';
@@ -135,18 +134,8 @@ export class GoStreamOpener implements StreamOpener {
   }
 
   #readLabel(): boolean {
-    const queue = this.#queue;
-    if (queue.length === 0) return false;
     const { label, hasLabelHeader } = this.#role;
-    const hasHeader = queue.byteAt(0) === MESSAGE_TYPE.label;
-    if (!hasLabelHeader) {
-      if (hasHeader) throw malformedError('unexpected label header');
-    } else if (hasHeader) {
-      if (queue.length < 2) return false;
-      const headerBytes = 2 + queue.byteAt(1);
-      if (queue.length < headerBytes) return false;
-      requireLabel(splitLabel(queue.take(headerBytes)).label, label);
-    } else requireLabel(new Uint8Array(0), label);
+    if (!takeStreamLabel(this.#queue, hasLabelHeader ? label : null)) return false;
     this.#step = 'first';
     return true;
   }

@@ -14,7 +14,7 @@ import type {
 import { envelopeVersionOf } from './packet.ts';
 import { GO_SEAL_HEADER_BYTES, GoStreamOpener } from './stream-opener.ts';
 import type { RingKey } from '../keys/keyring.ts';
-import { labelHeader } from '../common/label.ts';
+import { labelHeader } from '../common/headers.ts';
 import {
   MAX_GO_SEALED_BYTES,
   MAX_GO_STREAM_BYTES,

@@ -2,14 +2,13 @@ import { varintBytes, writeVarint } from '../bytes/bytes.ts';
 import type { AckMessage, PingMessage } from '../messages.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
 import { MAX_PORT, MAX_UINT32 } from '../common/field-checks.ts';
-import { TextCache } from '../bytes/text-cache.ts';
-import { decodeAscii } from '../bytes/text.ts';
+import { decodeName } from '../bytes/cache.ts';
 
 /*
  * Fast path for pings and acks. They are nearly all the traffic of an idle cluster, and the generated
  * code costs as much as the cipher.
  *
- * It handles only the common layout: each field once, in ascending order, with ASCII names.
+ * It handles only the common layout: each field once, in ascending order, with short names.
  * Invariant: the results match the generated code, which handles everything else, including errors.
  */
 
@@ -27,9 +26,9 @@ const MAX_SHORT_BYTES = 0x7f;
 const MAX_READ_TEXT_BYTES = 32;
 
 /** Encodes a ping's type byte and body, or returns null to fall back to the generated code. */
-export function encodeUsualPing(ping: PingMessage): Uint8Array | null {
+export function encodeFastPing(ping: PingMessage): Uint8Array | null {
   const { seq, node, sourceAddress, sourcePort, sourceNode } = ping;
-  if (!isUsualInteger(seq, MAX_UINT32) || !isUsualInteger(sourcePort, MAX_PORT)) return null;
+  if (!isInRange(seq, MAX_UINT32) || !isInRange(sourcePort, MAX_PORT)) return null;
   if (sourceAddress.length !== 4 && sourceAddress.length !== 16) return null;
   const isShort = node.length <= MAX_SHORT_BYTES && sourceNode.length <= MAX_SHORT_BYTES;
   if (!isShort || node.length === 0 || sourceNode.length === 0) return null;
@@ -54,8 +53,8 @@ export function encodeUsualPing(ping: PingMessage): Uint8Array | null {
 }
 
 /** Encodes an ack's type byte and body, or returns null to fall back to the generated code. */
-export function encodeUsualAck({ seq, payload }: AckMessage): Uint8Array | null {
-  if (!isUsualInteger(seq, MAX_UINT32) || payload.length > MAX_SHORT_BYTES) return null;
+export function encodeFastAck({ seq, payload }: AckMessage): Uint8Array | null {
+  if (!isInRange(seq, MAX_UINT32) || payload.length > MAX_SHORT_BYTES) return null;
   const payloadBytes = payload.length === 0 ? 0 : 2 + payload.length;
   const out = new Uint8Array(1 + 1 + varintBytes(seq) + payloadBytes);
   out[0] = MESSAGE_TYPE.ack;
@@ -73,7 +72,7 @@ export function encodeUsualAck({ seq, payload }: AckMessage): Uint8Array | null 
  *
  * @param at - offset of the body
  */
-export function decodeUsualPing(body: Uint8Array, at = 0): PingMessage | null {
+export function decodeFastPing(body: Uint8Array, at = 0): PingMessage | null {
   const scan: Scan = { body, at };
   const seq = takeNumber(scan, TAG.seq);
   const node = takeText(scan, TAG.node);
@@ -87,8 +86,8 @@ export function decodeUsualPing(body: Uint8Array, at = 0): PingMessage | null {
   return { type: 'ping', seq, node, sourceAddress, sourcePort, sourceNode };
 }
 
-/** Like {@link decodeUsualPing}, for an ack. */
-export function decodeUsualAck(body: Uint8Array, at = 0): AckMessage | null {
+/** Like {@link decodeFastPing}, for an ack. */
+export function decodeFastAck(body: Uint8Array, at = 0): AckMessage | null {
   const scan: Scan = { body, at };
   const seq = takeNumber(scan, TAG.seq);
   if (seq === null) return null;
@@ -98,7 +97,7 @@ export function decodeUsualAck(body: Uint8Array, at = 0): AckMessage | null {
 }
 
 /** Excludes 0, because protobuf omits zero fields, which changes the layout. */
-function isUsualInteger(value: number, max: number): boolean {
+function isInRange(value: number, max: number): boolean {
   return Number.isInteger(value) && value > 0 && value <= max;
 }
 
@@ -152,7 +151,7 @@ function takeBytes(scan: Scan, tag: number): Uint8Array | null {
 function takeText(scan: Scan, tag: number): string | null {
   const length = takeLength(scan, tag);
   if (length === null || length > MAX_READ_TEXT_BYTES) return null;
-  return names.get(scan.body, scan.at - length, length, decodeAscii);
+  return decodeName(scan.body, scan.at - length, length);
 }
 
 /** Skips a tagged field and returns its length, which is cheaper than returning a view. */
@@ -166,6 +165,4 @@ function takeLength(scan: Scan, tag: number): number | null {
   return length;
 }
 
-/** The same member names recur in pings. */
-const names = new TextCache(2048);
 const NO_BYTES = new Uint8Array(0);

@@ -23,7 +23,7 @@ import {
 } from '../common/field-checks.ts';
 import type { PacketType } from '../common/packet-types.ts';
 import { isPacketType, refuseType } from '../common/packet-types.ts';
-import { decodeUsualAck, decodeUsualPing, encodeUsualAck, encodeUsualPing } from './fast-probes.ts';
+import { decodeFastAck, decodeFastPing, encodeFastAck, encodeFastPing } from './fast-probes.ts';
 import { requireInteger, requireText } from '../bytes/text.ts';
 
 /*
@@ -48,7 +48,7 @@ export function encodePacketMessage(message: PacketMessage): Uint8Array {
   switch (message.type) {
     case 'ping':
       return (
-        encodeUsualPing(message) ?? encodeTyped(MESSAGE_TYPE.ping, schema.Ping, pingFields(message))
+        encodeFastPing(message) ?? encodeTyped(MESSAGE_TYPE.ping, schema.Ping, pingFields(message))
       );
     case 'indirectPing':
       return encodeTyped(MESSAGE_TYPE.indirectPing, schema.IndirectPing, {
@@ -60,7 +60,7 @@ export function encodePacketMessage(message: PacketMessage): Uint8Array {
       });
     case 'ack':
       return (
-        encodeUsualAck(message) ??
+        encodeFastAck(message) ??
         encodeTyped(MESSAGE_TYPE.ack, schema.Ack, {
           seq: requireInteger('seq', message.seq, MAX_UINT32),
           payload: message.payload,
@@ -93,8 +93,8 @@ export function encodePacketMessage(message: PacketMessage): Uint8Array {
 export function decodePacketMessage(bytes: Uint8Array): PacketMessage {
   const type = bytes[0];
   if (type === undefined) throw truncatedError('message');
-  const usual = decodeUsual(type, bytes);
-  if (usual !== null) return usual;
+  const fast = decodeFast(type, bytes);
+  if (fast !== null) return fast;
   const body = bytes.subarray(1);
   if (!isPacketType(type)) throw refuseType(type).explain();
   if (isMsgpackBody(body)) {
@@ -107,15 +107,15 @@ export function decodePacketMessage(bytes: Uint8Array): PacketMessage {
  * Whether a body is a msgpack map from the memberlist wire. As a protobuf tag, its first byte would mean
  * an invalid wire type or a field number of 16 or above, which our schema never uses.
  */
-export function isMsgpackBody(body: Uint8Array): boolean {
-  const first = body[0];
+export function isMsgpackBody(bytes: Uint8Array, at = 0): boolean {
+  const first = bytes[at];
   if (first === undefined) return false;
   return (first >= 0x80 && first <= 0x8f) || first === 0xde || first === 0xdf;
 }
 
-function decodeUsual(type: number, bytes: Uint8Array): PacketMessage | null {
-  if (type === MESSAGE_TYPE.ping) return decodeUsualPing(bytes, 1);
-  return type === MESSAGE_TYPE.ack ? decodeUsualAck(bytes, 1) : null;
+function decodeFast(type: number, bytes: Uint8Array): PacketMessage | null {
+  if (type === MESSAGE_TYPE.ping) return decodeFastPing(bytes, 1);
+  return type === MESSAGE_TYPE.ack ? decodeFastAck(bytes, 1) : null;
 }
 
 function decodeBody(type: PacketType, body: Uint8Array): PacketMessage {
@@ -221,12 +221,12 @@ export interface MemberFields {
 export function memberFields(
   message: Omit<AliveMessage, 'type' | 'node' | 'address'>,
 ): MemberFields {
-  const isUsual = equalBytes(message.versions, DEFAULT_VERSIONS);
+  const isDefault = equalBytes(message.versions, DEFAULT_VERSIONS);
   return {
     incarnation: requireInteger('incarnation', message.incarnation, MAX_UINT32),
     port: requireInteger('port', message.port, MAX_PORT),
     metadata: requireMetadata(message.metadata),
-    versions: isUsual ? new Uint8Array(0) : requireVersions(message.versions),
+    versions: isDefault ? new Uint8Array(0) : requireVersions(message.versions),
     startId: requireStartId(message.startId),
   };
 }

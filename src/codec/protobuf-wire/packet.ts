@@ -1,11 +1,25 @@
-import { CodecError, CryptoError } from '../../runtime/errors.ts';
-import { copyBytes, plainBytes } from '../bytes/bytes.ts';
+import { CodecError } from '../../runtime/errors.ts';
+import { concatBytes, copyBytes, plainBytes, slabAlloc } from '../bytes/bytes.ts';
 import { hasMessageForm } from '../bytes/protobuf.ts';
-import { addChecksum, CHECKSUM_HEADER_BYTES, takeChecksum } from '../common/checksum.ts';
+import {
+  addChecksum,
+  CHECKSUM_HEADER_BYTES,
+  labelHeader,
+  takeChecksum,
+  takeLabel,
+} from '../common/headers.ts';
 import type { EnvelopeOptions, OpenedPacket, PacketEnvelope, ReadPacket } from '../envelope.ts';
-import { labelHeader, takeLabel } from '../common/label.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
-import { accepted, Refusal, refuseCut } from '../common/refusal.ts';
+import {
+  accepted,
+  EMPTY_PACKET,
+  NOT_SEALED,
+  Refusal,
+  refuseKey,
+  refuseTruncated,
+  SEALED,
+  TRUNCATED_PACKET,
+} from '../common/refusal.ts';
 import {
   BOX_OVERHEAD_BYTES,
   NONCE_BYTES,
@@ -14,7 +28,6 @@ import {
   SealingKeys,
   sealPacketBox,
 } from './secretbox.ts';
-import { cutBytes } from '../bytes/slab.ts';
 import { isMsgpackBody } from './packet-messages.ts';
 
 /*
@@ -58,14 +71,10 @@ export class PacketCodec implements PacketEnvelope {
     const header = this.#header;
     if (!this.#seals()) {
       const checked = addChecksum(message);
-      if (header.length === 0) return checked;
-      const plain = new Uint8Array(header.length + checked.length);
-      plain.set(header);
-      plain.set(checked, header.length);
-      return plain;
+      return header.length === 0 ? checked : concatBytes([header, checked]);
     }
     const nonceAt = header.length + 1;
-    const out = cutBytes(nonceAt + NONCE_BYTES + BOX_OVERHEAD_BYTES + message.length);
+    const out = slabAlloc(nonceAt + NONCE_BYTES + BOX_OVERHEAD_BYTES + message.length);
     out.set(header);
     out[header.length] = SEALED_MARK;
     this.#options.entropy.fill(nonce);
@@ -97,7 +106,7 @@ export class PacketCodec implements PacketEnvelope {
     const isStripped = this.#options.skipInboundLabelCheck === true;
     const rest = takeLabel(plainBytes(datagram), { expected: this.#label, isStripped });
     if (rest instanceof Refusal) return rest;
-    if (rest.length === 0) return CUT_PACKET;
+    if (rest.length === 0) return TRUNCATED_PACKET;
     const opened = rest[0] === SEALED_MARK ? this.#openSealed(rest) : this.#openPlain(rest);
     if (opened instanceof Refusal) return opened;
     const message = takeChecksum(opened.message);
@@ -113,16 +122,13 @@ export class PacketCodec implements PacketEnvelope {
   #openSealed(bytes: Uint8Array): ReadPacket | Refusal {
     const { keyring } = this.#options;
     if (!keyring.isEnabled) return SEALED;
-    if (bytes.length < 1 + NONCE_BYTES + BOX_OVERHEAD_BYTES) return CUT_BOX;
+    if (bytes.length < 1 + NONCE_BYTES + BOX_OVERHEAD_BYTES) return TRUNCATED_BOX;
     for (let i = 0; i < NONCE_BYTES; i += 1) nonce[i] = bytes[1 + i] as number;
     for (const key of keyring.entries()) {
       const message = openPacketBox(bytes, 1 + NONCE_BYTES, { nonce, key: this.#keys.packet(key) });
       if (message !== null) return { message, keyFingerprint: key.fingerprint, nonce };
     }
-    return new Refusal('ERR_KEY_MISMATCH', () => {
-      const fields = { sizeBytes: bytes.length, keys: keyring.size };
-      return new CryptoError('ERR_KEY_MISMATCH', 'no installed key decrypts the packet', fields);
-    });
+    return refuseKey(bytes.length, keyring.size);
   }
 
   #openPlain(bytes: Uint8Array): ReadPacket | Refusal {
@@ -138,19 +144,11 @@ export class PacketCodec implements PacketEnvelope {
 function isOtherWire(bytes: Uint8Array): boolean {
   const first = bytes[0] as number;
   if (first === MESSAGE_TYPE.compress) return true;
-  if (first <= MESSAGE_TYPE.dead && isMsgpackBody(bytes.subarray(1))) return true;
+  if (first <= MESSAGE_TYPE.dead && isMsgpackBody(bytes, 1)) return true;
   return first <= 1 && bytes.length >= AES_ENVELOPE_BYTES && !hasMessageForm(bytes, 1);
 }
 
-const CUT_PACKET = refuseCut('packet');
-const CUT_BOX = refuseCut('sealed packet');
-const EMPTY_PACKET = refuseCut('message of a packet');
-const SEALED = new Refusal('ERR_SEALED', () => {
-  return new CryptoError('ERR_SEALED', 'a packet is sealed, and we have no key');
-});
-const NOT_SEALED = new Refusal('ERR_NOT_SEALED', () => {
-  return new CryptoError('ERR_NOT_SEALED', 'a packet is not sealed, and we have keys');
-});
+const TRUNCATED_BOX = refuseTruncated('sealed packet');
 const OTHER_WIRE = new Refusal('ERR_CODEC_OTHER_WIRE', () => {
   return new CodecError('ERR_CODEC_OTHER_WIRE', 'a packet uses the memberlist wire');
 });

@@ -1,8 +1,8 @@
 import { concatBytes, equalBytes } from '../bytes/bytes.ts';
 import { MAX_STREAM_PIECE_BYTES } from '../limits.ts';
 import type { PushPullNode } from '../messages.ts';
-import type { NodeEncoder } from '../common/record-cache.ts';
-import { hashOf } from '../common/record-cache.ts';
+import type { NodeEncoder } from '../common/shared-records.ts';
+import { hashOf } from '../bytes/cache.ts';
 
 /*
  * In a stable cluster, all members hold the same records, so every push/pull sorted by name has the same

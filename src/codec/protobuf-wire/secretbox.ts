@@ -1,8 +1,7 @@
 import nacl from 'tweetnacl';
 
-import { concatBytes } from '../bytes/bytes.ts';
+import { concatBytes, slabAlloc } from '../bytes/bytes.ts';
 import type { RingKey } from '../keys/keyring.ts';
-import { cutBytes } from '../bytes/slab.ts';
 
 /*
  * XSalsa20-Poly1305. Its keys are always derived from those in the keyring:
@@ -147,7 +146,7 @@ export function sealBox(message: Uint8Array, nonce: Uint8Array, key: Uint8Array)
 }
 
 /** Reusable buffers for sealing and opening one box at a time. */
-export class BoxRoom {
+export class BoxBuffer {
   /** Write the plaintext here before sealing. Any call may overwrite it. */
   readonly message: Uint8Array;
   readonly #plain: Uint8Array;
@@ -189,7 +188,7 @@ export function openBox(box: Uint8Array, nonce: Uint8Array, key: Uint8Array): Ui
  *
  * @param packet - bytes that end with the box
  * @param boxAt - offset of the box
- * @returns the plaintext, possibly a view; see `slab.ts`
+ * @returns the plaintext, possibly a view; see `slabAlloc`
  */
 export function openPacketBox(
   packet: Uint8Array,
@@ -208,7 +207,7 @@ export function openPacketBox(
   cipher.crypto_stream_xor(plain, 0, sealed, 0, length, nonce, key);
   cipher.crypto_onetimeauth(tag, 0, sealed, FRONT_BYTES, length - FRONT_BYTES, plain);
   if (cipher.crypto_verify_16(tag, 0, packet, boxAt) !== 0) return null;
-  const message = cutBytes(length - FRONT_BYTES);
+  const message = slabAlloc(length - FRONT_BYTES);
   for (let i = FRONT_BYTES; i < length; i += 1) message[i - FRONT_BYTES] = plain[i] as number;
   return message;
 }

@@ -3,7 +3,7 @@ import { compressLzwInto, decompressLzw, decompressLzwInto, ROOM_FOR_END } from 
 import { MAX_FRAME_BYTES } from '../limits.ts';
 import type { RecordBlock } from './record-blocks.ts';
 import { recordBlocks } from './record-blocks.ts';
-import { BOX_OVERHEAD_BYTES, BoxRoom, NONCE_BYTES, SALT_BYTES } from './secretbox.ts';
+import { BOX_OVERHEAD_BYTES, BoxBuffer, NONCE_BYTES, SALT_BYTES } from './secretbox.ts';
 
 /*
  * One frame of a stream:
@@ -29,7 +29,7 @@ const FLAG_RAW = 0;
 const FLAG_LZW = 1;
 
 /** A frame's position in its stream. */
-export interface FramePlace {
+export interface FramePosition {
   /** From 0. */
   readonly index: number;
   readonly isLast: boolean;
@@ -44,37 +44,45 @@ export interface FrameSecret {
 /** Encodes a frame. */
 export function encodeFrame(
   data: Uint8Array,
-  place: FramePlace,
+  position: FramePosition,
   options: { readonly secret: FrameSecret | null; readonly compression: boolean },
 ): Uint8Array {
-  return sealFrame(packData(frameRoom().message, data, options.compression), place, options.secret);
+  return sealFrame(
+    packData(frameBuffer().message, data, options.compression),
+    position,
+    options.secret,
+  );
 }
 
 /** Encodes a record block as a frame, caching the compressed form on the block. */
 export function encodeBlockFrame(
   block: RecordBlock,
-  place: FramePlace,
+  position: FramePosition,
   options: { readonly secret: FrameSecret | null; readonly compression: boolean },
 ): Uint8Array {
-  if (!options.compression) return encodeFrame(block.bytes, place, options);
-  const { message } = frameRoom();
+  if (!options.compression) return encodeFrame(block.bytes, position, options);
+  const { message } = frameBuffer();
   if (block.packed === null) {
     const length = packData(message, block.bytes, true);
     recordBlocks.keepPacked(block, message.slice(0, length));
-    return sealFrame(length, place, options.secret);
+    return sealFrame(length, position, options.secret);
   }
   message.set(block.packed);
-  return sealFrame(block.packed.length, place, options.secret);
+  return sealFrame(block.packed.length, position, options.secret);
 }
 
 /** Seals the contents of the shared buffer. */
-function sealFrame(length: number, place: FramePlace, secret: FrameSecret | null): Uint8Array {
+function sealFrame(
+  length: number,
+  position: FramePosition,
+  secret: FrameSecret | null,
+): Uint8Array {
   const body =
     secret === null
-      ? frameRoom().message.subarray(0, length)
-      : frameRoom().seal(length, nonceOf(secret.salt, place), secret.key);
+      ? frameBuffer().message.subarray(0, length)
+      : frameBuffer().seal(length, nonceOf(secret.salt, position), secret.key);
   const out = new Uint8Array(FRAME_LENGTH_BYTES + body.length);
-  writeUint32(out, 0, body.length + (place.isLast ? LAST_FRAME_BIT : 0));
+  writeUint32(out, 0, body.length + (position.isLast ? LAST_FRAME_BIT : 0));
   out.set(body, FRAME_LENGTH_BYTES);
   return out;
 }
@@ -86,10 +94,10 @@ function sealFrame(length: number, place: FramePlace, secret: FrameSecret | null
  */
 export function openFrame(
   box: Uint8Array,
-  place: FramePlace,
+  position: FramePosition,
   secret: FrameSecret,
 ): Uint8Array | null {
-  return frameRoom().open(box, nonceOf(secret.salt, place), secret.key);
+  return frameBuffer().open(box, nonceOf(secret.salt, position), secret.key);
 }
 
 /**
@@ -127,11 +135,11 @@ export function requireFrameLength(length: number, isSealed: boolean): void {
   if (length > limit) throw limitError('frame of a stream', length, limit);
 }
 
-let room: BoxRoom | null = null;
+let room: BoxBuffer | null = null;
 
 /** Allocates the shared buffers on first use. */
-function frameRoom(): BoxRoom {
-  room ??= new BoxRoom(MAX_FRAME_PLAINTEXT_BYTES + ROOM_FOR_END);
+function frameBuffer(): BoxBuffer {
+  room ??= new BoxBuffer(MAX_FRAME_PLAINTEXT_BYTES + ROOM_FOR_END);
   return room;
 }
 
@@ -145,11 +153,11 @@ function packData(out: Uint8Array, data: Uint8Array, compression: boolean): numb
   return 1 + data.length;
 }
 
-function nonceOf(salt: Uint8Array, place: FramePlace): Uint8Array {
+function nonceOf(salt: Uint8Array, position: FramePosition): Uint8Array {
   const nonce = new Uint8Array(NONCE_BYTES);
   nonce.set(salt);
-  const high = Math.floor(place.index / 0x1_0000_0000) + (place.isLast ? LAST_FRAME_BIT : 0);
+  const high = Math.floor(position.index / 0x1_0000_0000) + (position.isLast ? LAST_FRAME_BIT : 0);
   writeUint32(nonce, SALT_BYTES, high);
-  writeUint32(nonce, SALT_BYTES + 4, place.index % 0x1_0000_0000);
+  writeUint32(nonce, SALT_BYTES + 4, position.index % 0x1_0000_0000);
   return nonce;
 }

@@ -1,11 +1,11 @@
 import { CodecError, CryptoError } from '../../runtime/errors.ts';
 import { ByteQueue, limitError, malformedError, readUint32 } from '../bytes/bytes.ts';
 import type { StreamOpener } from '../envelope.ts';
-import { requireLabel, splitLabel } from '../common/label.ts';
+import { takeStreamLabel } from '../common/headers.ts';
 import { MAX_FRAME_BYTES, MAX_REFUSAL_BYTES, MAX_STREAM_MESSAGE_BYTES } from '../limits.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
 import { SALT_BYTES, SEALED_MARK } from './secretbox.ts';
-import type { FramePlace, FrameSecret } from './stream-frame.ts';
+import type { FramePosition, FrameSecret } from './stream-frame.ts';
 import {
   FRAME_LENGTH_BYTES,
   LAST_FRAME_BIT,
@@ -130,21 +130,7 @@ export class FrameOpener implements StreamOpener {
   }
 
   #readLabel(): boolean {
-    const queue = this.#queue;
-    if (queue.length === 0) return false;
-    const expected = this.#role.label;
-    const hasHeader = queue.byteAt(0) === MESSAGE_TYPE.label;
-    if (expected === null) {
-      if (hasHeader) throw malformedError('unexpected label header');
-    } else if (hasHeader) {
-      if (queue.length < 2) return false;
-      const headerBytes = 2 + queue.byteAt(1);
-      if (queue.length < headerBytes) return false;
-      requireLabel(splitLabel(queue.take(headerBytes)).label, expected);
-    } else {
-      if (!this.#knowsWire()) return false;
-      requireLabel(new Uint8Array(0), expected);
-    }
+    if (!this.#knowsWire() || !takeStreamLabel(this.#queue, this.#role.label)) return false;
     this.#step = 'mark';
     return true;
   }
@@ -213,8 +199,8 @@ export class FrameOpener implements StreamOpener {
       return false;
     }
     queue.take(FRAME_LENGTH_BYTES);
-    const place = { index: this.#nextIndex, isLast };
-    const plaintext = this.#open(queue.take(length), place);
+    const position = { index: this.#nextIndex, isLast };
+    const plaintext = this.#open(queue.take(length), position);
     const data = unpackData(plaintext, this.#roomFor(plaintext));
     this.#isFrameLent ||= data.buffer === this.#frame?.buffer;
     this.#nextIndex += 1;
@@ -244,25 +230,25 @@ export class FrameOpener implements StreamOpener {
     throw limitError('plaintext of a stream', this.#plaintextBytes, MAX_STREAM_MESSAGE_BYTES);
   }
 
-  #open(body: Uint8Array, place: FramePlace): Uint8Array {
+  #open(body: Uint8Array, position: FramePosition): Uint8Array {
     if (this.#salt === null) {
-      if (place.index === 0) this.#role.opened(null);
+      if (position.index === 0) this.#role.opened(null);
       return body;
     }
-    if (this.#secret === null) return this.#openFirst(body, place, this.#salt);
-    const plaintext = openFrame(body, place, this.#secret);
+    if (this.#secret === null) return this.#openFirst(body, position, this.#salt);
+    const plaintext = openFrame(body, position, this.#secret);
     if (plaintext !== null) return plaintext;
     throw new CryptoError('ERR_KEY_MISMATCH', 'a stream frame is corrupt or out of order', {
-      frame: place.index,
+      frame: position.index,
       sizeBytes: body.length,
     });
   }
 
-  #openFirst(body: Uint8Array, place: FramePlace, salt: Uint8Array): Uint8Array {
+  #openFirst(body: Uint8Array, position: FramePosition, salt: Uint8Array): Uint8Array {
     const candidates = this.#role.candidates(salt);
     for (const [at, candidate] of candidates.entries()) {
       const secret = { key: candidate.key, salt };
-      const plaintext = openFrame(body, place, secret);
+      const plaintext = openFrame(body, position, secret);
       if (plaintext === null) continue;
       this.#secret = secret;
       this.#keyFingerprint = candidate.fingerprint;

@@ -87,11 +87,12 @@ export class FrameSealer implements StreamSealer {
       this.#beginning = this.#begin();
       ready.push(this.#beginning.preamble);
     }
-    const place = { index: this.#nextIndex, isLast };
+    const position = { index: this.#nextIndex, isLast };
     this.#nextIndex += 1;
     const options = { secret: this.#beginning.secret, compression: this.#compression };
-    if (this.#block !== null) ready.push(encodeBlockFrame(this.#block, place, options));
-    else ready.push(encodeFrame(this.#gathered.subarray(0, this.#gatheredBytes), place, options));
+    if (this.#block !== null) ready.push(encodeBlockFrame(this.#block, position, options));
+    else
+      ready.push(encodeFrame(this.#gathered.subarray(0, this.#gatheredBytes), position, options));
     this.#block = null;
     this.#gatheredBytes = 0;
   }

@@ -7,7 +7,7 @@ import type {
   StreamEnvelopeOptions,
 } from '../envelope.ts';
 import type { RingKey } from '../keys/keyring.ts';
-import { labelHeader } from '../common/label.ts';
+import { labelHeader } from '../common/headers.ts';
 import { MAX_REFUSAL_BYTES } from '../limits.ts';
 import type { ErrorMessage } from '../messages.ts';
 import { MESSAGE_TYPE } from '../messages.ts';

@@ -1,7 +1,6 @@
-import { decodeGuarded, asCodecError, readerOf } from '../bytes/protobuf.ts';
-import { plainBytes, varintBytes, writeVarint } from '../bytes/bytes.ts';
+import { asCodecError, decodeGuarded, readerOf } from '../bytes/protobuf.ts';
+import { plainBytes, slabAlloc, varintBytes, writeVarint } from '../bytes/bytes.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
-import { cutBytes } from '../bytes/slab.ts';
 
 /*
  * The envelope of every NetworkDB message, and the compound that packs several of them:
@@ -42,12 +41,12 @@ const DATA_TAG = 0x12;
 const PART_TAG = 0x0a;
 
 /**
- * Wraps a message body in its envelope. The result is a view; see `slab.ts`.
+ * Wraps a message body in its envelope. The result is a view; see `slabAlloc`.
  *
  * @param type - one of {@link GOSSIP_TYPE}, or another type that the peer advertises
  */
 export function wrapGossip(type: number, inner: Uint8Array): Uint8Array {
-  const out = cutBytes(gossipHeaderBytes(type, inner.length) + inner.length);
+  const out = slabAlloc(gossipHeaderBytes(type, inner.length) + inner.length);
   const at = writeGossipHeader(out, type, inner.length);
   out.set(inner, at);
   return out;
@@ -141,7 +140,7 @@ export class CompoundReader {
 
   /** Goes to the next part. @returns whether there is one @throws as {@link compoundParts} */
   next(): boolean {
-    return this.#readUsual() || this.#readAny();
+    return this.#readFast() || this.#readAny();
   }
 
   /** Returns a view of the current part. */
@@ -168,7 +167,7 @@ export class CompoundReader {
   }
 
   /** Fast path for a part in the standard layout. */
-  #readUsual(): boolean {
+  #readFast(): boolean {
     const { buf, pos, len } = this.#reader;
     if (buf[pos] !== PART_TAG) return false;
     const outer = readLength(buf, pos + 1);

@@ -1,10 +1,10 @@
-import { plainBytes } from '../bytes/bytes.ts';
+import { tryDecodeText } from '../bytes/text.ts';
+import { plainBytes, slabCopy } from '../bytes/bytes.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
 import type { KeptBytes } from '../bytes/kept-bytes.ts';
 import { keepBytes, textAt } from '../bytes/kept-bytes.ts';
 import type { BytePlace } from '../bytes/kept-pages.ts';
 import { decodeGuarded, readerOf } from '../bytes/protobuf.ts';
-import { cutCopy } from '../bytes/slab.ts';
 import type { KeptTableEvent, TableEvent } from './table-event.ts';
 import {
   ASCII,
@@ -20,7 +20,7 @@ import {
   TIME_TAG,
   VALUE_TAG,
 } from './table-event.ts';
-import { TextCache } from '../bytes/text-cache.ts';
+import { decodeName } from '../bytes/cache.ts';
 import type { WireTime } from '../bytes/wire-time.ts';
 import { fromWireTime } from '../bytes/wire-time.ts';
 
@@ -161,8 +161,7 @@ export class TableEventReader implements ReadTableEvent {
         valueEnd = at;
         continue;
       }
-      const text =
-        tag === KEY_TAG ? readKey(bytes, start, at) : names.get(bytes, start, number, readText);
+      const text = tag === KEY_TAG ? readKey(bytes, start, at) : decodeName(bytes, start, number);
       if (text === null) return false;
       if (tag === OWNER_TAG) owner = text;
       else if (tag === NETWORK_TAG) network = text;
@@ -197,23 +196,11 @@ export function decodeTableEvent(data: Uint8Array): TableEvent {
   reader.read(plainBytes(data), 0, data.length);
   const { kind, time, owner, network, table, key, residualReapSeconds } = reader;
   const { bytes, start, end } = reader.valuePlace;
-  const value = cutCopy(bytes, start, end);
+  const value = slabCopy(bytes, start, end);
   return { kind, time, owner, network, table, key, value, residualReapSeconds };
-}
-
-const names = new TextCache();
-const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-
-/** Returns null for invalid UTF-8, leaving the generated code to report the error. */
-function readText(bytes: Uint8Array): string | null {
-  try {
-    return decoder.decode(bytes);
-  } catch {
-    return null;
-  }
 }
 
 function readKey(bytes: Uint8Array, start: number, end: number): string | null {
   const text = textAt(bytes, start, end);
-  return ASCII.test(text) ? text : readText(bytes.subarray(start, end));
+  return ASCII.test(text) ? text : tryDecodeText(bytes.subarray(start, end));
 }

@@ -1,10 +1,9 @@
-import { malformedError, varintBytes, writeVarint } from '../bytes/bytes.ts';
+import { malformedError, slabAlloc, varintBytes, writeVarint } from '../bytes/bytes.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
 import { GOSSIP_TYPE, gossipHeaderBytes, writeGossipHeader } from './envelope.ts';
 import type { KeptBytes } from '../bytes/kept-bytes.ts';
 import { bytesOf, writeByteText, writeKept } from '../bytes/kept-bytes.ts';
 import { encodeBody } from '../bytes/protobuf.ts';
-import { cutBytes } from '../bytes/slab.ts';
 import { requireText } from '../bytes/text.ts';
 import type { WireTime } from '../bytes/wire-time.ts';
 import { toWireTime } from '../bytes/wire-time.ts';
@@ -62,7 +61,7 @@ export function encodeTableEvent(event: TableEvent): Uint8Array {
 }
 
 /**
- * Encodes a table event in its envelope, ready to send. The result is a view; see `slab.ts`.
+ * Encodes a table event in its envelope, ready to send. The result is a view; see `slabAlloc`.
  *
  * @throws as {@link encodeTableEvent}
  */
@@ -70,7 +69,7 @@ export function encodeTableEventMessage(event: KeptTableEvent): Uint8Array {
   const length = shortBytes(event);
   const inner = length < 0 ? encodeAny(event) : null;
   const innerBytes = inner?.length ?? length;
-  const out = cutBytes(gossipHeaderBytes(GOSSIP_TYPE.tableEvent, innerBytes) + innerBytes);
+  const out = slabAlloc(gossipHeaderBytes(GOSSIP_TYPE.tableEvent, innerBytes) + innerBytes);
   const at = writeGossipHeader(out, GOSSIP_TYPE.tableEvent, innerBytes);
   if (inner !== null) out.set(inner, at);
   else writeShort(out, at, event);

@@ -174,7 +174,7 @@ function metadataOf(request: object, token: string): Record<string, string> {
 
 /** Classifies a timeout: a reachable server has lost quorum; an unreachable one is disconnected. */
 async function late(endpoint: string, channel: GrpcChannel): Promise<Failure> {
-  const isThere = await channel.isThere();
+  const isThere = await channel.answersPing();
   if (!isThere) channel.drop();
   return {
     endpoint,

@@ -7,8 +7,8 @@ import type { Feed } from '../reading/watch.ts';
 import type { Arrival } from './inbox.ts';
 
 /*
- * Messages of a channel that wait for one reader. With a megabyte waiting their senders are told to hold. A reader that
- * takes nothing for 10 s then loses the watch, so that it holds up nobody for longer.
+ * Senders pause once a megabyte is queued for a reader. If the reader then takes nothing for 10 s, its
+ * watch fails, so that it cannot block them any longer.
  */
 
 /** One message of a channel. */
@@ -18,38 +18,37 @@ export interface ChannelMessage<T> {
   readonly message: T;
 }
 
-/** What a feed needs. */
+/** Dependencies of a feed. */
 export interface ChannelFeedParts<T> {
   readonly clock: Clock;
   readonly listener: FeedListener;
-  /** What the reader gets of a message; must not throw. */
+  /** Decodes a message for the reader. Must not throw. */
   readonly read: (bytes: Uint8Array, from: string) => ChannelMessage<T> | typeof SKIPPED;
-  /** The feed wants to hear the channel from now on. */
+  /** Subscribes the feed to the channel. */
   readonly attach: () => void;
-  /** And no more. */
   readonly detach: () => void;
-  /** There is room again. */
+  /** Called when the queue is no longer full. */
   readonly resume: () => void;
 }
 
-/** A feed as the senders' side knows it. */
+/** The side of a feed that receives messages. */
 export interface ChannelReader {
-  /** Whether senders must hold. */
+  /** Whether senders must pause. */
   readonly isFull: boolean;
   push(arrival: Arrival): void;
-  /** Nothing more will come; what waits can be read. */
+  /** Ends the feed. Queued messages can still be read. */
   end(): void;
 }
 
-/** See the head of the file. */
+/** Queues a channel's messages for one reader. */
 export class ChannelFeed<T> implements Feed<ChannelMessage<T>>, ChannelReader {
   readonly #parts: ChannelFeedParts<T>;
-  readonly #waiting = new Fifo<Arrival>();
-  #present: Arrival | null = null;
-  #reader: MessageReader = NOTHING;
-  #waitingBytes = 0;
+  readonly #queue = new Fifo<Arrival>();
+  #current: Arrival | null = null;
+  #reader: MessageReader = EMPTY_READER;
+  #queuedBytes = 0;
   #count = 0;
-  #patience: Timer | null = null;
+  #stallTimer: Timer | null = null;
   #hasRead = false;
   #isEnded = false;
   readonly readableSince = 0;
@@ -67,7 +66,7 @@ export class ChannelFeed<T> implements Feed<ChannelMessage<T>>, ChannelReader {
   }
 
   get isFull(): boolean {
-    return this.#waitingBytes >= FULL_BYTES;
+    return this.#queuedBytes >= FULL_BYTES;
   }
 
   attach(): void {
@@ -76,10 +75,10 @@ export class ChannelFeed<T> implements Feed<ChannelMessage<T>>, ChannelReader {
 
   push(arrival: Arrival): void {
     if (this.#isEnded) return;
-    this.#waiting.push(arrival);
-    this.#waitingBytes += arrival.messages.sizeBytes;
+    this.#queue.push(arrival);
+    this.#queuedBytes += arrival.messages.sizeBytes;
     this.#count += arrival.messages.count;
-    if (this.isFull) this.#beImpatient();
+    if (this.isFull) this.#startStallTimer();
     this.#parts.listener.news();
   }
 
@@ -89,7 +88,7 @@ export class ChannelFeed<T> implements Feed<ChannelMessage<T>>, ChannelReader {
       const message = this.#reader.next();
       if (message !== null) {
         this.#count -= 1;
-        return this.#parts.read(message, (this.#present as Arrival).from);
+        return this.#parts.read(message, (this.#current as Arrival).from);
       }
       if (!this.#advance()) return null;
     }
@@ -98,45 +97,45 @@ export class ChannelFeed<T> implements Feed<ChannelMessage<T>>, ChannelReader {
   end(): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
-    this.#patience?.cancel();
+    this.#stallTimer?.cancel();
     this.#parts.detach();
     this.#parts.listener.news();
   }
 
   drop(): void {
-    this.#waiting.clear();
-    this.#present = null;
-    this.#reader = NOTHING;
+    this.#queue.clear();
+    this.#current = null;
+    this.#reader = EMPTY_READER;
     this.#count = 0;
-    this.#release(this.#waitingBytes);
+    this.#release(this.#queuedBytes);
     this.end();
   }
 
-  /** Goes on to what arrived next; false when nothing waits. */
+  /** Moves to the next batch. Returns false if the queue is empty. */
   #advance(): boolean {
-    const read = this.#present;
-    this.#present = this.#waiting.take() ?? null;
-    this.#reader = this.#present?.messages.open() ?? NOTHING;
+    const read = this.#current;
+    this.#current = this.#queue.take() ?? null;
+    this.#reader = this.#current?.messages.open() ?? EMPTY_READER;
     if (read !== null) this.#release(read.messages.sizeBytes);
-    return this.#present !== null;
+    return this.#current !== null;
   }
 
   #release(bytes: number): void {
-    const isLast = this.isFull && this.#waitingBytes - bytes < FULL_BYTES;
-    this.#waitingBytes -= bytes;
+    const isLast = this.isFull && this.#queuedBytes - bytes < FULL_BYTES;
+    this.#queuedBytes -= bytes;
     if (!isLast) return;
-    this.#patience?.cancel();
-    this.#patience = null;
+    this.#stallTimer?.cancel();
+    this.#stallTimer = null;
     this.#parts.resume();
   }
 
-  #beImpatient(): void {
-    if (this.#patience !== null) return;
+  #startStallTimer(): void {
+    if (this.#stallTimer !== null) return;
     this.#hasRead = false;
-    this.#patience = this.#parts.clock.schedule(PATIENCE_MS, () => {
-      this.#patience = null;
-      if (this.#hasRead) return this.#beImpatient();
-      const text = 'the watch of a channel was not read for 10 s, with a megabyte waiting';
+    this.#stallTimer = this.#parts.clock.schedule(STALL_TIMEOUT_MS, () => {
+      this.#stallTimer = null;
+      if (this.#hasRead) return this.#startStallTimer();
+      const text = 'a channel watch was not read for 10 s while a megabyte was queued';
       this.#parts.listener.failed(
         new StateError('ERR_WATCH_OVERFLOW', text, { waiting: this.#count }),
       );
@@ -144,6 +143,6 @@ export class ChannelFeed<T> implements Feed<ChannelMessage<T>>, ChannelReader {
   }
 }
 
-const NOTHING: MessageReader = { next: () => null };
+const EMPTY_READER: MessageReader = { next: () => null };
 const FULL_BYTES = 1_048_576;
-const PATIENCE_MS = 10_000;
+const STALL_TIMEOUT_MS = 10_000;

@@ -1,4 +1,4 @@
-import { channelPlace } from '../../codec/index.ts';
+import { encodeChannelId } from '../../codec/index.ts';
 import type { WaitOptions } from '../../runtime/index.ts';
 import { checkFields, checkWait, StateError } from '../../runtime/index.ts';
 import type { TableEngine } from '../engine/engine.ts';
@@ -9,7 +9,7 @@ import { SKIPPED } from '../reading/watch-feed.ts';
 import { checkName } from '../store/names.ts';
 import type { ChannelMessage } from './channel-feed.ts';
 import { ChannelFeed } from './channel-feed.ts';
-import type { ChannelPlace, Recipients } from './channels.ts';
+import type { ChannelId, Recipients } from './channels.ts';
 
 /** How to read a channel. */
 export interface ChannelWatchOptions {
@@ -17,7 +17,7 @@ export interface ChannelWatchOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What a channel's handle is made of. */
+/** Dependencies of a channel. */
 export interface ChannelParts<T> {
   readonly engine: TableEngine;
   readonly network: string;
@@ -26,15 +26,15 @@ export interface ChannelParts<T> {
 }
 
 /**
- * Messages between the members of a network. Nothing is kept: who is a member now gets them, and reads them with `watch`.
+ * Sends messages to the current members of a network, which read them with `watch`. Messages are not stored.
  *
- * Every member gets each message once, in the order in which its sender sent them. This node does not get its own. When a
- * member can get nothing for 10 s, what was sent to it is lost: sender and receiver are told by the event `messagesLost`.
+ * Every other member receives each message once, in the sender's order. If a member is unreachable for 10 s,
+ * its pending messages are dropped, and both sender and receiver emit `messagesLost`.
  */
 export class Channel<T> {
   readonly name: string;
   readonly #parts: ChannelParts<T>;
-  readonly #place: ChannelPlace;
+  readonly #id: ChannelId;
 
   /** @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID` */
   constructor(parts: ChannelParts<T>) {
@@ -42,22 +42,22 @@ export class Channel<T> {
     checkName('channel', name);
     const given = (codec as TableCodec<T> | null) ?? ({} as Partial<TableCodec<T>>);
     if (typeof given.encode !== 'function' || typeof given.decode !== 'function') {
-      const text = 'the codec of a channel has the functions encode and decode';
+      const text = 'a channel codec must have encode and decode functions';
       throw new StateError('ERR_ARGUMENT_INVALID', text, { codec });
     }
     this.name = name;
     this.#parts = parts;
-    this.#place = { network, channel: name, bytes: channelPlace(network, name) };
+    this.#id = { network, channel: name, bytes: encodeChannelId(network, name) };
   }
 
   /**
    * Sends a message to all other members of the network.
    *
-   * @param wait - for how long to wait for room; the message is on its way whatever ends the wait
-   * @returns at once while every member keeps up, else when the slowest has room again. A codec's bytes must not be changed
-   * afterwards
-   * @throws StateError `ERR_CHANNEL_UNSUPPORTED`: the members in `fields.members` have no channels, and all others get it
-   * @throws StateError `ERR_SESSION_LOST`: those in `fields.members` may not have got it, and all others get it
+   * @param wait - limits the wait for queue space; the message is sent even if the wait is cancelled
+   * @returns immediately if all members keep up, otherwise when the slowest has queue space again. Do not
+   * modify the encoded bytes afterwards
+   * @throws StateError `ERR_CHANNEL_UNSUPPORTED`: `fields.members` do not support channels; all others receive it
+   * @throws StateError `ERR_SESSION_LOST`: `fields.members` may have missed the message; all others receive it
    * @throws StateError `ERR_CHANNEL_LIMIT`, `ERR_MESSAGE_TOO_LARGE`, `ERR_TABLE_CODEC`, `ERR_NETWORK_NOT_JOINED`,
    * `ERR_LEFT`, `ERR_CLOSED`; nothing was sent
    */
@@ -66,22 +66,22 @@ export class Channel<T> {
   }
 
   /**
-   * Sends a message to one other member of the network; in order with what `publish` sends it.
+   * Sends a message to one other member of the network, in order with published messages.
    *
-   * @throws StateError `ERR_MEMBER_UNKNOWN`, and what {@link Channel.publish} throws
+   * @throws StateError `ERR_MEMBER_UNKNOWN`, and the errors of {@link Channel.publish}
    */
   async send(member: string, message: T, wait: WaitOptions = {}): Promise<void> {
     if (typeof member !== 'string') {
-      throw new StateError('ERR_ARGUMENT_INVALID', 'a member is named by text', { member });
+      throw new StateError('ERR_ARGUMENT_INVALID', 'the member name must be a string', { member });
     }
     return this.#send(member, message, wait);
   }
 
   /**
-   * Messages of the others from now on, for `for await`. Those that the codec cannot read are left out, and counted as
-   * `channels.unreadable`. Without a codec, messages that came together share memory of at most 64 KiB: copy what you keep.
+   * Yields future messages from other members. Messages that the codec cannot decode are skipped and counted as
+   * `channels.unreadable`. Without a codec, messages share buffers of up to 64 KiB, so copy any that you keep.
    *
-   * A slow reader makes its senders wait. One that reads nothing for 10 s while a megabyte waits loses the watch.
+   * A slow reader makes senders wait. The watch fails if it is not read for 10 s while a megabyte is queued.
    *
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`; from the loop `ERR_WATCH_OVERFLOW`
    */
@@ -108,10 +108,10 @@ export class Channel<T> {
           channels.resume();
         },
         attach: () => {
-          channels.attach(this.#place, feed);
+          channels.attach(this.#id, feed);
         },
         detach: () => {
-          channels.detach(this.#place, feed);
+          channels.detach(this.#id, feed);
         },
       });
       return feed;
@@ -123,7 +123,7 @@ export class Channel<T> {
     wait.signal?.throwIfAborted();
     const { engine, codec, network } = this.#parts;
     const channels = engine.channelsOf(network);
-    const recipients = channels.send(this.#place, to, encodeValue(codec, message));
+    const recipients = channels.send(this.#id, to, encodeValue(codec, message));
     if (recipients.outboxes.some(isFull)) await channels.untilRoom(recipients.outboxes, wait);
     if (recipients.without.length > 0) throw unsupported(recipients);
   }
@@ -134,6 +134,6 @@ function isFull({ hasRoom }: { readonly hasRoom: boolean }): boolean {
 }
 
 function unsupported({ without: members }: Recipients): StateError {
-  const text = `these members have no channels: ${members.join(', ')}; all others get the message`;
+  const text = `these members do not support channels: ${members.join(', ')}; all others get the message`;
   return new StateError('ERR_CHANNEL_UNSUPPORTED', text, { members });
 }

@@ -19,11 +19,11 @@ import type { Batch, LossReason } from './outbox.ts';
 import { Outbox } from './outbox.ts';
 
 /*
- * Messages between members, beside the tables: nothing is kept, and whoever is there gets them.
+ * Channels deliver messages to the current members, without storing them in tables.
  *
  *   publish ─▶ one batch for all ─▶ outbox for each member ══ stream ══▶ inbox ─▶ feeds ─▶ readers
  *
- * What is sent within a turn of the loop to the same members, on the same channel, goes as one batch. It is encoded once.
+ * Messages sent in one event loop turn to the same channel and members form one batch, encoded once.
  */
 
 /** Messages from one member to another were lost, on any of their channels. */
@@ -31,28 +31,28 @@ export interface MessagesLost {
   readonly from: string;
   readonly to: string;
   /**
-   * Why. To the sender: `silent`, the receiver confirmed nothing for 10 s; `gone`, it failed or left; `full`, 64 MiB waited for
-   * it; `closed`, this node was closed first. To the receiver: `missed`, the sender had given it up for one of these reasons.
+   * On the sender: `silent` (no acknowledgement for 10 s), `gone` (the receiver failed or left), `full` (64 MiB
+   * were queued for it) or `closed` (this node closed first). On the receiver: `missed`, for any of these.
    */
   readonly reason: LossReason | 'missed';
 }
 
-/** A channel as the hub knows it. */
-export interface ChannelPlace {
+/** Identifies a channel. */
+export interface ChannelId {
   readonly network: string;
   readonly channel: string;
-  /** Both names as they stand in batches. */
+  /** Both names, encoded for batch headers. */
   readonly bytes: Uint8Array;
 }
 
-/** Whom a message went to, and whom it could not. */
+/** The recipients of a message. */
 export interface Recipients {
   readonly outboxes: readonly Outbox[];
-  /** Members that have no channels. */
+  /** Members that do not support channels. */
   readonly without: readonly string[];
 }
 
-/** What the hub needs. */
+/** Dependencies of {@link Channels}. */
 export interface ChannelsParts {
   readonly clock: Clock;
   readonly random: Random;
@@ -61,15 +61,15 @@ export interface ChannelsParts {
   readonly lost: (loss: MessagesLost) => void;
 }
 
-interface Gathering extends Recipients {
-  readonly place: ChannelPlace;
+interface PendingBatch extends Recipients {
+  readonly id: ChannelId;
   readonly to: string | null;
   /** The list that the recipients came from. The network gets a new list whenever a member changes. */
   readonly participants: readonly string[];
   readonly writer: BatchWriter;
 }
 
-/** See the head of the file. */
+/** Batches outgoing messages and routes incoming ones, for all channels of a node. */
 export class Channels {
   readonly #parts: ChannelsParts;
   readonly #waiters: Waiters;
@@ -78,12 +78,11 @@ export class Channels {
   readonly #feeds = new Map<string, Map<string, Set<ChannelReader>>>();
   #process: Uint8Array | null = null;
   #sessions = 0;
-  #gathering: Gathering | null = null;
-  /** Whether what is gathered will go out by itself. */
-  #isDue = false;
+  #pending: PendingBatch | null = null;
+  #isFlushScheduled = false;
   #wroteAt = -Infinity;
-  /** Whether the last batch was of many messages. */
-  #isFlood = false;
+  /** Whether the last batch was large. */
+  #isBurst = false;
   #isStopped = false;
 
   constructor(parts: ChannelsParts) {
@@ -96,66 +95,66 @@ export class Channels {
    *
    * @throws StateError `ERR_CHANNEL_LIMIT`, `ERR_MEMBER_UNKNOWN`, `ERR_MESSAGE_TOO_LARGE`; nothing was sent
    */
-  send(place: ChannelPlace, to: string | null, message: Uint8Array): Recipients {
+  send(id: ChannelId, to: string | null, message: Uint8Array): Recipients {
     this.#checkSize(message);
-    const gathering = this.#gatheringFor(place, to);
-    if (!gathering.writer.fits(message)) this.#flush();
-    if (gathering.writer.fits(message)) {
-      gathering.writer.add(message);
+    const pending = this.#pendingFor(id, to);
+    if (!pending.writer.fits(message)) this.#flush();
+    if (pending.writer.fits(message)) {
+      pending.writer.add(message);
       this.#flushSoon();
-    } else push(gathering.outboxes, pieceBatches(place.bytes, message));
-    return gathering;
+    } else push(pending.outboxes, pieceBatches(id.bytes, message));
+    return pending;
   }
 
   /**
-   * Waits until all of them take more.
+   * Waits until every outbox has space.
    *
-   * @throws StateError `ERR_SESSION_LOST` with the members that lost theirs meanwhile; the signal's reason
+   * @throws StateError `ERR_SESSION_LOST` with the members whose sessions were lost; the signal's reason
    */
   async untilRoom(outboxes: readonly Outbox[], wait: WaitOptions): Promise<void> {
     const members: string[] = [];
     for (const outbox of outboxes) {
       if (outbox.hasRoom) continue;
-      let forget = (): void => undefined;
+      let cancel = (): void => undefined;
       const waiter = this.#waiters.create<boolean>(
         `room for messages to ${outbox.member}`,
         wait,
         () => {
-          forget();
+          cancel();
         },
       );
-      if (waiter.isOpen) forget = outbox.whenRoom((hasRoom) => waiter.resolve(hasRoom));
+      if (waiter.isOpen) cancel = outbox.whenRoom((hasRoom) => waiter.resolve(hasRoom));
       if (!(await waiter.promise)) members.push(outbox.member);
     }
     if (members.length === 0) return;
-    const text = `messages to ${members.join(', ')} were lost: nothing was confirmed for too long`;
+    const text = `messages to ${members.join(', ')} were lost: they were not acknowledged in time`;
     throw new StateError('ERR_SESSION_LOST', text, { members });
   }
 
-  /** Confirms what has arrived, and waits until everything that was sent has too or is lost, for a second at most. */
+  /** Acknowledges received batches, then waits up to a second until sent ones are acknowledged or lost. */
   async drained(): Promise<void> {
     for (const inbox of this.#inboxes.values()) inbox.confirm();
     this.#flush();
     const arriving = [...this.#outboxes.values()].map(async (outbox) => {
       const wait = { timeoutMs: DRAIN_MS };
       const waiter = this.#waiters.create<unknown>('the arrival of messages', wait);
-      const forget = outbox.whenEmpty((hasArrived) => {
+      const cancel = outbox.whenEmpty((hasArrived) => {
         waiter.resolve(hasArrived);
       });
-      await waiter.promise.finally(forget);
+      await waiter.promise.finally(cancel);
     });
     await Promise.allSettled(arriving);
   }
 
-  /** Messages of a channel go to this feed too from now on. */
-  attach({ network, channel }: ChannelPlace, feed: ChannelReader): void {
+  /** Subscribes a feed to a channel. */
+  attach({ network, channel }: ChannelId, feed: ChannelReader): void {
     const channels = this.#feeds.get(network) ?? new Map<string, Set<ChannelReader>>();
     this.#feeds.set(network, channels);
     channels.set(channel, (channels.get(channel) ?? new Set()).add(feed));
   }
 
-  /** And no more. */
-  detach({ network, channel }: ChannelPlace, feed: ChannelReader): void {
+  /** Unsubscribes a feed. */
+  detach({ network, channel }: ChannelId, feed: ChannelReader): void {
     const channels = this.#feeds.get(network);
     const feeds = channels?.get(channel);
     feeds?.delete(feed);
@@ -163,12 +162,12 @@ export class Channels {
     if (channels?.size === 0) this.#feeds.delete(network);
   }
 
-  /** A reader has room again. */
+  /** Resumes paused senders when a reader has space again. */
   resume(): void {
     for (const inbox of this.#inboxes.values()) inbox.resume();
   }
 
-  /** A member wants to send. */
+  /** Accepts a stream from a sender. */
   readonly accept: StandingAcceptor = (bytes, stream) => {
     const greeting = decodeChannelGreeting(bytes);
     if (this.#isStopped || greeting.to !== this.#parts.membership.localName) return null;
@@ -180,7 +179,7 @@ export class Channels {
     this.#outboxes.get(name)?.memberGone();
   }
 
-  /** A member is there, for the first time or again. */
+  /** A member has joined or rejoined. */
   memberBack(name: string): void {
     this.#outboxes.get(name)?.memberBack();
   }
@@ -196,7 +195,7 @@ export class Channels {
     this.#waiters.failAll(error);
   }
 
-  /** The simulated process is dead: promises are rejected, and nothing else happens. */
+  /** Simulates a crash: rejects pending promises and does nothing else. */
   abandon(death: StateError): void {
     this.#waiters.abandonAll(death);
   }
@@ -204,68 +203,69 @@ export class Channels {
   #checkSize({ length: sizeBytes }: Uint8Array): void {
     const limitBytes = this.#parts.membership.maxStreamMessageBytes;
     if (sizeBytes <= limitBytes) return;
-    const text = `a message of ${sizeBytes} bytes is above the cap of ${limitBytes}`;
+    const text = `a message of ${sizeBytes} bytes exceeds the limit of ${limitBytes}`;
     throw new StateError('ERR_MESSAGE_TOO_LARGE', text, { sizeBytes, limitBytes });
   }
 
   /**
-   * After a rest, what the caller sends without a pause goes out as soon as it pauses, so that a single message waits for
-   * nothing. What follows at once goes out together at the end of the turn. Of many messages the next turns bring more, and
-   * are waited for: a write to each member costs more than a hundred messages.
+   * After an idle period, flushes in a microtask, so that a single message is not delayed. Messages that follow
+   * immediately are flushed at the end of the turn. A burst waits a few more turns to fill the batch, because
+   * a write to each member costs more than a hundred messages.
    */
   #flushSoon(): void {
-    if (this.#isDue) return;
-    this.#isDue = true;
-    const hasRested = !this.#isFlood && this.#parts.clock.now() - this.#wroteAt >= REST_MS;
-    if (hasRested) void Promise.resolve().then(() => this.#flushDue());
+    if (this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
+    const wasIdle = !this.#isBurst && this.#parts.clock.now() - this.#wroteAt >= IDLE_MS;
+    if (wasIdle) void Promise.resolve().then(() => this.#flushDue());
     else this.#awaitTurn(1);
   }
 
   #awaitTurn(turn: number): void {
     this.#parts.clock.afterPendingInput(() => {
-      const bytes = this.#gathering?.writer.length ?? 0;
-      const isWorthMore = bytes >= MANY_BYTES && bytes < ENOUGH_BYTES;
-      if (isWorthMore && turn < MAX_TURNS) this.#awaitTurn(turn + 1);
+      const bytes = this.#pending?.writer.length ?? 0;
+      const shouldWait = bytes >= BURST_BYTES && bytes < FLUSH_BYTES;
+      if (shouldWait && turn < MAX_TURNS) this.#awaitTurn(turn + 1);
       else this.#flushDue();
     });
   }
 
   #flushDue(): void {
-    this.#isDue = false;
+    this.#isFlushScheduled = false;
     if (!this.#isStopped) this.#flush();
   }
 
   #flush(): void {
-    const gathering = this.#gathering;
-    if (gathering === null || gathering.writer.isEmpty) return;
-    this.#isFlood = gathering.writer.length >= MANY_BYTES;
-    push(gathering.outboxes, [[gathering.writer.finish()]]);
+    const pending = this.#pending;
+    if (pending === null || pending.writer.isEmpty) return;
+    this.#isBurst = pending.writer.length >= BURST_BYTES;
+    push(pending.outboxes, [[pending.writer.finish()]]);
     this.#wroteAt = this.#parts.clock.now();
   }
 
   /** Reuses the writer and recipients of the last message if this one goes the same way. */
-  #gatheringFor(place: ChannelPlace, to: string | null): Gathering {
-    const participants = this.#parts.state.attachments.participants(place.network);
-    const last = this.#gathering;
-    if (last?.participants === participants && isFor(last, place, to)) return last;
+  #pendingFor(id: ChannelId, to: string | null): PendingBatch {
+    const participants = this.#parts.state.attachments.participants(id.network);
+    const last = this.#pending;
+    if (last?.participants === participants && isFor(last, id, to)) return last;
     this.#flush();
-    const writer = new BatchWriter(place.bytes);
-    this.#gathering = { place, to, participants, writer, ...this.#recipients(place, to) };
-    return this.#gathering;
+    const writer = new BatchWriter(id.bytes);
+    this.#pending = { id, to, participants, writer, ...this.#recipients(id, to) };
+    return this.#pending;
   }
 
-  #recipients({ network }: ChannelPlace, to: string | null): Recipients {
+  #recipients({ network }: ChannelId, to: string | null): Recipients {
     const { membership, state } = this.#parts;
     const names = state.attachments.participants(network);
     if (to !== null && (to === membership.localName || !names.includes(to))) {
-      const text = `${to} is no other member of network ${network}`;
+      const text = `${to} is not a peer in network ${network}`;
       throw new StateError('ERR_MEMBER_UNKNOWN', text, { node: to, network });
     }
     const others = to === null ? names.filter((name) => name !== membership.localName) : [to];
     const without = others.filter((name) => !state.nodes.announces(name, FEATURE.channels));
-    const able = without.length === 0 ? others : others.filter((name) => !without.includes(name));
-    this.#makeRoom(able);
-    return { outboxes: able.map((name) => this.#outboxOf(name)), without };
+    const supported =
+      without.length === 0 ? others : others.filter((name) => !without.includes(name));
+    this.#makeRoom(supported);
+    return { outboxes: supported.map((name) => this.#outboxOf(name)), without };
   }
 
   /** @throws StateError `ERR_CHANNEL_LIMIT` */
@@ -276,7 +276,7 @@ export class Channels {
       if (outbox.isGone) this.#outboxes.delete(name);
     }
     if (this.#outboxes.size + added <= MAX_CHANNEL_STREAMS) return;
-    const text = `messages go to at most ${MAX_CHANNEL_STREAMS} members`;
+    const text = `cannot send messages to more than ${MAX_CHANNEL_STREAMS} members`;
     throw new StateError('ERR_CHANNEL_LIMIT', text, { limit: MAX_CHANNEL_STREAMS });
   }
 
@@ -321,7 +321,7 @@ export class Channels {
         },
         greeting,
       );
-    // The one that was opened last goes last.
+    // Reinsert to keep the map in least-recently-opened order.
     this.#inboxes.delete(from);
     this.#inboxes.set(from, inbox);
     return inbox;
@@ -331,15 +331,15 @@ export class Channels {
     let openCount = 0;
     for (const [name, inbox] of this.#inboxes) {
       if (inbox.isOpen) openCount += 1;
-      else if (this.#inboxes.size >= MAX_REMEMBERED_SENDERS) this.#inboxes.delete(name);
+      else if (this.#inboxes.size >= MAX_INBOXES) this.#inboxes.delete(name);
     }
     return openCount < MAX_CHANNEL_STREAMS;
   }
 
   #hasRoomFor(messageBytes: number): boolean {
     let sum = messageBytes;
-    for (const inbox of this.#inboxes.values()) sum += inbox.unfinishedBytes;
-    return sum <= LARGEST_AT_ONCE * this.#parts.membership.maxStreamMessageBytes;
+    for (const inbox of this.#inboxes.values()) sum += inbox.reassemblyBytes;
+    return sum <= MAX_REASSEMBLIES * this.#parts.membership.maxStreamMessageBytes;
   }
 
   #deliver(arrival: Arrival): boolean {
@@ -352,7 +352,7 @@ export class Channels {
     return isFull;
   }
 
-  /** Drawn when it is first needed. */
+  /** Generates the id on first use. */
   #processId(): Uint8Array {
     if (this.#process !== null) return this.#process;
     const words = new Uint32Array(PROCESS_ID_BYTES / 4);
@@ -362,30 +362,26 @@ export class Channels {
   }
 }
 
-function isFor(
-  gathering: Gathering,
-  { network, channel }: ChannelPlace,
-  to: string | null,
-): boolean {
-  const { place } = gathering;
-  return gathering.to === to && place.channel === channel && place.network === network;
+function isFor(pending: PendingBatch, { network, channel }: ChannelId, to: string | null): boolean {
+  const { id } = pending;
+  return pending.to === to && id.channel === channel && id.network === network;
 }
 
 function push(outboxes: readonly Outbox[], batches: readonly Batch[]): void {
   for (const outbox of outboxes) outbox.push(batches);
 }
 
-/** Members that one node sends to, and as many that it hears. */
+/** Maximum number of members that a node sends to, and that it receives from. */
 export const MAX_CHANNEL_STREAMS = 128;
-/** So long after a write the next message goes out at once. */
-const REST_MS = 0.2;
-/** Of a batch, to be worth another turn. */
-const MANY_BYTES = 2_048;
-/** Of a batch, to be sent at the end of the turn. */
-const ENOUGH_BYTES = 32_768;
+/** After this long without a write, the next message is sent immediately. */
+const IDLE_MS = 0.2;
+/** A batch of this size waits another turn for more messages. */
+const BURST_BYTES = 2_048;
+/** A batch of this size stops waiting. */
+const FLUSH_BYTES = 32_768;
 const MAX_TURNS = 4;
 const DRAIN_MS = 1_000;
-/** Messages of the largest size that may be arriving at once. */
-const LARGEST_AT_ONCE = 4;
-/** Senders of which it is remembered what has arrived. */
-const MAX_REMEMBERED_SENDERS = 1_024;
+/** Reassembly budget, in messages of the maximum size. */
+const MAX_REASSEMBLIES = 4;
+/** Limit on senders whose session state is kept. */
+const MAX_INBOXES = 1_024;

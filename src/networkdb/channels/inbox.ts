@@ -4,17 +4,17 @@ import type {
   ChannelGreeting,
   MessageReader,
 } from '../../codec/index.ts';
-import { decodeBatch, encodeChannelReceipt, GrowingBytes } from '../../codec/index.ts';
+import { decodeBatch, encodeChannelReceipt, equalBytes, GrowingBytes } from '../../codec/index.ts';
 import type { StandingHandlers, StandingStream } from '../../memberlist/index.ts';
 import type { Clock, Timer } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
 
 /*
- * What one member sends to this node. Batches count from 1 in each session, and a stream begins behind the last one that
- * arrived: so each comes once, however often the stream breaks.
+ * Batches are numbered from 1 in each session, and a new stream resumes after the last one received. So each
+ * batch is delivered once, however often the stream breaks.
  *
- * Receipts are few: one for many batches, or after half a second, or when the sender asks. While readers have enough waiting the sender is told to hold,
- * again and again, since a member that says nothing for 10 s loses its session.
+ * A receipt is sent after 256 KiB, after half a second, or on request. While a reader's queue is full,
+ * receipts ask the sender to pause. They repeat, because the sender drops a session after 10 s of silence.
  */
 
 /** Messages that arrived together, or one large one. */
@@ -25,36 +25,35 @@ export interface Arrival {
   readonly messages: BatchMessages;
 }
 
-/** What an inbox needs. */
+/** Dependencies of an inbox. */
 export interface InboxParts {
   readonly clock: Clock;
   readonly from: string;
-  /** Bytes that a message may have. */
   readonly maxMessageBytes: number;
-  /** Whether a large message may begin to arrive beside those that do. */
+  /** Whether the reassembly budget allows another large message. */
   readonly hasRoomFor: (messageBytes: number) => boolean;
-  /** Hands messages to their readers. @returns whether those have enough waiting */
+  /** Passes messages to their readers. @returns whether any reader's queue is full */
   readonly deliver: (arrival: Arrival) => boolean;
-  /** Messages of this sender are missing. */
+  /** Reports that messages from this sender were lost. */
   readonly lost: () => void;
 }
 
-interface Unfinished {
+interface Reassembly {
   readonly bytes: GrowingBytes | null;
   readonly messageBytes: number;
   leftBytes: number;
 }
 
-/** See the head of the file. */
+/** Receives and acknowledges the batches from one member. */
 export class Inbox {
   readonly #parts: InboxParts;
   #process: Uint8Array;
   #session: number;
   #arrived: number;
-  /** A large message of which pieces are missing; of one that is too large nothing is kept. */
-  #unfinished: Unfinished | null = null;
+  /** The message being reassembled. Pieces of an oversized message are discarded. */
+  #reassembly: Reassembly | null = null;
   #stream: StandingStream | null = null;
-  #owedBytes = 0;
+  #unackedBytes = 0;
   #timer: Timer | null = null;
   #isFull = false;
 
@@ -70,25 +69,25 @@ export class Inbox {
     return this.#stream !== null;
   }
 
-  /** Bytes that the large message will have that is arriving. */
-  get unfinishedBytes(): number {
-    return this.#unfinished?.messageBytes ?? 0;
+  /** Full size of the message being reassembled. */
+  get reassemblyBytes(): number {
+    return this.#reassembly?.messageBytes ?? 0;
   }
 
-  /** The sender opens a stream. @returns null for one of an earlier session */
+  /** Accepts a new stream from the sender. @returns null if it belongs to an earlier session */
   accept(
     greeting: ChannelGreeting,
     stream: StandingStream,
   ): { readonly answer: Uint8Array; readonly handlers: StandingHandlers } | null {
-    const isSameProcess = isEqual(greeting.process, this.#process);
+    const isSameProcess = equalBytes(greeting.process, this.#process);
     if (isSameProcess && greeting.session < this.#session) return null;
     this.close();
     if (!isSameProcess || greeting.session > this.#session) {
       this.#process = greeting.process;
       this.#session = greeting.session;
       this.#arrived = greeting.arrived;
-      this.#unfinished = null;
-      // A process begins another session only when something of the former one, or in between, is missing.
+      this.#reassembly = null;
+      // A process only starts a new session when messages were lost.
       if (isSameProcess) this.#parts.lost();
     }
     this.#stream = stream;
@@ -97,7 +96,7 @@ export class Inbox {
       answer: encodeChannelReceipt({ arrived: this.#arrived, isFull: false }),
       handlers: {
         onRecord: (record) => {
-          this.#take(record);
+          this.#onRecord(record);
         },
         onClose: () => {
           if (this.#stream === stream) this.close();
@@ -106,35 +105,35 @@ export class Inbox {
     };
   }
 
-  /** The readers have room again. */
+  /** Resumes the sender if it was paused. */
   resume(): void {
     if (!this.#isFull) return;
     this.#isFull = false;
     this.#confirm();
   }
 
-  /** Tells now what has arrived, if that is yet to be told. */
+  /** Sends any pending receipt now. */
   confirm(): void {
     if (this.#timer !== null) this.#confirm();
   }
 
-  /** Ends the stream; what has arrived is remembered. */
+  /** Closes the stream but keeps the session state. */
   close(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    this.#owedBytes = 0;
+    this.#unackedBytes = 0;
     this.#stream?.close();
     this.#stream = null;
   }
 
-  #take(record: Uint8Array): void {
+  #onRecord(record: Uint8Array): void {
     if (record.length === 0) return this.confirm();
     const arrival = this.#read(decodeBatch(record));
     this.#arrived = (this.#arrived + 1) >>> 0;
-    this.#owedBytes += record.length;
+    this.#unackedBytes += record.length;
     const wasFull = this.#isFull;
     if (arrival !== null) this.#isFull = this.#parts.deliver(arrival) || this.#isFull;
-    if (this.#owedBytes >= RECEIPT_BYTES || (this.#isFull && !wasFull)) this.#confirm();
+    if (this.#unackedBytes >= RECEIPT_BYTES || (this.#isFull && !wasFull)) this.#confirm();
     else this.#confirmLater(RECEIPT_MS);
   }
 
@@ -142,39 +141,39 @@ export class Inbox {
     const { network, channel } = batch;
     const { from } = this.#parts;
     if (batch.kind === 'whole') return { network, channel, from, messages: batch.messages };
-    const message = this.#gather(batch.messageBytes, batch.piece);
-    return message === null ? null : { network, channel, from, messages: only(message) };
+    const message = this.#reassemble(batch.messageBytes, batch.piece);
+    return message === null ? null : { network, channel, from, messages: singleMessage(message) };
   }
 
   /** Adds a piece to a large message. @returns the message once it is whole */
-  #gather(messageBytes: number, piece: Uint8Array): Uint8Array | null {
-    this.#unfinished ??= this.#begin(messageBytes);
-    const { bytes } = this.#unfinished;
+  #reassemble(messageBytes: number, piece: Uint8Array): Uint8Array | null {
+    this.#reassembly ??= this.#begin(messageBytes);
+    const { bytes } = this.#reassembly;
     bytes?.take(piece);
-    this.#unfinished.leftBytes -= piece.length;
-    if (this.#unfinished.leftBytes > 0) return null;
-    this.#unfinished = null;
+    this.#reassembly.leftBytes -= piece.length;
+    if (this.#reassembly.leftBytes > 0) return null;
+    this.#reassembly = null;
     return bytes?.bytes ?? null;
   }
 
-  #begin(messageBytes: number): Unfinished {
+  #begin(messageBytes: number): Reassembly {
     const { maxMessageBytes, hasRoomFor, lost } = this.#parts;
     if (messageBytes > maxMessageBytes) {
       lost();
       return { bytes: null, messageBytes: 0, leftBytes: messageBytes };
     }
-    // It ends the stream, and the sender tries again from here.
-    if (!hasRoomFor(messageBytes)) throw new StateError('ERR_STREAM_LIMIT', TOO_MUCH);
+    // Throwing closes the stream, and the sender retries from this batch.
+    if (!hasRoomFor(messageBytes)) throw new StateError('ERR_STREAM_LIMIT', OVER_BUDGET);
     return { bytes: new GrowingBytes(messageBytes), messageBytes, leftBytes: messageBytes };
   }
 
   #confirm(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    this.#owedBytes = 0;
+    this.#unackedBytes = 0;
     const isFull = this.#isFull;
     const receipt = encodeChannelReceipt({ arrived: this.#arrived, isFull });
-    // With 64 KiB of receipts unread the sender is of no use.
+    // Disconnect a sender that has left 64 KiB of receipts unread.
     if (this.#stream?.write([receipt]) === false) return this.close();
     if (isFull) this.#confirmLater(FULL_MS);
   }
@@ -186,7 +185,7 @@ export class Inbox {
   }
 }
 
-function only(message: Uint8Array): BatchMessages {
+function singleMessage(message: Uint8Array): BatchMessages {
   const open = (): MessageReader => {
     let next: Uint8Array | null = message;
     return {
@@ -200,14 +199,10 @@ function only(message: Uint8Array): BatchMessages {
   return { count: 1, sizeBytes: message.length, open };
 }
 
-function isEqual(a: Uint8Array, b: Uint8Array): boolean {
-  return a.every((byte, i) => byte === b[i]);
-}
-
-const TOO_MUCH = 'too much is arriving at once';
-/** A receipt is owed at once for so many bytes, a quarter of what may be on its way. */
+const OVER_BUDGET = 'too many large messages are arriving at once';
+/** Unacknowledged bytes that trigger a receipt: a quarter of the sender's window. */
 const RECEIPT_BYTES = 262_144;
-/** And for fewer after so long. */
+/** Maximum delay of a receipt. */
 const RECEIPT_MS = 500;
-/** How often a sender that must hold is told so. */
+/** Interval between receipts while the sender is paused. */
 const FULL_MS = 1_000;

@@ -5,15 +5,15 @@ import type { Clock, Timer } from '../../runtime/index.ts';
 import { CodecError } from '../../runtime/index.ts';
 
 /*
- * What this node sends to one member, in order:
+ * The send queue for one member:
  *
- *   [ written to the stream | waiting ]        a batch leaves in front when the member tells that it has arrived
+ *   [ written to the stream | waiting ]        acknowledged batches are removed from the front
  *
- * Invariant: whatever the member has not confirmed is held, so a stream that breaks costs nothing: the next one goes on
- * behind the last batch that arrived there, and none comes twice.
+ * Invariant: a batch stays queued until it is acknowledged. If the stream breaks, the next one resumes
+ * after the last batch received, with no loss or duplicates.
  *
- * All that is held is a session. It is lost, and a new one begins, when the member confirms nothing for 10 s, when it is a
- * member no more, or when too much waits for it. The member then hears from the next session that something is missing.
+ * The queue is dropped and a new session starts if the member acknowledges nothing for 10 s, fails or leaves,
+ * or if the queue overflows. The member detects the loss from the new session number.
  */
 
 /** One batch, in parts. */
@@ -22,46 +22,46 @@ export type Batch = readonly Uint8Array[];
 /** Why a session was lost. */
 export type LossReason = 'silent' | 'gone' | 'full' | 'closed';
 
-/** What an outbox needs. */
+/** Dependencies of an outbox. */
 export interface OutboxParts {
   readonly clock: Clock;
   readonly member: string;
-  /** Opens a stream to the member. @returns a function that gives up */
+  /** Opens a stream to the member. @returns a function that cancels the attempt */
   readonly dial: (
     greeting: Pick<ChannelGreeting, 'session' | 'arrived'>,
     dialler: StandingDialler,
   ) => () => void;
   /** Numbers the sessions of this node. */
   readonly nextSession: () => number;
-  /** Batches that may not have arrived are given up. */
+  /** Reports that unacknowledged batches were dropped. */
   readonly lost: (reason: LossReason) => void;
 }
 
-/** See the head of the file. */
+/** Sends batches to one member, reliably and in order. */
 export class Outbox {
   readonly member: string;
   readonly #parts: OutboxParts;
   #session: number;
-  /** Last batch that is known to have arrived, modulo 2^32. */
+  /** The last acknowledged batch, modulo 2^32. */
   #arrived = 0;
   #batches: Batch[] = [];
-  #heldBytes = 0;
-  /** How many of them were written to the present stream. */
+  #queuedBytes = 0;
+  /** Number of queued batches written to the current stream. */
   #written = 0;
   #writtenBytes = 0;
   #stream: StandingStream | null = null;
-  #giveUp: (() => void) | null = null;
+  #cancelDial: (() => void) | null = null;
   #retry: Timer | null = null;
   #check: Timer | null = null;
   #silentChecks = 0;
-  #hasHeard = false;
-  /** The connection, or the member's readers, take no more for now. */
+  #hasProgress = false;
+  /** Backpressure from the connection and from the member's readers, respectively. */
   #isBackedUp = false;
   #isFull = false;
-  /** The member has yet to hear of a loss, or that this is a new session. */
-  #owesNotice = false;
+  /** Whether the new session has yet to be announced to the member. */
+  #mustAnnounce = false;
   #isGone = false;
-  /** Calls to make once no more bytes than so many are held. */
+  /** Callbacks, each with the queue size in bytes that it waits for. */
   readonly #waiters = new Map<(hasArrived: boolean) => void, number>();
 
   constructor(parts: OutboxParts) {
@@ -70,9 +70,9 @@ export class Outbox {
     this.#session = parts.nextSession();
   }
 
-  /** Whether another message may come without waiting. */
+  /** Whether another message can be queued without waiting. */
   get hasRoom(): boolean {
-    return this.#heldBytes < ROOM_BYTES;
+    return this.#queuedBytes < HIGH_WATER_BYTES;
   }
 
   /** Whether the member has gone; the outbox waits for its return. */
@@ -80,55 +80,55 @@ export class Outbox {
     return this.#isGone;
   }
 
-  /** Sends batches behind the others; the pieces of one message come together. */
+  /** Queues batches. All pieces of a message must be passed in one call. */
   push(batches: readonly Batch[]): void {
-    if (this.#heldBytes > MAX_HELD_BYTES) this.#lose('full');
+    if (this.#queuedBytes > MAX_QUEUED_BYTES) this.#dropSession('full');
     for (const batch of batches) {
       this.#batches.push(batch);
-      this.#heldBytes += sizeOf(batch);
+      this.#queuedBytes += sizeOf(batch);
     }
-    this.#watch();
+    this.#scheduleCheck();
     if (this.#stream === null) this.#dial();
     else this.#write();
   }
 
-  /** Calls back once: with true when there is room, with false when what was sent is lost. @returns forgets it */
+  /** Calls back once: true when there is space, false if the session is lost. @returns a cancel function */
   whenRoom(run: (hasRoom: boolean) => void): () => void {
-    return this.#whenHeld(ROOM_BYTES - 1, run);
+    return this.#whenDrainedTo(HIGH_WATER_BYTES - 1, run);
   }
 
-  /** The same for when everything has arrived, which the member is asked to tell at once. */
+  /** Like {@link whenRoom}, but waits for an empty queue and requests an immediate receipt. */
   whenEmpty(run: (hasArrived: boolean) => void): () => void {
-    if (this.#heldBytes > 0) this.#stream?.write(PLEASE_CONFIRM);
-    return this.#whenHeld(0, run);
+    if (this.#queuedBytes > 0) this.#stream?.write(RECEIPT_REQUEST);
+    return this.#whenDrainedTo(0, run);
   }
 
   /** The member has failed or left. */
   memberGone(): void {
     this.#isGone = true;
-    this.#lose('gone');
+    this.#dropSession('gone');
     this.#close();
   }
 
-  /** It is back; if its process is the same, it hears that it has missed something. */
+  /** Reconnects to a member that has rejoined. Unless it restarted, it learns that it missed messages. */
   memberBack(): void {
     if (!this.#isGone) return;
     this.#isGone = false;
     this.#dial();
   }
 
-  /** Ends everything; the member sees this node go. */
+  /** Drops the queue and closes the stream for good. */
   stop(): void {
     this.#isGone = true;
-    if (this.#heldBytes > 0) this.#parts.lost('closed');
+    if (this.#queuedBytes > 0) this.#parts.lost('closed');
     this.#waiters.clear();
     this.#batches = [];
     this.#close();
   }
 
-  #whenHeld(mostBytes: number, run: (hasArrived: boolean) => void): () => void {
-    if (this.#heldBytes <= mostBytes) run(true);
-    else this.#waiters.set(run, mostBytes);
+  #whenDrainedTo(maxBytes: number, run: (hasArrived: boolean) => void): () => void {
+    if (this.#queuedBytes <= maxBytes) run(true);
+    else this.#waiters.set(run, maxBytes);
     return () => this.#waiters.delete(run);
   }
 
@@ -137,12 +137,12 @@ export class Outbox {
     this.#check?.cancel();
     this.#retry = null;
     this.#check = null;
-    this.#hangUp();
+    this.#disconnect();
   }
 
-  #hangUp(): void {
-    this.#giveUp?.();
-    this.#giveUp = null;
+  #disconnect(): void {
+    this.#cancelDial?.();
+    this.#cancelDial = null;
     this.#stream?.close();
     this.#stream = null;
     this.#written = 0;
@@ -150,17 +150,17 @@ export class Outbox {
   }
 
   #dial(): void {
-    if (this.#isGone || this.#stream !== null || this.#giveUp !== null) return;
+    if (this.#isGone || this.#stream !== null || this.#cancelDial !== null) return;
     this.#retry?.cancel();
     this.#retry = null;
     const greeting = { session: this.#session, arrived: this.#arrived };
-    this.#giveUp = this.#parts.dial(greeting, {
+    this.#cancelDial = this.#parts.dial(greeting, {
       onAnswer: (answer, stream) => {
-        this.#giveUp = null;
+        this.#cancelDial = null;
         return this.#opened(answer, stream);
       },
       onFailed: () => {
-        this.#giveUp = null;
+        this.#cancelDial = null;
         this.#dialLater();
       },
     });
@@ -172,25 +172,25 @@ export class Outbox {
     this.#stream = stream;
     this.#isBackedUp = false;
     this.#isFull = false;
-    this.#owesNotice = false;
+    this.#mustAnnounce = false;
     this.#write();
     return {
       onRecord: (record) => {
-        this.#heard(decodeChannelReceipt(record));
+        this.#onReceipt(decodeChannelReceipt(record));
       },
       onDrain: () => {
         this.#isBackedUp = false;
         this.#write();
       },
       onClose: () => {
-        this.#hangUp();
+        this.#disconnect();
         this.#dialLater();
       },
     };
   }
 
   #dialLater(): void {
-    if (this.#isGone || (this.#batches.length === 0 && !this.#owesNotice)) return;
+    if (this.#isGone || (this.#batches.length === 0 && !this.#mustAnnounce)) return;
     this.#retry ??= this.#parts.clock.schedule(RETRY_MS, () => {
       this.#retry = null;
       this.#dial();
@@ -207,68 +207,68 @@ export class Outbox {
     }
   }
 
-  #heard({ arrived, isFull }: ChannelReceipt): void {
+  #onReceipt({ arrived, isFull }: ChannelReceipt): void {
     const hasMoved = this.#confirm(arrived, this.#written);
-    this.#hasHeard ||= hasMoved || isFull;
+    this.#hasProgress ||= hasMoved || isFull;
     this.#isFull = isFull;
     this.#write();
   }
 
-  /** @param most - batches that can have arrived. @returns whether there is news */
-  #confirm(arrived: number, most: number): boolean {
+  /** Removes up to `maxCount` acknowledged batches. @returns whether there were any */
+  #confirm(arrived: number, maxCount: number): boolean {
     const count = (arrived - this.#arrived) >>> 0;
-    if (count > most) {
-      throw new CodecError('ERR_CODEC_MALFORMED', 'a member confirms what was not sent to it');
+    if (count > maxCount) {
+      throw new CodecError('ERR_CODEC_MALFORMED', 'a member acknowledged an unsent batch');
     }
     if (count === 0) return false;
     this.#arrived = arrived;
     let bytes = 0;
     for (const batch of this.#batches.splice(0, count)) bytes += sizeOf(batch);
-    this.#heldBytes -= bytes;
+    this.#queuedBytes -= bytes;
     this.#written = Math.max(0, this.#written - count);
     this.#writtenBytes = Math.max(0, this.#writtenBytes - bytes);
     this.#settle(true);
     return true;
   }
 
-  /** Counts the checks that heard nothing, not the time: so a pause of this process blames nobody. */
-  #watch(): void {
+  /** Counts silent checks rather than time, so that a local stall is not blamed on the member. */
+  #scheduleCheck(): void {
     this.#check ??= this.#parts.clock.schedule(CHECK_MS, () => {
       this.#check = this.#parts.clock.afterPendingInput(() => {
         this.#check = null;
         if (this.#batches.length === 0) return;
-        this.#silentChecks = this.#hasHeard ? 0 : this.#silentChecks + 1;
-        this.#hasHeard = false;
-        this.#watch();
-        if (this.#silentChecks >= MAX_SILENT_CHECKS) this.#lose('silent');
-        else if (this.#silentChecks > 0 && this.#stream !== null) this.#renewStream();
+        this.#silentChecks = this.#hasProgress ? 0 : this.#silentChecks + 1;
+        this.#hasProgress = false;
+        this.#scheduleCheck();
+        if (this.#silentChecks >= MAX_SILENT_CHECKS) this.#dropSession('silent');
+        else if (this.#silentChecks > 0 && this.#stream !== null) this.#reconnect();
       });
     });
   }
 
-  /** After a partition the system waits longer and longer before it tries a connection again; a new one goes at once. */
-  #renewStream(): void {
-    this.#hangUp();
+  /** During a partition TCP backs off its retransmissions, so a new connection recovers sooner. */
+  #reconnect(): void {
+    this.#disconnect();
     this.#dial();
   }
 
-  #lose(reason: LossReason): void {
+  #dropSession(reason: LossReason): void {
     const hadBatches = this.#batches.length > 0;
-    this.#hangUp();
+    this.#disconnect();
     this.#session = this.#parts.nextSession();
     this.#arrived = 0;
     this.#batches = [];
-    this.#heldBytes = 0;
+    this.#queuedBytes = 0;
     this.#silentChecks = 0;
-    this.#owesNotice = true;
+    this.#mustAnnounce = true;
     if (hadBatches) this.#parts.lost(reason);
     this.#settle(false);
     this.#dialLater();
   }
 
   #settle(hasArrived: boolean): void {
-    for (const [run, mostBytes] of [...this.#waiters]) {
-      if (hasArrived && this.#heldBytes > mostBytes) continue;
+    for (const [run, maxBytes] of [...this.#waiters]) {
+      if (hasArrived && this.#queuedBytes > maxBytes) continue;
       this.#waiters.delete(run);
       run(hasArrived);
     }
@@ -281,15 +281,15 @@ function sizeOf(batch: Batch): number {
   return bytes;
 }
 
-/** A record of no bytes asks for a receipt. */
-const PLEASE_CONFIRM: Batch = [];
-/** From here on `publish` waits. */
-const ROOM_BYTES = 4_194_304;
-/** Bytes on their way that were not confirmed. */
+/** An empty record requests a receipt. */
+const RECEIPT_REQUEST: Batch = [];
+/** Queue size at which `publish` waits. */
+const HIGH_WATER_BYTES = 4_194_304;
+/** Limit on unacknowledged bytes in flight. */
 const WINDOW_BYTES = 1_048_576;
-/** Held for one member when nobody waits. */
-const MAX_HELD_BYTES = 67_108_864;
+/** Hard limit on the queue, for callers that do not await `publish`. */
+const MAX_QUEUED_BYTES = 67_108_864;
 const RETRY_MS = 250;
 const CHECK_MS = 2_500;
-/** So many checks without a sign: 10 s, and at most one more check. */
+/** Amounts to 10 s of silence, plus at most one check interval. */
 const MAX_SILENT_CHECKS = 4;

@@ -1,7 +1,6 @@
 import ipaddr from 'ipaddr.js';
 
-import { remembered } from '../remembered.ts';
-import type { Address } from './transport.ts';
+import { memoize } from '../memoize.ts';
 
 /*
  * Addresses have three forms: bytes on the wire (4 or 16; an IPv4 address may arrive as 16 mapped
@@ -11,15 +10,18 @@ import type { Address } from './transport.ts';
  * Every packet and claim refers to the same few thousand addresses, so parse results are cached.
  */
 
-/** Maximum number of addresses in each cache. */
-const MAX_REMEMBERED = 16_384;
+/** An IP address in canonical text (`10.0.0.1`, `::1`; never a mapped IPv4) and a port. */
+export interface Address {
+  readonly host: string;
+  readonly port: number;
+}
 
 /** Canonicalises an IP literal, including `[::1]` and mapped forms. Returns null if it is invalid. */
 export function canonicalHost(text: string): string | null {
   return canonical(text);
 }
 
-const canonical = remembered(parseHost, MAX_REMEMBERED);
+const canonical = memoize(parseHost);
 
 function parseHost(text: string): string | null {
   const bare = text.startsWith('[') && text.endsWith(']') ? text.slice(1, -1) : text;
@@ -41,7 +43,7 @@ export function hostToBytes(host: string): Uint8Array {
   return Uint8Array.from(ipaddr.parse(host).toByteArray());
 }
 
-const rangeOf = remembered((host) => ipaddr.parse(host).range(), MAX_REMEMBERED);
+const rangeOf = memoize((host) => ipaddr.parse(host).range());
 
 /** Whether packets can be sent to the host: neither unspecified, multicast nor broadcast. */
 export function isReachableHost(host: string): boolean {
@@ -87,17 +89,17 @@ export function sharedAddress(host: string, port: number): Address {
   return endpoint(`${host} ${port}`);
 }
 
-const endpoint = remembered((text): Address => {
+const endpoint = memoize((text): Address => {
   const [host = '', port] = text.split(' ');
   return Object.freeze({ host, port: Number(port) });
-}, MAX_REMEMBERED);
+});
 
 /** Like {@link formatAddress}, but interned, for callers that store the string. */
 export function sharedAddressText(address: Address): string {
   return sharedText(formatAddress(address));
 }
 
-const sharedText = remembered((text) => text, MAX_REMEMBERED);
+const sharedText = memoize((text) => text);
 
 /** Whether both name the same endpoint. */
 export function sameAddress(a: Address, b: Address): boolean {

@@ -57,8 +57,8 @@ async function readShared(
   const file = await open(path);
   try {
     const text = fileText(await file.readFile(), isLog);
-    if (!isOpenFor(stats, READ_BY_ALL) || told.has(path)) return { text };
-    told.add(path);
+    if (!isOpenFor(stats, READ_BY_ALL) || warnedPaths.has(path)) return { text };
+    warnedPaths.add(path);
     return { text, doubt: `every user of this machine can read ${path}: chmod o-r` };
   } finally {
     await file.close();
@@ -144,7 +144,7 @@ function fileError(what: 'read' | 'write', path: string, cause: unknown): Transp
 }
 
 /** World-readable files that we have already warned about. */
-const told = new Set<string>();
+const warnedPaths = new Set<string>();
 const MAX_FILE_BYTES = 1024 * 1024;
 const PRIVATE = 0o600;
 const ANY_BY_OTHERS = 0o077;

@@ -1,7 +1,7 @@
 export { nodeClock } from './clock.ts';
 export { nodeEnvironment } from './discovery/environment.ts';
 export { nodeServices } from './discovery/services.ts';
-export { nodeDate, nodeToday } from './discovery/wall-clock.ts';
+export { nodeDate, nodeWallClock } from './discovery/wall-clock.ts';
 export { nodeFiles } from './files.ts';
 export type { RunningHash } from './hash.ts';
 export { nodeSha256 } from './hash.ts';

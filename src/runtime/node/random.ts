@@ -10,28 +10,28 @@ import { SeededRandom } from '../random.ts';
  * are served from a pool. Each byte is used once and then erased from the pool.
  */
 export function nodeEntropy(): Entropy {
-  const drawn = new Uint8Array(DRAWN_BYTES);
-  let at = drawn.length;
+  const pool = new Uint8Array(POOL_BYTES);
+  let at = pool.length;
   return {
     fill(target: Uint8Array): void {
       if (target.length > MAX_SHARED_BYTES) {
         randomFillSync(target);
         return;
       }
-      if (at + target.length > drawn.length) {
-        randomFillSync(drawn);
+      if (at + target.length > pool.length) {
+        randomFillSync(pool);
         at = 0;
       }
       for (let i = 0; i < target.length; i += 1) {
-        target[i] = drawn[at] as number;
-        drawn[at] = 0;
+        target[i] = pool[at] as number;
+        pool[at] = 0;
         at += 1;
       }
     },
   };
 }
 
-const DRAWN_BYTES = 1024;
+const POOL_BYTES = 1024;
 const MAX_SHARED_BYTES = 64;
 
 /** Creates a non-cryptographic generator, seeded from system entropy so that processes differ. */

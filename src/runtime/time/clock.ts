@@ -41,7 +41,7 @@ export interface Clock {
    * Only for clocks that know when the process stalled, such as a simulated clock. The upper layers then
    * need no timer to detect stalls, and can sleep while idle.
    *
-   * @param hear - called with the start and end of each stall, before any callbacks that are due
+   * @param listener - called with the start and end of each stall, before any callbacks that are due
    */
-  onStall?(hear: (beganAt: number, endedAt: number) => void): void;
+  onStall?(listener: (beganAt: number, endedAt: number) => void): void;
 }

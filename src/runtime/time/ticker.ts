@@ -29,7 +29,7 @@ export class Ticker {
   readonly #random: Random;
   readonly #options: TickerOptions;
   #timer: Timer | null = null;
-  #isResting = false;
+  #isSleeping = false;
   #dueAt = 0;
 
   constructor(ports: { readonly clock: Clock; readonly random: Random }, options: TickerOptions) {
@@ -40,7 +40,7 @@ export class Ticker {
 
   /** Starts ticking. Does nothing if already started. */
   start(): void {
-    if (this.#timer !== null || this.#isResting) return;
+    if (this.#timer !== null || this.#isSleeping) return;
     this.#dueAt = this.#clock.now() + randomFraction(this.#random) * this.#options.intervalMs();
     this.#arm();
   }
@@ -49,13 +49,13 @@ export class Ticker {
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    this.#isResting = false;
+    this.#isSleeping = false;
   }
 
   /** Resumes a sleeping ticker. Does nothing if it is running or stopped. */
   wake(): void {
-    if (!this.#isResting) return;
-    this.#isResting = false;
+    if (!this.#isSleeping) return;
+    this.#isSleeping = false;
     const intervalMs = this.#options.intervalMs();
     const missedCount = Math.floor((this.#clock.now() - this.#dueAt) / intervalMs) + 1;
     this.#dueAt += Math.max(0, missedCount) * intervalMs;
@@ -73,7 +73,7 @@ export class Ticker {
     this.#dueAt = Math.max(this.#dueAt + intervalMs, now);
     if (this.#options.isIdle?.() === true) {
       this.#timer = null;
-      this.#isResting = true;
+      this.#isSleeping = true;
       return;
     }
     this.#arm();

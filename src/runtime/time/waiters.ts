@@ -49,38 +49,38 @@ function isAbortSignal(signal: unknown): boolean {
 
 const MAX_TIMEOUT_MS = 30 * 86_400_000;
 
-interface HeardSignal {
+interface Subscription {
   readonly listeners: Set<() => void>;
   readonly onAbort: () => void;
 }
 
 /** One real listener per signal, because users share signals and Node warns above ten listeners. */
-const heardSignals = new WeakMap<AbortSignal, HeardSignal>();
+const subscriptions = new WeakMap<AbortSignal, Subscription>();
 
 /** Runs the listener when the signal aborts. The signal must not be aborted yet. */
 export function addAbortListener(signal: AbortSignal | undefined, listener: () => void): void {
   if (signal === undefined) return;
-  const heard = heardSignals.get(signal);
-  if (heard !== undefined) {
-    heard.listeners.add(listener);
+  const subscription = subscriptions.get(signal);
+  if (subscription !== undefined) {
+    subscription.listeners.add(listener);
     return;
   }
   const listeners = new Set([listener]);
   const onAbort = (): void => {
     for (const each of listeners) each();
   };
-  heardSignals.set(signal, { listeners, onAbort });
+  subscriptions.set(signal, { listeners, onAbort });
   signal.addEventListener('abort', onAbort, { once: true });
 }
 
 /** Removes a listener. Removing the last one detaches from the signal. */
 export function removeAbortListener(signal: AbortSignal | undefined, listener: () => void): void {
-  const heard = signal === undefined ? undefined : heardSignals.get(signal);
-  if (signal === undefined || heard === undefined) return;
-  heard.listeners.delete(listener);
-  if (heard.listeners.size > 0) return;
-  heardSignals.delete(signal);
-  signal.removeEventListener('abort', heard.onAbort);
+  const subscription = signal === undefined ? undefined : subscriptions.get(signal);
+  if (signal === undefined || subscription === undefined) return;
+  subscription.listeners.delete(listener);
+  if (subscription.listeners.size > 0) return;
+  subscriptions.delete(signal);
+  signal.removeEventListener('abort', subscription.onAbort);
 }
 
 /** A promise with the functions that settle it. */

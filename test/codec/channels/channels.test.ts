@@ -3,8 +3,8 @@ import { test } from 'node:test';
 
 import {
   BatchWriter,
-  channelPlace,
   decodeBatch,
+  encodeChannelId,
   MAX_BATCH_BYTES,
   MAX_RECORD_BYTES,
   pieceBatches,
@@ -18,7 +18,7 @@ const KEY = new Uint8Array(32).fill(5);
 const joined = (parts: readonly Uint8Array[]): Uint8Array => new Uint8Array(Buffer.concat(parts));
 
 test('a batch round-trips its messages, including empty ones', () => {
-  const place = channelPlace('ñandú', 'chat');
+  const place = encodeChannelId('ñandú', 'chat');
   const writer = new BatchWriter(place);
   const messages = [bytes(1, 2), bytes(), new Uint8Array(2_000).fill(7), bytes(3)];
   for (const message of messages) writer.add(message);
@@ -33,7 +33,7 @@ test('a batch round-trips its messages, including empty ones', () => {
 });
 
 test('a batch accepts messages up to 64 KiB', () => {
-  const writer = new BatchWriter(channelPlace('n', 'c'));
+  const writer = new BatchWriter(encodeChannelId('n', 'c'));
   const message = new Uint8Array(1_000);
   while (writer.fits(message)) writer.add(message);
   assert.ok(writer.length > MAX_BATCH_BYTES - 1_010 && writer.length <= MAX_BATCH_BYTES);
@@ -41,7 +41,7 @@ test('a batch accepts messages up to 64 KiB', () => {
 
 test('the pieces of a large message reassemble, and each carries the total size', () => {
   const message = Uint8Array.from({ length: 150_000 }, (_, i) => i >>> 4);
-  const batches = pieceBatches(channelPlace('n', 'c'), message).map((parts) => joined(parts));
+  const batches = pieceBatches(encodeChannelId('n', 'c'), message).map((parts) => joined(parts));
   const pieces = batches.map((each) => {
     const batch = decodeBatch(each);
     assert.ok(batch.kind === 'piece' && batch.messageBytes === message.length);

@@ -8,7 +8,7 @@ import type {
   Wire,
 } from '../../../src/codec/index.ts';
 import { createWire, Keyring, WIRE_NAMES, wireKeyLengths } from '../../../src/codec/index.ts';
-import { MAX_SHARED_RECORD_BYTES, SharedReads } from '../../../src/codec/common/record-cache.ts';
+import { DecodeCache, MAX_CACHED_BYTES } from '../../../src/codec/bytes/cache.ts';
 
 const VERSIONS = Uint8Array.of(1, 5, 2, 0, 0, 0);
 
@@ -97,7 +97,7 @@ test('a member is encoded again if any field changes', () => {
 });
 
 test('the decode cache is bounded and keeps the most recent records', () => {
-  const reads = new SharedReads<number>(8);
+  const reads = new DecodeCache<number>(8);
   let decoded = 0;
   const read = (index: number): number =>
     reads.read(Uint8Array.of(index, index >> 8), () => {
@@ -115,8 +115,8 @@ test('the decode cache is bounded and keeps the most recent records', () => {
 });
 
 test('large records are not cached', () => {
-  const reads = new SharedReads<number>();
-  const large = new Uint8Array(MAX_SHARED_RECORD_BYTES + 1);
+  const reads = new DecodeCache<number>();
+  const large = new Uint8Array(MAX_CACHED_BYTES + 1);
   assert.equal(
     reads.read(large, () => 1),
     1,

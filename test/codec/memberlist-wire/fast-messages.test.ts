@@ -11,7 +11,7 @@ import {
   encodeAnyGoPacketMessage,
   encodeGoPacketMessage,
 } from '../../../src/codec/memberlist-wire/packet-messages.ts';
-import { decodeUsual } from '../../../src/codec/memberlist-wire/fast-decode.ts';
+import { decodeFast } from '../../../src/codec/memberlist-wire/fast-decode.ts';
 import { encodeFast } from '../../../src/codec/memberlist-wire/fast-encode.ts';
 import { fromHex, noSource, toHexText, usualVersions } from '../support.ts';
 import { slow } from '../../support/slow.ts';
@@ -105,7 +105,7 @@ slow('both paths give the same result or error for corrupt and truncated input',
       for (const [at, value] of changes) bytes[at % bytes.length] = value;
       if (cut % 3 === 0) bytes = bytes.subarray(0, cut % (bytes.length + 1));
       const given = isBuffer ? Buffer.from(bytes) : bytes;
-      usual += decodeUsual(given) === null ? 0 : 1;
+      usual += decodeFast(given) === null ? 0 : 1;
       const read = outcome(() => decodeGoPacketMessage(given));
       assert.deepEqual(
         read,
@@ -133,7 +133,7 @@ test('messages from either Go codec take the fast path', () => {
   ];
   for (const original of usual) {
     assert.notEqual(encodeFast(original), null);
-    assert.deepEqual(decodeUsual(encodeGoPacketMessage(original)), original);
+    assert.deepEqual(decodeFast(encodeGoPacketMessage(original)), original);
   }
   // The newer codec marks texts of 32 bytes and more with d9 and bytes with c4.
   const newer = Uint8Array.from([
@@ -143,7 +143,7 @@ test('messages from either Go codec take the fast path', () => {
     ...[0xa4, ...Buffer.from('Port'), 0xcd, 0x1f, 0x0a],
     ...[0xa3, ...Buffer.from('Vsn'), 0xa6, 1, 5, 2, 0, 0, 0],
   ]);
-  const read = decodeUsual(newer);
+  const read = decodeFast(newer);
   assert.ok(read?.type === 'alive' && read.node === 'a'.repeat(33));
   assert.deepEqual(read, decodeAnyGoPacketMessage(newer));
 });
@@ -153,7 +153,7 @@ test('out-of-range fields and unusual encodings fall back to the general code', 
     '0486a441646472a40a000001ab496e6361726e6174696f6e07a44d657461c0a44e6f6465a161a4506f7274';
   const alive = (port: string, versions = '010502000000') =>
     fromHex(`${hex}${port}a356736ea6${versions}`);
-  assert.notEqual(decodeUsual(alive('05')), null);
+  assert.notEqual(decodeFast(alive('05')), null);
   for (const bytes of [
     ...['ce00010000', 'ceffffffff', 'cf0000000000000005', 'd005', 'd0ff', 'c0', 'a105'].map(
       (port) => alive(port),
@@ -167,7 +167,7 @@ test('out-of-range fields and unusual encodings fall back to the general code', 
     ),
     fromHex(toHexText(alive('05')).replace('a44e6f6465', 'a44e6f6466')),
   ]) {
-    assert.equal(decodeUsual(bytes), null, toHexText(bytes));
+    assert.equal(decodeFast(bytes), null, toHexText(bytes));
     assert.deepEqual(
       outcome(() => decodeGoPacketMessage(bytes)),
       outcome(() => decodeAnyGoPacketMessage(bytes)),
@@ -178,7 +178,7 @@ test('out-of-range fields and unusual encodings fall back to the general code', 
 test('decoded byte fields share no memory with the packet, even if it is a Buffer', () => {
   const original: PacketMessage = { type: 'ack', seq: 1, payload: new Uint8Array(9).fill(7) };
   const packet = Buffer.from(encodeGoPacketMessage(original));
-  const read = decodeUsual(packet);
+  const read = decodeFast(packet);
   packet.fill(0);
   assert.deepEqual(read, original);
 });

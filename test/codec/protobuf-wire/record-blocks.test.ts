@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { PushPullMessage, PushPullNode, Wire } from '../../../src/codec/index.ts';
 import { createStreamReader, createWire, Keyring } from '../../../src/codec/index.ts';
 import { MAX_BLOCK_RECORDS, RecordBlocks } from '../../../src/codec/protobuf-wire/record-blocks.ts';
-import { hashOf } from '../../../src/codec/common/record-cache.ts';
+import { hashOf } from '../../../src/codec/bytes/cache.ts';
 import { encodeNodeRecord } from '../../../src/codec/protobuf-wire/stream-messages.ts';
 import { countingEntropy, joinBytes, keyOf, noise } from '../support.ts';
 

@@ -9,10 +9,10 @@ import type { AckMessage, PingMessage } from '../../../src/codec/index.ts';
 import { networkdb_swim as schema } from '../../../src/codec/generated/swim.js';
 import { encodeTyped, readerOf } from '../../../src/codec/bytes/protobuf.ts';
 import {
-  decodeUsualAck,
-  decodeUsualPing,
-  encodeUsualAck,
-  encodeUsualPing,
+  decodeFastAck,
+  decodeFastPing,
+  encodeFastAck,
+  encodeFastPing,
 } from '../../../src/codec/protobuf-wire/fast-probes.ts';
 import { decodePing, pingFields } from '../../../src/codec/protobuf-wire/packet-messages.ts';
 import { MESSAGE_TYPE } from '../../../src/codec/messages.ts';
@@ -50,16 +50,16 @@ test('typical pings and acks take the fast path', () => {
   const source = { sourceAddress, sourcePort: 7946, sourceNode: 'n17' };
   const ping: PingMessage = { type: 'ping', seq: 4_000_000_000, node: 'n4', ...source };
   const ack: AckMessage = { type: 'ack', seq: 4_000_000_000, payload: new Uint8Array(0) };
-  assert.deepEqual(encodeUsualPing(ping), generatedPing(ping));
-  assert.deepEqual(encodeUsualAck(ack), generatedAck(ack));
-  assert.deepEqual(decodeUsualPing(generatedPing(ping).subarray(1)), ping);
-  assert.deepEqual(decodeUsualAck(generatedAck(ack).subarray(1)), ack);
+  assert.deepEqual(encodeFastPing(ping), generatedPing(ping));
+  assert.deepEqual(encodeFastAck(ack), generatedAck(ack));
+  assert.deepEqual(decodeFastPing(generatedPing(ping).subarray(1)), ping);
+  assert.deepEqual(decodeFastAck(generatedAck(ack).subarray(1)), ack);
 });
 
 test('the fast path encodes the same bytes as the generated code', () => {
   fc.assert(
     fc.property(pings, acks, (ping, ack) => {
-      const [usualPing, usualAck] = [encodeUsualPing(ping), encodeUsualAck(ack)];
+      const [usualPing, usualAck] = [encodeFastPing(ping), encodeFastAck(ack)];
       if (usualPing !== null) assert.deepEqual(usualPing, generatedPing(ping));
       if (usualAck !== null) assert.deepEqual(usualAck, generatedAck(ack));
     }),
@@ -76,9 +76,9 @@ test('the fast path decodes like the generated code, even from mutated bytes', (
         for (const { at, byte } of changed) if (at < body.length) body[at] = byte;
         return body;
       }) as [Uint8Array, Uint8Array];
-      const usualPing = decodeUsualPing(pingBody);
+      const usualPing = decodeFastPing(pingBody);
       if (usualPing !== null) assert.deepEqual(usualPing, decodePing(pingBody));
-      const usualAck = decodeUsualAck(ackBody);
+      const usualAck = decodeFastAck(ackBody);
       if (usualAck === null) return;
       const { seq, payload } = schema.Ack.decode(readerOf(ackBody));
       assert.deepEqual(usualAck, { type: 'ack', seq, payload: copyBytes(payload) });

@@ -16,9 +16,8 @@ import {
 } from '../../../src/codec/index.ts';
 import { networkdb as schema } from '../../../src/codec/generated/networkdb.js';
 import { readerOf } from '../../../src/codec/bytes/protobuf.ts';
-import { cutBytes } from '../../../src/codec/bytes/slab.ts';
+import { slabAlloc } from '../../../src/codec/bytes/bytes.ts';
 import { TableEventReader } from '../../../src/codec/tables/table-event-reader.ts';
-import { TextCache } from '../../../src/codec/bytes/text-cache.ts';
 import { fromWireTime, toWireTime } from '../../../src/codec/bytes/wire-time.ts';
 
 const KINDS = ['invalid', 'create', 'update', 'delete'] as const;
@@ -167,46 +166,12 @@ test('consecutive events do not mix up their names', () => {
 });
 
 test('pieces of a slab never overlap, and a large one has an array of its own', () => {
-  const pieces = Array.from({ length: 500 }, (_, at) => cutBytes(at % 300).fill(at % 251));
+  const pieces = Array.from({ length: 500 }, (_, at) => slabAlloc(at % 300).fill(at % 251));
   for (const [at, piece] of pieces.entries()) {
     assert.equal(piece.length, at % 300);
     assert.ok(piece.every((byte) => byte === at % 251));
   }
-  assert.equal(cutBytes(5_000).buffer.byteLength, 5_000);
-});
-
-test('the text cache hits only on identical bytes', () => {
-  const cache = new TextCache();
-  const decoder = new TextDecoder();
-  let reads = 0;
-  const read = (bytes: Uint8Array): string => {
-    reads += 1;
-    return decoder.decode(bytes);
-  };
-  const get = (word: string): string | null => {
-    const bytes = text.encode(`<${word}>`);
-    return cache.get(bytes, 1, bytes.length - 2, read);
-  };
-  // More words than slots, so many collide. Each is looked up twice in a row.
-  const words = Array.from({ length: 1_000 }, (_, at) => `${at}`.padStart(19, '0'));
-  for (const word of [...words, ...words]) {
-    const before = reads;
-    assert.equal(get(word), word);
-    assert.equal(get(word), word);
-    assert.ok(reads - before <= 1);
-  }
-  assert.ok(reads > words.length, `${reads}`);
-  const bytes = text.encode('zz');
-  assert.equal(cache.get(bytes, 0, 2, read), 'zz');
-  bytes.fill(0x61);
-  assert.equal(get('zz'), 'zz');
-  const long = 'k'.repeat(1_000);
-  assert.equal(get(long), long);
-  assert.equal(get(''), '');
-  assert.equal(
-    cache.get(text.encode('ä'), 0, 2, () => null),
-    null,
-  );
+  assert.equal(slabAlloc(5_000).buffer.byteLength, 5_000);
 });
 
 test('a reader exposes the last event, and earlier toEvent() results stay valid', () => {

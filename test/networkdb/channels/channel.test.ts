@@ -32,7 +32,7 @@ for (const [ring, config] of Object.entries(RINGS)) {
   });
 }
 
-test('binary messages of megabytes arrive as they were, in order with small ones', async () => {
+test('multi-megabyte messages arrive intact and in order with small ones', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [first, second] = await talkers(world);
     const watch = second!.node.db.network('n')!.channel('files').watch();
@@ -47,7 +47,7 @@ test('binary messages of megabytes arrive as they were, in order with small ones
   });
 });
 
-test('channels and networks do not hear each other, and each watch hears all', async () => {
+test('channels are isolated, and every watch of a channel receives its messages', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [first, second] = await talkers(world);
     const other = gather(second!.node.db.network('n')!.channel('other').watch());
@@ -58,7 +58,7 @@ test('channels and networks do not hear each other, and each watch hears all', a
   });
 });
 
-test('streams are opened anew when the keys change, and no message is lost or doubled', async () => {
+test('a key rotation reopens streams without losing or duplicating messages', async () => {
   const next = new Uint8Array(32).fill(8);
   await simulate({ seed: 1, nodes: 2, config: { encryption: { keys: [KEY] } } }, async (world) => {
     const [first, second] = await talkers(world);

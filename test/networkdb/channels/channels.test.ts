@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { channelPlace } from '../../../src/codec/index.ts';
+import { encodeChannelId } from '../../../src/codec/index.ts';
 import type { ChannelsParts } from '../../../src/networkdb/channels/channels.ts';
 import { Channels, MAX_CHANNEL_STREAMS } from '../../../src/networkdb/channels/channels.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 
-const place = { network: 'n', channel: 'c', bytes: channelPlace('n', 'c') };
+const id = { network: 'n', channel: 'c', bytes: encodeChannelId('n', 'c') };
 
-/** A hub whose members never answer, and to whom it has tried to open a stream. */
+/** Creates a hub whose members never answer, and records which ones it dials. */
 function hubOf(names: string[]) {
   const dialled: string[] = [];
   const clock = new VirtualClock();
@@ -35,35 +35,35 @@ function hubOf(names: string[]) {
 
 const namesOf = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i + 1}`);
 
-test('messages go to 128 members, and for one more nothing is sent', async () => {
+test('publishing works for 128 members and sends nothing for 129', async () => {
   const names = namesOf(MAX_CHANNEL_STREAMS + 1);
   const { hub, dialled } = hubOf(names);
-  assert.throws(() => hub.send(place, null, new Uint8Array(1)), { code: 'ERR_CHANNEL_LIMIT' });
+  assert.throws(() => hub.send(id, null, new Uint8Array(1)), { code: 'ERR_CHANNEL_LIMIT' });
   await Promise.resolve();
   assert.deepEqual(dialled, []);
   names.pop();
-  hub.send(place, null, new Uint8Array(1));
+  hub.send(id, null, new Uint8Array(1));
   await Promise.resolve();
   assert.deepEqual(dialled, names);
 });
 
-test('members that have gone make room for others', async () => {
+test('departed members do not count towards the limit', async () => {
   const names = namesOf(MAX_CHANNEL_STREAMS);
   const { hub, dialled, clock } = hubOf(names);
-  hub.send(place, null, new Uint8Array(1));
+  hub.send(id, null, new Uint8Array(1));
   await Promise.resolve();
   hub.memberGone(names.shift()!);
   names.push('late');
-  hub.send(place, 'late', new Uint8Array(1));
+  hub.send(id, 'late', new Uint8Array(1));
   clock.runFor(10);
   assert.equal(dialled.at(-1), 'late');
 });
 
-test('a message above the cap is refused before it is sent to anybody', () => {
+test('an oversized message is rejected before anything is sent', () => {
   const { hub, dialled } = hubOf(['n1']);
-  assert.throws(() => hub.send(place, null, new Uint8Array(1_001)), {
+  assert.throws(() => hub.send(id, null, new Uint8Array(1_001)), {
     code: 'ERR_MESSAGE_TOO_LARGE',
   });
-  assert.throws(() => hub.send(place, 'n0', new Uint8Array(1)), { code: 'ERR_MEMBER_UNKNOWN' });
+  assert.throws(() => hub.send(id, 'n0', new Uint8Array(1)), { code: 'ERR_MEMBER_UNKNOWN' });
   assert.deepEqual(dialled, []);
 });

@@ -1,4 +1,4 @@
-// Members without channels, members that stand still and readers that do not read: what is told, and that nobody else waits.
+// Members without channel support, stalled members and stalled readers are reported and block no one else.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -15,7 +15,7 @@ for (const [who, metadata] of [
   ['an older version', encodeCapabilities(1, NO_BYTES)],
   ['Go', NO_BYTES],
 ] as const) {
-  test(`a member of ${who} is named, sees no stream, and all others get the message`, async () => {
+  test(`a member running ${who} is reported and not dialled, and all others get the message`, async () => {
     const cluster = new Cluster();
     const [a, b] = await cluster.spawnJoinedDbs(2);
     assert.ok(a && b);
@@ -48,8 +48,8 @@ for (const [who, metadata] of [
   });
 }
 
-test('a member that stands still holds up nobody; it and its sender are told what it has missed', async () => {
-  // Probes would find it dead before: here it only reads nothing.
+test('a stalled member blocks no one, and both sides report the lost messages', async () => {
+  // Disable probes, which would declare the member dead first.
   const config = { probe: { intervalMs: false } } as const;
   await simulate({ seed: 1, nodes: 3, config }, async (world) => {
     const [first, second, third] = await talkers(world);
@@ -93,7 +93,7 @@ test('a slow reader makes its sender wait, and loses nothing', async () => {
   });
 });
 
-test('a watch that nobody reads ends after 10 s, and other channels go on', async () => {
+test('an unread watch fails after 10 s, and other channels resume', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [first, second] = await talkers(world);
     const forgotten = second!.node.db.network('n')!.channel('files').watch();
@@ -108,7 +108,7 @@ test('a watch that nobody reads ends after 10 s, and other channels go on', asyn
   });
 });
 
-test('a stream that breaks has its member probed at once, so a killed process is soon known', async () => {
+test('a broken stream triggers a probe, so a crash is detected quickly', async () => {
   const config = { probe: { intervalMs: 30_000 } };
   await simulate({ seed: 1, nodes: 4, config }, async (world) => {
     const [first, second, ...others] = await talkers(world);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import {
   enlargeReceiveBuffer,
-  tellShortBuffer,
+  warnIfBufferSmall,
 } from '../../../src/runtime/node/transport/receive-buffer.ts';
 import { recordingLogger } from '../../support/ports/recording-logger.ts';
 
@@ -27,10 +27,10 @@ test('the receive buffer is as large as the system allows', () => {
 
 test('a system limit is logged once per process, with the setting to change', () => {
   const logger = recordingLogger();
-  tellShortBuffer(2_097_152, logger);
+  warnIfBufferSmall(2_097_152, logger);
   assert.deepEqual(logger.lines, []);
-  tellShortBuffer(425_984, logger);
-  tellShortBuffer(425_984, logger);
+  warnIfBufferSmall(425_984, logger);
+  warnIfBufferSmall(425_984, logger);
   assert.equal(logger.lines.length, 1);
   assert.match(JSON.stringify(logger.lines), /425984.*net\.core\.rmem_max/);
 });

@@ -29,7 +29,7 @@ export async function nodeServices(
     return records.map((record) => ({ host: record.name, port: record.port }));
   } catch (cause) {
     const code = systemCode(cause) ?? '';
-    if (NOBODY.includes(code)) return [];
+    if (NOT_FOUND_CODES.includes(code)) return [];
     const text = `cannot look up the service ${JSON.stringify(name)}: ${code}`;
     throw new TransportError('ERR_NAME_LOOKUP', text, { host: name, cause });
   } finally {
@@ -38,5 +38,5 @@ export async function nodeServices(
 }
 
 /** The name does not exist, or has no SRV records. */
-const NOBODY = ['ENOTFOUND', 'ENODATA'];
+const NOT_FOUND_CODES = ['ENOTFOUND', 'ENODATA'];
 const TRY_MS = 2_000;

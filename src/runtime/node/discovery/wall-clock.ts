@@ -1,5 +1,5 @@
 /** Wall-clock milliseconds since 1970. For display only, never for measuring durations. */
-export function nodeToday(): number {
+export function nodeWallClock(): number {
   return Date.now();
 }
 

@@ -68,7 +68,7 @@ export class GrpcChannel {
   #openCount = 0;
   #isClosing = false;
   /** Whether the server has ever responded in HTTP/2. */
-  #hasSpoken = false;
+  #hasResponded = false;
 
   /** @param origin - `http://host:port` or `https://host:port` */
   constructor(origin: string, tls: TlsOptions) {
@@ -87,7 +87,7 @@ export class GrpcChannel {
     try {
       await connected(session, signal);
       stream = begin(session, request);
-      const outcome = new Outcome(stream, () => this.#hasSpoken);
+      const outcome = new Outcome(stream, () => this.#hasResponded);
       const abort = (): void => {
         stream?.destroy();
       };
@@ -113,7 +113,7 @@ export class GrpcChannel {
   }
 
   /** Whether the server answers a ping promptly. */
-  async isThere(): Promise<boolean> {
+  async answersPing(): Promise<boolean> {
     const session = this.#session;
     if (session === null || session.connecting || session.destroyed) return false;
     return new Promise((resolve) => {
@@ -148,7 +148,7 @@ export class GrpcChannel {
     };
     session.on('error', forget).on('close', forget).on('goaway', forget);
     session.on('remoteSettings', () => {
-      this.#hasSpoken = true;
+      this.#hasResponded = true;
     });
     this.#pingWhileOpen(session);
     return session;
@@ -209,12 +209,12 @@ function connected(session: ClientHttp2Session, signal: AbortSignal): Promise<vo
 
 /** Derives a call's result from its headers and trailers. */
 class Outcome {
-  readonly #hasSpoken: () => boolean;
+  readonly #hasResponded: () => boolean;
   #headers: IncomingHttpHeaders = {};
   #error: unknown = undefined;
 
-  constructor(stream: ClientHttp2Stream, hasSpoken: () => boolean) {
-    this.#hasSpoken = hasSpoken;
+  constructor(stream: ClientHttp2Stream, hasResponded: () => boolean) {
+    this.#hasResponded = hasResponded;
     const read = (headers: IncomingHttpHeaders): void => {
       this.#headers = { ...this.#headers, ...headers };
     };
@@ -249,7 +249,9 @@ class Outcome {
       return new GrpcError(text, { status: UNIMPLEMENTED, isSent: false });
     }
     if (cause instanceof GrpcError) return cause;
-    const lost = this.#hasSpoken() ? 'the connection was lost' : 'it closed the connection at once';
+    const lost = this.#hasResponded()
+      ? 'the connection was lost'
+      : 'it closed the connection at once';
     const text = cause instanceof Error ? cause.message : lost;
     return new GrpcError(text, { status: null, isSent: true, cause });
   }

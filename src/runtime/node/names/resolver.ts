@@ -90,7 +90,7 @@ export function nodeResolver(options: NodeResolverOptions = {}): Resolver {
         };
         const records = RECORDS.filter((record) => {
           const count = found.filter((each) => recordOf(each) === record).length;
-          return isOpen || count >= LEAST_CUT_ADDRESSES;
+          return isOpen || count >= MIN_TRUNCATED_ADDRESSES;
         });
         const isAsked = records.length > 0 && host.includes('.') && isDnsName(host);
         if (dnsConfigPath === false || !isAsked) answer(found);
@@ -152,4 +152,4 @@ function lookupFailed(host: string, cause: unknown): TransportError {
 const SYSTEM_CONFIG_PATH = '/etc/resolv.conf';
 const RECORDS = ['A', 'AAAA'] as const;
 /** An answer with fewer addresses of one type is assumed to be complete. */
-const LEAST_CUT_ADDRESSES = 3;
+const MIN_TRUNCATED_ADDRESSES = 3;

@@ -10,7 +10,7 @@ type Buffered = Pick<Socket, 'getRecvBufferSize' | 'setRecvBufferSize'>;
 
 /** Requests a large buffer, halving the size until the system accepts it. @returns the size granted */
 export function enlargeReceiveBuffer(udp: Buffered): number {
-  for (let size = WANTED_BYTES; size >= LEAST_BYTES; size /= 2) {
+  for (let size = WANTED_BYTES; size >= MIN_BYTES; size /= 2) {
     try {
       udp.setRecvBufferSize(size);
       break;
@@ -26,13 +26,13 @@ export function enlargeReceiveBuffer(udp: Buffered): number {
  *
  * Linux silently caps the size at `net.core.rmem_max`.
  */
-export function tellShortBuffer(grantedBytes: number, logger: Logger): void {
-  if (grantedBytes >= WANTED_BYTES || hasTold) return;
-  hasTold = true;
+export function warnIfBufferSmall(grantedBytes: number, logger: Logger): void {
+  if (grantedBytes >= WANTED_BYTES || hasWarned) return;
+  hasWarned = true;
   const fields = { grantedBytes, wantedBytes: WANTED_BYTES, setting: 'net.core.rmem_max' };
   logger.info(fields, 'the system limits the receive buffer');
 }
 
-let hasTold = false;
+let hasWarned = false;
 const WANTED_BYTES = 2 * 1024 * 1024;
-const LEAST_BYTES = 64 * 1024;
+const MIN_BYTES = 64 * 1024;

@@ -6,12 +6,8 @@ import { createServer } from 'node:net';
 import { canonicalHost } from '../../network/address.ts';
 import type { GossipError } from '../../errors.ts';
 import { TransportError } from '../../errors.ts';
-import type { BindTarget } from '../../network/transport-errors.ts';
-import {
-  addressInUse,
-  addressUnavailable,
-  NO_DESCRIPTORS,
-} from '../../network/transport-errors.ts';
+import type { BindTarget } from '../../network/transport.ts';
+import { addressInUse, addressUnavailable, NO_DESCRIPTORS } from '../../network/transport.ts';
 
 /*
  * TCP and UDP share one port number. With port 0, the system picks a free TCP port and we try the same UDP

@@ -7,7 +7,7 @@ import {
   noDescriptors,
   streamClosed,
   streamTooLong,
-} from '../../network/transport-errors.ts';
+} from '../../network/transport.ts';
 import { lacksDescriptors, systemCode } from './sockets.ts';
 import type {
   Address,
@@ -49,7 +49,7 @@ export class NodeStream implements StreamConnection {
   #failure: GossipError | null = null;
   #isOpen = false;
   #hasPeerEnded = false;
-  #owesDrain = false;
+  #needsDrain = false;
   #isKeptOpen = false;
   #receivedBytes = 0;
 
@@ -89,15 +89,15 @@ export class NodeStream implements StreamConnection {
     return stream;
   }
 
-  /** Wraps an accepted socket. Call {@link NodeStream.hear} next to attach the handlers. */
+  /** Wraps an accepted socket. Call {@link NodeStream.setHandlers} next to attach the handlers. */
   static accept(owner: StreamOwner, socket: Socket, remote: Address): NodeStream {
-    const stream = new NodeStream(owner, socket, remote, DEAF);
+    const stream = new NodeStream(owner, socket, remote, NO_HANDLERS);
     stream.#isOpen = true;
     return stream;
   }
 
   /** Gives an accepted stream its handler and starts to read. */
-  hear(handlers: StreamHandlers): void {
+  setHandlers(handlers: StreamHandlers): void {
     this.#handlers = handlers;
     this.#listen();
     this.#watchIdle();
@@ -107,7 +107,7 @@ export class NodeStream implements StreamConnection {
     if (this.#isOver || this.#socket.writableEnded) return false;
     if (bytes.length > 0) this.#socket.write(bytes);
     if (this.#socket.writableLength < HIGH_WATER_BYTES) return true;
-    this.#owesDrain = true;
+    this.#needsDrain = true;
     return false;
   }
 
@@ -153,7 +153,7 @@ export class NodeStream implements StreamConnection {
     this.#socket.on('end', () => this.#peerEnded());
     this.#socket.on('drain', () => this.#drained());
     this.#socket.on('timeout', () => this.#fail(streamClosed(this.remote, 'idle')));
-    this.#socket.on('error', (cause) => this.#broke(cause));
+    this.#socket.on('error', (cause) => this.#onError(cause));
     this.#socket.on('close', () => this.#closed());
   }
 
@@ -165,7 +165,7 @@ export class NodeStream implements StreamConnection {
     clearTimeout(this.#dialTimer);
     this.#isOpen = true;
     this.#watchIdle();
-    this.#tell(() => this.#handlers.onOpen?.());
+    this.#notify(() => this.#handlers.onOpen?.());
   }
 
   #received(chunk: Buffer): void {
@@ -179,28 +179,28 @@ export class NodeStream implements StreamConnection {
     // Each read has its own memory, so the handler may keep the view. Use a plain array, because
     // a Buffer's `slice` does not copy.
     const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
-    this.#tell(() => this.#handlers.onData(bytes));
+    this.#notify(() => this.#handlers.onData(bytes));
   }
 
   #peerEnded(): void {
     this.#hasPeerEnded = true;
-    this.#tell(() => this.#handlers.onEnd?.());
+    this.#notify(() => this.#handlers.onEnd?.());
   }
 
   #drained(): void {
-    if (!this.#owesDrain) return;
-    this.#owesDrain = false;
-    this.#tell(() => this.#handlers.onDrain?.());
+    if (!this.#needsDrain) return;
+    this.#needsDrain = false;
+    this.#notify(() => this.#handlers.onDrain?.());
   }
 
-  #broke(cause: Error): void {
+  #onError(cause: Error): void {
     if (this.#isOpen) this.#fail(streamClosed(this.remote, 'reset', cause));
     else if (lacksDescriptors(cause)) this.#fail(noDescriptors(this.remote, cause));
     else if (systemCode(cause) === 'ECONNREFUSED') this.#fail(dialRefused(this.remote, cause));
     else this.#fail(dialFailed(this.remote, cause.message, cause));
   }
 
-  #tell(call: () => void): void {
+  #notify(call: () => void): void {
     if (this.#failure !== null) return;
     if (!this.#owner.guard(call)) this.#fail(streamClosed(this.remote, 'handler'));
   }
@@ -223,7 +223,7 @@ export class NodeStream implements StreamConnection {
 }
 
 /** A placeholder until an accepted stream gets its handlers. */
-const DEAF: StreamHandlers = { onData: () => undefined, onClose: () => undefined };
+const NO_HANDLERS: StreamHandlers = { onData: () => undefined, onClose: () => undefined };
 
 /** Only IP addresses can be dialled. Names must go through the resolver first. */
 function refuseName(name: string, _options: unknown, answer: (error: Error, address: '') => void) {

@@ -7,7 +7,7 @@ import { StateError, TransportError } from '../../errors.ts';
 import type { Logger } from '../../logger.ts';
 import { silentLogger } from '../../logger.ts';
 import { Counters } from '../../metrics.ts';
-import { addressUnavailable, sendFailed } from '../../network/transport-errors.ts';
+import { addressUnavailable, sendFailed } from '../../network/transport.ts';
 import type {
   Address,
   InterfaceAddress,
@@ -19,7 +19,7 @@ import type {
   TransportHandlers,
 } from '../../network/transport.ts';
 import { interfaceAddresses } from '../interfaces.ts';
-import { enlargeReceiveBuffer, tellShortBuffer } from './receive-buffer.ts';
+import { enlargeReceiveBuffer, warnIfBufferSmall } from './receive-buffer.ts';
 import type { SocketPair } from './sockets.ts';
 import { bindSocketPair, peerHost } from './sockets.ts';
 import type { StreamOwner } from './stream.ts';
@@ -169,7 +169,7 @@ export class NodeTransport implements Transport {
       this.#openSockets -= 1;
       this.#finishIfGone();
     };
-    tellShortBuffer(enlargeReceiveBuffer(pair.udp), this.#logger);
+    warnIfBufferSmall(enlargeReceiveBuffer(pair.udp), this.#logger);
     pair.udp.on('message', (chunk, from) => this.#packetArrived(chunk, from, handlers));
     pair.udp.on('error', (error) => this.#socketFailed(error));
     pair.udp.on('close', released);
@@ -202,8 +202,8 @@ export class NodeTransport implements Transport {
     const stream = NodeStream.accept(this.#owner(), socket, remote);
     this.#streams.add(stream);
     this.#inbound.add(stream);
-    const isHeard = this.#guard(() => stream.hear(handlers.onStream(stream)));
-    if (isHeard) return;
+    const isAccepted = this.#guard(() => stream.setHandlers(handlers.onStream(stream)));
+    if (isAccepted) return;
     this.#streams.delete(stream);
     this.#inbound.delete(stream);
     discard(socket);

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { remembered } from '../../src/runtime/remembered.ts';
+import { memoize } from '../../src/runtime/memoize.ts';
 
 test('a result is cached until other keys evict it', () => {
   const made: string[] = [];
-  const upper = remembered((text) => {
+  const upper = memoize((text) => {
     made.push(text);
     return text === 'none' ? null : text.toUpperCase();
   }, 4);
@@ -21,7 +21,7 @@ test('a result is cached until other keys evict it', () => {
 
 test('results for long strings are not cached', () => {
   let count = 0;
-  const lengthOf = remembered(({ length }) => {
+  const lengthOf = memoize(({ length }) => {
     count += 1;
     return length;
   }, 4);

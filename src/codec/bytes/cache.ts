@@ -1,0 +1,83 @@
+import { copyBytes, equalBytes } from './bytes.ts';
+import { tryDecodeText } from './text.ts';
+
+/*
+ * Names and member records recur in nearly every message. Caching them saves decoding, and
+ * lets thousands of stored messages share one copy.
+ *
+ * Invariant: cached values are never modified. Key size and entry count are bounded whatever peers send.
+ */
+
+/** Longer byte keys are not cached. */
+export const MAX_CACHED_BYTES = 256;
+const MAX_ENTRIES = 16_384;
+
+interface Entry<T> {
+  readonly key: Uint8Array;
+  readonly value: T;
+}
+
+/** Recently decoded values, keyed by their bytes. */
+export class DecodeCache<T> {
+  readonly #generationSize: number;
+  // Two generations approximate LRU order, which would cost a write per lookup.
+  #young = new Map<number, Entry<T>>();
+  #old = new Map<number, Entry<T>>();
+
+  constructor(maxEntries: number = MAX_ENTRIES) {
+    this.#generationSize = maxEntries / 2;
+  }
+
+  get size(): number {
+    return this.#young.size + this.#old.size;
+  }
+
+  /** Returns the value of a range, which must be in bounds. Calls `decode` on a miss; its errors propagate. */
+  read(
+    bytes: Uint8Array,
+    decode: (bytes: Uint8Array) => T,
+    start = 0,
+    end: number = bytes.length,
+  ): T {
+    if (end - start > MAX_CACHED_BYTES) return decode(bytes.subarray(start, end));
+    const hash = hashOf(bytes, start, end);
+    const young = this.#young.get(hash);
+    if (young?.key.length === end - start && containsAt(bytes, start, young.key))
+      return young.value;
+    return this.#load(hash, bytes.subarray(start, end), decode);
+  }
+
+  #load(hash: number, bytes: Uint8Array, decode: (bytes: Uint8Array) => T): T {
+    const old = this.#old.get(hash);
+    const isCached = old !== undefined && equalBytes(old.key, bytes);
+    const entry = isCached ? old : { key: copyBytes(bytes), value: decode(bytes) };
+    if (isCached) this.#old.delete(hash);
+    this.#young.set(hash, entry);
+    if (this.#young.size >= this.#generationSize) {
+      this.#old = this.#young;
+      this.#young = new Map();
+    }
+    return entry.value;
+  }
+}
+
+const names = new DecodeCache<string | null>();
+
+/** Decodes a range as an interned string. Returns null for invalid UTF-8. */
+export function decodeName(bytes: Uint8Array, start: number, length: number): string | null {
+  return names.read(bytes, tryDecodeText, start, start + length);
+}
+
+/** FNV-1a, cut to 30 bits to fit a V8 small integer. */
+export function hashOf(bytes: Uint8Array, start = 0, end: number = bytes.length): number {
+  let hash = 0x811c9dc5 | 0;
+  for (let i = start; i < end; i += 1) {
+    hash = Math.imul(hash ^ (bytes[i] as number), 0x01000193);
+  }
+  return (hash ^ (hash >>> 16)) & 0x3fffffff;
+}
+
+function containsAt(source: Uint8Array, start: number, part: Uint8Array): boolean {
+  for (let i = 0; i < part.length; i += 1) if (source[start + i] !== part[i]) return false;
+  return true;
+}

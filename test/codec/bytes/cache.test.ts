@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { DecodeCache } from '../../../src/codec/bytes/cache.ts';
+import { utf8 } from '../../../src/runtime/index.ts';
+
+test('the decode cache hits only on identical bytes', () => {
+  const cache = new DecodeCache<string | null>(256);
+  const decoder = new TextDecoder();
+  let reads = 0;
+  const read = (bytes: Uint8Array): string => {
+    reads += 1;
+    return decoder.decode(bytes);
+  };
+  const get = (word: string): string | null => {
+    const bytes = utf8(`<${word}>`);
+    return cache.read(bytes, read, 1, bytes.length - 1);
+  };
+  // More words than entries, so many are evicted. Each is looked up twice in a row.
+  const words = Array.from({ length: 1_000 }, (_, at) => `${at}`.padStart(19, '0'));
+  for (const word of [...words, ...words]) {
+    const before = reads;
+    assert.equal(get(word), word);
+    assert.equal(get(word), word);
+    assert.ok(reads - before <= 1);
+  }
+  assert.ok(reads > words.length, `${reads}`);
+  const bytes = utf8('zz');
+  assert.equal(cache.read(bytes, read), 'zz');
+  bytes.fill(0x61);
+  assert.equal(get('zz'), 'zz');
+  const long = 'k'.repeat(1_000);
+  assert.equal(get(long), long);
+  assert.equal(get(''), '');
+  assert.equal(
+    cache.read(utf8('ä'), () => null),
+    null,
+  );
+});
