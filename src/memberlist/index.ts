@@ -5,14 +5,13 @@
 export * from './public.ts';
 
 export type { Ports } from './member-context.ts';
-export { resolvePorts } from './wiring/assemble.ts';
+export { resolvePorts } from './wiring/ports.ts';
 export {
   MEMBERLIST_OPTION_KEYS,
   readMemberlistOptions,
   resolveMemberlistConfig,
 } from './config/config.ts';
 export { Listeners } from './events/events.ts';
-export { Reminders } from './events/warning-throttle.ts';
 export type { Seeds, Seeker } from './exchange/join-seeds.ts';
 export { parseJoinTarget, resolveJoinTarget } from './exchange/join-targets.ts';
 export { parseKeyFile } from './keys/rotation/key-file-text.ts';

@@ -9,6 +9,7 @@ import type {
   Random,
   Resolver,
   Transport,
+  WarningThrottle,
 } from '../runtime/index.ts';
 import { StateError } from '../runtime/index.ts';
 import type { AllowedNetworks } from './config/allowed-networks.ts';
@@ -25,7 +26,6 @@ import type { Newcomers } from './gossip/newcomers.ts';
 import type { MemberlistConfig } from './config/options.ts';
 import type { Reachability } from './events/reachability.ts';
 import type { ReplayGuard } from './keys/replay-guard.ts';
-import type { Reminders } from './events/warning-throttle.ts';
 
 /** The runtime ports of one instance, with defaults filled in. */
 export interface Ports {
@@ -67,7 +67,7 @@ export interface MemberContext {
   /** Rejects replayed messages. */
   readonly replays: ReplayGuard;
   /** Rate-limits warnings. */
-  readonly reminders: Reminders;
+  readonly reminders: WarningThrottle;
   readonly delegates: MemberlistDelegates;
   readonly allowedNetworks: AllowedNetworks;
   /** The current packet size limit: `maxPacketBytes`, or less if the path to a member is narrower. */

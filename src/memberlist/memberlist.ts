@@ -8,7 +8,8 @@ import {
   Waiters,
 } from '../runtime/index.ts';
 import type { Parts } from './wiring/assemble.ts';
-import { assemble, localMetadata, resolvePorts } from './wiring/assemble.ts';
+import { assemble, listen, localMetadata, startParts, stopParts } from './wiring/assemble.ts';
+import { resolvePorts } from './wiring/ports.ts';
 import { resolveMemberlistConfig } from './config/config.ts';
 import type { MemberlistDelegates } from './events/delegates.ts';
 import type { EventStreamOptions } from './events/event-stream.ts';
@@ -26,7 +27,6 @@ import type { KeyRotationResult } from './keys/rotation/driver.ts';
 import { openKeyFile } from './keys/rotation/key-file.ts';
 import type { RotateKeyOptions } from './keys/rotation/rotate-key.ts';
 import { rotateKey } from './keys/rotation/rotate-key.ts';
-import { advertise, listen, stopParts } from './wiring/start-stop.ts';
 import type { MemberlistStats } from './events/stats.ts';
 import { collectStats } from './events/stats.ts';
 import type { OwnNews } from './gossip/until-heard.ts';
@@ -526,21 +526,7 @@ export class Memberlist implements AsyncDisposable {
       if (error === null) waiter.resolve(bound);
       else waiter.reject(error);
     });
-    this.#announce(await waiter.promise);
-  }
-
-  #announce(bound: Address): void {
-    const { clusterKeys, core, rules, gossip, prober, pushPull, rejoin } = this.#parts;
-    const warnAboutAddress = advertise(this.#parts, bound);
-    rules.announce(localMetadata(core));
-    gossip.start();
-    prober.start();
-    pushPull.start();
-    rejoin.start();
-    clusterKeys.start();
-    this.#parts.keyLog?.note(this.#parts.keyring.entries().map(({ bytes }) => bytes));
-    // Deferred so that the caller of create() can attach a listener first.
-    this.#warnings = core.ports.clock.afterPendingInput(warnAboutAddress);
+    this.#warnings = startParts(this.#parts, await waiter.promise);
   }
 
   /** @param begin - runs after all validation and before any target is contacted */

@@ -1,6 +1,7 @@
 import type { AliveMessage, DeadMessage, SuspectMessage } from '../../src/codec/index.ts';
 import type { Parts } from '../../src/memberlist/wiring/assemble.ts';
-import { assemble, resolvePorts } from '../../src/memberlist/wiring/assemble.ts';
+import { assemble } from '../../src/memberlist/wiring/assemble.ts';
+import { resolvePorts } from '../../src/memberlist/wiring/ports.ts';
 import type { MemberlistDelegates, MemberlistOptions } from '../../src/memberlist/index.ts';
 import { resolveMemberlistConfig } from '../../src/memberlist/index.ts';
 import type { MemberRecord } from '../../src/memberlist/members/member.ts';

@@ -2,7 +2,7 @@ import type { AliveMessage, PacketMessage } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { aliveClaim, broadcastRoomBytes } from '../member-context.ts';
-import { warnOfLimit, warnOfOversize } from '../events/limit-warnings.ts';
+import { warnOfLimit, warnOfOversize } from '../events/warnings.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { goesRound } from '../members/neighbours.ts';
 

@@ -5,7 +5,7 @@ import { isSaneVersionVector } from '../config/compatibility.ts';
 import type { MemberContext } from '../member-context.ts';
 import { aliveClaim, callHook, peerPort, probeIntervalMs } from '../member-context.ts';
 import { expectedConfirmations, suspicionMinMs } from '../members/formulas.ts';
-import { warnOfLimit } from '../events/limit-warnings.ts';
+import { warnOfLimit } from '../events/warnings.ts';
 import type { Member, MemberFacts } from '../members/member.ts';
 import { claimedFacts, isGone, MemberRecord, sameBytes, toMember } from '../members/member.ts';
 import { goesRound } from '../members/neighbours.ts';

@@ -1,6 +1,14 @@
-import { canonicalHost, isWellFormed, utf8, utf8Length, Validator } from '../../runtime/index.ts';
+import {
+  canonicalHost,
+  isLinkLocalV6,
+  isReachableHost,
+  LINK_LOCAL_PROBLEM,
+  isWellFormed,
+  utf8,
+  utf8Length,
+  Validator,
+} from '../../runtime/index.ts';
 import { readKey, WIRE_NAMES, wireKeyLengths, wireStreamLimits } from '../../codec/index.ts';
-import { checkAddresses } from './address-options.ts';
 import { isAddressBlock } from './allowed-networks.ts';
 import { PROTOCOL_VERSION } from './compatibility.ts';
 import { checkNodeName, isNodeName } from './node-name.ts';
@@ -276,6 +284,45 @@ function checkPacketSize(config: MemberlistConfig, validator: Validator): void {
   const path = 'maxDirectPacketBytes';
   validator.check(holds, path, maxDirectPacketBytes, 'maxPacketBytes or more');
 }
+
+/** Validates the bind address, the advertise address and their combination. */
+function checkAddresses(
+  { bindAddress, advertiseAddress }: MemberlistOptions,
+  validator: Validator,
+): void {
+  const isBind = checkHost('bindAddress', bindAddress, 'an IP address', validator);
+  const rule = 'an IP address that others can send to';
+  const isAdvertise =
+    checkHost('advertiseAddress', advertiseAddress, rule, validator) &&
+    validator.check(
+      isReachableHost(canonicalHost(advertiseAddress ?? '') ?? LOOPBACK),
+      'advertiseAddress',
+      advertiseAddress,
+      rule,
+    );
+  if (!isBind || !isAdvertise || bindAddress === undefined || advertiseAddress === undefined)
+    return;
+  const heard = canonicalHost(bindAddress) ?? '';
+  const family = heard.includes(':') ? 'IPv6' : 'IPv4';
+  const isHeard = heard === '::' || isV6(advertiseAddress) === isV6(heard);
+  const familyRule = `an ${family} address, as bindAddress is one; bindAddress '::' listens on both`;
+  validator.check(isHeard, 'advertiseAddress', advertiseAddress, familyRule);
+}
+
+function checkHost(path: string, host: unknown, rule: string, validator: Validator): boolean {
+  if (host === undefined) return true;
+  const isText = typeof host === 'string';
+  if (isText && isLinkLocalV6(host)) {
+    return validator.check(false, path, host, `${rule}: ${LINK_LOCAL_PROBLEM}`);
+  }
+  return validator.check(isText && canonicalHost(host) !== null, path, host, rule);
+}
+
+function isV6(host: string): boolean {
+  return canonicalHost(host)?.includes(':') === true;
+}
+
+const LOOPBACK = '127.0.0.1';
 
 function checkAllowedNetworks(allowed: unknown, validator: Validator): void {
   const holds =

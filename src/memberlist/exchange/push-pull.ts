@@ -12,7 +12,7 @@ import { findIncompatible } from '../config/compatibility.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook, requireBytes } from '../member-context.ts';
 import { pushPullScaleMs } from '../members/formulas.ts';
-import { warnOfLimit } from '../events/limit-warnings.ts';
+import { warnOfLimit } from '../events/warnings.ts';
 import type { Member } from '../members/member.ts';
 import { MergedRecords, SaidRecords } from './settled-records.ts';
 import type { PathOf } from '../claims/claims.ts';

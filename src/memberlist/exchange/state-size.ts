@@ -1,7 +1,7 @@
 import type { PushPullMessage } from '../../codec/index.ts';
 import { MAX_USER_STATE_BYTES } from '../../codec/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { NEAR_LIMIT_SHARE, warnOfFixedLimit, warnOfLimit } from '../events/limit-warnings.ts';
+import { NEAR_LIMIT_SHARE, warnOfFixedLimit, warnOfLimit } from '../events/warnings.ts';
 
 /**
  * Warns before a push/pull grows too large to exchange, which would stop nodes from joining.

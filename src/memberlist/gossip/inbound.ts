@@ -13,7 +13,7 @@ import {
 import type { Address } from '../../runtime/index.ts';
 import { CryptoError, GossipError } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { tellRefused } from '../events/foreign-traffic.ts';
+import { warnOfRefusal } from '../events/warnings.ts';
 import { UserHandoff } from './user-inbox.ts';
 
 /** The handlers for each kind of inbound message. */
@@ -147,7 +147,7 @@ export class Inbound {
   #refuse(refusal: Refusal, from: Address): void {
     this.#core.counters.add(`packets.dropped.${refusal.code}`);
     const tell = (): void => {
-      tellRefused(this.#core, 'packets', from, refusal);
+      warnOfRefusal(this.#core, 'packets', from, refusal);
     };
     if (refusal.code === 'ERR_KEY_MISMATCH') this.#handlers.onForeignKey(from, tell);
     else tell();

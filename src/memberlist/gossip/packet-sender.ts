@@ -12,7 +12,7 @@ import type { MemberContext } from '../member-context.ts';
 import { callHook, NEWEST_PEER, requireBytes } from '../member-context.ts';
 import { PADDING_SEQ } from '../probe/acks.ts';
 import { EndpointIndex } from '../members/endpoint-index.ts';
-import { warnOfOversize } from '../events/limit-warnings.ts';
+import { warnOfOversize } from '../events/warnings.ts';
 
 /** Reports whether a packet was handed to the network. Null does not mean that it arrived. */
 export type SendCallback = (error: GossipError | null) => void;

@@ -1,6 +1,7 @@
 import type { Address } from '../../runtime/index.ts';
-import { formatAddress, sharedAddress } from '../../runtime/index.ts';
+import { sharedAddress } from '../../runtime/index.ts';
 import { leastPacketBytes } from '../config/config.ts';
+import { warnOfPathMtu } from '../events/warnings.ts';
 import type { MemberContext } from '../member-context.ts';
 import { broadcastRoomBytes, setPacketBytes } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
@@ -128,16 +129,7 @@ export class PathSize {
     if (path.packetBytes >= former) return;
     const roomBytes = broadcastRoomBytes(this.#core);
     for (const each of [queue, userQueue]) each.dropLongerThan(roomBytes);
-    this.#tell(record, former);
-  }
-
-  #tell({ name: node, address }: MemberRecord, lostBytes: number): void {
-    const { events, path } = this.#core;
-    const { packetBytes } = path;
-    const text =
-      `packets of ${lostBytes} bytes do not reach ${node} at ${formatAddress(address)}, those of ${packetBytes} do, so ` +
-      `this node sends none larger than that: set maxPacketBytes to ${packetBytes} on all members, or raise the MTU of the path`;
-    events.warn('WARN_PATH_MTU', text, { node, ...address, lostBytes, packetBytes });
+    warnOfPathMtu(this.#core, record, former);
   }
 }
 

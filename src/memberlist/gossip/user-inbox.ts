@@ -1,7 +1,7 @@
 import type { Address, Timer } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
-import { warnOfLimit } from '../events/limit-warnings.ts';
+import { warnOfLimit } from '../events/warnings.ts';
 
 interface Waiting {
   readonly payload: Uint8Array;

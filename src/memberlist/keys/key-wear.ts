@@ -1,5 +1,4 @@
 import type { RingKey } from '../../codec/index.ts';
-import type { MemberContext } from '../member-context.ts';
 
 /** The settings and callback of {@link KeyWear}. */
 export interface KeyWearInit {
@@ -56,17 +55,3 @@ export const WORN_AT_MESSAGES: number = 2 ** 31;
 /** Maximum messages per AES-GCM key with random nonces (NIST SP 800-38D section 8.3). */
 export const MAX_SEALED_MESSAGES: number = 2 ** 32;
 const CHECK_EVERY_MESSAGES = 1024;
-
-/** Tells the operator to rotate the key. */
-export function tellWornKey(
-  core: MemberContext,
-  { fingerprint }: RingKey,
-  estimate: KeyWearEstimate,
-): void {
-  const { members, sealedMessages } = estimate;
-  const text =
-    `the ring has sealed some 2^${Math.floor(Math.log2(sealedMessages * Math.max(1, members)))} messages with ` +
-    `key ${fingerprint}, and AES-GCM allows 2^32: rotate the key (rotateKey)`;
-  const limitMessages = MAX_SEALED_MESSAGES;
-  core.events.warn('WARN_KEY_WORN', text, { fingerprint, ...estimate, limitMessages });
-}

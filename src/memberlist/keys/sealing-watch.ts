@@ -1,6 +1,6 @@
 import type { Keyring } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
-import { doubtOf } from '../config/advertise.ts';
+import { doubtOf } from '../config/own-address.ts';
 import type { MemberContext } from '../member-context.ts';
 
 /**

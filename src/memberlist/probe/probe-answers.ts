@@ -13,7 +13,7 @@ import { wantsStreamPing } from './stream-ping.ts';
 import { KNOCK_SHARE } from './probe.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook, peerPort, requireBytes } from '../member-context.ts';
-import { warnOfLimit } from '../events/limit-warnings.ts';
+import { warnOfLimit } from '../events/warnings.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { endpointOf, isMember, sameBytes } from '../members/member.ts';
 import type { PacketSender } from '../gossip/packet-sender.ts';

@@ -10,7 +10,7 @@ import {
   TransportError,
 } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { warnOfDescriptors } from '../events/limit-warnings.ts';
+import { warnOfDescriptors } from '../events/warnings.ts';
 import { StreamDeadline } from './stream-deadline.ts';
 import { StreamIntake } from './stream-intake.ts';
 import { StreamPump } from './stream-pump.ts';

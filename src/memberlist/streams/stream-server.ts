@@ -8,7 +8,7 @@ import type {
 } from '../../runtime/index.ts';
 import { CodecError, CryptoError, StateError } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { tellRefused } from '../events/foreign-traffic.ts';
+import { warnOfRefusal } from '../events/warnings.ts';
 import { StreamDeadline } from './stream-deadline.ts';
 import { mostPushPullNodes, refusalReasonOf } from './stream-client.ts';
 import { StreamIntake } from './stream-intake.ts';
@@ -223,7 +223,7 @@ export class StreamServer {
     this.#core.counters.add(`streams.rejected.${error.code}`);
     const refusal = new Refusal(error.code, () => error);
     const tell = (): void => {
-      tellRefused(this.#core, 'streams', connection.remote, refusal);
+      warnOfRefusal(this.#core, 'streams', connection.remote, refusal);
     };
     if (error.code === 'ERR_KEY_MISMATCH') this.#onForeignKey(connection.remote, tell);
     else tell();

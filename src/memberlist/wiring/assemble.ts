@@ -1,22 +1,7 @@
 import type { AliveMessage, PacketMessage } from '../../codec/index.ts';
-import { createWire, Keyring, wireKeyLengths } from '../../codec/index.ts';
-import type { Address, Logger, Resolver } from '../../runtime/index.ts';
-import {
-  Counters,
-  forgivingLogger,
-  quietLogger,
-  silentLogger,
-  StateError,
-} from '../../runtime/index.ts';
-import type { NodeResolverOptions } from '../../runtime/node/index.ts';
-import {
-  nodeClock,
-  nodeEntropy,
-  nodeFiles,
-  nodeRandom,
-  nodeResolver,
-  NodeTransport,
-} from '../../runtime/node/index.ts';
+import { createWire, Keyring, wireKeyLengths, wireStreamLimits } from '../../codec/index.ts';
+import type { Address, GossipError, Logger, Timer } from '../../runtime/index.ts';
+import { Counters, quietLogger, StateError, WarningThrottle } from '../../runtime/index.ts';
 import { AllowedNetworks } from '../config/allowed-networks.ts';
 import { AckTable, PADDING_SEQ } from '../probe/acks.ts';
 import { Awareness } from '../probe/awareness.ts';
@@ -35,12 +20,17 @@ import type { MemberlistDelegates } from '../events/delegates.ts';
 import { MemberEvents } from '../events/events.ts';
 import { Gossip } from '../gossip/gossip.ts';
 import { Inbound } from '../gossip/inbound.ts';
-import { tellBehind } from '../keys/clock-behind.ts';
+import {
+  warnOfClockBehind,
+  warnOfLoopback,
+  warnOfWornKey,
+  watchReachability,
+} from '../events/warnings.ts';
 import { ClusterKeys } from '../keys/rotation/cluster-keys.ts';
 import type { SavedKeys } from '../keys/rotation/key-file.ts';
 import { KeyLog } from '../keys/key-log.ts';
 import { KeyUse } from '../keys/key-use.ts';
-import { KeyWear, tellWornKey } from '../keys/key-wear.ts';
+import { KeyWear } from '../keys/key-wear.ts';
 import { ReplayGuard } from '../keys/replay-guard.ts';
 import { RingTime } from '../keys/ring-time.ts';
 import { SealingWatch } from '../keys/sealing-watch.ts';
@@ -51,14 +41,13 @@ import { MemberTable } from '../members/member-table.ts';
 import { Messages } from '../gossip/user-messages.ts';
 import { Neighbours } from '../members/neighbours.ts';
 import { Newcomers } from '../gossip/newcomers.ts';
-import type { DnsOptions, MemberlistConfig, RuntimeOptions } from '../config/options.ts';
+import type { MemberlistConfig } from '../config/options.ts';
 import { MAX_INCARNATION } from '../members/precedence.ts';
 import { randomNodeName } from '../config/node-name.ts';
-import { OwnAddress } from '../config/own-address.ts';
+import { chooseBindHost, isWildcard, OwnAddress } from '../config/own-address.ts';
 import { PacketSender } from '../gossip/packet-sender.ts';
 import { PathSize } from '../gossip/path-size.ts';
 import { limitsOf } from '../events/stats.ts';
-import { Reminders } from '../events/warning-throttle.ts';
 import { ProbeAnswers } from '../probe/probe-answers.ts';
 import { Prober } from '../probe/probe.ts';
 import { createStreamPing } from '../probe/stream-ping.ts';
@@ -70,8 +59,7 @@ import { Questions } from '../questions/questions.ts';
 import { StandingStreams } from '../streams/standing-streams.ts';
 import { StreamClient } from '../streams/stream-client.ts';
 import { StreamServer } from '../streams/stream-server.ts';
-import { UdpBlocked } from '../events/udp-blocked.ts';
-import { watchReachability } from '../events/reachability-warnings.ts';
+import { UdpBlocked } from '../probe/udp-blocked.ts';
 
 /** All components of one member. */
 export interface Parts {
@@ -99,42 +87,6 @@ export interface Parts {
 }
 
 /**
- * Fills in the Node implementation of each port that was not supplied.
- *
- * @param dns - configures the default resolver, or a custom resolver's timeout; omit it for the defaults
- */
-export function resolvePorts(options: RuntimeOptions = {}, dns?: DnsOptions): Ports {
-  const logger = options.logger === undefined ? silentLogger : forgivingLogger(options.logger);
-  const clock = options.clock ?? nodeClock();
-  return {
-    clock,
-    random: options.random ?? nodeRandom(),
-    entropy: options.entropy ?? nodeEntropy(),
-    transport: options.transport ?? new NodeTransport({ logger: quietLogger(logger, clock) }),
-    resolver: limited(options.resolver, dns) ?? nodeResolver({ logger, ...resolverOptions(dns) }),
-    files: options.files ?? nodeFiles(),
-    logger,
-    onListenerThrow: options.onListenerThrow,
-  };
-}
-
-function limited(
-  resolver: Resolver | undefined,
-  dns: DnsOptions | undefined,
-): Resolver | undefined {
-  return dns === undefined ? resolver : (resolver?.within?.(dns.timeoutMs) ?? resolver);
-}
-
-function resolverOptions(dns: DnsOptions | undefined): NodeResolverOptions {
-  if (dns === undefined) return {};
-  return {
-    timeoutMs: dns.timeoutMs,
-    dnsConfigPath: dns.tcp ? dns.configPath : false,
-    dnsTimeoutMs: dns.tcpTimeoutMs,
-  };
-}
-
-/**
  * Builds a member's components and connects them:
  *
  * ```
@@ -151,7 +103,7 @@ export function assemble(
   const wear = new KeyWear({
     memberCount: () => core.table.memberCount(),
     onWorn: (key, estimate) => {
-      tellWornKey(core, key, estimate);
+      warnOfWornKey(core, key, estimate);
     },
   });
   const keyring = new Keyring(
@@ -163,7 +115,8 @@ export function assemble(
         }
       : null,
   );
-  const { core, keyUse }: CoreParts = createCore(config, ports, delegates, keyring);
+  const core: MemberContext = createContext(config, ports, delegates, keyring);
+  const keyUse = new KeyUse(core.table);
   const { keyLogFile } = config.encryption;
   const keyLog = keyLogFile === null ? null : new KeyLog(core, keyLogFile);
   const clusterKeys = new ClusterKeys(core, keyring, keyLog, savedKeys);
@@ -345,23 +298,102 @@ export function assemble(
   };
 }
 
-interface CoreParts {
-  readonly core: MemberContext;
-  readonly keyUse: KeyUse;
+/** Binds the sockets and starts receiving. @param done - called with the bound address */
+export function listen(
+  { core, inbound, server }: Parts,
+  done: (error: GossipError | null, bound: Address) => void,
+): void {
+  const { advertiseAddress, bindAddress, bindPort, limits } = core.config;
+  const { transport } = core.ports;
+  transport.listen(
+    {
+      bindAddress: bindAddress ?? chooseBindHost(advertiseAddress, transport.interfaceAddresses()),
+      bindPort,
+      limits: {
+        maxInboundStreams: limits.maxInboundStreams,
+        maxStreamBytes: maxStreamBytes(core.config),
+        streamIdleMs: limits.streamTimeoutMs,
+        dialTimeoutMs: limits.streamTimeoutMs,
+      },
+    },
+    {
+      onPacket: (bytes, from) => {
+        inbound.onPacket(bytes, from);
+      },
+      onStream: (connection) => server.accept(connection),
+    },
+    done,
+  );
 }
 
-function createCore(
+/**
+ * Chooses the advertised address, announces this member and starts all tickers.
+ *
+ * @returns the timer of the startup warnings, which wait until the caller can attach a listener
+ */
+export function startParts(parts: Parts, bound: Address): Timer {
+  const { clusterKeys, core, gossip, ownAddress, prober, pushPull, rejoin, rules } = parts;
+  const { config, local, ports } = core;
+  const { host, doubt } = ownAddress.choose(bound);
+  ports.logger.debug({ bound, advertised: local.address }, 'listening');
+  rules.announce(localMetadata(core));
+  for (const part of [gossip, prober, pushPull, rejoin, clusterKeys]) part.start();
+  parts.keyLog?.note(parts.keyring.entries().map(({ bytes }) => bytes));
+  return ports.clock.afterPendingInput(() => {
+    const isChosen = isWildcard(bound.host) && config.advertiseAddress === null;
+    if (doubt === 'loopback' && isChosen) warnOfLoopback(core, host);
+    parts.sealing.look();
+  });
+}
+
+/** Stops all tickers, streams and timers. Resolves once the sockets are closed. */
+export async function stopParts(parts: Parts): Promise<void> {
+  const { core, acks, answers, client, gossip, inbound, prober } = parts;
+  const { clusterKeys, pushPull, rejoin, rules, sealing, server } = parts;
+  const keysSaved = new Promise<void>((resolve) => {
+    clusterKeys.stop(resolve);
+  });
+  inbound.stop();
+  gossip.stop();
+  prober.stop();
+  pushPull.stop();
+  rejoin.stop();
+  answers.stop();
+  sealing.stop();
+  client.stop();
+  parts.questions.stop();
+  parts.standing.stop();
+  server.stop();
+  rules.close();
+  acks.clear();
+  await new Promise<void>((resolve) => {
+    core.ports.transport.close(resolve);
+  });
+  await keysSaved;
+  core.events.listeners.clear();
+  core.queue.clear();
+  core.newcomers.clear();
+  core.userQueue.clear();
+}
+
+/** Maximum bytes per inbound stream. A push/pull must fit even if the user message limit is low. */
+function maxStreamBytes({ limits, wire }: MemberlistConfig): number {
+  const recordBytes = wire === 'memberlist' ? wireStreamLimits(wire).maxMessageBytes : 0;
+  return Math.max(limits.maxStreamMessageBytes, recordBytes) + STREAM_FRAMING_BYTES;
+}
+
+function createContext(
   config: MemberlistConfig,
   ports: Ports,
   delegates: MemberlistDelegates,
   keyring: Keyring,
-): CoreParts {
+): MemberContext {
   const counters = new Counters();
   const table = new MemberTable(ports.random);
   const { label, encryption } = config;
   const { verifyIncoming, verifyOutgoing } = encryption;
   const time = new RingTime(ports.clock, (from, aheadMs) => {
-    tellBehind(core, from, aheadMs);
+    warnOfClockBehind(core, from, aheadMs);
   });
   const logger = quietLogger(ports.logger, ports.clock);
   const awareness = new Awareness(config.awareness.maxMult);
@@ -402,7 +434,7 @@ function createCore(
     userQueue: newQueue(),
     awareness,
     loopHealth,
-    reminders: new Reminders(ports.clock),
+    reminders: new WarningThrottle(ports.clock),
     reachability: watchReachability(() => core, { config, ports }),
     replays: new ReplayGuard(ports.clock, time),
     events: new MemberEvents({
@@ -421,7 +453,7 @@ function createCore(
   keyring.onEnabled = () => {
     setPacketBytes(core, core.path.packetBytes);
   };
-  return { core, keyUse: new KeyUse(table) };
+  return core;
 }
 
 /** A stall of at least one probe timeout worsens local health, at most once per probe interval. */
@@ -523,3 +555,4 @@ const MAX_OWN_METADATA_BYTES = 512;
 /** Tag and length in front of the metadata. */
 const METADATA_HEADER_BYTES = 3;
 const NO_BYTES = new Uint8Array(0);
+const STREAM_FRAMING_BYTES = 1024 * 1024;

@@ -1,7 +1,14 @@
 import type { JoinTarget, Memberlist, Seeds, Seeker } from '../../memberlist/index.ts';
-import { parseJoinTarget, Reminders } from '../../memberlist/index.ts';
+import { parseJoinTarget } from '../../memberlist/index.ts';
+import {
+  GossipError,
+  randomFraction,
+  sample,
+  sleep,
+  StateError,
+  WarningThrottle,
+} from '../../runtime/index.ts';
 import type { Clock, Random, Waiter } from '../../runtime/index.ts';
-import { GossipError, randomFraction, sample, sleep, StateError } from '../../runtime/index.ts';
 
 /**
  * Follows a seed source for the lifetime of the node.
@@ -18,7 +25,7 @@ export class SeedFollower {
   readonly #random: Random;
   readonly #memberlist: Memberlist;
   readonly #join: (targets: readonly JoinTarget[]) => Promise<number>;
-  readonly #reminders: Reminders;
+  readonly #reminders: WarningThrottle;
   readonly #stop = new AbortController();
   #first: Waiter<number> | null = null;
   #ended: Promise<unknown> = Promise.resolve();
@@ -37,7 +44,7 @@ export class SeedFollower {
     this.#random = random;
     this.#memberlist = memberlist;
     this.#join = join;
-    this.#reminders = new Reminders(clock);
+    this.#reminders = new WarningThrottle(clock);
   }
 
   get #isAlone(): boolean {

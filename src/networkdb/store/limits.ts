@@ -1,5 +1,5 @@
 import type { Clock } from '../../runtime/index.ts';
-import { Reminders } from '../../memberlist/index.ts';
+import { WarningThrottle } from '../../runtime/index.ts';
 import type { TableLimits } from '../config/config.ts';
 
 /*
@@ -29,12 +29,12 @@ export type LimitReached = (message: string, fields: Readonly<Record<string, unk
 /** Reports limits that are reached. */
 export class LimitWarnings {
   readonly #limits: TableLimits;
-  readonly #reminders: Reminders;
+  readonly #reminders: WarningThrottle;
   readonly #listener: LimitReached;
 
   constructor(clock: Clock, limits: TableLimits, listener: LimitReached) {
     this.#limits = limits;
-    this.#reminders = new Reminders(clock);
+    this.#reminders = new WarningThrottle(clock);
     this.#listener = listener;
   }
 

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { encodeCompound, MESSAGE_TYPE } from '../../../src/codec/index.ts';
-import { assemble, resolvePorts } from '../../../src/memberlist/wiring/assemble.ts';
+import { assemble } from '../../../src/memberlist/wiring/assemble.ts';
+import { resolvePorts } from '../../../src/memberlist/wiring/ports.ts';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
 import { UserHandoff } from '../../../src/memberlist/gossip/user-inbox.ts';

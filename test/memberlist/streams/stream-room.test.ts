@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Reminders } from '../../../src/memberlist/events/warning-throttle.ts';
+import { WarningThrottle } from '../../../src/runtime/index.ts';
 import { ADMITTED_BYTES, StreamRoom } from '../../../src/memberlist/streams/stream-room.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 
@@ -50,7 +50,7 @@ test('the first 64 KiB of a stream is always admitted', () => {
 
 test('reminders are capped per kind, and one kind does not suppress another', () => {
   const clock = new VirtualClock();
-  const reminders = new Reminders(clock);
+  const reminders = new WarningThrottle(clock);
   let told = 0;
   for (let source = 0; source < 10_000; source += 1) {
     if (reminders.isDue('packets', `10.0.${source >> 8}.${source & 255}`)) told += 1;

@@ -1,4 +1,4 @@
-import { formatAddress } from '../../runtime/index.ts';
+import { warnOfBlockedUdp } from '../events/warnings.ts';
 import type { MemberContext } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
@@ -50,20 +50,10 @@ export class UdpBlocked {
       } else {
         this.#streamPing(record, timeoutMs, (isThere) => {
           this.#isAsking = false;
-          if (isThere) this.#tell(record);
+          if (isThere) warnOfBlockedUdp(this.#core, record);
         });
       }
     });
-  }
-
-  #tell({ name: node, address }: MemberRecord): void {
-    const { events, local } = this.#core;
-    const isOtherFamily = address.host.includes(':') !== local.address.host.includes(':');
-    const advice = isOtherFamily
-      ? "one of the two listens on IPv4 only: set its bindAddress to '::'"
-      : `allow inbound UDP on that port and on this node's (${formatAddress(local.address)})`;
-    const text = `${node} at ${formatAddress(address)} answers over TCP but not over UDP: ${advice}`;
-    events.warn('WARN_UDP_BLOCKED', text, { node, ...address });
   }
 }
 
