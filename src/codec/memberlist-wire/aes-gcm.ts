@@ -2,7 +2,7 @@ import { createCipheriv, createDecipheriv } from 'node:crypto';
 
 import { CodecError } from '../../runtime/errors.ts';
 import { ByteChunks } from '../bytes/byte-chunks.ts';
-import { concatBytes, plainBytes } from '../bytes/bytes.ts';
+import { concatBytes, plainBytes, slabAlloc } from '../bytes/bytes.ts';
 import { Refusal, refuseMalformed, refuseTruncated } from '../common/refusal.ts';
 
 /*
@@ -47,15 +47,15 @@ export interface EnvelopeSecret {
   readonly bound: Uint8Array;
 }
 
-/** Seals a plaintext. */
+/** Seals a plaintext. The result is a view; see `slabAlloc`. */
 export function sealEnvelope(
   version: EnvelopeVersion,
   plaintext: Uint8Array,
   { key, nonce, bound }: EnvelopeSecret,
 ): Uint8Array {
   const cipher = createCipheriv(algorithmOf(key), key, nonce, { authTagLength: TAG_BYTES });
-  cipher.setAAD(bound);
-  const out = new Uint8Array(envelopeBytes(version, plaintext.length));
+  if (bound.length > 0) cipher.setAAD(bound);
+  const out = slabAlloc(envelopeBytes(version, plaintext.length));
   out[0] = version;
   out.set(nonce, 1);
   let at = 1 + AES_NONCE_BYTES;
@@ -158,7 +158,7 @@ export function openEnvelope(
   const nonce = envelope.subarray(1, 1 + AES_NONCE_BYTES);
   const tagAt = envelope.length - TAG_BYTES;
   const decipher = createDecipheriv(algorithmOf(key), key, nonce, { authTagLength: TAG_BYTES });
-  decipher.setAAD(bound);
+  if (bound.length > 0) decipher.setAAD(bound);
   decipher.setAuthTag(envelope.subarray(tagAt));
   const plaintext = plainBytes(decipher.update(envelope.subarray(1 + AES_NONCE_BYTES, tagAt)));
   try {

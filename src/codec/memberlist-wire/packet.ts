@@ -50,6 +50,8 @@ import { SEALED_MARK } from '../protobuf-wire/secretbox.ts';
 
 /** First protocol version that supports the checksum. */
 const CHECKSUM_VERSION = 5;
+/** Refilled for every packet, because passing a new array to the cipher costs an off-heap allocation. */
+const scratchNonce = new Uint8Array(AES_NONCE_BYTES);
 
 /** Seals and opens datagrams as Go memberlist does. */
 export class GoPacketCodec implements PacketEnvelope {
@@ -79,10 +81,9 @@ export class GoPacketCodec implements PacketEnvelope {
     let bytes = compression ? compressIfSmaller(message) : message;
     if (hasChecksum(options)) bytes = addChecksum(bytes);
     if (this.#seals()) {
-      const nonce = new Uint8Array(AES_NONCE_BYTES);
-      entropy.fill(nonce);
+      entropy.fill(scratchNonce);
       const key = keyring.primary;
-      const secret = { key: key.bytes, nonce, bound: this.#label };
+      const secret = { key: key.bytes, nonce: scratchNonce, bound: this.#label };
       bytes = sealEnvelope(this.#version, bytes, secret);
       keyring.countSealed(key);
     }
