@@ -109,6 +109,20 @@ describe('a ticker', () => {
     assert.deepEqual([others.length, missed.length, ticks.length], [8, 4, 4], ticks.join(' '));
   });
 
+  it('ticks once after a stall, then waits a full interval', (t) => {
+    const clock = new VirtualClock();
+    const ticks: number[] = [];
+    ticking(clock, 1, ticks).start();
+    const now = clock.now.bind(clock);
+    t.mock.method(clock, 'now', () => now() + 5_500);
+    clock.runFor(2 * INTERVAL_MS);
+    const [first = 0] = ticks;
+    assert.deepEqual(
+      ticks.map((at) => Math.round(at - first)),
+      [0, INTERVAL_MS],
+    );
+  });
+
   it('does not wake when it was stopped', () => {
     const clock = new VirtualClock();
     const ports = { clock, random: new SeededRandom(6) };

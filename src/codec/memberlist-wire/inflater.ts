@@ -170,7 +170,7 @@ export class Inflater {
     if (value === null) return false;
     switch (this.#step) {
       case 'key':
-        this.#step = STEP_OF_KEY[new MsgpackReader(value).key() ?? ''] ?? 'other';
+        this.#step = STEP_OF_KEY.get(new MsgpackReader(value).key() ?? '') ?? 'other';
         return true;
       case 'algorithm':
         requireLzw(new MsgpackReader(value).integer());
@@ -251,7 +251,10 @@ const BYTES_HEADER_BYTES: Readonly<Record<number, number>> = {
   0xda: 3,
   0xdb: 5,
 };
-const STEP_OF_KEY: Readonly<Record<string, Step>> = { Algo: 'algorithm', Buf: 'buffer' };
+const STEP_OF_KEY = new Map<string, Step>([
+  ['Algo', 'algorithm'],
+  ['Buf', 'buffer'],
+]);
 
 function announcedBytes(header: Uint8Array): number {
   const first = header[0] as number;

@@ -77,8 +77,8 @@ export class GoStreamCodec implements StreamEnvelope {
   /** Like Go, closes a stream with the wrong label without replying. */
   #refuse(error: ErrorMessage): Uint8Array[] {
     if (error.reason === 'label') return [];
-    const wellFormed = error.text.replace(/\p{Surrogate}/gu, '\ufffd');
-    const text = wellFormed.slice(0, MAX_REFUSAL_BYTES >> 2);
+    // Truncate first, because truncation can split a surrogate pair.
+    const text = error.text.slice(0, MAX_REFUSAL_BYTES >> 2).replace(/\p{Surrogate}/gu, '\ufffd');
     const sealer = this.#sealer(new Uint8Array(0));
     const ready: Uint8Array[] = [];
     for (const piece of encodeGoStreamMessage({ ...error, text }))

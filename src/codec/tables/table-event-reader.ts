@@ -36,6 +36,8 @@ export interface ReadTableEvent extends KeptTableEvent {
   readonly isDeleted: boolean;
 }
 
+const NO_BYTES = new Uint8Array(0);
+
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 
 /** A reusable decoder whose fields describe the last event it read. */
@@ -48,7 +50,7 @@ export class TableEventReader implements ReadTableEvent {
   table = '';
   key = '';
   residualReapSeconds = 0;
-  readonly #value: Mutable<BytePlace> = { bytes: new Uint8Array(0), start: 0, end: 0 };
+  readonly #value: Mutable<BytePlace> = { bytes: NO_BYTES, start: 0, end: 0 };
   readonly #input: Mutable<BytePlace> = { bytes: this.#value.bytes, start: 0, end: 0 };
 
   /** Returns the encoded event without copying. Made on demand, because most bulk sync events need no view. */
@@ -184,8 +186,6 @@ export class TableEventReader implements ReadTableEvent {
 /** The weight of a varint's seventh byte, which keeps numbers below 2^49. */
 const MAX_SCALE = 2 ** 42;
 
-const reader = new TableEventReader();
-
 /**
  * Reads a table event.
  *
@@ -193,7 +193,7 @@ const reader = new TableEventReader();
  * @throws CodecError for invalid input
  */
 export function decodeTableEvent(data: Uint8Array): TableEvent {
-  reader.read(plainBytes(data), 0, data.length);
+  const reader = new TableEventReader().read(plainBytes(data), 0, data.length);
   const { kind, time, owner, network, table, key, residualReapSeconds } = reader;
   const { bytes, start, end } = reader.valuePlace;
   const value = slabCopy(bytes, start, end);

@@ -70,7 +70,8 @@ export class Ticker {
   readonly #tick = (): void => {
     const intervalMs = this.#options.intervalMs();
     const now = this.#clock.now();
-    this.#dueAt = Math.max(this.#dueAt + intervalMs, now);
+    this.#dueAt += intervalMs;
+    if (this.#dueAt <= now) this.#dueAt = now + intervalMs;
     if (this.#options.isIdle?.() === true) {
       this.#timer = null;
       this.#isSleeping = true;

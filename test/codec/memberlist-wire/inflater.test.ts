@@ -291,3 +291,12 @@ test('ByteChunks slices, copies and shrinks like a single array', () => {
   assert.deepEqual(chunks.shift(), bytes.slice(0, 7));
   assert.equal(chunks.length, 62);
 });
+
+test('fields named like properties of Object are skipped like any unknown field', () => {
+  const message = text(100);
+  const fields = compressMessage(message).subarray(2);
+  for (const key of ['constructor', '__proto__', 'toString']) {
+    const extra = Uint8Array.of(0x83, 0xa0 + key.length, ...Buffer.from(key), 1);
+    assert.deepEqual(inflate([extra, fields]), message);
+  }
+});

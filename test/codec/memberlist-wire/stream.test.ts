@@ -329,3 +329,14 @@ test('a mutated stream decodes, stays incomplete or throws a typed error', () =>
     { numRuns: 300 },
   );
 });
+
+test('a long refusal can be truncated inside a surrogate pair', () => {
+  const wire = wireOf([]);
+  const text = `a${'😀'.repeat(200)}`;
+  const bytes = wire.streams.accept().refuse({ type: 'error', reason: 'key', text });
+  assert.deepEqual(read(wire, wire.streams.initiate().reply, bytes), {
+    type: 'error',
+    reason: 'unknown',
+    text: `a${'😀'.repeat(127)}\ufffd`,
+  });
+});

@@ -2,6 +2,8 @@
 // generated code.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 
 import fc from 'fast-check';
 
@@ -198,4 +200,14 @@ test('a reader exposes the last event, and earlier toEvent() results stay valid'
   assert.deepEqual([taken.key, taken.time, taken.value], ['a', 7, 'aaaaaaaaa']);
   assert.deepEqual([reader.key, reader.time, reader.value], ['b', 2n ** 60n, 'bbbbbbbbb']);
   assert.equal(reader.valueBytes, 9);
+});
+
+test('decoding an event does not keep its input alive', async () => {
+  const input = new WeakRef(Uint8Array.of(0x3a, 1, 7));
+  const { value } = decodeTableEvent(input.deref()!);
+  await new Promise(setImmediate);
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc()');
+  assert.equal(input.deref(), undefined);
+  assert.deepEqual([...value], [7]);
 });

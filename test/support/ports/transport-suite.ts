@@ -105,13 +105,15 @@ function packets(check: Check): void {
   check('gives each datagram its own memory', async (harness, ring) => {
     const [a, b] = [await ring.start(), await ring.start()];
     for (let index = 0; index < 20; index += 1) {
-      a.transport.sendPacket(b.address, Uint8Array.of(index));
+      const sent = Uint8Array.of(index, 0);
+      a.transport.sendPacket(b.address, sent);
       await harness.run(() => b.packets.length === index + 1);
-      b.packets[index]?.bytes.fill(99, 1);
+      b.packets[index]?.bytes.fill(100 + index, 1);
+      assert.deepEqual([...sent], [index, 0]);
     }
     assert.deepEqual(
-      b.packets.map(({ bytes }) => bytes[0]),
-      Array.from({ length: 20 }, (_, index) => index),
+      b.packets.map(({ bytes }) => [...bytes]),
+      Array.from({ length: 20 }, (_, index) => [index, 100 + index]),
     );
   });
 

@@ -38,7 +38,8 @@ export interface NodeResolverOptions {
    */
   readonly dnsConfigPath?: string | false;
   /**
-   * Milliseconds for the TCP queries, which count towards `timeoutMs`.
+   * Milliseconds for the TCP queries, which count towards `timeoutMs`. If that would leave no time
+   * for the system resolver, each gets half.
    *
    * @defaultValue 2000
    */
@@ -66,7 +67,7 @@ export interface NodeResolverOptions {
 export function nodeResolver(options: NodeResolverOptions = {}): Resolver {
   const { timeoutMs = 5_000, dnsTimeoutMs = 2_000, logger = silentLogger } = options;
   const { dnsConfigPath = SYSTEM_CONFIG_PATH, system = systemLookup } = options;
-  const limitMs = Math.min(dnsTimeoutMs, timeoutMs);
+  const limitMs = dnsTimeoutMs < timeoutMs ? dnsTimeoutMs : timeoutMs / 2;
   const hasOwnServer = dnsConfigPath !== false && dnsConfigPath !== SYSTEM_CONFIG_PATH;
   return {
     lookup(host, done): void {

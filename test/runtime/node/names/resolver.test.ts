@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import systemDns from 'node:dns';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
@@ -179,20 +181,42 @@ describe("Node's resolver", () => {
 
   it('follows the dns options of a node and queries no server when TCP is off', async (t) => {
     const { server, dnsConfigPath: configPath } = await serverAt(t, answering([a('10.0.0.1')], []));
-    // The system resolves this without a query, and DNS does not know it.
-    const host = '127.1';
+    const lookup = t.mock.method(
+      systemDns,
+      'lookup',
+      (_host: string, _options: object, done: (error: Error) => void) => {
+        setImmediate(done, noSuchName());
+      },
+    );
+    syncBuiltinESMExports();
+    t.after(() => {
+      lookup.mock.restore();
+      syncBuiltinESMExports();
+    });
     const ask = (dns: object): Promise<readonly string[]> => {
       const { memberlist } = resolveNetworkDBConfig({ dns: { configPath, ...dns } });
       const { resolver } = resolvePorts({}, memberlist.dns);
-      return new Promise((done) => resolver.lookup(host, (_error, hosts) => done(hosts)));
+      return new Promise((done) => resolver.lookup(HOST, (_error, hosts) => done(hosts)));
     };
-    assert.deepEqual(await ask({}), ['127.0.0.1']);
-    assert.equal(server.connections, 0);
     for (const dns of [{ tcp: false }, { tcpFirst: false }]) {
       const { memberlist } = resolveNetworkDBConfig({ dns });
       assert.equal(memberlist.dns.tcp, false);
-      assert.deepEqual(await ask(dns), ['127.0.0.1']);
+      assert.deepEqual(await ask(dns), []);
     }
+    assert.equal(server.connections, 0);
+    assert.deepEqual(await ask({}), ['10.0.0.1']);
+    assert.equal(lookup.mock.callCount(), 3);
+  });
+
+  it('leaves time for the system when the TCP timeout is as long as the whole lookup', async (t) => {
+    t.mock.timers.enable({ apis: ['setTimeout'] });
+    const delayed: SystemLookup = (_host, _family, done) => {
+      setTimeout(() => done(null, ['10.0.0.1']), 900);
+    };
+    const dnsConfigPath = configFile(t, '');
+    const found = find(HOST, { dnsConfigPath, system: delayed, timeoutMs: 2_000 });
+    t.mock.timers.tick(900);
+    assert.deepEqual((await found).hosts, ['10.0.0.1']);
   });
 });
 
