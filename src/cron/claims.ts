@@ -99,13 +99,13 @@ export class Claims {
         if (change.kind === 'resync') continue;
         // If a member claims a run just before it leaves, the claim may arrive only in the delete event.
         this.#note(change.owner, change.kind === 'delete' ? change.previous : change.value);
-        this.#tell();
+        this.#notify();
       }
     } catch {
       // The simulated process crashed.
     }
     this.#isOver = true;
-    this.#tell();
+    this.#notify();
   }
 
   #note(member: string, { task, runs }: Claim): void {
@@ -114,7 +114,7 @@ export class Claims {
     putLast(this.#runs, task, claims, MAX_TASKS);
   }
 
-  #tell(): void {
+  #notify(): void {
     for (const listener of [...this.#listeners]) listener();
   }
 }

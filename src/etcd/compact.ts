@@ -1,7 +1,7 @@
 import { sleep, utf8 } from '../runtime/index.ts';
 import { COMPARE } from './grpc/api.ts';
 import type { StoreParts } from './follow.ts';
-import { hasEnded, isRefused, retryMs } from './follow.ts';
+import { isAborted, isRefused, retryMs } from './follow.ts';
 
 /*
  * Follows the compaction protocol of the Kubernetes API server, so both can share an etcd. In each
@@ -46,7 +46,7 @@ async function clusterOf(parts: StoreParts, signal: AbortSignal): Promise<bigint
       const { header } = await parts.rpc.call('range', { key: KEY }, signal);
       return header?.clusterId ?? 0n;
     } catch (error) {
-      if (hasEnded(signal)) break;
+      if (isAborted(signal)) break;
       if (isRefused(error)) throw error;
       parts.onProblem(error);
       await sleep(parts.clock, retryMs(parts.random, tries), signal).catch(() => undefined);
@@ -65,7 +65,7 @@ async function runRounds(
   let revision = 0n;
   while (!signal.aborted) {
     await sleep(clock, everyMs, signal).catch(() => undefined);
-    if (hasEnded(signal)) return;
+    if (isAborted(signal)) return;
     try {
       const isExpected = { key: KEY, target: COMPARE.version, version: round };
       const put = { key: KEY, value: utf8(String(revision)) };
@@ -80,7 +80,7 @@ async function runRounds(
       round = succeeded ? round + 1n : (responses[0]?.range?.kvs[0]?.version ?? 0n);
       if (succeeded && old > 0n) await rpc.call('compact', { revision: old }, signal);
     } catch (error) {
-      if (!hasEnded(signal)) onProblem(error);
+      if (!isAborted(signal)) onProblem(error);
     }
   }
 }

@@ -65,6 +65,8 @@ export interface CompactOptions extends EndOptions {
 export class Etcd implements AsyncDisposable {
   readonly #parts: SeedParts;
   readonly #tasks = new Set<AbortController>();
+  /** The leader of each office, or null while they are not watched. */
+  #leaders: ReadonlyMap<string, string> | null = null;
   #node: string | null = null;
   #isClosed = false;
 
@@ -113,6 +115,21 @@ export class Etcd implements AsyncDisposable {
     checkName('as', as, ': join with seeds() of this store first, or name the candidate');
     checkDuration('ttlMs', ttlMs, 2_000);
     return this.#until(options, (signal) => lead(this.#parts, { office, as, ttlMs }, signal));
+  }
+
+  /**
+   * Returns the last known leader of an office. Use it to route requests; only a {@link Term} gives authority.
+   *
+   * The first call starts a watch that runs until the store closes.
+   *
+   * @returns undefined while the office is vacant, and until etcd has first answered
+   * @throws StateError with `ERR_ARGUMENT_INVALID` or `ERR_CLOSED`
+   */
+  leader(office: string): string | undefined {
+    checkName('office', office);
+    this.#assertOpen();
+    if (this.#leaders === null) void this.#watchLeaders();
+    return this.#leaders?.get(office);
   }
 
   /**
@@ -192,6 +209,17 @@ export class Etcd implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
     await Promise.resolve();
+  }
+
+  async #watchLeaders(): Promise<void> {
+    this.#leaders = new Map();
+    try {
+      for await (const leaders of this.follow(`${this.#parts.prefix}leader/`))
+        this.#leaders = leaders;
+    } catch (error) {
+      if (!this.#isClosed) this.#parts.onProblem(error);
+    }
+    this.#leaders = null; // The next call tries again.
   }
 
   async *#until<T>(

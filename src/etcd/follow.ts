@@ -40,7 +40,7 @@ export async function* follow(
         if (answer.events.length > 0) yield (known = new Map(values));
       }
     } catch (error) {
-      if (hasEnded(signal)) return;
+      if (isAborted(signal)) return;
       if (known === null && (isRefused(error) || codeOf(error) === 'ERR_STORE_FAILED')) throw error;
       onProblem(error);
     }
@@ -49,7 +49,7 @@ export async function* follow(
 }
 
 /** Reads `aborted` after an await, where TypeScript would wrongly keep an earlier narrowing. */
-export function hasEnded(signal: AbortSignal): boolean {
+export function isAborted(signal: AbortSignal): boolean {
   return signal.aborted;
 }
 

@@ -1,7 +1,7 @@
 import { sleep, utf8 } from '../runtime/index.ts';
 import { COMPARE } from './grpc/api.ts';
 import type { StoreParts } from './follow.ts';
-import { follow, hasEnded, isRefused, retryMs } from './follow.ts';
+import { follow, isAborted, isRefused, retryMs } from './follow.ts';
 import { Lease } from './lease.ts';
 
 /** A period during which this process is the leader. */
@@ -43,7 +43,7 @@ export async function* lead(
         await kept;
       }
     } catch (error) {
-      if (hasEnded(signal)) return;
+      if (isAborted(signal)) return;
       if (isRefused(error)) throw error;
       parts.onProblem(error);
       await sleep(parts.clock, retryMs(parts.random, tries), signal).catch(() => undefined);
@@ -108,7 +108,7 @@ async function keep(
       if (isAlive && succeeded) arm();
       else term.abort(new Error(isAlive ? 'the key was deleted' : 'the lease has expired'));
     } catch (error) {
-      if (!hasEnded(signal)) onProblem(error);
+      if (!isAborted(signal)) onProblem(error);
     }
   }
   timer.cancel();

@@ -4,7 +4,7 @@ import { formatAddress, randomFraction, sleep, utf8 } from '../runtime/index.ts'
 import type { Rpc } from './grpc/api.ts';
 import { COMPARE } from './grpc/api.ts';
 import type { StoreParts } from './follow.ts';
-import { follow, hasEnded, retryMs } from './follow.ts';
+import { follow, isAborted, retryMs } from './follow.ts';
 import type { HeartbeatOptions } from './heartbeat.ts';
 import { Lease } from './lease.ts';
 import type { NodeRecord } from './node-records.ts';
@@ -107,7 +107,7 @@ async function register(
       }
       tries = 0;
     } catch (error) {
-      if (hasEnded(signal)) break;
+      if (isAborted(signal)) break;
       onProblem(error);
       pauseMs = Math.min(pauseMs, retryMs(random, tries));
       tries += 1;

@@ -171,3 +171,18 @@ test('two candidates lead in turn, with increasing fencing tokens', async (t) =>
   for (const stop of stops.values()) stop.abort();
   await Promise.all(campaigns);
 });
+
+test('leader() follows an office from one candidate to the next', async (t) => {
+  const server = await EtcdServer.start(t);
+  const [observer, store] = [storeAt(t, server.url), storeAt(t, server.url)];
+  for (const name of ['a', 'b']) {
+    for await (const term of store.lead('jobs', { as: name })) {
+      await runReal(() => observer.leader('jobs') === name);
+      assert.deepEqual([term.signal.aborted, observer.leader('job')], [false, undefined]);
+      break;
+    }
+    await runReal(() => observer.leader('jobs') === undefined);
+  }
+  observer.close();
+  assert.throws(() => observer.leader('jobs'), { code: 'ERR_CLOSED' });
+});
