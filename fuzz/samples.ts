@@ -85,6 +85,13 @@ export const STREAM_MESSAGES: readonly StreamMessage[] = [
   { type: 'error', reason: 'busy', text: 'too many at once' },
 ];
 
+/** The request, the reply and the push of a comparison of member records. */
+export const SUMMED_PUSH_PULLS: readonly StreamMessage[] = [
+  { nodes: [], userState: NONE, sums: { records: utf8('sum 0...sum 1...'), state: utf8('sum') } },
+  { nodes: PUSH_PULL_NODES, userState: NONE, sums: { records: utf8('sum 0...'), state: NONE } },
+  { nodes: PUSH_PULL_NODES, userState: utf8('state'), sums: { records: NONE, state: NONE } },
+].map((fields) => ({ type: 'pushPull', join: false, ...fields }));
+
 const event = { owner: 'n1', network: 'prod', table: 'services', key: 'api-1' };
 
 /** Table events of every kind. */

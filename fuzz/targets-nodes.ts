@@ -6,7 +6,14 @@ import type { Address, Logger, StreamConnection, TransportHandlers } from '../sr
 import { GossipError, SeededRandom } from '../src/runtime/index.ts';
 import type { MemoryRuntime } from '../src/simulator/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../src/simulator/index.ts';
-import { joined, PACKET_MESSAGES, PUSH_PULL_NODES, STREAM_MESSAGES, utf8 } from './samples.ts';
+import {
+  joined,
+  PACKET_MESSAGES,
+  PUSH_PULL_NODES,
+  STREAM_MESSAGES,
+  SUMMED_PUSH_PULLS,
+  utf8,
+} from './samples.ts';
 import { GOSSIP_SEEDS } from './targets-tables.ts';
 import type { FuzzTarget } from './target.ts';
 import { wireOf } from './wires.ts';
@@ -155,6 +162,11 @@ export function nodeTargets(): FuzzTarget[] {
     victimTarget({
       name: 'node, streams',
       seeds: [...STREAM_MESSAGES, ...gossipStreams].map((m) => joined(encodeStreamMessage(m))),
+      hear: (victim, bytes) => victim.stream(seal(bytes)),
+    }),
+    victimTarget({
+      name: 'node, record sums',
+      seeds: SUMMED_PUSH_PULLS.map((m) => joined(encodeStreamMessage(m))),
       hear: (victim, bytes) => victim.stream(seal(bytes)),
     }),
     victimTarget({

@@ -53,6 +53,9 @@ export interface Pace {
   readonly wallSeconds: number;
   /** Virtual seconds in one of CPU time. */
   readonly ratio: number;
+  /** Bytes that all nodes sent. */
+  readonly packetBytes: number;
+  readonly streamBytes: number;
 }
 
 /** What to measure. */
@@ -128,12 +131,22 @@ function paceOf(world: World): () => Pace {
   const virtualMs = world.now;
   const wallMs = performance.now();
   const cpu = process.cpuUsage();
+  const before = world.network.counters();
+  const since = (name: string): number =>
+    (world.network.counters()[name] ?? 0) - (before[name] ?? 0);
   return () => {
     const { user, system } = process.cpuUsage(cpu);
     const virtualSeconds = (world.now - virtualMs) / 1000;
     const cpuSeconds = (user + system) / 1e6;
     const wallSeconds = (performance.now() - wallMs) / 1000;
-    return { virtualSeconds, cpuSeconds, wallSeconds, ratio: virtualSeconds / cpuSeconds };
+    return {
+      virtualSeconds,
+      cpuSeconds,
+      wallSeconds,
+      ratio: virtualSeconds / cpuSeconds,
+      packetBytes: since('packets.bytes'),
+      streamBytes: since('streams.bytes'),
+    };
   };
 }
 
@@ -211,6 +224,7 @@ function speedText(report: SpeedReport): string {
     line('one view', startUp),
     line('until quiet', untilQuiet),
     line('quiet', quiet),
+    `sent        ${(untilQuiet.packetBytes / 1e6).toFixed(1)} MB in packets and ${(untilQuiet.streamBytes / 1e6).toFixed(1)} MB on streams, until quiet`,
     `held        ${held(memory.quietBytes)}, when quiet`,
     `            ${held(memory.endBytes)}, ${quiet.virtualSeconds.toFixed(0)} s later`,
     `resident    ${mebibytes(memory.peakResidentBytes)} at most`,

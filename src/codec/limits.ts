@@ -25,6 +25,12 @@ export const MAX_INFLATED_PACKET_BYTES = 1_048_576;
 export const MAX_METADATA_BYTES = 65_536;
 /** One length-prefixed record on a stream: a node with its metadata, or a header. */
 export const MAX_STREAM_RECORD_BYTES = 73_728;
+/** Buckets of member records that one push/pull compares. */
+export const MAX_RECORD_BUCKETS = 1_024;
+/** Size of one bucket's sum. */
+export const RECORD_SUM_BYTES = 8;
+/** Size of the sum of a push/pull's user state. */
+export const MAX_STATE_SUM_BYTES = 64;
 /** Nodes in one push/pull. */
 export const MAX_PUSH_PULL_NODES = 1_048_576;
 /** User state of one push/pull. */

@@ -126,6 +126,16 @@ export interface PushPullMessage {
   readonly join: boolean;
   readonly nodes: readonly PushPullNode[];
   readonly userState: Uint8Array;
+  /** Present if the message carries only differences. The memberlist wire has no sums. */
+  readonly sums?: PushPullSums;
+}
+
+/** A summary of the sender's state. Both fields are empty in the push that ends a comparison. */
+export interface PushPullSums {
+  /** Eight bytes per bucket of member records. The number of buckets is a power of two. */
+  readonly records: Uint8Array;
+  /** The sum of the user state; empty if it has none. */
+  readonly state: Uint8Array;
 }
 
 /** Why a peer refused a stream. Code acts only on the reason, never on the accompanying text. */

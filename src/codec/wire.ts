@@ -13,7 +13,6 @@ import {
 import type { PacketMessage, PushPullNode, StreamMessage } from './messages.ts';
 import { createGoStreamReader, encodeGoStreamMessage } from './memberlist-wire/stream-messages.ts';
 import { PacketCodec } from './protobuf-wire/packet.ts';
-import { recordBlocks } from './protobuf-wire/record-blocks.ts';
 import { SECRETBOX_KEY_LENGTHS } from './protobuf-wire/secretbox.ts';
 import { StreamCodec } from './protobuf-wire/stream.ts';
 import {
@@ -63,10 +62,7 @@ export interface Wire {
   inflateMessage(bytes: Uint8Array, maxBytes: number): Uint8Array;
   /** Encodes a message as stream plaintext, in pieces of at most 64 KiB. */
   encodeStreamMessage(message: StreamMessage): Iterable<Uint8Array>;
-  /**
-   * Returns a shared list with the same records, or else the given list, which it may freeze. A list
-   * sorted by name is encoded only once for as long as the cluster agrees on it.
-   */
+  /** Returns the given list. @deprecated Lists are no longer cached, so use the list directly. */
   sharedNodes(nodes: readonly PushPullNode[]): readonly PushPullNode[];
   /** Reads one message from the plaintext of a stream. */
   createStreamReader(limits?: Partial<StreamReaderLimits>): StreamReader;
@@ -121,6 +117,7 @@ export function createWire(name: WireName, options: StreamEnvelopeOptions): Wire
       return {
         name,
         ...PROTOBUF_MESSAGES,
+        sharedNodes: (nodes) => nodes,
         inflateMessage: refuseCompressed,
         packets: new PacketCodec(options),
         streams: new StreamCodec(options),
@@ -129,6 +126,7 @@ export function createWire(name: WireName, options: StreamEnvelopeOptions): Wire
       return {
         name,
         ...GO_MESSAGES,
+        sharedNodes: (nodes) => nodes,
         inflateMessage,
         packets: new GoPacketCodec(options),
         streams: new GoStreamCodec(options),
@@ -138,11 +136,7 @@ export function createWire(name: WireName, options: StreamEnvelopeOptions): Wire
 
 type MessageCodec = Pick<
   Wire,
-  | 'encodePacketMessage'
-  | 'decodePacketMessage'
-  | 'encodeStreamMessage'
-  | 'createStreamReader'
-  | 'sharedNodes'
+  'encodePacketMessage' | 'decodePacketMessage' | 'encodeStreamMessage' | 'createStreamReader'
 >;
 
 /** Each wire's message codec is shared by the whole process. */
@@ -152,17 +146,8 @@ const PROTOBUF_MESSAGES: MessageCodec = ((): MessageCodec => {
   return {
     encodePacketMessage: cachedMessageEncoder(encodePacketMessage),
     decodePacketMessage: cachedMessageDecoder(decodePacketMessage),
-    encodeStreamMessage: (message) => encodeStreamMessage(message, encodeNode, recordBlocks),
-    createStreamReader: (limits) => createStreamReader(limits, decodeNode, recordBlocks),
-    sharedNodes: (nodes) => {
-      Object.freeze(nodes);
-      try {
-        return recordBlocks.listOf(recordBlocks.blocksOf(nodes, encodeNode) ?? []) ?? nodes;
-      } catch {
-        // The encoding error will surface when the list is sent.
-        return nodes;
-      }
-    },
+    encodeStreamMessage: (message) => encodeStreamMessage(message, encodeNode),
+    createStreamReader: (limits) => createStreamReader(limits, decodeNode),
   };
 })();
 
@@ -174,7 +159,6 @@ const GO_MESSAGES: MessageCodec = ((): MessageCodec => {
     decodePacketMessage: cachedMessageDecoder(decodeGoPacketMessage),
     encodeStreamMessage: (message) => encodeGoStreamMessage(message, encodeNode),
     createStreamReader: (limits) => createGoStreamReader(limits, decodeNode),
-    sharedNodes: (nodes) => nodes,
   };
 })();
 

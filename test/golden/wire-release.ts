@@ -6,6 +6,7 @@ import {
   NETWORK_PUSH_PULL,
   PACKET_MESSAGES,
   STREAM_MESSAGES,
+  SUMMED_PUSH_PULLS,
   TABLE_EVENTS,
   utf8,
 } from '../../fuzz/samples.ts';
@@ -65,6 +66,7 @@ export function presentEntries(): GoldenEntry[] {
     for (const message of [messages[0], compound]) add('packet', { ...sealing, message });
   }
   const plaintexts = STREAM_MESSAGES.map((message) => add('streamMessage', message));
+  for (const message of SUMMED_PUSH_PULLS) add('streamMessage', message);
   const long = utf8('all that a node knows; '.repeat(3200));
   for (const sealing of sealings()) {
     for (const plaintext of [plaintexts[0], long, new Uint8Array(0)]) {

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 import type * as Today from '../../src/index.ts';
+import type * as Members from '../../src/memberlist/index.ts';
 
 /*
  * Builds the first release from git history, to test that today's code stays compatible with it.
@@ -21,6 +22,13 @@ export async function loadReleased(): Promise<Released | null> {
   const door = join(HOME, 'dist', 'index.js');
   if (!existsSync(door) && !build()) return null;
   return (await import(pathToFileURL(door).href)) as Released;
+}
+
+/** @returns the release's membership layer, or null if its commit is missing */
+export async function loadReleasedMembers(): Promise<typeof Members | null> {
+  if ((await loadReleased()) === null) return null;
+  const entry = join(HOME, 'dist', 'memberlist', 'index.js');
+  return (await import(pathToFileURL(entry).href)) as typeof Members;
 }
 
 function build(): boolean {

@@ -3,7 +3,7 @@ import { ByteQueue, malformedError } from '../bytes/bytes.ts';
 import { GrowingBytes } from '../bytes/growing-bytes.ts';
 import { asCodecError } from '../bytes/protobuf.ts';
 import type { StreamOpener } from '../envelope.ts';
-import type { PushPullNode, StreamMessage } from '../messages.ts';
+import type { PushPullNode, PushPullSums, StreamMessage } from '../messages.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
 import { requireWithin } from './field-checks.ts';
 
@@ -39,14 +39,6 @@ export interface StreamReader {
    * @throws CodecError for invalid or oversized input; the reader is unusable afterwards
    */
   push(bytes: Uint8Array): void;
-  /**
-   * Announces a whole piece from the opener before it is pushed, possibly in slices. If the piece is a
-   * cached block, the reader counts its bytes without decoding them.
-   *
-   * @returns whether decoding will be skipped
-   * @internal
-   */
-  expect?(piece: Uint8Array): boolean;
   /** The message, once it is complete. */
   readonly message: StreamMessage | null;
   /** Number of unusable push/pull records that were skipped. */
@@ -68,6 +60,7 @@ export interface PushPullHeader {
   readonly join: boolean;
   readonly nodes: number;
   readonly userStateBytes: number;
+  readonly sums?: PushPullSums | undefined;
 }
 
 /** The part of the message that the reader expects next. */
@@ -78,13 +71,14 @@ export abstract class BaseStreamReader implements StreamReader {
   message: StreamMessage | null = null;
   droppedRecords = 0;
   protected readonly queue: ByteQueue = new ByteQueue();
-  protected readonly nodes: PushPullNode[] = [];
-  protected nodesLeft = 0;
+  readonly #nodes: PushPullNode[] = [];
+  #nodesLeft = 0;
   readonly #limits: StreamReaderLimits;
   #step: Step = 'type';
   #type = 0;
   #totalBytes = 0;
   #join = false;
+  #sums: PushPullSums | undefined;
   #raw = new GrowingBytes(0);
 
   constructor(limits: StreamReaderLimits) {
@@ -94,7 +88,7 @@ export abstract class BaseStreamReader implements StreamReader {
   push(bytes: Uint8Array): void {
     if (this.#step === 'done') return;
     try {
-      this.consume(bytes);
+      this.#consume(bytes);
     } catch (error) {
       this.#finish(null);
       throw asCodecError('stream message', error);
@@ -111,7 +105,7 @@ export abstract class BaseStreamReader implements StreamReader {
   /** Decodes a push/pull record and passes it to {@link addNode}. */
   protected abstract readNode(record: Uint8Array): void;
 
-  protected consume(bytes: Uint8Array): void {
+  #consume(bytes: Uint8Array): void {
     // Raw bytes after the records bypass the queue.
     if (this.#step === 'raw') return this.#takeRaw(bytes);
     this.queue.push(bytes);
@@ -121,14 +115,9 @@ export abstract class BaseStreamReader implements StreamReader {
   /** @param node - null for a record that is skipped */
   protected addNode(node: PushPullNode | null): void {
     if (node === null) this.droppedRecords += 1;
-    else this.nodes.push(node);
-    this.nodesLeft -= 1;
-    if (this.nodesLeft === 0) this.#step = 'raw';
-  }
-
-  /** Returns the node list of a complete push/pull. */
-  protected nodeList(): readonly PushPullNode[] {
-    return this.nodes;
+    else this.#nodes.push(node);
+    this.#nodesLeft -= 1;
+    if (this.#nodesLeft === 0) this.#step = 'raw';
   }
 
   protected count(bytes: number): void {
@@ -176,12 +165,13 @@ export abstract class BaseStreamReader implements StreamReader {
       const payloadBytes = this.decodeUserHeader(record);
       this.#raw = new GrowingBytes(declared('user message', payloadBytes, maxUserMessageBytes));
     } else {
-      const { join, nodes, userStateBytes } = this.decodePushPullHeader(record);
+      const { join, nodes, userStateBytes, sums } = this.decodePushPullHeader(record);
       this.#join = join;
-      this.nodesLeft = declared('nodes of a push/pull', nodes, maxNodes);
+      this.#sums = sums;
+      this.#nodesLeft = declared('nodes of a push/pull', nodes, maxNodes);
       this.#raw = new GrowingBytes(declared('user state', userStateBytes, maxUserStateBytes));
     }
-    this.#step = this.nodesLeft > 0 ? 'node' : 'raw';
+    this.#step = this.#nodesLeft > 0 ? 'node' : 'raw';
   }
 
   #takeRaw(bytes: Uint8Array): void {
@@ -189,7 +179,14 @@ export abstract class BaseStreamReader implements StreamReader {
     if (!this.#raw.isWhole) return;
     const raw = this.#raw.bytes;
     if (this.#type === MESSAGE_TYPE.pushPull) {
-      this.#finish({ type: 'pushPull', join: this.#join, nodes: this.nodeList(), userState: raw });
+      const sums = this.#sums === undefined ? {} : { sums: this.#sums };
+      this.#finish({
+        type: 'pushPull',
+        join: this.#join,
+        nodes: this.#nodes,
+        userState: raw,
+        ...sums,
+      });
     } else {
       this.#finish({ type: this.#type === MESSAGE_TYPE.user ? 'user' : 'standing', payload: raw });
     }

@@ -495,6 +495,9 @@ export namespace networkdb_swim {
         /** PushPullHeader join. */
         join: boolean;
 
+        /** PushPullHeader sums. */
+        sums?: (networkdb_swim.PushPullSums.$Properties|null);
+
         /**
          * Encodes the specified PushPullHeader message. Does not implicitly {@link networkdb_swim.PushPullHeader.verify|verify} messages.
          * @param message PushPullHeader message or plain object to encode
@@ -528,12 +531,78 @@ export namespace networkdb_swim {
             /** PushPullHeader join */
             join?: (boolean|null);
 
+            /** PushPullHeader sums */
+            sums?: (networkdb_swim.PushPullSums.$Properties|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a PushPullHeader. */
         type $Shape = networkdb_swim.PushPullHeader.$Properties;
+    }
+
+    /**
+     * Properties of a PushPullSums.
+     * @deprecated Use networkdb_swim.PushPullSums.$Properties instead.
+     */
+    interface IPushPullSums extends networkdb_swim.PushPullSums.$Properties {
+    }
+
+    /** Represents a PushPullSums. */
+    class PushPullSums {
+
+        /**
+         * Constructs a new PushPullSums.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: networkdb_swim.PushPullSums.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** PushPullSums records. */
+        records: Uint8Array;
+
+        /** PushPullSums state. */
+        state: Uint8Array;
+
+        /**
+         * Encodes the specified PushPullSums message. Does not implicitly {@link networkdb_swim.PushPullSums.verify|verify} messages.
+         * @param message PushPullSums message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: networkdb_swim.PushPullSums.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a PushPullSums message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {networkdb_swim.PushPullSums & networkdb_swim.PushPullSums.$Shape} PushPullSums
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): networkdb_swim.PushPullSums & networkdb_swim.PushPullSums.$Shape;
+    }
+
+    namespace PushPullSums {
+
+        /** Properties of a PushPullSums. */
+        interface $Properties {
+
+            /** PushPullSums records */
+            records?: (Uint8Array|null);
+
+            /** PushPullSums state */
+            state?: (Uint8Array|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a PushPullSums. */
+        type $Shape = networkdb_swim.PushPullSums.$Properties;
     }
 
     /**

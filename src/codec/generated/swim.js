@@ -780,6 +780,8 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
 
         PushPullHeader.prototype.join = false;
 
+        PushPullHeader.prototype.sums = null;
+
         PushPullHeader.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
@@ -793,6 +795,8 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
                 writer.uint32(/* id 2, wireType 0 =*/16).uint32(message.userStateBytes);
             if (message.join != null && $Object.hasOwnProperty.call(message, "join") && message.join !== false)
                 writer.uint32(/* id 3, wireType 0 =*/24).bool(message.join);
+            if (message.sums != null && $Object.hasOwnProperty.call(message, "sums"))
+                $root.networkdb_swim.PushPullSums.encode(message.sums, writer.uint32(/* id 4, wireType 2 =*/34).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -853,6 +857,12 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
                             delete message.join;
                         continue;
                     }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        message.sums = $root.networkdb_swim.PushPullSums.decode(reader, reader.size(), $undefined, _depth + 1, message.sums);
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -871,6 +881,101 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
         };
 
         return PushPullHeader;
+    })();
+
+    networkdb_swim.PushPullSums = (function() {
+
+        const PushPullSums = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        PushPullSums.prototype.records = $util.newBuffer([]);
+
+        PushPullSums.prototype.state = $util.newBuffer([]);
+
+        PushPullSums.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.records != null && $Object.hasOwnProperty.call(message, "records") && message.records.length)
+                writer.uint32(/* id 1, wireType 2 =*/10).bytes(message.records);
+            if (message.state != null && $Object.hasOwnProperty.call(message, "state") && message.state.length)
+                writer.uint32(/* id 2, wireType 2 =*/18).bytes(message.state);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        PushPullSums.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.networkdb_swim.PushPullSums();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.records = value;
+                        else
+                            delete message.records;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.state = value;
+                        else
+                            delete message.state;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return PushPullSums;
     })();
 
     networkdb_swim.PushPullNode = (function() {

@@ -1,8 +1,6 @@
 import { copyBytes, limitError, malformedError, writeUint32 } from '../bytes/bytes.ts';
 import { compressLzwInto, decompressLzw, decompressLzwInto, ROOM_FOR_END } from '../common/lzw.ts';
 import { MAX_FRAME_BYTES } from '../limits.ts';
-import type { RecordBlock } from './record-blocks.ts';
-import { recordBlocks } from './record-blocks.ts';
 import { BOX_OVERHEAD_BYTES, BoxBuffer, NONCE_BYTES, SALT_BYTES } from './secretbox.ts';
 
 /*
@@ -47,36 +45,8 @@ export function encodeFrame(
   position: FramePosition,
   options: { readonly secret: FrameSecret | null; readonly compression: boolean },
 ): Uint8Array {
-  return sealFrame(
-    packData(frameBuffer().message, data, options.compression),
-    position,
-    options.secret,
-  );
-}
-
-/** Encodes a record block as a frame, caching the compressed form on the block. */
-export function encodeBlockFrame(
-  block: RecordBlock,
-  position: FramePosition,
-  options: { readonly secret: FrameSecret | null; readonly compression: boolean },
-): Uint8Array {
-  if (!options.compression) return encodeFrame(block.bytes, position, options);
-  const { message } = frameBuffer();
-  if (block.packed === null) {
-    const length = packData(message, block.bytes, true);
-    recordBlocks.keepPacked(block, message.slice(0, length));
-    return sealFrame(length, position, options.secret);
-  }
-  message.set(block.packed);
-  return sealFrame(block.packed.length, position, options.secret);
-}
-
-/** Seals the contents of the shared buffer. */
-function sealFrame(
-  length: number,
-  position: FramePosition,
-  secret: FrameSecret | null,
-): Uint8Array {
+  const { secret, compression } = options;
+  const length = packData(frameBuffer().message, data, compression);
   const body =
     secret === null
       ? frameBuffer().message.subarray(0, length)
@@ -101,7 +71,7 @@ export function openFrame(
 }
 
 /**
- * Extracts the data from a frame's plaintext. Returns a copy, or the immutable bytes of a matching block.
+ * Returns a copy of the data in a frame's plaintext.
  *
  * @param room - a 64 KiB buffer for the copy, or null to allocate one
  * @throws CodecError `ERR_CODEC_MALFORMED`, `ERR_CODEC_LIMIT` if it decompresses to more than 64 KiB
@@ -109,13 +79,9 @@ export function openFrame(
 export function unpackData(plaintext: Uint8Array, room: Uint8Array | null = null): Uint8Array {
   const data = plaintext.subarray(1);
   if (plaintext[0] === FLAG_LZW) {
-    const block = recordBlocks.findPacked(plaintext);
-    if (block !== null) return block.bytes;
     return room === null ? decompressLzw(data, MAX_FRAME_BYTES) : decompressLzwInto(room, data);
   }
   if (plaintext[0] === FLAG_RAW) {
-    const block = recordBlocks.findBytes(data);
-    if (block !== null) return block.bytes;
     if (room === null) return copyBytes(data);
     room.set(data);
     return room.subarray(0, data.length);

@@ -1,17 +1,25 @@
 import { CodecError } from '../../runtime/errors.ts';
-import { concatBytes, copyBytes, limitError } from '../bytes/bytes.ts';
+import { concatBytes, copyBytes, limitError, malformedError } from '../bytes/bytes.ts';
 import { networkdb_swim as schema } from '../generated/swim.js';
 import {
   MAX_PUSH_PULL_NODES,
+  MAX_RECORD_BUCKETS,
+  MAX_STATE_SUM_BYTES,
   MAX_STREAM_MESSAGE_BYTES,
   MAX_STREAM_RECORD_BYTES,
   MAX_USER_MESSAGE_BYTES,
   MAX_USER_STATE_BYTES,
+  RECORD_SUM_BYTES,
 } from '../limits.ts';
-import type { ErrorMessage, PushPullMessage, PushPullNode, StreamMessage } from '../messages.ts';
+import type {
+  ErrorMessage,
+  PushPullMessage,
+  PushPullNode,
+  PushPullSums,
+  StreamMessage,
+} from '../messages.ts';
 import { MESSAGE_TYPE, NODE_STATES, REFUSAL_REASONS } from '../messages.ts';
 import { encodeRecord, readerOf } from '../bytes/protobuf.ts';
-import type { RecordBlock, RecordBlocks } from './record-blocks.ts';
 import type { NodeDecoder, NodeEncoder } from '../common/shared-records.ts';
 import type { PushPullHeader, StreamReader, StreamReaderLimits } from '../common/stream-reader.ts';
 import { BaseStreamReader } from '../common/stream-reader.ts';
@@ -35,7 +43,7 @@ import { requireInteger, requireText } from '../bytes/text.ts';
  * Stream messages on the default wire. Protobuf is not self-delimiting, so each record has a varint
  * length prefix:
  *
- *   06 | header {nodes, user state bytes, join} | node record * nodes | user state
+ *   06 | header {nodes, user state bytes, join, sums} | node record * nodes | user state
  *   08, 0f | header {payload bytes} | payload
  *   00, 02, 0d | one record: ping, ack, refusal
  */
@@ -52,23 +60,17 @@ export const DEFAULT_STREAM_READER_LIMITS: StreamReaderLimits = Object.freeze({
  * Lazily encodes a stream message in pieces of at most 64 KiB. Payload pieces are views of the payload.
  *
  * @param encodeNode - encodes a length-prefixed push/pull record
- * @param blocks - optional cache for the records of frozen lists
  * @throws CodecError `ERR_CODEC_LIMIT` or `ERR_CODEC_MALFORMED` for a message that peers would reject
  */
 export function* encodeStreamMessage(
   message: StreamMessage,
   encodeNode: NodeEncoder = encodeNodeRecord,
-  blocks: RecordBlocks | null = null,
 ): Generator<Uint8Array, void, void> {
   switch (message.type) {
     case 'pushPull':
       requireWithin('nodes', message.nodes.length, MAX_PUSH_PULL_NODES);
       requireWithin('user state', message.userState.length, MAX_USER_STATE_BYTES);
-      yield* pushPullPieces(
-        message,
-        encodeNode,
-        blocks?.blocksOf(message.nodes, encodeNode) ?? null,
-      );
+      yield* piecesOf(pushPullRecords(message, encodeNode));
       yield* slicesOf(message.userState);
       return;
     case 'user':
@@ -103,32 +105,31 @@ function* single(type: number, record: Uint8Array): Generator<Uint8Array, void, 
   yield* slicesOf(concatBytes([Uint8Array.of(type), record]));
 }
 
-function* pushPullPieces(
-  message: PushPullMessage,
-  encodeNode: NodeEncoder,
-  blocks: readonly RecordBlock[] | null,
-): Generator<Uint8Array, void, void> {
-  if (blocks === null) return yield* piecesOf(pushPullRecords(message, encodeNode));
-  yield* piecesOf(pushPullHead(message));
-  for (const { bytes } of blocks) yield bytes;
-}
-
 function* pushPullRecords(
-  message: PushPullMessage,
+  { join, nodes, userState, sums }: PushPullMessage,
   encodeNode: NodeEncoder,
 ): Generator<Uint8Array, void, void> {
-  yield* pushPullHead(message);
-  for (const node of message.nodes) yield encodeNode(node);
+  yield Uint8Array.of(MESSAGE_TYPE.pushPull);
+  yield encodeRecord(schema.PushPullHeader, {
+    nodes: nodes.length,
+    userStateBytes: userState.length,
+    join,
+    sums: sums === undefined ? null : requireSums(sums),
+  });
+  for (const node of nodes) yield encodeNode(node);
 }
 
-function* pushPullHead({
-  join,
-  nodes,
-  userState,
-}: PushPullMessage): Generator<Uint8Array, void, void> {
-  yield Uint8Array.of(MESSAGE_TYPE.pushPull);
-  const userStateBytes = userState.length;
-  yield encodeRecord(schema.PushPullHeader, { nodes: nodes.length, userStateBytes, join });
+/** Checks the sizes of sums. @returns a copy */
+function requireSums(sums: schema.PushPullSums.$Properties): PushPullSums {
+  const records = sums.records ?? NO_BYTES;
+  const state = sums.state ?? NO_BYTES;
+  const { length } = records;
+  requireWithin('record sums', length, MAX_RECORD_BUCKETS * RECORD_SUM_BYTES);
+  requireWithin('state sum', state.length, MAX_STATE_SUM_BYTES);
+  if (length % RECORD_SUM_BYTES !== 0 || (length & (length - 1)) !== 0) {
+    throw malformedError('the number of record sums is not a power of two');
+  }
+  return { records: copyBytes(records), state: copyBytes(state) };
 }
 
 /** Encodes a push/pull record with a length prefix. */
@@ -147,55 +148,22 @@ export function encodeNodeRecord(node: PushPullNode): Uint8Array {
  * A reader for one stream message.
  *
  * @param readNode - reads a record of a push/pull
- * @param blocks - optional cache of recently encoded blocks, which the reader then decodes only once
  */
 export function createStreamReader(
   limits: Partial<StreamReaderLimits> = {},
   readNode: NodeDecoder = decodeNodeRecord,
-  blocks: RecordBlocks | null = null,
 ): StreamReader {
-  return new ProtobufStreamReader({ ...DEFAULT_STREAM_READER_LIMITS, ...limits }, readNode, blocks);
+  return new ProtobufStreamReader({ ...DEFAULT_STREAM_READER_LIMITS, ...limits }, readNode);
 }
 
 const NO_BYTES = new Uint8Array(0);
 
-interface Passing {
-  readonly block: RecordBlock;
-  readonly nodes: readonly PushPullNode[];
-  leftBytes: number;
-}
-
 class ProtobufStreamReader extends BaseStreamReader {
   readonly #readNode: NodeDecoder;
-  readonly #blocks: RecordBlocks | null;
-  /** The blocks read so far; null once a record arrives outside a cached block. */
-  #known: RecordBlock[] | null = [];
-  /** A block that is being read for the first time, and where its records begin. */
-  #learning: { readonly block: RecordBlock; readonly from: number } | null = null;
-  /** The cached block whose bytes are being skipped. */
-  #passing: Passing | null = null;
 
-  constructor(limits: StreamReaderLimits, readNode: NodeDecoder, blocks: RecordBlocks | null) {
+  constructor(limits: StreamReaderLimits, readNode: NodeDecoder) {
     super(limits);
     this.#readNode = readNode;
-    this.#blocks = blocks;
-  }
-
-  expect(piece: Uint8Array): boolean {
-    const block = this.#blocks?.ofBytes(piece) ?? null;
-    // The block must start at a record boundary and fit within the declared record count.
-    const isInPlace = this.nodesLeft > 0 && this.queue.length === 0;
-    if (block === null || !isInPlace || block.recordCount > this.nodesLeft) return false;
-    if (block.nodes === null) {
-      this.#learning = { block, from: this.nodes.length + this.droppedRecords };
-      return false;
-    }
-    this.#passing = { block, nodes: block.nodes, leftBytes: piece.length };
-    return true;
-  }
-
-  protected override consume(bytes: Uint8Array): void {
-    super.consume(this.#passing === null ? bytes : this.#pass(bytes, this.#passing));
   }
 
   protected takeRecord(): Uint8Array | null {
@@ -220,7 +188,8 @@ class ProtobufStreamReader extends BaseStreamReader {
   }
 
   protected decodePushPullHeader(record: Uint8Array): PushPullHeader {
-    return schema.PushPullHeader.decode(readerOf(record));
+    const { nodes, userStateBytes, join, sums } = schema.PushPullHeader.decode(readerOf(record));
+    return { nodes, userStateBytes, join, sums: sums ? requireSums(sums) : undefined };
   }
 
   protected decodeUserHeader(record: Uint8Array): number {
@@ -239,39 +208,6 @@ class ProtobufStreamReader extends BaseStreamReader {
 
   protected readNode(record: Uint8Array): void {
     this.addNode(this.#readNode(record));
-    this.#learn();
-  }
-
-  protected override nodeList(): readonly PushPullNode[] {
-    return this.#blocks?.listOf(this.#known ?? []) ?? this.nodes;
-  }
-
-  /** Skips and counts the bytes of a cached block. @returns the bytes after the block */
-  #pass(bytes: Uint8Array, passing: Passing): Uint8Array {
-    const { block, nodes } = passing;
-    const passedBytes = Math.min(bytes.length, passing.leftBytes);
-    this.count(passedBytes);
-    passing.leftBytes -= passedBytes;
-    if (passing.leftBytes > 0) return NO_BYTES;
-    this.#passing = null;
-    for (const node of nodes) this.addNode(node);
-    this.#known?.push(block);
-    return bytes.subarray(passedBytes);
-  }
-
-  /** Caches a block's decoded records once its last record has been read. */
-  #learn(): void {
-    const learning = this.#learning;
-    if (learning === null) {
-      this.#known = null;
-      return;
-    }
-    const { block, from } = learning;
-    if (this.nodes.length + this.droppedRecords < from + block.recordCount) return;
-    this.#learning = null;
-    if (this.droppedRecords > 0) return;
-    block.nodes ??= Object.freeze(this.nodes.slice(from));
-    this.#known?.push(block);
   }
 }
 

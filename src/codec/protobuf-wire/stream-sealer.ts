@@ -1,10 +1,8 @@
 import { StateError } from '../../runtime/errors.ts';
 import type { StreamSealer } from '../envelope.ts';
 import { MAX_FRAME_BYTES } from '../limits.ts';
-import type { RecordBlock } from './record-blocks.ts';
-import { recordBlocks } from './record-blocks.ts';
 import type { FrameSecret } from './stream-frame.ts';
-import { encodeBlockFrame, encodeFrame } from './stream-frame.ts';
+import { encodeFrame } from './stream-frame.ts';
 
 /** How a direction of a stream begins. */
 export interface StreamBeginning {
@@ -15,8 +13,8 @@ export interface StreamBeginning {
 }
 
 /**
- * Batches plaintext into 64 KiB frames. A record block (`record-blocks.ts`) gets its own frame. A full
- * frame or block is held until more data arrives, because it may need to be marked as the last.
+ * Batches plaintext into 64 KiB frames. A full frame is held until more data arrives, because it
+ * may need to be marked as the last.
  */
 export class FrameSealer implements StreamSealer {
   readonly #begin: () => StreamBeginning;
@@ -25,8 +23,6 @@ export class FrameSealer implements StreamSealer {
   /** Reused for every frame. */
   #gathered: Uint8Array = new Uint8Array(0);
   #gatheredBytes = 0;
-  /** A pending block, held instead of gathered bytes. */
-  #block: RecordBlock | null = null;
   #nextIndex = 0;
   #isFinished = false;
 
@@ -39,15 +35,6 @@ export class FrameSealer implements StreamSealer {
   push(plaintext: Uint8Array): Uint8Array[] {
     this.#requireOpen();
     const ready: Uint8Array[] = [];
-    if (plaintext.length === 0) return ready;
-    const block = recordBlocks.ofBytes(plaintext);
-    if (this.#block !== null || (block !== null && this.#gatheredBytes > 0)) {
-      this.#emit(ready, false);
-    }
-    if (block !== null) {
-      this.#block = block;
-      return ready;
-    }
     let rest = plaintext;
     while (this.#gatheredBytes + rest.length > MAX_FRAME_BYTES) {
       const room = MAX_FRAME_BYTES - this.#gatheredBytes;
@@ -90,10 +77,7 @@ export class FrameSealer implements StreamSealer {
     const position = { index: this.#nextIndex, isLast };
     this.#nextIndex += 1;
     const options = { secret: this.#beginning.secret, compression: this.#compression };
-    if (this.#block !== null) ready.push(encodeBlockFrame(this.#block, position, options));
-    else
-      ready.push(encodeFrame(this.#gathered.subarray(0, this.#gatheredBytes), position, options));
-    this.#block = null;
+    ready.push(encodeFrame(this.#gathered.subarray(0, this.#gatheredBytes), position, options));
     this.#gatheredBytes = 0;
   }
 

@@ -295,12 +295,9 @@ export class ClaimHandler {
    * A node that the peer considers dead is only suspected here, so that it can still refute.
    *
    * @param pathOf - gives each record's origin, which decides how it is relayed
-   * @returns true if every record was already known. Merging the same records again is then a no-op
-   * until `MemberTable.version` changes.
    */
-  merge(nodes: readonly PushPullNode[], pathOf: PathOf = asExchange): boolean {
+  merge(nodes: readonly PushPullNode[], pathOf: PathOf = asExchange): void {
     const from = this.#core.local.name;
-    let isOldNews = true;
     for (const node of nodes) {
       const { incarnation, name } = node;
       switch (node.state) {
@@ -316,9 +313,7 @@ export class ClaimHandler {
           this.suspect({ type: 'suspect', incarnation, node: name, from });
           break;
       }
-      isOldNews = false;
     }
-    return isOldNews;
   }
 
   /** Gossips our record of a member, if it is alive. */

@@ -1,4 +1,9 @@
-import type { PushPullMessage, PushPullNode, StreamMessage } from '../../codec/index.ts';
+import type {
+  PushPullMessage,
+  PushPullNode,
+  PushPullSums,
+  StreamMessage,
+} from '../../codec/index.ts';
 import type { Address, GossipError, Timer } from '../../runtime/index.ts';
 import {
   formatAddress,
@@ -13,8 +18,10 @@ import type { MemberContext } from '../member-context.ts';
 import { callHook, requireBytes } from '../member-context.ts';
 import { pushPullScaleMs } from '../members/formulas.ts';
 import { warnOfLimit } from '../events/warnings.ts';
-import type { Member } from '../members/member.ts';
-import { MergedRecords, SaidRecords } from './settled-records.ts';
+import type { Member, MemberFacts } from '../members/member.ts';
+import { sameBytes } from '../members/member.ts';
+import { LocalRecords } from './local-records.ts';
+import { bucketCountFor } from './record-sums.ts';
 import type { PathOf } from '../claims/claims.ts';
 import { asExchange } from '../claims/claims.ts';
 import { FirstContacts } from './first-contacts.ts';
@@ -28,15 +35,27 @@ export type PushPullCallback = (error: GossipError | null) => void;
 
 /** Callbacks from push/pull to other components. */
 export interface PushPullHooks {
-  /** Merges records in order. @returns whether all of them were already known */
-  readonly merge: (nodes: readonly PushPullNode[], pathOf: PathOf) => boolean;
+  /** Merges records in order. */
+  readonly merge: (nodes: readonly PushPullNode[], pathOf: PathOf) => void;
   /** Gossips our record of a member. */
   readonly spread: (name: string) => void;
 }
 
 /**
- * Exchanges all member records and the delegate's state with a peer. Nodes use it to join and to
- * recover updates that gossip missed.
+ * Exchanges member records and the delegate's state with a peer. Nodes use it to join and to recover
+ * updates that gossip missed.
+ *
+ * A join sends everything both ways, as does any exchange with a Go node or a node without sums. Other
+ * exchanges compare first (`record-sums.ts`):
+ *
+ * ```
+ *   request  ─▶  our sums
+ *   reply    ◀─  the peer's sums, and its records in the buckets that differ
+ *   push     ─▶  our records in the buckets that still differ, if any, on a second stream
+ * ```
+ *
+ * The delegate's state travels in the request and the reply. If the delegate has a `stateSum`, the state
+ * travels in the reply and the push instead, and only if the sums differ.
  *
  * Merging starts only after the whole message has been read and found compatible. It runs in slices,
  * so that thousands of records do not block the event loop.
@@ -53,16 +72,16 @@ export class PushPull {
   readonly #firstContacts: FirstContacts;
   #isBusy = false;
   #serving = 0;
-  readonly #said: SaidRecords;
-  readonly #merged: MergedRecords;
+  readonly #records: LocalRecords;
+  /** Members that replied without sums. A restart replaces a member's facts, so we notice an upgrade. */
+  readonly #legacyPeers = new WeakSet<MemberFacts>();
 
   constructor(core: MemberContext, client: StreamClient, hooks: PushPullHooks) {
     this.#core = core;
     this.#client = client;
     this.#hooks = hooks;
     this.#firstContacts = new FirstContacts(core, hooks.spread);
-    this.#said = new SaidRecords(core);
-    this.#merged = new MergedRecords(core);
+    this.#records = new LocalRecords(core.table);
     const { intervalMs } = core.config.pushPull;
     this.#ticker =
       intervalMs === false
@@ -94,28 +113,20 @@ export class PushPull {
    * @returns a function that cancels the exchange without calling `done`
    */
   exchange(to: Address, isJoin: boolean, done: PushPullCallback): () => void {
-    const { config, counters, ports } = this.#core;
-    counters.add('pushPulls.started');
-    ports.logger.debug({ ...to, isJoin }, 'starting a push/pull');
-    const options = { wantsReply: true, timeoutMs: config.limits.streamTimeoutMs };
+    this.#countStart(to, isJoin);
     let isWanted = true;
     const contact = isJoin ? this.#firstContacts.begin() : null;
-    const tell: PushPullCallback = (error) => {
+    const finish: PushPullCallback = (error) => {
       contact?.end();
       if (isWanted) done(error);
     };
-    const giveUp = this.#client.exchange(to, this.#localState(isJoin), options, (error, reply) => {
-      if (error !== null) return tell(error);
-      if (reply?.type !== 'pushPull') {
-        const text = `${formatAddress(to)} answered a push/pull with an unexpected message`;
-        return tell(new GossipErrorClass('ERR_REMOTE', text, { reply: reply?.type }));
-      }
-      this.#merge(reply, isJoin, contact?.pathsOf(reply.nodes) ?? asExchange, tell);
+    const cancel = this.#send(to, this.#fullState(isJoin), finish, (reply) => {
+      this.#merge(reply, isJoin, contact?.pathsOf(reply.nodes) ?? asExchange, finish);
     });
     return () => {
       isWanted = false;
       contact?.end();
-      giveUp();
+      cancel();
     };
   }
 
@@ -140,7 +151,8 @@ export class PushPull {
       return { type: 'error', reason: 'busy', text: 'too many push/pulls at once' };
     }
     counters.add('pushPulls.served');
-    const reply = this.#localState(request.join);
+    const reply = this.#replyTo(request);
+    watchStateSize(this.#core, 'sent', reply);
     this.#serving += 1;
     let unfinished = 2;
     const finishOne = (): void => {
@@ -170,7 +182,7 @@ export class PushPull {
   followUp(): void {
     if (this.#ticker === null || this.#followUp !== null) return;
     const { config, ports, table } = this.#core;
-    if (goesRound(config) && table.size > MOST_FOLLOWED_UP) return;
+    if (goesRound(config) && table.size > MAX_FOLLOW_UP_MEMBERS) return;
     const { clock, random } = ports;
     const delayMs = FOLLOW_UP_MS * (1 + randomFraction(random));
     this.#followUp = clock.schedule(delayMs, () => {
@@ -187,42 +199,103 @@ export class PushPull {
     );
     if (target === undefined) return;
     this.#isBusy = true;
-    this.exchange(target.address, false, (error) => {
+    const done: PushPullCallback = (error) => {
       this.#isBusy = false;
       if (error === null) return;
       this.#core.counters.add('pushPulls.failed');
       this.#core.ports.logger.warn({ node: target.name, code: error.code }, 'push/pull failed');
+    };
+    if (this.#core.wire.name === 'protobuf' && !this.#legacyPeers.has(target.facts)) {
+      this.#compare(target.facts, done);
+    } else this.exchange(target.address, false, done);
+  }
+
+  #compare(peer: MemberFacts, done: PushPullCallback): void {
+    this.#countStart(peer.address, false);
+    const records = this.#records.sums(bucketCountFor(this.#core.table.size));
+    const ours = { records, state: this.#stateSum() };
+    const userState = ours.state.length === 0 ? this.#userState(false) : NO_BYTES;
+    this.#send(peer.address, partial(ours, [], userState), done, (reply) => {
+      const theirs = reply.sums;
+      const canCompare = theirs?.records.length === records.length;
+      if (!canCompare) this.#legacyPeers.add(peer);
+      this.#merge(reply, false, asExchange, (error) => {
+        if (error !== null) done(error);
+        else if (canCompare) this.#push(peer.address, ours, theirs, done);
+        else this.exchange(peer.address, false, done);
+      });
     });
   }
 
-  #localState(isJoin: boolean): PushPullMessage {
-    const { delegates } = this.#core;
-    const state = callHook(
-      this.#core,
-      'localState',
-      () => requireBytes(delegates.user?.localState?.(isJoin) ?? NO_BYTES, 'localState'),
-      NO_BYTES,
-    );
-    const nodes = this.#said.now(isJoin);
-    const message = { type: 'pushPull', join: isJoin, nodes, userState: state } as const;
-    watchStateSize(this.#core, 'sent', message);
-    return message;
+  /** Sends whatever still differs after we have merged the reply. */
+  #push(to: Address, ours: PushPullSums, theirs: PushPullSums, done: PushPullCallback): void {
+    const { counters } = this.#core;
+    const wereEqual = sameBytes(ours.records, theirs.records);
+    if (wereEqual) counters.add('pushPulls.unchanged');
+    const nodes = wereEqual ? [] : this.#records.compare(theirs.records).nodes;
+    const hasState = ours.state.length === 0 || sameBytes(this.#stateSum(), theirs.state);
+    const userState = hasState ? NO_BYTES : this.#userState(false);
+    if (nodes.length === 0 && userState.length === 0) return done(null);
+    counters.add('pushPulls.pushed');
+    this.#send(to, partial(NO_SUMS, nodes, userState), done, () => done(null));
+  }
+
+  #replyTo({ join, sums: theirs }: PushPullMessage): PushPullMessage {
+    if (join || theirs === undefined) return this.#fullState(join);
+    // A push needs only an acknowledgement.
+    if (theirs.records.length === 0) return partial(NO_SUMS, [], NO_BYTES);
+    const { sums: records, nodes } = this.#records.compare(theirs.records);
+    if (sameBytes(records, theirs.records)) this.#core.counters.add('pushPulls.unchanged');
+    const state = this.#stateSum();
+    const hasState = state.length > 0 && sameBytes(state, theirs.state);
+    return partial({ records, state }, nodes, hasState ? NO_BYTES : this.#userState(false));
+  }
+
+  #countStart(to: Address, isJoin: boolean): void {
+    this.#core.counters.add('pushPulls.started');
+    this.#core.ports.logger.debug({ ...to, isJoin }, 'starting a push/pull');
+  }
+
+  /** @returns a function that cancels the request */
+  #send(
+    to: Address,
+    request: PushPullMessage,
+    onError: PushPullCallback,
+    onReply: (reply: PushPullMessage) => void,
+  ): () => void {
+    watchStateSize(this.#core, 'sent', request);
+    const options = { wantsReply: true, timeoutMs: this.#core.config.limits.streamTimeoutMs };
+    return this.#client.exchange(to, request, options, (error, reply) => {
+      if (error !== null) return onError(error);
+      if (reply?.type === 'pushPull') return onReply(reply);
+      const text = `${formatAddress(to)} answered a push/pull with an unexpected message`;
+      onError(new GossipErrorClass('ERR_REMOTE', text, { reply: reply?.type }));
+    });
+  }
+
+  #fullState(join: boolean): PushPullMessage {
+    const userState = this.#userState(join);
+    return { type: 'pushPull', join, nodes: this.#records.all(), userState };
+  }
+
+  #userState(isJoin: boolean): Uint8Array {
+    const { user } = this.#core.delegates;
+    const read = (): Uint8Array =>
+      requireBytes(user?.localState?.(isJoin) ?? NO_BYTES, 'localState');
+    return callHook(this.#core, 'localState', read, NO_BYTES);
+  }
+
+  #stateSum(): Uint8Array {
+    const { user } = this.#core.delegates;
+    return callHook(this.#core, 'stateSum', () => user?.stateSum?.() ?? NO_BYTES, NO_BYTES);
   }
 
   #merge(message: PushPullMessage, isJoin: boolean, pathOf: PathOf, done: PushPullCallback): void {
     const { nodes, userState } = message;
     watchStateSize(this.#core, 'received', message);
-    if (!isJoin && this.#merged.has(nodes)) {
-      this.#core.counters.add('pushPulls.unchanged');
-      this.#mergeUserState(userState, isJoin);
-      return done(null);
-    }
     const error = this.#incompatibility(nodes) ?? this.#refusal(nodes, isJoin);
     if (error !== null) return done(error);
-    const { version } = this.#core.table;
-    const merge: Merge = { nodes, pathOf, isOldNews: true };
-    this.#mergeSlice(merge, 0, () => {
-      if (merge.isOldNews) this.#merged.add(nodes, version);
+    this.#mergeSlice(nodes, pathOf, 0, () => {
       this.#mergeUserState(userState, isJoin);
       done(null);
     });
@@ -235,15 +308,19 @@ export class PushPull {
     callHook(this.#core, 'mergeRemoteState', merge, undefined);
   }
 
-  #mergeSlice(merge: Merge, start: number, done: () => void): void {
-    const { nodes, pathOf } = merge;
+  #mergeSlice(
+    nodes: readonly PushPullNode[],
+    pathOf: PathOf,
+    start: number,
+    done: () => void,
+  ): void {
     const end = start + MERGE_SLICE;
-    if (!this.#hooks.merge(nodes.slice(start, end), pathOf)) merge.isOldNews = false;
+    this.#hooks.merge(nodes.slice(start, end), pathOf);
     this.#core.counters.add('pushPulls.slices');
     if (end >= nodes.length) return done();
     const turn = this.#core.ports.clock.afterPendingInput(() => {
       this.#turns.delete(turn);
-      this.#mergeSlice(merge, end, done);
+      this.#mergeSlice(nodes, pathOf, end, done);
     });
     this.#turns.add(turn);
   }
@@ -261,7 +338,7 @@ export class PushPull {
   }
 
   #incompatibility(nodes: readonly PushPullNode[]): GossipError | null {
-    const outsider = findIncompatible(nodes, this.#said.versions());
+    const outsider = findIncompatible(nodes, this.#records.versions());
     if (outsider === null) return null;
     const { name: node, versions } = outsider;
     const text = `${node || 'a member'} uses a protocol version that not all members support`;
@@ -269,12 +346,13 @@ export class PushPull {
   }
 }
 
-/** A merge in progress. */
-interface Merge {
-  readonly nodes: readonly PushPullNode[];
-  readonly pathOf: PathOf;
-  /** Whether every record so far was already known. */
-  isOldNews: boolean;
+/** Builds a message of a comparison. */
+function partial(
+  sums: PushPullSums,
+  nodes: readonly PushPullNode[],
+  userState: Uint8Array,
+): PushPullMessage {
+  return { type: 'pushPull', join: false, nodes, userState, sums };
 }
 
 const asNewcomer: PathOf = () => 'newcomer';
@@ -296,7 +374,8 @@ function remoteMember(node: PushPullNode, localName: string): Member {
 /** Minimum delay before the exchange that follows a join. The maximum is twice that. */
 const FOLLOW_UP_MS = 500;
 /** Up to this many members, exchanges are cheap and frequent, so a join always gets a follow-up. */
-const MOST_FOLLOWED_UP = 32;
+const MAX_FOLLOW_UP_MEMBERS = 32;
 /** Records merged per turn of the event loop. */
 const MERGE_SLICE = 128;
 const NO_BYTES = new Uint8Array(0);
+const NO_SUMS: PushPullSums = { records: NO_BYTES, state: NO_BYTES };

@@ -20,12 +20,14 @@ export function watchStateSize(
   const warnAbove = (
     size: number,
     limit: number,
-    tell: (percent: number, fields: Readonly<Record<string, unknown>>) => void,
+    warn: (percent: number, fields: Readonly<Record<string, unknown>>) => void,
   ): void => {
     if (size <= NEAR_LIMIT_SHARE * limit) return;
-    tell(Math.floor((100 * size) / limit), { way, size, limit });
+    warn(Math.floor((100 * size) / limit), { way, size, limit });
   };
-  warnAbove(nodes.length, config.limits.maxMembers, (percent, fields) => {
+  // A comparison sends few records, but the next join will need them all.
+  const recordCount = way === 'sent' ? core.table.size : nodes.length;
+  warnAbove(recordCount, config.limits.maxMembers, (percent, fields) => {
     const text = `a ${way} push/pull is at ${percent} % of the limit`;
     warnOfLimit(core, 'limits.maxMembers', text, fields);
   });

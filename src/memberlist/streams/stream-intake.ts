@@ -110,8 +110,6 @@ export class StreamIntake {
     let room = this.#pieceBytes;
     while (room > 0 && this.#waiting.length > 0) {
       const first = this.#waiting[0] as Uint8Array;
-      // Cached records take as many turns as new ones, so that simulations do not depend on the cache.
-      this.#o.reader.expect?.(first);
       const piece = first.subarray(0, room);
       if (piece.length === first.length) this.#waiting.shift();
       else this.#waiting[0] = first.subarray(piece.length);

@@ -191,6 +191,20 @@ describe('seeds that change at run time', () => {
 
   test('are retried until the list is cleared', async () => {
     const ring = new Ring();
+    const { member } = await ring.spawn();
+    const attempts = (): number => member.stats().counters['rejoin.attempts'] ?? 0;
+    member.setBootstrap(['10.7.7.7']);
+    ring.runFor(300_000);
+    const before = attempts();
+    assert.ok(before >= 4, `${before}`);
+    member.setBootstrap([]);
+    ring.runFor(600_000);
+    assert.equal(attempts(), before);
+    await ring.close();
+  });
+
+  test('are retried until one answers, and are not needed to look for a failed member', async () => {
+    const ring = new Ring();
     const node = await ring.spawn();
     const attempts = (): number => node.member.stats().counters['rejoin.attempts'] ?? 0;
     const seeds = ['10.7.7.7'];
