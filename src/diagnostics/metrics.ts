@@ -91,6 +91,12 @@ const GAUGES: readonly (readonly [string, string, (stats: NetworkDBStats) => num
     ({ tables }) => tables.hidden,
   ],
   [
+    'networkdb_member_lag_seconds',
+    'The longest time that a member has kept lacking entries that this node has.',
+    ({ tables }) =>
+      Object.values(tables.lag).reduce((max, { behindMs }) => Math.max(max, behindMs), 0) / 1000,
+  ],
+  [
     'networkdb_queued_events',
     'Table events that wait to be sent.',
     ({ tables: { queued } }) => queued.own + queued.relay + queued.cluster + queued.oversize,

@@ -4,7 +4,6 @@ import type {
   KeyRotationResult,
   Listener,
   Member,
-  MemberEventMap,
   MemberlistStats,
   RecordWatcher,
   RingKeys,
@@ -25,8 +24,8 @@ import { tableAnswers } from './reading/answers.ts';
 import type { ClusterChange } from './reading/change.ts';
 import type { NetworkDBConfig, NetworkDBOptions } from './config/config.ts';
 import { resolveNetworkDBConfig } from './config/config.ts';
-import type { MessagesLost } from './channels/channels.ts';
-import type { WriteConflict } from './events/conflicts.ts';
+import type { NetworkDBEventMap } from './engine/event-map.ts';
+import { checkListener, FORWARDED_EVENTS } from './engine/event-map.ts';
 import { TableEngine } from './engine/engine.ts';
 import { delegatesOf, MembershipAdapter } from './events/membership-adapter.ts';
 import { openTablesFile } from './file/open-file.ts';
@@ -47,13 +46,7 @@ import type {
 import { hasBatch } from './reading/watch-options.ts';
 import type { Watch } from './reading/watch.ts';
 
-/** Events of a {@link NetworkDB}: membership events, write conflicts and lost channel messages. */
-export interface NetworkDBEventMap extends MemberEventMap {
-  /** Two members wrote a key at the same Lamport time. All members keep the same winner. */
-  writeConflict: [conflict: WriteConflict];
-  /** Channel messages to or from this member were lost. Emitted on both sides. */
-  messagesLost: [loss: MessagesLost];
-}
+export type { NetworkDBEventMap };
 
 /** The result of {@link NetworkDB.stats}. */
 export interface NetworkDBStats {
@@ -418,6 +411,11 @@ export class NetworkDB implements AsyncDisposable {
     this.#assertOpen();
     checkListener(name, listener);
     this.#listeners.on(name, listener);
+    if (name === 'converged') {
+      this.#engine.convergence.start((event) => {
+        this.#listeners.emit('converged', event);
+      });
+    }
     return this;
   }
 
@@ -427,6 +425,7 @@ export class NetworkDB implements AsyncDisposable {
     listener: Listener<NetworkDBEventMap[Name]>,
   ): this {
     this.#listeners.off(name, listener);
+    if (!this.#listeners.has('converged')) this.#engine.convergence.stop();
     return this;
   }
 
@@ -565,27 +564,10 @@ async function startMembership(o: {
   }
 }
 
-function checkListener(name: string, listener: unknown): void {
-  const isEvent = ([...FORWARDED_EVENTS, ...OWN_EVENTS] as readonly string[]).includes(name);
-  if (isEvent && typeof listener === 'function') return;
-  const text = isEvent ? `a listener of ${name} must be a function` : `there is no event ${name}`;
-  throw new StateError('ERR_ARGUMENT_INVALID', text, { event: name });
-}
-
 function ignore(): void {
   // The caller does not need this result or notification.
 }
 
-const FORWARDED_EVENTS = [
-  'join',
-  'suspect',
-  'fail',
-  'leave',
-  'update',
-  'nameConflict',
-  'warning',
-] as const satisfies readonly (keyof MemberEventMap)[];
-const OWN_EVENTS = ['writeConflict', 'messagesLost'] as const;
 const LEAVE_TIMEOUT_MS = 5000;
 const DISPOSE_LEAVE_MS = 1000;
 /** Longer than the interval between two reports of the same name conflict. */

@@ -109,6 +109,11 @@ export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
     }
   }
 
+  /** Whether an event has a listener. Taps do not count. */
+  has(name: keyof Events): boolean {
+    return (this.#byName.get(name)?.size ?? 0) > 0;
+  }
+
   /** The number of listeners and taps. */
   get size(): number {
     let size = this.#taps.size;

@@ -29,6 +29,7 @@ import type { PresenceWatcher } from '../store/presence-watcher.ts';
 import type { TableStats } from './stats.ts';
 import { collectStats } from './stats.ts';
 import type { StoreWatcher } from '../store/store.ts';
+import { ConvergenceMonitor } from '../sync/convergence.ts';
 import type { FlushOptions, FlushResult } from '../sync/flush.ts';
 import { flush } from '../sync/flush.ts';
 import type { TableState } from './table-state.ts';
@@ -83,6 +84,8 @@ export interface JoinNetworkOptions {
 export class TableEngine {
   /** Handlers that the membership layer calls. */
   readonly events: MembershipEvents;
+  /** The source of the `converged` event. @internal */
+  readonly convergence: ConvergenceMonitor;
   readonly clock: Clock;
   readonly random: Random;
   readonly logger: Logger;
@@ -130,6 +133,7 @@ export class TableEngine {
     });
     this.#parts = parts;
     this.#state = parts.state;
+    this.convergence = new ConvergenceMonitor({ ...parts, clock: ports.clock });
     this.events = new MembershipHandler({ ...parts, logger: this.logger });
   }
 
@@ -159,6 +163,7 @@ export class TableEngine {
     this.#parts.refuter.stop();
     this.#parts.rewrites.stop();
     this.#parts.comparison.stop();
+    this.convergence.stop();
     this.#waiters.failAll(closedError());
     this.#parts.bulkSync.stop();
     this.#parts.slices.stop();

@@ -4,6 +4,8 @@ import type { BulkSync } from '../sync/bulk-sync.ts';
 import type { EarlyEvents } from '../events/pending-events.ts';
 import type { Inbound } from '../events/inbound.ts';
 import type { LargeEventSender } from '../gossip/large-events.ts';
+import type { TableComparison } from '../sync/comparison.ts';
+import type { MemberLag } from '../sync/lag.ts';
 import type { PeerSyncStats } from '../sync/sync-stats.ts';
 import type { Reassertions } from '../go/reassertions.ts';
 import type { TableLimits } from '../config/config.ts';
@@ -40,6 +42,11 @@ export interface TableStats {
   readonly pendingSyncs: number;
   /** Bulk sync results by peer name, for the 1,024 most recent peers. */
   readonly peerSyncs: Readonly<Record<string, PeerSyncStats>>;
+  /**
+   * How far each member is behind this node, by name. A member is listed from its first check until it
+   * fails or leaves. Go members and members on the first release are never checked.
+   */
+  readonly lag: Readonly<Record<string, MemberLag>>;
   readonly slices: SliceCounts;
   readonly clocks: { readonly table: number; readonly network: number };
   /** Event counts since startup, by name. */
@@ -67,6 +74,7 @@ export interface StatsSources {
   readonly rewrites: Reassertions;
   readonly inbound: Inbound;
   readonly bulkSync: BulkSync;
+  readonly comparison: TableComparison;
   readonly slices: Slices;
 }
 
@@ -100,6 +108,7 @@ export function collectStats(sources: StatsSources): TableStats {
     waitingBytes: sources.inbound.waitingBytes,
     pendingSyncs: sources.bulkSync.pendingCount,
     peerSyncs: sources.bulkSync.peerSyncs.snapshot(),
+    lag: sources.comparison.lag.snapshot(),
     slices: sources.slices.counts(),
     clocks: { table: state.tableClock.time, network: state.networkClock.time },
     counters: state.counters.snapshot(),

@@ -40,10 +40,10 @@ const LONGEST_ANSWER_CHUNKS = 20;
 const ANSWERS_AT_ONCE = 8;
 
 /** Every answer includes all network-owned entries up to this count. Above it, only one member sends them all. */
-const TOLD_BY_ALL = 1_024;
+const MAX_LASTING_IN_EVERY_ANSWER = 1_024;
 
 /** How long a request is kept when its sender is unknown or is no longer at the known address. */
-const STRANGER_MS = 5_000;
+const UNKNOWN_SENDER_MS = 5_000;
 
 /** Receives the result of a sync. */
 export type SyncDone = (error: GossipError | null) => void;
@@ -63,7 +63,7 @@ interface Wanted {
 }
 
 /** A recently started answer and its destination. */
-interface Given {
+interface RecentAnswer {
   readonly wanted: Wanted;
   readonly address: Address;
   readonly at: number;
@@ -75,7 +75,7 @@ interface Pending {
   readonly scope: SyncScope;
   readonly finish: SyncDone;
   /** Restarts the timeout after a chunk arrives. */
-  readonly moved: () => void;
+  readonly onChunk: () => void;
 }
 
 /** Requests and answers of bulk syncs. */
@@ -85,9 +85,9 @@ export class BulkSync {
   readonly #parts: BulkSyncParts;
   readonly #pending = new Map<string, Set<Pending>>();
   readonly #answers = new Map<string, Wanted>();
-  readonly #strangers = new Map<string, { readonly wanted: Wanted; readonly timer: Timer }>();
+  readonly #unknownSenders = new Map<string, { readonly wanted: Wanted; readonly timer: Timer }>();
   /** By peer, oldest first. */
-  readonly #given = new Map<string, Given>();
+  readonly #recent = new Map<string, RecentAnswer>();
   /** Peers that are being answered. */
   readonly #answering = new Set<string>();
   #isStopped = false;
@@ -98,7 +98,7 @@ export class BulkSync {
 
   /** Number of peers waiting for our answer. */
   get waitingAnswers(): number {
-    return this.#answers.size + this.#strangers.size;
+    return this.#answers.size + this.#unknownSenders.size;
   }
 
   /** Number of our requests awaiting an answer. */
@@ -160,8 +160,8 @@ export class BulkSync {
 
   /** When the latest answer to a peer started, if it is still remembered and covers the network. Else null. */
   answeredAt(peer: string, network: string): number | null {
-    const given = this.#given.get(peer);
-    return given?.wanted.networks.has(network) === true ? given.at : null;
+    const recent = this.#recent.get(peer);
+    return recent?.wanted.networks.has(network) === true ? recent.at : null;
   }
 
   /** Returns `own` if the peer supports that scope, otherwise `all`. */
@@ -173,9 +173,9 @@ export class BulkSync {
   applied(message: BulkSyncMessage, time: number): void {
     const scope = message.ownOnly === true ? 'own' : 'all';
     const { attachments } = this.#parts.state;
-    this.#othersThereAreGone(message.node);
+    this.#failPredecessors(message.node);
     if (time === 0) {
-      for (const pending of this.#pending.get(message.node) ?? []) pending.moved();
+      for (const pending of this.#pending.get(message.node) ?? []) pending.onChunk();
     } else {
       this.#parts.state.tableClock.settle();
       for (const pending of [...(this.#pending.get(message.node) ?? [])]) {
@@ -219,18 +219,18 @@ export class BulkSync {
    * repeats a recent answer that went to the old one.
    */
   nodeJoined(node: string): void {
-    const stranger = this.#strangers.get(node);
-    const given = this.#given.get(node);
+    const deferred = this.#unknownSenders.get(node);
+    const recent = this.#recent.get(node);
     const address = this.#parts.state.nodes.get(node)?.address;
-    if (stranger !== undefined) {
-      stranger.timer.cancel();
-      this.#strangers.delete(node);
-      this.#queueAnswer(node, [...stranger.wanted.networks], stranger.wanted.scope);
-    } else if (given !== undefined && address !== undefined) {
-      const isRecent = this.#parts.clock.now() - given.at < STRANGER_MS;
-      if (!isRecent || sameAddress(given.address, address)) return;
+    if (deferred !== undefined) {
+      deferred.timer.cancel();
+      this.#unknownSenders.delete(node);
+      this.#queueAnswer(node, [...deferred.wanted.networks], deferred.wanted.scope);
+    } else if (recent !== undefined && address !== undefined) {
+      const isRecent = this.#parts.clock.now() - recent.at < UNKNOWN_SENDER_MS;
+      if (!isRecent || sameAddress(recent.address, address)) return;
       this.#answering.delete(node);
-      this.#queueAnswer(node, [...given.wanted.networks], given.wanted.scope);
+      this.#queueAnswer(node, [...recent.wanted.networks], recent.wanted.scope);
     }
   }
 
@@ -238,15 +238,15 @@ export class BulkSync {
   stop(): void {
     this.#isStopped = true;
     this.#answers.clear();
-    for (const { timer } of this.#strangers.values()) timer.cancel();
-    this.#strangers.clear();
-    this.#given.clear();
+    for (const { timer } of this.#unknownSenders.values()) timer.cancel();
+    this.#unknownSenders.clear();
+    this.#recent.clear();
     const closed = new StateError('ERR_CLOSED', 'the node was closed during a bulk sync');
     for (const peer of [...this.#pending.keys()]) this.#failAll(peer, closed);
   }
 
   /** Fails requests to earlier nodes at this peer's address, which will never answer under those names. */
-  #othersThereAreGone(peer: string): void {
+  #failPredecessors(peer: string): void {
     const { nodes } = this.#parts.state;
     const address = nodes.get(peer)?.address;
     if (address === undefined || this.#pending.size === 0) return;
@@ -266,7 +266,7 @@ export class BulkSync {
       return;
     }
     if (state.nodes.get(peer) === undefined) {
-      this.#keepStranger(peer, networks, scope);
+      this.#deferRequest(peer, networks, scope);
       return;
     }
     this.#answers.set(peer, this.#joinWanted(queued, networks, scope));
@@ -284,16 +284,16 @@ export class BulkSync {
   }
 
   /** Holds a request from an unknown node. A joiner's stream often arrives before the gossip about it. */
-  #keepStranger(peer: string, networks: readonly string[], scope: SyncScope): void {
+  #deferRequest(peer: string, networks: readonly string[], scope: SyncScope): void {
     const { clock, state } = this.#parts;
-    const earlier = this.#strangers.get(peer);
+    const earlier = this.#unknownSenders.get(peer);
     earlier?.timer.cancel();
-    const timer = clock.schedule(STRANGER_MS, () => {
-      this.#strangers.delete(peer);
+    const timer = clock.schedule(UNKNOWN_SENDER_MS, () => {
+      this.#unknownSenders.delete(peer);
       state.counters.add('tables.sync.unanswered');
     });
     const wanted = this.#joinWanted(earlier?.wanted, networks, scope);
-    this.#strangers.set(peer, { wanted, timer });
+    this.#unknownSenders.set(peer, { wanted, timer });
   }
 
   /** Starts queued answers, one per peer at a time. See also {@link BulkSync.#serve}. */
@@ -310,7 +310,7 @@ export class BulkSync {
     const { counters } = this.#parts.state;
     const scope = wanted.scope === 'own' ? this.ownScope(peer) : 'all';
     this.#answering.add(peer);
-    this.#noteGiven(peer, wanted);
+    this.#recordAnswer(peer, wanted);
     const networks = [...wanted.networks];
     this.#send({ peer, networks, scope, isRequest: false }, (error) => {
       this.#answering.delete(peer);
@@ -327,17 +327,17 @@ export class BulkSync {
     if ([...queued.networks].every((name) => networks.includes(name))) this.#answers.delete(peer);
   }
 
-  #noteGiven(peer: string, wanted: Wanted): void {
+  #recordAnswer(peer: string, wanted: Wanted): void {
     const { clock, state } = this.#parts;
     const now = clock.now();
-    for (const [name, { at }] of this.#given) {
-      const isFull = this.#given.size >= state.options.limits.maxWaitingAnswers;
-      if (now - at < STRANGER_MS && !isFull) break;
-      this.#given.delete(name);
+    for (const [name, { at }] of this.#recent) {
+      const isFull = this.#recent.size >= state.options.limits.maxWaitingAnswers;
+      if (now - at < UNKNOWN_SENDER_MS && !isFull) break;
+      this.#recent.delete(name);
     }
     const address = state.nodes.get(peer)?.address;
-    this.#given.delete(peer);
-    if (address !== undefined) this.#given.set(peer, { wanted, address, at: now });
+    this.#recent.delete(peer);
+    if (address !== undefined) this.#recent.set(peer, { wanted, address, at: now });
   }
 
   #send(exchange: Exchange, done: SyncDone): void {
@@ -348,11 +348,11 @@ export class BulkSync {
       done(new StateError('ERR_MEMBER_UNKNOWN', `cannot sync with ${peer}`, { peer }));
       return;
     }
-    const tellsAttachments = owners !== null || state.nodes.takesAttachments(peer);
+    const hasAttachments = owners !== null || state.nodes.takesAttachments(peer);
     const holdsLasting = owners === null && state.nodes.announces(peer, FEATURE.lastingEntries);
-    const isFew = state.store.lastingCount(networks) <= TOLD_BY_ALL;
+    const isFew = state.store.lastingCount(networks) <= MAX_LASTING_IN_EVERY_ANSWER;
     const lasting = !holdsLasting ? 'none' : isFew && !exchange.isRequest ? 'all' : scope;
-    const content = { networks, scope, owners, entries, tellsAttachments, lasting } as const;
+    const content = { networks, scope, owners, entries, hasAttachments, lasting } as const;
     const walk = new SyncWalk(state, content);
     const head = {
       node: state.localName,
@@ -432,12 +432,12 @@ export class BulkSync {
         });
       });
     };
-    const moved = (): void => {
+    const onChunk = (): void => {
       if (latest !== null) startTimer();
     };
     // The answer may omit networks that the peer is not known to be on.
     const known = networks.filter((name) => state.attachments.isParticipant(name, peer));
-    const pending: Pending = { time, networks: known, scope, finish, moved };
+    const pending: Pending = { time, networks: known, scope, finish, onChunk };
     pendings.add(pending);
     return { finish, startTimer };
   }

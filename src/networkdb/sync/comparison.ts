@@ -1,4 +1,4 @@
-import type { ComparedRange, ComparedSpace, Comparison } from '../../codec/index.ts';
+import type { ComparedSpace, Comparison } from '../../codec/index.ts';
 import {
   decodeComparison,
   encodeComparison,
@@ -13,19 +13,20 @@ import { FEATURE } from '../store/capabilities.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import type { Slices } from '../store/slices.ts';
 import { networkOf, spacesOf } from '../store/names.ts';
-import type { Sum } from '../store/entries/sums.ts';
-import { addSum, isSameSum, noSum } from '../store/entries/sums.ts';
+import { isSameSum } from '../store/entries/sums.ts';
 import type { TableState } from '../engine/table-state.ts';
 import type { BulkSync } from './bulk-sync.ts';
-import type { Range, SpacePlace } from './ranges.ts';
+import { LagTracker } from './lag.ts';
 import {
-  compareSpacePlaces,
+  boundsOf,
   describe,
   entriesIn,
+  isInOrder,
   measure,
   PARTS,
-  SPACE_END,
-  SPACE_START,
+  RangeList,
+  sumOfNetworks,
+  summarizeSpace,
 } from './ranges.ts';
 
 /*
@@ -50,23 +51,23 @@ import {
  */
 
 /** Delay before rechecking a mismatched sum. Most in-flight writes arrive by then. */
-const AGAIN_MS = 500;
+const RECHECK_MS = 500;
 
 /** A comparison is abandoned after this long without an answer. */
-const PATIENCE_MS = 2_000;
+const ANSWER_TIMEOUT_MS = 2_000;
 
-/** Maximum rounds per comparison. Five 16-way splits are enough for a million entries. */
-const MOST_ANSWERS = 12;
+/** Maximum rounds per comparison. Five 16-route splits are enough for a million entries. */
+const MAX_ROUNDS = 12;
 
 /** Bounds of the exponential backoff for a peer whose comparisons fetch nothing. */
-const FIRST_PAUSE_MS = 1_000;
-const LAST_PAUSE_MS = 30_000;
+const MIN_BACKOFF_MS = 1_000;
+const MAX_BACKOFF_MS = 30_000;
 
 /** How often the table clock is sampled. Writes older than the previous sample should have spread. */
 const SETTLING_MS = 1_000;
 
 /** Maximum number of requests handled concurrently. Other peers retry later. */
-const QUESTIONS_AT_ONCE = 8;
+const MAX_CONCURRENT_REQUESTS = 8;
 
 /** Slice budget charged per range and per entry examined. */
 const RANGE_BYTES = 2_048;
@@ -86,42 +87,45 @@ export interface TableComparisonParts {
 }
 
 /** A reply uses the request's transport, because the path may be dropping all packets. */
-type Way = 'packets' | 'stream';
+type Route = 'packets' | 'stream';
 
 interface Session {
   readonly peer: string;
-  readonly way: Way;
+  readonly route: Route;
   readonly settled: number;
-  answers: number;
+  rounds: number;
   /** Sequence number of the pending request. */
   number: number;
   endsAt: number;
 }
 
-interface Pause {
+interface Backoff {
   readonly lengthMs: number;
   readonly endsAt: number;
-  /** Total entries fetched from all peers before the pause. */
+  /** Total entries fetched from all peers before the backoff. */
   readonly fetched: number;
 }
 
 /** Compares table checksums with peers and fetches missing entries. */
 export class TableComparison {
+  readonly lag: LagTracker;
   readonly #parts: TableComparisonParts;
-  readonly #pauses = new Map<string, Pause>();
+  readonly #backoffs = new Map<string, Backoff>();
   /** Members that recently returned from a failure. */
   readonly #returned = new Set<string>();
   /** Members that we are currently sending missing entries to. */
   readonly #served = new Set<string>();
   /** Local entries that beat the ones we received. */
-  #above: StoredEntry[] = [];
+  #winners: StoredEntry[] = [];
   #session: Session | null = null;
   #timer: Timer | null = null;
-  /** Pending `askForOwn` requests, by sequence number. */
-  readonly #asked = new Map<number, { readonly peer: string; readonly holds: () => void }>();
+  /** Pending `verify` requests, by sequence number. */
+  readonly #asked = new Map<number, { readonly peer: string; readonly onMatch: () => void }>();
   #answering = 0;
   #number = 0;
-  #hasHeardSums = false;
+  #hasReceivedSums = false;
+  /** How `verify` sends its requests: by stream while acks bring no sums. */
+  #verifyBy: Route = 'packets';
   /** The Lamport time up to which writes should have spread, and its next value. */
   #settled = 0;
   #nextSettled = 0;
@@ -129,6 +133,7 @@ export class TableComparison {
 
   constructor(parts: TableComparisonParts) {
     this.#parts = parts;
+    this.lag = new LagTracker(parts.clock);
   }
 
   stop(): void {
@@ -144,7 +149,7 @@ export class TableComparison {
   /** Returns the checksum of the networks shared with a peer, for our ack to its probe. */
   sumFor(peer: string): Uint8Array {
     if (!this.isWith(peer)) return NO_BYTES;
-    const { hashA, hashB } = this.#sharedSum(peer);
+    const { hashA, hashB } = sumOfNetworks(this.#parts.state.store, this.#sharedNetworks(peer));
     const bytes = new Uint8Array(SUM_BYTES);
     const view = new DataView(bytes.buffer);
     view.setInt32(0, hashA);
@@ -154,17 +159,21 @@ export class TableComparison {
 
   /** Handles the checksum in a peer's ack. */
   heardSum(peer: string, bytes: Uint8Array): void {
-    const { clock } = this.#parts;
+    const { clock, state } = this.#parts;
     if (bytes.length !== SUM_BYTES || !this.isWith(peer)) return;
-    this.#hasHeardSums = true;
+    this.#hasReceivedSums = true;
+    this.#verifyBy = 'packets';
     this.#settle();
     const view = new DataView(bytes.buffer, bytes.byteOffset);
     const theirs = { hashA: view.getInt32(0), hashB: view.getInt32(4) };
-    if (isSameSum(theirs, this.#sharedSum(peer))) {
-      this.#pauses.delete(peer);
+    const networks = this.#sharedNetworks(peer);
+    if (networks.length === 0) this.lag.forget(peer);
+    if (isSameSum(theirs, sumOfNetworks(state.store, networks))) {
+      if (networks.length > 0) this.lag.record(peer, 0);
+      this.#backoffs.delete(peer);
       return;
     }
-    const isPaused = (this.#pauses.get(peer)?.endsAt ?? 0) > clock.now();
+    const isPaused = (this.#backoffs.get(peer)?.endsAt ?? 0) > clock.now();
     if (!isPaused) this.#beginSoon(peer);
   }
 
@@ -178,21 +187,24 @@ export class TableComparison {
   /** Runs periodically. If no ack has carried a sum since the last round, compares with one peer by stream. */
   round(): void {
     const { random, state } = this.#parts;
-    const hasHeardSums = this.#hasHeardSums;
-    this.#hasHeardSums = false;
-    if (hasHeardSums || this.#isBusy()) return;
+    const hasReceivedSums = this.#hasReceivedSums;
+    this.#hasReceivedSums = false;
+    if (hasReceivedSums || this.#isBusy()) return;
     const { attachments, localName } = state;
     const others = new Set(
       attachments.joinedNetworks().flatMap((network) => attachments.participants(network)),
     );
     const peers = [...others].filter((name) => name !== localName && this.isWith(name));
     const [peer] = sample(random, peers, 1);
-    if (peer !== undefined) this.#begin(peer, 'stream', Number.MAX_SAFE_INTEGER);
+    if (peer === undefined) return;
+    this.#verifyBy = 'stream';
+    this.#begin(peer, 'stream', Number.MAX_SAFE_INTEGER);
   }
 
   peerGone(peer: string): void {
-    this.#pauses.delete(peer);
+    this.#backoffs.delete(peer);
     this.#returned.delete(peer);
+    this.lag.forget(peer);
     if (this.#session?.peer === peer) this.#session = null;
   }
 
@@ -201,7 +213,7 @@ export class TableComparison {
    *
    * @throws CodecError if the message is malformed
    */
-  message(data: Uint8Array, way: Way): void {
+  message(data: Uint8Array, route: Route): void {
     const { slices, state } = this.#parts;
     const message = decodeComparison(data);
     const { node, isAnswer, number } = message;
@@ -209,72 +221,72 @@ export class TableComparison {
       throw new CodecError('ERR_CODEC_MALFORMED', 'ranges of a comparison are not in order');
     }
     if (!state.nodes.isActive(node) || !this.isWith(node)) return;
-    const told: ComparedSpace[] = [];
     const asked = isAnswer ? this.#asked.get(number) : undefined;
     if (asked?.peer === node) {
       this.#asked.delete(number);
-      if (message.spaces.length === 0) asked.holds();
+      if (message.spaces.length === 0) asked.onMatch();
     } else if (isAnswer) {
       const session = this.#session;
       if (session?.peer !== node || session.number !== number) return;
       session.endsAt = Infinity;
-      slices.start(this.#narrow(message, told), () => {
-        this.#goOn(session, told);
+      const outgoing: ComparedSpace[] = [];
+      slices.start(this.#narrow(message, outgoing), () => {
+        this.#nextRound(session, outgoing);
       });
     } else if (!message.spaces.some(({ name }) => this.#isShared(networkOf(name), node))) {
       return; // We are still joining or share no network. An empty answer would claim a match.
-    } else if (this.#answering < QUESTIONS_AT_ONCE) {
-      this.#answering += 1;
-      const missing: StoredEntry[] = [];
-      slices.start(this.#compare(message, told, missing), () => {
-        this.#answering -= 1;
-        this.#send(node, way, { isAnswer: true, number, settled: 0, spaces: told });
-        this.#serve(node, missing);
-      });
-    } else state.counters.add('tables.comparisons.refused');
+    } else if (this.#answering < MAX_CONCURRENT_REQUESTS) this.#answer(message, route);
+    else state.counters.add('tables.comparisons.refused');
   }
 
   /**
-   * Asks a member whether it has all our writes to a network up to a Lamport time.
+   * Asks a member whether its sums match ours in some ranges of one network. Transfers no entries.
    *
-   * @param holds - called once if the member confirms, otherwise never
+   * @param onMatch - called once if the member confirms, otherwise never
    * @returns a function that cancels the request
    */
-  askForOwn(
-    about: { readonly peer: string; readonly network: string; readonly upTo: number },
-    holds: () => void,
-  ): () => void {
-    const { peer, network, upTo } = about;
-    const { localName, store } = this.#parts.state;
-    const begin = { owner: localName, time: 0, hash: 0 };
-    const end = { owner: localName, time: upTo, hash: 0xffff_ffff };
-    const spaces = spacesOf(network).map((name): ComparedSpace => {
-      const { hashA, hashB } = measure(store, name, { after: begin, upTo: end }).sum;
-      const before = { ...begin, kind: 'same', hashes: [], late: [] } as const;
-      return { name, ranges: [before, { ...end, kind: 'sum', hashes: [hashA, hashB], late: [] }] };
-    });
+  verify(peer: string, spaces: readonly ComparedSpace[], onMatch: () => void): () => void {
     const number = this.#nextNumber();
-    this.#asked.set(number, { peer, holds });
-    this.#send(peer, 'packets', { isAnswer: false, number, settled: 0, spaces });
+    this.#asked.set(number, { peer, onMatch });
+    this.#send(peer, this.#verifyBy, { isAnswer: false, number, settled: 0, spaces });
     return () => this.#asked.delete(number);
   }
 
   /** Records that a stored entry beat a fetched one. */
   standsAbove(held: StoredEntry): void {
-    if (!held.isCounted || held.group.state === 'hidden') this.#above.push(held);
+    if (!held.isCounted || held.group.state === 'hidden') this.#winners.push(held);
   }
 
   /** After applying a peer's entries, sends back the recorded entries that beat them. */
   applied(peer: string): void {
-    const above = this.#above;
-    this.#above = [];
-    this.#serve(peer, above);
+    const winners = this.#winners;
+    this.#winners = [];
+    this.#serve(peer, winners);
+  }
+
+  #answer(request: Comparison, route: Route): void {
+    const { slices, state } = this.#parts;
+    const { node, number, settled, spaces } = request;
+    const outgoing: ComparedSpace[] = [];
+    const missing: StoredEntry[] = [];
+    this.#answering += 1;
+    slices.start(this.#compare(request, outgoing, missing), () => {
+      this.#answering -= 1;
+      this.#send(node, route, { isAnswer: true, number, settled: 0, spaces: outgoing });
+      this.#serve(node, missing);
+      // A request from `verify` has no settled time, and covers too little to measure lag.
+      if (Number(settled) === 0 || !state.nodes.isActive(node)) return;
+      const isFirst = spaces.every(
+        ({ ranges }) => ranges.length === 1 && ranges[0]?.kind === 'sum',
+      );
+      this.lag.addRound(node, { missing: missing.length, isFirst, isLast: outgoing.length === 0 });
+    });
   }
 
   #beginSoon(peer: string): void {
     const { clock, random } = this.#parts;
     if (this.#timer !== null || this.#isBusy()) return;
-    this.#timer = clock.schedule(AGAIN_MS, () => {
+    this.#timer = clock.schedule(RECHECK_MS, () => {
       this.#timer = null;
       // Any returned member will do. Pick at random to spread the load.
       const [returned = peer] = sample(random, [...this.#returned], 1);
@@ -306,44 +318,35 @@ export class TableComparison {
     return isSynced && attachments.isParticipant(network, peer);
   }
 
-  #sharedSum(peer: string): Sum {
-    const sum = noSum();
-    for (const space of this.#sharedNetworks(peer).flatMap(spacesOf)) {
-      addSum(sum, this.#parts.state.store.sumOf(space));
-    }
-    return sum;
-  }
-
-  #begin(peer: string, way: Way, settled: number): void {
+  #begin(peer: string, route: Route, settled: number): void {
     const { clock, random, state } = this.#parts;
     const spaces = this.#sharedNetworks(peer).flatMap(spacesOf);
     if (spaces.length === 0 || !state.nodes.isActive(peer)) return;
     const now = clock.now();
     const fetched = state.counters.get('tables.comparisons.fetched');
-    const pause = this.#pauses.get(peer);
-    const isVain = pause?.fetched === fetched;
-    const lengthMs = isVain ? Math.min(2 * pause.lengthMs, LAST_PAUSE_MS) : FIRST_PAUSE_MS;
-    this.#pauses.set(peer, { lengthMs, endsAt: now + lengthMs, fetched });
-    this.#session = { peer, way, settled, answers: 0, number: 0, endsAt: 0 };
+    const backoff = this.#backoffs.get(peer);
+    const wasFruitless = backoff?.fetched === fetched;
+    const lengthMs = wasFruitless ? Math.min(2 * backoff.lengthMs, MAX_BACKOFF_MS) : MIN_BACKOFF_MS;
+    this.#backoffs.set(peer, { lengthMs, endsAt: now + lengthMs, fetched });
+    this.#session = { peer, route, settled, rounds: 0, number: 0, endsAt: 0 };
     state.counters.add('tables.comparisons.begun');
-    const told = sample(random, spaces, MAX_COMPARED_RANGES).map((name): ComparedSpace => {
-      const { hashA, hashB } = state.store.sumOf(name);
-      return { name, ranges: [{ ...SPACE_END, kind: 'sum', hashes: [hashA, hashB], late: [] }] };
-    });
-    this.#goOn(this.#session, told);
+    const outgoing = sample(random, spaces, MAX_COMPARED_RANGES).map((name) =>
+      summarizeSpace(state.store, name),
+    );
+    this.#nextRound(this.#session, outgoing);
   }
 
-  #goOn(session: Session, spaces: readonly ComparedSpace[]): void {
+  #nextRound(session: Session, spaces: readonly ComparedSpace[]): void {
     if (this.#session !== session) return;
-    if (spaces.length === 0 || session.answers === MOST_ANSWERS) {
+    if (spaces.length === 0 || session.rounds === MAX_ROUNDS) {
       this.#session = null;
       return;
     }
-    session.answers += 1;
+    session.rounds += 1;
     session.number = this.#nextNumber();
-    session.endsAt = this.#parts.clock.now() + PATIENCE_MS;
-    const { peer, way, settled } = session;
-    this.#send(peer, way, { isAnswer: false, number: session.number, settled, spaces });
+    session.endsAt = this.#parts.clock.now() + ANSWER_TIMEOUT_MS;
+    const { peer, route, settled } = session;
+    this.#send(peer, route, { isAnswer: false, number: session.number, settled, spaces });
   }
 
   #nextNumber(): number {
@@ -351,12 +354,12 @@ export class TableComparison {
     return this.#number;
   }
 
-  #send(peer: string, way: Way, message: Omit<Comparison, 'node'>): void {
+  #send(peer: string, route: Route, message: Omit<Comparison, 'node'>): void {
     const { membership, state } = this.#parts;
     const inner = encodeComparison({ ...message, node: state.localName });
     const bytes = wrapGossip(GOSSIP_TYPE.comparison, inner);
     state.counters.add('tables.comparisons.bytes', bytes.length);
-    if (way === 'packets' && bytes.length <= membership.packetRoomBytes()) {
+    if (route === 'packets' && bytes.length <= membership.packetRoomBytes()) {
       membership.sendPackets([peer], bytes);
     } else membership.sendStream(peer, bytes, () => undefined);
   }
@@ -371,7 +374,7 @@ export class TableComparison {
   }
 
   /** Describes each differing range by the sums of its parts, or by a list of its entries. */
-  *#narrow({ spaces }: Comparison, told: ComparedSpace[]): Generator<number, void> {
+  *#narrow({ spaces }: Comparison, outgoing: ComparedSpace[]): Generator<number, void> {
     const { store } = this.#parts.state;
     let room = MAX_COMPARED_RANGES - 2 * PARTS;
     for (const { name, ranges } of spaces) {
@@ -380,11 +383,11 @@ export class TableComparison {
         // Ranges that do not fit wait for the next comparison.
         const isOpen = range.kind === 'differs' && parts.ranges.length < room;
         if (isOpen) for (const part of describe(store, name, within)) parts.add(part);
-        else parts.pass(within.upTo);
+        else parts.skip(within.upTo);
         yield RANGE_BYTES;
       }
       if (!parts.hasAny) continue;
-      told.push({ name, ranges: parts.ranges });
+      outgoing.push({ name, ranges: parts.ranges });
       room -= parts.ranges.length;
     }
   }
@@ -392,7 +395,7 @@ export class TableComparison {
   /** Finds the ranges whose sums differ, and the entries missing from the peer's lists. */
   *#compare(
     { node, settled, spaces }: Comparison,
-    told: ComparedSpace[],
+    outgoing: ComparedSpace[],
     missing: StoredEntry[],
   ): Generator<number, void> {
     const { store } = this.#parts.state;
@@ -412,60 +415,17 @@ export class TableComparison {
             else if (entry.isCounted && entry.time <= newest && !listed.has(id))
               missing.push(entry);
           }
-          parts.pass(within.upTo);
+          parts.skip(within.upTo);
         } else if (
           range.kind === 'sum' &&
           !isSameSum({ hashA, hashB }, measure(store, name, within).sum)
         ) {
           parts.add({ ...within.upTo, kind: 'differs', hashes: [], late: [] });
-        } else parts.pass(within.upTo);
+        } else parts.skip(within.upTo);
       }
-      if (parts.hasAny) told.push({ name, ranges: parts.ranges });
+      if (parts.hasAny) outgoing.push({ name, ranges: parts.ranges });
     }
   }
-}
-
-/** The ranges of one space. Merges adjacent skipped ranges. */
-class RangeList {
-  readonly ranges: ComparedRange[] = [];
-  /** Whether any range was not skipped. */
-  hasAny = false;
-
-  add(range: ComparedRange): void {
-    this.ranges.push(range);
-    this.hasAny = true;
-  }
-
-  pass({ owner, time, hash }: SpacePlace): void {
-    if (this.ranges.at(-1)?.kind === 'same') this.ranges.pop();
-    this.ranges.push({ owner, time, hash, kind: 'same', hashes: [], late: [] });
-  }
-}
-
-interface Bounded {
-  readonly range: ComparedRange;
-  readonly within: Range;
-}
-
-/** Ranges with both ends: each begins where the one before it ends. */
-function* boundsOf(ranges: readonly ComparedRange[]): Generator<Bounded, void> {
-  let after = SPACE_START;
-  for (const range of ranges) {
-    const upTo = endOf(range);
-    yield { range, within: { after, upTo } };
-    after = upTo;
-  }
-}
-
-function isInOrder(ranges: readonly ComparedRange[]): boolean {
-  for (const { within } of boundsOf(ranges)) {
-    if (compareSpacePlaces(within.after, within.upTo) >= 0) return false;
-  }
-  return true;
-}
-
-function endOf({ owner, time, hash }: ComparedRange): SpacePlace {
-  return { owner, time: Number(time), hash };
 }
 
 function idsOf(hashes: readonly number[]): ReadonlySet<number> {

@@ -1,7 +1,9 @@
 import type { Clock, Timer, WaitOptions, Waiters } from '../../runtime/index.ts';
 import { checkFields, StateError, TimeoutError } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
+import { spacesOf } from '../store/names.ts';
 import type { TableComparison } from './comparison.ts';
+import { rangeOfOwner, summarizeRange } from './ranges.ts';
 
 /*
  * Waits until peers have this node's writes. Each peer is asked to check the sum of our writes so far,
@@ -29,8 +31,8 @@ export interface FlushResult {
 }
 
 /** Bounds of the exponential backoff between retries. */
-const FIRST_PAUSE_MS = 25;
-const LAST_PAUSE_MS = 1_000;
+const MIN_BACKOFF_MS = 25;
+const MAX_BACKOFF_MS = 1_000;
 
 const TIMEOUT_MS = 30_000;
 
@@ -58,15 +60,15 @@ export async function flush(
   const { attachments, localName, tableClock } = state;
   attachments.requireJoined(network);
   const startedAt = clock.now();
-  const upTo = tableClock.time;
-  const told = new Set<string>();
-  const questions = new Map<string, () => void>();
-  let pauseMs = FIRST_PAUSE_MS;
+  const written = rangeOfOwner(localName, tableClock.time);
+  const confirmed = new Set<string>();
+  const requests = new Map<string, () => void>();
+  let backoffMs = MIN_BACKOFF_MS;
   let timer: Timer | null = null;
 
   const result = (): FlushResult => {
     const others = attachments.participants(network).filter((name) => name !== localName);
-    const isHolder = (name: string): boolean => told.has(name);
+    const isHolder = (name: string): boolean => confirmed.has(name);
     return Object.freeze({
       holders: others.filter(isHolder),
       missing: others.filter((name) => !isHolder(name)),
@@ -84,18 +86,19 @@ export async function flush(
       waiter.resolve(now);
       return;
     }
-    for (const forget of questions.values()) forget();
-    questions.clear();
+    for (const cancel of requests.values()) cancel();
+    requests.clear();
+    const spaces = spacesOf(network).map((space) => summarizeRange(state.store, space, written));
     for (const peer of now.missing.filter((name) => comparison.isWith(name))) {
-      const forget = comparison.askForOwn({ peer, network, upTo }, () => {
-        told.add(peer);
+      const cancel = comparison.verify(peer, spaces, () => {
+        confirmed.add(peer);
         const then = result();
         if (isEnough(then)) waiter.resolve(then);
       });
-      questions.set(peer, forget);
+      requests.set(peer, cancel);
     }
-    timer = clock.schedule(pauseMs, ask);
-    pauseMs = Math.min(2 * pauseMs, LAST_PAUSE_MS);
+    timer = clock.schedule(backoffMs, ask);
+    backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);
   };
   const limit = clock.schedule(timeoutMs, () => {
     const { holders, missing } = result();
@@ -105,7 +108,7 @@ export async function flush(
   const waiter = waiters.create<FlushResult>(`a flush of ${network}`, { signal }, () => {
     limit.cancel();
     timer?.cancel();
-    for (const forget of questions.values()) forget();
+    for (const cancel of requests.values()) cancel();
   });
   if (waiter.isOpen) ask();
   return waiter.promise;

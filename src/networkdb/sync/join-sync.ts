@@ -50,7 +50,7 @@ export class JoinSync {
   #wholesAsked = 0;
   #hasWhole = false;
   /** Active while we wait for nodes that may not be members. */
-  #patience: Timer | null = null;
+  #othersTimer: Timer | null = null;
   #awaitsNews = false;
   #othersLeft = MAX_OTHERS;
   #isStarted = false;
@@ -75,9 +75,9 @@ export class JoinSync {
     this.#awaitsNews = others.length > MAX_OTHERS;
     this.#unasked.push(...members, ...(this.#awaitsNews ? [] : others));
     if (others.length > 0) {
-      const patienceMs = this.#awaitsNews ? NEWS_MS : OTHERS_MS;
-      this.#patience = this.#parts.clock.schedule(patienceMs, () => {
-        this.#patience = null;
+      const timeoutMs = this.#awaitsNews ? NEWS_MS : OTHERS_MS;
+      this.#othersTimer = this.#parts.clock.schedule(timeoutMs, () => {
+        this.#othersTimer = null;
         this.#run();
       });
     }
@@ -96,7 +96,7 @@ export class JoinSync {
   /** Stops sending requests, without calling `done`. */
   abandon(): void {
     this.#isOver = true;
-    this.#patience?.cancel();
+    this.#othersTimer?.cancel();
   }
 
   #run(): void {
@@ -104,7 +104,7 @@ export class JoinSync {
     this.#isAsking = true;
     for (let peer = this.#next(); peer !== undefined; peer = this.#next()) this.#ask(peer);
     this.#isAsking = false;
-    const isOpen = this.#awaitsNews && this.#patience !== null;
+    const isOpen = this.#awaitsNews && this.#othersTimer !== null;
     if (this.#isOver || isOpen || this.#awaitedCount() > 0) return;
     this.abandon();
     this.#done();
@@ -130,7 +130,7 @@ export class JoinSync {
   }
 
   #isAwaited(peer: string): boolean {
-    return this.#patience !== null || this.#isMember(peer);
+    return this.#othersTimer !== null || this.#isMember(peer);
   }
 
   #isMember(peer: string): boolean {

@@ -1,9 +1,10 @@
-import type { ComparedRange } from '../../codec/index.ts';
+import type { ComparedRange, ComparedSpace } from '../../codec/index.ts';
 import { MAX_COMPARED_IDS } from '../../codec/index.ts';
 import type { OwnerGroup, StoredEntry } from '../store/entries/entry.ts';
 import type { Place, Span } from '../store/entries/entry-pages.ts';
 import { comparePlaces, FIRST_PLACE, LAST_PLACE } from '../store/entries/entry-pages.ts';
 import { compareText } from '../store/order.ts';
+import { spacesOf } from '../store/names.ts';
 import type { EntryStore } from '../store/store.ts';
 import type { Sum } from '../store/entries/sums.ts';
 import { addSum, noSum } from '../store/entries/sums.ts';
@@ -58,6 +59,29 @@ export function measure(
   return { size, sum };
 }
 
+/** The sum of all entries in some networks. */
+export function sumOfNetworks(store: EntryStore, networks: readonly string[]): Sum {
+  const sum = noSum();
+  for (const space of networks.flatMap(spacesOf)) addSum(sum, store.sumOf(space));
+  return sum;
+}
+
+/** Describes a whole space by one sum. */
+export function summarizeSpace(store: EntryStore, name: string): ComparedSpace {
+  return { name, ranges: [sumRange(SPACE_END, store.sumOf(name))] };
+}
+
+/** Describes one range of a space by its sum, and skips the rest. */
+export function summarizeRange(store: EntryStore, name: string, range: Range): ComparedSpace {
+  const { sum } = measure(store, name, range);
+  return { name, ranges: [skippedRange(range.after), sumRange(range.upTo, sum)] };
+}
+
+/** The range of an owner's writes up to a Lamport time. */
+export function rangeOfOwner(owner: string, time: number = LAST_PLACE.time): Range {
+  return { after: { owner, time: 0, hash: 0 }, upTo: { owner, time, hash: LAST_PLACE.hash } };
+}
+
 /** The entries in a range. */
 export function* entriesIn(
   store: EntryStore,
@@ -71,24 +95,77 @@ export function* entriesIn(
 export function describe(store: EntryStore, space: string, range: Range): ComparedRange[] {
   const { size } = measure(store, space, range);
   if (size <= MAX_COMPARED_IDS) return [listOf(store, space, range)];
-  const most = Math.ceil(size / PARTS);
-  const told: ComparedRange[] = [];
+  const partSize = Math.ceil(size / PARTS);
+  const parts: ComparedRange[] = [];
   let [count, sum] = [0, noSum()];
-  const tell = ({ owner, time, hash }: SpacePlace): void => {
-    told.push({ owner, time, hash, kind: 'sum', hashes: [sum.hashA, sum.hashB], late: [] });
+  const closePart = (end: SpacePlace): void => {
+    parts.push(sumRange(end, sum));
     [count, sum] = [0, noSum()];
   };
   for (const { group, span } of partsOf(store, space, range)) {
-    for (const end of endsOf(group, span, most)) {
+    for (const end of endsOf(group, span, partSize)) {
       count += end.size;
       addSum(sum, end.sum);
-      if (count >= most) tell({ owner: group.owner, time: end.upTo.time, hash: end.upTo.hash });
+      if (count >= partSize)
+        closePart({ owner: group.owner, time: end.upTo.time, hash: end.upTo.hash });
     }
   }
   // Extend to the end of the range, where the peer may have entries that we lack.
-  const last = told.at(-1) as SpacePlace | undefined;
-  if (last === undefined || compareSpacePlaces(last, range.upTo) < 0) tell(range.upTo);
-  return told;
+  const last = parts.at(-1) as SpacePlace | undefined;
+  if (last === undefined || compareSpacePlaces(last, range.upTo) < 0) closePart(range.upTo);
+  return parts;
+}
+
+/** The ranges of one space. Merges adjacent skipped ranges. */
+export class RangeList {
+  readonly ranges: ComparedRange[] = [];
+  /** Whether any range was not skipped. */
+  hasAny = false;
+
+  add(range: ComparedRange): void {
+    this.ranges.push(range);
+    this.hasAny = true;
+  }
+
+  skip(end: SpacePlace): void {
+    if (this.ranges.at(-1)?.kind === 'same') this.ranges.pop();
+    this.ranges.push(skippedRange(end));
+  }
+}
+
+interface Bounded {
+  readonly range: ComparedRange;
+  readonly within: Range;
+}
+
+/** Ranges with both ends: each begins where the one before it ends. */
+export function* boundsOf(ranges: readonly ComparedRange[]): Generator<Bounded, void> {
+  let after = SPACE_START;
+  for (const range of ranges) {
+    const upTo = endOf(range);
+    yield { range, within: { after, upTo } };
+    after = upTo;
+  }
+}
+
+/** Whether each range ends after the one before it. */
+export function isInOrder(ranges: readonly ComparedRange[]): boolean {
+  for (const { within } of boundsOf(ranges)) {
+    if (compareSpacePlaces(within.after, within.upTo) >= 0) return false;
+  }
+  return true;
+}
+
+function endOf({ owner, time, hash }: ComparedRange): SpacePlace {
+  return { owner, time: Number(time), hash };
+}
+
+function sumRange({ owner, time, hash }: SpacePlace, { hashA, hashB }: Sum): ComparedRange {
+  return { owner, time, hash, kind: 'sum', hashes: [hashA, hashB], late: [] };
+}
+
+function skippedRange({ owner, time, hash }: SpacePlace): ComparedRange {
+  return { owner, time, hash, kind: 'same', hashes: [], late: [] };
 }
 
 function listOf(store: EntryStore, space: string, range: Range): ComparedRange {
@@ -103,12 +180,12 @@ function listOf(store: EntryStore, space: string, range: Range): ComparedRange {
 function endsOf(
   { entries }: OwnerGroup,
   span: Span,
-  most: number,
+  partSize: number,
 ): Iterable<{ readonly upTo: Place; readonly size: number; readonly sum: Readonly<Sum> }> {
-  const isSmall = isAll(span) && entries.size <= most;
+  const isSmall = isAll(span) && entries.size <= partSize;
   return isSmall
     ? [{ upTo: LAST_PLACE, size: entries.size, sum: entries.sum }]
-    : entries.ends(span, most);
+    : entries.ends(span, partSize);
 }
 
 function isAll({ after, upTo }: Span): boolean {

@@ -1,5 +1,6 @@
 import type { BulkSyncWriter, KeptTableEvent } from '../../codec/index.ts';
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../codec/index.ts';
+import { tupleKey } from '../gossip/broadcasts.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import { expiryOf } from '../store/entries/entry.ts';
 import { isLasting, spaceOf } from '../store/names.ts';
@@ -30,7 +31,7 @@ export interface SyncContent {
   /** Specific entries to send, or null. */
   readonly entries: readonly StoredEntry[] | null;
   /** Whether attachments precede the entries. */
-  readonly tellsAttachments: boolean;
+  readonly hasAttachments: boolean;
   /** Which network-owned entries to send. */
   readonly lasting: SyncScope | 'none';
 }
@@ -39,20 +40,20 @@ export interface SyncContent {
 export class SyncWalk {
   readonly #state: TableState;
   readonly #networks: readonly string[];
-  readonly #tellsAttachments: boolean;
+  readonly #hasAttachments: boolean;
   /** Owners whose attachments are sent even without entries. Cleared after the first chunk. */
   #owners: readonly string[];
   readonly #entries: Iterator<StoredEntry, void>;
   #isDone = false;
   /** The attachment most recently handled in this chunk. */
-  #toldNode: string | null = null;
-  #toldNetwork = '';
+  #lastNode: string | null = null;
+  #lastNetwork = '';
 
   constructor(state: TableState, o: SyncContent) {
     const { networks, scope, owners } = o;
     this.#state = state;
     this.#networks = networks;
-    this.#tellsAttachments = o.tellsAttachments;
+    this.#hasAttachments = o.hasAttachments;
     this.#owners = owners ?? [];
     const lasting = o.lasting === 'none' ? [] : networks.map((name) => spaceOf(name, 'network'));
     this.#entries = concat(
@@ -75,14 +76,14 @@ export class SyncWalk {
    * @returns a generator that yields the bytes of each item
    */
   *fill(chunk: BulkSyncWriter, maxBytes: number): Generator<number, void> {
-    const told = new Set<string>();
-    this.#toldNode = null;
+    const written = new Set<string>();
+    this.#lastNode = null;
     const { localName } = this.#state;
     let chunkBytes = 0;
     for (const network of this.#networks) {
-      chunkBytes += this.#tellAttachment(chunk, told, network, localName);
+      chunkBytes += this.#addAttachment(chunk, written, network, localName);
       for (const owner of this.#owners) {
-        const bytes = this.#tellAttachment(chunk, told, network, owner);
+        const bytes = this.#addAttachment(chunk, written, network, owner);
         chunkBytes += bytes;
         yield bytes;
       }
@@ -97,7 +98,7 @@ export class SyncWalk {
       const entry = step.value;
       let bytes = 0;
       if (entry.group.state !== 'gone') {
-        bytes += this.#tellAttachment(chunk, told, entry.network, entry.owner);
+        bytes += this.#addAttachment(chunk, written, entry.network, entry.owner);
         bytes += chunk.addTableEvent(eventOf(this.#state, entry));
       }
       chunkBytes += bytes;
@@ -105,15 +106,20 @@ export class SyncWalk {
     }
   }
 
-  #tellAttachment(chunk: BulkSyncWriter, told: Set<string>, network: string, node: string): number {
-    if (!this.#tellsAttachments) return 0;
+  #addAttachment(
+    chunk: BulkSyncWriter,
+    written: Set<string>,
+    network: string,
+    node: string,
+  ): number {
+    if (!this.#hasAttachments) return 0;
     // One owner's entries are usually adjacent.
-    if (node === this.#toldNode && network === this.#toldNetwork) return 0;
-    this.#toldNode = node;
-    this.#toldNetwork = network;
-    const id = `${network.length}:${network}${node}`;
-    if (told.has(id)) return 0;
-    told.add(id);
+    if (node === this.#lastNode && network === this.#lastNetwork) return 0;
+    this.#lastNode = node;
+    this.#lastNetwork = network;
+    const id = tupleKey(network, node);
+    if (written.has(id)) return 0;
+    written.add(id);
     const { attachments, localName } = this.#state;
     const attachment =
       node === localName ? attachments.own(network) : attachments.peer(node, network);

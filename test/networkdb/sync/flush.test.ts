@@ -77,3 +77,14 @@ test('a flush resolves immediately on a lone node, and rejects after leaving the
   await assert.rejects(network.flush(), { code: 'ERR_NETWORK_NOT_JOINED' });
   await cluster.close();
 });
+
+test('a flush with an invalid timeout or signal rejects and leaves no timer', async () => {
+  const { cluster, network } = await ringOf(2);
+  const signal = {} as AbortSignal;
+  const timeouts = [-1, NaN, Infinity, '5' as never].map((timeoutMs) => ({ timeoutMs }));
+  for (const options of [{ signal, timeoutMs: 10 }, ...timeouts, null as never]) {
+    await assert.rejects(network.flush(options), { code: 'ERR_ARGUMENT_INVALID' });
+    assert.doesNotThrow(() => cluster.runFor(100));
+  }
+  await cluster.close();
+});

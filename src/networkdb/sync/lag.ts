@@ -1,0 +1,72 @@
+import type { Clock } from '../../runtime/index.ts';
+
+/*
+ * Measures how far each member is behind this node, without sending anything. An equal checksum in an
+ * ack shows that the member lacks nothing. A comparison that the member runs against us shows how many
+ * entries it lacks. Comparisons ignore writes in flight, so a healthy member has no lag under load.
+ */
+
+/** How far a member was behind this node at the latest check, over all networks that they share. */
+export interface MemberLag {
+  /** Entries and deletes that this node had and the member lacked, without writes still in flight. */
+  readonly missingEntries: number;
+  /** Time from the first to the latest of the consecutive checks that found entries missing. */
+  readonly behindMs: number;
+  /** Age of the latest check. It keeps growing while the member is unreachable. */
+  readonly checkedAgoMs: number;
+}
+
+interface Check {
+  readonly missingEntries: number;
+  readonly behindSince: number;
+  readonly at: number;
+}
+
+/** The latest check of each active member. */
+export class LagTracker {
+  readonly #clock: Clock;
+  readonly #checks = new Map<string, Check>();
+  /** Missing entries found so far by each member's running comparison. */
+  readonly #running = new Map<string, number>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /** Records a finished check. */
+  record(member: string, missingEntries: number): void {
+    const at = this.#clock.now();
+    const last = this.#checks.get(member);
+    const isStillBehind = missingEntries > 0 && last !== undefined && last.missingEntries > 0;
+    const behindSince = isStillBehind ? last.behindSince : at;
+    this.#checks.set(member, { missingEntries, behindSince, at });
+  }
+
+  /** Adds one round of a comparison. The last round finishes the check. */
+  addRound(
+    member: string,
+    round: { readonly missing: number; readonly isFirst: boolean; readonly isLast: boolean },
+  ): void {
+    const earlier = round.isFirst ? 0 : this.#running.get(member);
+    if (earlier === undefined) return;
+    this.#running.delete(member);
+    if (round.isLast) this.record(member, earlier + round.missing);
+    else this.#running.set(member, earlier + round.missing);
+  }
+
+  forget(member: string): void {
+    this.#checks.delete(member);
+    this.#running.delete(member);
+  }
+
+  /** Returns the lag by member name. */
+  snapshot(): Readonly<Record<string, MemberLag>> {
+    const now = this.#clock.now();
+    return Object.fromEntries(
+      Array.from(this.#checks, ([member, { missingEntries, behindSince, at }]) => [
+        member,
+        { missingEntries, behindMs: at - behindSince, checkedAgoMs: now - at },
+      ]),
+    );
+  }
+}
