@@ -7,6 +7,7 @@ import { lifeguard } from './lifeguard/index.ts';
 import { partition } from './partition/index.ts';
 import { quiet } from './quiet/index.ts';
 import { rapid } from './rapid/index.ts';
+import { repair } from './repair/index.ts';
 import { starved } from './starved/index.ts';
 
 /** Every board that there is, in the order of the scoreboard. */
@@ -17,6 +18,7 @@ export const BOARDS: readonly Board[] = [
   convergence,
   partition,
   quiet,
+  repair,
   starved,
   keys,
   forecast,
