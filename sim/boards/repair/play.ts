@@ -54,8 +54,8 @@ function repair(cluster: TableCluster, { scenario, writes }: RepairInput): Repai
   const [lagging, ...writers] = cluster.nodes as [TableNode, TableNode, ...TableNode[]];
   const accepted = (): number => lagging.db.stats().tables.counters['tables.accepted'] ?? 0;
   const goal = accepted() + writes;
-let isGossiping = true;
-for (const writer of writers) dropGossip(writer, lagging.host, () => isGossiping);
+  let isGossiping = true;
+  for (const writer of writers) dropGossip(writer, lagging.host, () => isGossiping);
   for (const { node, key } of sample(cluster.random, keysOf(writers), writes)) {
     const entry = entryOf(cluster.random);
     if (scenario === 'append') tableOf(writers[0]).set(entry.key, entry.value);
@@ -112,11 +112,16 @@ function startMeasuring({ clock, nodes }: TableCluster): () => RepairOutcome {
 }
 
 /** Drops the packets with table events that a node sends to a host. Probes and comparisons pass. */
-function dropGossip({ runtime: { transport } }: TableNode, host: string, refusesStreams: () => boolean): void {
+function dropGossip(
+  { runtime: { transport } }: TableNode,
+  host: string,
+  refusesStreams: () => boolean,
+): void {
   const reader = new PacketReader({ wire: 'protobuf' });
-const dial = transport.dial.bind(transport);
-// A cut link would only delay a stream, so dial a port of the simulated host that has no listener.
-transport.dial = (to, handlers) => dial(to.host === host && refusesStreams() ? { host, port: 1 } : to, handlers);
+  const dial = transport.dial.bind(transport);
+  // A cut link would only delay a stream, so dial a port of the simulated host that has no listener.
+  transport.dial = (to, handlers) =>
+    dial(to.host === host && refusesStreams() ? { host, port: 1 } : to, handlers);
   const send = transport.sendPacket.bind(transport);
   transport.sendPacket = (to, bytes, done) => {
     if (to.host === host && reader.read(bytes).writes.length > 0) done?.(null);

@@ -1,5 +1,5 @@
 import type { Clock, Timer, WaitOptions, Waiters } from '../../runtime/index.ts';
-import { checkFields, StateError, TimeoutError } from '../../runtime/index.ts';
+import { checkFields, checkWait, StateError, TimeoutError } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
 import { spacesOf } from '../store/names.ts';
 import type { TableComparison } from './comparison.ts';
@@ -115,6 +115,7 @@ export async function flush(
 }
 
 function checkOptions(options: FlushOptions): void {
+  checkWait(options);
   checkFields('flush', options, ['members', 'signal', 'timeoutMs']);
   const { members = 'all' } = options;
   if (members === 'all' || members === 'majority') return;
