@@ -434,7 +434,7 @@ export class Memberlist implements AsyncDisposable {
   async leave(wait: WaitOptions = {}): Promise<void> {
     this.#assertOpen();
     checkWait(wait);
-    this.#leaving ??= this.#leave({ timeoutMs: LEAVE_TIMEOUT_MS, ...wait });
+    this.#leaving ??= this.#leave({ ...wait, timeoutMs: wait.timeoutMs ?? LEAVE_TIMEOUT_MS });
     return this.#leaving;
   }
 

@@ -492,7 +492,7 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   async #leave(wait: WaitOptions): Promise<void> {
-    const limited = { timeoutMs: LEAVE_TIMEOUT_MS, ...wait };
+    const limited = { ...wait, timeoutMs: wait.timeoutMs ?? LEAVE_TIMEOUT_MS };
     const told = this.#memberlist.untilHeard(limited, {
       what: 'spreading the good-bye',
       tell: (heard) => {

@@ -22,7 +22,7 @@ export class AllowedNetworks {
     this.#blocks = blocks === null ? null : blocks.map((text) => parseBlock(text)).filter(isBlock);
   }
 
-  /** Whether a canonical host may be a member or send claims. */
+  /** Whether a canonical host may be a member or send alive claims. */
   allows(host: string): boolean {
     if (this.#blocks === null) return true;
     const address = ipaddr.process(host);

@@ -3,7 +3,7 @@ import { sharedAddress } from '../../runtime/index.ts';
 import { leastPacketBytes } from '../config/config.ts';
 import { warnOfPathMtu } from '../events/warnings.ts';
 import type { MemberContext } from '../member-context.ts';
-import { broadcastRoomBytes, setPacketBytes } from '../member-context.ts';
+import { broadcastRoomBytes, setPacketBytes, USER_TYPE_BYTES } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 
@@ -128,7 +128,8 @@ export class PathSize {
     setPacketBytes(this.#core, Math.min(config.maxPacketBytes, ...this.#narrow.values()));
     if (path.packetBytes >= former) return;
     const roomBytes = broadcastRoomBytes(this.#core);
-    for (const each of [queue, userQueue]) each.dropLongerThan(roomBytes);
+    queue.dropLongerThan(roomBytes);
+    userQueue.dropLongerThan(roomBytes - USER_TYPE_BYTES);
     warnOfPathMtu(this.#core, record, former);
   }
 }

@@ -29,9 +29,12 @@ export const PADDING_SEQ = 0;
 export class AckTable {
   readonly #clock: Clock;
   readonly #pending = new Map<number, Pending>();
+  readonly #maxSeq: number;
   #lastSeq: number;
 
-  constructor(ports: { readonly clock: Clock; readonly random: Random }) {
+  /** @param maxSeq - the last sequence number before they wrap; tests lower it */
+  constructor(ports: { readonly clock: Clock; readonly random: Random }, maxSeq = 0xffff_ffff) {
+    this.#maxSeq = maxSeq;
     this.#clock = ports.clock;
     this.#lastSeq = ports.random.uint32();
   }
@@ -49,7 +52,7 @@ export class AckTable {
    */
   register(timeoutMs: number, waiter: AckWaiter): number {
     let seq = this.#lastSeq;
-    do seq = (seq + 1) >>> 0;
+    do seq = seq < this.#maxSeq ? seq + 1 : 0;
     while (seq === PADDING_SEQ || this.#pending.has(seq));
     this.#lastSeq = seq;
     const { late } = waiter;

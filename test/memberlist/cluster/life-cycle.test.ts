@@ -109,6 +109,20 @@ test('a leave times out if its broadcast has not finished', async () => {
   await ring.close();
 });
 
+test('a leave with an undefined timeout uses the default of 5 s', async () => {
+  const ring = new Ring();
+  const [a] = await ring.spawnJoined(12, {
+    label: 'x'.repeat(255),
+    gossip: { nodes: 1, retransmitMult: 100, maxBytesPerSecond: 10_000 },
+  });
+  const start = ring.clock.now();
+  await assert.rejects(ring.settle(a!.member.leave({ timeoutMs: undefined })), {
+    code: 'ERR_TIMEOUT',
+  });
+  assert.equal(Math.round(ring.clock.now() - start), 5000);
+  await ring.close();
+});
+
 test('a close is silent: the others detect a failure', async () => {
   const ring = new Ring();
   const [a, b] = await ring.spawnJoined(2);

@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
-import { createWire, Keyring, splitCompound } from '../../../src/codec/index.ts';
+import {
+  COMPOUND_HEADER_BYTES,
+  COMPOUND_PART_BYTES,
+  createWire,
+  Keyring,
+  splitCompound,
+} from '../../../src/codec/index.ts';
 import type { MemberlistOptions, Warning } from '../../../src/memberlist/index.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy } from '../../../src/simulator/index.ts';
@@ -56,6 +62,21 @@ describe('a path that drops full packets', () => {
       }
       await ring.close();
     }
+  });
+
+  it('drops the queued broadcasts that no longer fit, counting their type byte', async () => {
+    const ring = new Ring({ maxPacketBytes: 1_390 });
+    const { nodes } = await start(ring, 2, { gossip: { intervalMs: false, retransmitMult: 100 } });
+    const { member } = nodes[0]!;
+    const roomBytes = member.packetRoomBytes() - (1_400 - 1_232);
+    const largest = roomBytes - COMPOUND_HEADER_BYTES - COMPOUND_PART_BYTES;
+    const dropped: number[] = [];
+    for (const size of [largest, largest + 1]) {
+      member.broadcast(new Uint8Array(size), { finished: () => dropped.push(size) });
+    }
+    assert.ok(ring.runUntil(() => member.packetRoomBytes() === roomBytes, 60_000));
+    assert.deepEqual(dropped, [largest + 1]);
+    await ring.close();
   });
 
   slow('to one member shrinks the packets of the affected senders until it is fixed', async () => {

@@ -211,3 +211,43 @@ test('starting without a key fails with an error that says where to put one', as
   });
   await ring.close();
 });
+
+test('a member reads its own key file, whatever characters its label has', async () => {
+  const ring = new Ring();
+  for (const label of ['prod#1', 'a;b', 'a"#\\', 'a\u2028b']) {
+    const files = new MemoryFiles();
+    const first = await ring.spawn({ label, encryption: { keys: [A], keyFile: PATH } }, { files });
+    const keys = ringOf(first);
+    await ring.settle(first.member.close());
+    assert.equal(
+      ringOf(await ring.spawn({ label, encryption: { keyFile: PATH } }, { files })),
+      keys,
+    );
+  }
+  await ring.close();
+});
+
+test('a comment may follow the label', () => {
+  const text = `cluster "a#1" # the "first" one\n${A}`;
+  assert.equal(parseKeyFile(text, { ...RULES, label: 'a#1' }).ring.length, 1);
+  assert.throws(() => parseKeyFile(text, { ...RULES, label: 'a#2' }), /another cluster/);
+});
+
+test('putting the key of a stopped rotation first in the file starts a new rotation', async () => {
+  const ring = new Ring();
+  const newKey = parseKeyFile(B, RULES).ring[0]!.fingerprint;
+  const disks = [new MemoryFiles(), new MemoryFiles()] as const;
+  const nodes: RingNode[] = [];
+  for (const files of disks) {
+    files.set(PATH, `rotation 1 stopped ${newKey} -\n${A}`);
+    nodes.push(await ring.spawn({ encryption: { keyFile: PATH } }, { files }));
+  }
+  await ring.settle(nodes[1]!.member.join([nodes[0]!.host]));
+  const oldKey = ringOf(nodes[0]!);
+  disks[0].set(PATH, B);
+  ring.runFor(10_000);
+  assert.deepEqual(nodes.map(ringOf), [`${oldKey},${newKey}`, oldKey]);
+  disks[1].set(PATH, B);
+  assert.ok(ring.runUntil(() => nodes.every((node) => ringOf(node) === newKey), 60_000));
+  await ring.close();
+});

@@ -72,13 +72,18 @@ test('sequence numbers start at random, count up, wrap at 32 bits and skip the p
   const { acks } = table({ uint32: () => 0xffff_fffd });
   const seqs = Array.from({ length: 4 }, () => acks.register(1000, waiter([])));
   assert.deepEqual(seqs, [0xffff_fffe, 0xffff_ffff, 1, 2]);
-  const again = table({ uint32: () => 0xffff_fffe });
-  again.acks.register(1000, waiter([]));
-  assert.equal(again.acks.register(1000, waiter([])), 1);
   assert.notEqual(
     table(new SeededRandom(1)).acks.register(1, { onAck: () => {} }),
     table(new SeededRandom(2)).acks.register(1, { onAck: () => {} }),
   );
+});
+
+test('after wrapping, sequence numbers that are still in use are skipped', () => {
+  const acks = new AckTable({ clock: new VirtualClock(), random: { uint32: () => 0 } }, 3);
+  const next = (): number => acks.register(1000, waiter([]));
+  assert.deepEqual([next(), next(), next()], [1, 2, 3]);
+  acks.forget(2);
+  assert.equal(next(), 2);
 });
 
 test('forget and clear call no waiter and leave no timer', () => {

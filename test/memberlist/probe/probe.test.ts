@@ -341,7 +341,7 @@ test('probes never overlap, and a slowed probe causes no catch-up burst', async 
   await s.close();
 });
 
-test('a local send failure falls back to indirect pings', async () => {
+test('a local send failure falls back to indirect pings and does not improve local health', async () => {
   const ring = new Ring();
   const node = await ring.spawn(QUIET);
   const raw = await RawPeer.start(ring, { host: '10.0.9.9', name: 'helper' });
@@ -351,9 +351,15 @@ test('a local send failure falls back to indirect pings', async () => {
   assert.ok(ring.runUntil(() => raw.heard.some(({ type }) => type === 'indirectPing'), 5000));
   const request = raw.heard.find(({ type }) => type === 'indirectPing') as IndirectPingMessage;
   assert.equal(request.target.length, 16);
+  // Refuting an accusation worsens health, so that an improvement would show.
+  const { name, incarnation } = node.member.localMember;
+  raw.send(node, { type: 'suspect', node: name, incarnation, from: 'helper' });
+  ring.runFor(2);
+  assert.equal(node.member.healthScore, 1);
   raw.send(node, { type: 'ack', seq: request.seq, payload: NO_BYTES });
   ring.runFor(100);
   assert.equal(node.member.member('v6')?.state, 'alive');
+  assert.equal(node.member.healthScore, 1);
   await ring.close();
   await ring.settle(raw.close());
 });

@@ -60,8 +60,8 @@ export function parseKeyFile(text: string, rules: KeyFileRules): KeyFileContent 
   const found = { ring: [] as RingKey[], admitting: [] as RingKey[] };
   let rotation: Pick<KeyFileContent, 'state' | 'usedAt'> = { state: null, usedAt: null };
   for (const [index, written] of text.split(/\r\n?|\n/).entries()) {
-    const line = written.replace(/[#;].*/, '').trim();
-    const [, word = '', rest = ''] = /^(\S+)\s+(.*)$/.exec(line) ?? [];
+    const line = (BEFORE_COMMENT.exec(written)?.[0] ?? '').trim();
+    const [, word = '', rest = ''] = /^(\S+)\s+(.*)$/s.exec(line) ?? [];
     try {
       if (line === '') continue;
       if (word === VERSION_WORD) requireVersion(rest);
@@ -127,5 +127,7 @@ function keysOf(written: string, lengths: readonly number[]): RingKey[] {
     });
 }
 
+/** Matches a line up to its comment. Inside the quoted label, `#` and `;` start no comment. */
+const BEFORE_COMMENT = /^(?:\s*cluster\s+"(?:[^"\\]|\\.)*")?[^#;]*/;
 const VERSION_WORD = 'networkdb-keys';
 const VERSION = 1;

@@ -155,8 +155,8 @@ export class KeyFile {
     const keys = this.#keys;
     const [first] = ring;
     if (first === undefined) return;
-    const { newKey } = keys.state;
-    if (first.fingerprint !== keys.ring[0]?.fingerprint && first.fingerprint !== newKey) {
+    const isUnderWay = keys.isRotating && first.fingerprint === keys.state.newKey;
+    if (first.fingerprint !== keys.ring[0]?.fingerprint && !isUnderWay) {
       const rotation = { isGiven: true, isRevoking: true, isByFile: true, isAutomatic: false };
       this.#driver.order({ key: first.bytes, ...rotation }, (error) => {
         if (error === null) return;
