@@ -1,6 +1,5 @@
 import { createWire, Keyring, Refusal, wireKeyLengths } from '../../src/codec/index.ts';
-import { ReplayGuard } from '../../src/memberlist/keys/replay-guard.ts';
-import { RingTime } from '../../src/memberlist/keys/ring-time.ts';
+import { ReplayGuard, RingTime } from '../../src/memberlist/keys/replay-guard.ts';
 import type { Clock } from '../../src/runtime/index.ts';
 import { printable } from '../../src/runtime/index.ts';
 import { nodeClock, nodeEntropy } from '../../src/runtime/node/index.ts';

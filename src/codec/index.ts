@@ -7,7 +7,7 @@ export * from './public.ts';
 export { readKey } from './keys/key-input.ts';
 export { isKeyMessage, KEY_BODY_BYTES, KeyMessageCodec } from './keys/key-message.ts';
 export { ringKeyOf } from './keys/keyring.ts';
-export { equalBytes, toHex } from './bytes/bytes.ts';
+export { equalBytes, NO_BYTES, toHex } from './bytes/bytes.ts';
 export { dateNonce, dateOfNonce, isNonceTime, nonceId } from './common/dated-nonce.ts';
 export { isPacketType, refuseType } from './common/packet-types.ts';
 export { Refusal } from './common/refusal.ts';

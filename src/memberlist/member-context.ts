@@ -1,4 +1,4 @@
-import type { AliveMessage, PacketOptions, Wire } from '../codec/index.ts';
+import type { AliveMessage, MessageSource, PacketOptions, Wire } from '../codec/index.ts';
 import { COMPOUND_HEADER_BYTES, COMPOUND_PART_BYTES } from '../codec/index.ts';
 import type {
   Clock,
@@ -92,9 +92,14 @@ export function probeIntervalMs(config: MemberlistConfig): number {
  * Returns the port to use for a peer, given the port in a message. Go nodes send 0 for the cluster's
  * common port, and before protocol version 2 the common port is always assumed.
  */
-export function peerPort({ config, local }: MemberContext, told: number): number {
-  if (config.wire !== 'memberlist' || (config.protocolVersion > 1 && told !== 0)) return told;
+export function peerPort({ config, local }: MemberContext, port: number): number {
+  if (config.wire !== 'memberlist' || (config.protocolVersion > 1 && port !== 0)) return port;
   return config.bindPort === 0 ? local.address.port : config.bindPort;
+}
+
+/** Returns the fields that tell the recipient of a ping where to send its ack. */
+export function pingSource({ addressBytes, address, name }: MemberRecord): MessageSource {
+  return { sourceAddress: addressBytes, sourcePort: address.port, sourceNode: name };
 }
 
 /** Builds the alive claim for a record. */

@@ -29,8 +29,8 @@ import type { RotateKeyOptions } from './keys/rotation/rotate-key.ts';
 import { rotateKey } from './keys/rotation/rotate-key.ts';
 import type { MemberlistStats } from './events/stats.ts';
 import { collectStats } from './events/stats.ts';
-import type { OwnNews } from './gossip/until-heard.ts';
-import { untilHeard } from './gossip/until-heard.ts';
+import type { LocalUpdate } from './gossip/until-gossiped.ts';
+import { untilGossiped } from './gossip/until-gossiped.ts';
 
 type Phase = 'open' | 'left' | 'closed';
 
@@ -205,7 +205,7 @@ export class Memberlist implements AsyncDisposable {
       this.#phase = 'open';
       this.#leaving = null;
       if (targets !== undefined) rejoin.remember(targets);
-      rules.comeBack(metadata);
+      rules.rejoin(metadata);
     });
   }
 
@@ -267,10 +267,10 @@ export class Memberlist implements AsyncDisposable {
     this.#assertActive();
     const { core, rules } = this.#parts;
     const metadata = localMetadata(core);
-    const tell = (heard: () => void): void => {
-      rules.announce(metadata, heard);
+    const enqueue = (done: () => void): void => {
+      rules.announce(metadata, done);
     };
-    return this.untilHeard(wait, { what: 'the announcement', tell });
+    return this.untilGossiped(wait, { what: 'the announcement', enqueue });
   }
 
   /**
@@ -286,12 +286,12 @@ export class Memberlist implements AsyncDisposable {
     checkWait(wait);
     const node = this.#parts.messages.resolve(to);
     const timeoutMs = wait.timeoutMs ?? this.#config.probe.timeoutMs;
-    let giveUp: (() => void) | null = null;
+    let cancel: (() => void) | null = null;
     const waiter = this.#waiters.create<number>('a ping', { signal: wait.signal }, () =>
-      giveUp?.(),
+      cancel?.(),
     );
     if (!waiter.isOpen) return waiter.promise;
-    giveUp = this.#parts.prober.ping(node, timeoutMs, (roundTripMs) => {
+    cancel = this.#parts.prober.ping(node, timeoutMs, (roundTripMs) => {
       const name = node.name || formatAddress(node.endpoint);
       const text = `${name} did not answer within ${timeoutMs} ms`;
       if (roundTripMs !== null) waiter.resolve(roundTripMs);
@@ -344,10 +344,10 @@ export class Memberlist implements AsyncDisposable {
     const { messages } = this.#parts;
     const { endpoint } = messages.resolve(to);
     messages.assertStreamSize(message);
-    let giveUp: (() => void) | null = null;
-    const waiter = this.#waiters.create<undefined>('a send', wait, () => giveUp?.());
+    let cancel: (() => void) | null = null;
+    const waiter = this.#waiters.create<undefined>('a send', wait, () => cancel?.());
     if (waiter.isOpen) {
-      giveUp = messages.sendStream(endpoint, message, (error) => {
+      cancel = messages.sendStream(endpoint, message, (error) => {
         if (error === null) waiter.resolve(undefined);
         else waiter.reject(error);
       });
@@ -417,9 +417,9 @@ export class Memberlist implements AsyncDisposable {
   }
 
   /** Waits until a higher layer's update has been gossiped often enough. @internal */
-  async untilHeard(wait: WaitOptions, news: OwnNews): Promise<void> {
+  async untilGossiped(wait: WaitOptions, update: LocalUpdate): Promise<void> {
     this.#assertOpen();
-    return untilHeard(this.#parts.core, this.#waiters, wait, news);
+    return untilGossiped(this.#parts.core, this.#waiters, wait, update);
   }
 
   /**
@@ -552,10 +552,10 @@ export class Memberlist implements AsyncDisposable {
   async #leave(wait: WaitOptions): Promise<void> {
     const onEnd = this.hurryGossip();
     this.#phase = 'left';
-    const tell = (heard: () => void): void => {
-      this.#parts.rules.leave(heard);
+    const enqueue = (done: () => void): void => {
+      this.#parts.rules.leave(done);
     };
-    return this.untilHeard(wait, { what: 'spreading the leave', tell, onEnd });
+    return this.untilGossiped(wait, { what: 'spreading the leave', enqueue, onEnd });
   }
 
   async #close(): Promise<void> {

@@ -493,10 +493,10 @@ export class NetworkDB implements AsyncDisposable {
 
   async #leave(wait: WaitOptions): Promise<void> {
     const limited = { ...wait, timeoutMs: wait.timeoutMs ?? LEAVE_TIMEOUT_MS };
-    const told = this.#memberlist.untilHeard(limited, {
+    const told = this.#memberlist.untilGossiped(limited, {
       what: 'spreading the good-bye',
-      tell: (heard) => {
-        this.#engine.announceLeave(heard);
+      enqueue: (done) => {
+        this.#engine.announceLeave(done);
       },
     });
     const sent = this.#engine.channelsDrained();

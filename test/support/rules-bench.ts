@@ -31,7 +31,7 @@ export class RulesBench {
   readonly events: string[] = [];
   readonly asked: Question[] = [];
   /** Final probes of suspects before they are declared dead. */
-  readonly lastLooks: { readonly name: string; readonly answer: () => void; isOver: boolean }[] =
+  readonly finalProbes: { readonly name: string; readonly answer: () => void; isOver: boolean }[] =
     [];
   /** Members whose port refuses connections. */
   readonly refusing = new Set<string>();
@@ -48,14 +48,14 @@ export class RulesBench {
     this.rules = new ClaimHandler(core, {
       verifyEndpoint: (node, answer) => this.asked.push({ ...node, answer }),
       isRefusing: ({ name }) => this.refusing.has(name),
-      askSuspect: ({ name }, answer) => {
-        const look = { name, answer, isOver: false };
-        this.lastLooks.push(look);
+      pingSuspect: ({ name }, answer) => {
+        const probe = { name, answer, isOver: false };
+        this.finalProbes.push(probe);
         return () => {
-          look.isOver = true;
+          probe.isOver = true;
         };
       },
-      show: ({ type, node, incarnation }, { host }) => {
+      sendDirect: ({ type, node, incarnation }, { host }) => {
         this.shown.push(`${type} ${node} ${incarnation} to ${host}`);
       },
       nudge: () => {

@@ -214,3 +214,6 @@ export function slabCopy(bytes: Uint8Array, start: number, end: number): Uint8Ar
   copy.set(bytes.subarray(start, end));
   return copy;
 }
+
+/** An empty byte array to share. */
+export const NO_BYTES: Uint8Array = new Uint8Array(0);

@@ -20,7 +20,7 @@ import { answerNewcomer, spreadClaim, spreadNewcomer } from './broadcast-claim.t
 import { Suspicion } from './suspicion.ts';
 
 /** Callbacks from the claim handler to other components. */
-export interface StateRulesHooks {
+export interface ClaimHooks {
   /** Pings an endpoint directly and tells `done` whether it answered under that name. */
   readonly verifyEndpoint: (
     node: { readonly name: string; readonly endpoint: Address },
@@ -30,11 +30,11 @@ export interface StateRulesHooks {
    * Sends a suspect the suspicion and a ping. Calls `answered` if the ack arrives in time.
    * The returned function cancels the wait.
    */
-  readonly askSuspect: (record: MemberRecord, answered: () => void) => () => void;
+  readonly pingSuspect: (record: MemberRecord, answered: () => void) => () => void;
   /** Whether a member that is not answering a probe also refuses our connections. */
   readonly isRefusing: (record: MemberRecord) => boolean;
   /** Sends a claim directly to the process that it contradicts. */
-  readonly show: (claim: AliveMessage, to: Address) => void;
+  readonly sendDirect: (claim: AliveMessage, to: Address) => void;
   /** Signals that a new claim is queued for gossip. */
   readonly nudge: () => void;
   /** Signals that a newcomer announcement is queued. */
@@ -68,17 +68,17 @@ type ClaimPath = Address | ExchangePath;
  */
 export class ClaimHandler {
   readonly #core: MemberContext;
-  readonly #hooks: StateRulesHooks;
+  readonly #hooks: ClaimHooks;
   readonly #suspicions = new Map<string, Suspicion>();
   /** Names whose old endpoint is being pinged. Bounded by the table's size. */
   readonly #verifying = new Set<string>();
-  readonly #secondChance: FalsePositiveGuard;
+  readonly #falsePositives: FalsePositiveGuard;
   #isLeaving = false;
 
-  constructor(core: MemberContext, hooks: StateRulesHooks) {
+  constructor(core: MemberContext, hooks: ClaimHooks) {
     this.#core = core;
     this.#hooks = hooks;
-    this.#secondChance = new FalsePositiveGuard(core);
+    this.#falsePositives = new FalsePositiveGuard(core);
   }
 
   /** Whether the local node has announced that it is leaving. */
@@ -114,15 +114,15 @@ export class ClaimHandler {
    *
    * @param path - the packet's source address, or the kind of exchange that carried the claim
    */
-  alive(told: AliveMessage, path: ClaimPath = 'exchange'): void {
+  alive(incoming: AliveMessage, path: ClaimPath = 'exchange'): void {
     const { table, config, counters, local } = this.#core;
-    const known = table.get(told.node);
-    if (known !== undefined && this.#isOldNews(known, told)) {
-      if (typeof path === 'object') this.#heardAgain(known, told, path);
+    const known = table.get(incoming.node);
+    if (known !== undefined && this.#isStale(known, incoming)) {
+      if (typeof path === 'object') this.#onDuplicate(known, incoming, path);
       return;
     }
-    const port = peerPort(this.#core, told.port);
-    const claim = port === told.port ? told : { ...told, port };
+    const port = peerPort(this.#core, incoming.port);
+    const claim = port === incoming.port ? incoming : { ...incoming, port };
     const facts = claimedFacts(claim, port);
     const endpoint = facts?.address ?? null;
     const isUsable =
@@ -133,12 +133,12 @@ export class ClaimHandler {
       claim.metadata.length <= config.limits.maxMetadataBytes;
     if (!isUsable) {
       counters.add('claims.refused.malformed');
-      return this.#tellIgnored(claim, endpoint, 'malformed');
+      return this.#logIgnored(claim, endpoint, 'malformed');
     }
     if (claim.incarnation > HIGH_INCARNATION) counters.add('claims.highIncarnation');
     if (!this.#isAdmitted(claim, endpoint)) {
       counters.add('claims.refused.admission');
-      return this.#tellIgnored(claim, endpoint, 'not admitted');
+      return this.#logIgnored(claim, endpoint, 'not admitted');
     }
     const record = table.get(claim.node);
     if (record === undefined) return this.#aliveUnknown(claim, facts, path);
@@ -147,7 +147,7 @@ export class ClaimHandler {
       case 'stale':
         // A duplicate that #isOldNews missed, because of large metadata or an admission hook.
         if (typeof path === 'object' && saysTheSame(record, claim, endpoint))
-          this.#heardAgain(record, told, path);
+          this.#onDuplicate(record, incoming, path);
         return this.#keepNewestAddressForm(record, claim, endpoint);
       case 'accept':
       case 'replace':
@@ -155,7 +155,7 @@ export class ClaimHandler {
       case 'verify':
         return this.#verify(record, claim, facts, path);
       case 'conflict':
-        return this.#tellConflict(record, claim, endpoint);
+        return this.#reportConflict(record, claim, endpoint);
     }
   }
 
@@ -182,12 +182,12 @@ export class ClaimHandler {
     table.changed(record);
     const memberCount = table.size;
     const { mult, maxTimeoutMult } = config.suspicion;
-    const usualMs = suspicionMinMs({ mult, memberCount, probeIntervalMs: probeIntervalMs(config) });
-    const minMs = usualMs * this.#secondChance.patience(record);
+    const baseMs = suspicionMinMs({ mult, memberCount, probeIntervalMs: probeIntervalMs(config) });
+    const minMs = baseMs * this.#falsePositives.timeoutMultiplier(record);
     const maxMs = minMs * maxTimeoutMult;
     const reminderMs =
-      claim.from === local.name ? this.#secondChance.reminderMs({ minMs, maxMs }) : null;
-    const lastLookMs = this.#secondChance.lastLookMs();
+      claim.from === local.name ? this.#falsePositives.reminderMs({ minMs, maxMs }) : null;
+    const finalProbeMs = this.#falsePositives.finalProbeMs();
     const expected = expectedConfirmations(mult, memberCount);
     this.#suspicions.set(
       claim.node,
@@ -200,16 +200,19 @@ export class ClaimHandler {
         ...(reminderMs === null || expected === 0
           ? {}
           : { reminder: { everyMs: reminderMs, run: () => this.#spread(claim) } }),
-        ...(lastLookMs === null
+        ...(finalProbeMs === null
           ? {}
           : {
-              lastLook: {
-                aheadMs: lastLookMs,
-                ask: (answered) => this.#hooks.askSuspect(record, answered),
+              finalProbe: {
+                aheadMs: finalProbeMs,
+                ask: (answered) => this.#hooks.pingSuspect(record, answered),
               },
             }),
         refusal: {
-          leftMs: REFUTATION_SHARE * config.probe.timeoutMs * this.#secondChance.patience(record),
+          leftMs:
+            REFUTATION_SHARE *
+            config.probe.timeoutMs *
+            this.#falsePositives.timeoutMultiplier(record),
           needsWitness: table.memberCount() > 2,
         },
         onExpire: (confirmations) => {
@@ -281,7 +284,7 @@ export class ClaimHandler {
    *
    * @param metadata - the local node's new metadata
    */
-  comeBack(metadata: Uint8Array): void {
+  rejoin(metadata: Uint8Array): void {
     const { local, ports, events } = this.#core;
     this.#isLeaving = false;
     local.enter('alive', ports.clock.now());
@@ -302,7 +305,7 @@ export class ClaimHandler {
       const { incarnation, name } = node;
       switch (node.state) {
         case 'alive':
-          if (this.#isOldNews(this.#core.table.get(name), node, sameBytes)) continue;
+          if (this.#isStale(this.#core.table.get(name), node, sameBytes)) continue;
           this.alive(asClaim(node), pathOf(name));
           break;
         case 'left':
@@ -335,20 +338,20 @@ export class ClaimHandler {
    *
    * @param isSame - pass `sameBytes` to also match the local record, whose fields are not interned
    */
-  #isOldNews(
+  #isStale(
     record: MemberRecord | undefined,
-    told: Omit<AliveMessage, 'type' | 'node'>,
+    incoming: Omit<AliveMessage, 'type' | 'node'>,
     isSame: (a: Uint8Array, b: Uint8Array) => boolean = isSameArray,
   ): boolean {
     return (
       record !== undefined &&
-      isSame(record.addressBytes, told.address) &&
-      record.address.port === told.port &&
-      isSame(record.versions, told.versions) &&
-      isSame(record.metadata, told.metadata) &&
-      isSame(record.startId, told.startId) &&
-      told.incarnation <= record.incarnation &&
-      told.incarnation <= HIGH_INCARNATION &&
+      isSame(record.addressBytes, incoming.address) &&
+      record.address.port === incoming.port &&
+      isSame(record.versions, incoming.versions) &&
+      isSame(record.metadata, incoming.metadata) &&
+      isSame(record.startId, incoming.startId) &&
+      incoming.incarnation <= record.incarnation &&
+      incoming.incarnation <= HIGH_INCARNATION &&
       this.#core.delegates.admission?.admitMember === undefined
     );
   }
@@ -376,7 +379,7 @@ export class ClaimHandler {
     );
   }
 
-  #tellIgnored({ node }: AliveMessage, endpoint: Address | null, reason: string): void {
+  #logIgnored({ node }: AliveMessage, endpoint: Address | null, reason: string): void {
     this.#core.ports.logger.warn({ node, ...endpoint, reason }, 'a claim was ignored');
   }
 
@@ -406,7 +409,7 @@ export class ClaimHandler {
     }
     // Either another process uses our name or the claim is from our previous run. Only a live process answers.
     this.#whenNotVerifying(local.name, endpoint, (answers) => {
-      if (answers) this.#tellConflict(local, claim, endpoint);
+      if (answers) this.#reportConflict(local, claim, endpoint);
     });
   }
 
@@ -421,9 +424,9 @@ export class ClaimHandler {
       record.isHeard = false;
     }
     const hasChanged = !sameBytes(record.metadata, claim.metadata);
-    if (!sameBytes(record.startId, claim.startId)) this.#secondChance.forget(record);
+    if (!sameBytes(record.startId, claim.startId)) this.#falsePositives.forget(record);
     else if (record.state === 'dead' && record.incarnation > 0)
-      this.#secondChance.refutedDeath(record, claim.startId);
+      this.#falsePositives.refutedDeath(record, claim.startId);
     record.take(facts);
     record.incarnation = claim.incarnation;
     if (record.state !== 'alive') record.enter('alive', ports.clock.now());
@@ -456,7 +459,7 @@ export class ClaimHandler {
     this.#whenNotVerifying(record.name, record.address, (answers) => {
       const isKnown = this.#core.table.get(record.name) === record;
       if (!isKnown || !sameBytes(record.startId, stored)) return;
-      if (answers) this.#tellConflict(record, claim, facts.address);
+      if (answers) this.#reportConflict(record, claim, facts.address);
       else this.#replaceProcess(record, claim, facts, path);
     });
   }
@@ -487,11 +490,11 @@ export class ClaimHandler {
   }
 
   /** Conflicting claims are not gossiped, so we notify the current holder of the name directly. */
-  #tellConflict(record: MemberRecord, claim: AliveMessage, claimed: Address): void {
+  #reportConflict(record: MemberRecord, claim: AliveMessage, claimed: Address): void {
     const { counters, events, reminders } = this.#core;
     counters.add('claims.refused.conflict');
     if (!reminders.isDue('conflict', record.name)) return;
-    if (!record.isLocal) this.#hooks.show(claim, record.address);
+    if (!record.isLocal) this.#hooks.sendDirect(claim, record.address);
     events.nameConflict({ existing: toMember(record), claimed: { ...claimed } });
   }
 
@@ -515,10 +518,10 @@ export class ClaimHandler {
   #oldAccusation(record: MemberRecord, accuser: string): void {
     if (!record.isLocal || this.#isLeaving) return;
     const from = this.#core.table.get(accuser);
-    if (from?.state === 'alive' && !from.isLocal && this.#secondChance.mayShow()) {
-      this.#hooks.show(aliveClaim(record), from.address);
+    if (from?.state === 'alive' && !from.isLocal && this.#falsePositives.mayRefuteDirectly()) {
+      this.#hooks.sendDirect(aliveClaim(record), from.address);
     }
-    if (!this.#secondChance.mayRepeat) return;
+    if (!this.#falsePositives.mayRepeat) return;
     this.#core.counters.add('refutations.repeated');
     this.#spread(aliveClaim(record));
   }
@@ -529,7 +532,7 @@ export class ClaimHandler {
   }
 
   #spread(claim: AliveMessage | SuspectMessage | DeadMessage, finished?: () => void): void {
-    if (claim.node === this.#core.local.name) this.#secondChance.spoke();
+    if (claim.node === this.#core.local.name) this.#falsePositives.announced();
     spreadClaim(this.#core, claim, finished);
     this.#hooks.nudge();
   }
@@ -552,11 +555,11 @@ export class ClaimHandler {
   }
 
   /** Handles a duplicate of our current claim. The sender no longer needs it from us, but others may. */
-  #heardAgain(record: MemberRecord, told: AliveMessage, from: Address): void {
+  #onDuplicate(record: MemberRecord, incoming: AliveMessage, from: Address): void {
     const { newcomers } = this.#core;
-    if (told.incarnation !== record.incarnation) return;
+    if (incoming.incarnation !== record.incarnation) return;
     if (record.state === 'alive' && newcomers.isSilent(record.name)) {
-      this.#spreadNewcomer(told, from);
+      this.#spreadNewcomer(incoming, from);
     } else if (!newcomers.heard(record.name, from) && answerNewcomer(this.#core, record, from)) {
       this.#hooks.nudgeNewcomers();
     }

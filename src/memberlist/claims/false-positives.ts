@@ -26,53 +26,53 @@ import type { MemberRecord } from '../members/member.ts';
 export class FalsePositiveGuard {
   readonly #core: MemberContext;
   readonly #falseDeaths = new WeakMap<MemberRecord, { count: number; at: number }>();
-  #spokeAt = -Infinity;
-  #shownSince = -Infinity;
-  #shown = 0;
+  #announcedAt = -Infinity;
+  #refutingSince = -Infinity;
+  #directRefutations = 0;
 
   constructor(core: MemberContext) {
     this.#core = core;
   }
 
   /** Records that a claim about the local node was gossiped. */
-  spoke(): void {
-    this.#spokeAt = this.#core.ports.clock.now();
+  announced(): void {
+    this.#announcedAt = this.#core.ports.clock.now();
   }
 
   /** Whether our own claim may be gossiped again. The limit is once per probe interval. */
   get mayRepeat(): boolean {
     const { config, ports } = this.#core;
     if (!config.suspicion.secondChance) return false;
-    return ports.clock.now() - this.#spokeAt >= probeIntervalMs(config);
+    return ports.clock.now() - this.#announcedAt >= probeIntervalMs(config);
   }
 
   /** Milliseconds between repeats of our unconfirmed accusation, or null if it is not repeated. */
-  reminderMs(doubt: { readonly minMs: number; readonly maxMs: number }): number | null {
-    const isLong = doubt.maxMs > doubt.minMs;
-    return this.#core.config.suspicion.secondChance && isLong ? doubt.minMs : null;
+  reminderMs(timeout: { readonly minMs: number; readonly maxMs: number }): number | null {
+    const isLong = timeout.maxMs > timeout.minMs;
+    return this.#core.config.suspicion.secondChance && isLong ? timeout.minMs : null;
   }
 
   /**
    * Rate-limits refutations sent directly to accusers. In a large cluster, a member that resumes after
    * a pause receives hundreds of accusations, and gossip reaches most of those accusers anyway.
    */
-  mayShow(): boolean {
+  mayRefuteDirectly(): boolean {
     const { config, ports } = this.#core;
     if (!config.suspicion.secondChance) return false;
     const now = ports.clock.now();
-    if (now - this.#shownSince >= probeIntervalMs(config)) {
-      this.#shownSince = now;
-      this.#shown = 0;
+    if (now - this.#refutingSince >= probeIntervalMs(config)) {
+      this.#refutingSince = now;
+      this.#directRefutations = 0;
     }
-    this.#shown += 1;
-    return this.#shown <= MAX_SHOWN;
+    this.#directRefutations += 1;
+    return this.#directRefutations <= MAX_DIRECT_REFUTATIONS;
   }
 
   /**
    * How long before a suspicion can expire to ping the suspect, or null for no ping. The value is
    * random, between two and three probe timeouts, so that members do not all ping at once.
    */
-  lastLookMs(): number | null {
+  finalProbeMs(): number | null {
     const { config, ports } = this.#core;
     const { suspicion, probe } = config;
     if (!suspicion.secondChance || probe.intervalMs === false) return null;
@@ -92,9 +92,9 @@ export class FalsePositiveGuard {
   }
 
   /** The suspicion timeout multiplier for this member: 1, 3, 6 or 9. */
-  patience(record: MemberRecord): number {
+  timeoutMultiplier(record: MemberRecord): number {
     if (!this.#core.config.suspicion.secondChance) return 1;
-    return Math.max(1, this.#count(record) * MORE_PATIENCE);
+    return Math.max(1, this.#count(record) * MULTIPLIER_STEP);
   }
 
   #count(record: MemberRecord): number {
@@ -111,8 +111,8 @@ const FORGET_MS = 1_800_000;
  * becomes 12 s in a small cluster, 20 s with 50 members and 27 s with 200. False deaths must be rare: a
  * node that receives the refutation first does not count the death, and will declare the next one for everyone.
  */
-const MORE_PATIENCE = 3;
+const MULTIPLIER_STEP = 3;
 /** Caps the multiplier, so that a real crash is still detected within minutes. */
 const MAX_COUNT = 3;
 /** Maximum number of direct refutations per probe interval. */
-const MAX_SHOWN = 16;
+const MAX_DIRECT_REFUTATIONS = 16;

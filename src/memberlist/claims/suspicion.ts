@@ -15,7 +15,7 @@ export interface SuspicionInit {
   readonly lostMs?: () => number;
   /** Runs periodically until the suspicion is confirmed. */
   readonly reminder?: { readonly everyMs: number; readonly run: () => void };
-  readonly lastLook?: FinalProbe;
+  readonly finalProbe?: FinalProbe;
   readonly refusal: Refusal;
 }
 
@@ -57,10 +57,10 @@ export class Suspicion {
   readonly #accusers: Set<string>;
   #timer: Timer;
   #reminder: Timer | null = null;
-  #look: Timer | null = null;
-  #looks = 0;
-  #lookedAt = -Infinity;
-  #endQuestion: (() => void) | null = null;
+  #finalProbeTimer: Timer | null = null;
+  #finalProbes = 0;
+  #probedAt = -Infinity;
+  #cancelPing: (() => void) | null = null;
   /** The earliest expiry, regardless of confirmations. */
   #notBefore = -Infinity;
   #isRefused = false;
@@ -75,7 +75,7 @@ export class Suspicion {
     this.#accusers = new Set([init.from]);
     this.#timer = this.#arm();
     this.#remind();
-    this.#aimLook();
+    this.#scheduleFinalProbe();
   }
 
   /** The first accuser, followed by those whose confirmations were counted. */
@@ -98,7 +98,7 @@ export class Suspicion {
     const isNews = this.confirmations < expected;
     if (this.#accusers.has(from) || this.#accusers.size > Math.max(1, expected)) return false;
     this.#accusers.add(from);
-    this.#judgeRefusal();
+    this.#checkRefusal();
     this.#rearm();
     return isNews;
   }
@@ -107,7 +107,7 @@ export class Suspicion {
   refused(): void {
     if (this.#isRefused) return;
     this.#isRefused = true;
-    this.#judgeRefusal();
+    this.#checkRefusal();
     this.#rearm();
   }
 
@@ -119,7 +119,7 @@ export class Suspicion {
     this.#rearm();
   }
 
-  #judgeRefusal(): void {
+  #checkRefusal(): void {
     const { leftMs, needsWitness } = this.#init.refusal;
     const isBelieved = this.#isRefused && (this.#accusers.size > 1 || !needsWitness);
     if (!isBelieved || this.#refusalEndsAt < Infinity) return;
@@ -130,7 +130,7 @@ export class Suspicion {
   cancel(): void {
     this.#timer.cancel();
     this.#reminder?.cancel();
-    this.#endLooks();
+    this.#cancelFinalProbe();
   }
 
   #remind(): void {
@@ -143,44 +143,45 @@ export class Suspicion {
     });
   }
 
-  #aimLook(): void {
-    const { lastLook, minMs } = this.#init;
-    if (lastLook === undefined || this.#looks === MAX_LOOKS) return;
-    this.#look?.cancel();
+  #scheduleFinalProbe(): void {
+    const { finalProbe, minMs } = this.#init;
+    if (finalProbe === undefined || this.#finalProbes === MAX_FINAL_PROBES) return;
+    this.#finalProbeTimer?.cancel();
     const now = this.#clock.now();
-    const lostAtAim = this.#lostMs();
-    const end = this.#looks === 0 ? this.#after(minMs) : this.#endsAt();
-    const dueAt = end - lastLook.aheadMs;
+    const lostAtSchedule = this.#lostMs();
+    const end = this.#finalProbes === 0 ? this.#after(minMs) : this.#endsAt();
+    const dueAt = end - finalProbe.aheadMs;
     // Skip the second probe if the first was just sent or there is no time left for an ack.
-    if (this.#looks > 0 && (dueAt < this.#lookedAt + lastLook.aheadMs || end <= now)) return;
-    this.#look = this.#clock.schedule(Math.max(0, dueAt - now), () => {
-      if (this.#lostMs() === lostAtAim) this.#lookNow(lastLook);
-      this.#aimLook();
+    if (this.#finalProbes > 0 && (dueAt < this.#probedAt + finalProbe.aheadMs || end <= now))
+      return;
+    this.#finalProbeTimer = this.#clock.schedule(Math.max(0, dueAt - now), () => {
+      if (this.#lostMs() === lostAtSchedule) this.#sendFinalProbe(finalProbe);
+      this.#scheduleFinalProbe();
     });
   }
 
-  #lookNow(lastLook: FinalProbe): void {
-    this.#looks += 1;
-    this.#lookedAt = this.#clock.now();
-    this.#endQuestion?.();
-    this.#endQuestion = lastLook.ask(() => {
+  #sendFinalProbe(finalProbe: FinalProbe): void {
+    this.#finalProbes += 1;
+    this.#probedAt = this.#clock.now();
+    this.#cancelPing?.();
+    this.#cancelPing = finalProbe.ask(() => {
       this.answered();
       this.#notBefore = this.#clock.now() + this.#init.minMs;
       this.#rearm();
     });
   }
 
-  #endLooks(): void {
-    this.#look?.cancel();
-    this.#endQuestion?.();
-    this.#looks = MAX_LOOKS;
+  #cancelFinalProbe(): void {
+    this.#finalProbeTimer?.cancel();
+    this.#cancelPing?.();
+    this.#finalProbes = MAX_FINAL_PROBES;
   }
 
   /** Reschedules the timers after the expiry has changed. */
   #rearm(): void {
     this.#timer.cancel();
     this.#timer = this.#arm();
-    if (this.#looks > 0) this.#aimLook();
+    if (this.#finalProbes > 0) this.#scheduleFinalProbe();
   }
 
   #arm(): Timer {
@@ -191,7 +192,7 @@ export class Suspicion {
         return;
       }
       this.#timer = this.#clock.afterPendingInput(() => {
-        this.#endLooks();
+        this.#cancelFinalProbe();
         this.#init.onExpire(this.confirmations);
       });
     });
@@ -215,4 +216,4 @@ export class Suspicion {
 }
 
 /** A suspect that acks but never refutes is declared dead after three minimum timeouts. */
-const MAX_LOOKS = 2;
+const MAX_FINAL_PROBES = 2;

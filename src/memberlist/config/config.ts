@@ -8,7 +8,13 @@ import {
   utf8Length,
   Validator,
 } from '../../runtime/index.ts';
-import { readKey, WIRE_NAMES, wireKeyLengths, wireStreamLimits } from '../../codec/index.ts';
+import {
+  NO_BYTES,
+  readKey,
+  WIRE_NAMES,
+  wireKeyLengths,
+  wireStreamLimits,
+} from '../../codec/index.ts';
 import { isAddressBlock } from './allowed-networks.ts';
 import { PROTOCOL_VERSION } from './compatibility.ts';
 import { checkNodeName, isNodeName } from './node-name.ts';
@@ -165,9 +171,9 @@ function checkRuntime(runtime: RuntimeOptions | undefined, validator: Validator)
     const port: unknown = runtime[name];
     validator.check(port === undefined || isGroup(port), `runtime.${name}`, port, 'an object');
   }
-  const { onListenerThrow: hear } = runtime as Record<string, unknown>;
-  const isCall = hear === undefined || typeof hear === 'function';
-  validator.check(isCall, 'runtime.onListenerThrow', hear, 'a function');
+  const { onListenerThrow: onThrow } = runtime as Record<string, unknown>;
+  const isCall = onThrow === undefined || typeof onThrow === 'function';
+  validator.check(isCall, 'runtime.onListenerThrow', onThrow, 'a function');
   const logger: unknown = runtime.logger;
   if (!isGroup(logger)) return;
   const levels = logger as Record<string, unknown>;
@@ -261,7 +267,7 @@ function checkIdentity(
  * Returns the minimum packet size in bytes. A packet must fit the largest probe message (an indirect
  * ping, which names two members), or members with long names could not be probed.
  */
-export function leastPacketBytes({
+export function minPacketBytes({
   label,
   nodeName,
   wire,
@@ -277,7 +283,7 @@ function checkPacketSize(config: MemberlistConfig, validator: Validator): void {
     validator.integer('maxDirectPacketBytes', maxDirectPacketBytes, 512, 65_507);
   }
   if (!isSize) return;
-  const needed = leastPacketBytes(config);
+  const needed = minPacketBytes(config);
   const rule = `${needed} or more with this label and node name`;
   validator.check(maxPacketBytes >= needed, 'maxPacketBytes', maxPacketBytes, rule);
   const holds = maxDirectPacketBytes >= maxPacketBytes;
@@ -302,11 +308,11 @@ function checkAddresses(
     );
   if (!isBind || !isAdvertise || bindAddress === undefined || advertiseAddress === undefined)
     return;
-  const heard = canonicalHost(bindAddress) ?? '';
-  const family = heard.includes(':') ? 'IPv6' : 'IPv4';
-  const isHeard = heard === '::' || isV6(advertiseAddress) === isV6(heard);
+  const bound = canonicalHost(bindAddress) ?? '';
+  const family = bound.includes(':') ? 'IPv6' : 'IPv4';
+  const isListening = bound === '::' || isV6(advertiseAddress) === isV6(bound);
   const familyRule = `an ${family} address, as bindAddress is one; bindAddress '::' listens on both`;
-  validator.check(isHeard, 'advertiseAddress', advertiseAddress, familyRule);
+  validator.check(isListening, 'advertiseAddress', advertiseAddress, familyRule);
 }
 
 function checkHost(path: string, host: unknown, rule: string, validator: Validator): boolean {
@@ -355,7 +361,7 @@ function checkEncryption(options: MemberlistOptions, wire: WireName, validator: 
     validator.check(isPath, `encryption.${name}`, path, 'a path or null');
   }
   if (validator.durationOrOff('encryption.rotateEveryMs', rotateEveryMs)) {
-    const isLong = rotateEveryMs === false || rotateEveryMs >= LEAST_ROTATION_MS;
+    const isLong = rotateEveryMs === false || rotateEveryMs >= MIN_ROTATION_MS;
     validator.check(
       isLong,
       'encryption.rotateEveryMs',
@@ -390,7 +396,7 @@ const ENCRYPTION_KEYS = [
   'verifyOutgoing',
   'keyLogFile',
 ];
-const LEAST_ROTATION_MS = 60_000;
+const MIN_ROTATION_MS = 60_000;
 
 function checkTimings(config: MemberlistConfig, validator: Validator): void {
   const { probe, suspicion, awareness, gossip, pushPull, rejoin } = config;
@@ -459,7 +465,6 @@ function checkLimits(limits: MemberlistLimits, wire: WireName, validator: Valida
   validator.integer('limits.maxWaitingUserMessages', maxWaitingUserMessages, 64, 1_048_576);
 }
 
-const NO_BYTES = new Uint8Array(0);
 /** Size of an indirect ping without its two names: other fields, encryption overhead and label header. */
 const MESSAGE_OVERHEAD_BYTES: Readonly<Record<WireName, number>> = {
   protobuf: 112,

@@ -1,3 +1,4 @@
+import { toHex } from '../../codec/index.ts';
 import type { Entropy, Validator } from '../../runtime/index.ts';
 import { isWellFormed, utf8Length } from '../../runtime/index.ts';
 
@@ -8,7 +9,7 @@ export function randomNodeName(entropy: Entropy): string {
   const bytes = new Uint8Array(NAME_BYTES);
   for (;;) {
     entropy.fill(bytes);
-    const name = [...bytes].map((byte) => byte.toString(16).padStart(2, '0')).join('');
+    const name = toHex(bytes);
     if (!/^\d+$/.test(name)) return name;
   }
 }

@@ -49,15 +49,15 @@ export class OwnAddress {
     const interfaces = ports.transport.interfaceAddresses();
     if (interfaces.length === 0 || interfaces.some(({ host }) => host === former)) return;
     if (this.#isFixed) return this.#askForRestart(former, interfaces);
-    const { host, doubt } = chooseAdvertiseHost(this.#bound, null, interfaces);
+    const { host, concern } = chooseAdvertiseHost(this.#bound, null, interfaces);
     const next = interfaces.find((each) => each.host === host);
     // While switching networks, a machine has only loopback and perhaps a container bridge.
     const isRoutable = next?.hasDefaultRoute === true || this.#found.hasDefaultRoute !== true;
-    if (doubt !== 'loopback' && isRoutable) this.#move(former, host, interfaces);
+    if (concern !== 'loopback' && isRoutable) this.#move(former, host, interfaces);
   }
 
   /** Returns a member's current address. A member at one of our old addresses shares this machine and moved too. */
-  today({ host, port }: Address): Address {
+  currentAddress({ host, port }: Address): Address {
     return { host: this.#formerHosts.has(host) ? this.#core.local.address.host : host, port };
   }
 
@@ -99,7 +99,7 @@ export class OwnAddress {
 export interface AdvertiseChoice {
   readonly host: string;
   /** `loopback`: no other machine can reach it; `public`: it lies outside the private blocks. */
-  readonly doubt: 'none' | 'loopback' | 'public';
+  readonly concern: 'none' | 'loopback' | 'public';
 }
 
 /**
@@ -132,8 +132,8 @@ export function chooseAdvertiseHost(
   explicitHost: string | null,
   interfaces: readonly InterfaceAddress[],
 ): AdvertiseChoice {
-  if (explicitHost !== null) return { host: explicitHost, doubt: doubtOf(explicitHost) };
-  if (!isWildcard(bound.host)) return { host: bound.host, doubt: doubtOf(bound.host) };
+  if (explicitHost !== null) return { host: explicitHost, concern: concernOf(explicitHost) };
+  if (!isWildcard(bound.host)) return { host: bound.host, concern: concernOf(bound.host) };
   const prefersV6 = bound.host === '::';
   const rank = (address: InterfaceAddress): number => {
     const scope = isPrivateHost(address.host) ? 0 : isLocalScope(address.host) ? 2 : 1;
@@ -147,7 +147,7 @@ export function chooseAdvertiseHost(
     (a, b) => rank(a) - rank(b) || a.prefixBits - b.prefixBits || (a.host < b.host ? -1 : 1),
   );
   const host = best?.host ?? (prefersV6 ? '::1' : '127.0.0.1');
-  return { host, doubt: doubtOf(host) };
+  return { host, concern: concernOf(host) };
 }
 
 /** Whether a bind address stands for all interfaces. */
@@ -160,7 +160,7 @@ function isV6(host: string): boolean {
 }
 
 /** Returns the reason, if any, to warn about an advertised address. */
-export function doubtOf(host: string): AdvertiseChoice['doubt'] {
+export function concernOf(host: string): AdvertiseChoice['concern'] {
   if (isLocalScope(host)) return 'loopback';
   return isPrivateHost(host) ? 'none' : 'public';
 }

@@ -97,11 +97,11 @@ export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
     const listeners = this.#byName.get(name);
     // Iterate over a copy, so that a listener added during the emit does not get this event.
     if (listeners !== undefined)
-      for (const listener of [...listeners]) this.#tell(listener, name, args);
+      for (const listener of [...listeners]) this.#call(listener, name, args);
     for (const tap of this.#taps) tap.push(name, args[0]);
   }
 
-  #tell<Name extends keyof Events>(listener: AnyListener, name: Name, args: Events[Name]): void {
+  #call<Name extends keyof Events>(listener: AnyListener, name: Name, args: Events[Name]): void {
     try {
       listener(...args);
     } catch (error) {

@@ -1,7 +1,7 @@
 import type { Clock } from '../../runtime/index.ts';
 
 /** A channel over which peers reach us. */
-export type Way = 'packets' | 'streams';
+export type Channel = 'packets' | 'streams';
 
 /** The settings and callback of {@link Reachability}. */
 export interface ReachabilityInit {
@@ -10,11 +10,11 @@ export interface ReachabilityInit {
    * Milliseconds that a channel may stay silent while peers answer us, or null if silence is expected.
    * Called repeatedly, since the value grows with the cluster.
    */
-  readonly patienceMs: (way: Way) => number | null;
+  readonly maxSilenceMs: (way: Channel) => number | null;
   /** Maximum credit for one reply, in milliseconds. */
   readonly creditMs: number;
   /** Called on each reply once a channel has been silent for too long, until traffic arrives on it. */
-  readonly onSilent: (way: Way, silentMs: number) => void;
+  readonly onSilent: (way: Channel, silentMs: number) => void;
 }
 
 /**
@@ -44,7 +44,7 @@ export interface ReachabilityInit {
  */
 export class Reachability {
   readonly #o: ReachabilityInit;
-  readonly #creditMs: Record<Way, number> = { packets: 0, streams: 0 };
+  readonly #creditMs: Record<Channel, number> = { packets: 0, streams: 0 };
   #answeredAt: number | null = null;
 
   constructor(o: ReachabilityInit) {
@@ -56,22 +56,22 @@ export class Reachability {
     const now = this.#o.clock.now();
     const passedMs = now - (this.#answeredAt ?? now);
     this.#answeredAt = now;
-    for (const way of WAYS) {
-      const patienceMs = this.#o.patienceMs(way);
-      if (patienceMs === null) {
+    for (const way of CHANNELS) {
+      const maxSilenceMs = this.#o.maxSilenceMs(way);
+      if (maxSilenceMs === null) {
         this.#creditMs[way] = 0;
         continue;
       }
       const creditMs = this.#creditMs[way] + Math.min(passedMs, this.#o.creditMs);
       this.#creditMs[way] = creditMs;
-      if (creditMs >= patienceMs) this.#o.onSilent(way, creditMs);
+      if (creditMs >= maxSilenceMs) this.#o.onSilent(way, creditMs);
     }
   }
 
   /** Records unsolicited traffic from a peer. */
-  reached(way: Way): void {
+  reached(way: Channel): void {
     this.#creditMs[way] = 0;
   }
 }
 
-const WAYS: readonly Way[] = ['packets', 'streams'];
+const CHANNELS: readonly Channel[] = ['packets', 'streams'];

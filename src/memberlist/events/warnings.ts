@@ -10,7 +10,7 @@ import { probeIntervalMs } from '../member-context.ts';
 import { pushPullScaleMs } from '../members/formulas.ts';
 import { isMember } from '../members/member.ts';
 import { Reachability } from './reachability.ts';
-import type { Way } from './reachability.ts';
+import type { Channel } from './reachability.ts';
 
 /*
  * Warnings for the operator. Each one says what is wrong and how to fix it. A warning that peers can
@@ -98,7 +98,7 @@ export function watchReachability(
   return new Reachability({
     clock: o.ports.clock,
     creditMs: CREDIT_INTERVALS * probeIntervalMs(o.config),
-    patienceMs: (way) => patienceMs(core(), way),
+    maxSilenceMs: (way) => maxSilenceMs(core(), way),
     onSilent: (way, silentMs) => {
       warnOfUnreached(core(), way, silentMs);
     },
@@ -106,7 +106,7 @@ export function watchReachability(
 }
 
 /** How long a channel may stay silent, or null if no traffic is expected on it. */
-function patienceMs({ config, local, table }: MemberContext, way: Way): number | null {
+function maxSilenceMs({ config, local, table }: MemberContext, way: Channel): number | null {
   if (!isMember(local) || table.size < 2) return null;
   const { intervalMs } = config.pushPull;
   const exchangeMs = intervalMs === false ? null : pushPullScaleMs(intervalMs, table.size);
@@ -122,7 +122,7 @@ const SILENT_EXCHANGES = 30;
 /** Maximum credit for one reply, in probe intervals. */
 const CREDIT_INTERVALS = 3;
 
-function warnOfUnreached(core: MemberContext, way: Way, silentMs: number): void {
+function warnOfUnreached(core: MemberContext, way: Channel, silentMs: number): void {
   const { events, local, ports, reminders } = core;
   if (!reminders.isDue('unreached', way)) return;
   const { address } = local;

@@ -4,6 +4,7 @@ import type {
   PushPullSums,
   StreamMessage,
 } from '../../codec/index.ts';
+import { NO_BYTES } from '../../codec/index.ts';
 import type { Address, GossipError, Timer } from '../../runtime/index.ts';
 import {
   formatAddress,
@@ -377,5 +378,4 @@ const FOLLOW_UP_MS = 500;
 const MAX_FOLLOW_UP_MEMBERS = 32;
 /** Records merged per turn of the event loop. */
 const MERGE_SLICE = 128;
-const NO_BYTES = new Uint8Array(0);
 const NO_SUMS: PushPullSums = { records: NO_BYTES, state: NO_BYTES };

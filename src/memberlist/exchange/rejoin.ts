@@ -15,7 +15,7 @@ import { PeersFile } from './peers-file.ts';
 /** Callbacks from {@link Rejoin} to other components. */
 export interface RejoinHooks {
   /** Maps a member's last known endpoint to its current one. */
-  readonly today: (endpoint: Address) => Address;
+  readonly currentAddress: (endpoint: Address) => Address;
   /** Runs a joining push/pull with one endpoint. @returns a function that cancels it */
   readonly exchange: (to: Address, done: (error: GossipError | null) => void) => () => void;
   /** Checks over a stream that the named member is at its endpoint. */
@@ -152,7 +152,7 @@ export class Rejoin {
     if (this.#isCalling) return;
     const lost = this.#lost.next(table.memberCount(), ports.clock.now());
     if (lost === null) return;
-    const endpoint = this.#hooks.today(lost.endpoint);
+    const endpoint = this.#hooks.currentAddress(lost.endpoint);
     // Skip the address if another member now uses it.
     if (withoutMembers(table, [endpoint]).length === 0) return;
     counters.add('rejoin.attempts');

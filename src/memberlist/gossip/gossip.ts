@@ -43,7 +43,9 @@ export class Gossip {
             },
             // Stall detection also relies mostly on this ticker.
             isIdle: () =>
-              !core.loopHealth.needsTimers && !sender.mayHaveNews() && !core.newcomers.needsRounds,
+              !core.loopHealth.needsTimers &&
+              !sender.mayHaveBroadcasts() &&
+              !core.newcomers.needsRounds,
           });
   }
 
@@ -63,7 +65,7 @@ export class Gossip {
 
   /** Schedules a send. Call it after queuing an update. */
   nudge(): void {
-    this.#sender.newsQueued();
+    this.#sender.broadcastQueued();
     this.#ticker?.wake();
     if (!this.#isOpen || this.#prompt !== null || !this.#core.config.gossip.prompt) return;
     this.#schedulePrompt(PROMPT_MS);
@@ -77,10 +79,10 @@ export class Gossip {
 
   /** Runs one round, sending a separate packet to each of a few random members. */
   round(): void {
-    if (!this.#sender.mayHaveNews()) return;
+    if (!this.#sender.mayHaveBroadcasts()) return;
     for (const target of this.#targets()) {
       if (!this.#budget.hasCredit()) return;
-      const parts = this.#sender.collectNews(this.#limitBytes(), false);
+      const parts = this.#sender.takeBroadcasts(this.#limitBytes(), false);
       if (parts.length === 0) return;
       this.#send([target], parts);
     }
@@ -123,7 +125,7 @@ export class Gossip {
     while (this.#slotPackets < MAX_PROMPT_PACKETS && this.#budget.hasCredit()) {
       const targets = this.#targets();
       if (targets.length === 0) return;
-      const parts = this.#sender.collectNews(this.#limitBytes(), true);
+      const parts = this.#sender.takeBroadcasts(this.#limitBytes(), true);
       if (parts.length === 0) return;
       this.#slotPackets += 1;
       this.#send(targets, parts);

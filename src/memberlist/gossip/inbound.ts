@@ -14,15 +14,15 @@ import type { Address } from '../../runtime/index.ts';
 import { CryptoError, GossipError } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { warnOfRefusal } from '../events/warnings.ts';
-import { UserHandoff } from './user-inbox.ts';
+import { UserInbox } from './user-inbox.ts';
 
 /** The handlers for each kind of inbound message. */
 export interface InboundHandlers {
   readonly onMessage: (message: PacketMessage, from: Address) => void;
   /** Handles a datagram that carries the cluster's keys. */
   readonly onKeyMessage: (datagram: Uint8Array, from: Address) => void;
-  /** Called when none of our keys decrypts a packet. @param tell - raises the warning */
-  readonly onForeignKey: (from: Address, tell: () => void) => void;
+  /** Called when none of our keys decrypts a packet. @param warn - raises the warning */
+  readonly onForeignKey: (from: Address, warn: () => void) => void;
   /** Reports the key that decrypted a packet. @param message - its first protocol message, if any */
   readonly onKeyUsed: (from: Address, fingerprint: string, message: PacketMessage | null) => void;
 }
@@ -36,28 +36,28 @@ export interface InboundHandlers {
 export class Inbound {
   readonly #core: MemberContext;
   readonly #handlers: InboundHandlers;
-  readonly #handoff: UserHandoff;
+  readonly #inbox: UserInbox;
   #isOpen = true;
   #partsLeft = 0;
   #inflatedBytesLeft = 0;
   /** The current packet's key fingerprint, until it is passed to `onKeyUsed`. */
-  #untoldKey: string | null = null;
+  #unreportedKey: string | null = null;
 
   constructor(core: MemberContext, handlers: InboundHandlers) {
     this.#core = core;
     this.#handlers = handlers;
-    this.#handoff = new UserHandoff(core);
+    this.#inbox = new UserInbox(core);
   }
 
   /** The number of user messages queued for delivery. */
   get waitingUserMessages(): number {
-    return this.#handoff.waitingCount;
+    return this.#inbox.waitingCount;
   }
 
   /** Stops processing packets. */
   stop(): void {
     this.#isOpen = false;
-    this.#handoff.stop();
+    this.#inbox.stop();
   }
 
   /** Handles one datagram. */
@@ -72,16 +72,16 @@ export class Inbound {
     if (opened.nonce !== null && !replays.admits(opened.nonce, from)) {
       return this.#refuse(REPLAYED, from);
     }
-    this.#untoldKey = opened.keyFingerprint;
+    this.#unreportedKey = opened.keyFingerprint;
     this.#partsLeft = MAX_PARTS_PER_PACKET;
     this.#inflatedBytesLeft = MAX_INFLATED_PACKET_BYTES;
     this.#dispatchPart(opened.message, from, 0);
-    this.#tellKey(from, null);
+    this.#reportKey(from, null);
   }
 
-  #tellKey(from: Address, message: PacketMessage | null): void {
-    const key = this.#untoldKey;
-    this.#untoldKey = null;
+  #reportKey(from: Address, message: PacketMessage | null): void {
+    const key = this.#unreportedKey;
+    this.#unreportedKey = null;
     if (key !== null) this.#handlers.onKeyUsed(from, key, message);
   }
 
@@ -89,14 +89,14 @@ export class Inbound {
     const { wire } = this.#core;
     if (message[0] === MESSAGE_TYPE.compound) this.#dispatchParts(message, from, depth);
     else if (message[0] === MESSAGE_TYPE.compress) this.#dispatchInflated(message, from, depth);
-    else if (message[0] === MESSAGE_TYPE.user) this.#handoff.push(message.slice(1), from);
+    else if (message[0] === MESSAGE_TYPE.user) this.#inbox.push(message.slice(1), from);
     else if (message.length > 0 && !isPacketType(message[0] as number)) {
       this.#refuse(refuseType(message[0] as number), from);
     } else {
       const decoded = wire.decodePacketMessage(message);
-      this.#tellKey(from, decoded);
+      this.#reportKey(from, decoded);
       if (decoded.type === 'ping' || decoded.type === 'indirectPing') {
-        this.#partsLeft = Math.max(0, this.#partsLeft - QUESTION_COST);
+        this.#partsLeft = Math.max(0, this.#partsLeft - PING_COST);
       }
       this.#handlers.onMessage(decoded, from);
     }
@@ -146,11 +146,11 @@ export class Inbound {
 
   #refuse(refusal: Refusal, from: Address): void {
     this.#core.counters.add(`packets.dropped.${refusal.code}`);
-    const tell = (): void => {
+    const warn = (): void => {
       warnOfRefusal(this.#core, 'packets', from, refusal);
     };
-    if (refusal.code === 'ERR_KEY_MISMATCH') this.#handlers.onForeignKey(from, tell);
-    else tell();
+    if (refusal.code === 'ERR_KEY_MISMATCH') this.#handlers.onForeignKey(from, warn);
+    else warn();
   }
 }
 
@@ -158,6 +158,6 @@ const REPLAYED = new Refusal('ERR_REPLAYED', () => {
   return new CryptoError('ERR_REPLAYED', 'the packet is a duplicate or is minutes old');
 });
 /** Extra cost of a ping, in parts. Each ping triggers a packet, and real members send only one per packet. */
-const QUESTION_COST = 64;
+const PING_COST = 64;
 /** Extra cost of a corrupt part, in parts. Thirty of them exhaust a packet's budget. */
 const DAMAGED_PART_COST = 16;

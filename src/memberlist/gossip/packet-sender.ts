@@ -5,6 +5,7 @@ import {
   encodeCompound,
   MAX_COMPOUND_PARTS,
   MESSAGE_TYPE,
+  NO_BYTES,
 } from '../../codec/index.ts';
 import type { Address, GossipError } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
@@ -60,15 +61,15 @@ export class PacketSender {
   }
 
   /** Sends one message and piggybacks as much gossip as fits. */
-  sendWithNews(to: Address, message: PacketMessage, done?: SendCallback): void {
+  sendWithGossip(to: Address, message: PacketMessage, done?: SendCallback): void {
     const encoded = this.#core.wire.encodePacketMessage(message);
-    if (!this.mayHaveNews()) {
+    if (!this.mayHaveBroadcasts()) {
       this.#giveCredit(0);
       this.#sendGroup(to, [encoded], done);
       return;
     }
     const room = this.roomBytes(to) - COMPOUND_HEADER_BYTES - COMPOUND_PART_BYTES - encoded.length;
-    this.sendParts(to, [encoded, ...this.collectNews(room, false)], done);
+    this.sendParts(to, [encoded, ...this.takeBroadcasts(room, false)], done);
   }
 
   /** Sends messages together, without piggybacked gossip. */
@@ -207,7 +208,7 @@ export class PacketSender {
   }
 
   /** Whether there may be gossip to send. This check makes gossip nearly free in an idle cluster. */
-  mayHaveNews(): boolean {
+  mayHaveBroadcasts(): boolean {
     if (this.#isQuiet) return false;
     const { queue, userQueue, delegates } = this.#core;
     if (queue.length > 0 || userQueue.length > 0) return true;
@@ -219,7 +220,7 @@ export class PacketSender {
   }
 
   /** Must be called whenever this layer or a higher one queues gossip. */
-  newsQueued(): void {
+  broadcastQueued(): void {
     this.#isQuiet = false;
   }
 
@@ -233,11 +234,11 @@ export class PacketSender {
    * @param limitBytes - room for messages and their compound lengths
    * @param freshOnly - take only messages that were never sent
    */
-  collectNews(limitBytes: number, freshOnly: boolean): Uint8Array[] {
+  takeBroadcasts(limitBytes: number, freshOnly: boolean): Uint8Array[] {
     if (limitBytes <= COMPOUND_PART_BYTES) return [];
     const { queue } = this.#core;
     const isUsersTurn = this.#userCredit >= 1;
-    const first = isUsersTurn ? this.#collectUserNews(limitBytes, freshOnly) : [];
+    const first = isUsersTurn ? this.#takeUserBroadcasts(limitBytes, freshOnly) : [];
     const room = limitBytes - costOf(first, COMPOUND_PART_BYTES);
     const claims = freshOnly
       ? queue.takeFresh(COMPOUND_PART_BYTES, room)
@@ -245,7 +246,7 @@ export class PacketSender {
     this.#giveCredit(first.length > 0 ? 1 : 0);
     if (isUsersTurn) return [...claims, ...first];
     const left = room - costOf(claims, COMPOUND_PART_BYTES);
-    return [...claims, ...this.#collectUserNews(left, freshOnly)];
+    return [...claims, ...this.#takeUserBroadcasts(left, freshOnly)];
   }
 
   /** Adds one packet's share to the user broadcast credit and deducts `spent`. */
@@ -255,7 +256,7 @@ export class PacketSender {
   }
 
   /** Takes queued user broadcasts, then the delegate's, and prefixes each with its type byte. */
-  #collectUserNews(roomBytes: number, freshOnly: boolean): Uint8Array[] {
+  #takeUserBroadcasts(roomBytes: number, freshOnly: boolean): Uint8Array[] {
     if (roomBytes <= USER_PART_BYTES) return [];
     const { userQueue, delegates } = this.#core;
     const queued = freshOnly
@@ -328,5 +329,4 @@ function costOf(messages: readonly Uint8Array[], overheadBytes: number): number 
 
 /** Cost of a user message in a compound: its length bytes and its type byte. */
 const USER_PART_BYTES = COMPOUND_PART_BYTES + 1;
-const NO_BYTES = new Uint8Array(0);
 const NO_OPTIONS: PacketOptions = {};

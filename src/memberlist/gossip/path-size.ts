@@ -1,6 +1,6 @@
 import type { Address } from '../../runtime/index.ts';
 import { sharedAddress } from '../../runtime/index.ts';
-import { leastPacketBytes } from '../config/config.ts';
+import { minPacketBytes } from '../config/config.ts';
 import { warnOfPathMtu } from '../events/warnings.ts';
 import type { MemberContext } from '../member-context.ts';
 import { broadcastRoomBytes, setPacketBytes, USER_TYPE_BYTES } from '../member-context.ts';
@@ -53,21 +53,18 @@ export class PathSize {
   readonly #ping: SizedPing;
   readonly #sizes: readonly number[];
   /** Addresses due for measurement. Address objects are interned, so identity works as a key. */
-  readonly #doubted = new WeakSet<Address>();
+  readonly #due = new WeakSet<Address>();
   /** Members that we have notified of a narrow path. */
-  readonly #told = new WeakSet<Address>();
+  readonly #notified = new WeakSet<Address>();
   /** Members on a narrow path, each with the largest size that reaches it. */
   readonly #narrow = new Map<MemberRecord, number>();
   #search: Search | null = null;
   #nextAt = 0;
 
   constructor(core: MemberContext, ping: SizedPing) {
-    const { config } = core;
     this.#core = core;
     this.#ping = ping;
-    const least = leastPacketBytes(config);
-    const smaller = PATH_BYTES.filter((size) => size >= least && size < config.maxPacketBytes);
-    this.#sizes = [config.maxPacketBytes, ...smaller];
+    this.#sizes = packetSizes(core.config);
   }
 
   /** Called when a member acks a direct probe. Starts a measurement if one is due. */
@@ -76,24 +73,24 @@ export class PathSize {
     const { path, ports } = this.#core;
     const { address } = record;
     const now = ports.clock.now();
-    const isDue = this.#doubted.delete(address) || now >= this.#nextAt;
+    const isDue = this.#due.delete(address) || now >= this.#nextAt;
     const first = isDue ? 0 : this.#sizes.indexOf(path.packetBytes);
-    if (!isDue && (first === 0 || this.#told.has(address))) return;
+    if (!isDue && (first === 0 || this.#notified.has(address))) return;
     if (isDue) this.#nextAt = now + MEASURE_EVERY_MS;
-    else this.#told.add(address);
+    else this.#notified.add(address);
     this.#search = { record, address, first, at: first, lost: 0 };
     this.#try(this.#search);
   }
 
   /** Called when a member misses a direct probe, which may have been too large. */
   unanswered({ address }: MemberRecord): void {
-    this.#doubted.add(address);
+    this.#due.add(address);
   }
 
   /** Called when a peer measures its path to us with `paddingBytes` of padding. */
-  paddingHeard(paddingBytes: number, { host, port }: Address): void {
+  onPadding(paddingBytes: number, { host, port }: Address): void {
     if (paddingBytes + PING_BYTES < this.#core.path.packetBytes) {
-      this.#doubted.add(sharedAddress(host, port));
+      this.#due.add(sharedAddress(host, port));
     }
   }
 
@@ -132,6 +129,13 @@ export class PathSize {
     userQueue.dropLongerThan(roomBytes - USER_TYPE_BYTES);
     warnOfPathMtu(this.#core, record, former);
   }
+}
+
+/** Returns the packet sizes to try on a path, largest first. */
+export function packetSizes(config: MemberContext['config']): readonly number[] {
+  const minBytes = minPacketBytes(config);
+  const smaller = PATH_BYTES.filter((size) => size >= minBytes && size < config.maxPacketBytes);
+  return [config.maxPacketBytes, ...smaller];
 }
 
 /**

@@ -25,12 +25,12 @@ interface Waiting {
  * @remarks memberlist handles alive claims before suspect, dead and user messages, each newest first, and
  * drops the newest when full. With a single thread, only user messages need a queue.
  */
-export class UserHandoff {
+export class UserInbox {
   readonly #core: MemberContext;
   readonly #waiting: Waiting[] = [];
   #waitingBytes = 0;
   #turn: Timer | null = null;
-  #handed = 0;
+  #delivered = 0;
 
   constructor(core: MemberContext) {
     this.#core = core;
@@ -43,8 +43,8 @@ export class UserHandoff {
 
   /** Delivers a message, or queues it. */
   push(payload: Uint8Array, from: Address): void {
-    if (this.#waiting.length === 0 && this.#hasRoom()) this.#hand({ payload, from });
-    else this.#keep({ payload, from });
+    if (this.#waiting.length === 0 && this.#hasRoom()) this.#deliver({ payload, from });
+    else this.#enqueue({ payload, from });
   }
 
   /** Discards the queued messages. */
@@ -57,11 +57,11 @@ export class UserHandoff {
 
   #hasRoom(): boolean {
     if (this.#turn === null) this.#beginTurn();
-    return this.#handed < TURN_MESSAGES;
+    return this.#delivered < TURN_MESSAGES;
   }
 
   #beginTurn(): void {
-    this.#handed = 0;
+    this.#delivered = 0;
     this.#turn = this.#core.ports.clock.afterPendingInput(() => {
       this.#turn = null;
       this.#drain();
@@ -75,17 +75,17 @@ export class UserHandoff {
       const isLifo = this.#core.config.userMessageOrder === 'lifo';
       const next = (isLifo ? this.#waiting.pop() : this.#waiting.shift()) as Waiting;
       this.#waitingBytes -= next.payload.length;
-      this.#hand(next);
+      this.#deliver(next);
     }
   }
 
-  #hand({ payload, from }: Waiting): void {
-    this.#handed += 1;
+  #deliver({ payload, from }: Waiting): void {
+    this.#delivered += 1;
     const { user } = this.#core.delegates;
     callHook(this.#core, 'onUserMessage', () => user?.onUserMessage?.(payload, from), undefined);
   }
 
-  #keep(message: Waiting): void {
+  #enqueue(message: Waiting): void {
     const { maxWaitingUserMessages: limit } = this.#core.config.limits;
     this.#waiting.push(message);
     this.#waitingBytes += message.payload.length;

@@ -1,3 +1,4 @@
+import { toHex } from '../../codec/index.ts';
 import type { MemberContext } from '../member-context.ts';
 
 /**
@@ -21,7 +22,7 @@ export class KeyLog {
 
   /** Logs keys that were added to the keyring. */
   note(keys: Iterable<Uint8Array>): void {
-    for (const key of keys) this.#waiting += `${hex(key)}\n`;
+    for (const key of keys) this.#waiting += `${toHex(key)}\n`;
     this.#write();
   }
 
@@ -43,8 +44,4 @@ export class KeyLog {
       events.warn('WARN_KEY_LOG', message, { path: this.#path });
     });
   }
-}
-
-function hex(bytes: Uint8Array): string {
-  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
 }

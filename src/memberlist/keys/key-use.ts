@@ -30,8 +30,8 @@ export class KeyUse {
    *
    * @param record - the sender, if the message names one
    */
-  heard(from: Address, fingerprint: string, record?: MemberRecord): void {
-    if (fingerprint !== this.#only) this.#heardKey(fingerprint);
+  received(from: Address, fingerprint: string, record?: MemberRecord): void {
+    if (fingerprint !== this.#only) this.#onOtherKey(fingerprint);
     else if (record !== undefined && sameAddress(record.address, from)) {
       if (!record.isHeard) record.isHeard = true;
       return;
@@ -40,7 +40,7 @@ export class KeyUse {
     const byHost = recent?.port === from.port ? recent.byHost : this.#lastKey.get(from.port);
     if (byHost?.get(from.host) === fingerprint) return;
     this.#note(from, fingerprint);
-    if (this.#size > 2 * this.#table.size + 16) this.#forgetStrangers();
+    if (this.#size > 2 * this.#table.size + 16) this.#pruneUnknown();
   }
 
   /** Counts members by the fingerprint of the key they last used. */
@@ -61,7 +61,7 @@ export class KeyUse {
   }
 
   /** Handles any key other than `#only`. The second distinct key converts the flags to entries. */
-  #heardKey(fingerprint: string): void {
+  #onOtherKey(fingerprint: string): void {
     if (this.#only === null) return;
     for (const record of this.#table.all()) {
       const marked = this.#marked(record);
@@ -70,13 +70,13 @@ export class KeyUse {
     this.#only = this.#only === undefined ? fingerprint : null;
   }
 
-  #forgetStrangers(): void {
-    const heard = new Map(this.#lastKey);
+  #pruneUnknown(): void {
+    const received = new Map(this.#lastKey);
     this.#lastKey.clear();
     this.#recent = null;
     this.#size = 0;
     for (const { address } of this.#table.all()) {
-      const fingerprint = heard.get(address.port)?.get(address.host);
+      const fingerprint = received.get(address.port)?.get(address.host);
       if (fingerprint !== undefined) this.#note(address, fingerprint);
     }
   }

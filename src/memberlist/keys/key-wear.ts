@@ -6,8 +6,6 @@ export interface KeyWearInit {
   readonly memberCount: () => number;
   /** Called once per key as it nears its usage limit, with the estimated usage. */
   readonly onWorn: (key: RingKey, wear: KeyWearEstimate) => void;
-  /** The cluster-wide message count at which a key is reported. Default {@link WORN_AT_MESSAGES}. */
-  readonly wornAtMessages?: number;
 }
 
 /** The estimated usage of a key. */
@@ -30,28 +28,23 @@ export interface KeyWearEstimate {
  */
 export class KeyWear {
   readonly #o: KeyWearInit;
-  readonly #wornAtMessages: number;
   /** Keys already reported. */
-  readonly #told = new WeakSet<RingKey>();
+  readonly #reported = new WeakSet<RingKey>();
 
   constructor(o: KeyWearInit) {
     this.#o = o;
-    this.#wornAtMessages = o.wornAtMessages ?? WORN_AT_MESSAGES;
   }
 
   /** Called for each sealed message, with the key's running total. */
   sealed(key: RingKey, sealedMessages: number): void {
-    // There is no need to check on every packet.
-    if (sealedMessages % CHECK_EVERY_MESSAGES !== 0 || this.#told.has(key)) return;
     const members = this.#o.memberCount();
-    if (sealedMessages * Math.max(1, members) < this.#wornAtMessages) return;
-    this.#told.add(key);
+    if (sealedMessages * Math.max(1, members) < WORN_AT_MESSAGES || this.#reported.has(key)) return;
+    this.#reported.add(key);
     this.#o.onWorn(key, { sealedMessages, members });
   }
 }
 
 /** The cluster-wide message count at which a key should be replaced: half of 2^32. */
-export const WORN_AT_MESSAGES: number = 2 ** 31;
+const WORN_AT_MESSAGES = 2 ** 31;
 /** Maximum messages per AES-GCM key with random nonces (NIST SP 800-38D section 8.3). */
 export const MAX_SEALED_MESSAGES: number = 2 ** 32;
-const CHECK_EVERY_MESSAGES = 1024;

@@ -50,7 +50,7 @@ export class RingKeys {
    */
   add(key: Uint8Array | string): void {
     this.#assertOpen();
-    this.#shared.changeByHand((keyring) => {
+    this.#shared.changeManually((keyring) => {
       keyring.add(key);
     });
   }
@@ -62,7 +62,7 @@ export class RingKeys {
    */
   use(key: Uint8Array | string): void {
     this.#assertOpen();
-    this.#shared.changeByHand((keyring) => {
+    this.#shared.changeManually((keyring) => {
       keyring.use(key);
     });
   }
@@ -74,7 +74,7 @@ export class RingKeys {
    */
   remove(key: Uint8Array | string): void {
     this.#assertOpen();
-    this.#shared.changeByHand((keyring) => {
+    this.#shared.changeManually((keyring) => {
       keyring.remove(key);
     });
   }
@@ -90,7 +90,7 @@ export class RingKeys {
    */
   replaceKeys(keys: readonly (Uint8Array | string)[], primary: Uint8Array | string): void {
     this.#assertOpen();
-    this.#shared.changeByHand((keyring) => {
+    this.#shared.changeManually((keyring) => {
       keyring.replace(keys, primary);
     });
   }

@@ -1,4 +1,5 @@
 import type { AliveMessage, NodeState, VersionVector } from '../../codec/index.ts';
+import { NO_BYTES } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { hostFromBytes, sharedAddress } from '../../runtime/index.ts';
 
@@ -170,7 +171,6 @@ export function claimedFacts(claim: AliveMessage, port: number): MemberFacts | n
 }
 
 const claimed = new WeakMap<Uint8Array, MemberFacts>();
-const NO_BYTES = new Uint8Array(0);
 
 /** Whether two byte strings are equal. */
 export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {

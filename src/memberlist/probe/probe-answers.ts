@@ -5,14 +5,15 @@ import type {
   PingMessage,
   SuspectMessage,
 } from '../../codec/index.ts';
+import { NO_BYTES } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import { isReachableHost, sameAddress } from '../../runtime/index.ts';
 import type { AckTable } from './acks.ts';
 import type { StreamPing } from './stream-ping.ts';
 import { wantsStreamPing } from './stream-ping.ts';
-import { KNOCK_SHARE } from './probe.ts';
+import { STREAM_PING_SHARE } from './probe.ts';
 import type { MemberContext } from '../member-context.ts';
-import { callHook, peerPort, requireBytes } from '../member-context.ts';
+import { callHook, peerPort, pingSource, requireBytes } from '../member-context.ts';
 import { warnOfLimit } from '../events/warnings.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { endpointOf, isMember, sameBytes } from '../members/member.ts';
@@ -79,9 +80,9 @@ export class ProbeAnswers {
     } as const;
     // The sender's endpoint usually matches its record, which saves decoding the address.
     const record = this.#core.table.get(ping.sourceNode);
-    const isUsual = record !== undefined && gives(ping, record);
-    if (isUsual && isReachableHost(record.address.host)) {
-      this.#sender.sendWithNews(record.address, ack);
+    const isKnownSource = record !== undefined && matchesSource(ping, record);
+    if (isKnownSource && isReachableHost(record.address.host)) {
+      this.#sender.sendWithGossip(record.address, ack);
     } else this.#send(ping.sourceNode, answerTo(ping, from), ack);
   }
 
@@ -103,14 +104,14 @@ export class ProbeAnswers {
       return warnOfLimit(this.#core, 'limits.maxRelayedProbes', text, { maxRelayedProbes });
     }
     counters.add('pings.relayed');
-    const asker = answerTo(request, from);
+    const requester = answerTo(request, from);
     const { timeoutMs } = config.probe;
     const relay: Relay = { nackTimer: null };
     this.#relays.add(relay);
     if (request.wantsNack) {
       relay.nackTimer = ports.clock.schedule(timeoutMs * NACK_FRACTION, () => {
         relay.nackTimer = ports.clock.afterPendingInput(() => {
-          this.#send(request.sourceNode, asker, { type: 'nack', seq: request.seq });
+          this.#send(request.sourceNode, requester, { type: 'nack', seq: request.seq });
         });
       });
     }
@@ -122,14 +123,14 @@ export class ProbeAnswers {
       onAck: () => {
         finish();
         const ack = { type: 'ack', seq: request.seq, payload: NO_BYTES } as const;
-        this.#send(request.sourceNode, asker, ack);
+        this.#send(request.sourceNode, requester, ack);
       },
       onExpire: finish,
       late: {
-        afterMs: KNOCK_SHARE * timeoutMs,
+        afterMs: STREAM_PING_SHARE * timeoutMs,
         run: () => {
-          this.#knock(request.node, target, (accusation) => {
-            if (this.#relays.has(relay)) this.#send(request.sourceNode, asker, accusation);
+          this.#onAckOverdue(request.node, target, (accusation) => {
+            if (this.#relays.has(relay)) this.#send(request.sourceNode, requester, accusation);
           });
         },
       },
@@ -138,16 +139,18 @@ export class ProbeAnswers {
       type: 'ping',
       seq,
       node: request.node,
-      sourceAddress: local.addressBytes,
-      sourcePort: local.address.port,
-      sourceNode: local.name,
+      ...pingSource(local),
     });
   }
 
   /**
    * Handles a silent target. If it refuses our connection or we consider it dead, tells the requester at once.
    */
-  #knock(name: string, endpoint: Address, accuse: (accusation: SuspectMessage) => void): void {
+  #onAckOverdue(
+    name: string,
+    endpoint: Address,
+    accuse: (accusation: SuspectMessage) => void,
+  ): void {
     const { config, local, table } = this.#core;
     const record = table.get(name);
     // A peer must not be able to make us dial an arbitrary address.
@@ -172,13 +175,13 @@ export class ProbeAnswers {
   #send(name: string, to: Address, message: PacketMessage): void {
     const record = this.#core.table.get(name);
     const isKnown = record !== undefined && sameAddress(record.address, to);
-    if (isKnown) this.#sender.sendWithNews(to, message);
+    if (isKnown) this.#sender.sendWithGossip(to, message);
     else this.#sender.sendTogether(to, [message]);
   }
 }
 
 /** Whether the source endpoint in a message matches the sender's record. */
-function gives(source: MessageSource, { address, addressBytes }: MemberRecord): boolean {
+function matchesSource(source: MessageSource, { address, addressBytes }: MemberRecord): boolean {
   const isPort = source.sourcePort !== 0 && source.sourcePort === address.port;
   return isPort && sameBytes(source.sourceAddress, addressBytes);
 }
@@ -192,4 +195,3 @@ function answerTo(source: MessageSource, from: Address): Address {
 /** A larger payload would crowd out piggybacked gossip. */
 const MAX_ACK_PAYLOAD_BYTES = 256;
 const NACK_FRACTION = 0.8;
-const NO_BYTES = new Uint8Array(0);

@@ -1,9 +1,9 @@
-import type { MessageSource, PingMessage, SuspectMessage } from '../../codec/index.ts';
+import type { PingMessage, SuspectMessage } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import { sameAddress, Ticker } from '../../runtime/index.ts';
 import type { AckTable } from './acks.ts';
 import type { MemberContext } from '../member-context.ts';
-import { callHook } from '../member-context.ts';
+import { callHook, pingSource } from '../member-context.ts';
 import { isGone, sameBytes, toMember } from '../members/member.ts';
 import type { MemberRecord } from '../members/member.ts';
 import type { PacketSender } from '../gossip/packet-sender.ts';
@@ -83,7 +83,7 @@ export class Prober {
   #next: MemberRecord | null = null;
   #reaping: Timer | null = null;
   /** Fires when it is time for indirect probes. */
-  #patience: Timer | null = null;
+  #indirectTimer: Timer | null = null;
   /** Sequence numbers of pending pings to suspects. */
   readonly #questions = new Set<number>();
 
@@ -109,7 +109,7 @@ export class Prober {
   stop(): void {
     this.#ticker.stop();
     this.#reaping?.cancel();
-    this.#patience?.cancel();
+    this.#indirectTimer?.cancel();
     this.#current = null;
     this.#questions.clear();
   }
@@ -169,9 +169,9 @@ export class Prober {
    * @param answered - called if an answer comes within two timeouts
    * @returns a function that cancels the ping without calling `answered`
    */
-  askSuspect(record: MemberRecord, answered: () => void): () => void {
+  pingSuspect(record: MemberRecord, answered: () => void): () => void {
     const { config, counters } = this.#core;
-    if (this.#questions.size >= MAX_QUESTIONS) {
+    if (this.#questions.size >= MAX_FINAL_PROBES) {
       counters.add('suspicions.askLimit');
       return () => undefined;
     }
@@ -179,7 +179,7 @@ export class Prober {
     const { timeoutMs } = config.probe;
     const ask = (): void => {
       const ping = this.#pingMessage(seq, record.name);
-      this.#sender.sendTogether(record.address, [this.#doubt(record), ping]);
+      this.#sender.sendTogether(record.address, [this.#suspectClaim(record), ping]);
     };
     const seq = this.#acks.register(2 * timeoutMs, {
       onAck: () => {
@@ -237,7 +237,7 @@ export class Prober {
     counters.add('probes.started');
     const seq = this.#acks.register(lengthMs, {
       onAck: (payload) => {
-        if (!probe.isIndirect) this.#tellRoundTrip(probe, payload);
+        if (!probe.isIndirect) this.#reportRoundTrip(probe, payload);
         this.#succeed(probe);
       },
       onNack: () => {
@@ -247,9 +247,9 @@ export class Prober {
         this.#expire(probe);
       },
       late: {
-        afterMs: KNOCK_SHARE * config.probe.timeoutMs,
+        afterMs: STREAM_PING_SHARE * config.probe.timeoutMs,
         run: () => {
-          this.#knock(probe);
+          this.#onAckOverdue(probe);
         },
       },
     });
@@ -282,21 +282,24 @@ export class Prober {
       this.#askHelpers(probe);
     };
     if (record.state === 'suspect' && this.#core.config.suspicion.buddySystem) {
-      this.#sender.sendTogether(record.address, [ping, this.#doubt(record)], onSent);
+      this.#sender.sendTogether(record.address, [ping, this.#suspectClaim(record)], onSent);
     } else {
-      this.#sender.sendWithNews(record.address, ping, onSent);
+      this.#sender.sendWithGossip(record.address, ping, onSent);
     }
   }
 
   /** Handles a late ack: tries a stream ping now and schedules the indirect probes. */
-  #knock(probe: Probe): void {
+  #onAckOverdue(probe: Probe): void {
     if (this.#current !== probe || probe.isIndirect) return;
     const { config, ports } = this.#core;
-    this.#patience = ports.clock.schedule((1 - KNOCK_SHARE) * config.probe.timeoutMs, () => {
-      this.#patience = ports.clock.afterPendingInput(() => {
-        this.#askHelpers(probe);
-      });
-    });
+    this.#indirectTimer = ports.clock.schedule(
+      (1 - STREAM_PING_SHARE) * config.probe.timeoutMs,
+      () => {
+        this.#indirectTimer = ports.clock.afterPendingInput(() => {
+          this.#askHelpers(probe);
+        });
+      },
+    );
     this.#tryStream(probe);
   }
 
@@ -314,8 +317,8 @@ export class Prober {
     for (const helper of helpers) {
       const wantsNack = config.probe.nacks && (helper.versions[1] ?? 0) >= NACK_VERSION;
       if (wantsNack) probe.expectedNacks += 1;
-      this.#sender.sendWithNews(helper.address, {
-        ...this.#source(),
+      this.#sender.sendWithGossip(helper.address, {
+        ...pingSource(this.#core.local),
         type: 'indirectPing',
         seq: probe.seq,
         node: record.name,
@@ -353,7 +356,7 @@ export class Prober {
     );
   }
 
-  #tellRoundTrip(probe: Probe, payload: Uint8Array): void {
+  #reportRoundTrip(probe: Probe, payload: Uint8Array): void {
     const { ping } = this.#core.delegates;
     if (ping?.onPingComplete === undefined || this.#current !== probe) return;
     const roundTripMs = this.#core.ports.clock.now() - probe.startedAt;
@@ -404,36 +407,27 @@ export class Prober {
 
   #end(): void {
     this.#current = null;
-    this.#patience?.cancel();
+    this.#indirectTimer?.cancel();
     if (!this.#hasMissedTick) return;
     this.#hasMissedTick = false;
     const { intervalMs } = this.#core.config.probe;
     if (intervalMs !== false) this.#tick(intervalMs);
   }
 
-  #doubt({ incarnation, name: node }: MemberRecord): SuspectMessage {
+  #suspectClaim({ incarnation, name: node }: MemberRecord): SuspectMessage {
     return { type: 'suspect', incarnation, node, from: this.#core.local.name };
   }
 
   #pingMessage(seq: number, node: string): PingMessage {
-    return { type: 'ping', seq, node, ...this.#source() };
-  }
-
-  #source(): MessageSource {
-    const { local } = this.#core;
-    return {
-      sourceAddress: local.addressBytes,
-      sourcePort: local.address.port,
-      sourceNode: local.name,
-    };
+    return { type: 'ping', seq, node, ...pingSource(this.#core.local) };
   }
 }
 
 /** Fraction of the probe timeout to wait before trying a stream. */
-export const KNOCK_SHARE = 0.25;
+export const STREAM_PING_SHARE = 0.25;
 /** The first protocol version that supports nacks. */
 const NACK_VERSION = 4;
 /** Direct timeouts above this share of the interval leave a stream too little time, so it gets more. */
 const MAX_TIMEOUT_SHARE = 0.8;
 /** Maximum concurrent pings to suspects. If half of a large cluster fails, the suspicions expire together. */
-const MAX_QUESTIONS = 32;
+const MAX_FINAL_PROBES = 32;

@@ -1,6 +1,6 @@
 import type { Address } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { callHook } from '../member-context.ts';
+import { callHook, pingSource } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
 
@@ -20,12 +20,7 @@ export function createStreamPing(
 ): StreamPing {
   return ({ name, endpoint }, timeoutMs, done) => {
     const seq = ports.random.uint32();
-    const source = {
-      sourceAddress: local.addressBytes,
-      sourcePort: local.address.port,
-      sourceNode: local.name,
-    };
-    const ping = { type: 'ping', seq, node: name, ...source } as const;
+    const ping = { type: 'ping', seq, node: name, ...pingSource(local) } as const;
     client.exchange(endpoint, ping, { wantsReply: true, timeoutMs }, (error, reply) => {
       if (reply?.type === 'ack' && reply.seq === seq) done('answered');
       else done(error?.fields['reason'] === 'refused' ? 'refused' : 'silent');

@@ -4,7 +4,7 @@ import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 
 /** Pings a member and tells `done` whether it answered in time. */
-export type PatientPing = (
+export type TimedPing = (
   record: MemberRecord,
   timeoutMs: number,
   done: (answered: boolean) => void,
@@ -18,13 +18,13 @@ export type PatientPing = (
  */
 export class UdpBlocked {
   readonly #core: MemberContext;
-  readonly #ping: PatientPing;
-  readonly #streamPing: PatientPing;
-  #isAsking = false;
+  readonly #ping: TimedPing;
+  readonly #streamPing: TimedPing;
+  #isChecking = false;
 
   constructor(
     core: MemberContext,
-    o: { readonly ping: PatientPing; readonly streamPing: PatientPing },
+    o: { readonly ping: TimedPing; readonly streamPing: TimedPing },
   ) {
     this.#core = core;
     this.#ping = o.ping;
@@ -33,23 +33,23 @@ export class UdpBlocked {
 
   /** Starts a check after a member answered a probe over a stream but not over UDP. */
   suspected(record: MemberRecord): void {
-    if (this.#isAsking || !this.#core.reminders.isDue('blocked', record.name)) return;
-    this.#isAsking = true;
+    if (this.#isChecking || !this.#core.reminders.isDue('blocked', record.name)) return;
+    this.#isChecking = true;
     this.#ask(record, PINGS);
   }
 
   #ask(record: MemberRecord, left: number): void {
     const { config, loopHealth } = this.#core;
     const { lostMs } = loopHealth;
-    const timeoutMs = PATIENCE * config.probe.timeoutMs;
+    const timeoutMs = TIMEOUT_MULTIPLIER * config.probe.timeoutMs;
     this.#ping(record, timeoutMs, (answered) => {
       if (answered || loopHealth.lostMs > lostMs || !isMember(record)) {
-        this.#isAsking = false;
+        this.#isChecking = false;
       } else if (left > 1) {
         this.#ask(record, left - 1);
       } else {
         this.#streamPing(record, timeoutMs, (isThere) => {
-          this.#isAsking = false;
+          this.#isChecking = false;
           if (isThere) warnOfBlockedUdp(this.#core, record);
         });
       }
@@ -58,4 +58,4 @@ export class UdpBlocked {
 }
 
 const PINGS = 10;
-const PATIENCE = 4;
+const TIMEOUT_MULTIPLIER = 4;

@@ -20,7 +20,7 @@ export function createAnswerer(core: MemberContext, parts: AnswererParts): Answe
   return (question, signal) => {
     switch (question.ask) {
       case 'status':
-        return status.tell().then((lines) => joined(lines, above?.status() ?? []));
+        return status.report().then((lines) => joined(lines, above?.status() ?? []));
       case 'probe': {
         const { members } = question;
         return probePaths(core, parts, Array.isArray(members) ? members : []);
@@ -43,7 +43,7 @@ async function* rotate(
   const key = newKey(core, clusterKeys, {});
   yield { fingerprint: keyFingerprint(key) };
   await new Promise<void>((resolve) => {
-    core.ports.clock.schedule(TOLD_MS, resolve);
+    core.ports.clock.schedule(READ_GRACE_MS, resolve);
   });
   const rotation = { key, isGiven: false, isRevoking: false, isByFile: false, isAutomatic: false };
   await new Promise<void>((resolve, reject) => {
@@ -59,4 +59,4 @@ function* joined(...lists: readonly Iterable<AnswerLine>[]): Generator<AnswerLin
 }
 
 /** Time allowed for the client to read the new fingerprint. */
-const TOLD_MS = 500;
+const READ_GRACE_MS = 500;

@@ -4,6 +4,7 @@ import type { MemberRecord } from '../members/member.ts';
 import type { Prober } from '../probe/probe.ts';
 import type { StreamOutcome, StreamPing } from '../probe/stream-ping.ts';
 import type { AnswerLine } from './question.ts';
+import { packetSizes } from '../gossip/path-size.ts';
 
 /** The two ways to ping a member. */
 export interface Pings {
@@ -26,8 +27,8 @@ export async function* probePaths(
     .slice(0, MAX_PROBED_MEMBERS)
     .map((name) => core.table.get(String(name)))
     .filter((record) => record !== undefined && isMember(record) && !record.isLocal);
-  for (let at = 0; at < records.length; at += ABREAST) {
-    const some = records.slice(at, at + ABREAST) as MemberRecord[];
+  for (let at = 0; at < records.length; at += CONCURRENCY) {
+    const some = records.slice(at, at + CONCURRENCY) as MemberRecord[];
     yield* await Promise.all(some.map((record) => probePath(core, pings, record)));
   }
 }
@@ -54,8 +55,7 @@ async function probePath(
   const udpMs = await ping(null);
   let packetBytes: number | null = null;
   if (udpMs !== null) {
-    const sizes = [maxPacketBytes, ...SMALLER_BYTES.filter((size) => size < maxPacketBytes)];
-    for (const size of sizes) {
+    for (const size of packetSizes(core.config)) {
       if ((await ping(size)) === null) continue;
       packetBytes = size;
       break;
@@ -66,8 +66,6 @@ async function probePath(
 
 /** Maximum members probed per query. */
 const MAX_PROBED_MEMBERS = 50;
-const ABREAST = 8;
+const CONCURRENCY = 8;
 /** A working path is unlikely to lose this many packets in a row. */
 const TRIES = 4;
-/** Payload sizes to try on narrow paths: the IPv6 minimum and our own minimum. */
-const SMALLER_BYTES = [1_232, 512];

@@ -30,7 +30,7 @@ export class Questions {
   readonly #core: MemberContext;
   readonly #hasKeys: () => boolean;
   readonly #answer: Answerer;
-  readonly #open = new Set<Telling>();
+  readonly #open = new Set<AnswerWriter>();
 
   constructor(core: MemberContext, hasKeys: () => boolean, answer: Answerer) {
     this.#core = core;
@@ -41,24 +41,26 @@ export class Questions {
   /** Accepts or rejects a query. */
   accept(greeting: Uint8Array, stream: StandingStream, asker: Asker): AcceptedQuestion {
     const { counters, ports } = this.#core;
-    const telling: Telling = new Telling(ports.clock, stream, () => this.#open.delete(telling));
+    const writer: AnswerWriter = new AnswerWriter(ports.clock, stream, () =>
+      this.#open.delete(writer),
+    );
     const refusal = this.#refusalOf(asker);
     const question = refusal === null ? readQuestion(greeting) : null;
     const answer =
       question === null
         ? null
-        : callHook(this.#core, 'answer', () => this.#answer(question, telling.signal), null);
-    this.#open.add(telling);
+        : callHook(this.#core, 'answer', () => this.#answer(question, writer.signal), null);
+    this.#open.add(writer);
     counters.add(answer === null ? 'questions.refused' : 'questions.answered');
-    if (answer === null) telling.refuse();
-    else telling.answer = answer;
+    if (answer === null) writer.refuse();
+    else writer.answer = answer;
     const reply = answer === null ? { refused: refusal ?? UNKNOWN } : {};
-    return { answer: utf8(JSON.stringify(reply)), handlers: telling };
+    return { answer: utf8(JSON.stringify(reply)), handlers: writer };
   }
 
   /** Aborts all answers in progress. */
   stop(): void {
-    for (const telling of [...this.#open]) telling.stop();
+    for (const writer of [...this.#open]) writer.stop();
   }
 
   #refusalOf({ host, isSealed }: Asker): string | null {
@@ -73,7 +75,7 @@ export class Questions {
 }
 
 /** An answer in progress. */
-class Telling implements StandingHandlers {
+class AnswerWriter implements StandingHandlers {
   readonly #clock: Clock;
   readonly #stream: StandingStream;
   readonly #onOver: () => void;
@@ -89,7 +91,7 @@ class Telling implements StandingHandlers {
     this.#clock = clock;
     this.#stream = stream;
     this.#onOver = onOver;
-    this.#silence = this.#awaitSign();
+    this.#silence = this.#awaitKeepalive();
   }
 
   get signal(): AbortSignal {
@@ -100,18 +102,18 @@ class Telling implements StandingHandlers {
   refuse(): void {
     this.isRefused = true;
     this.#silence.cancel();
-    this.#silence = this.#awaitSign();
+    this.#silence = this.#awaitKeepalive();
   }
 
   /** Handles a keepalive from the client. The first one starts the answer. */
   onRecord(): void {
     if (this.isRefused) return;
     this.#silence.cancel();
-    this.#silence = this.#awaitSign();
+    this.#silence = this.#awaitKeepalive();
     const { answer } = this;
     this.answer = null;
     if (answer === null) return;
-    this.#tell(answer).catch((error: unknown) => {
+    this.#writeAll(answer).catch((error: unknown) => {
       const failed = error instanceof Error ? error.message : String(error);
       return this.#write(lineOf({ failed }));
     });
@@ -133,7 +135,7 @@ class Telling implements StandingHandlers {
     this.onClose();
   }
 
-  async #tell(promised: Answer | Promise<Answer>): Promise<void> {
+  async #writeAll(promised: Answer | Promise<Answer>): Promise<void> {
     const answer = await promised;
     const isReady = Symbol.iterator in answer;
     let text = '';
@@ -159,7 +161,7 @@ class Telling implements StandingHandlers {
     }
   }
 
-  #awaitSign(): Timer {
+  #awaitKeepalive(): Timer {
     return this.#clock.schedule(this.isRefused ? REFUSED_MS : SILENCE_MS, () => {
       this.stop();
     });

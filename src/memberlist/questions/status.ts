@@ -13,7 +13,7 @@ export interface StatusParts {
   readonly limits: () => MemberlistStats['limits'];
 }
 
-interface Told {
+interface RecentWarning {
   readonly at: number;
   readonly code: string;
   readonly message: string;
@@ -24,7 +24,7 @@ export class Status {
   readonly #core: MemberContext;
   readonly #parts: StatusParts;
   readonly #startedAt: number;
-  readonly #told: Told[] = [];
+  readonly #warnings: RecentWarning[] = [];
 
   constructor(core: MemberContext, parts: StatusParts) {
     this.#core = core;
@@ -41,7 +41,7 @@ export class Status {
   }
 
   /** Returns the status lines. The first describes the member itself. */
-  async tell(): Promise<Iterable<AnswerLine>> {
+  async report(): Promise<Iterable<AnswerLine>> {
     const loopDelayMs = await loopDelay(this.#core.ports.clock);
     return this.#lines(loopDelayMs);
   }
@@ -74,7 +74,7 @@ export class Status {
       keys: this.#parts.keys().map(({ fingerprint, isPrimary }) => ({ fingerprint, isPrimary })),
     };
     for (const [limit, use] of Object.entries(this.#parts.limits())) yield { limit, ...use };
-    for (const { at, code, message } of this.#told) {
+    for (const { at, code, message } of this.#warnings) {
       yield { warning: code, message, agoMs: Math.round(now - at) };
     }
     const suspects = table.all().filter(({ state }) => state === 'suspect');
@@ -84,8 +84,8 @@ export class Status {
   }
 
   #keep(code: string, message: string): void {
-    this.#told.push({ at: this.#core.ports.clock.now(), code, message });
-    if (this.#told.length > MAX_WARNINGS) this.#told.shift();
+    this.#warnings.push({ at: this.#core.ports.clock.now(), code, message });
+    if (this.#warnings.length > MAX_WARNINGS) this.#warnings.shift();
   }
 }
 

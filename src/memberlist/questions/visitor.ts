@@ -67,7 +67,7 @@ export class Visitor {
   }
 
   /** Pings the member over a stream. */
-  async knock({ name, endpoint }: VisitedNode, timeoutMs: number): Promise<StreamOutcome> {
+  async streamPing({ name, endpoint }: VisitedNode, timeoutMs: number): Promise<StreamOutcome> {
     const ping = createStreamPing(this.#parts.core, this.#parts.client);
     return new Promise((resolve) => {
       ping({ name, endpoint }, timeoutMs, resolve);
@@ -94,7 +94,7 @@ export class Visitor {
         : clock.schedule(timeoutMs, () => {
             answer.fail('did not answer in time');
           });
-    const giveUp = this.#parts.standing.dial(
+    const cancel = this.#parts.standing.dial(
       { node: null, endpoint: at },
       encodeQuestion(question),
       {
@@ -115,7 +115,7 @@ export class Visitor {
       }
     } finally {
       limit?.cancel();
-      giveUp();
+      cancel();
       answer.end();
     }
   }
@@ -204,7 +204,7 @@ class ArrivingAnswer {
   #error: GossipError | null = null;
   #isOver = false;
   #stream: StandingStream | null = null;
-  #sign: Timer | null = null;
+  #keepalive: Timer | null = null;
   #wake: (() => void) | null = null;
 
   constructor(clock: Parts['core']['ports']['clock'], from: string) {
@@ -215,7 +215,7 @@ class ArrivingAnswer {
   begin(reply: Uint8Array, stream: StandingStream): void {
     this.#stream = stream;
     const { refused } = readLine(new TextDecoder().decode(reply));
-    if (refused === undefined) this.#showSign();
+    if (refused === undefined) this.#sendKeepalive();
     else this.fail(`refuses to answer: ${JSON.stringify(refused)}`);
   }
 
@@ -235,7 +235,7 @@ class ArrivingAnswer {
     if (!this.#isOver && error !== null) this.#error ??= error;
     else if (!this.#isOver) this.fail('closed the stream before its answer was complete');
     this.#isOver = true;
-    this.#sign?.cancel();
+    this.#keepalive?.cancel();
     this.#wake?.();
   }
 
@@ -254,7 +254,7 @@ class ArrivingAnswer {
   }
 
   end(): void {
-    this.#sign?.cancel();
+    this.#keepalive?.cancel();
     this.#stream?.close();
   }
 
@@ -266,10 +266,10 @@ class ArrivingAnswer {
   }
 
   /** Sends keepalives. The member answers after the first, and disconnects after 30 s without one. */
-  #showSign(): void {
+  #sendKeepalive(): void {
     this.#stream?.write([new Uint8Array(1)]);
-    this.#sign = this.#clock.schedule(SIGN_EVERY_MS, () => {
-      this.#showSign();
+    this.#keepalive = this.#clock.schedule(KEEPALIVE_MS, () => {
+      this.#sendKeepalive();
     });
   }
 }
@@ -279,5 +279,5 @@ function ignore(): void {
 }
 
 const ANSWER_MS = 60_000;
-const SIGN_EVERY_MS = 10_000;
+const KEEPALIVE_MS = 10_000;
 const MAX_WAITING_LINES = 1_000_000;

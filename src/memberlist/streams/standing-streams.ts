@@ -77,12 +77,12 @@ export class StandingStreams {
   ): () => void {
     const secret = this.#newSecret();
     const request = { type: 'standing', payload: joined(secret, greeting) } as const;
-    const stand = (reply: StandingMessage, connection: StreamConnection): StreamHandlers => {
-      const [theirs, answer] = parted(reply.payload);
+    const keepOpen = (reply: StandingMessage, connection: StreamConnection): StreamHandlers => {
+      const [theirs, answer] = splitSecret(reply.payload);
       const keys = standingKeys(secret, theirs);
       const end = this.#enter(connection, keys.ofDialler, keys.ofAcceptor);
       const handlers = dialler.onAnswer(answer, end);
-      return end.hear({
+      return end.connectionHandlers({
         onRecord: (record) => {
           handlers.onRecord(record);
         },
@@ -95,7 +95,7 @@ export class StandingStreams {
         },
       });
     };
-    const options = { wantsReply: true, timeoutMs: DIAL_TIMEOUT_MS, stand };
+    const options = { wantsReply: true, timeoutMs: DIAL_TIMEOUT_MS, keepOpen };
     return this.#client.exchange(endpoint, request, options, (error) => {
       if (error !== null) dialler.onFailed(error);
     });
@@ -104,7 +104,7 @@ export class StandingStreams {
   /** Answers a request for a stream. Returns null to reject it. */
   serve({ payload }: StandingMessage, stream: ServedStream): StandingMessage | null {
     if (payload.length < STANDING_SECRET_BYTES) return null;
-    const [theirs, greeting] = parted(payload);
+    const [theirs, greeting] = splitSecret(payload);
     const accept = this.#acceptorOf(greeting, stream);
     if (accept === undefined) return null;
     const secret = this.#newSecret();
@@ -115,7 +115,7 @@ export class StandingStreams {
       this.#open.delete(end);
       return null;
     }
-    stream.stand(end.hear(accepted.handlers));
+    stream.keepOpen(end.connectionHandlers(accepted.handlers));
     return { type: 'standing', payload: joined(secret, accepted.answer) };
   }
 
@@ -200,7 +200,7 @@ class SealedEnd implements StandingStream {
   }
 
   /** Returns the connection handlers that feed `handlers`. */
-  hear(handlers: StandingHandlers): StreamHandlers {
+  connectionHandlers(handlers: StandingHandlers): StreamHandlers {
     this.#connection.keepOpen?.();
     return {
       onData: (bytes) => {
@@ -252,7 +252,7 @@ function joined(secret: Uint8Array, rest: Uint8Array): Uint8Array {
   return payload;
 }
 
-function parted(payload: Uint8Array): [secret: Uint8Array, rest: Uint8Array] {
+function splitSecret(payload: Uint8Array): [secret: Uint8Array, rest: Uint8Array] {
   if (payload.length < STANDING_SECRET_BYTES) {
     throw new CodecError('ERR_CODEC_TRUNCATED', 'an answer to a standing stream is too short');
   }

@@ -24,7 +24,7 @@ export interface ExchangeOptions {
   /** Overall timeout, extended by one second per MiB transferred. */
   readonly timeoutMs: number;
   /** Takes over the connection if the peer agrees to keep it open. */
-  readonly stand?: (reply: StandingMessage, connection: StreamConnection) => StreamHandlers;
+  readonly keepOpen?: (reply: StandingMessage, connection: StreamConnection) => StreamHandlers;
 }
 
 /** Requests a peer's keys and tells `done` whether it answered. @returns a function that cancels the request */
@@ -53,7 +53,7 @@ export class StreamClient {
     done: ExchangeCallback,
   ): () => void {
     let exchange: Exchange | null = null;
-    let giveUpKeys: (() => void) | null = null;
+    let cancelKeyRequest: (() => void) | null = null;
     const again = (): void => {
       exchange = this.#start(to, request, options, done);
     };
@@ -62,14 +62,14 @@ export class StreamClient {
       if (error?.code === 'ERR_REPLAYED') again();
       else if (error !== null && isOtherKey(error)) {
         // We may have missed a key rotation, so ask the peer for the current keys.
-        giveUpKeys = this.#askKeys(to, (isAnswered) => {
+        cancelKeyRequest = this.#askKeys(to, (isAnswered) => {
           if (isAnswered) again();
           else done(error, null);
         });
       } else done(error, reply);
     });
     return () => {
-      giveUpKeys?.();
+      cancelKeyRequest?.();
       if (exchange === null) return;
       this.#open.delete(exchange);
       exchange.abandon();
@@ -116,7 +116,7 @@ class Exchange {
   #unwritable: GossipError | null = null;
   #standing: StreamHandlers | null = null;
   #isSettled = false;
-  #hasHeard = false;
+  #hasReceived = false;
 
   constructor(
     core: MemberContext,
@@ -138,7 +138,7 @@ class Exchange {
     const { request, reply } = wire.streams.initiate();
     const reader = wire.createStreamReader({
       maxUserMessageBytes: config.limits.maxStreamMessageBytes,
-      maxNodes: mostPushPullNodes(config.limits.maxMembers),
+      maxNodes: maxPushPullNodes(config.limits.maxMembers),
     });
     const intake = new StreamIntake(ports.clock, {
       opener: reply,
@@ -160,7 +160,7 @@ class Exchange {
       onData: (bytes) => {
         if (this.#standing !== null) return this.#standing.onData(bytes);
         if (this.#isSettled) return;
-        this.#hasHeard = true;
+        this.#hasReceived = true;
         this.#deadline?.moved(bytes.length);
         this.#core.counters.add('streams.receivedBytes', bytes.length);
         intake.push(bytes);
@@ -217,17 +217,17 @@ class Exchange {
   #answered(message: StreamMessage | null): void {
     if (message === null) this.#fail(truncated(this.#to));
     else if (message.type === 'error') this.#fail(refusal(message.reason, message.text, this.#to));
-    else if (message.type === 'standing') this.#stand(message);
+    else if (message.type === 'standing') this.#keepOpen(message);
     else this.#settle(null, message);
   }
 
   /** Hands over the connection, if the caller asked for a long-lived stream. */
-  #stand(message: StandingMessage): void {
+  #keepOpen(message: StandingMessage): void {
     const connection = this.#connection;
-    const { stand } = this.#o;
-    if (connection === null || stand === undefined) return this.#fail(truncated(this.#to));
+    const { keepOpen } = this.#o;
+    if (connection === null || keepOpen === undefined) return this.#fail(truncated(this.#to));
     try {
-      this.#standing = stand(message, connection);
+      this.#standing = keepOpen(message, connection);
     } catch (error) {
       return this.#fail(error as GossipError);
     }
@@ -237,7 +237,7 @@ class Exchange {
   #closedEarly(error: GossipError | null): GossipError {
     if (error !== null && error.code !== 'ERR_STREAM_CLOSED') return error;
     const where = formatAddress(this.#to);
-    const why = this.#hasHeard
+    const why = this.#hasReceived
       ? 'before its answer was complete'
       : 'without an answer; another label or another wire may be in use there';
     return new TransportError('ERR_STREAM_CLOSED', `${where} closed the stream ${why}`, {
@@ -307,15 +307,15 @@ function explain(error: GossipError, from: Address): GossipError {
   if (reason === undefined) return error;
   if (reason !== 'unknown') return refusal(reason, text, from);
   const where = formatAddress(from);
-  const told = `${where} answered without encryption: ${JSON.stringify(text)}`;
-  return new CryptoError('ERR_NOT_SEALED', told, { address: where, remoteText: text });
+  const summary = `${where} answered without encryption: ${JSON.stringify(text)}`;
+  return new CryptoError('ERR_NOT_SEALED', summary, { address: where, remoteText: text });
 }
 
 /**
  * Returns the maximum number of records to read from a push/pull. Records that cannot fit in our table are
  * not worth reading, but there is headroom because a peer may have a higher member limit.
  */
-export function mostPushPullNodes(maxMembers: number): number {
+export function maxPushPullNodes(maxMembers: number): number {
   return Math.min(MAX_PUSH_PULL_NODES, Math.max(2 * maxMembers, 4096));
 }
 

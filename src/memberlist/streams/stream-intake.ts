@@ -1,5 +1,5 @@
 import type { StreamOpener, StreamReader } from '../../codec/index.ts';
-import { hasStreamEnded, MESSAGE_TYPE } from '../../codec/index.ts';
+import { hasStreamEnded, MESSAGE_TYPE, NO_BYTES } from '../../codec/index.ts';
 import type { Clock, GossipError, Timer } from '../../runtime/index.ts';
 
 /** The decoders and callbacks of a {@link StreamIntake}. */
@@ -47,7 +47,7 @@ export class StreamIntake {
   push(bytes: Uint8Array): void {
     if (this.#isOver) return;
     this.#arrived.push(bytes);
-    if (this.#turn === null) this.#goOn();
+    if (this.#turn === null) this.#step();
   }
 
   /** Signals that the peer has finished sending. */
@@ -66,7 +66,7 @@ export class StreamIntake {
   }
 
   /** Does one turn's work. New frames are decrypted only after the earlier ones are fully parsed. */
-  #goOn(): void {
+  #step(): void {
     try {
       do {
         if (this.#waiting.length === 0) this.#openNext();
@@ -132,7 +132,7 @@ export class StreamIntake {
       this.#turn = this.#clock.afterPendingInput(() => {
         this.#turn = null;
         this.#doneBytes = 0;
-        this.#goOn();
+        this.#step();
       });
     } else if (this.#hasEnded) {
       this.stop();
@@ -146,7 +146,6 @@ export class StreamIntake {
   }
 }
 
-const NO_BYTES = new Uint8Array(0);
 /** A few hundred records, or about two milliseconds of work. */
 const RECORDS_PIECE_BYTES = 16_384;
 /** Raw bytes are only copied. */

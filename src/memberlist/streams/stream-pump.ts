@@ -48,11 +48,11 @@ export class StreamPump {
 
   #writeNext(): void {
     const chunks = this.#nextChunks();
-    const isRoomy = this.#write(chunks ?? []);
+    const canWrite = this.#write(chunks ?? []);
     if (chunks === null) {
       this.#isDone = true;
       this.#o.onWritten();
-    } else if (isRoomy) {
+    } else if (canWrite) {
       this.#turn = this.#clock.afterPendingInput(() => {
         this.run();
       });
@@ -74,12 +74,12 @@ export class StreamPump {
   }
 
   #write(chunks: readonly Uint8Array[]): boolean {
-    let isRoomy = true;
+    let canWrite = true;
     for (const chunk of chunks) {
-      isRoomy = this.#o.connection.write(chunk);
+      canWrite = this.#o.connection.write(chunk);
       this.#o.onMoved(chunk.length);
     }
-    return isRoomy;
+    return canWrite;
   }
 }
 

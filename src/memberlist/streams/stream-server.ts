@@ -10,10 +10,10 @@ import { CodecError, CryptoError, StateError } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { warnOfRefusal } from '../events/warnings.ts';
 import { StreamDeadline } from './stream-deadline.ts';
-import { mostPushPullNodes, refusalReasonOf } from './stream-client.ts';
+import { maxPushPullNodes, refusalReasonOf } from './stream-client.ts';
 import { StreamIntake } from './stream-intake.ts';
 import { StreamPump } from './stream-pump.ts';
-import { StreamRoom } from './stream-room.ts';
+import { StreamAdmission } from './stream-admission.ts';
 
 /** The stream that a request came over. */
 export interface ServedStream {
@@ -25,7 +25,7 @@ export interface ServedStream {
   /** Whether the request was encrypted with a cluster key. */
   readonly isSealed: boolean;
   /** Keeps the stream open after the reply and passes its events to these handlers. */
-  stand(handlers: StreamHandlers): void;
+  keepOpen(handlers: StreamHandlers): void;
 }
 
 /** Returns the reply to a complete request, or null to end the stream without one. */
@@ -39,23 +39,23 @@ export type RequestHandler = (request: StreamMessage, stream: ServedStream) => S
  */
 export class StreamServer {
   readonly #core: MemberContext;
-  readonly #onForeignKey: (from: Address, tell: () => void) => void;
+  readonly #onForeignKey: (from: Address, warn: () => void) => void;
   readonly #handle: RequestHandler;
   readonly #open = new Map<StreamConnection, () => void>();
-  readonly #room: StreamRoom<StreamConnection>;
+  readonly #admission: StreamAdmission<StreamConnection>;
   #isOpen = true;
 
-  /** @param onForeignKey - called when none of our keys decrypts a request; `tell` raises the warning */
+  /** @param onForeignKey - called when none of our keys decrypts a request; `warn` raises the warning */
   constructor(
     core: MemberContext,
-    onForeignKey: (from: Address, tell: () => void) => void,
+    onForeignKey: (from: Address, warn: () => void) => void,
     handle: RequestHandler,
   ) {
     this.#core = core;
     this.#onForeignKey = onForeignKey;
     this.#handle = handle;
     const { maxInboundStreams, maxStreamMessageBytes } = core.config.limits;
-    this.#room = new StreamRoom({
+    this.#admission = new StreamAdmission({
       maxStreams: maxInboundStreams - Math.ceil(maxInboundStreams / SPARE_SHARE),
       maxBytes: LARGEST_AT_ONCE * maxStreamMessageBytes,
     });
@@ -63,14 +63,14 @@ export class StreamServer {
 
   /** Handles a new inbound stream. */
   accept(connection: StreamConnection): StreamHandlers {
-    if (!this.#isOpen) return turnAway(connection);
+    if (!this.#isOpen) return reject(connection);
     const { wire, ports, config, counters } = this.#core;
     counters.add('streams.accepted');
     ports.logger.debug({ ...connection.remote }, 'a stream was opened');
     const codec = wire.streams.accept();
     const reader = wire.createStreamReader({
       maxUserMessageBytes: config.limits.maxStreamMessageBytes,
-      maxNodes: mostPushPullNodes(config.limits.maxMembers),
+      maxNodes: maxPushPullNodes(config.limits.maxMembers),
     });
     const deadline = new StreamDeadline(ports.clock, config.limits.streamTimeoutMs, () => {
       counters.add('streams.rejected.slow');
@@ -79,7 +79,7 @@ export class StreamServer {
     let pump: StreamPump | null = null;
     let isServed = false;
     let standing: StreamHandlers | null = null;
-    let isJudged = false;
+    let isNonceChecked = false;
     let arrivedBytes = 0;
     const closers: (() => void)[] = [];
     const stream: ServedStream = {
@@ -91,7 +91,7 @@ export class StreamServer {
       get isSealed() {
         return codec.request.keyFingerprint !== null;
       },
-      stand: (handlers) => {
+      keepOpen: (handlers) => {
         standing = handlers;
         deadline.cancel();
       },
@@ -106,10 +106,10 @@ export class StreamServer {
       opener: codec.request,
       reader,
       onRead: (bytes) => {
-        if (!isJudged) this.#requireFresh(codec.request.nonce, connection.remote);
-        isJudged = true;
-        this.#room.proved(connection);
-        this.#room.read(connection, bytes);
+        if (!isNonceChecked) this.#requireFresh(codec.request.nonce, connection.remote);
+        isNonceChecked = true;
+        this.#admission.proved(connection);
+        this.#admission.read(connection, bytes);
       },
       onWhole: () => {
         counters.add('pushPulls.droppedRecords', reader.droppedRecords);
@@ -148,7 +148,7 @@ export class StreamServer {
     });
     const release = (): void => {
       this.#open.delete(connection);
-      this.#room.leave(connection);
+      this.#admission.leave(connection);
       deadline.cancel();
       intake.stop();
       pump?.stop();
@@ -163,7 +163,7 @@ export class StreamServer {
         deadline.moved(bytes.length);
         counters.add('streams.receivedBytes', bytes.length);
         arrivedBytes += bytes.length;
-        if (!this.#room.hold(connection, arrivedBytes)) {
+        if (!this.#admission.hold(connection, arrivedBytes)) {
           intake.stop();
           counters.add('streams.rejected.memory');
           return refuse(
@@ -203,7 +203,7 @@ export class StreamServer {
 
   /** Near the stream limit, evicts the oldest stream that has not sent a valid frame. */
   #makeRoom(connection: StreamConnection): void {
-    const crowded = this.#room.enter(connection);
+    const crowded = this.#admission.enter(connection);
     if (crowded === null) return;
     this.#core.counters.add('streams.rejected.crowded');
     crowded.destroy();
@@ -222,11 +222,11 @@ export class StreamServer {
   ): void {
     this.#core.counters.add(`streams.rejected.${error.code}`);
     const refusal = new Refusal(error.code, () => error);
-    const tell = (): void => {
+    const warn = (): void => {
       warnOfRefusal(this.#core, 'streams', connection.remote, refusal);
     };
-    if (error.code === 'ERR_KEY_MISMATCH') this.#onForeignKey(connection.remote, tell);
-    else tell();
+    if (error.code === 'ERR_KEY_MISMATCH') this.#onForeignKey(connection.remote, warn);
+    else warn();
     for (const chunk of encode(refusalReasonOf(error.code), error.code)) connection.write(chunk);
     connection.end();
   }
@@ -237,7 +237,7 @@ const SPARE_SHARE = 16;
 /** How many maximum-size messages may be arriving at once. */
 const LARGEST_AT_ONCE = 4;
 
-function turnAway(connection: StreamConnection): StreamHandlers {
+function reject(connection: StreamConnection): StreamHandlers {
   connection.destroy();
   return { onData: () => undefined, onClose: () => undefined };
 }

@@ -1,5 +1,11 @@
 import type { AliveMessage, PacketMessage } from '../../codec/index.ts';
-import { createWire, Keyring, wireKeyLengths, wireStreamLimits } from '../../codec/index.ts';
+import {
+  createWire,
+  Keyring,
+  NO_BYTES,
+  wireKeyLengths,
+  wireStreamLimits,
+} from '../../codec/index.ts';
 import type { Address, GossipError, Logger, Timer } from '../../runtime/index.ts';
 import { Counters, quietLogger, StateError, WarningThrottle } from '../../runtime/index.ts';
 import { AllowedNetworks } from '../config/allowed-networks.ts';
@@ -31,9 +37,8 @@ import type { SavedKeys } from '../keys/rotation/key-file.ts';
 import { KeyLog } from '../keys/key-log.ts';
 import { KeyUse } from '../keys/key-use.ts';
 import { KeyWear } from '../keys/key-wear.ts';
-import { ReplayGuard } from '../keys/replay-guard.ts';
-import { RingTime } from '../keys/ring-time.ts';
-import { SealingWatch } from '../keys/sealing-watch.ts';
+import { ReplayGuard, RingTime } from '../keys/replay-guard.ts';
+import { EncryptionCheck } from '../keys/encryption-check.ts';
 import { LoopHealth, observedClock } from '../probe/loop-health.ts';
 import type { MemberFacts } from '../members/member.ts';
 import { MemberRecord } from '../members/member.ts';
@@ -68,7 +73,7 @@ export interface Parts {
   readonly keyUse: KeyUse;
   readonly keyLog: KeyLog | null;
   readonly clusterKeys: ClusterKeys;
-  readonly sealing: SealingWatch;
+  readonly encryptionCheck: EncryptionCheck;
   readonly ownAddress: OwnAddress;
   readonly acks: AckTable;
   readonly sender: PacketSender;
@@ -139,8 +144,8 @@ export function assemble(
       });
     },
     isRefusing: (record) => prober.isRefusing(record),
-    askSuspect: (record, answered) => prober.askSuspect(record, answered),
-    show: (claim, to) => {
+    pingSuspect: (record, answered) => prober.pingSuspect(record, answered),
+    sendDirect: (claim, to) => {
       sender.sendTogether(to, [claim]);
     },
     nudge: () => {
@@ -150,10 +155,10 @@ export function assemble(
       gossip.nudgeNewcomers();
     },
   });
-  const sealing = new SealingWatch(core, keyring);
+  const encryptionCheck = new EncryptionCheck(core, keyring);
   const ownAddress = new OwnAddress(core, () => {
     rules.announce(core.local.metadata);
-    sealing.look();
+    encryptionCheck.run();
   });
   const prober: Prober = new Prober(core, sender, acks, {
     suspect: ({ name: node }, incarnation) => {
@@ -201,7 +206,7 @@ export function assemble(
     },
   });
   const rejoin = new Rejoin(core, {
-    today: (endpoint) => ownAddress.today(endpoint),
+    currentAddress: (endpoint) => ownAddress.currentAddress(endpoint),
     exchange: (to, done) => pushPull.exchange(to, true, done),
     isThere: (member, done) => {
       streamPing(member, 2 * config.probe.timeoutMs, (outcome) => {
@@ -210,8 +215,8 @@ export function assemble(
       });
     },
   });
-  const onForeignKey = (from: Address, tell: () => void): void => {
-    clusterKeys.foreign(from, tell);
+  const onForeignKey = (from: Address, warn: () => void): void => {
+    clusterKeys.foreign(from, warn);
   };
   const server = new StreamServer(core, onForeignKey, (request, stream) => {
     switch (request.type) {
@@ -264,10 +269,10 @@ export function assemble(
     onKeyUsed: (from, fingerprint, message) => {
       // Most packets are pings and acks, whose handlers look up the sender's record anyway.
       if (message?.type === 'ping') {
-        keyUse.heard(from, fingerprint, core.table.get(message.sourceNode));
+        keyUse.received(from, fingerprint, core.table.get(message.sourceNode));
       } else if (message?.type === 'ack') {
-        keyUse.heard(from, fingerprint, prober.targetOf(message.seq));
-      } else keyUse.heard(from, fingerprint);
+        keyUse.received(from, fingerprint, prober.targetOf(message.seq));
+      } else keyUse.received(from, fingerprint);
     },
     onMessage: (message, from) => {
       route(message, from, { rules, answers, acks, pathSize, isAllowed, onAnswer });
@@ -279,7 +284,7 @@ export function assemble(
     keyUse,
     keyLog,
     clusterKeys,
-    sealing,
+    encryptionCheck,
     ownAddress,
     acks,
     sender,
@@ -334,22 +339,22 @@ export function listen(
 export function startParts(parts: Parts, bound: Address): Timer {
   const { clusterKeys, core, gossip, ownAddress, prober, pushPull, rejoin, rules } = parts;
   const { config, local, ports } = core;
-  const { host, doubt } = ownAddress.choose(bound);
+  const { host, concern } = ownAddress.choose(bound);
   ports.logger.debug({ bound, advertised: local.address }, 'listening');
   rules.announce(localMetadata(core));
   for (const part of [gossip, prober, pushPull, rejoin, clusterKeys]) part.start();
   parts.keyLog?.note(parts.keyring.entries().map(({ bytes }) => bytes));
   return ports.clock.afterPendingInput(() => {
     const isChosen = isWildcard(bound.host) && config.advertiseAddress === null;
-    if (doubt === 'loopback' && isChosen) warnOfLoopback(core, host);
-    parts.sealing.look();
+    if (concern === 'loopback' && isChosen) warnOfLoopback(core, host);
+    parts.encryptionCheck.run();
   });
 }
 
 /** Stops all tickers, streams and timers. Resolves once the sockets are closed. */
 export async function stopParts(parts: Parts): Promise<void> {
   const { core, acks, answers, client, gossip, inbound, prober } = parts;
-  const { clusterKeys, pushPull, rejoin, rules, sealing, server } = parts;
+  const { clusterKeys, pushPull, rejoin, rules, encryptionCheck, server } = parts;
   const keysSaved = new Promise<void>((resolve) => {
     clusterKeys.stop(resolve);
   });
@@ -359,7 +364,7 @@ export async function stopParts(parts: Parts): Promise<void> {
   pushPull.stop();
   rejoin.stop();
   answers.stop();
-  sealing.stop();
+  encryptionCheck.stop();
   client.stop();
   parts.questions.stop();
   parts.standing.stop();
@@ -511,7 +516,7 @@ function route(
     case 'indirectPing':
       return to.answers.onIndirectPing(message, from);
     case 'ack':
-      if (message.seq === PADDING_SEQ) to.pathSize.paddingHeard(message.payload.length, from);
+      if (message.seq === PADDING_SEQ) to.pathSize.onPadding(message.payload.length, from);
       else if (to.acks.ack(message.seq, message.payload)) to.onAnswer();
       return;
     case 'nack':
@@ -554,5 +559,4 @@ const START_ID_BYTES = 4;
 const MAX_OWN_METADATA_BYTES = 512;
 /** Tag and length in front of the metadata. */
 const METADATA_HEADER_BYTES = 3;
-const NO_BYTES = new Uint8Array(0);
 const STREAM_FRAMING_BYTES = 1024 * 1024;

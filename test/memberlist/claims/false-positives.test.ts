@@ -136,10 +136,10 @@ test('a suspect is pinged shortly before its earliest timeout, and an ack restar
   const bench = benchOfFive();
   for (const accuser of ['b', 'c', 'd']) bench.rules.suspect(suspect('a', 1, accuser));
   bench.clock.runFor(2_499);
-  assert.equal(bench.lastLooks.length, 0);
+  assert.equal(bench.finalProbes.length, 0);
   bench.clock.runFor(501);
-  assert.equal(bench.lastLooks.map(({ name }) => name).join(), 'a');
-  bench.lastLooks[0]!.answer();
+  assert.equal(bench.finalProbes.map(({ name }) => name).join(), 'a');
+  bench.finalProbes[0]!.answer();
   assert.equal(doubtMs(bench, 'a'), 4_000, 'no longer than that: it did not refute');
 
   const silent = benchOfFive();
@@ -150,7 +150,7 @@ test('a suspect is pinged shortly before its earliest timeout, and an ack restar
     const off = benchOfFive(options);
     off.rules.suspect(suspect('a', 1));
     off.clock.runFor(3_999);
-    assert.deepEqual(off.lastLooks, []);
+    assert.deepEqual(off.finalProbes, []);
   }
 });
 
@@ -159,10 +159,10 @@ test('the final ping is cancelled when the suspect refutes, leaves or is declare
     const bench = benchOfFive();
     for (const accuser of ['b', 'c', 'd']) bench.rules.suspect(suspect('a', 1, accuser));
     bench.clock.runFor(3_001);
-    assert.equal(bench.lastLooks[0]?.isOver, false);
+    assert.equal(bench.finalProbes[0]?.isOver, false);
     if (end.type === 'alive') bench.rules.alive(end);
     else bench.rules.dead(end);
-    assert.equal(bench.lastLooks[0].isOver, true);
+    assert.equal(bench.finalProbes[0].isOver, true);
   }
 });
 

@@ -18,7 +18,7 @@ function suspicion(o: Partial<Omit<SuspicionInit, 'from' | 'onExpire' | 'reminde
     minMs: o.minMs ?? 500,
     maxMs: o.maxMs ?? 2000,
     refusal: o.refusal ?? { leftMs: 100, needsWitness: true },
-    ...(o.lastLook === undefined ? {} : { lastLook: o.lastLook }),
+    ...(o.finalProbe === undefined ? {} : { finalProbe: o.finalProbe }),
     ...(o.lostMs === undefined ? {} : { lostMs: o.lostMs }),
     onExpire: (confirmations) => expiries.push({ at: clock.now() - 1000, confirmations }),
   });
@@ -149,7 +149,7 @@ function lookedAt(o: { expected?: number; aheadMs?: number; lostMs?: () => numbe
     };
   };
   const { aheadMs = 200, ...others } = o;
-  const made = suspicion({ ...others, lastLook: { aheadMs, ask } });
+  const made = suspicion({ ...others, finalProbe: { aheadMs, ask } });
   const { clock } = made;
   return { ...made, looks };
 }

@@ -182,7 +182,7 @@ test('every public method of a closed member throws ERR_CLOSED', async () => {
     async (m) => m.sendReliable('n1', key),
     async (m) => m.leave(),
     async (m) => m.rejoin(),
-    async (m) => m.untilHeard({}, { what: 'news', tell: () => undefined }),
+    async (m) => m.untilGossiped({}, { what: 'news', enqueue: () => undefined }),
   ];
   for (const call of waiting) await assert.rejects(call(member), closed, call.toString());
   const immediate: ((m: Memberlist) => unknown)[] = [

@@ -60,8 +60,8 @@ test('a record too large for a packet causes a warning that names the member', (
 test('a delegate that exceeds its byte limit causes a warning', () => {
   const getBroadcasts = (): Uint8Array[] => [new Uint8Array(3_000)];
   const [bench, told] = benchWith({}, { user: { getBroadcasts } });
-  assert.deepEqual(bench.parts.sender.collectNews(1_000, false), []);
-  bench.parts.sender.collectNews(1_000, false);
+  assert.deepEqual(bench.parts.sender.takeBroadcasts(1_000, false), []);
+  bench.parts.sender.takeBroadcasts(1_000, false);
   assert.deepEqual(told, ['WARN_OVERSIZE']);
   assert.equal(bench.parts.core.counters.snapshot()['hooks.oversizedBroadcasts'], 2);
 });

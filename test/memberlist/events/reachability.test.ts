@@ -185,7 +185,7 @@ test('silence accumulates only between answers, by a capped amount per answer', 
   const reach = new Reachability({
     clock,
     creditMs: 100,
-    patienceMs: (way) => (way === 'packets' ? patience : null),
+    maxSilenceMs: (way) => (way === 'packets' ? patience : null),
     onSilent: (way, silentMs) => told.push(`${way} ${silentMs}`),
   });
   const answer = (afterMs: number): void => {

@@ -76,7 +76,7 @@ function take({ rules, parts }: Bench, [kind, member, incarnation]: Step): void 
   if (kind === 'own') rules.announce(Uint8Array.of(incarnation));
   if (kind === 'accused') rules.suspect(suspect('me', incarnation));
   if (kind === 'leave') rules.leave(() => undefined);
-  if (kind === 'back') rules.comeBack(Uint8Array.of(member));
+  if (kind === 'back') rules.rejoin(Uint8Array.of(member));
 }
 
 const EACH: readonly Step[] = [

@@ -69,7 +69,7 @@ test('the share is the fraction of packets that user broadcasts fill first', () 
     let count = 0;
     for (let packet = 0; packet < 400; packet += 1) {
       for (let i = 0; i < 20; i += 1) bench.rules.alive(alive(`a${i}`, packet + 1));
-      const news = bench.parts.sender.collectNews(1_000, true);
+      const news = bench.parts.sender.takeBroadcasts(1_000, true);
       if (news.some(({ length }) => length > 900)) count += 1;
     }
     assert.ok(Math.abs(count - expected) <= 2, `${count} of 400 at ${userBroadcastShare}`);
@@ -86,7 +86,7 @@ test('at most one unused turn is carried over', () => {
   for (let packet = 0; packet < 60; packet += 1) {
     isTalking = packet >= 50;
     for (let i = 0; i < 20; i += 1) bench.rules.alive(alive(`a${i}`, packet + 1));
-    const news = bench.parts.sender.collectNews(1_000, true);
+    const news = bench.parts.sender.takeBroadcasts(1_000, true);
     if (isTalking) turns.push(news.some(({ length }) => length > 900));
   }
   assert.equal(turns[0], true, 'the first is heard at once');

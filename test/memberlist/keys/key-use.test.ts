@@ -25,15 +25,15 @@ test('with a single key, each member is counted once', () => {
   const { bench, use, records } = benchOfFive();
   const [a, b, c] = records as [MemberRecord, MemberRecord, MemberRecord];
   assert.deepEqual(counted(use), {});
-  use.heard(a.address, 'one', a);
-  use.heard(b.address, 'one', b);
-  use.heard({ ...b.address }, 'one', b);
-  use.heard(b.address, 'one');
-  use.heard(c.address, 'one');
+  use.received(a.address, 'one', a);
+  use.received(b.address, 'one', b);
+  use.received({ ...b.address }, 'one', b);
+  use.received(b.address, 'one');
+  use.received(c.address, 'one');
   assert.deepEqual(counted(use), { one: 3 });
   // A packet is attributed to its source address, even if it names another sender.
-  use.heard(c.address, 'one', records[3]);
-  use.heard({ host: '10.9.9.9', port: 7946 }, 'one', records[4]);
+  use.received(c.address, 'one', records[3]);
+  use.received({ host: '10.9.9.9', port: 7946 }, 'one', records[4]);
   assert.deepEqual(counted(use), { one: 3 });
   bench.rules.dead(dead('m1', 1));
   assert.deepEqual(counted(use), { one: 2 });
@@ -41,21 +41,21 @@ test('with a single key, each member is counted once', () => {
 
 test('with two keys, each member is counted under the key it used last', () => {
   const { use, records } = benchOfFive();
-  for (const record of records) use.heard(record.address, 'one', record);
+  for (const record of records) use.received(record.address, 'one', record);
   const [a, b, c] = records as [MemberRecord, MemberRecord, MemberRecord];
-  use.heard(a.address, 'two', a);
+  use.received(a.address, 'two', a);
   assert.deepEqual(counted(use), { one: 4, two: 1 });
-  use.heard(b.address, 'two');
-  use.heard(c.address, 'two', c);
-  use.heard(c.address, 'one', c);
+  use.received(b.address, 'two');
+  use.received(c.address, 'two', c);
+  use.received(c.address, 'one', c);
   assert.deepEqual(counted(use), { one: 3, two: 2 });
-  for (const record of records) use.heard(record.address, 'two', record);
+  for (const record of records) use.received(record.address, 'two', record);
   assert.deepEqual(counted(use), { two: 5 });
 });
 
 test('a member that moves to another address is no longer counted', () => {
   const { bench, use, records } = benchOfFive();
-  for (const record of records) use.heard(record.address, 'one', record);
+  for (const record of records) use.received(record.address, 'one', record);
   bench.rules.dead(dead('m2', 1, 'm2'));
   const moved = { address: hostToBytes('10.0.2.2'), startId: startId(2) };
   bench.rules.alive(alive('m2', 5, moved));

@@ -39,8 +39,7 @@ test('the usage limit of a key is divided among the members', () => {
   });
   const key = { bytes: KEY, fingerprint: '0' };
   for (let sealed = 1; sealed <= 3_000_000; sealed += 1) wear.sealed(key, sealed);
-  assert.equal(worn.length, 1);
-  assert.ok(worn[0]! >= 2 ** 31 / 1000 && worn[0]! <= 2 ** 31 / 1000 + 1024, `${worn[0]}`);
+  assert.deepEqual(worn, [Math.ceil(2 ** 31 / 1000)]);
 });
 
 for (const wire of ['memberlist', 'protobuf'] as const) {

@@ -3,9 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { dateNonce, dateOfNonce } from '../../../src/codec/index.ts';
-import { NonceSet } from '../../../src/memberlist/keys/nonce-set.ts';
-import { ReplayGuard } from '../../../src/memberlist/keys/replay-guard.ts';
-import { RingTime } from '../../../src/memberlist/keys/ring-time.ts';
+import { NonceSet, ReplayGuard, RingTime } from '../../../src/memberlist/keys/replay-guard.ts';
 import type { Clock } from '../../../src/runtime/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy, VirtualClock } from '../../../src/simulator/index.ts';

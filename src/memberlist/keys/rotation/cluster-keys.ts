@@ -32,7 +32,7 @@ export class ClusterKeys {
   readonly #schedule: Ticker | null;
   readonly #endpoints: EndpointIndex;
   /** Hosts whose traffic we could not decrypt, each with the timer for its warning. */
-  readonly #doubts = new Map<string, Timer>();
+  readonly #pendingWarnings = new Map<string, Timer>();
 
   constructor(
     core: MemberContext,
@@ -57,7 +57,7 @@ export class ClusterKeys {
       rotateEveryMs === false
         ? null
         : new Ticker(core.ports, {
-            intervalMs: () => Math.min(MAX_LOOK_MS, rotateEveryMs / 20),
+            intervalMs: () => Math.min(MAX_CHECK_MS, rotateEveryMs / 20),
             onTick: () => {
               this.#rotateIfDue(rotateEveryMs);
             },
@@ -80,8 +80,8 @@ export class ClusterKeys {
     this.#driver.stop();
     this.#questions.stop();
     this.#schedule?.stop();
-    for (const doubt of this.#doubts.values()) doubt.cancel();
-    this.#doubts.clear();
+    for (const timer of this.#pendingWarnings.values()) timer.cancel();
+    this.#pendingWarnings.clear();
     if (this.#file === null) done();
     else this.#file.stop(done);
   }
@@ -90,16 +90,18 @@ export class ClusterKeys {
   receive(datagram: Uint8Array, from: Address): void {
     const opened = this.shared.open(datagram);
     if (opened === null) return this.#core.counters.add('keys.dropped');
-    const { told, key } = opened;
-    this.#doubts.get(from.host)?.cancel();
-    this.#doubts.delete(from.host);
-    if (this.shared.follow(told)) this.#driver.overtaken();
-    if (told.wantsAnswer) {
-      const answer = this.shared.seal(key, { token: told.token, wantsAnswer: false });
+    const { message, key } = opened;
+    this.#pendingWarnings.get(from.host)?.cancel();
+    this.#pendingWarnings.delete(from.host);
+    if (this.shared.follow(message)) this.#driver.overtaken();
+    if (message.wantsAnswer) {
+      const answer = this.shared.seal(key, { token: message.token, wantsAnswer: false });
       this.#core.ports.transport.sendPacket(from, answer);
     }
-    if (!told.wantsAnswer && told.token >= FIRST_QUESTION) this.#questions.answered(told.token);
-    else if (compareKeyStates(told.state, this.shared.state) === 0) this.#driver.heard(told);
+    if (!message.wantsAnswer && message.token >= FIRST_QUESTION)
+      this.#questions.answered(message.token);
+    else if (compareKeyStates(message.state, this.shared.state) === 0)
+      this.#driver.onSameState(message);
   }
 
   /** Requests a peer's keys. @returns a function that cancels the request without calling `done` */
@@ -116,18 +118,19 @@ export class ClusterKeys {
    * Handles traffic that none of our keys decrypts. If a member sent it, we may have missed a rotation. After a
    * rotation, it may be a new member with an old key. In both cases, we warn only if no key exchange follows soon.
    *
-   * @param tell - raises the warning
+   * @param warn - raises the warning
    */
-  foreign(from: Address, tell: () => void): void {
+  foreign(from: Address, warn: () => void): void {
     const isMember = this.#endpoints.find(from) !== undefined;
     if (isMember) this.#questions.ask(from, ignore);
-    else if (this.shared.state.rotation === 0) return tell();
-    if (this.#doubts.has(from.host) || this.#doubts.size >= MAX_DOUBTS) return;
-    const doubt = this.#core.ports.clock.schedule(DOUBT_MS, () => {
-      this.#doubts.delete(from.host);
-      tell();
+    else if (this.shared.state.rotation === 0) return warn();
+    if (this.#pendingWarnings.has(from.host) || this.#pendingWarnings.size >= MAX_PENDING_WARNINGS)
+      return;
+    const timer = this.#core.ports.clock.schedule(WARNING_DELAY_MS, () => {
+      this.#pendingWarnings.delete(from.host);
+      warn();
     });
-    this.#doubts.set(from.host, doubt);
+    this.#pendingWarnings.set(from.host, timer);
   }
 
   #rotateIfDue(everyMs: number): void {
@@ -149,8 +152,8 @@ function ignore(): void {
 }
 
 /** Delay before warning about an unknown key. A key request takes up to 1.6 s. */
-const DOUBT_MS = 3000;
+const WARNING_DELAY_MS = 3000;
 /** Maximum number of hosts with a pending warning. */
-const MAX_DOUBTS = 64;
+const MAX_PENDING_WARNINGS = 64;
 /** Maximum interval between checks of the key's age. */
-const MAX_LOOK_MS = 60_000;
+const MAX_CHECK_MS = 60_000;

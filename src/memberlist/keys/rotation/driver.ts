@@ -5,7 +5,7 @@ import { randomFraction, StateError } from '../../../runtime/index.ts';
 import type { MemberContext } from '../../member-context.ts';
 import type { MemberRecord } from '../../members/member.ts';
 import { isMember } from '../../members/member.ts';
-import type { ToldKeys } from './key-state.ts';
+import type { KeyMessage } from './key-state.ts';
 import type { NewRotation, SharedKeys } from './shared-keys.ts';
 
 /** The result of a key rotation. */
@@ -35,7 +35,7 @@ interface Order extends NewRotation {
 /** A handle to a requested rotation. */
 export interface OrderedRotation {
   /** Stops waiting, and aborts the rotation if the key is not in use yet. @returns the result so far, or null */
-  readonly giveUp: () => KeyRotationResult | null;
+  readonly cancel: () => KeyRotationResult | null;
   /** Returns the names of the members that the rotation is waiting for. */
   readonly missing: () => readonly string[];
 }
@@ -65,11 +65,11 @@ export class RotationDriver {
   #hasTakenOver = false;
   /** Clock times of the last change, message from another driver, round, and round to all members. */
   #changedAt = 0;
-  #heardAt = 0;
-  #toldAt = 0;
-  #toldAllAt = 0;
+  #driverSeenAt = 0;
+  #sentAt = 0;
+  #sentToAllAt = 0;
   /** A random factor from 1 to 2, so that members do not all take over at once. */
-  #patience = 1;
+  #takeoverJitter = 1;
   #timer: Timer | null = null;
 
   constructor(core: MemberContext, keys: SharedKeys) {
@@ -82,24 +82,24 @@ export class RotationDriver {
     const newKey = keyFingerprint(rotation.key);
     const order: Order = { ...rotation, newKey, done, rotation: null, isUsed: false };
     this.#orders.push(order);
-    this.#look(0);
-    const giveUp = (): KeyRotationResult | null => {
+    this.#scheduleTurn(0);
+    const cancel = (): KeyRotationResult | null => {
       this.#remove(order);
       if (order.isUsed) return this.#resultOf(order);
       if (this.#isOurs(order)) this.#stopRotation();
       return null;
     };
-    return { giveUp, missing: () => namesOf(this.#late()) };
+    return { cancel, missing: () => namesOf(this.#late()) };
   }
 
   /** Called after the keys change, locally or through a peer's message. */
   changed(): void {
     const { clock, random } = this.#core.ports;
     this.#changedAt = clock.now();
-    this.#heardAt = this.#changedAt;
-    this.#toldAt = -Infinity;
-    this.#toldAllAt = -Infinity;
-    this.#patience = 1 + randomFraction(random);
+    this.#driverSeenAt = this.#changedAt;
+    this.#sentAt = -Infinity;
+    this.#sentToAllAt = -Infinity;
+    this.#takeoverJitter = 1 + randomFraction(random);
     this.#round = [];
     this.#rounds = 0;
     const { step } = this.#keys.state;
@@ -110,7 +110,7 @@ export class RotationDriver {
       else order.rotation = null;
     }
     this.#followed.clear();
-    this.#look(0);
+    this.#scheduleTurn(0);
   }
 
   /** Yields to a driver that is further ahead. */
@@ -119,8 +119,8 @@ export class RotationDriver {
   }
 
   /** Handles a message whose state matches ours. */
-  heard({ token, wantsAnswer }: ToldKeys): void {
-    if (wantsAnswer) this.#heardAt = this.#core.ports.clock.now();
+  onSameState({ token, wantsAnswer }: KeyMessage): void {
+    if (wantsAnswer) this.#driverSeenAt = this.#core.ports.clock.now();
     else this.#followed.add(token);
   }
 
@@ -131,7 +131,7 @@ export class RotationDriver {
   }
 
   /** Schedules a turn if there is work to do. */
-  #look(delayMs: number): void {
+  #scheduleTurn(delayMs: number): void {
     this.#timer?.cancel();
     if (this.#orders.length === 0 && !this.#keys.isRotating && !this.#hasTakenOver) return;
     this.#timer = this.#core.ports.clock.schedule(delayMs, () => {
@@ -141,18 +141,18 @@ export class RotationDriver {
 
   #turn(): void {
     // Schedule first, so that a state change below can bring the next turn forward.
-    this.#look(this.#scaled(LOOK_MS));
+    this.#scheduleTurn(this.#scaled(TURN_MS));
     const [order] = this.#orders;
     if (order?.rotation === null && !this.#keys.isRotating) this.#begin(order);
     else if (this.#isDriving()) this.#drive();
-    if (this.#round.length > 0) this.#look(NEXT_PART_MS);
+    if (this.#round.length > 0) this.#scheduleTurn(NEXT_BATCH_MS);
   }
 
   /** We drive rotations requested here, and those whose driver has gone silent. */
   #isDriving(): boolean {
     if (this.#orders.some((order) => this.#isOurs(order))) return true;
-    const silenceMs = this.#core.ports.clock.now() - this.#heardAt;
-    const isAbandoned = silenceMs > 3 * this.#patience * this.#scaled(TELL_ALL_MS);
+    const silenceMs = this.#core.ports.clock.now() - this.#driverSeenAt;
+    const isAbandoned = silenceMs > 3 * this.#takeoverJitter * this.#scaled(FULL_ROUND_MS);
     if (isAbandoned && this.#keys.isRotating) this.#hasTakenOver = true;
     return this.#hasTakenOver;
   }
@@ -176,7 +176,7 @@ export class RotationDriver {
     const able = members.filter((record) => !unable.includes(record));
     const late = able.filter((record) => this.#isLate(record));
     const isBlocked = step === 'added' && unable.length > 0;
-    if (late.length > 0 || isBlocked) return this.#tell(able, late);
+    if (late.length > 0 || isBlocked) return this.#sendState(able, late);
     if (this.#keys.isRotating) return this.#keys.advance();
     this.#hasTakenOver = false;
     for (const order of [...this.#orders]) if (this.#isOurs(order)) this.#finish(order);
@@ -184,20 +184,20 @@ export class RotationDriver {
   }
 
   /** Sends our state to lagging members, and periodically to all so that none of them takes over. */
-  #tell(members: readonly MemberRecord[], late: readonly MemberRecord[]): void {
+  #sendState(members: readonly MemberRecord[], late: readonly MemberRecord[]): void {
     const { clock, transport } = this.#core.ports;
     const now = clock.now();
     if (this.#round.length === 0) {
-      if (now - this.#toldAt < this.#scaled(TELL_MS)) return;
-      const isForAll = now - this.#toldAllAt >= this.#scaled(TELL_ALL_MS);
+      if (now - this.#sentAt < this.#scaled(ROUND_MS)) return;
+      const isForAll = now - this.#sentToAllAt >= this.#scaled(FULL_ROUND_MS);
       this.#round = [...(isForAll ? members : late)];
       this.#rounds += 1;
-      this.#toldAt = now;
-      if (isForAll) this.#toldAllAt = now;
+      this.#sentAt = now;
+      if (isForAll) this.#sentToAllAt = now;
     }
     this.#warnIfLong();
     const key = this.#commonKey();
-    for (const record of this.#round.splice(0, MAX_TOLD)) {
+    for (const record of this.#round.splice(0, BATCH_MEMBERS)) {
       const token = this.#tokens.get(record) ?? 0;
       transport.sendPacket(record.address, this.#keys.seal(key, { token, wantsAnswer: true }));
     }
@@ -280,9 +280,9 @@ export class RotationDriver {
   }
 
   /** Backs off as a step takes longer. Distributing a key by file can take days. */
-  #scaled([leastMs, mostMs]: readonly [number, number]): number {
+  #scaled([minMs, maxMs]: readonly [number, number]): number {
     const ageMs = this.#core.ports.clock.now() - this.#changedAt;
-    return Math.min(mostMs, Math.max(leastMs, ageMs / 10));
+    return Math.min(maxMs, Math.max(minMs, ageMs / 10));
   }
 }
 
@@ -297,12 +297,12 @@ export function listed(names: readonly string[]): string {
 }
 
 /** Minimum and maximum milliseconds between turns, between rounds, and between rounds to all members. */
-const LOOK_MS = [20, 1000] as const;
-const TELL_MS = [50, 5000] as const;
-const TELL_ALL_MS = [1000, 30_000] as const;
+const TURN_MS = [20, 1000] as const;
+const ROUND_MS = [50, 5000] as const;
+const FULL_ROUND_MS = [1000, 30_000] as const;
 /** A step that takes this long raises a warning. A dead member is detected sooner. */
 const LATE_MS = 30_000;
 /** Members contacted per turn of the event loop, and the delay between those batches. */
-const MAX_TOLD = 64;
-const NEXT_PART_MS = 5;
+const BATCH_MEMBERS = 64;
+const NEXT_BATCH_MS = 5;
 const MAX_LISTED = 5;

@@ -14,7 +14,7 @@ export interface SavedKeys {
   readonly content: KeyFileContent;
   readonly text: string;
   /** A warning about the file, if any. */
-  readonly doubt: string | null;
+  readonly warning: string | null;
 }
 
 /**
@@ -29,12 +29,12 @@ export async function openKeyFile(
   const { keyFile: path, keys } = config.encryption;
   if (path === null) return null;
   return new Promise((resolve, reject) => {
-    files.read(path, (error, text, doubt) => {
+    files.read(path, (error, text, warning) => {
       if (error !== null) return reject(error);
       if (text === null && keys.length > 0) return resolve(null);
       try {
         if (text === null) throw new Error('it does not exist, and encryption.keys is empty');
-        resolve({ content: parse(text, config), text, doubt: doubt ?? null });
+        resolve({ content: parse(text, config), text, warning: warning ?? null });
       } catch (cause) {
         reject(fault(path, cause));
       }
@@ -56,7 +56,7 @@ export class KeyFile {
   readonly #ticker: Ticker;
   /** The text last read or written; null if a write is needed. */
   #known: string | null;
-  #doubt: string | null;
+  #startupWarning: string | null;
   #isWriting = false;
   #onWritten: () => void = () => undefined;
   #isOpen = true;
@@ -71,7 +71,7 @@ export class KeyFile {
     this.#driver = o.driver;
     this.#path = o.path;
     this.#known = saved?.text ?? null;
-    this.#doubt = saved?.doubt ?? null;
+    this.#startupWarning = saved?.warning ?? null;
     this.#ticker = new Ticker(core.ports, {
       intervalMs: () => POLL_MS,
       onTick: () => {
@@ -122,8 +122,8 @@ export class KeyFile {
 
   #poll(): void {
     // Deferred from startup, when no listener is attached yet.
-    if (this.#doubt !== null) this.#warn(this.#doubt);
-    this.#doubt = null;
+    if (this.#startupWarning !== null) this.#warn(this.#startupWarning);
+    this.#startupWarning = null;
     if (this.#isWriting) return;
     if (this.#known === null) return this.save();
     const known = this.#known;
@@ -167,7 +167,7 @@ export class KeyFile {
       return;
     }
     const written = ring.map(({ bytes }) => bytes);
-    keys.changeByHand((keyring) => {
+    keys.changeManually((keyring) => {
       // The old key must stay until the rotation ends.
       if (keys.isRotating) for (const key of written) keyring.add(key);
       else keyring.replace(written, first.bytes);

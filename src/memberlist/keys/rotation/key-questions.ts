@@ -76,7 +76,7 @@ export class KeyQuestions {
       const { to, token } = question;
       transport.sendPacket(to, this.#keys.seal(key, { token, wantsAnswer: true }));
     }
-    question.timer = clock.schedule(AGAIN_MS, () => {
+    question.timer = clock.schedule(RETRY_MS, () => {
       this.#send(question);
     });
   }
@@ -101,5 +101,5 @@ const MAX_TOKEN = 2 ** 32 - 1;
 /** Maximum concurrent requests. */
 const MAX_OPEN = 64;
 const MAX_ATTEMPTS = 8;
-const AGAIN_MS = 200;
+const RETRY_MS = 200;
 const MAX_CANDIDATES = 4;

@@ -60,7 +60,7 @@ export interface KeySet {
 }
 
 /** The contents of a key datagram. */
-export interface ToldKeys extends KeySet {
+export interface KeyMessage extends KeySet {
   /** Chosen by the requester and echoed in the reply. */
   readonly token: number;
   readonly wantsAnswer: boolean;
@@ -76,8 +76,8 @@ const FLAG = { wantsAnswer: 1, isByFile: 2, isRevoking: 4 } as const;
 const HEAD_BYTES = 23;
 
 /** Encodes a datagram body: flags, rotation(6), age(6), token(4), new key(4), two counts, length-prefixed keys. */
-export function encodeKeys(told: ToldKeys): Uint8Array {
-  const { state, ring, admitting, ageMs, token, wantsAnswer } = told;
+export function encodeKeys(message: KeyMessage): Uint8Array {
+  const { state, ring, admitting, ageMs, token, wantsAnswer } = message;
   const body = new Uint8Array(KEY_BODY_BYTES);
   const view = new DataView(body.buffer);
   body[0] =
@@ -101,7 +101,7 @@ export function encodeKeys(told: ToldKeys): Uint8Array {
 }
 
 /** Decodes a body, or returns null if it is malformed. @param lengths - key sizes that the cipher accepts */
-export function decodeKeys(body: Uint8Array, lengths: readonly number[]): ToldKeys | null {
+export function decodeKeys(body: Uint8Array, lengths: readonly number[]): KeyMessage | null {
   if (body.length !== KEY_BODY_BYTES) return null;
   const view = new DataView(body.buffer, body.byteOffset, body.length);
   const flags = view.getUint8(0);

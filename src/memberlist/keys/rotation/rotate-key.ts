@@ -51,11 +51,11 @@ export async function rotateKey(
   let ordered: OrderedRotation | null = null;
   const waiter = waiters.create<KeyRotationResult>('a key rotation', { signal }, () => {
     timer.cancel();
-    ordered?.giveUp();
+    ordered?.cancel();
   });
   const timer = core.ports.clock.schedule(timeoutMs, () => {
     const missing = ordered?.missing() ?? [];
-    const result = ordered?.giveUp() ?? null;
+    const result = ordered?.cancel() ?? null;
     if (result !== null) return waiter.resolve(result);
     const who =
       missing.length === 0 ? 'another rotation is under way' : `${listed(missing)} did not follow`;

@@ -2,7 +2,7 @@ import type { Keyring, RingKey } from '../../../codec/index.ts';
 import { KeyMessageCodec, ringKeyOf, wireKeyLengths } from '../../../codec/index.ts';
 import type { MemberContext } from '../../member-context.ts';
 import type { KeyLog } from '../key-log.ts';
-import type { KeySet, KeyState, ToldKeys } from './key-state.ts';
+import type { KeySet, KeyState, KeyMessage } from './key-state.ts';
 import {
   compareKeyStates,
   decodeKeys,
@@ -82,10 +82,10 @@ export class SharedKeys {
   }
 
   /** Decrypts a datagram with any known key. Returns null if it is invalid. */
-  open(datagram: Uint8Array): { readonly told: ToldKeys; readonly key: RingKey } | null {
+  open(datagram: Uint8Array): { readonly message: KeyMessage; readonly key: RingKey } | null {
     const opened = this.#codec.open(datagram, [...this.ring, ...this.#admitting]);
-    const told = opened === null ? null : decodeKeys(opened.body, this.#lengths);
-    return opened === null || told === null ? null : { told, key: opened.key };
+    const message = opened === null ? null : decodeKeys(opened.body, this.#lengths);
+    return opened === null || message === null ? null : { message, key: opened.key };
   }
 
   /** Builds a datagram with our keys and state. @param key - any key that the recipient has */
@@ -95,27 +95,28 @@ export class SharedKeys {
       isByFile && each.fingerprint === newKey ? null : each;
     const ring = this.ring.slice(0, MAX_RING_KEYS).map(shown);
     const admitting = this.#admitting.map(shown);
-    const told = { state: this.#state, ring, admitting, ageMs: this.ageMs, ...o };
-    return this.#codec.seal(encodeKeys(told), key);
+    const message = { state: this.#state, ring, admitting, ageMs: this.ageMs, ...o };
+    return this.#codec.seal(encodeKeys(message), key);
   }
 
   /** Adopts a key set from a peer or a file if it is newer. @returns whether it was adopted */
-  follow(told: KeySet): boolean {
-    const difference = compareKeyStates(told.state, this.#state);
+  follow(message: KeySet): boolean {
+    const difference = compareKeyStates(message.state, this.#state);
     if (difference === 0) {
-      const since = this.#core.ports.clock.now() - told.ageMs;
+      const since = this.#core.ports.clock.now() - message.ageMs;
       this.#usedSince = Math.min(this.#usedSince, since);
     }
     if (difference <= 0) return false;
-    const own = (key: RingKey | null): RingKey | undefined => key ?? this.#find(told.state.newKey);
-    const ring = told.ring.map(own);
+    const own = (key: RingKey | null): RingKey | undefined =>
+      key ?? this.#find(message.state.newKey);
+    const ring = message.ring.map(own);
     const [primary] = ring;
     // The new key is distributed by file, and our file does not have it yet.
     if (primary === undefined || ring.includes(undefined)) return false;
     this.#replace(ring as RingKey[], primary);
-    this.#admitting = told.admitting.map(own).filter((key) => key !== undefined);
-    this.#usedSince = this.#core.ports.clock.now() - told.ageMs;
-    this.#enter(told.state);
+    this.#admitting = message.admitting.map(own).filter((key) => key !== undefined);
+    this.#usedSince = this.#core.ports.clock.now() - message.ageMs;
+    this.#enter(message.state);
     return true;
   }
 
@@ -165,7 +166,7 @@ export class SharedKeys {
   }
 
   /** Applies a manual change to the local keyring. A removed key also stops admitting new members. */
-  changeByHand(change: (keyring: Keyring) => void): void {
+  changeManually(change: (keyring: Keyring) => void): void {
     const before = this.ring;
     change(this.#keyring);
     this.#logNew(before);

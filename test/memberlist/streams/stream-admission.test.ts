@@ -2,11 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { WarningThrottle } from '../../../src/runtime/index.ts';
-import { ADMITTED_BYTES, StreamRoom } from '../../../src/memberlist/streams/stream-room.ts';
+import {
+  ADMITTED_BYTES,
+  StreamAdmission,
+} from '../../../src/memberlist/streams/stream-admission.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 
 test('at the stream limit, the oldest silent stream is evicted and active streams are kept', () => {
-  const room = new StreamRoom<string>({ maxStreams: 3, maxBytes: 100 });
+  const room = new StreamAdmission<string>({ maxStreams: 3, maxBytes: 100 });
   for (const name of ['a', 'b', 'c']) assert.equal(room.enter(name), null);
   room.proved('a');
   assert.equal(room.enter('d'), 'b');
@@ -21,7 +24,7 @@ test('at the stream limit, the oldest silent stream is evicted and active stream
 });
 
 test('a stream is charged the larger of its received and inflated size until it closes', () => {
-  const room = new StreamRoom<string>({ maxStreams: 9, maxBytes: 100 });
+  const room = new StreamAdmission<string>({ maxStreams: 9, maxBytes: 100 });
   room.enter('a');
   room.enter('b');
   assert.equal(room.hold('a', ADMITTED_BYTES + 40), true);
@@ -40,7 +43,7 @@ test('a stream is charged the larger of its received and inflated size until it 
 });
 
 test('the first 64 KiB of a stream is always admitted', () => {
-  const room = new StreamRoom<string>({ maxStreams: 9, maxBytes: 100 });
+  const room = new StreamAdmission<string>({ maxStreams: 9, maxBytes: 100 });
   for (const name of ['a', 'b', 'c']) room.enter(name);
   assert.equal(room.hold('a', ADMITTED_BYTES + 101), false);
   assert.equal(room.hold('b', ADMITTED_BYTES), true);

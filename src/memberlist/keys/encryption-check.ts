@@ -1,6 +1,6 @@
 import type { Keyring } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
-import { doubtOf } from '../config/own-address.ts';
+import { concernOf } from '../config/own-address.ts';
 import type { MemberContext } from '../member-context.ts';
 
 /**
@@ -9,7 +9,7 @@ import type { MemberContext } from '../member-context.ts';
  * `verifyIncoming` and `verifyOutgoing` are turned off while migrating a cluster to encryption, and are
  * easily left off. The configured keys then make the cluster look secure.
  */
-export class SealingWatch {
+export class EncryptionCheck {
   readonly #core: MemberContext;
   readonly #keyring: Keyring;
   #timer: Timer | null = null;
@@ -20,15 +20,15 @@ export class SealingWatch {
   }
 
   /** Runs the check. Called at startup and after an address change. */
-  look(): void {
+  run(): void {
     this.stop();
     const { events, local, ports } = this.#core;
     const { host } = local.address;
-    const fault = doubtOf(host) === 'public' ? this.#findFault() : null;
+    const fault = concernOf(host) === 'public' ? this.#findFault() : null;
     if (fault === null) return;
     events.warn('WARN_PUBLIC_UNENCRYPTED', `a public address is advertised and ${fault}`, { host });
-    this.#timer = ports.clock.schedule(AGAIN_MS, () => {
-      this.look();
+    this.#timer = ports.clock.schedule(REPEAT_MS, () => {
+      this.run();
     });
   }
 
@@ -48,4 +48,4 @@ export class SealingWatch {
   }
 }
 
-const AGAIN_MS = 3_600_000;
+const REPEAT_MS = 3_600_000;

@@ -6,7 +6,7 @@ import { assemble } from '../../../src/memberlist/wiring/assemble.ts';
 import { resolvePorts } from '../../../src/memberlist/wiring/ports.ts';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
-import { UserHandoff } from '../../../src/memberlist/gossip/user-inbox.ts';
+import { UserInbox } from '../../../src/memberlist/gossip/user-inbox.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../../src/simulator/index.ts';
 import { RawPeer } from '../../support/peers/raw-peer.ts';
@@ -77,7 +77,7 @@ test('lifo order delivers the newest queued message first', async () => {
 });
 
 /** Creates a standalone handoff that records the sizes of delivered messages. */
-function handoffAlone(): { handoff: UserHandoff; handed: number[]; clock: VirtualClock } {
+function handoffAlone(): { handoff: UserInbox; handed: number[]; clock: VirtualClock } {
   const clock = new VirtualClock();
   const handed: number[] = [];
   const network = new MemoryNetwork({ clock, random: new SeededRandom(1) });
@@ -87,7 +87,7 @@ function handoffAlone(): { handoff: UserHandoff; handed: number[]; clock: Virtua
   };
   const config = resolveMemberlistConfig({});
   const { core } = assemble(config, resolvePorts(runtime), { user: { onUserMessage } });
-  return { handoff: new UserHandoff(core), handed, clock };
+  return { handoff: new UserInbox(core), handed, clock };
 }
 
 test('messages within the per-turn limit are delivered without queueing', () => {

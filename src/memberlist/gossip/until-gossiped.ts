@@ -3,11 +3,11 @@ import type { MemberContext } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
 
 /** A local update whose gossip a caller is waiting for. */
-export interface OwnNews {
+export interface LocalUpdate {
   /** Names the operation in the timeout message. */
   readonly what: string;
-  /** Queues the update, and calls `heard` once it has been gossiped often enough. */
-  readonly tell: (heard: () => void) => void;
+  /** Queues the update, and calls `done` once it has been gossiped often enough. */
+  readonly enqueue: (done: () => void) => void;
   /** Called once when the wait ends for whatever reason. */
   readonly onEnd?: () => void;
 }
@@ -18,25 +18,25 @@ export interface OwnNews {
  *
  * @throws TimeoutError with `ERR_TIMEOUT`, or the signal's reason; the update keeps spreading
  */
-export async function untilHeard(
+export async function untilGossiped(
   core: MemberContext,
   waiters: Waiters,
   wait: WaitOptions,
-  { what, tell, onEnd }: OwnNews,
+  { what, enqueue, onEnd }: LocalUpdate,
 ): Promise<void> {
   const { events, local, table } = core;
-  const heard = (): void => {
+  const done = (): void => {
     waiter.resolve(undefined);
   };
   const check = (): void => {
-    if (table.memberCount() === (isMember(local) ? 1 : 0)) heard();
+    if (table.memberCount() === (isMember(local) ? 1 : 0)) done();
   };
   const waiter = waiters.create<undefined>(what, wait, () => {
     for (const name of GONE) events.listeners.off(name, check);
     onEnd?.();
   });
   if (waiter.isOpen) for (const name of GONE) events.listeners.on(name, check);
-  tell(heard);
+  enqueue(done);
   check();
   return waiter.promise;
 }

@@ -2,14 +2,14 @@
 export const ADMITTED_BYTES = 65_536;
 
 /** Limits shared by all inbound streams. */
-export interface StreamRoomLimits {
+export interface StreamAdmissionLimits {
   /** Above this many open streams, unauthenticated ones are evicted. */
   readonly maxStreams: number;
   /** Total bytes of open requests (the larger of received and decompressed size), excluding exempt bytes. */
   readonly maxBytes: number;
 }
 
-interface Occupant {
+interface Usage {
   readBytes: number;
   heldBytes: number;
 }
@@ -21,14 +21,14 @@ interface Occupant {
  * that proof is evicted. An outsider that holds streams open therefore evicts only its own, and
  * members can still connect.
  */
-export class StreamRoom<Stream> {
-  readonly #limits: StreamRoomLimits;
-  readonly #occupants = new Map<Stream, Occupant>();
+export class StreamAdmission<Stream> {
+  readonly #limits: StreamAdmissionLimits;
+  readonly #usage = new Map<Stream, Usage>();
   /** Streams without a valid frame so far, oldest first. */
   readonly #unproven = new Set<Stream>();
   #heldBytes = 0;
 
-  constructor(limits: StreamRoomLimits) {
+  constructor(limits: StreamAdmissionLimits) {
     this.#limits = limits;
   }
 
@@ -39,9 +39,9 @@ export class StreamRoom<Stream> {
 
   /** Registers a new stream. @returns the stream to evict, or null */
   enter(stream: Stream): Stream | null {
-    this.#occupants.set(stream, { readBytes: 0, heldBytes: 0 });
+    this.#usage.set(stream, { readBytes: 0, heldBytes: 0 });
     this.#unproven.add(stream);
-    if (this.#occupants.size <= this.#limits.maxStreams) return null;
+    if (this.#usage.size <= this.#limits.maxStreams) return null;
     const [oldest = stream] = this.#unproven;
     if (oldest === stream) return null;
     this.leave(oldest);
@@ -55,10 +55,10 @@ export class StreamRoom<Stream> {
 
   /** Adds to the stream's count of plaintext bytes. */
   read(stream: Stream, bytes: number): void {
-    const occupant = this.#occupants.get(stream);
-    if (occupant === undefined) return;
-    occupant.readBytes += bytes;
-    this.#raise(occupant, occupant.readBytes);
+    const usage = this.#usage.get(stream);
+    if (usage === undefined) return;
+    usage.readBytes += bytes;
+    this.#raise(usage, usage.readBytes);
   }
 
   /**
@@ -69,22 +69,22 @@ export class StreamRoom<Stream> {
    * @returns whether there is room for them
    */
   hold(stream: Stream, arrivedBytes: number): boolean {
-    const occupant = this.#occupants.get(stream);
-    if (occupant !== undefined) this.#raise(occupant, arrivedBytes);
+    const usage = this.#usage.get(stream);
+    if (usage !== undefined) this.#raise(usage, arrivedBytes);
     return arrivedBytes <= ADMITTED_BYTES || this.#heldBytes <= this.#limits.maxBytes;
   }
 
   /** Releases a closed stream. */
   leave(stream: Stream): void {
-    this.#heldBytes -= this.#occupants.get(stream)?.heldBytes ?? 0;
-    this.#occupants.delete(stream);
+    this.#heldBytes -= this.#usage.get(stream)?.heldBytes ?? 0;
+    this.#usage.delete(stream);
     this.#unproven.delete(stream);
   }
 
-  #raise(occupant: Occupant, bytes: number): void {
+  #raise(usage: Usage, bytes: number): void {
     const heldBytes = bytes - ADMITTED_BYTES;
-    if (heldBytes <= occupant.heldBytes) return;
-    this.#heldBytes += heldBytes - occupant.heldBytes;
-    occupant.heldBytes = heldBytes;
+    if (heldBytes <= usage.heldBytes) return;
+    this.#heldBytes += heldBytes - usage.heldBytes;
+    usage.heldBytes = heldBytes;
   }
 }
