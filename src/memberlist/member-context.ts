@@ -67,7 +67,7 @@ export interface MemberContext {
   /** Rejects replayed messages. */
   readonly replays: ReplayGuard;
   /** Rate-limits warnings. */
-  readonly reminders: WarningThrottle;
+  readonly throttle: WarningThrottle;
   readonly delegates: MemberlistDelegates;
   readonly allowedNetworks: AllowedNetworks;
   /** The current packet size limit: `maxPacketBytes`, or less if the path to a member is narrower. */
@@ -132,12 +132,12 @@ export function broadcastRoomBytes({ path, wire }: MemberContext): number {
 }
 
 /** Calls a hook. If it throws, counts and logs the error and returns `fallback`. */
-export function callHook<T>(core: MemberContext, name: string, hook: () => T, fallback: T): T {
+export function callHook<T>(context: MemberContext, name: string, hook: () => T, fallback: T): T {
   try {
     return hook();
   } catch (error) {
-    core.counters.add('hooks.failed');
-    core.ports.logger.error({ hook: name, error }, 'a hook threw');
+    context.counters.add('hooks.failed');
+    context.ports.logger.error({ hook: name, error }, 'a hook threw');
     return fallback;
   }
 }

@@ -61,8 +61,8 @@ export class Memberlist implements AsyncDisposable {
   private constructor(parts: Parts, config: MemberlistConfig) {
     this.#parts = parts;
     this.#config = config;
-    this.path = parts.core.path;
-    this.#waiters = new Waiters(parts.core.ports.clock);
+    this.path = parts.context.path;
+    this.#waiters = new Waiters(parts.context.ports.clock);
     const assertOpen = (): void => {
       this.#assertOpen();
     };
@@ -110,22 +110,22 @@ export class Memberlist implements AsyncDisposable {
 
   /** This node's name. */
   get name(): string {
-    return this.#parts.core.local.name;
+    return this.#parts.context.local.name;
   }
 
   /** This node as its peers see it. */
   get localMember(): Member {
-    return toMember(this.#parts.core.local);
+    return toMember(this.#parts.context.local);
   }
 
   /** Local health, from 0 (healthy) to `awareness.maxMult - 1`. */
   get healthScore(): number {
-    return this.#parts.core.awareness.score;
+    return this.#parts.context.awareness.score;
   }
 
   /** The number of alive or suspect nodes, including this one. */
   get memberCount(): number {
-    return this.#parts.core.table.memberCount();
+    return this.#parts.context.table.memberCount();
   }
 
   /** Returns the alive and suspect nodes, including this one, sorted by name. */
@@ -143,7 +143,7 @@ export class Memberlist implements AsyncDisposable {
   /** Whether exactly these nodes are members. Avoids the copies that `members()` makes. @internal */
   hasMembers(names: readonly string[]): boolean {
     this.#assertOpen();
-    const { table } = this.#parts.core;
+    const { table } = this.#parts.context;
     if (table.memberCount() !== names.length) return false;
     return names.every((name) => {
       const record = table.get(name);
@@ -154,7 +154,7 @@ export class Memberlist implements AsyncDisposable {
   /** Returns the named node in any state, or undefined if it is unknown. */
   member(name: string): Member | undefined {
     this.#assertOpen();
-    const record = this.#parts.core.table.get(name);
+    const record = this.#parts.context.table.get(name);
     return record === undefined ? undefined : toMember(record);
   }
 
@@ -199,13 +199,13 @@ export class Memberlist implements AsyncDisposable {
     if (this.#joins > 0) {
       throw new StateError('ERR_JOIN_RUNNING', 'a join from before the leave is still running');
     }
-    const { core, rejoin, rules } = this.#parts;
-    const metadata = localMetadata(core);
+    const { context, rejoin, claims } = this.#parts;
+    const metadata = localMetadata(context);
     return this.#join(targets === undefined ? rejoin.lastKnown() : targets, wait, () => {
       this.#phase = 'open';
       this.#leaving = null;
       if (targets !== undefined) rejoin.remember(targets);
-      rules.rejoin(metadata);
+      claims.rejoin(metadata);
     });
   }
 
@@ -239,7 +239,7 @@ export class Memberlist implements AsyncDisposable {
    */
   async waitForMembers(count: number, wait: WaitOptions = {}): Promise<readonly Member[]> {
     this.#assertOpen();
-    const { listeners } = this.#parts.core.events;
+    const { listeners } = this.#parts.context.events;
     const check = (): void => {
       if (this.memberCount >= count) waiter.resolve(this.#sorted(isMember));
     };
@@ -265,10 +265,10 @@ export class Memberlist implements AsyncDisposable {
    */
   async updateNode(wait: WaitOptions = {}): Promise<void> {
     this.#assertActive();
-    const { core, rules } = this.#parts;
-    const metadata = localMetadata(core);
+    const { context, claims } = this.#parts;
+    const metadata = localMetadata(context);
     const enqueue = (done: () => void): void => {
-      rules.announce(metadata, done);
+      claims.announce(metadata, done);
     };
     return this.untilGossiped(wait, { what: 'the announcement', enqueue });
   }
@@ -393,7 +393,7 @@ export class Memberlist implements AsyncDisposable {
    */
   pruneBroadcasts(keep: number): void {
     this.#assertOpen();
-    this.#parts.core.userQueue.prune(keep);
+    this.#parts.context.userQueue.prune(keep);
   }
 
   /**
@@ -419,7 +419,7 @@ export class Memberlist implements AsyncDisposable {
   /** Waits until a higher layer's update has been gossiped often enough. @internal */
   async untilGossiped(wait: WaitOptions, update: LocalUpdate): Promise<void> {
     this.#assertOpen();
-    return untilGossiped(this.#parts.core, this.#waiters, wait, update);
+    return untilGossiped(this.#parts.context, this.#waiters, wait, update);
   }
 
   /**
@@ -468,7 +468,7 @@ export class Memberlist implements AsyncDisposable {
     listener: Listener<MemberEventMap[Name]>,
   ): this {
     this.#assertOpen();
-    this.#parts.core.events.listeners.on(name, listener);
+    this.#parts.context.events.listeners.on(name, listener);
     return this;
   }
 
@@ -477,7 +477,7 @@ export class Memberlist implements AsyncDisposable {
     name: Name,
     listener: Listener<MemberEventMap[Name]>,
   ): this {
-    this.#parts.core.events.listeners.off(name, listener);
+    this.#parts.context.events.listeners.off(name, listener);
     return this;
   }
 
@@ -490,24 +490,24 @@ export class Memberlist implements AsyncDisposable {
    */
   events(options: EventStreamOptions = {}): EventStream<MemberEventMap> {
     this.#assertOpen();
-    return new EventStream(this.#parts.core.events.listeners, options, () => {
+    return new EventStream(this.#parts.context.events.listeners, options, () => {
       this.countLostEvent();
     });
   }
 
   /** Counts an event dropped because of a slow reader, in this layer or a higher one. @internal */
   countLostEvent(): void {
-    this.#parts.core.counters.add('events.lost');
+    this.#parts.context.counters.add('events.lost');
   }
 
   /** Emits a warning for a higher layer. Does nothing after close. @internal */
   warn(code: WarningCode, message: string, fields: Readonly<Record<string, unknown>>): void {
-    if (this.#phase !== 'closed') this.#parts.core.events.warn(code, message, fields);
+    if (this.#phase !== 'closed') this.#parts.context.events.warn(code, message, fields);
   }
 
   /** Calls the watcher for every existing record, and then for every change. @internal */
   watchRecords(watcher: RecordWatcher): void {
-    const { table } = this.#parts.core;
+    const { table } = this.#parts.context;
     for (const record of table.all()) watcher(record, 'changed');
     table.watch((record, what) => {
       if (what !== 'retold') watcher(record, what);
@@ -531,9 +531,9 @@ export class Memberlist implements AsyncDisposable {
 
   /** @param begin - runs after all validation and before any target is contacted */
   #join(targets: readonly JoinTarget[], wait: WaitOptions, begin: () => void): Promise<number> {
-    const { core, ownAddress, pushPull } = this.#parts;
+    const { context, ownAddress, pushPull } = this.#parts;
     checkWait(wait);
-    const joiner = createJoin(core, pushPull, targets, (error, contacted) => {
+    const joiner = createJoin(context, pushPull, targets, (error, contacted) => {
       if (error === null) waiter.resolve(contacted);
       else waiter.reject(error);
     });
@@ -553,7 +553,7 @@ export class Memberlist implements AsyncDisposable {
     const onEnd = this.hurryGossip();
     this.#phase = 'left';
     const enqueue = (done: () => void): void => {
-      this.#parts.rules.leave(done);
+      this.#parts.claims.leave(done);
     };
     return this.untilGossiped(wait, { what: 'spreading the leave', enqueue, onEnd });
   }
@@ -568,7 +568,7 @@ export class Memberlist implements AsyncDisposable {
   }
 
   #sorted(wanted: (record: MemberRecord) => boolean): readonly Member[] {
-    const found = this.#parts.core.table.all().filter(wanted).map(toMember);
+    const found = this.#parts.context.table.all().filter(wanted).map(toMember);
     return found.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 

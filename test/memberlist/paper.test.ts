@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { RawPeer } from '../support/peers/raw-peer.ts';
 import type { RingNode } from '../support/ring.ts';
 import { Ring } from '../support/ring.ts';
-import { alive, dead, RulesBench, suspect } from '../support/rules-bench.ts';
+import { alive, dead, ClaimsBench, suspect } from '../support/claims-bench.ts';
 
 /*
  * What we claim of SWIM (Das, Gupta, Motivala: "SWIM: Scalable Weakly-consistent Infection-style
@@ -92,11 +92,11 @@ test('SWIM 4.1: membership updates are piggybacked on pings and acks', async () 
 });
 
 test('SWIM 4.1: updates that were sent less often go first', async () => {
-  const bench = new RulesBench();
-  bench.rules.alive(alive('old', 1));
-  bench.parts.core.queue.getBroadcasts(2, 1400);
-  bench.rules.alive(alive('new', 1, { port: 1 }));
-  const { queue, wire } = bench.parts.core;
+  const bench = new ClaimsBench();
+  bench.claims.alive(alive('old', 1));
+  bench.parts.context.queue.getBroadcasts(2, 1400);
+  bench.claims.alive(alive('new', 1, { port: 1 }));
+  const { queue, wire } = bench.parts.context;
   const size = wire.encodePacketMessage(alive('old', 1)).length;
   const [first] = queue.getBroadcasts(2, size + 2).map((bytes) => wire.decodePacketMessage(bytes));
   assert.equal(first?.type === 'alive' ? first.node : '', 'new');
@@ -123,24 +123,24 @@ test('SWIM 4.2: a suspect can refute, and only a member can raise its own incarn
 });
 
 test('SWIM 4.2: alive overrides suspect by a greater incarnation, suspect overrides alive by an equal one', () => {
-  const bench = new RulesBench();
-  bench.rules.alive(alive('a', 3));
-  bench.rules.suspect(suspect('a', 3));
+  const bench = new ClaimsBench();
+  bench.claims.alive(alive('a', 3));
+  bench.claims.suspect(suspect('a', 3));
   assert.equal(bench.stateOf('a'), 'suspect 3');
-  bench.rules.alive(alive('a', 3));
+  bench.claims.alive(alive('a', 3));
   assert.equal(bench.stateOf('a'), 'suspect 3');
-  bench.rules.alive(alive('a', 4));
+  bench.claims.alive(alive('a', 4));
   assert.equal(bench.stateOf('a'), 'alive 4');
-  bench.rules.suspect(suspect('a', 3));
+  bench.claims.suspect(suspect('a', 3));
   assert.equal(bench.stateOf('a'), 'alive 4');
 });
 
 test('SWIM 4.2: a confirmed death overrides alive and suspect', () => {
   for (const isSuspect of [false, true]) {
-    const bench = new RulesBench();
-    bench.rules.alive(alive('a', 3));
-    if (isSuspect) bench.rules.suspect(suspect('a', 3));
-    bench.rules.dead(dead('a', 3));
+    const bench = new ClaimsBench();
+    bench.claims.alive(alive('a', 3));
+    if (isSuspect) bench.claims.suspect(suspect('a', 3));
+    bench.claims.dead(dead('a', 3));
     assert.equal(bench.stateOf('a'), 'dead 3');
   }
 });
@@ -184,9 +184,9 @@ test('SWIM 4.3: with round-robin probing, every member detects a crash within 2n
 });
 
 test('Lifeguard IV-A: missing nacks, failed probes and refutations raise the score, answers lower it', async () => {
-  const bench = new RulesBench();
-  bench.rules.suspect(suspect('me', 1));
-  assert.equal(bench.parts.core.awareness.score, 1, 'a refutation');
+  const bench = new ClaimsBench();
+  bench.claims.suspect(suspect('me', 1));
+  assert.equal(bench.parts.context.awareness.score, 1, 'a refutation');
   const ring = new Ring();
   const nodes = await ring.spawnJoined(4);
   ring.runFor(5000);
@@ -217,12 +217,12 @@ test('Lifeguard IV-A: an unhealthy member probes more slowly, a healthy one does
 
 test('Lifeguard IV-B: a suspicion starts long and shrinks with each independent confirmation', () => {
   const lengths = [0, 1, 2].map((confirmations) => {
-    const bench = new RulesBench();
-    for (let i = 0; i < 6; i += 1) bench.rules.alive(alive(`n${i}`, 1, { port: i + 1 }));
-    bench.rules.suspect(suspect('n0', 1, 'n1'));
+    const bench = new ClaimsBench();
+    for (let i = 0; i < 6; i += 1) bench.claims.alive(alive(`n${i}`, 1, { port: i + 1 }));
+    bench.claims.suspect(suspect('n0', 1, 'n1'));
     for (let i = 0; i < confirmations; i += 1) {
-      bench.rules.suspect(suspect('n0', 1, `n${i + 2}`));
-      bench.rules.suspect(suspect('n0', 1, 'n1'));
+      bench.claims.suspect(suspect('n0', 1, `n${i + 2}`));
+      bench.claims.suspect(suspect('n0', 1, 'n1'));
     }
     bench.clock.runUntil(() => bench.record('n0').state === 'dead', 100_000);
     return Math.round(bench.clock.now());
@@ -231,12 +231,12 @@ test('Lifeguard IV-B: a suspicion starts long and shrinks with each independent 
 });
 
 test('Lifeguard IV-B: new confirmations are re-gossiped, up to the expected number', () => {
-  const bench = new RulesBench();
-  for (let i = 0; i < 8; i += 1) bench.rules.alive(alive(`n${i}`, 1, { port: i + 1 }));
-  bench.rules.suspect(suspect('n0', 1, 'n1'));
+  const bench = new ClaimsBench();
+  for (let i = 0; i < 8; i += 1) bench.claims.alive(alive(`n${i}`, 1, { port: i + 1 }));
+  bench.claims.suspect(suspect('n0', 1, 'n1'));
   const passedOn = ['n2', 'n2', 'n3', 'n4'].map((from) => {
     bench.forget();
-    bench.rules.suspect(suspect('n0', 1, from));
+    bench.claims.suspect(suspect('n0', 1, from));
     return bench.queued().length;
   });
   assert.deepEqual(passedOn, [1, 0, 1, 0]);

@@ -22,8 +22,8 @@ function countingInbound() {
   const runtime = createMemoryRuntime({ network, host: '10.0.0.1', seed: 1 });
   const user = { onUserMessage: (payload: Uint8Array) => handed.push(payload.length) };
   const config = resolveMemberlistConfig({ wire: 'memberlist' });
-  const { core } = assemble(config, resolvePorts(runtime), { user });
-  const { wire } = core;
+  const { context } = assemble(config, resolvePorts(runtime), { user });
+  const { wire } = context;
   const inflateMessage = (bytes: Uint8Array, maxBytes: number): Uint8Array => {
     allowedBytes.push(maxBytes);
     return wire.inflateMessage(bytes, maxBytes);
@@ -34,8 +34,8 @@ function countingInbound() {
     onKeyMessage: () => undefined,
     onForeignKey: () => undefined,
   };
-  const inbound = new Inbound({ ...core, wire: { ...wire, inflateMessage } }, handlers);
-  return { inbound, allowedBytes, handed, counters: core.counters };
+  const inbound = new Inbound({ ...context, wire: { ...wire, inflateMessage } }, handlers);
+  return { inbound, allowedBytes, handed, counters: context.counters };
 }
 
 function zeros(bytes: number): Uint8Array {

@@ -12,34 +12,34 @@ import { goesRound } from '../members/neighbours.ts';
  * A claim too large for a packet would stay queued forever, so it is left to push/pull.
  */
 export function spreadClaim(
-  core: MemberContext,
+  context: MemberContext,
   claim: PacketMessage & { node: string },
   finished?: () => void,
 ): void {
-  const message = encodeClaim(core, claim);
-  core.newcomers.drop(claim.node);
+  const message = encodeClaim(context, claim);
+  context.newcomers.drop(claim.node);
   if (message === null) {
-    core.queue.drop(claim.node);
+    context.queue.drop(claim.node);
     finished?.();
     return;
   }
-  const { queue } = core;
+  const { queue } = context;
   const droppedBefore = queue.droppedCount;
   queue.queue({ message, key: claim.node, ...(finished === undefined ? {} : { finished }) });
-  noteDropped(core, queue.droppedCount - droppedBefore);
-  keepWithinCap(core);
+  noteDropped(context, queue.droppedCount - droppedBefore);
+  keepWithinCap(context);
 }
 
 /**
  * Queues a newcomer announcement to be passed around the ring, replacing any older claim about that node.
  * Our own announcement also stays in the gossip queue, because a newcomer's member list is the least reliable.
  */
-export function spreadNewcomer(core: MemberContext, claim: AliveMessage): void {
-  const message = encodeClaim(core, claim);
-  if (claim.node !== core.local.name) core.queue.drop(claim.node);
-  if (message === null) return core.newcomers.drop(claim.node);
-  core.newcomers.add(claim.node, message);
-  keepWithinCap(core);
+export function spreadNewcomer(context: MemberContext, claim: AliveMessage): void {
+  const message = encodeClaim(context, claim);
+  if (claim.node !== context.local.name) context.queue.drop(claim.node);
+  if (message === null) return context.newcomers.drop(claim.node);
+  context.newcomers.add(claim.node, message);
+  keepWithinCap(context);
 }
 
 /**
@@ -48,48 +48,52 @@ export function spreadNewcomer(core: MemberContext, claim: AliveMessage): void {
  *
  * @returns whether an echo was queued
  */
-export function answerNewcomer(core: MemberContext, record: MemberRecord, from: Address): boolean {
-  const { config, newcomers, ports } = core;
+export function answerNewcomer(
+  context: MemberContext,
+  record: MemberRecord,
+  from: Address,
+): boolean {
+  const { config, newcomers, ports } = context;
   const { intervalMs } = config.gossip;
   if (intervalMs === false || !goesRound(config) || record.state !== 'alive') return false;
   const now = ports.clock.now();
   if (now - record.stateChangedAt > ANSWERED_INTERVALS * intervalMs) return false;
   const hasAnswer = newcomers.answer(record.name, from, now, () =>
-    encodeClaim(core, aliveClaim(record)),
+    encodeClaim(context, aliveClaim(record)),
   );
-  if (hasAnswer) keepWithinCap(core);
+  if (hasAnswer) keepWithinCap(context);
   return hasAnswer;
 }
 
 /** Encodes a claim. Returns null if it does not fit in a packet. */
 function encodeClaim(
-  core: MemberContext,
+  context: MemberContext,
   claim: PacketMessage & { node: string },
 ): Uint8Array | null {
-  const message = core.wire.encodePacketMessage(claim);
-  const limitBytes = broadcastRoomBytes(core);
+  const message = context.wire.encodePacketMessage(claim);
+  const limitBytes = broadcastRoomBytes(context);
   if (message.length <= limitBytes) return message;
   const { node } = claim;
   const text = `the record of ${node} is too large to be gossiped, so only push/pull carries it: raise maxPacketBytes`;
-  core.counters.add('claims.notGossiped');
-  warnOfOversize(core, node, text, { node, sizeBytes: message.length, limitBytes });
+  context.counters.add('claims.notGossiped');
+  warnOfOversize(context, node, text, { node, sizeBytes: message.length, limitBytes });
   return null;
 }
 
 /** Both queues share one cap. Newcomer announcements are dropped first, since other nodes relay them too. */
-function keepWithinCap(core: MemberContext): void {
-  const { config, newcomers, queue } = core;
+function keepWithinCap(context: MemberContext): void {
+  const { config, newcomers, queue } = context;
   const excess = newcomers.length + queue.length - config.limits.maxQueuedBroadcasts;
   if (excess <= 0) return;
   newcomers.dropSome(excess);
-  noteDropped(core, excess);
+  noteDropped(context, excess);
 }
 
-function noteDropped(core: MemberContext, dropped: number): void {
+function noteDropped(context: MemberContext, dropped: number): void {
   if (dropped === 0) return;
-  core.counters.add('claims.dropped', dropped);
+  context.counters.add('claims.dropped', dropped);
   warnOfLimit(
-    core,
+    context,
     'limits.maxQueuedBroadcasts',
     'claims were dropped before they were fully gossiped',
   );

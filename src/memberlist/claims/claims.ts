@@ -67,7 +67,7 @@ type ClaimPath = Address | ExchangePath;
  * @remarks SWIM section 4.2 (suspicion and incarnations); memberlist aliveNode, suspectNode, deadNode
  */
 export class ClaimHandler {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #hooks: ClaimHooks;
   readonly #suspicions = new Map<string, Suspicion>();
   /** Names whose old endpoint is being pinged. Bounded by the table's size. */
@@ -75,10 +75,10 @@ export class ClaimHandler {
   readonly #falsePositives: FalsePositiveGuard;
   #isLeaving = false;
 
-  constructor(core: MemberContext, hooks: ClaimHooks) {
-    this.#core = core;
+  constructor(context: MemberContext, hooks: ClaimHooks) {
+    this.#context = context;
     this.#hooks = hooks;
-    this.#falsePositives = new FalsePositiveGuard(core);
+    this.#falsePositives = new FalsePositiveGuard(context);
   }
 
   /** Whether the local node has announced that it is leaving. */
@@ -93,13 +93,13 @@ export class ClaimHandler {
    * @param finished - called once the announcement has been gossiped often enough, or was replaced
    */
   announce(metadata: Uint8Array, finished?: () => void): void {
-    const { local, table, events } = this.#core;
+    const { local, table, events } = this.#context;
     const isFirst = table.get(local.name) === undefined;
     const hasChanged = !sameBytes(local.metadata, metadata);
     local.amend({ metadata });
     local.incarnation = refutingIncarnation(local.incarnation, 0) ?? local.incarnation;
     if (isFirst) {
-      local.enter(local.state, this.#core.ports.clock.now());
+      local.enter(local.state, this.#context.ports.clock.now());
       table.insert(local);
     }
     table.changed(local);
@@ -115,13 +115,13 @@ export class ClaimHandler {
    * @param path - the packet's source address, or the kind of exchange that carried the claim
    */
   alive(incoming: AliveMessage, path: ClaimPath = 'exchange'): void {
-    const { table, config, counters, local } = this.#core;
+    const { table, config, counters, local } = this.#context;
     const known = table.get(incoming.node);
     if (known !== undefined && this.#isStale(known, incoming)) {
       if (typeof path === 'object') this.#onDuplicate(known, incoming, path);
       return;
     }
-    const port = peerPort(this.#core, incoming.port);
+    const port = peerPort(this.#context, incoming.port);
     const claim = port === incoming.port ? incoming : { ...incoming, port };
     const facts = claimedFacts(claim, port);
     const endpoint = facts?.address ?? null;
@@ -166,7 +166,7 @@ export class ClaimHandler {
 
   /** Applies a suspicion. */
   suspect(claim: SuspectMessage): void {
-    const { table, local, config, counters, events, ports } = this.#core;
+    const { table, local, config, counters, events, ports } = this.#context;
     const record = table.get(claim.node);
     if (record === undefined) return;
     if (claim.incarnation < record.incarnation) return this.#oldAccusation(record, claim.from);
@@ -196,7 +196,7 @@ export class ClaimHandler {
         expected,
         minMs,
         maxMs,
-        lostMs: () => this.#core.loopHealth.lostMs,
+        lostMs: () => this.#context.loopHealth.lostMs,
         ...(reminderMs === null || expected === 0
           ? {}
           : { reminder: { everyMs: reminderMs, run: () => this.#spread(claim) } }),
@@ -238,7 +238,7 @@ export class ClaimHandler {
   /** If the suspect refuses our connections, adds this node as an accuser and shortens the suspicion. */
   #addRefusal(record: MemberRecord, { incarnation, from }: SuspectMessage): void {
     if (!this.#hooks.isRefusing(record)) return;
-    const { name } = this.#core.local;
+    const { name } = this.#context.local;
     const suspicion = this.#suspicions.get(record.name);
     if (from !== name && suspicion?.confirm(name) === true) {
       this.#spread({ type: 'suspect', incarnation, node: record.name, from: name });
@@ -252,7 +252,7 @@ export class ClaimHandler {
    * @param finished - for our own leave: called once it has been gossiped often enough
    */
   dead(claim: DeadMessage, finished?: () => void): void {
-    const { table, local, counters, events, ports } = this.#core;
+    const { table, local, counters, events, ports } = this.#context;
     const record = table.get(claim.node);
     if (record === undefined) return;
     if (claim.incarnation < record.incarnation) return this.#oldAccusation(record, claim.from);
@@ -273,7 +273,7 @@ export class ClaimHandler {
    * @param finished - called once the leave has been gossiped often enough
    */
   leave(finished: () => void): void {
-    const { local } = this.#core;
+    const { local } = this.#context;
     this.#isLeaving = true;
     const { incarnation, name } = local;
     this.dead({ type: 'dead', incarnation, node: name, from: name }, finished);
@@ -285,7 +285,7 @@ export class ClaimHandler {
    * @param metadata - the local node's new metadata
    */
   rejoin(metadata: Uint8Array): void {
-    const { local, ports, events } = this.#core;
+    const { local, ports, events } = this.#context;
     this.#isLeaving = false;
     local.enter('alive', ports.clock.now());
     this.announce(metadata);
@@ -300,12 +300,12 @@ export class ClaimHandler {
    * @param pathOf - gives each record's origin, which decides how it is relayed
    */
   merge(nodes: readonly PushPullNode[], pathOf: PathOf = asExchange): void {
-    const from = this.#core.local.name;
+    const from = this.#context.local.name;
     for (const node of nodes) {
       const { incarnation, name } = node;
       switch (node.state) {
         case 'alive':
-          if (this.#isStale(this.#core.table.get(name), node, sameBytes)) continue;
+          if (this.#isStale(this.#context.table.get(name), node, sameBytes)) continue;
           this.alive(asClaim(node), pathOf(name));
           break;
         case 'left':
@@ -321,7 +321,7 @@ export class ClaimHandler {
 
   /** Gossips our record of a member, if it is alive. */
   spreadKnown(name: string): void {
-    const record = this.#core.table.get(name);
+    const record = this.#context.table.get(name);
     if (record?.state === 'alive') this.#spread(aliveClaim(record));
   }
 
@@ -352,13 +352,13 @@ export class ClaimHandler {
       isSame(record.startId, incoming.startId) &&
       incoming.incarnation <= record.incarnation &&
       incoming.incarnation <= HIGH_INCARNATION &&
-      this.#core.delegates.admission?.admitMember === undefined
+      this.#context.delegates.admission?.admitMember === undefined
     );
   }
 
   /** Claims about the local node always pass. Others must pass `allowedNetworks` and the admission hook. */
   #isAdmitted(claim: AliveMessage, endpoint: Address): boolean {
-    const { delegates, allowedNetworks, local } = this.#core;
+    const { delegates, allowedNetworks, local } = this.#context;
     if (claim.node === local.name) return true;
     if (!allowedNetworks.allows(endpoint.host)) return false;
     const { admission } = delegates;
@@ -372,7 +372,7 @@ export class ClaimHandler {
       isLocal: false,
     });
     return callHook(
-      this.#core,
+      this.#context,
       'admitMember',
       () => admission.admitMember?.(member) ?? true,
       false,
@@ -380,17 +380,17 @@ export class ClaimHandler {
   }
 
   #logIgnored({ node }: AliveMessage, endpoint: Address | null, reason: string): void {
-    this.#core.ports.logger.warn({ node, ...endpoint, reason }, 'a claim was ignored');
+    this.#context.ports.logger.warn({ node, ...endpoint, reason }, 'a claim was ignored');
   }
 
   #aliveUnknown(claim: AliveMessage, facts: MemberFacts, path: ClaimPath): void {
-    const { table, config, counters, ports } = this.#core;
+    const { table, config, counters, ports } = this.#context;
     if (claim.incarnation === 0) return counters.add('claims.refused.malformed');
     const { maxMembers } = config.limits;
     if (table.size >= maxMembers) {
       counters.add('claims.refused.limit');
       const text = `the member table is full at ${maxMembers} nodes; new nodes are rejected`;
-      return warnOfLimit(this.#core, 'limits.maxMembers', text, { maxMembers });
+      return warnOfLimit(this.#context, 'limits.maxMembers', text, { maxMembers });
     }
     const record = new MemberRecord(facts, 0, 'dead', ports.clock.now());
     table.insert(record);
@@ -398,7 +398,7 @@ export class ClaimHandler {
   }
 
   #aliveOurselves(claim: AliveMessage, endpoint: Address, path: ClaimPath): void {
-    const { local, newcomers } = this.#core;
+    const { local, newcomers } = this.#context;
     if (this.#isLeaving) return;
     const isOurStart = claim.startId.length > 0 && sameBytes(claim.startId, local.startId);
     if (isOurStart || sameAddress(endpoint, local.address)) {
@@ -414,7 +414,7 @@ export class ClaimHandler {
   }
 
   #accept(record: MemberRecord, claim: AliveMessage, facts: MemberFacts, path: ClaimPath): void {
-    const { counters, events, ports, table } = this.#core;
+    const { counters, events, ports, table } = this.#context;
     this.#endSuspicion(record.name);
     const wasGone = isGone(record);
     const isNewcomer = record.incarnation === 0 || !sameBytes(record.startId, claim.startId);
@@ -440,7 +440,7 @@ export class ClaimHandler {
 
   /** Without start ids, a dead node's name can move to another address only after a timeout. */
   #isReclaimable(record: MemberRecord): boolean {
-    const { config, ports } = this.#core;
+    const { config, ports } = this.#context;
     if (config.wire !== 'memberlist') return false;
     return ports.clock.now() - record.stateChangedAt > RECLAIM_MS;
   }
@@ -451,13 +451,13 @@ export class ClaimHandler {
     if (!sameAddress(record.address, endpoint)) return;
     const isOther = !sameBytes(record.addressBytes, claim.address);
     record.amend({ addressBytes: claim.address });
-    if (isOther) this.#core.table.retold(record);
+    if (isOther) this.#context.table.retold(record);
   }
 
   #verify(record: MemberRecord, claim: AliveMessage, facts: MemberFacts, path: ClaimPath): void {
     const stored = record.startId;
     this.#whenNotVerifying(record.name, record.address, (answers) => {
-      const isKnown = this.#core.table.get(record.name) === record;
+      const isKnown = this.#context.table.get(record.name) === record;
       if (!isKnown || !sameBytes(record.startId, stored)) return;
       if (answers) this.#reportConflict(record, claim, facts.address);
       else this.#replaceProcess(record, claim, facts, path);
@@ -482,28 +482,28 @@ export class ClaimHandler {
   ): void {
     if (!isGone(record)) {
       this.#endSuspicion(record.name);
-      record.enter('dead', this.#core.ports.clock.now());
-      this.#core.table.changed(record);
-      this.#core.events.gone(record);
+      record.enter('dead', this.#context.ports.clock.now());
+      this.#context.table.changed(record);
+      this.#context.events.gone(record);
     }
     this.#accept(record, claim, facts, path);
   }
 
   /** Conflicting claims are not gossiped, so we notify the current holder of the name directly. */
   #reportConflict(record: MemberRecord, claim: AliveMessage, claimed: Address): void {
-    const { counters, events, reminders } = this.#core;
+    const { counters, events, throttle } = this.#context;
     counters.add('claims.refused.conflict');
-    if (!reminders.isDue('conflict', record.name)) return;
+    if (!throttle.isDue('conflict', record.name)) return;
     if (!record.isLocal) this.#hooks.sendDirect(claim, record.address);
     events.nameConflict({ existing: toMember(record), claimed: { ...claimed } });
   }
 
   #refute(accused: number): void {
-    const { local, awareness, counters, events, ports, reminders, table } = this.#core;
+    const { local, awareness, counters, events, ports, throttle, table } = this.#context;
     awareness.apply(1);
     const next = refutingIncarnation(local.incarnation, accused);
     if (next === null) {
-      if (!reminders.isDue('incarnation')) return;
+      if (!throttle.isDue('incarnation')) return;
       events.warn('WARN_INCARNATION_EXHAUSTED', 'no greater incarnation is left to refute with');
       return;
     }
@@ -517,12 +517,12 @@ export class ClaimHandler {
   /** Handles an accusation that we already refuted. The accuser missed the refutation, so we resend it. */
   #oldAccusation(record: MemberRecord, accuser: string): void {
     if (!record.isLocal || this.#isLeaving) return;
-    const from = this.#core.table.get(accuser);
+    const from = this.#context.table.get(accuser);
     if (from?.state === 'alive' && !from.isLocal && this.#falsePositives.mayRefuteDirectly()) {
       this.#hooks.sendDirect(aliveClaim(record), from.address);
     }
     if (!this.#falsePositives.mayRepeat) return;
-    this.#core.counters.add('refutations.repeated');
+    this.#context.counters.add('refutations.repeated');
     this.#spread(aliveClaim(record));
   }
 
@@ -532,14 +532,14 @@ export class ClaimHandler {
   }
 
   #spread(claim: AliveMessage | SuspectMessage | DeadMessage, finished?: () => void): void {
-    if (claim.node === this.#core.local.name) this.#falsePositives.announced();
-    spreadClaim(this.#core, claim, finished);
+    if (claim.node === this.#context.local.name) this.#falsePositives.announced();
+    spreadClaim(this.#context, claim, finished);
     this.#hooks.nudge();
   }
 
   /** Passes a claim from gossip or from the newcomer around the ring. The Go wire uses random gossip only. */
   #spreadNewcomer(claim: AliveMessage, path: ClaimPath): void {
-    const { config, newcomers, ports } = this.#core;
+    const { config, newcomers, ports } = this.#context;
     // If gossip rounds are off, the claim is piggybacked on probes.
     if (!goesRound(config)) {
       if (path !== 'known') this.#spread(claim);
@@ -549,18 +549,18 @@ export class ClaimHandler {
       newcomers.keepSilent(claim.node, ports.clock.now());
     if (path === 'known') return this.#hooks.nudgeNewcomers();
     if (path === 'exchange') return this.#spread(claim);
-    spreadNewcomer(this.#core, claim);
+    spreadNewcomer(this.#context, claim);
     if (path !== 'newcomer') newcomers.heard(claim.node, path);
     this.#hooks.nudgeNewcomers();
   }
 
   /** Handles a duplicate of our current claim. The sender no longer needs it from us, but others may. */
   #onDuplicate(record: MemberRecord, incoming: AliveMessage, from: Address): void {
-    const { newcomers } = this.#core;
+    const { newcomers } = this.#context;
     if (incoming.incarnation !== record.incarnation) return;
     if (record.state === 'alive' && newcomers.isSilent(record.name)) {
       this.#spreadNewcomer(incoming, from);
-    } else if (!newcomers.heard(record.name, from) && answerNewcomer(this.#core, record, from)) {
+    } else if (!newcomers.heard(record.name, from) && answerNewcomer(this.#context, record, from)) {
       this.#hooks.nudgeNewcomers();
     }
   }

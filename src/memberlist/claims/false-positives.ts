@@ -24,24 +24,24 @@ import type { MemberRecord } from '../members/member.ts';
  * that receives nothing for 20 s out of every 40, or loses 80% of its packets (ATC 2018, figures 9 and 10).
  */
 export class FalsePositiveGuard {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #falseDeaths = new WeakMap<MemberRecord, { count: number; at: number }>();
   #announcedAt = -Infinity;
   #refutingSince = -Infinity;
   #directRefutations = 0;
 
-  constructor(core: MemberContext) {
-    this.#core = core;
+  constructor(context: MemberContext) {
+    this.#context = context;
   }
 
   /** Records that a claim about the local node was gossiped. */
   announced(): void {
-    this.#announcedAt = this.#core.ports.clock.now();
+    this.#announcedAt = this.#context.ports.clock.now();
   }
 
   /** Whether our own claim may be gossiped again. The limit is once per probe interval. */
   get mayRepeat(): boolean {
-    const { config, ports } = this.#core;
+    const { config, ports } = this.#context;
     if (!config.suspicion.secondChance) return false;
     return ports.clock.now() - this.#announcedAt >= probeIntervalMs(config);
   }
@@ -49,7 +49,7 @@ export class FalsePositiveGuard {
   /** Milliseconds between repeats of our unconfirmed accusation, or null if it is not repeated. */
   reminderMs(timeout: { readonly minMs: number; readonly maxMs: number }): number | null {
     const isLong = timeout.maxMs > timeout.minMs;
-    return this.#core.config.suspicion.secondChance && isLong ? timeout.minMs : null;
+    return this.#context.config.suspicion.secondChance && isLong ? timeout.minMs : null;
   }
 
   /**
@@ -57,7 +57,7 @@ export class FalsePositiveGuard {
    * a pause receives hundreds of accusations, and gossip reaches most of those accusers anyway.
    */
   mayRefuteDirectly(): boolean {
-    const { config, ports } = this.#core;
+    const { config, ports } = this.#context;
     if (!config.suspicion.secondChance) return false;
     const now = ports.clock.now();
     if (now - this.#refutingSince >= probeIntervalMs(config)) {
@@ -73,7 +73,7 @@ export class FalsePositiveGuard {
    * random, between two and three probe timeouts, so that members do not all ping at once.
    */
   finalProbeMs(): number | null {
-    const { config, ports } = this.#core;
+    const { config, ports } = this.#context;
     const { suspicion, probe } = config;
     if (!suspicion.secondChance || probe.intervalMs === false) return null;
     return (2 + randomFraction(ports.random)) * probe.timeoutMs;
@@ -83,7 +83,7 @@ export class FalsePositiveGuard {
   refutedDeath(record: MemberRecord, startId: Uint8Array): void {
     if (startId.length === 0) return;
     const count = Math.min(this.#count(record) + 1, MAX_COUNT);
-    this.#falseDeaths.set(record, { count, at: this.#core.ports.clock.now() });
+    this.#falseDeaths.set(record, { count, at: this.#context.ports.clock.now() });
   }
 
   /** Clears the count when a new process takes over the name. */
@@ -93,14 +93,14 @@ export class FalsePositiveGuard {
 
   /** The suspicion timeout multiplier for this member: 1, 3, 6 or 9. */
   timeoutMultiplier(record: MemberRecord): number {
-    if (!this.#core.config.suspicion.secondChance) return 1;
+    if (!this.#context.config.suspicion.secondChance) return 1;
     return Math.max(1, this.#count(record) * MULTIPLIER_STEP);
   }
 
   #count(record: MemberRecord): number {
     const known = this.#falseDeaths.get(record);
     if (known === undefined) return 0;
-    return this.#core.ports.clock.now() - known.at < FORGET_MS ? known.count : 0;
+    return this.#context.ports.clock.now() - known.at < FORGET_MS ? known.count : 0;
   }
 }
 

@@ -17,7 +17,7 @@ import { isMember } from '../members/member.ts';
  * There is no warning if the machine never had the address, which means that traffic is forwarded from it.
  */
 export class OwnAddress {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #announce: () => void;
   #bound: Address | null = null;
   /** The interface that has the advertised address, or null if none does. */
@@ -26,14 +26,14 @@ export class OwnAddress {
   readonly #formerHosts = new Set<string>();
 
   /** @param announce - gossips the local record */
-  constructor(core: MemberContext, announce: () => void) {
-    this.#core = core;
+  constructor(context: MemberContext, announce: () => void) {
+    this.#context = context;
     this.#announce = announce;
   }
 
   /** Makes the initial choice, right after the sockets are bound. */
   choose(bound: Address): AdvertiseChoice {
-    const { config, ports } = this.#core;
+    const { config, ports } = this.#context;
     const interfaces = ports.transport.interfaceAddresses();
     this.#bound = bound;
     const choice = chooseAdvertiseHost(bound, config.advertiseAddress, interfaces);
@@ -43,7 +43,7 @@ export class OwnAddress {
 
   /** Checks that the machine still has the address. */
   review(): void {
-    const { local, ports } = this.#core;
+    const { local, ports } = this.#context;
     if (this.#bound === null || this.#found === null || !isMember(local)) return;
     const { host: former } = local.address;
     const interfaces = ports.transport.interfaceAddresses();
@@ -58,11 +58,11 @@ export class OwnAddress {
 
   /** Returns a member's current address. A member at one of our old addresses shares this machine and moved too. */
   currentAddress({ host, port }: Address): Address {
-    return { host: this.#formerHosts.has(host) ? this.#core.local.address.host : host, port };
+    return { host: this.#formerHosts.has(host) ? this.#context.local.address.host : host, port };
   }
 
   #move(former: string, host: string, interfaces: readonly InterfaceAddress[]): void {
-    const { events, local, ports } = this.#core;
+    const { events, local, ports } = this.#context;
     const startId = new Uint8Array(local.startId.length);
     ports.entropy.fill(startId);
     local.amend({ startId });
@@ -74,8 +74,8 @@ export class OwnAddress {
   }
 
   #askForRestart(former: string, interfaces: readonly InterfaceAddress[]): void {
-    const { events, reminders } = this.#core;
-    if (!reminders.isDue('address')) return;
+    const { events, throttle } = this.#context;
+    if (!throttle.isDue('address')) return;
     const hosts = interfaces.map(({ host }) => host);
     const text =
       `this machine no longer has the address ${former}, which this node advertises: restart it ` +
@@ -84,11 +84,11 @@ export class OwnAddress {
   }
 
   get #isFixed(): boolean {
-    return !isWildcard(this.#bound?.host) || this.#core.config.advertiseAddress !== null;
+    return !isWildcard(this.#bound?.host) || this.#context.config.advertiseAddress !== null;
   }
 
   #take(host: string, interfaces: readonly InterfaceAddress[]): void {
-    const { config, local } = this.#core;
+    const { config, local } = this.#context;
     const port = config.advertisePort ?? this.#bound?.port ?? local.address.port;
     this.#found = interfaces.find((each) => each.host === host) ?? null;
     local.amend({ addressBytes: hostToBytes(host), address: { host, port } });

@@ -45,8 +45,8 @@ export interface LimitUse {
 
 /** The components that contribute to the stats. */
 export interface StatsSources {
-  readonly core: MemberContext;
-  readonly rules: { accusersOf(name: string): readonly string[] };
+  readonly context: MemberContext;
+  readonly claims: { accusersOf(name: string): readonly string[] };
   readonly server: { readonly openCount: number };
   readonly pushPull: { readonly servedCount: number };
   readonly answers: { readonly relayedCount: number };
@@ -55,8 +55,8 @@ export interface StatsSources {
 
 /** Returns the current sizes and counters. */
 export function collectStats(sources: StatsSources): MemberlistStats {
-  const { core } = sources;
-  const { awareness, loopHealth, newcomers, queue, table, userQueue } = core;
+  const { context } = sources;
+  const { awareness, loopHealth, newcomers, queue, table, userQueue } = context;
   return {
     members: table.memberCount(),
     knownNodes: table.size,
@@ -68,25 +68,25 @@ export function collectStats(sources: StatsSources): MemberlistStats {
     stalledMs: loopHealth.lostMs,
     longestStallMs: loopHealth.stalls.longestMs,
     limits: limitsOf(sources),
-    counters: allCounters(core),
+    counters: allCounters(context),
   };
 }
 
-function suspectsOf({ core, rules }: StatsSources): MemberlistStats['suspects'] {
-  if (core.table.countStates().suspect === 0) return {};
-  const suspects = core.table.all().filter(({ state }) => state === 'suspect');
-  return Object.fromEntries(suspects.map(({ name }) => [name, rules.accusersOf(name)]));
+function suspectsOf({ context, claims }: StatsSources): MemberlistStats['suspects'] {
+  if (context.table.countStates().suspect === 0) return {};
+  const suspects = context.table.all().filter(({ state }) => state === 'suspect');
+  return Object.fromEntries(suspects.map(({ name }) => [name, claims.accusersOf(name)]));
 }
 
 /** Returns the current usage of each limit. */
 export function limitsOf({
-  core,
+  context,
   server,
   pushPull,
   answers,
   inbound,
-}: Omit<StatsSources, 'rules'>): MemberlistStats['limits'] {
-  const { config, newcomers, queue, table, userQueue } = core;
+}: Omit<StatsSources, 'claims'>): MemberlistStats['limits'] {
+  const { config, newcomers, queue, table, userQueue } = context;
   const use = (limit: keyof MemberlistLimits, used: number): LimitUse => {
     return { used, allowed: config.limits[limit] };
   };

@@ -19,41 +19,41 @@ import type { Channel } from './reachability.ts';
 
 /** Warns that a configurable limit is reached or near. The option has the same name in every layer. */
 export function warnOfLimit(
-  core: MemberContext,
+  context: MemberContext,
   option: `limits.${keyof MemberlistLimits}`,
   message: string,
   fields: Readonly<Record<string, unknown>> = {},
 ): void {
-  if (!core.reminders.isDue('limit', option)) return;
-  core.events.warn('WARN_LIMIT', `${option}: ${message}`, { option, ...fields });
+  if (!context.throttle.isDue('limit', option)) return;
+  context.events.warn('WARN_LIMIT', `${option}: ${message}`, { option, ...fields });
 }
 
 /** Warns about a fixed limit; the message suggests a workaround. @param subject - reported once a minute */
 export function warnOfFixedLimit(
-  core: MemberContext,
+  context: MemberContext,
   subject: string,
   message: string,
   fields: Readonly<Record<string, unknown>>,
 ): void {
-  if (!core.reminders.isDue('limit', subject)) return;
-  core.events.warn('WARN_LIMIT', message, fields);
+  if (!context.throttle.isDue('limit', subject)) return;
+  context.events.warn('WARN_LIMIT', message, fields);
 }
 
 /** Warns that a message is too large to gossip. @param subject - the message's owner */
 export function warnOfOversize(
-  core: MemberContext,
+  context: MemberContext,
   subject: string,
   message: string,
   fields: Readonly<Record<string, unknown>> = {},
 ): void {
-  if (!core.reminders.isDue('oversize', subject)) return;
-  core.events.warn('WARN_OVERSIZE', message, fields);
+  if (!context.throttle.isDue('oversize', subject)) return;
+  context.events.warn('WARN_OVERSIZE', message, fields);
 }
 
 /** Warns if an exchange failed because the process ran out of file descriptors. */
-export function warnOfDescriptors(core: MemberContext, error: GossipError): void {
-  if (error.fields['reason'] !== 'descriptors' || !core.reminders.isDue('descriptors')) return;
-  core.events.warn('WARN_DESCRIPTORS', `cannot reach other members: ${NO_DESCRIPTORS}`);
+export function warnOfDescriptors(context: MemberContext, error: GossipError): void {
+  if (error.fields['reason'] !== 'descriptors' || !context.throttle.isDue('descriptors')) return;
+  context.events.warn('WARN_DESCRIPTORS', `cannot reach other members: ${NO_DESCRIPTORS}`);
 }
 
 /** Fraction of a limit at which warnings start. */
@@ -64,7 +64,7 @@ export const NEAR_LIMIT_SHARE = 0.6;
  * anything else is logged. Each source and cause is reported once a minute, up to 64 reports a minute.
  */
 export function warnOfRefusal(
-  core: MemberContext,
+  context: MemberContext,
   what: 'packets' | 'streams',
   from: Address,
   refusal: Refusal,
@@ -72,13 +72,13 @@ export function warnOfRefusal(
   const { code } = refusal;
   const advice = ADVICE[code];
   if (advice === undefined) {
-    core.ports.logger.warn({ what, code, ...from }, 'junk was refused');
+    context.ports.logger.warn({ what, code, ...from }, 'junk was refused');
     return;
   }
-  if (!core.reminders.isDue(what, `${code} ${from.host}`)) return;
+  if (!context.throttle.isDue(what, `${code} ${from.host}`)) return;
   const { message } = refusal.explain();
   const text = `${what} from ${formatAddress(from)} are refused: ${message}; ${advice}`;
-  core.events.warn('WARN_FOREIGN_TRAFFIC', text, { code, ...from });
+  context.events.warn('WARN_FOREIGN_TRAFFIC', text, { code, ...from });
 }
 
 /** The suggested fix for each error code. */
@@ -92,15 +92,15 @@ const ADVICE: { readonly [Code in ErrorCode]?: string } = {
 
 /** Warns the operator when peers cannot reach this member. */
 export function watchReachability(
-  core: () => MemberContext,
+  context: () => MemberContext,
   o: Pick<MemberContext, 'config' | 'ports'>,
 ): Reachability {
   return new Reachability({
     clock: o.ports.clock,
     creditMs: CREDIT_INTERVALS * probeIntervalMs(o.config),
-    maxSilenceMs: (way) => maxSilenceMs(core(), way),
+    maxSilenceMs: (way) => maxSilenceMs(context(), way),
     onSilent: (way, silentMs) => {
-      warnOfUnreached(core(), way, silentMs);
+      warnOfUnreached(context(), way, silentMs);
     },
   });
 }
@@ -122,9 +122,9 @@ const SILENT_EXCHANGES = 30;
 /** Maximum credit for one reply, in probe intervals. */
 const CREDIT_INTERVALS = 3;
 
-function warnOfUnreached(core: MemberContext, way: Channel, silentMs: number): void {
-  const { events, local, ports, reminders } = core;
-  if (!reminders.isDue('unreached', way)) return;
+function warnOfUnreached(context: MemberContext, way: Channel, silentMs: number): void {
+  const { events, local, ports, throttle } = context;
+  if (!throttle.isDue('unreached', way)) return;
   const { address } = local;
   const hosts = ports.transport.interfaceAddresses().map(({ host }) => host);
   const seconds = Math.round(silentMs / 1000);
@@ -147,8 +147,11 @@ function warnOfUnreached(core: MemberContext, way: Channel, silentMs: number): v
 }
 
 /** Warns that a member answers over TCP only. */
-export function warnOfBlockedUdp(core: MemberContext, { name: node, address }: MemberRecord): void {
-  const { events, local } = core;
+export function warnOfBlockedUdp(
+  context: MemberContext,
+  { name: node, address }: MemberRecord,
+): void {
+  const { events, local } = context;
   const isOtherFamily = address.host.includes(':') !== local.address.host.includes(':');
   const advice = isOtherFamily
     ? "one of the two listens on IPv4 only: set its bindAddress to '::'"
@@ -159,11 +162,11 @@ export function warnOfBlockedUdp(core: MemberContext, { name: node, address }: M
 
 /** Warns that packets of `lostBytes` do not reach a member. */
 export function warnOfPathMtu(
-  core: MemberContext,
+  context: MemberContext,
   { name: node, address }: MemberRecord,
   lostBytes: number,
 ): void {
-  const { events, path } = core;
+  const { events, path } = context;
   const { packetBytes } = path;
   const text =
     `packets of ${lostBytes} bytes do not reach ${node} at ${formatAddress(address)}, those of ${packetBytes} do, so ` +
@@ -180,11 +183,11 @@ export function warnOfLoopback({ events }: MemberContext, host: string): void {
 
 /** Warns that this machine's clock is behind a peer's. */
 export function warnOfClockBehind(
-  { events, reminders }: MemberContext,
+  { events, throttle }: MemberContext,
   from: Address,
   behindMs: number,
 ): void {
-  if (!reminders.isDue('clock')) return;
+  if (!throttle.isDue('clock')) return;
   const seconds = Math.round(behindMs / 1000);
   const text =
     `the clock of this machine is ${seconds} s behind the time reported by ${formatAddress(from)}: ` +
@@ -194,7 +197,7 @@ export function warnOfClockBehind(
 
 /** Tells the operator to rotate the key. */
 export function warnOfWornKey(
-  core: MemberContext,
+  context: MemberContext,
   { fingerprint }: RingKey,
   estimate: KeyWearEstimate,
 ): void {
@@ -203,5 +206,5 @@ export function warnOfWornKey(
     `the ring has sealed some 2^${Math.floor(Math.log2(sealedMessages * Math.max(1, members)))} messages with ` +
     `key ${fingerprint}, and AES-GCM allows 2^32: rotate the key (rotateKey)`;
   const limitMessages = MAX_SEALED_MESSAGES;
-  core.events.warn('WARN_KEY_WORN', text, { fingerprint, ...estimate, limitMessages });
+  context.events.warn('WARN_KEY_WORN', text, { fingerprint, ...estimate, limitMessages });
 }

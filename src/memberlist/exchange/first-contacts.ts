@@ -21,21 +21,21 @@ export interface FirstContact {
  * Invariant: a record that one seed sent and another did not is gossiped.
  */
 export class FirstContacts {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #spread: (name: string) => void;
   #open = 0;
   /** The names present in every reply so far; null before the first reply. */
   #known: Set<string> | null = null;
 
   /** @param spread - gossips our record of a member, if we have one */
-  constructor(core: MemberContext, spread: (name: string) => void) {
-    this.#core = core;
+  constructor(context: MemberContext, spread: (name: string) => void) {
+    this.#context = context;
     this.#spread = spread;
   }
 
   /** Starts an exchange. Returns null if we already have peers, whose records go out with the request. */
   begin(): FirstContact | null {
-    const { config, table } = this.#core;
+    const { config, table } = this.#context;
     if (!goesRound(config)) return null;
     if (table.size > 1) return null;
     this.#open += 1;

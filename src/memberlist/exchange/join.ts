@@ -64,7 +64,7 @@ interface Contact {
  * reject all but the first hundred or so nodes.
  */
 export class Joiner {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #hooks: JoinerHooks;
   readonly #targets: readonly JoinTarget[];
   readonly #tasks: SideBySide;
@@ -75,11 +75,11 @@ export class Joiner {
   #isOver = false;
 
   /** @param targets - must already be validated */
-  constructor(core: MemberContext, targets: readonly JoinTarget[], hooks: JoinerHooks) {
-    this.#core = core;
+  constructor(context: MemberContext, targets: readonly JoinTarget[], hooks: JoinerHooks) {
+    this.#context = context;
     this.#hooks = hooks;
     this.#targets = [...targets];
-    this.#tasks = new SideBySide(core.ports.clock, () => {
+    this.#tasks = new SideBySide(context.ports.clock, () => {
       this.#finish();
     });
   }
@@ -99,9 +99,9 @@ export class Joiner {
   }
 
   #resolve(target: JoinTarget): Task {
-    const endpoint = parseJoinTarget(target, defaultPort(this.#core));
+    const endpoint = parseJoinTarget(target, defaultPort(this.#context));
     return (ended) => {
-      resolveJoinTarget(this.#core.ports.resolver, endpoint, (error, endpoints) => {
+      resolveJoinTarget(this.#context.ports.resolver, endpoint, (error, endpoints) => {
         if (this.#isOver) return;
         if (error !== null) this.#failed(target, null, error);
         const chosen = this.#hooks.choose?.(endpoints) ?? endpoints;
@@ -129,8 +129,8 @@ export class Joiner {
       const pauseMs = BUSY_PAUSES_MS[pauses];
       const isWorthIt = error !== null && pauses < retriesAfter(error);
       if (!isWorthIt || pauseMs === undefined) return done(error);
-      this.#core.counters.add('joins.retried');
-      const { clock, random } = this.#core.ports;
+      this.#context.counters.add('joins.retried');
+      const { clock, random } = this.#context.ports;
       const timer = clock.schedule(pauseMs * (0.5 + randomFraction(random)), () => {
         this.#ask(contact, pauses + 1, done);
       });
@@ -142,7 +142,7 @@ export class Joiner {
 
   #answered(from: Address): void {
     this.#contacted += 1;
-    const { clock } = this.#core.ports;
+    const { clock } = this.#context.ports;
     if (this.#grace !== null || this.#isOurselves(from)) return;
     this.#grace = clock.schedule(GRACE_MS, () => {
       this.#finish();
@@ -151,14 +151,17 @@ export class Joiner {
 
   /** A node may be one of its own seeds. Reaching itself does not count as finding a peer. */
   #isOurselves(from: Address): boolean {
-    const { local, table } = this.#core;
+    const { local, table } = this.#context;
     return sameAddress(from, local.address) || table.memberCount() <= 1;
   }
 
   #failed(to: JoinTarget, address: Address | null, error: GossipError): void {
-    const target = shownTarget(to, defaultPort(this.#core));
-    this.#core.ports.logger.debug({ target, code: error.code }, 'a join target was not contacted');
-    const isOurs = namesNode(to, this.#core.local.name) || isOwnAddress(this.#core, address);
+    const target = shownTarget(to, defaultPort(this.#context));
+    this.#context.ports.logger.debug(
+      { target, code: error.code },
+      'a join target was not contacted',
+    );
+    const isOurs = namesNode(to, this.#context.local.name) || isOwnAddress(this.#context, address);
     this.#failures.push({ target, error, isOurs });
   }
 
@@ -182,30 +185,30 @@ export class Joiner {
  * lacks a required name
  */
 export function createJoin(
-  core: MemberContext,
+  context: MemberContext,
   pushPull: PushPull,
   targets: readonly JoinTarget[],
   done: (error: GossipError | null, contacted: number) => void,
 ): Joiner {
-  checkJoinTargets(core, targets);
-  return new Joiner(core, targets, {
+  checkJoinTargets(context, targets);
+  return new Joiner(context, targets, {
     exchange: (to, answered) => pushPull.exchange(to, true, answered),
     done: (contacted, failures) => {
       if (contacted > 0) pushPull.followUp();
-      done(judgeJoin(core, contacted, failures), contacted);
+      done(judgeJoin(context, contacted, failures), contacted);
     },
   });
 }
 
-function checkJoinTargets(core: MemberContext, targets: readonly JoinTarget[]): void {
+function checkJoinTargets(context: MemberContext, targets: readonly JoinTarget[]): void {
   const given: unknown = targets;
   if (!Array.isArray(given)) {
     const text = 'join takes a list of targets, even for one';
     throw new StateError('ERR_ARGUMENT_INVALID', text, { targets: given });
   }
   for (const target of targets) {
-    parseJoinTarget(target, defaultPort(core));
-    if (!core.config.requireNodeNames || joinTargetName(target) !== null) continue;
+    parseJoinTarget(target, defaultPort(context));
+    if (!context.config.requireNodeNames || joinTargetName(target) !== null) continue;
     const text = 'a join target must include the node name: name/host:port';
     throw new StateError('ERR_NODE_NAME_REQUIRED', text, { target });
   }
@@ -213,7 +216,7 @@ function checkJoinTargets(core: MemberContext, targets: readonly JoinTarget[]): 
 
 /** Returns an error if every target failed. If only some failed, warns about them. */
 function judgeJoin(
-  core: MemberContext,
+  context: MemberContext,
   contacted: number,
   failures: readonly JoinFailure[],
 ): GossipError | null {
@@ -221,7 +224,7 @@ function judgeJoin(
   if (contacted > 0) {
     const attempts = failures.filter(({ isOurs }) => !isOurs).map(asAttempt);
     const text = `${attempts.length} join targets could not be contacted`;
-    if (attempts.length > 0) core.events.warn('WARN_JOIN_PARTIAL', text, { attempts });
+    if (attempts.length > 0) context.events.warn('WARN_JOIN_PARTIAL', text, { attempts });
     return null;
   }
   const attempts = failures.map(asAttempt);

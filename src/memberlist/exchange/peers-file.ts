@@ -12,20 +12,20 @@ import { isMember } from '../members/member.ts';
  * once and then ignored, since the node can run without it.
  */
 export class PeersFile {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #path: string;
   #timer: Timer | null = null;
   #isOpen = false;
   #saved = '';
 
-  constructor(core: MemberContext, path: string) {
-    this.#core = core;
+  constructor(context: MemberContext, path: string) {
+    this.#context = context;
     this.#path = path;
   }
 
   /** Reads the peers saved by an earlier process, then saves again whenever the membership changes. */
   start(done: (peers: readonly Address[]) => void): void {
-    const { ports, events } = this.#core;
+    const { ports, events } = this.#context;
     this.#isOpen = true;
     ports.files.read(this.#path, (error, text, doubt) => {
       if (!this.#isOpen) return;
@@ -48,14 +48,14 @@ export class PeersFile {
 
   #saveSoon(): void {
     if (!this.#isOpen || this.#timer !== null) return;
-    this.#timer = this.#core.ports.clock.schedule(SAVE_DELAY_MS, () => {
+    this.#timer = this.#context.ports.clock.schedule(SAVE_DELAY_MS, () => {
       this.#timer = null;
       this.#save();
     });
   }
 
   #save(): void {
-    const { table, ports, counters } = this.#core;
+    const { table, ports, counters } = this.#context;
     const peers = table
       .all()
       .filter((record) => !record.isLocal && isMember(record))
@@ -89,7 +89,7 @@ export class PeersFile {
   /** Skips an invalid entry, so that one typo does not lose the other peers. */
   #parsePeer(peer: string): readonly Address[] {
     try {
-      return [parseJoinTarget(peer.trim(), this.#core.local.address.port)];
+      return [parseJoinTarget(peer.trim(), this.#context.local.address.port)];
     } catch (error) {
       this.#warn('has an invalid entry, which is skipped', error);
       return [];
@@ -97,8 +97,8 @@ export class PeersFile {
   }
 
   #warn(what: string, error: unknown): void {
-    const { events, reminders } = this.#core;
-    if (!reminders.isDue('peers file')) return;
+    const { events, throttle } = this.#context;
+    if (!throttle.isDue('peers file')) return;
     const reason = error instanceof Error ? error.message : String(error);
     const text = `the peers file ${this.#path} ${what}: ${reason}`;
     events.warn('WARN_PEERS_FILE', text, { path: this.#path });

@@ -64,7 +64,7 @@ export interface PushPullHooks {
  * @remarks memberlist pushPullNode; SWIM leaves anti-entropy out
  */
 export class PushPull {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #client: StreamClient;
   readonly #hooks: PushPullHooks;
   readonly #ticker: Ticker | null;
@@ -77,18 +77,18 @@ export class PushPull {
   /** Members that replied without sums. A restart replaces a member's facts, so we notice an upgrade. */
   readonly #legacyPeers = new WeakSet<MemberFacts>();
 
-  constructor(core: MemberContext, client: StreamClient, hooks: PushPullHooks) {
-    this.#core = core;
+  constructor(context: MemberContext, client: StreamClient, hooks: PushPullHooks) {
+    this.#context = context;
     this.#client = client;
     this.#hooks = hooks;
-    this.#firstContacts = new FirstContacts(core, hooks.spread);
-    this.#records = new LocalRecords(core.table);
-    const { intervalMs } = core.config.pushPull;
+    this.#firstContacts = new FirstContacts(context, hooks.spread);
+    this.#records = new LocalRecords(context.table);
+    const { intervalMs } = context.config.pushPull;
     this.#ticker =
       intervalMs === false
         ? null
-        : new Ticker(core.ports, {
-            intervalMs: () => pushPullScaleMs(intervalMs, core.table.size),
+        : new Ticker(context.ports, {
+            intervalMs: () => pushPullScaleMs(intervalMs, context.table.size),
             onTick: () => {
               this.#round();
             },
@@ -143,17 +143,17 @@ export class PushPull {
    * @returns the reply: our state as it was before theirs is merged
    */
   serve(request: PushPullMessage, stream: ServedStream): StreamMessage {
-    const { config, counters, ports } = this.#core;
+    const { config, counters, ports } = this.#context;
     const { maxConcurrentPushPulls: limit } = config.limits;
     if (this.#serving >= limit) {
       counters.add('pushPulls.refused');
       const text = `${limit} push/pulls are being served; more are refused`;
-      warnOfLimit(this.#core, 'limits.maxConcurrentPushPulls', text, { limit });
+      warnOfLimit(this.#context, 'limits.maxConcurrentPushPulls', text, { limit });
       return { type: 'error', reason: 'busy', text: 'too many push/pulls at once' };
     }
     counters.add('pushPulls.served');
     const reply = this.#replyTo(request);
-    watchStateSize(this.#core, 'sent', reply);
+    watchStateSize(this.#context, 'sent', reply);
     this.#serving += 1;
     let unfinished = 2;
     const finishOne = (): void => {
@@ -182,7 +182,7 @@ export class PushPull {
    */
   followUp(): void {
     if (this.#ticker === null || this.#followUp !== null) return;
-    const { config, ports, table } = this.#core;
+    const { config, ports, table } = this.#context;
     if (goesRound(config) && table.size > MAX_FOLLOW_UP_MEMBERS) return;
     const { clock, random } = ports;
     const delayMs = FOLLOW_UP_MS * (1 + randomFraction(random));
@@ -194,7 +194,7 @@ export class PushPull {
 
   #round(): void {
     if (this.#isBusy) return;
-    const [target] = this.#core.table.pick(
+    const [target] = this.#context.table.pick(
       1,
       (record) => record.state === 'alive' && !record.isLocal,
     );
@@ -203,17 +203,17 @@ export class PushPull {
     const done: PushPullCallback = (error) => {
       this.#isBusy = false;
       if (error === null) return;
-      this.#core.counters.add('pushPulls.failed');
-      this.#core.ports.logger.warn({ node: target.name, code: error.code }, 'push/pull failed');
+      this.#context.counters.add('pushPulls.failed');
+      this.#context.ports.logger.warn({ node: target.name, code: error.code }, 'push/pull failed');
     };
-    if (this.#core.wire.name === 'protobuf' && !this.#legacyPeers.has(target.facts)) {
+    if (this.#context.wire.name === 'protobuf' && !this.#legacyPeers.has(target.facts)) {
       this.#compare(target.facts, done);
     } else this.exchange(target.address, false, done);
   }
 
   #compare(peer: MemberFacts, done: PushPullCallback): void {
     this.#countStart(peer.address, false);
-    const records = this.#records.sums(bucketCountFor(this.#core.table.size));
+    const records = this.#records.sums(bucketCountFor(this.#context.table.size));
     const ours = { records, state: this.#stateSum() };
     const userState = ours.state.length === 0 ? this.#userState(false) : NO_BYTES;
     this.#send(peer.address, partial(ours, [], userState), done, (reply) => {
@@ -230,7 +230,7 @@ export class PushPull {
 
   /** Sends whatever still differs after we have merged the reply. */
   #push(to: Address, ours: PushPullSums, theirs: PushPullSums, done: PushPullCallback): void {
-    const { counters } = this.#core;
+    const { counters } = this.#context;
     const wereEqual = sameBytes(ours.records, theirs.records);
     if (wereEqual) counters.add('pushPulls.unchanged');
     const nodes = wereEqual ? [] : this.#records.compare(theirs.records).nodes;
@@ -246,15 +246,15 @@ export class PushPull {
     // A push needs only an acknowledgement.
     if (theirs.records.length === 0) return partial(NO_SUMS, [], NO_BYTES);
     const { sums: records, nodes } = this.#records.compare(theirs.records);
-    if (sameBytes(records, theirs.records)) this.#core.counters.add('pushPulls.unchanged');
+    if (sameBytes(records, theirs.records)) this.#context.counters.add('pushPulls.unchanged');
     const state = this.#stateSum();
     const hasState = state.length > 0 && sameBytes(state, theirs.state);
     return partial({ records, state }, nodes, hasState ? NO_BYTES : this.#userState(false));
   }
 
   #countStart(to: Address, isJoin: boolean): void {
-    this.#core.counters.add('pushPulls.started');
-    this.#core.ports.logger.debug({ ...to, isJoin }, 'starting a push/pull');
+    this.#context.counters.add('pushPulls.started');
+    this.#context.ports.logger.debug({ ...to, isJoin }, 'starting a push/pull');
   }
 
   /** @returns a function that cancels the request */
@@ -264,8 +264,8 @@ export class PushPull {
     onError: PushPullCallback,
     onReply: (reply: PushPullMessage) => void,
   ): () => void {
-    watchStateSize(this.#core, 'sent', request);
-    const options = { wantsReply: true, timeoutMs: this.#core.config.limits.streamTimeoutMs };
+    watchStateSize(this.#context, 'sent', request);
+    const options = { wantsReply: true, timeoutMs: this.#context.config.limits.streamTimeoutMs };
     return this.#client.exchange(to, request, options, (error, reply) => {
       if (error !== null) return onError(error);
       if (reply?.type === 'pushPull') return onReply(reply);
@@ -280,20 +280,20 @@ export class PushPull {
   }
 
   #userState(isJoin: boolean): Uint8Array {
-    const { user } = this.#core.delegates;
+    const { user } = this.#context.delegates;
     const read = (): Uint8Array =>
       requireBytes(user?.localState?.(isJoin) ?? NO_BYTES, 'localState');
-    return callHook(this.#core, 'localState', read, NO_BYTES);
+    return callHook(this.#context, 'localState', read, NO_BYTES);
   }
 
   #stateSum(): Uint8Array {
-    const { user } = this.#core.delegates;
-    return callHook(this.#core, 'stateSum', () => user?.stateSum?.() ?? NO_BYTES, NO_BYTES);
+    const { user } = this.#context.delegates;
+    return callHook(this.#context, 'stateSum', () => user?.stateSum?.() ?? NO_BYTES, NO_BYTES);
   }
 
   #merge(message: PushPullMessage, isJoin: boolean, pathOf: PathOf, done: PushPullCallback): void {
     const { nodes, userState } = message;
-    watchStateSize(this.#core, 'received', message);
+    watchStateSize(this.#context, 'received', message);
     const error = this.#incompatibility(nodes) ?? this.#refusal(nodes, isJoin);
     if (error !== null) return done(error);
     this.#mergeSlice(nodes, pathOf, 0, () => {
@@ -304,9 +304,9 @@ export class PushPull {
 
   #mergeUserState(userState: Uint8Array, isJoin: boolean): void {
     if (userState.length === 0) return;
-    const { user } = this.#core.delegates;
+    const { user } = this.#context.delegates;
     const merge = (): void => user?.mergeRemoteState?.(userState, isJoin);
-    callHook(this.#core, 'mergeRemoteState', merge, undefined);
+    callHook(this.#context, 'mergeRemoteState', merge, undefined);
   }
 
   #mergeSlice(
@@ -317,9 +317,9 @@ export class PushPull {
   ): void {
     const end = start + MERGE_SLICE;
     this.#hooks.merge(nodes.slice(start, end), pathOf);
-    this.#core.counters.add('pushPulls.slices');
+    this.#context.counters.add('pushPulls.slices');
     if (end >= nodes.length) return done();
-    const turn = this.#core.ports.clock.afterPendingInput(() => {
+    const turn = this.#context.ports.clock.afterPendingInput(() => {
       this.#turns.delete(turn);
       this.#mergeSlice(nodes, pathOf, end, done);
     });
@@ -327,12 +327,12 @@ export class PushPull {
   }
 
   #refusal(nodes: readonly PushPullNode[], isJoin: boolean): GossipError | null {
-    const { admission } = this.#core.delegates;
+    const { admission } = this.#context.delegates;
     if (!isJoin || admission?.admitMerge === undefined) return null;
-    const members = nodes.map((node) => remoteMember(node, this.#core.local.name));
-    if (callHook(this.#core, 'admitMerge', () => admission.admitMerge?.(members) ?? true, false))
+    const members = nodes.map((node) => remoteMember(node, this.#context.local.name));
+    if (callHook(this.#context, 'admitMerge', () => admission.admitMerge?.(members) ?? true, false))
       return null;
-    this.#core.counters.add('pushPulls.mergeRefused');
+    this.#context.counters.add('pushPulls.mergeRefused');
     return new StateError('ERR_MERGE_REFUSED', 'the admission delegate refused to merge', {
       nodes: members.length,
     });

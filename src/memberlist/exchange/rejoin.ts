@@ -38,7 +38,7 @@ export interface RejoinHooks {
  * two sides forget each other (Serf adds its own reconnect).
  */
 export class Rejoin {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #hooks: RejoinHooks;
   readonly #lost: LostMembers;
   readonly #tickers: Ticker[] = [];
@@ -51,12 +51,12 @@ export class Rejoin {
   #isOpen = false;
   #first: Timer | null = null;
 
-  constructor(core: MemberContext, hooks: RejoinHooks) {
-    this.#core = core;
+  constructor(context: MemberContext, hooks: RejoinHooks) {
+    this.#context = context;
     this.#hooks = hooks;
-    const { reconnectIntervalMs, bootstrapIntervalMs, peersFile } = core.config.rejoin;
-    this.#peersFile = peersFile === null ? null : new PeersFile(core, peersFile);
-    this.#lost = new LostMembers(core.ports.random, reconnectIntervalMs || 0);
+    const { reconnectIntervalMs, bootstrapIntervalMs, peersFile } = context.config.rejoin;
+    this.#peersFile = peersFile === null ? null : new PeersFile(context, peersFile);
+    this.#lost = new LostMembers(context.ports.random, reconnectIntervalMs || 0);
     this.#reconnect = this.#addTicker(reconnectIntervalMs, {
       onTick: () => {
         this.#callLost();
@@ -75,7 +75,7 @@ export class Rejoin {
    * If no members remain, returns known dead nodes and the seeds.
    */
   lastKnown(): readonly JoinTarget[] {
-    const { ports, table } = this.#core;
+    const { ports, table } = this.#context;
     const others = table.all().filter(({ isLocal }) => !isLocal);
     const pick = (wanted: (record: MemberRecord) => boolean): JoinTarget[] =>
       sample(ports.random, others.filter(wanted), MAX_LAST_KNOWN).map(({ name, address }) => {
@@ -88,9 +88,9 @@ export class Rejoin {
 
   start(): void {
     this.#isOpen = true;
-    const { listeners } = this.#core.events;
+    const { listeners } = this.#context.events;
     listeners.on('fail', ({ name, host, port }) => {
-      this.#lost.add({ name, endpoint: { host, port } }, this.#core.ports.clock.now());
+      this.#lost.add({ name, endpoint: { host, port } }, this.#context.ports.clock.now());
       this.#reconnect?.wake();
     });
     listeners.on('join', ({ name }) => this.#lost.delete(name));
@@ -98,7 +98,7 @@ export class Rejoin {
     for (const ticker of this.#tickers) ticker.start();
     this.#peersFile?.start((peers) => {
       this.#saved = peers;
-      this.#first = this.#core.ports.clock.schedule(0, () => {
+      this.#first = this.#context.ports.clock.schedule(0, () => {
         this.#findMissing();
       });
     });
@@ -130,7 +130,7 @@ export class Rejoin {
     if (!Array.isArray(given)) {
       throw new StateError('ERR_ARGUMENT_INVALID', 'seeds must be an array', { targets });
     }
-    const { config, local, ports } = this.#core;
+    const { config, local, ports } = this.#context;
     for (const target of targets) parseJoinTarget(target, local.address.port);
     this.remember(targets);
     if (config.rejoin.bootstrapIntervalMs === false) return;
@@ -142,13 +142,13 @@ export class Rejoin {
 
   #addTicker(intervalMs: number | false, o: Omit<TickerOptions, 'intervalMs'>): Ticker | null {
     if (intervalMs === false) return null;
-    const ticker = new Ticker(this.#core.ports, { intervalMs: () => intervalMs, ...o });
+    const ticker = new Ticker(this.#context.ports, { intervalMs: () => intervalMs, ...o });
     this.#tickers.push(ticker);
     return ticker;
   }
 
   #callLost(): void {
-    const { counters, ports, table } = this.#core;
+    const { counters, ports, table } = this.#context;
     if (this.#isCalling) return;
     const lost = this.#lost.next(table.memberCount(), ports.clock.now());
     if (lost === null) return;
@@ -166,11 +166,11 @@ export class Rejoin {
   /** Contacts seeds that are not members and, if this node is alone, the saved peers. */
   #findMissing(): void {
     if (!this.#isOpen) return;
-    const { counters, table } = this.#core;
+    const { counters, table } = this.#context;
     const isAlone = this.#saved.length > 0 && table.memberCount() <= 1;
     this.#search?.abandon();
     const targets = isAlone ? [...this.#saved, ...this.#targets] : this.#targets;
-    this.#search = new Joiner(this.#core, targets, {
+    this.#search = new Joiner(this.#context, targets, {
       choose: (endpoints) => withoutMembers(table, endpoints),
       exchange: (to, done) => {
         counters.add('rejoin.attempts');
@@ -187,7 +187,7 @@ export class Rejoin {
   }
 
   readonly #countContact = (error: GossipError | null): void => {
-    if (error === null) this.#core.counters.add('rejoin.contacts');
+    if (error === null) this.#context.counters.add('rejoin.contacts');
   };
 }
 

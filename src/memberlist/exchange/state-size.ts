@@ -12,11 +12,11 @@ import { NEAR_LIMIT_SHARE, warnOfFixedLimit, warnOfLimit } from '../events/warni
  * @remarks memberlist warns at the same threshold, but only for received state
  */
 export function watchStateSize(
-  core: MemberContext,
+  context: MemberContext,
   way: 'sent' | 'received',
   { nodes, userState }: PushPullMessage,
 ): void {
-  const { config } = core;
+  const { config } = context;
   const warnAbove = (
     size: number,
     limit: number,
@@ -26,16 +26,16 @@ export function watchStateSize(
     warn(Math.floor((100 * size) / limit), { way, size, limit });
   };
   // A comparison sends few records, but the next join will need them all.
-  const recordCount = way === 'sent' ? core.table.size : nodes.length;
+  const recordCount = way === 'sent' ? context.table.size : nodes.length;
   warnAbove(recordCount, config.limits.maxMembers, (percent, fields) => {
     const text = `a ${way} push/pull is at ${percent} % of the limit`;
-    warnOfLimit(core, 'limits.maxMembers', text, fields);
+    warnOfLimit(context, 'limits.maxMembers', text, fields);
   });
   warnAbove(userState.length, MAX_USER_STATE_BYTES, (percent, fields) => {
     const text =
       `the list of networks that members are on (localState of a Memberlist) takes ${percent} % of the push/pull ` +
       `size limit: leave unused networks`;
-    warnOfFixedLimit(core, 'user state', text, fields);
+    warnOfFixedLimit(context, 'user state', text, fields);
   });
   if (config.wire !== 'memberlist') return;
   let bytes = userState.length;
@@ -44,7 +44,7 @@ export function watchStateSize(
     const text =
       `member and network state takes ${percent} % of the push/pull size limit of Go nodes: shorten the ` +
       `metadata of members, or split the ring`;
-    warnOfFixedLimit(core, 'push/pull', text, fields);
+    warnOfFixedLimit(context, 'push/pull', text, fields);
   });
 }
 

@@ -16,7 +16,7 @@ import type { PacketSender } from './packet-sender.ts';
  * @remarks memberlist gossip, plus an immediate first send (Go waits for the next tick)
  */
 export class Gossip {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #sender: PacketSender;
   readonly #ticker: Ticker | null;
   readonly #budget: TokenBucket;
@@ -26,16 +26,16 @@ export class Gossip {
   #slotStartedAt = Number.NEGATIVE_INFINITY;
   #slotPackets = 0;
 
-  constructor(core: MemberContext, sender: PacketSender) {
-    this.#core = core;
+  constructor(context: MemberContext, sender: PacketSender) {
+    this.#context = context;
     this.#sender = sender;
-    const { intervalMs, maxBytesPerSecond } = core.config.gossip;
-    this.#budget = new TokenBucket(core.ports.clock, { perSecond: maxBytesPerSecond });
-    this.#newcomers = new NewcomerGossip(core, sender, this.#budget);
+    const { intervalMs, maxBytesPerSecond } = context.config.gossip;
+    this.#budget = new TokenBucket(context.ports.clock, { perSecond: maxBytesPerSecond });
+    this.#newcomers = new NewcomerGossip(context, sender, this.#budget);
     this.#ticker =
       intervalMs === false
         ? null
-        : new Ticker(core.ports, {
+        : new Ticker(context.ports, {
             intervalMs: () => intervalMs,
             onTick: () => {
               this.round();
@@ -43,9 +43,9 @@ export class Gossip {
             },
             // Stall detection also relies mostly on this ticker.
             isIdle: () =>
-              !core.loopHealth.needsTimers &&
+              !context.loopHealth.needsTimers &&
               !sender.mayHaveBroadcasts() &&
-              !core.newcomers.needsRounds,
+              !context.newcomers.needsRounds,
           });
   }
 
@@ -67,7 +67,7 @@ export class Gossip {
   nudge(): void {
     this.#sender.broadcastQueued();
     this.#ticker?.wake();
-    if (!this.#isOpen || this.#prompt !== null || !this.#core.config.gossip.prompt) return;
+    if (!this.#isOpen || this.#prompt !== null || !this.#context.config.gossip.prompt) return;
     this.#schedulePrompt(PROMPT_MS);
   }
 
@@ -96,7 +96,7 @@ export class Gossip {
   hurry(): () => void {
     let timer: Timer | null = null;
     const next = (): void => {
-      timer = this.#core.ports.clock.schedule(HURRIED_ROUND_MS, () => {
+      timer = this.#context.ports.clock.schedule(HURRIED_ROUND_MS, () => {
         this.round();
         if (timer !== null) next();
       });
@@ -109,7 +109,7 @@ export class Gossip {
   }
 
   #schedulePrompt(delayMs: number): void {
-    this.#prompt = this.#core.ports.clock.schedule(delayMs, () => {
+    this.#prompt = this.#context.ports.clock.schedule(delayMs, () => {
       this.#prompt = null;
       this.#sendFresh();
     });
@@ -117,7 +117,7 @@ export class Gossip {
 
   /** Sends new updates to several members, within the slot's packet limit and the byte budget. */
   #sendFresh(): void {
-    const now = this.#core.ports.clock.now();
+    const now = this.#context.ports.clock.now();
     if (now - this.#slotStartedAt >= PROMPT_SLOT_MS) {
       this.#slotStartedAt = now;
       this.#slotPackets = 0;
@@ -147,7 +147,7 @@ export class Gossip {
   }
 
   #targets(): MemberRecord[] {
-    const { table, config, ports } = this.#core;
+    const { table, config, ports } = this.#context;
     const goneSince = ports.clock.now() - config.gossip.toTheDeadMs;
     return table.pick(config.gossip.nodes, (record) => {
       if (record.isLocal || record.state === 'left') return false;

@@ -34,7 +34,7 @@ export interface InboundHandlers {
  * wrong label, key or wire is reported once a minute per source.
  */
 export class Inbound {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #handlers: InboundHandlers;
   readonly #inbox: UserInbox;
   #isOpen = true;
@@ -43,10 +43,10 @@ export class Inbound {
   /** The current packet's key fingerprint, until it is passed to `onKeyUsed`. */
   #unreportedKey: string | null = null;
 
-  constructor(core: MemberContext, handlers: InboundHandlers) {
-    this.#core = core;
+  constructor(context: MemberContext, handlers: InboundHandlers) {
+    this.#context = context;
     this.#handlers = handlers;
-    this.#inbox = new UserInbox(core);
+    this.#inbox = new UserInbox(context);
   }
 
   /** The number of user messages queued for delivery. */
@@ -63,7 +63,7 @@ export class Inbound {
   /** Handles one datagram. */
   onPacket(datagram: Uint8Array, from: Address): void {
     if (!this.#isOpen) return;
-    const { wire, counters, replays } = this.#core;
+    const { wire, counters, replays } = this.#context;
     counters.add('packets.received');
     counters.add('packets.receivedBytes', datagram.length);
     if (isKeyMessage(datagram)) return this.#handlers.onKeyMessage(datagram, from);
@@ -86,7 +86,7 @@ export class Inbound {
   }
 
   #dispatch(message: Uint8Array, from: Address, depth: number): void {
-    const { wire } = this.#core;
+    const { wire } = this.#context;
     if (message[0] === MESSAGE_TYPE.compound) this.#dispatchParts(message, from, depth);
     else if (message[0] === MESSAGE_TYPE.compress) this.#dispatchInflated(message, from, depth);
     else if (message[0] === MESSAGE_TYPE.user) this.#inbox.push(message.slice(1), from);
@@ -103,7 +103,7 @@ export class Inbound {
   }
 
   #dispatchParts(compound: Uint8Array, from: Address, depth: number): void {
-    const { counters, ports } = this.#core;
+    const { counters, ports } = this.#context;
     if (depth >= MAX_COMPOUND_NESTING) return counters.add('packets.dropped.ERR_CODEC_LIMIT');
     const { parts, lostParts } = splitCompound(compound);
     if (lostParts > 0) {
@@ -119,7 +119,7 @@ export class Inbound {
 
   /** All compressed parts of a packet share one size budget, even when nested. A failed part exhausts it. */
   #dispatchInflated(compressed: Uint8Array, from: Address, depth: number): void {
-    const { counters, wire } = this.#core;
+    const { counters, wire } = this.#context;
     const leftBytes = this.#inflatedBytesLeft;
     if (depth >= MAX_COMPOUND_NESTING || leftBytes === 0) {
       return counters.add('packets.dropped.ERR_CODEC_LIMIT');
@@ -139,15 +139,15 @@ export class Inbound {
       if (error instanceof GossipError && error.code !== 'ERR_INTERNAL') {
         return this.#refuse(new Refusal(error.code, () => error), from);
       }
-      this.#core.counters.add('packets.dropped.ERR_INTERNAL');
-      this.#core.ports.logger.error({ error }, 'a packet handler threw');
+      this.#context.counters.add('packets.dropped.ERR_INTERNAL');
+      this.#context.ports.logger.error({ error }, 'a packet handler threw');
     }
   }
 
   #refuse(refusal: Refusal, from: Address): void {
-    this.#core.counters.add(`packets.dropped.${refusal.code}`);
+    this.#context.counters.add(`packets.dropped.${refusal.code}`);
     const warn = (): void => {
-      warnOfRefusal(this.#core, 'packets', from, refusal);
+      warnOfRefusal(this.#context, 'packets', from, refusal);
     };
     if (refusal.code === 'ERR_KEY_MISMATCH') this.#handlers.onForeignKey(from, warn);
     else warn();

@@ -13,7 +13,7 @@ import type { PacketSender } from './packet-sender.ts';
  * {@link BURST_GATHER_MS}, so that a mass start does not cost every member one packet per newcomer.
  */
 export class NewcomerGossip {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #sender: PacketSender;
   readonly #budget: TokenBucket;
   #timer: Timer | null = null;
@@ -21,8 +21,8 @@ export class NewcomerGossip {
   #sentAt = Number.NEGATIVE_INFINITY;
 
   /** @param budget - shared with this member's other gossip */
-  constructor(core: MemberContext, sender: PacketSender, budget: TokenBucket) {
-    this.#core = core;
+  constructor(context: MemberContext, sender: PacketSender, budget: TokenBucket) {
+    this.#context = context;
     this.#sender = sender;
     this.#budget = budget;
   }
@@ -40,7 +40,7 @@ export class NewcomerGossip {
 
   /** Schedules a send. Call it when there is a new announcement or a new peer. */
   nudge(): void {
-    const { neighbours, newcomers, ports } = this.#core;
+    const { neighbours, newcomers, ports } = this.#context;
     if (!this.#isOpen || this.#timer !== null || !newcomers.hasFresh) return;
     if (neighbours.both().length === 0) return;
     const { clock } = ports;
@@ -53,7 +53,7 @@ export class NewcomerGossip {
 
   /** Resends announcements that were not echoed back. Runs on each gossip tick. */
   repeat(intervalMs: number): void {
-    const { newcomers, ports } = this.#core;
+    const { newcomers, ports } = this.#context;
     const now = ports.clock.now();
     newcomers.forgetSilent(now - SILENT_INTERVALS * intervalMs);
     if (newcomers.length === 0) return;
@@ -67,7 +67,7 @@ export class NewcomerGossip {
   }
 
   #sendFresh(): void {
-    const { config, neighbours, newcomers, ports } = this.#core;
+    const { config, neighbours, newcomers, ports } = this.#context;
     const room = this.#room();
     for (let packet = 0; packet < MAX_FRESH_PACKETS && this.#budget.hasCredit(); packet += 1) {
       const beside = neighbours.both();
@@ -89,7 +89,7 @@ export class NewcomerGossip {
   /** Picks random members. Excludes the neighbours, which would take a duplicate to mean their echo was lost. */
   #others(count: number): MemberRecord[] {
     if (count <= 0) return [];
-    const { neighbours, table } = this.#core;
+    const { neighbours, table } = this.#context;
     const beside = neighbours.both();
     return table.pick(count, (record) => {
       return !record.isLocal && isMember(record) && !beside.includes(record);

@@ -19,7 +19,7 @@ import { warnOfOversize } from '../events/warnings.ts';
 export type SendCallback = (error: GossipError | null) => void;
 
 /**
- * Packs messages into packets that fit the path size (`core.path`), including all overhead.
+ * Packs messages into packets that fit the path size (`context.path`), including all overhead.
  *
  * ```
  *   [label] [seal | checksum] [compound count, lengths] message [news …]
@@ -30,7 +30,7 @@ export type SendCallback = (error: GossipError | null) => void;
  * @remarks SWIM section 4.1, infection-style dissemination; memberlist sendMsg
  */
 export class PacketSender {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #endpoints: EndpointIndex;
   /** At 1 or more, user broadcasts get priority in the next packet. */
   #userCredit = 0;
@@ -38,10 +38,10 @@ export class PacketSender {
   /** The queues were empty at the last check, and nothing has been queued since. */
   #isQuiet = false;
 
-  constructor(core: MemberContext) {
-    this.#core = core;
-    this.#userShare = core.config.gossip.userBroadcastShare;
-    this.#endpoints = new EndpointIndex(core.table);
+  constructor(context: MemberContext) {
+    this.#context = context;
+    this.#userShare = context.config.gossip.userBroadcastShare;
+    this.#endpoints = new EndpointIndex(context.table);
   }
 
   /**
@@ -50,19 +50,19 @@ export class PacketSender {
    * @param to - the destination; omit it for a size that suits any peer
    */
   roomBytes(to?: Address): number {
-    return this.#core.path.packetBytes - this.overheadBytes(to);
+    return this.#context.path.packetBytes - this.overheadBytes(to);
   }
 
   /** Returns the maximum envelope overhead, which depends on the destination's protocol version. */
   overheadBytes(to?: Address): number {
-    return this.#core.wire.packets.overheadBytes(
+    return this.#context.wire.packets.overheadBytes(
       to === undefined ? NEWEST_PEER : this.#optionsFor(to),
     );
   }
 
   /** Sends one message and piggybacks as much gossip as fits. */
   sendWithGossip(to: Address, message: PacketMessage, done?: SendCallback): void {
-    const encoded = this.#core.wire.encodePacketMessage(message);
+    const encoded = this.#context.wire.encodePacketMessage(message);
     if (!this.mayHaveBroadcasts()) {
       this.#giveCredit(0);
       this.#sendGroup(to, [encoded], done);
@@ -74,7 +74,7 @@ export class PacketSender {
 
   /** Sends messages together, without piggybacked gossip. */
   sendTogether(to: Address, messages: readonly PacketMessage[], done?: SendCallback): void {
-    const parts = messages.map((message) => this.#core.wire.encodePacketMessage(message));
+    const parts = messages.map((message) => this.#context.wire.encodePacketMessage(message));
     this.sendParts(to, parts, done);
   }
 
@@ -98,7 +98,7 @@ export class PacketSender {
    * Sends one message padded to `packetBytes`, ignoring the current size limit. The padding is an unsolicited ack.
    */
   sendPadded(to: Address, message: PacketMessage, packetBytes: number): void {
-    const encoded = this.#core.wire.encodePacketMessage(message);
+    const encoded = this.#context.wire.encodePacketMessage(message);
     const fixedBytes = this.overheadBytes(to) + COMPOUND_HEADER_BYTES + 2 * COMPOUND_PART_BYTES;
     const padding = this.#padding(packetBytes - fixedBytes - encoded.length);
     this.sendAlone([to], encodeCompound([encoded, padding]));
@@ -108,7 +108,7 @@ export class PacketSender {
   #padding(lengthBytes: number): Uint8Array {
     const ackOf = (payloadBytes: number): Uint8Array => {
       const payload = incompressible(Math.max(0, payloadBytes));
-      return this.#core.wire.encodePacketMessage({ type: 'ack', seq: PADDING_SEQ, payload });
+      return this.#context.wire.encodePacketMessage({ type: 'ack', seq: PADDING_SEQ, payload });
     };
     const headerBytes = ackOf(lengthBytes).length - lengthBytes;
     return ackOf(lengthBytes - headerBytes);
@@ -135,7 +135,7 @@ export class PacketSender {
    * @returns bytes handed to the network
    */
   sendAlone(to: readonly Address[], message: Uint8Array, done?: SendCallback): number {
-    const { wire } = this.#core;
+    const { wire } = this.#context;
     const sealed = to.length === 1 ? null : new Map<number | undefined, Uint8Array>();
     let sentBytes = 0;
     for (const address of to) {
@@ -150,7 +150,7 @@ export class PacketSender {
   }
 
   #sendDatagram(to: Address, datagram: Uint8Array, done?: SendCallback): void {
-    const { counters, ports } = this.#core;
+    const { counters, ports } = this.#context;
     counters.add('packets.sent');
     counters.add('packets.sentBytes', datagram.length);
     ports.transport.sendPacket(to, datagram, (error) => {
@@ -164,7 +164,7 @@ export class PacketSender {
 
   /** Returns the envelope options. They depend on the recipient only on the memberlist wire. */
   #optionsFor(to: Address): PacketOptions {
-    if (this.#core.config.wire !== 'memberlist') return NO_OPTIONS;
+    if (this.#context.config.wire !== 'memberlist') return NO_OPTIONS;
     const peerMaxVersion = this.#endpoints.find(to)?.versions[1];
     return peerMaxVersion === undefined ? NO_OPTIONS : { peerMaxVersion };
   }
@@ -174,14 +174,14 @@ export class PacketSender {
     const message = group.length === 1 ? only : encodeCompound(group);
     const roomBytes = this.roomBytes(to);
     if (message.length <= roomBytes) {
-      const datagram = this.#core.wire.packets.seal(message, this.#optionsFor(to));
+      const datagram = this.#context.wire.packets.seal(message, this.#optionsFor(to));
       this.#sendDatagram(to, datagram, done);
       return datagram.length;
     }
     const sizeBytes = message.length;
     const text = `a message of ${sizeBytes} bytes does not fit into a packet`;
-    this.#core.counters.add('packets.oversized');
-    this.#core.ports.clock.afterPendingInput(() => {
+    this.#context.counters.add('packets.oversized');
+    this.#context.ports.clock.afterPendingInput(() => {
       done?.(new StateError('ERR_PACKET_TOO_LARGE', text, { sizeBytes, limitBytes: roomBytes }));
     });
     return 0;
@@ -210,12 +210,13 @@ export class PacketSender {
   /** Whether there may be gossip to send. This check makes gossip nearly free in an idle cluster. */
   mayHaveBroadcasts(): boolean {
     if (this.#isQuiet) return false;
-    const { queue, userQueue, delegates } = this.#core;
+    const { queue, userQueue, delegates } = this.#context;
     if (queue.length > 0 || userQueue.length > 0) return true;
     const { user } = delegates;
     const mayOffer = (): boolean => user?.hasBroadcasts?.() !== false;
     this.#isQuiet =
-      user?.getBroadcasts === undefined || !callHook(this.#core, 'hasBroadcasts', mayOffer, true);
+      user?.getBroadcasts === undefined ||
+      !callHook(this.#context, 'hasBroadcasts', mayOffer, true);
     return !this.#isQuiet;
   }
 
@@ -236,7 +237,7 @@ export class PacketSender {
    */
   takeBroadcasts(limitBytes: number, freshOnly: boolean): Uint8Array[] {
     if (limitBytes <= COMPOUND_PART_BYTES) return [];
-    const { queue } = this.#core;
+    const { queue } = this.#context;
     const isUsersTurn = this.#userCredit >= 1;
     const first = isUsersTurn ? this.#takeUserBroadcasts(limitBytes, freshOnly) : [];
     const room = limitBytes - costOf(first, COMPOUND_PART_BYTES);
@@ -258,7 +259,7 @@ export class PacketSender {
   /** Takes queued user broadcasts, then the delegate's, and prefixes each with its type byte. */
   #takeUserBroadcasts(roomBytes: number, freshOnly: boolean): Uint8Array[] {
     if (roomBytes <= USER_PART_BYTES) return [];
-    const { userQueue, delegates } = this.#core;
+    const { userQueue, delegates } = this.#context;
     const queued = freshOnly
       ? userQueue.takeFresh(USER_PART_BYTES, roomBytes)
       : userQueue.getBroadcasts(USER_PART_BYTES, roomBytes);
@@ -267,7 +268,7 @@ export class PacketSender {
     if (user?.getBroadcasts === undefined || left <= USER_PART_BYTES)
       return queued.map(asUserMessage);
     const offered = callHook(
-      this.#core,
+      this.#context,
       'getBroadcasts',
       () => listOfBytes(user.getBroadcasts?.(USER_PART_BYTES, left, freshOnly) ?? []),
       [],
@@ -285,10 +286,10 @@ export class PacketSender {
       return true;
     });
     if (fitting.length < offered.length) {
-      this.#core.counters.add('hooks.oversizedBroadcasts', offered.length - fitting.length);
+      this.#context.counters.add('hooks.oversizedBroadcasts', offered.length - fitting.length);
       const sizeBytes = offered.reduce((sum, message) => sum + message.length + USER_PART_BYTES, 0);
       const text = 'the delegate returned broadcasts beyond its byte limit; they were dropped';
-      warnOfOversize(this.#core, 'getBroadcasts', text, { sizeBytes, limitBytes: room });
+      warnOfOversize(this.#context, 'getBroadcasts', text, { sizeBytes, limitBytes: room });
     }
     return fitting;
   }

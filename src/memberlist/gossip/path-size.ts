@@ -49,7 +49,7 @@ interface Search {
  * older members do not measure their own outgoing paths.
  */
 export class PathSize {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #ping: SizedPing;
   readonly #sizes: readonly number[];
   /** Addresses due for measurement. Address objects are interned, so identity works as a key. */
@@ -61,16 +61,16 @@ export class PathSize {
   #search: Search | null = null;
   #nextAt = 0;
 
-  constructor(core: MemberContext, ping: SizedPing) {
-    this.#core = core;
+  constructor(context: MemberContext, ping: SizedPing) {
+    this.#context = context;
     this.#ping = ping;
-    this.#sizes = packetSizes(core.config);
+    this.#sizes = packetSizes(context.config);
   }
 
   /** Called when a member acks a direct probe. Starts a measurement if one is due. */
   answered(record: MemberRecord): void {
     if (this.#search !== null || this.#sizes.length === 1) return;
-    const { path, ports } = this.#core;
+    const { path, ports } = this.#context;
     const { address } = record;
     const now = ports.clock.now();
     const isDue = this.#due.delete(address) || now >= this.#nextAt;
@@ -89,7 +89,7 @@ export class PathSize {
 
   /** Called when a peer measures its path to us with `paddingBytes` of padding. */
   onPadding(paddingBytes: number, { host, port }: Address): void {
-    if (paddingBytes + PING_BYTES < this.#core.path.packetBytes) {
+    if (paddingBytes + PING_BYTES < this.#context.path.packetBytes) {
       this.#due.add(sharedAddress(host, port));
     }
   }
@@ -119,15 +119,15 @@ export class PathSize {
     this.#end();
     if (at === 0) this.#narrow.delete(record);
     else if (at > first) this.#narrow.set(record, size);
-    const { config, path, queue, userQueue } = this.#core;
+    const { config, path, queue, userQueue } = this.#context;
     for (const known of this.#narrow.keys()) if (!isMember(known)) this.#narrow.delete(known);
     const former = path.packetBytes;
-    setPacketBytes(this.#core, Math.min(config.maxPacketBytes, ...this.#narrow.values()));
+    setPacketBytes(this.#context, Math.min(config.maxPacketBytes, ...this.#narrow.values()));
     if (path.packetBytes >= former) return;
-    const roomBytes = broadcastRoomBytes(this.#core);
+    const roomBytes = broadcastRoomBytes(this.#context);
     queue.dropLongerThan(roomBytes);
     userQueue.dropLongerThan(roomBytes - USER_TYPE_BYTES);
-    warnOfPathMtu(this.#core, record, former);
+    warnOfPathMtu(this.#context, record, former);
   }
 }
 

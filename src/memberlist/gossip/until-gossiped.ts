@@ -19,12 +19,12 @@ export interface LocalUpdate {
  * @throws TimeoutError with `ERR_TIMEOUT`, or the signal's reason; the update keeps spreading
  */
 export async function untilGossiped(
-  core: MemberContext,
+  context: MemberContext,
   waiters: Waiters,
   wait: WaitOptions,
   { what, enqueue, onEnd }: LocalUpdate,
 ): Promise<void> {
-  const { events, local, table } = core;
+  const { events, local, table } = context;
   const done = (): void => {
     waiter.resolve(undefined);
   };

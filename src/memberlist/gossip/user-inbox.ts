@@ -26,14 +26,14 @@ interface Waiting {
  * drops the newest when full. With a single thread, only user messages need a queue.
  */
 export class UserInbox {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #waiting: Waiting[] = [];
   #waitingBytes = 0;
   #turn: Timer | null = null;
   #delivered = 0;
 
-  constructor(core: MemberContext) {
-    this.#core = core;
+  constructor(context: MemberContext) {
+    this.#context = context;
   }
 
   /** The number of queued messages. */
@@ -62,7 +62,7 @@ export class UserInbox {
 
   #beginTurn(): void {
     this.#delivered = 0;
-    this.#turn = this.#core.ports.clock.afterPendingInput(() => {
+    this.#turn = this.#context.ports.clock.afterPendingInput(() => {
       this.#turn = null;
       this.#drain();
     });
@@ -70,9 +70,9 @@ export class UserInbox {
 
   #drain(): void {
     if (this.#waiting.length === 0) return;
-    this.#core.counters.add('messages.slices');
+    this.#context.counters.add('messages.slices');
     while (this.#waiting.length > 0 && this.#hasRoom()) {
-      const isLifo = this.#core.config.userMessageOrder === 'lifo';
+      const isLifo = this.#context.config.userMessageOrder === 'lifo';
       const next = (isLifo ? this.#waiting.pop() : this.#waiting.shift()) as Waiting;
       this.#waitingBytes -= next.payload.length;
       this.#deliver(next);
@@ -81,19 +81,19 @@ export class UserInbox {
 
   #deliver({ payload, from }: Waiting): void {
     this.#delivered += 1;
-    const { user } = this.#core.delegates;
-    callHook(this.#core, 'onUserMessage', () => user?.onUserMessage?.(payload, from), undefined);
+    const { user } = this.#context.delegates;
+    callHook(this.#context, 'onUserMessage', () => user?.onUserMessage?.(payload, from), undefined);
   }
 
   #enqueue(message: Waiting): void {
-    const { maxWaitingUserMessages: limit } = this.#core.config.limits;
+    const { maxWaitingUserMessages: limit } = this.#context.config.limits;
     this.#waiting.push(message);
     this.#waitingBytes += message.payload.length;
     while (this.#waiting.length > limit || this.#waitingBytes > MAX_WAITING_BYTES) {
       this.#waitingBytes -= (this.#waiting.shift() as Waiting).payload.length;
-      this.#core.counters.add('messages.dropped');
+      this.#context.counters.add('messages.dropped');
       const text = `the inbound queue of ${limit} user messages is full; the oldest are dropped`;
-      warnOfLimit(this.#core, 'limits.maxWaitingUserMessages', text, { limit });
+      warnOfLimit(this.#context, 'limits.maxWaitingUserMessages', text, { limit });
     }
   }
 }

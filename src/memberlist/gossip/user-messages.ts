@@ -47,12 +47,12 @@ export interface ResolvedTarget {
  * The target and then the size are validated before anything is sent.
  */
 export class Messages {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #sender: PacketSender;
   readonly #client: StreamClient;
 
-  constructor(core: MemberContext, sender: PacketSender, client: StreamClient) {
-    this.#core = core;
+  constructor(context: MemberContext, sender: PacketSender, client: StreamClient) {
+    this.#context = context;
     this.#sender = sender;
     this.#client = client;
   }
@@ -64,7 +64,7 @@ export class Messages {
    */
   resolve(to: MessageTarget): ResolvedTarget {
     if (typeof to === 'string') {
-      const record = this.#core.table.get(to);
+      const record = this.#context.table.get(to);
       if (record !== undefined) return { name: to, endpoint: record.address };
       throw new StateError('ERR_MEMBER_UNKNOWN', `no member is called ${to}`, { node: to });
     }
@@ -79,7 +79,7 @@ export class Messages {
       const text = 'a target must be a member name, or an IP address with a port';
       throw new StateError('ERR_ARGUMENT_INVALID', text, { target: to });
     }
-    if (name === '' && this.#core.config.requireNodeNames) {
+    if (name === '' && this.#context.config.requireNodeNames) {
       const text = 'a message to an address must include the node name';
       throw new StateError('ERR_NODE_NAME_REQUIRED', text, { target: to });
     }
@@ -95,7 +95,7 @@ export class Messages {
 
   /** Sends one packet to each named node, skipping unknown names. */
   sendPacketsToNames(names: readonly string[], message: Uint8Array): void {
-    const { table } = this.#core;
+    const { table } = this.#context;
     this.sendPackets(
       names.flatMap((name) => table.get(name)?.address ?? []),
       message,
@@ -113,7 +113,7 @@ export class Messages {
     done: (error: GossipError | null) => void,
   ): () => void {
     this.assertStreamSize(message);
-    const options = { wantsReply: false, timeoutMs: this.#core.config.limits.streamTimeoutMs };
+    const options = { wantsReply: false, timeoutMs: this.#context.config.limits.streamTimeoutMs };
     return this.#client.exchange(to, { type: 'user', payload: message }, options, done);
   }
 
@@ -126,12 +126,12 @@ export class Messages {
       throw new StateError('ERR_ARGUMENT_INVALID', text, { key });
     }
     const sizeBytes = message.length;
-    const limitBytes = broadcastRoomBytes(this.#core) - USER_TYPE_BYTES;
+    const limitBytes = broadcastRoomBytes(this.#context) - USER_TYPE_BYTES;
     if (sizeBytes > limitBytes) {
       const text = `a broadcast of ${sizeBytes} bytes is above the ${limitBytes} that a packet holds`;
       throw new StateError('ERR_PACKET_TOO_LARGE', text, { sizeBytes, limitBytes });
     }
-    this.#core.userQueue.queue({
+    this.#context.userQueue.queue({
       message: new Uint8Array(message),
       key: key ?? null,
       ...(finished === undefined ? {} : { finished }),
@@ -141,7 +141,7 @@ export class Messages {
   /** @throws StateError with `ERR_MESSAGE_TOO_LARGE` */
   assertStreamSize(message: Uint8Array): void {
     const { length: sizeBytes } = requireBytes(message, 'a message');
-    const limitBytes = this.#core.config.limits.maxStreamMessageBytes;
+    const limitBytes = this.#context.config.limits.maxStreamMessageBytes;
     if (sizeBytes <= limitBytes) return;
     const text = `a message of ${sizeBytes} bytes is above the cap of ${limitBytes}`;
     throw new StateError('ERR_MESSAGE_TOO_LARGE', text, { sizeBytes, limitBytes });
@@ -150,7 +150,7 @@ export class Messages {
   #assertFitsPacket(message: Uint8Array, to: Address): void {
     const overheadBytes = USER_TYPE_BYTES + this.#sender.overheadBytes(to);
     const sizeBytes = message.length + overheadBytes;
-    const limitBytes = this.#core.config.maxDirectPacketBytes;
+    const limitBytes = this.#context.config.maxDirectPacketBytes;
     if (sizeBytes <= limitBytes) return;
     const text = `a packet of ${sizeBytes} bytes is above the cap of ${limitBytes}`;
     throw new StateError('ERR_PACKET_TOO_LARGE', text, { sizeBytes, limitBytes });

@@ -10,19 +10,19 @@ import type { MemberContext } from '../member-context.ts';
  * easily left off. The configured keys then make the cluster look secure.
  */
 export class EncryptionCheck {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #keyring: Keyring;
   #timer: Timer | null = null;
 
-  constructor(core: MemberContext, keyring: Keyring) {
-    this.#core = core;
+  constructor(context: MemberContext, keyring: Keyring) {
+    this.#context = context;
     this.#keyring = keyring;
   }
 
   /** Runs the check. Called at startup and after an address change. */
   run(): void {
     this.stop();
-    const { events, local, ports } = this.#core;
+    const { events, local, ports } = this.#context;
     const { host } = local.address;
     const fault = concernOf(host) === 'public' ? this.#findFault() : null;
     if (fault === null) return;
@@ -38,7 +38,7 @@ export class EncryptionCheck {
   }
 
   #findFault(): string | null {
-    const { verifyIncoming, verifyOutgoing } = this.#core.config.encryption;
+    const { verifyIncoming, verifyOutgoing } = this.#context.config.encryption;
     if (!this.#keyring.isEnabled) return 'nothing is encrypted: set encryption.keys';
     if (!verifyOutgoing) {
       return 'nothing is encrypted in spite of the keys: set encryption.verifyOutgoing to true';

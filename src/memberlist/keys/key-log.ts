@@ -9,14 +9,14 @@ import type { MemberContext } from '../member-context.ts';
  * write raises a warning and is retried with the next key. Nothing blocks on a write.
  */
 export class KeyLog {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #path: string;
   #waiting = '';
   #isWriting = false;
 
   /** @param path - the log file; if missing, it is created readable only by its owner */
-  constructor(core: MemberContext, path: string) {
-    this.#core = core;
+  constructor(context: MemberContext, path: string) {
+    this.#context = context;
     this.#path = path;
   }
 
@@ -31,15 +31,15 @@ export class KeyLog {
     const text = this.#waiting;
     this.#waiting = '';
     this.#isWriting = true;
-    this.#core.ports.files.append(this.#path, text, (error) => {
+    this.#context.ports.files.append(this.#path, text, (error) => {
       this.#isWriting = false;
       if (error === null) {
         this.#write();
         return;
       }
       this.#waiting = text + this.#waiting;
-      const { events, reminders } = this.#core;
-      if (!reminders.isDue('key log')) return;
+      const { events, throttle } = this.#context;
+      if (!throttle.isDue('key log')) return;
       const message = `the key log ${this.#path} cannot be written: ${error.message}`;
       events.warn('WARN_KEY_LOG', message, { path: this.#path });
     });

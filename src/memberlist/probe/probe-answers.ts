@@ -33,14 +33,19 @@ interface Relay {
  * @remarks SWIM section 4.1 (ping-req); Lifeguard section IV-A (nack)
  */
 export class ProbeAnswers {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #sender: PacketSender;
   readonly #acks: AckTable;
   readonly #streamPing: StreamPing;
   readonly #relays = new Set<Relay>();
 
-  constructor(core: MemberContext, sender: PacketSender, acks: AckTable, streamPing: StreamPing) {
-    this.#core = core;
+  constructor(
+    context: MemberContext,
+    sender: PacketSender,
+    acks: AckTable,
+    streamPing: StreamPing,
+  ) {
+    this.#context = context;
     this.#streamPing = streamPing;
     this.#sender = sender;
     this.#acks = acks;
@@ -53,22 +58,22 @@ export class ProbeAnswers {
 
   /** Answers a ping with an ack. */
   onPing(ping: PingMessage, from: Address): void {
-    const { local, counters } = this.#core;
+    const { local, counters } = this.#context;
     if (ping.node !== '' && ping.node !== local.name) {
       counters.add('pings.wrongName');
       const fields = { node: ping.node, ...from };
-      this.#core.ports.logger.warn(fields, 'a probe was meant for another name');
+      this.#context.ports.logger.warn(fields, 'a probe was meant for another name');
       return;
     }
     if (this.#lacksName(ping.sourceNode)) return counters.add('pings.unnamed');
     counters.add('pings.answered');
-    if (ping.sourceNode !== local.name) this.#core.reachability.reached('packets');
-    const { ping: delegate } = this.#core.delegates;
+    if (ping.sourceNode !== local.name) this.#context.reachability.reached('packets');
+    const { ping: delegate } = this.#context.delegates;
     const payload =
       delegate?.ackPayload === undefined
         ? NO_BYTES
         : callHook(
-            this.#core,
+            this.#context,
             'ackPayload',
             () => requireBytes(delegate.ackPayload?.(ping.sourceNode) ?? NO_BYTES, 'ackPayload'),
             NO_BYTES,
@@ -79,7 +84,7 @@ export class ProbeAnswers {
       payload: payload.length <= MAX_ACK_PAYLOAD_BYTES ? payload : NO_BYTES,
     } as const;
     // The sender's endpoint usually matches its record, which saves decoding the address.
-    const record = this.#core.table.get(ping.sourceNode);
+    const record = this.#context.table.get(ping.sourceNode);
     const isKnownSource = record !== undefined && matchesSource(ping, record);
     if (isKnownSource && isReachableHost(record.address.host)) {
       this.#sender.sendWithGossip(record.address, ack);
@@ -93,15 +98,15 @@ export class ProbeAnswers {
 
   /** Pings the target on the requester's behalf. */
   onIndirectPing(request: IndirectPingMessage, from: Address): void {
-    const { config, counters, local, ports } = this.#core;
+    const { config, counters, local, ports } = this.#context;
     if (this.#lacksName(request.sourceNode)) return counters.add('pings.unnamed');
-    const target = endpointOf(request.target, peerPort(this.#core, request.port));
+    const target = endpointOf(request.target, peerPort(this.#context, request.port));
     if (target === null || !isReachableHost(target.host)) return counters.add('pings.badTarget');
     const { maxRelayedProbes } = config.limits;
     if (this.#relays.size >= maxRelayedProbes) {
       counters.add('pings.relayLimit');
       const text = `${maxRelayedProbes} indirect probes are in progress; more are refused`;
-      return warnOfLimit(this.#core, 'limits.maxRelayedProbes', text, { maxRelayedProbes });
+      return warnOfLimit(this.#context, 'limits.maxRelayedProbes', text, { maxRelayedProbes });
     }
     counters.add('pings.relayed');
     const requester = answerTo(request, from);
@@ -151,21 +156,21 @@ export class ProbeAnswers {
     endpoint: Address,
     accuse: (accusation: SuspectMessage) => void,
   ): void {
-    const { config, local, table } = this.#core;
+    const { config, local, table } = this.#context;
     const record = table.get(name);
     // A peer must not be able to make us dial an arbitrary address.
     if (record === undefined || !sameAddress(record.address, endpoint)) return;
     const { incarnation } = record;
     const accusation = { type: 'suspect', incarnation, node: name, from: local.name } as const;
     if (record.state === 'dead') return accuse(accusation);
-    if (!isMember(record) || !wantsStreamPing(this.#core, record)) return;
+    if (!isMember(record) || !wantsStreamPing(this.#context, record)) return;
     this.#streamPing({ name, endpoint }, config.probe.timeoutMs, (outcome) => {
       if (outcome === 'refused') accuse(accusation);
     });
   }
 
   #lacksName(name: string): boolean {
-    return name === '' && this.#core.config.requireNodeNames;
+    return name === '' && this.#context.config.requireNodeNames;
   }
 
   /**
@@ -173,7 +178,7 @@ export class ProbeAnswers {
    * address. Other replies stay as small as the request, so that we cannot be used to amplify a flood.
    */
   #send(name: string, to: Address, message: PacketMessage): void {
-    const record = this.#core.table.get(name);
+    const record = this.#context.table.get(name);
     const isKnown = record !== undefined && sameAddress(record.address, to);
     if (isKnown) this.#sender.sendWithGossip(to, message);
     else this.#sender.sendTogether(to, [message]);

@@ -72,7 +72,7 @@ interface Probe {
  * stalled during it, or if another process took over the name.
  */
 export class Prober {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #sender: PacketSender;
   readonly #acks: AckTable;
   readonly #hooks: ProberHooks;
@@ -87,14 +87,14 @@ export class Prober {
   /** Sequence numbers of pending pings to suspects. */
   readonly #questions = new Set<number>();
 
-  constructor(core: MemberContext, sender: PacketSender, acks: AckTable, hooks: ProberHooks) {
-    this.#core = core;
+  constructor(context: MemberContext, sender: PacketSender, acks: AckTable, hooks: ProberHooks) {
+    this.#context = context;
     this.#sender = sender;
     this.#acks = acks;
     this.#hooks = hooks;
-    const { intervalMs } = core.config.probe;
-    this.#ticker = new Ticker(core.ports, {
-      intervalMs: () => (intervalMs === false ? core.config.gossip.toTheDeadMs : intervalMs),
+    const { intervalMs } = context.config.probe;
+    this.#ticker = new Ticker(context.ports, {
+      intervalMs: () => (intervalMs === false ? context.config.gossip.toTheDeadMs : intervalMs),
       onTick: () => {
         if (intervalMs === false) this.#reap();
         else this.#tick(intervalMs);
@@ -121,7 +121,7 @@ export class Prober {
 
   /** Probes a member out of turn, on a hint that it is gone. While a probe is running, the last call wins. */
   probeSoon(name: string): void {
-    const { config, table } = this.#core;
+    const { config, table } = this.#context;
     const { intervalMs } = config.probe;
     this.#next = table.get(name) ?? null;
     if (intervalMs !== false && this.#next !== null) this.#tick(intervalMs);
@@ -145,10 +145,10 @@ export class Prober {
     done: (roundTripMs: number | null) => void,
     packetBytes: number | null = null,
   ): () => void {
-    const sentAt = this.#core.ports.clock.now();
+    const sentAt = this.#context.ports.clock.now();
     const seq = this.#acks.register(timeoutMs, {
       onAck: () => {
-        done(this.#core.ports.clock.now() - sentAt);
+        done(this.#context.ports.clock.now() - sentAt);
       },
       onExpire: () => {
         done(null);
@@ -170,7 +170,7 @@ export class Prober {
    * @returns a function that cancels the ping without calling `answered`
    */
   pingSuspect(record: MemberRecord, answered: () => void): () => void {
-    const { config, counters } = this.#core;
+    const { config, counters } = this.#context;
     if (this.#questions.size >= MAX_FINAL_PROBES) {
       counters.add('suspicions.askLimit');
       return () => undefined;
@@ -206,7 +206,7 @@ export class Prober {
     }
     const record =
       this.#takeNext() ??
-      this.#core.table.nextProbeTarget(() => {
+      this.#context.table.nextProbeTarget(() => {
         this.#reap();
       });
     if (record !== null) this.#begin(record, intervalMs);
@@ -220,7 +220,7 @@ export class Prober {
 
   /** Removes expired records, one batch per turn of the event loop. */
   #reap(): void {
-    const { config, ports, table } = this.#core;
+    const { config, ports, table } = this.#context;
     const before = ports.clock.now() - config.gossip.toTheDeadMs;
     this.#reaping?.cancel();
     this.#reaping = !table.reap(before, this.#hooks.reaped)
@@ -231,7 +231,7 @@ export class Prober {
   }
 
   #begin(record: MemberRecord, intervalMs: number): void {
-    const { awareness, config, counters, loopHealth, ports } = this.#core;
+    const { awareness, config, counters, loopHealth, ports } = this.#context;
     const lengthMs = awareness.scale(intervalMs);
     if (lengthMs > intervalMs) counters.add('probes.stretched');
     counters.add('probes.started');
@@ -281,7 +281,7 @@ export class Prober {
       probe.successDelta = 0;
       this.#askHelpers(probe);
     };
-    if (record.state === 'suspect' && this.#core.config.suspicion.buddySystem) {
+    if (record.state === 'suspect' && this.#context.config.suspicion.buddySystem) {
       this.#sender.sendTogether(record.address, [ping, this.#suspectClaim(record)], onSent);
     } else {
       this.#sender.sendWithGossip(record.address, ping, onSent);
@@ -291,7 +291,7 @@ export class Prober {
   /** Handles a late ack: tries a stream ping now and schedules the indirect probes. */
   #onAckOverdue(probe: Probe): void {
     if (this.#current !== probe || probe.isIndirect) return;
-    const { config, ports } = this.#core;
+    const { config, ports } = this.#context;
     this.#indirectTimer = ports.clock.schedule(
       (1 - STREAM_PING_SHARE) * config.probe.timeoutMs,
       () => {
@@ -306,7 +306,7 @@ export class Prober {
   #askHelpers(probe: Probe): void {
     if (this.#current !== probe || probe.isIndirect) return;
     probe.isIndirect = true;
-    const { table, config, counters, ports } = this.#core;
+    const { table, config, counters, ports } = this.#context;
     const { record } = probe;
     counters.add('probes.indirect');
     this.#hooks.unanswered(record);
@@ -318,7 +318,7 @@ export class Prober {
       const wantsNack = config.probe.nacks && (helper.versions[1] ?? 0) >= NACK_VERSION;
       if (wantsNack) probe.expectedNacks += 1;
       this.#sender.sendWithGossip(helper.address, {
-        ...pingSource(this.#core.local),
+        ...pingSource(this.#context.local),
         type: 'indirectPing',
         seq: probe.seq,
         node: record.name,
@@ -337,9 +337,9 @@ export class Prober {
 
   #tryStream(probe: Probe): void {
     if (probe.stream !== 'untried') return;
-    probe.stream = wantsStreamPing(this.#core, probe.record) ? 'pending' : 'unwanted';
+    probe.stream = wantsStreamPing(this.#context, probe.record) ? 'pending' : 'unwanted';
     if (probe.stream === 'unwanted') return;
-    const { config, counters, ports } = this.#core;
+    const { config, counters, ports } = this.#context;
     const { intervalMs, timeoutMs: directMs } = config.probe;
     const leftMs = Math.max(1, probe.endsAt - ports.clock.now());
     const isShort = intervalMs !== false && directMs > MAX_TIMEOUT_SHARE * intervalMs;
@@ -357,12 +357,12 @@ export class Prober {
   }
 
   #reportRoundTrip(probe: Probe, payload: Uint8Array): void {
-    const { ping } = this.#core.delegates;
+    const { ping } = this.#context.delegates;
     if (ping?.onPingComplete === undefined || this.#current !== probe) return;
-    const roundTripMs = this.#core.ports.clock.now() - probe.startedAt;
+    const roundTripMs = this.#context.ports.clock.now() - probe.startedAt;
     const member = toMember(probe.record);
     callHook(
-      this.#core,
+      this.#context,
       'onPingComplete',
       () => ping.onPingComplete?.(member, roundTripMs, payload),
       undefined,
@@ -371,7 +371,7 @@ export class Prober {
 
   #succeed(probe: Probe): void {
     if (this.#current !== probe) return;
-    this.#core.awareness.apply(probe.successDelta);
+    this.#context.awareness.apply(probe.successDelta);
     this.#hooks.answered(probe.record, !probe.isIndirect);
     this.#end();
   }
@@ -384,7 +384,7 @@ export class Prober {
 
   #conclude(probe: Probe): void {
     if (this.#current !== probe) return;
-    const { awareness, counters, loopHealth } = this.#core;
+    const { awareness, counters, loopHealth } = this.#context;
     const { record } = probe;
     const isSameProcess =
       sameBytes(record.startId, probe.startId) && sameAddress(record.address, probe.address);
@@ -410,16 +410,16 @@ export class Prober {
     this.#indirectTimer?.cancel();
     if (!this.#hasMissedTick) return;
     this.#hasMissedTick = false;
-    const { intervalMs } = this.#core.config.probe;
+    const { intervalMs } = this.#context.config.probe;
     if (intervalMs !== false) this.#tick(intervalMs);
   }
 
   #suspectClaim({ incarnation, name: node }: MemberRecord): SuspectMessage {
-    return { type: 'suspect', incarnation, node, from: this.#core.local.name };
+    return { type: 'suspect', incarnation, node, from: this.#context.local.name };
   }
 
   #pingMessage(seq: number, node: string): PingMessage {
-    return { type: 'ping', seq, node, ...pingSource(this.#core.local) };
+    return { type: 'ping', seq, node, ...pingSource(this.#context.local) };
   }
 }
 

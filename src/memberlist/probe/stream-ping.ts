@@ -29,11 +29,11 @@ export function createStreamPing(
 }
 
 /** Whether to fall back to a stream ping for this member. */
-export function wantsStreamPing(core: MemberContext, { name, versions }: MemberRecord): boolean {
-  const { streamFallback } = core.config.probe;
+export function wantsStreamPing(context: MemberContext, { name, versions }: MemberRecord): boolean {
+  const { streamFallback } = context.config.probe;
   if ((versions[1] ?? 0) < STREAM_PING_VERSION) return false;
   if (typeof streamFallback === 'boolean') return streamFallback;
-  return callHook(core, 'streamFallback', () => streamFallback(name), true);
+  return callHook(context, 'streamFallback', () => streamFallback(name), true);
 }
 
 /** The first protocol version that supports stream pings. */

@@ -17,29 +17,29 @@ export type TimedPing = (
  * pings, each with four times the usual timeout. If all fail and a final stream ping succeeds, UDP is blocked.
  */
 export class UdpBlocked {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #ping: TimedPing;
   readonly #streamPing: TimedPing;
   #isChecking = false;
 
   constructor(
-    core: MemberContext,
+    context: MemberContext,
     o: { readonly ping: TimedPing; readonly streamPing: TimedPing },
   ) {
-    this.#core = core;
+    this.#context = context;
     this.#ping = o.ping;
     this.#streamPing = o.streamPing;
   }
 
   /** Starts a check after a member answered a probe over a stream but not over UDP. */
   suspected(record: MemberRecord): void {
-    if (this.#isChecking || !this.#core.reminders.isDue('blocked', record.name)) return;
+    if (this.#isChecking || !this.#context.throttle.isDue('blocked', record.name)) return;
     this.#isChecking = true;
     this.#ask(record, PINGS);
   }
 
   #ask(record: MemberRecord, left: number): void {
-    const { config, loopHealth } = this.#core;
+    const { config, loopHealth } = this.#context;
     const { lostMs } = loopHealth;
     const timeoutMs = TIMEOUT_MULTIPLIER * config.probe.timeoutMs;
     this.#ping(record, timeoutMs, (answered) => {
@@ -50,7 +50,7 @@ export class UdpBlocked {
       } else {
         this.#streamPing(record, timeoutMs, (isThere) => {
           this.#isChecking = false;
-          if (isThere) warnOfBlockedUdp(this.#core, record);
+          if (isThere) warnOfBlockedUdp(this.#context, record);
         });
       }
     });

@@ -14,19 +14,19 @@ export interface AnswererParts extends StatusParts, Pings {
 }
 
 /** Answers membership queries and passes all others to the layer above. */
-export function createAnswerer(core: MemberContext, parts: AnswererParts): Answerer {
-  const status = new Status(core, parts);
-  const { above } = core.delegates;
+export function createAnswerer(context: MemberContext, parts: AnswererParts): Answerer {
+  const status = new Status(context, parts);
+  const { above } = context.delegates;
   return (question, signal) => {
     switch (question.ask) {
       case 'status':
         return status.report().then((lines) => joined(lines, above?.status() ?? []));
       case 'probe': {
         const { members } = question;
-        return probePaths(core, parts, Array.isArray(members) ? members : []);
+        return probePaths(context, parts, Array.isArray(members) ? members : []);
       }
       case 'rotate':
-        return rotate(core, parts.clusterKeys);
+        return rotate(context, parts.clusterKeys);
     }
     return above?.answer(question, signal) ?? null;
   };
@@ -37,13 +37,13 @@ export function createAnswerer(core: MemberContext, parts: AnswererParts): Answe
  * before the rotation starts. Any error follows it.
  */
 async function* rotate(
-  core: MemberContext,
+  context: MemberContext,
   clusterKeys: ClusterKeys,
 ): AsyncGenerator<AnswerLine, void> {
-  const key = newKey(core, clusterKeys, {});
+  const key = newKey(context, clusterKeys, {});
   yield { fingerprint: keyFingerprint(key) };
   await new Promise<void>((resolve) => {
-    core.ports.clock.schedule(READ_GRACE_MS, resolve);
+    context.ports.clock.schedule(READ_GRACE_MS, resolve);
   });
   const rotation = { key, isGiven: false, isRevoking: false, isByFile: false, isAutomatic: false };
   await new Promise<void>((resolve, reject) => {

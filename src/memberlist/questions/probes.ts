@@ -19,26 +19,26 @@ export interface Pings {
  * @param names - the members to test; other names are skipped
  */
 export async function* probePaths(
-  core: MemberContext,
+  context: MemberContext,
   pings: Pings,
   names: readonly unknown[],
 ): AsyncGenerator<AnswerLine, void> {
   const records = names
     .slice(0, MAX_PROBED_MEMBERS)
-    .map((name) => core.table.get(String(name)))
+    .map((name) => context.table.get(String(name)))
     .filter((record) => record !== undefined && isMember(record) && !record.isLocal);
   for (let at = 0; at < records.length; at += CONCURRENCY) {
     const some = records.slice(at, at + CONCURRENCY) as MemberRecord[];
-    yield* await Promise.all(some.map((record) => probePath(core, pings, record)));
+    yield* await Promise.all(some.map((record) => probePath(context, pings, record)));
   }
 }
 
 async function probePath(
-  core: MemberContext,
+  context: MemberContext,
   pings: Pings,
   record: MemberRecord,
 ): Promise<AnswerLine> {
-  const { maxPacketBytes, probe } = core.config;
+  const { maxPacketBytes, probe } = context.config;
   const node = { name: record.name, endpoint: record.address };
   const ping = async (packetBytes: number | null): Promise<number | null> => {
     for (let tries = 0; tries < TRIES; tries += 1) {
@@ -55,7 +55,7 @@ async function probePath(
   const udpMs = await ping(null);
   let packetBytes: number | null = null;
   if (udpMs !== null) {
-    for (const size of packetSizes(core.config)) {
+    for (const size of packetSizes(context.config)) {
       if ((await ping(size)) === null) continue;
       packetBytes = size;
       break;

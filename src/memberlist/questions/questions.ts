@@ -27,20 +27,20 @@ export interface AcceptedQuestion {
  * written one chunk per turn of the event loop and respects backpressure.
  */
 export class Questions {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #hasKeys: () => boolean;
   readonly #answer: Answerer;
   readonly #open = new Set<AnswerWriter>();
 
-  constructor(core: MemberContext, hasKeys: () => boolean, answer: Answerer) {
-    this.#core = core;
+  constructor(context: MemberContext, hasKeys: () => boolean, answer: Answerer) {
+    this.#context = context;
     this.#hasKeys = hasKeys;
     this.#answer = answer;
   }
 
   /** Accepts or rejects a query. */
   accept(greeting: Uint8Array, stream: StandingStream, asker: Asker): AcceptedQuestion {
-    const { counters, ports } = this.#core;
+    const { counters, ports } = this.#context;
     const writer: AnswerWriter = new AnswerWriter(ports.clock, stream, () =>
       this.#open.delete(writer),
     );
@@ -49,7 +49,7 @@ export class Questions {
     const answer =
       question === null
         ? null
-        : callHook(this.#core, 'answer', () => this.#answer(question, writer.signal), null);
+        : callHook(this.#context, 'answer', () => this.#answer(question, writer.signal), null);
     this.#open.add(writer);
     counters.add(answer === null ? 'questions.refused' : 'questions.answered');
     if (answer === null) writer.refuse();

@@ -21,16 +21,16 @@ interface RecentWarning {
 
 /** Reports a member's health and recent warnings. */
 export class Status {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #parts: StatusParts;
   readonly #startedAt: number;
   readonly #warnings: RecentWarning[] = [];
 
-  constructor(core: MemberContext, parts: StatusParts) {
-    this.#core = core;
+  constructor(context: MemberContext, parts: StatusParts) {
+    this.#context = context;
     this.#parts = parts;
-    this.#startedAt = core.ports.clock.now();
-    const { listeners } = core.events;
+    this.#startedAt = context.ports.clock.now();
+    const { listeners } = context.events;
     listeners.on('warning', ({ code, message }) => {
       this.#keep(code, message);
     });
@@ -42,12 +42,12 @@ export class Status {
 
   /** Returns the status lines. The first describes the member itself. */
   async report(): Promise<Iterable<AnswerLine>> {
-    const loopDelayMs = await loopDelay(this.#core.ports.clock);
+    const loopDelayMs = await loopDelay(this.#context.ports.clock);
     return this.#lines(loopDelayMs);
   }
 
   *#lines(loopDelayMs: number): Generator<AnswerLine, void> {
-    const { awareness, config, counters, local, loopHealth, path, ports, table } = this.#core;
+    const { awareness, config, counters, local, loopHealth, path, ports, table } = this.#context;
     const now = ports.clock.now();
     const { probe, gossip, suspicion } = config;
     yield {
@@ -84,7 +84,7 @@ export class Status {
   }
 
   #keep(code: string, message: string): void {
-    this.#warnings.push({ at: this.#core.ports.clock.now(), code, message });
+    this.#warnings.push({ at: this.#context.ports.clock.now(), code, message });
     if (this.#warnings.length > MAX_WARNINGS) this.#warnings.shift();
   }
 }

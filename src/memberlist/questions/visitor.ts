@@ -68,7 +68,7 @@ export class Visitor {
 
   /** Pings the member over a stream. */
   async streamPing({ name, endpoint }: VisitedNode, timeoutMs: number): Promise<StreamOutcome> {
-    const ping = createStreamPing(this.#parts.core, this.#parts.client);
+    const ping = createStreamPing(this.#parts.context, this.#parts.client);
     return new Promise((resolve) => {
       ping({ name, endpoint }, timeoutMs, resolve);
     });
@@ -86,7 +86,7 @@ export class Visitor {
     question: Question,
     timeoutMs: number | null = ANSWER_MS,
   ): AsyncGenerator<AnswerLine, void> {
-    const { clock } = this.#parts.core.ports;
+    const { clock } = this.#parts.context.ports;
     const answer = new ArrivingAnswer(clock, formatAddress(at));
     const limit =
       timeoutMs === null
@@ -122,30 +122,30 @@ export class Visitor {
 
   /** Returns the visitor's clock time in milliseconds. */
   now(): number {
-    return this.#parts.core.ports.clock.now();
+    return this.#parts.context.ports.clock.now();
   }
 
   /** Sleeps on the visitor's clock. */
   async pause(ms: number): Promise<void> {
     return new Promise((resolve) => {
-      this.#parts.core.ports.clock.schedule(ms, resolve);
+      this.#parts.context.ports.clock.schedule(ms, resolve);
     });
   }
 
   /** Closes its port and every stream. */
   async close(): Promise<void> {
-    const { acks, client, clusterKeys, core, standing } = this.#parts;
+    const { acks, client, clusterKeys, context, standing } = this.#parts;
     client.stop();
     standing.stop();
     clusterKeys.stop(ignore);
     acks.clear();
     await new Promise<void>((resolve) => {
-      core.ports.transport.close(resolve);
+      context.ports.transport.close(resolve);
     });
   }
 
   async #exchange(to: Address, request: StreamMessage): Promise<StreamMessage | null> {
-    const { streamTimeoutMs: timeoutMs } = this.#parts.core.config.limits;
+    const { streamTimeoutMs: timeoutMs } = this.#parts.context.config.limits;
     return new Promise((resolve, reject) => {
       this.#parts.client.exchange(to, request, { wantsReply: true, timeoutMs }, (error, reply) => {
         if (error === null) resolve(reply);
@@ -155,9 +155,9 @@ export class Visitor {
   }
 
   async #listen(): Promise<void> {
-    const { acks, clusterKeys, core } = this.#parts;
-    const { config, ports } = core;
-    const inbound = new Inbound(core, {
+    const { acks, clusterKeys, context } = this.#parts;
+    const { config, ports } = context;
+    const inbound = new Inbound(context, {
       onMessage: (message) => {
         if (message.type === 'ack') acks.ack(message.seq, message.payload);
       },
@@ -197,7 +197,7 @@ export class Visitor {
 
 /** Buffers the lines of an incoming answer. */
 class ArrivingAnswer {
-  readonly #clock: Parts['core']['ports']['clock'];
+  readonly #clock: Parts['context']['ports']['clock'];
   readonly #from: string;
   readonly #reader = new LineReader();
   #lines: AnswerLine[] = [];
@@ -207,7 +207,7 @@ class ArrivingAnswer {
   #keepalive: Timer | null = null;
   #wake: (() => void) | null = null;
 
-  constructor(clock: Parts['core']['ports']['clock'], from: string) {
+  constructor(clock: Parts['context']['ports']['clock'], from: string) {
     this.#clock = clock;
     this.#from = from;
   }

@@ -35,7 +35,7 @@ import type { StreamClient } from './stream-client.ts';
 
 /** Manages a member's long-lived streams. */
 export class StandingStreams {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #client: StreamClient;
   /** Returns the key list, which is a new object after each change. */
   readonly #ringKeys: () => object;
@@ -45,7 +45,7 @@ export class StandingStreams {
 
   /** @param o - `broke` is called with a member's name when a stream to it closes unexpectedly */
   constructor(
-    core: MemberContext,
+    context: MemberContext,
     client: StreamClient,
     o: {
       readonly ringKeys: () => object;
@@ -53,7 +53,7 @@ export class StandingStreams {
       readonly broke: (node: string) => void;
     },
   ) {
-    this.#core = core;
+    this.#context = context;
     this.#client = client;
     this.#ringKeys = o.ringKeys;
     this.#questions = o.questions;
@@ -62,7 +62,7 @@ export class StandingStreams {
 
   /** Maximum size of one message, across all of its records. */
   get maxMessageBytes(): number {
-    return this.#core.config.limits.maxStreamMessageBytes;
+    return this.#context.config.limits.maxStreamMessageBytes;
   }
 
   /**
@@ -110,7 +110,7 @@ export class StandingStreams {
     const secret = this.#newSecret();
     const keys = standingKeys(theirs, secret);
     const end = this.#enter(stream.connection, keys.ofAcceptor, keys.ofDialler);
-    const accepted = callHook(this.#core, 'standing', () => accept(greeting, end), null);
+    const accepted = callHook(this.#context, 'standing', () => accept(greeting, end), null);
     if (accepted === null) {
       this.#open.delete(end);
       return null;
@@ -126,14 +126,14 @@ export class StandingStreams {
 
   /** Operator queries are handled here. Other streams go to the layer above. */
   #acceptorOf(greeting: Uint8Array, stream: ServedStream): StandingAcceptor | undefined {
-    if (!isQuestion(greeting)) return this.#core.delegates.standing;
+    if (!isQuestion(greeting)) return this.#context.delegates.standing;
     const asker = { host: stream.connection.remote.host, isSealed: stream.isSealed };
     return (question, end) => this.#questions().accept(question, end, asker);
   }
 
   #enter(connection: StreamConnection, sealKey: Uint8Array, openKey: Uint8Array): SealedEnd {
     const ringKeys = this.#ringKeys();
-    const end = new SealedEnd(this.#core, connection, {
+    const end = new SealedEnd(this.#context, connection, {
       ...{ sealKey, openKey },
       isCurrent: () => this.#ringKeys() === ringKeys,
       onEnd: () => {
@@ -146,7 +146,7 @@ export class StandingStreams {
 
   #newSecret(): Uint8Array {
     const secret = new Uint8Array(STANDING_SECRET_BYTES);
-    this.#core.ports.entropy.fill(secret);
+    this.#context.ports.entropy.fill(secret);
     return secret;
   }
 }
@@ -161,7 +161,7 @@ interface SealedEndInit {
 
 /** Sends and receives encrypted records over a connection. */
 class SealedEnd implements StandingStream {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #connection: StreamConnection;
   readonly #sealer: RecordSealer;
   readonly #opener: RecordOpener;
@@ -169,8 +169,8 @@ class SealedEnd implements StandingStream {
   readonly #onEnd: () => void;
   #isOver = false;
 
-  constructor(core: MemberContext, connection: StreamConnection, o: SealedEndInit) {
-    this.#core = core;
+  constructor(context: MemberContext, connection: StreamConnection, o: SealedEndInit) {
+    this.#context = context;
     this.#connection = connection;
     this.#sealer = new RecordSealer(o.sealKey);
     this.#opener = new RecordOpener(o.openKey);
@@ -181,7 +181,7 @@ class SealedEnd implements StandingStream {
   write(record: readonly Uint8Array[]): boolean {
     if (this.#isOver || this.#isOutdated()) return false;
     const sealed = this.#sealer.seal(record);
-    this.#core.counters.add('streams.sentBytes', sealed.length);
+    this.#context.counters.add('streams.sentBytes', sealed.length);
     return this.#connection.write(sealed);
   }
 
@@ -204,7 +204,7 @@ class SealedEnd implements StandingStream {
     this.#connection.keepOpen?.();
     return {
       onData: (bytes) => {
-        this.#core.counters.add('streams.receivedBytes', bytes.length);
+        this.#context.counters.add('streams.receivedBytes', bytes.length);
         this.#take(bytes, handlers);
       },
       onDrain: () => {
@@ -230,8 +230,11 @@ class SealedEnd implements StandingStream {
         handlers.onRecord(record);
       }
     } catch (error) {
-      this.#core.counters.add('streams.rejected.record');
-      this.#core.ports.logger.warn({ ...this.#connection.remote, error }, 'a stream was dropped');
+      this.#context.counters.add('streams.rejected.record');
+      this.#context.ports.logger.warn(
+        { ...this.#connection.remote, error },
+        'a stream was dropped',
+      );
       this.#connection.destroy();
     }
   }

@@ -32,12 +32,12 @@ export type AskKeys = (to: Address, done: (isAnswered: boolean) => void) => () =
 
 /** The client side of streams: one request, at most one reply, then the stream ends. */
 export class StreamClient {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #askKeys: AskKeys;
   readonly #open = new Set<Exchange>();
 
-  constructor(core: MemberContext, askKeys: AskKeys) {
-    this.#core = core;
+  constructor(context: MemberContext, askKeys: AskKeys) {
+    this.#context = context;
     this.#askKeys = askKeys;
   }
 
@@ -82,13 +82,13 @@ export class StreamClient {
     options: ExchangeOptions,
     done: ExchangeCallback,
   ): Exchange {
-    this.#core.counters.add('streams.dialled');
-    const exchange = new Exchange(this.#core, to, request, options, (error, reply) => {
+    this.#context.counters.add('streams.dialled');
+    const exchange = new Exchange(this.#context, to, request, options, (error, reply) => {
       this.#open.delete(exchange);
       if (error !== null) {
-        this.#core.counters.add('streams.failed');
-        warnOfDescriptors(this.#core, error);
-      } else if (reply !== null) this.#core.reachability.answered();
+        this.#context.counters.add('streams.failed');
+        warnOfDescriptors(this.#context, error);
+      } else if (reply !== null) this.#context.reachability.answered();
       done(error, reply);
     });
     this.#open.add(exchange);
@@ -104,7 +104,7 @@ export class StreamClient {
 }
 
 class Exchange {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #to: Address;
   readonly #request: StreamMessage;
   readonly #o: ExchangeOptions;
@@ -119,13 +119,13 @@ class Exchange {
   #hasReceived = false;
 
   constructor(
-    core: MemberContext,
+    context: MemberContext,
     to: Address,
     request: StreamMessage,
     options: ExchangeOptions,
     done: ExchangeCallback,
   ) {
-    this.#core = core;
+    this.#context = context;
     this.#to = to;
     this.#request = request;
     this.#o = options;
@@ -133,7 +133,7 @@ class Exchange {
   }
 
   start(): void {
-    const { wire, ports, config } = this.#core;
+    const { wire, ports, config } = this.#context;
     const { timeoutMs, wantsReply } = this.#o;
     const { request, reply } = wire.streams.initiate();
     const reader = wire.createStreamReader({
@@ -145,7 +145,7 @@ class Exchange {
       reader,
       onRead: () => undefined,
       onWhole: () => {
-        if (reply.nonce !== null) this.#core.replays.followAnswer(reply.nonce, this.#to);
+        if (reply.nonce !== null) this.#context.replays.followAnswer(reply.nonce, this.#to);
         this.#answered(reader.message);
       },
       onCut: () => {
@@ -162,7 +162,7 @@ class Exchange {
         if (this.#isSettled) return;
         this.#hasReceived = true;
         this.#deadline?.moved(bytes.length);
-        this.#core.counters.add('streams.receivedBytes', bytes.length);
+        this.#context.counters.add('streams.receivedBytes', bytes.length);
         intake.push(bytes);
       },
       onDrain: () => {
@@ -195,7 +195,7 @@ class Exchange {
       message: this.#request,
       onMoved: (bytes) => {
         this.#deadline?.moved(bytes);
-        this.#core.counters.add('streams.sentBytes', bytes);
+        this.#context.counters.add('streams.sentBytes', bytes);
       },
       onWritten: () => {
         if (!wantsReply) connection.end();

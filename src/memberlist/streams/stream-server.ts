@@ -38,7 +38,7 @@ export type RequestHandler = (request: StreamMessage, stream: ServedStream) => S
  * about a wrong key or label. They never cause a throw or change any state.
  */
 export class StreamServer {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #onForeignKey: (from: Address, warn: () => void) => void;
   readonly #handle: RequestHandler;
   readonly #open = new Map<StreamConnection, () => void>();
@@ -47,14 +47,14 @@ export class StreamServer {
 
   /** @param onForeignKey - called when none of our keys decrypts a request; `warn` raises the warning */
   constructor(
-    core: MemberContext,
+    context: MemberContext,
     onForeignKey: (from: Address, warn: () => void) => void,
     handle: RequestHandler,
   ) {
-    this.#core = core;
+    this.#context = context;
     this.#onForeignKey = onForeignKey;
     this.#handle = handle;
-    const { maxInboundStreams, maxStreamMessageBytes } = core.config.limits;
+    const { maxInboundStreams, maxStreamMessageBytes } = context.config.limits;
     this.#admission = new StreamAdmission({
       maxStreams: maxInboundStreams - Math.ceil(maxInboundStreams / SPARE_SHARE),
       maxBytes: LARGEST_AT_ONCE * maxStreamMessageBytes,
@@ -64,7 +64,7 @@ export class StreamServer {
   /** Handles a new inbound stream. */
   accept(connection: StreamConnection): StreamHandlers {
     if (!this.#isOpen) return reject(connection);
-    const { wire, ports, config, counters } = this.#core;
+    const { wire, ports, config, counters } = this.#context;
     counters.add('streams.accepted');
     ports.logger.debug({ ...connection.remote }, 'a stream was opened');
     const codec = wire.streams.accept();
@@ -117,7 +117,7 @@ export class StreamServer {
           return refuse(new CodecError('ERR_CODEC_TRUNCATED', 'the request ends too early'));
         }
         isServed = true;
-        this.#core.reachability.reached('streams');
+        this.#context.reachability.reached('streams');
         const reply = this.#handle(reader.message, stream);
         if (reply === null) return connection.end();
         pump = new StreamPump(ports.clock, {
@@ -205,13 +205,13 @@ export class StreamServer {
   #makeRoom(connection: StreamConnection): void {
     const crowded = this.#admission.enter(connection);
     if (crowded === null) return;
-    this.#core.counters.add('streams.rejected.crowded');
+    this.#context.counters.add('streams.rejected.crowded');
     crowded.destroy();
   }
 
   /** @throws CryptoError `ERR_REPLAYED` for a replayed request */
   #requireFresh(nonce: Uint8Array | null, from: Address): void {
-    if (nonce === null || this.#core.replays.admits(nonce, from)) return;
+    if (nonce === null || this.#context.replays.admits(nonce, from)) return;
     throw new CryptoError('ERR_REPLAYED', 'the request is a duplicate or is minutes old');
   }
 
@@ -220,10 +220,10 @@ export class StreamServer {
     error: GossipError,
     encode: (reason: ReturnType<typeof refusalReasonOf>, text: string) => readonly Uint8Array[],
   ): void {
-    this.#core.counters.add(`streams.rejected.${error.code}`);
+    this.#context.counters.add(`streams.rejected.${error.code}`);
     const refusal = new Refusal(error.code, () => error);
     const warn = (): void => {
-      warnOfRefusal(this.#core, 'streams', connection.remote, refusal);
+      warnOfRefusal(this.#context, 'streams', connection.remote, refusal);
     };
     if (error.code === 'ERR_KEY_MISMATCH') this.#onForeignKey(connection.remote, warn);
     else warn();

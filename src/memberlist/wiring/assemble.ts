@@ -68,7 +68,7 @@ import { UdpBlocked } from '../probe/udp-blocked.ts';
 
 /** All components of one member. */
 export interface Parts {
-  readonly core: MemberContext;
+  readonly context: MemberContext;
   readonly keyring: Keyring;
   readonly keyUse: KeyUse;
   readonly keyLog: KeyLog | null;
@@ -78,7 +78,7 @@ export interface Parts {
   readonly acks: AckTable;
   readonly sender: PacketSender;
   readonly messages: Messages;
-  readonly rules: ClaimHandler;
+  readonly claims: ClaimHandler;
   readonly gossip: Gossip;
   readonly prober: Prober;
   readonly answers: ProbeAnswers;
@@ -106,9 +106,9 @@ export function assemble(
   savedKeys: SavedKeys | null = null,
 ): Parts {
   const wear = new KeyWear({
-    memberCount: () => core.table.memberCount(),
+    memberCount: () => context.table.memberCount(),
     onWorn: (key, estimate) => {
-      warnOfWornKey(core, key, estimate);
+      warnOfWornKey(context, key, estimate);
     },
   });
   const keyring = new Keyring(
@@ -120,24 +120,24 @@ export function assemble(
         }
       : null,
   );
-  const core: MemberContext = createContext(config, ports, delegates, keyring);
-  const keyUse = new KeyUse(core.table);
+  const context: MemberContext = createContext(config, ports, delegates, keyring);
+  const keyUse = new KeyUse(context.table);
   const { keyLogFile } = config.encryption;
-  const keyLog = keyLogFile === null ? null : new KeyLog(core, keyLogFile);
-  const clusterKeys = new ClusterKeys(core, keyring, keyLog, savedKeys);
-  const acks = new AckTable(core.ports);
-  const sender = new PacketSender(core);
-  const client = new StreamClient(core, (to, done) => clusterKeys.ask(to, done));
-  const standing = new StandingStreams(core, client, {
+  const keyLog = keyLogFile === null ? null : new KeyLog(context, keyLogFile);
+  const clusterKeys = new ClusterKeys(context, keyring, keyLog, savedKeys);
+  const acks = new AckTable(context.ports);
+  const sender = new PacketSender(context);
+  const client = new StreamClient(context, (to, done) => clusterKeys.ask(to, done));
+  const standing = new StandingStreams(context, client, {
     ringKeys: () => keyring.entries(),
     questions: () => questions,
     broke: (node) => {
       prober.probeSoon(node);
     },
   });
-  const streamPing = createStreamPing(core, client);
-  const gossip = new Gossip(core, sender);
-  const rules: ClaimHandler = new ClaimHandler(core, {
+  const streamPing = createStreamPing(context, client);
+  const gossip = new Gossip(context, sender);
+  const claims: ClaimHandler = new ClaimHandler(context, {
     verifyEndpoint: (node, done) => {
       prober.ping(node, config.probe.timeoutMs, (roundTripMs) => {
         done(roundTripMs !== null);
@@ -155,18 +155,18 @@ export function assemble(
       gossip.nudgeNewcomers();
     },
   });
-  const encryptionCheck = new EncryptionCheck(core, keyring);
-  const ownAddress = new OwnAddress(core, () => {
-    rules.announce(core.local.metadata);
+  const encryptionCheck = new EncryptionCheck(context, keyring);
+  const ownAddress = new OwnAddress(context, () => {
+    claims.announce(context.local.metadata);
     encryptionCheck.run();
   });
-  const prober: Prober = new Prober(core, sender, acks, {
+  const prober: Prober = new Prober(context, sender, acks, {
     suspect: ({ name: node }, incarnation) => {
-      rules.suspect({ type: 'suspect', incarnation, node, from: core.local.name });
+      claims.suspect({ type: 'suspect', incarnation, node, from: context.local.name });
     },
     streamPing,
     answered: (record, isDirect) => {
-      rules.answered(record);
+      claims.answered(record);
       if (isDirect) pathSize.answered(record);
     },
     answeredByStream: (record) => {
@@ -180,13 +180,13 @@ export function assemble(
       ports.logger.debug({ node: name }, 'removed an expired member record');
     },
   });
-  const pathSize = new PathSize(core, ({ name, address: endpoint }, packetBytes, done) => {
+  const pathSize = new PathSize(context, ({ name, address: endpoint }, packetBytes, done) => {
     const answer = (roundTripMs: number | null): void => {
       done(roundTripMs !== null);
     };
     prober.ping({ name, endpoint }, config.probe.timeoutMs, answer, packetBytes);
   });
-  const udpBlocked = new UdpBlocked(core, {
+  const udpBlocked = new UdpBlocked(context, {
     ping: ({ name, address: endpoint }, timeoutMs, done) => {
       prober.ping({ name, endpoint }, timeoutMs, (roundTripMs) => {
         done(roundTripMs !== null);
@@ -198,14 +198,14 @@ export function assemble(
       });
     },
   });
-  const answers = new ProbeAnswers(core, sender, acks, streamPing);
-  const pushPull = new PushPull(core, client, {
-    merge: (nodes, pathOf) => rules.merge(nodes, pathOf),
+  const answers = new ProbeAnswers(context, sender, acks, streamPing);
+  const pushPull = new PushPull(context, client, {
+    merge: (nodes, pathOf) => claims.merge(nodes, pathOf),
     spread: (name) => {
-      rules.spreadKnown(name);
+      claims.spreadKnown(name);
     },
   });
-  const rejoin = new Rejoin(core, {
+  const rejoin = new Rejoin(context, {
     currentAddress: (endpoint) => ownAddress.currentAddress(endpoint),
     exchange: (to, done) => pushPull.exchange(to, true, done),
     isThere: (member, done) => {
@@ -218,50 +218,50 @@ export function assemble(
   const onForeignKey = (from: Address, warn: () => void): void => {
     clusterKeys.foreign(from, warn);
   };
-  const server = new StreamServer(core, onForeignKey, (request, stream) => {
+  const server = new StreamServer(context, onForeignKey, (request, stream) => {
     switch (request.type) {
       case 'pushPull':
         return pushPull.serve(request, stream);
       case 'ping':
-        if (request.node !== '' && request.node !== core.local.name) return null;
+        if (request.node !== '' && request.node !== context.local.name) return null;
         return { type: 'ack', seq: request.seq, payload: NO_BYTES };
       case 'user': {
         const deliver = (): void => delegates.user?.onUserMessage?.(request.payload);
-        callHook(core, 'onUserMessage', deliver, undefined);
+        callHook(context, 'onUserMessage', deliver, undefined);
         return null;
       }
       case 'standing':
         return standing.serve(request, stream);
       case 'ack':
       case 'error':
-        core.counters.add('streams.rejected.ERR_CODEC_UNSUPPORTED');
+        context.counters.add('streams.rejected.ERR_CODEC_UNSUPPORTED');
         stream.destroy();
         return null;
     }
   });
   const questions: Questions = new Questions(
-    core,
+    context,
     () => keyring.size > 0,
-    createAnswerer(core, {
+    createAnswerer(context, {
       keys: () => keyring.list(),
       clusterKeys,
-      accusersOf: (name) => rules.accusersOf(name),
-      limits: () => limitsOf({ core, server, pushPull, answers, inbound }),
+      accusersOf: (name) => claims.accusersOf(name),
+      limits: () => limitsOf({ context, server, pushPull, answers, inbound }),
       prober,
       streamPing,
     }),
   );
   const isAllowed = (host: string): boolean => {
-    const holds = core.allowedNetworks.allows(host);
+    const holds = context.allowedNetworks.allows(host);
     if (holds) return true;
-    core.counters.add('claims.refused.admission');
-    core.ports.logger.debug({ host }, 'a claim came from outside the allowed networks');
+    context.counters.add('claims.refused.admission');
+    context.ports.logger.debug({ host }, 'a claim came from outside the allowed networks');
     return false;
   };
   const onAnswer = (): void => {
-    core.reachability.answered();
+    context.reachability.answered();
   };
-  const inbound: Inbound = new Inbound(core, {
+  const inbound: Inbound = new Inbound(context, {
     onKeyMessage: (datagram, from) => {
       clusterKeys.receive(datagram, from);
     },
@@ -269,17 +269,17 @@ export function assemble(
     onKeyUsed: (from, fingerprint, message) => {
       // Most packets are pings and acks, whose handlers look up the sender's record anyway.
       if (message?.type === 'ping') {
-        keyUse.received(from, fingerprint, core.table.get(message.sourceNode));
+        keyUse.received(from, fingerprint, context.table.get(message.sourceNode));
       } else if (message?.type === 'ack') {
         keyUse.received(from, fingerprint, prober.targetOf(message.seq));
       } else keyUse.received(from, fingerprint);
     },
     onMessage: (message, from) => {
-      route(message, from, { rules, answers, acks, pathSize, isAllowed, onAnswer });
+      route(message, from, { claims, answers, acks, pathSize, isAllowed, onAnswer });
     },
   });
   return {
-    core,
+    context,
     keyring,
     keyUse,
     keyLog,
@@ -288,8 +288,8 @@ export function assemble(
     ownAddress,
     acks,
     sender,
-    messages: new Messages(core, sender, client),
-    rules,
+    messages: new Messages(context, sender, client),
+    claims,
     gossip,
     prober,
     answers,
@@ -305,18 +305,18 @@ export function assemble(
 
 /** Binds the sockets and starts receiving. @param done - called with the bound address */
 export function listen(
-  { core, inbound, server }: Parts,
+  { context, inbound, server }: Parts,
   done: (error: GossipError | null, bound: Address) => void,
 ): void {
-  const { advertiseAddress, bindAddress, bindPort, limits } = core.config;
-  const { transport } = core.ports;
+  const { advertiseAddress, bindAddress, bindPort, limits } = context.config;
+  const { transport } = context.ports;
   transport.listen(
     {
       bindAddress: bindAddress ?? chooseBindHost(advertiseAddress, transport.interfaceAddresses()),
       bindPort,
       limits: {
         maxInboundStreams: limits.maxInboundStreams,
-        maxStreamBytes: maxStreamBytes(core.config),
+        maxStreamBytes: maxStreamBytes(context.config),
         streamIdleMs: limits.streamTimeoutMs,
         dialTimeoutMs: limits.streamTimeoutMs,
       },
@@ -337,24 +337,24 @@ export function listen(
  * @returns the timer of the startup warnings, which wait until the caller can attach a listener
  */
 export function startParts(parts: Parts, bound: Address): Timer {
-  const { clusterKeys, core, gossip, ownAddress, prober, pushPull, rejoin, rules } = parts;
-  const { config, local, ports } = core;
+  const { clusterKeys, context, gossip, ownAddress, prober, pushPull, rejoin, claims } = parts;
+  const { config, local, ports } = context;
   const { host, concern } = ownAddress.choose(bound);
   ports.logger.debug({ bound, advertised: local.address }, 'listening');
-  rules.announce(localMetadata(core));
+  claims.announce(localMetadata(context));
   for (const part of [gossip, prober, pushPull, rejoin, clusterKeys]) part.start();
   parts.keyLog?.note(parts.keyring.entries().map(({ bytes }) => bytes));
   return ports.clock.afterPendingInput(() => {
     const isChosen = isWildcard(bound.host) && config.advertiseAddress === null;
-    if (concern === 'loopback' && isChosen) warnOfLoopback(core, host);
+    if (concern === 'loopback' && isChosen) warnOfLoopback(context, host);
     parts.encryptionCheck.run();
   });
 }
 
 /** Stops all tickers, streams and timers. Resolves once the sockets are closed. */
 export async function stopParts(parts: Parts): Promise<void> {
-  const { core, acks, answers, client, gossip, inbound, prober } = parts;
-  const { clusterKeys, pushPull, rejoin, rules, encryptionCheck, server } = parts;
+  const { context, acks, answers, client, gossip, inbound, prober } = parts;
+  const { clusterKeys, pushPull, rejoin, claims, encryptionCheck, server } = parts;
   const keysSaved = new Promise<void>((resolve) => {
     clusterKeys.stop(resolve);
   });
@@ -369,16 +369,16 @@ export async function stopParts(parts: Parts): Promise<void> {
   parts.questions.stop();
   parts.standing.stop();
   server.stop();
-  rules.close();
+  claims.close();
   acks.clear();
   await new Promise<void>((resolve) => {
-    core.ports.transport.close(resolve);
+    context.ports.transport.close(resolve);
   });
   await keysSaved;
-  core.events.listeners.clear();
-  core.queue.clear();
-  core.newcomers.clear();
-  core.userQueue.clear();
+  context.events.listeners.clear();
+  context.queue.clear();
+  context.newcomers.clear();
+  context.userQueue.clear();
 }
 
 /** Maximum bytes per inbound stream. A push/pull must fit even if the user message limit is low. */
@@ -398,7 +398,7 @@ function createContext(
   const { label, encryption } = config;
   const { verifyIncoming, verifyOutgoing } = encryption;
   const time = new RingTime(ports.clock, (from, aheadMs) => {
-    warnOfClockBehind(core, from, aheadMs);
+    warnOfClockBehind(context, from, aheadMs);
   });
   const logger = quietLogger(ports.logger, ports.clock);
   const awareness = new Awareness(config.awareness.maxMult);
@@ -415,7 +415,7 @@ function createContext(
         logger.error({ error }, 'a broadcast callback threw');
       },
     });
-  const core: MemberContext = {
+  const context: MemberContext = {
     ports: watchedPorts({ ...ports, logger }, config, loopHealth),
     config,
     wire: createWire(config.wire, {
@@ -439,8 +439,8 @@ function createContext(
     userQueue: newQueue(),
     awareness,
     loopHealth,
-    reminders: new WarningThrottle(ports.clock),
-    reachability: watchReachability(() => core, { config, ports }),
+    throttle: new WarningThrottle(ports.clock),
+    reachability: watchReachability(() => context, { config, ports }),
     replays: new ReplayGuard(ports.clock, time),
     events: new MemberEvents({
       observer: delegates.observer ?? {},
@@ -454,11 +454,11 @@ function createContext(
     path: { packetBytes: 0, userBytes: 0 },
     local,
   };
-  setPacketBytes(core, config.maxPacketBytes);
+  setPacketBytes(context, config.maxPacketBytes);
   keyring.onEnabled = () => {
-    setPacketBytes(core, core.path.packetBytes);
+    setPacketBytes(context, context.path.packetBytes);
   };
-  return core;
+  return context;
 }
 
 /** A stall of at least one probe timeout worsens local health, at most once per probe interval. */
@@ -502,7 +502,7 @@ function route(
   message: PacketMessage,
   from: Address,
   to: {
-    readonly rules: ClaimHandler;
+    readonly claims: ClaimHandler;
     readonly answers: ProbeAnswers;
     readonly acks: AckTable;
     readonly pathSize: PathSize;
@@ -523,12 +523,12 @@ function route(
       to.acks.nack(message.seq);
       return;
     case 'alive':
-      if (to.isAllowed(from.host)) to.rules.alive(message satisfies AliveMessage, from);
+      if (to.isAllowed(from.host)) to.claims.alive(message satisfies AliveMessage, from);
       return;
     case 'suspect':
-      return to.rules.suspect(message);
+      return to.claims.suspect(message);
     case 'dead':
-      return to.rules.dead(message);
+      return to.claims.dead(message);
   }
 }
 
@@ -538,13 +538,13 @@ function route(
  * @throws StateError with `ERR_VALUE_TOO_LARGE` above 512 bytes, or when the announcement would not fit
  * into a packet
  */
-export function localMetadata(core: MemberContext): Uint8Array {
-  const given: unknown = core.delegates.user?.localMetadata?.() ?? NO_BYTES;
+export function localMetadata(context: MemberContext): Uint8Array {
+  const given: unknown = context.delegates.user?.localMetadata?.() ?? NO_BYTES;
   const metadata = requireBytes(given, 'localMetadata');
   const sizeBytes = metadata.length;
-  const bare = { ...aliveClaim(core.local), metadata: NO_BYTES, incarnation: MAX_INCARNATION };
-  const bareBytes = core.wire.encodePacketMessage(bare).length + METADATA_HEADER_BYTES;
-  const limitBytes = Math.min(MAX_OWN_METADATA_BYTES, broadcastRoomBytes(core) - bareBytes);
+  const bare = { ...aliveClaim(context.local), metadata: NO_BYTES, incarnation: MAX_INCARNATION };
+  const bareBytes = context.wire.encodePacketMessage(bare).length + METADATA_HEADER_BYTES;
+  const limitBytes = Math.min(MAX_OWN_METADATA_BYTES, broadcastRoomBytes(context) - bareBytes);
   // On a Buffer, `slice` would return a view of memory that the delegate may reuse.
   if (sizeBytes <= limitBytes) return new Uint8Array(metadata);
   const text = `metadata of ${sizeBytes} bytes is above ${limitBytes}`;

@@ -25,7 +25,7 @@ export class SeedFollower {
   readonly #random: Random;
   readonly #memberlist: Memberlist;
   readonly #join: (targets: readonly JoinTarget[]) => Promise<number>;
-  readonly #reminders: WarningThrottle;
+  readonly #throttle: WarningThrottle;
   readonly #stop = new AbortController();
   #first: Waiter<number> | null = null;
   #ended: Promise<unknown> = Promise.resolve();
@@ -44,7 +44,7 @@ export class SeedFollower {
     this.#random = random;
     this.#memberlist = memberlist;
     this.#join = join;
-    this.#reminders = new WarningThrottle(clock);
+    this.#throttle = new WarningThrottle(clock);
   }
 
   get #isAlone(): boolean {
@@ -198,7 +198,7 @@ export class SeedFollower {
   }
 
   #warn(message: string, fields: Readonly<Record<string, unknown>>): void {
-    if (this.#stop.signal.aborted || !this.#reminders.isDue('seeds', message)) return;
+    if (this.#stop.signal.aborted || !this.#throttle.isDue('seeds', message)) return;
     this.#memberlist.warn('WARN_SEEDS', message, fields);
   }
 }

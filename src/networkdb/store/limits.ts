@@ -29,19 +29,19 @@ export type LimitReached = (message: string, fields: Readonly<Record<string, unk
 /** Reports limits that are reached. */
 export class LimitWarnings {
   readonly #limits: TableLimits;
-  readonly #reminders: WarningThrottle;
+  readonly #throttle: WarningThrottle;
   readonly #listener: LimitReached;
 
   constructor(clock: Clock, limits: TableLimits, listener: LimitReached) {
     this.#limits = limits;
-    this.#reminders = new WarningThrottle(clock);
+    this.#throttle = new WarningThrottle(clock);
     this.#listener = listener;
   }
 
   /** @param fields - context, such as the affected node or network */
   reached(name: keyof TableLimits, fields: Readonly<Record<string, unknown>> = {}): void {
     const option = `limits.${name}`;
-    if (!this.#reminders.isDue('limit', option)) return;
+    if (!this.#throttle.isDue('limit', option)) return;
     const limit = this.#limits[name];
     const message = `${option}: the limit of ${limit} is reached: ${CONSEQUENCES[name]}`;
     this.#listener(message, { option, limit, ...fields });

@@ -3,18 +3,18 @@ import { test } from 'node:test';
 
 import { MAX_INCARNATION } from '../../../src/memberlist/members/precedence.ts';
 import { hostToBytes } from '../../../src/runtime/index.ts';
-import { alive, dead, RulesBench, startId, suspect } from '../../support/rules-bench.ts';
+import { alive, dead, ClaimsBench, startId, suspect } from '../../support/claims-bench.ts';
 
 type State = 'unknown' | 'alive' | 'suspect' | 'dead' | 'left';
 
 /** A bench with node `a` at incarnation 5 in a state, at 10.0.0.2, start id 1. */
-function bench(state: State): RulesBench {
-  const ring = new RulesBench();
+function bench(state: State): ClaimsBench {
+  const ring = new ClaimsBench();
   if (state === 'unknown') return ring;
-  ring.rules.alive(alive('a', 5));
-  if (state === 'suspect') ring.rules.suspect(suspect('a', 5, 'first'));
-  if (state === 'dead') ring.rules.dead(dead('a', 5));
-  if (state === 'left') ring.rules.dead(dead('a', 5, 'a'));
+  ring.claims.alive(alive('a', 5));
+  if (state === 'suspect') ring.claims.suspect(suspect('a', 5, 'first'));
+  if (state === 'dead') ring.claims.dead(dead('a', 5));
+  if (state === 'left') ring.claims.dead(dead('a', 5, 'a'));
   ring.forget();
   return ring;
 }
@@ -72,13 +72,13 @@ const TABLE: Record<State, Cell[]> = {
   ],
 };
 
-function apply(ring: RulesBench, claim: string): void {
+function apply(ring: ClaimsBench, claim: string): void {
   const [kind, number] = claim.split(' ');
   const incarnation = Number(number);
-  if (kind === 'alive') ring.rules.alive(alive('a', incarnation));
-  if (kind === 'suspect') ring.rules.suspect(suspect('a', incarnation));
-  if (kind === 'dead') ring.rules.dead(dead('a', incarnation));
-  if (kind === 'leave') ring.rules.dead(dead('a', incarnation, 'a'));
+  if (kind === 'alive') ring.claims.alive(alive('a', incarnation));
+  if (kind === 'suspect') ring.claims.suspect(suspect('a', incarnation));
+  if (kind === 'dead') ring.claims.dead(dead('a', incarnation));
+  if (kind === 'leave') ring.claims.dead(dead('a', incarnation, 'a'));
 }
 
 for (const [state, cells] of Object.entries(TABLE)) {
@@ -96,38 +96,38 @@ for (const [state, cells] of Object.entries(TABLE)) {
 }
 
 test('a new node is stored as it was claimed', () => {
-  const ring = new RulesBench();
+  const ring = new ClaimsBench();
   const claim = alive('a', 3, { metadata: Uint8Array.of(1, 2), port: 99 });
-  ring.rules.alive(claim);
+  ring.claims.alive(claim);
   const record = ring.record('a');
   assert.deepEqual(record.address, { host: '10.0.0.2', port: 99 });
   assert.deepEqual(record.metadata, Uint8Array.of(1, 2));
   assert.deepEqual(record.startId, startId(1));
-  assert.equal(ring.parts.core.table.size, 2);
+  assert.equal(ring.parts.context.table.size, 2);
 });
 
 test('a newer incarnation in the same state keeps the time of the last state change', () => {
   const ring = bench('alive');
   const since = ring.record('a').stateChangedAt;
   ring.clock.runFor(1000);
-  ring.rules.alive(alive('a', 6));
+  ring.claims.alive(alive('a', 6));
   assert.equal(ring.record('a').stateChangedAt, since);
-  ring.rules.dead(dead('a', 6));
+  ring.claims.dead(dead('a', 6));
   assert.equal(ring.record('a').stateChangedAt, since + 1000);
 });
 
 test('changed metadata emits update, and a return at a new address emits only join', () => {
   const ring = bench('alive');
-  ring.rules.alive(alive('a', 6, { metadata: Uint8Array.of(1) }));
+  ring.claims.alive(alive('a', 6, { metadata: Uint8Array.of(1) }));
   assert.deepEqual(ring.events, ['update a']);
-  ring.rules.dead(dead('a', 6, 'a'));
-  ring.rules.alive(alive('a', 7, { port: 8000, startId: startId(2) }));
+  ring.claims.dead(dead('a', 6, 'a'));
+  ring.claims.alive(alive('a', 7, { port: 8000, startId: startId(2) }));
   assert.deepEqual(ring.events, ['update a', 'leave a', 'join a']);
 });
 
 test('a suspect that refutes is a member again without a join', () => {
   const ring = bench('suspect');
-  ring.rules.alive(alive('a', 6));
+  ring.claims.alive(alive('a', 6));
   assert.deepEqual(ring.events, []);
   ring.clock.runFor(100_000);
   assert.equal(ring.stateOf('a'), 'alive 6', 'the timer is off');
@@ -135,9 +135,9 @@ test('a suspect that refutes is a member again without a join', () => {
 
 test('a suspect that refuted can be suspected again with a full timeout', () => {
   const ring = bench('suspect');
-  ring.rules.alive(alive('a', 6));
+  ring.claims.alive(alive('a', 6));
   ring.clock.runFor(3000);
-  ring.rules.suspect(suspect('a', 6, 'first'));
+  ring.claims.suspect(suspect('a', 6, 'first'));
   assert.equal(ring.stateOf('a'), 'suspect 6');
   ring.clock.runFor(3999);
   assert.equal(ring.stateOf('a'), 'suspect 6');
@@ -156,54 +156,54 @@ test('an unrefuted suspicion ends in a dead broadcast', () => {
 });
 
 test('each independent confirmation, up to the expected number, is relayed and shortens the timeout', () => {
-  const ring = new RulesBench();
+  const ring = new ClaimsBench();
   for (const name of ['b', 'c', 'd', 'e']) {
-    ring.rules.alive(
+    ring.claims.alive(
       alive(name, 1, { address: hostToBytes('10.0.1.1'), port: name.charCodeAt(0) }),
     );
   }
-  ring.rules.alive(alive('a', 5));
-  ring.rules.suspect(suspect('a', 5, 'b'));
+  ring.claims.alive(alive('a', 5));
+  ring.claims.suspect(suspect('a', 5, 'b'));
   ring.forget();
-  ring.rules.suspect(suspect('a', 5, 'b'));
+  ring.claims.suspect(suspect('a', 5, 'b'));
   assert.deepEqual(ring.queued(), [], 'the first accuser again');
-  ring.rules.suspect(suspect('a', 5, 'c'));
+  ring.claims.suspect(suspect('a', 5, 'c'));
   assert.deepEqual(ring.queued(), ['suspect a 5']);
   ring.clock.runFor(11_380);
   assert.equal(ring.stateOf('a'), 'suspect 5');
   ring.forget();
-  ring.rules.suspect(suspect('a', 5, 'd'));
+  ring.claims.suspect(suspect('a', 5, 'd'));
   assert.deepEqual(ring.queued(), ['suspect a 5']);
   ring.clock.runFor(0);
   assert.equal(ring.stateOf('a'), 'dead 5');
   ring.forget();
-  ring.rules.suspect(suspect('a', 5, 'e'));
+  ring.claims.suspect(suspect('a', 5, 'e'));
   assert.deepEqual(ring.queued(), []);
 });
 
 test('a suspicion that expires with too few confirmations is counted', () => {
-  const ring = new RulesBench({ suspicion: { mult: 3 } });
-  for (const name of ['b', 'c', 'd']) ring.rules.alive(alive(name, 1));
-  ring.rules.suspect(suspect('b', 1));
+  const ring = new ClaimsBench({ suspicion: { mult: 3 } });
+  for (const name of ['b', 'c', 'd']) ring.claims.alive(alive(name, 1));
+  ring.claims.suspect(suspect('b', 1));
   ring.clock.runFor(60_000);
   assert.equal(ring.stateOf('b'), 'dead 1');
-  assert.equal(ring.parts.core.counters.get('suspicions.unconfirmed'), 1);
+  assert.equal(ring.parts.context.counters.get('suspicions.unconfirmed'), 1);
 });
 
 test('the local node refutes every current accusation with a higher incarnation', () => {
-  const cells: [string, (ring: RulesBench) => void, string, number][] = [
-    ['suspect of now', (r) => r.rules.suspect(suspect('me', 1)), 'alive 2', 1],
-    ['suspect of later', (r) => r.rules.suspect(suspect('me', 8)), 'alive 9', 1],
-    ['dead of now', (r) => r.rules.dead(dead('me', 1)), 'alive 2', 1],
-    ['leave we did not say', (r) => r.rules.dead(dead('me', 4, 'me')), 'alive 5', 1],
-    ['suspect of before', (r) => r.rules.suspect(suspect('me', 0)), 'alive 1', 0],
-    ['dead of before', (r) => r.rules.dead(dead('me', 0)), 'alive 1', 0],
+  const cells: [string, (ring: ClaimsBench) => void, string, number][] = [
+    ['suspect of now', (r) => r.claims.suspect(suspect('me', 1)), 'alive 2', 1],
+    ['suspect of later', (r) => r.claims.suspect(suspect('me', 8)), 'alive 9', 1],
+    ['dead of now', (r) => r.claims.dead(dead('me', 1)), 'alive 2', 1],
+    ['leave we did not say', (r) => r.claims.dead(dead('me', 4, 'me')), 'alive 5', 1],
+    ['suspect of before', (r) => r.claims.suspect(suspect('me', 0)), 'alive 1', 0],
+    ['dead of before', (r) => r.claims.dead(dead('me', 0)), 'alive 1', 0],
   ];
   for (const [what, accuse, after, score] of cells) {
-    const ring = new RulesBench();
+    const ring = new ClaimsBench();
     accuse(ring);
     assert.equal(ring.stateOf('me'), after, what);
-    assert.equal(ring.parts.core.awareness.score, score, what);
+    assert.equal(ring.parts.context.awareness.score, score, what);
     assert.deepEqual(ring.queued(), score === 0 ? [] : [`alive me ${after.split(' ')[1]}`], what);
     assert.deepEqual(ring.events, [], what);
   }
@@ -211,18 +211,18 @@ test('the local node refutes every current accusation with a higher incarnation'
 
 test('a wrong alive claim about the local node is refuted and does not overwrite its record', () => {
   const ours = { address: hostToBytes('10.0.0.1') };
-  const ring = new RulesBench();
+  const ring = new ClaimsBench();
   const { startId: ownStart } = ring.record('me');
   const claim = { ...ours, startId: ownStart };
-  ring.rules.alive(alive('me', 1, claim));
+  ring.claims.alive(alive('me', 1, claim));
   assert.equal(ring.stateOf('me'), 'alive 1', 'our own echo');
-  ring.rules.alive(alive('me', 1, { ...claim, metadata: Uint8Array.of(6) }));
+  ring.claims.alive(alive('me', 1, { ...claim, metadata: Uint8Array.of(6) }));
   assert.equal(ring.stateOf('me'), 'alive 2', 'other metadata');
-  ring.rules.alive(alive('me', 9, claim));
+  ring.claims.alive(alive('me', 9, claim));
   assert.equal(ring.stateOf('me'), 'alive 10', 'a number we never used');
-  ring.rules.alive(alive('me', 10, ours));
+  ring.claims.alive(alive('me', 10, ours));
   assert.equal(ring.stateOf('me'), 'alive 11', 'another start in our place');
-  ring.rules.alive(alive('me', 3, ours));
+  ring.claims.alive(alive('me', 3, ours));
   assert.equal(ring.stateOf('me'), 'alive 11', 'old news');
   assert.equal(ring.record('me').metadata.length, 0);
   assert.deepEqual(ring.record('me').startId, ownStart);
@@ -231,10 +231,10 @@ test('a wrong alive claim about the local node is refuted and does not overwrite
 
 test('the local name at another address is a conflict if that address answers', () => {
   for (const incarnation of [1, 50]) {
-    const ring = new RulesBench();
-    ring.rules.suspect(suspect('me', 10));
+    const ring = new ClaimsBench();
+    ring.claims.suspect(suspect('me', 10));
     ring.forget();
-    ring.rules.alive(alive('me', incarnation));
+    ring.claims.alive(alive('me', incarnation));
     assert.deepEqual(
       ring.asked.map(({ name, endpoint }) => [name, endpoint.host]),
       [['me', '10.0.0.2']],
@@ -248,40 +248,40 @@ test('the local name at another address is a conflict if that address answers', 
 });
 
 test('the local name at an old address that does not answer is not a conflict', () => {
-  const ring = new RulesBench();
-  ring.rules.alive(alive('me', 50));
+  const ring = new ClaimsBench();
+  ring.claims.alive(alive('me', 50));
   ring.asked[0]!.answer(false);
   assert.deepEqual(ring.events, []);
   assert.equal(ring.stateOf('me'), 'alive 1');
 });
 
 test('an accusation at the maximum incarnation cannot be refuted and warns once a minute', () => {
-  const ring = new RulesBench();
-  ring.rules.suspect(suspect('me', MAX_INCARNATION));
-  ring.rules.suspect(suspect('me', MAX_INCARNATION));
+  const ring = new ClaimsBench();
+  ring.claims.suspect(suspect('me', MAX_INCARNATION));
+  ring.claims.suspect(suspect('me', MAX_INCARNATION));
   assert.equal(ring.stateOf('me'), 'alive 1');
   assert.deepEqual(ring.events, ['WARN_INCARNATION_EXHAUSTED']);
   assert.deepEqual(ring.queued(), []);
-  ring.rules.suspect(suspect('me', 1));
+  ring.claims.suspect(suspect('me', 1));
   assert.equal(ring.stateOf('me'), 'alive 2', 'lower ones still can');
   ring.clock.runFor(60_000);
-  ring.rules.suspect(suspect('me', MAX_INCARNATION));
+  ring.claims.suspect(suspect('me', MAX_INCARNATION));
   assert.equal(ring.events.length, 2);
 });
 
 test('incarnations near the maximum are counted', () => {
-  const ring = new RulesBench();
-  ring.rules.alive(alive('a', MAX_INCARNATION - 65_536));
-  assert.equal(ring.parts.core.counters.get('claims.highIncarnation'), 0);
-  ring.rules.alive(alive('b', MAX_INCARNATION - 65_535));
-  assert.equal(ring.parts.core.counters.get('claims.highIncarnation'), 1);
+  const ring = new ClaimsBench();
+  ring.claims.alive(alive('a', MAX_INCARNATION - 65_536));
+  assert.equal(ring.parts.context.counters.get('claims.highIncarnation'), 0);
+  ring.claims.alive(alive('b', MAX_INCARNATION - 65_535));
+  assert.equal(ring.parts.context.counters.get('claims.highIncarnation'), 1);
 });
 
 test('a node that restarts in place is accepted once its incarnation is newer', () => {
   const ring = bench('alive');
-  ring.rules.alive(alive('a', 1, { startId: startId(2), metadata: Uint8Array.of(1) }));
+  ring.claims.alive(alive('a', 1, { startId: startId(2), metadata: Uint8Array.of(1) }));
   assert.equal(ring.stateOf('a'), 'alive 5', 'it does not know its number yet');
-  ring.rules.alive(alive('a', 6, { startId: startId(2), metadata: Uint8Array.of(1) }));
+  ring.claims.alive(alive('a', 6, { startId: startId(2), metadata: Uint8Array.of(1) }));
   assert.equal(ring.stateOf('a'), 'alive 6');
   assert.deepEqual(ring.record('a').startId, startId(2));
   assert.deepEqual(ring.events, ['update a']);
@@ -293,7 +293,7 @@ const THERE = { address: hostToBytes('10.0.0.3'), startId: startId(2) };
 test('a live name at a new endpoint replaces the old one once that fails a direct probe', () => {
   for (const state of ['alive', 'suspect'] as const) {
     const ring = bench(state);
-    ring.rules.alive(alive('a', 1, THERE));
+    ring.claims.alive(alive('a', 1, THERE));
     assert.equal(ring.record('a').address.host, '10.0.0.2', 'not before it was asked');
     assert.deepEqual(
       ring.asked.map(({ name, endpoint }) => [name, endpoint.host]),
@@ -311,7 +311,7 @@ test('a live name at a new endpoint replaces the old one once that fails a direc
 
 test('a live name at a new endpoint is a conflict while the old one answers', () => {
   const ring = bench('alive');
-  ring.rules.alive(alive('a', 9, THERE));
+  ring.claims.alive(alive('a', 9, THERE));
   ring.asked[0]!.answer(true);
   assert.equal(ring.stateOf('a'), 'alive 5');
   assert.equal(ring.record('a').address.host, '10.0.0.2');
@@ -322,31 +322,31 @@ test('a live name at a new endpoint is a conflict while the old one answers', ()
 
 test('only one check runs per name, and a conflict is reported once a minute', () => {
   const ring = bench('alive');
-  ring.rules.alive(alive('a', 9, THERE));
-  ring.rules.alive(alive('a', 9, THERE));
+  ring.claims.alive(alive('a', 9, THERE));
+  ring.claims.alive(alive('a', 9, THERE));
   assert.equal(ring.asked.length, 1);
   ring.asked[0]!.answer(true);
-  ring.rules.alive(alive('a', 9, THERE));
+  ring.claims.alive(alive('a', 9, THERE));
   ring.asked[1]!.answer(true);
   assert.equal(ring.events.length, 1);
   ring.clock.runFor(60_000);
-  ring.rules.alive(alive('a', 9, THERE));
+  ring.claims.alive(alive('a', 9, THERE));
   ring.asked[2]!.answer(true);
   assert.equal(ring.events.length, 2);
 });
 
 test('gossip about the old process during the check does not prevent its replacement', () => {
   const ring = bench('alive');
-  ring.rules.alive(alive('a', 1, THERE));
-  ring.rules.alive(alive('a', 6));
+  ring.claims.alive(alive('a', 1, THERE));
+  ring.claims.alive(alive('a', 6));
   ring.asked[0]!.answer(false);
   assert.equal(ring.record('a').address.host, '10.0.0.3');
 });
 
 test('a check result is ignored if the process has changed in the meantime', () => {
   const ring = bench('alive');
-  ring.rules.alive(alive('a', 1, THERE));
-  ring.rules.alive(alive('a', 6, { startId: startId(3) }));
+  ring.claims.alive(alive('a', 1, THERE));
+  ring.claims.alive(alive('a', 6, { startId: startId(3) }));
   ring.asked[0]!.answer(false);
   assert.equal(ring.record('a').address.host, '10.0.0.2');
   assert.equal(ring.stateOf('a'), 'alive 6');
@@ -355,7 +355,7 @@ test('a check result is ignored if the process has changed in the meantime', () 
 test('a dead or left name at a new endpoint is replaced immediately, at any incarnation', () => {
   for (const state of ['dead', 'left'] as const) {
     const ring = bench(state);
-    ring.rules.alive(alive('a', 1, THERE));
+    ring.claims.alive(alive('a', 1, THERE));
     assert.equal(ring.stateOf('a'), 'alive 1');
     assert.equal(ring.record('a').address.host, '10.0.0.3');
     assert.deepEqual(ring.events, ['join a']);
@@ -365,10 +365,10 @@ test('a dead or left name at a new endpoint is replaced immediately, at any inca
 
 test('old gossip about a replaced process does not bring it back', () => {
   const ring = bench('dead');
-  ring.rules.alive(alive('a', 1, THERE));
+  ring.claims.alive(alive('a', 1, THERE));
   ring.forget();
   for (const incarnation of [1, 77]) {
-    ring.rules.alive(alive('a', incarnation));
+    ring.claims.alive(alive('a', incarnation));
     assert.equal(ring.stateOf('a'), 'alive 1');
     assert.equal(ring.record('a').address.host, '10.0.0.3');
     assert.deepEqual(ring.record('a').addressBytes, hostToBytes('10.0.0.3'));
@@ -381,12 +381,12 @@ test('without start IDs, only a member that has left can move to a new address',
   const none = { address: hostToBytes('10.0.0.3'), startId: new Uint8Array(0) };
   for (const state of ['alive', 'suspect', 'dead'] as const) {
     const ring = bench(state);
-    ring.rules.alive(alive('a', 9, none));
+    ring.claims.alive(alive('a', 9, none));
     assert.equal(ring.record('a').address.host, '10.0.0.2', state);
     assert.deepEqual(ring.events, ['conflict a 10.0.0.3']);
   }
   const ring = bench('left');
-  ring.rules.alive(alive('a', 1, none));
+  ring.claims.alive(alive('a', 1, none));
   assert.equal(ring.stateOf('a'), 'alive 1');
 });
 
@@ -395,12 +395,12 @@ test('both byte forms of one address are the same address, and the latest form i
   const bytes =
     mapped.length === 16 ? mapped : Uint8Array.from([...new Uint8Array(10), 255, 255, 10, 0, 0, 2]);
   const ring = bench('alive');
-  ring.rules.alive(alive('a', 6, { address: bytes, startId: startId(1) }));
+  ring.claims.alive(alive('a', 6, { address: bytes, startId: startId(1) }));
   assert.equal(ring.stateOf('a'), 'alive 6');
   assert.deepEqual(ring.events, []);
   assert.deepEqual(ring.record('a').addressBytes, bytes);
   assert.deepEqual(ring.record('a').address, { host: '10.0.0.2', port: 7946 });
-  ring.rules.alive(alive('a', 6));
+  ring.claims.alive(alive('a', 6));
   assert.deepEqual(
     ring.record('a').addressBytes,
     hostToBytes('10.0.0.2'),
@@ -423,46 +423,46 @@ test('malformed claims are rejected and counted, and never stored or relayed', (
     { metadata: new Uint8Array(65_537) },
   ];
   for (const changes of bad) {
-    const ring = new RulesBench();
-    ring.rules.alive(alive('a', 1, changes));
+    const ring = new ClaimsBench();
+    ring.claims.alive(alive('a', 1, changes));
     assert.equal(ring.stateOf('a'), 'unknown', JSON.stringify(changes).slice(0, 80));
-    assert.equal(ring.parts.core.counters.get('claims.refused.malformed'), 1);
+    assert.equal(ring.parts.context.counters.get('claims.refused.malformed'), 1);
     assert.deepEqual(ring.queued(), []);
   }
 });
 
 test('metadata too large for a packet is stored but not gossiped, and older claims are dropped', () => {
   const ring = bench('alive');
-  ring.rules.suspect(suspect('a', 5));
-  ring.rules.alive(alive('a', 6, { metadata: new Uint8Array(60_000) }));
+  ring.claims.suspect(suspect('a', 5));
+  ring.claims.alive(alive('a', 6, { metadata: new Uint8Array(60_000) }));
   assert.equal(ring.record('a').metadata.length, 60_000);
   assert.deepEqual(ring.queued(), []);
-  assert.equal(ring.parts.core.counters.get('claims.notGossiped'), 1);
+  assert.equal(ring.parts.context.counters.get('claims.notGossiped'), 1);
 });
 
 test('the table takes no more nodes than its cap', () => {
-  const ring = new RulesBench({ limits: { maxMembers: 3 } });
-  for (const name of ['a', 'b', 'c', 'd']) ring.rules.alive(alive(name, 1));
-  assert.equal(ring.parts.core.table.size, 3);
-  assert.equal(ring.parts.core.counters.get('claims.refused.limit'), 2);
-  ring.rules.alive(alive('a', 2));
+  const ring = new ClaimsBench({ limits: { maxMembers: 3 } });
+  for (const name of ['a', 'b', 'c', 'd']) ring.claims.alive(alive(name, 1));
+  assert.equal(ring.parts.context.table.size, 3);
+  assert.equal(ring.parts.context.counters.get('claims.refused.limit'), 2);
+  ring.claims.alive(alive('a', 2));
   assert.equal(ring.stateOf('a'), 'alive 2', 'known ones go on');
 });
 
 test('leave marks the local node as left, broadcasts it and ignores later claims about the node', () => {
-  const ring = new RulesBench();
+  const ring = new ClaimsBench();
   let isTold = false;
-  ring.rules.leave(() => {
+  ring.claims.leave(() => {
     isTold = true;
   });
   assert.equal(ring.stateOf('me'), 'left 1');
   assert.deepEqual(ring.events, ['leave me']);
   assert.equal(isTold, false);
-  ring.rules.alive(alive('me', 9, { address: hostToBytes('10.0.0.1') }));
-  ring.rules.suspect(suspect('me', 9));
-  ring.rules.dead(dead('me', 9));
+  ring.claims.alive(alive('me', 9, { address: hostToBytes('10.0.0.1') }));
+  ring.claims.suspect(suspect('me', 9));
+  ring.claims.dead(dead('me', 9));
   assert.equal(ring.stateOf('me'), 'left 1');
-  assert.equal(ring.parts.core.awareness.score, 0);
+  assert.equal(ring.parts.context.awareness.score, 0);
   ring.queued();
   for (let i = 0; i < 8; i += 1) ring.queued();
   assert.equal(isTold, true);
@@ -475,10 +475,10 @@ test('a push/pull merges dead members as suspect and left members as left', () =
     const { address, port, metadata, versions, startId: id } = base;
     return { name, state, incarnation, address, port, metadata, versions, startId: id };
   };
-  ring.rules.alive(alive('b', 5));
-  ring.rules.alive(alive('c', 5));
+  ring.claims.alive(alive('b', 5));
+  ring.claims.alive(alive('c', 5));
   ring.forget();
-  ring.rules.merge([
+  ring.claims.merge([
     record('a', 'dead'),
     record('b', 'left'),
     record('c', 'suspect'),
@@ -501,19 +501,19 @@ test('a merge applies records in their order', () => {
   const newer = { ...at, name: 'a', state: 'alive', incarnation: 6 } as const;
   const deadOne = { ...at, name: 'a', state: 'dead', incarnation: 5 } as const;
   const first = bench('suspect');
-  first.rules.merge([newer, deadOne]);
+  first.claims.merge([newer, deadOne]);
   assert.equal(first.stateOf('a'), 'alive 6');
   const second = bench('alive');
-  second.rules.merge([deadOne, newer]);
+  second.claims.merge([deadOne, newer]);
   assert.equal(second.stateOf('a'), 'alive 6');
   assert.deepEqual(second.events, ['suspect a']);
 });
 
 test('announcing again emits update only if the metadata changed', () => {
-  const ring = new RulesBench();
-  ring.rules.announce(Uint8Array.of(1));
+  const ring = new ClaimsBench();
+  ring.claims.announce(Uint8Array.of(1));
   assert.equal(ring.stateOf('me'), 'alive 2');
-  ring.rules.announce(Uint8Array.of(1));
+  ring.claims.announce(Uint8Array.of(1));
   assert.equal(ring.stateOf('me'), 'alive 3');
   assert.deepEqual(ring.events, ['update me']);
   assert.deepEqual(ring.queued(), ['alive me 3'], 'the newer announcement replaced the older');
@@ -521,6 +521,6 @@ test('announcing again emits update only if the metadata changed', () => {
 
 test('closing ends every suspicion', () => {
   const ring = bench('suspect');
-  ring.rules.close();
+  ring.claims.close();
   assert.equal(ring.clock.pendingCount, 0);
 });

@@ -6,15 +6,15 @@ import { hostToBytes } from '../../../src/runtime/index.ts';
 import { RawPeer } from '../../support/peers/raw-peer.ts';
 import type { RingNode } from '../../support/ring.ts';
 import { Ring } from '../../support/ring.ts';
-import { alive, dead, RulesBench, startId, suspect } from '../../support/rules-bench.ts';
+import { alive, dead, ClaimsBench, startId, suspect } from '../../support/claims-bench.ts';
 import { slow } from '../../support/slow.ts';
 
 const OFF = { suspicion: { secondChance: false } } as const;
 
 /** Creates a bench with four other members, a to d. At this size a suspicion lasts 4 to 24 s. */
-function benchOfFive(options: MemberlistOptions = {}): RulesBench {
-  const bench = new RulesBench(options);
-  for (const name of ['a', 'b', 'c', 'd']) bench.rules.alive(alive(name, 1));
+function benchOfFive(options: MemberlistOptions = {}): ClaimsBench {
+  const bench = new ClaimsBench(options);
+  for (const name of ['a', 'b', 'c', 'd']) bench.claims.alive(alive(name, 1));
   bench.forget();
   return bench;
 }
@@ -25,7 +25,7 @@ function ipOf(n: number): Uint8Array {
 }
 
 /** Returns the milliseconds until the suspect is declared dead. */
-function doubtMs(bench: RulesBench, name: string): number {
+function doubtMs(bench: ClaimsBench, name: string): number {
   const startedAt = bench.clock.now();
   assert.ok(bench.clock.runUntil(() => bench.record(name).state === 'dead', 1_000_000));
   return bench.clock.now() - startedAt;
@@ -33,36 +33,36 @@ function doubtMs(bench: RulesBench, name: string): number {
 
 test('a stale accusation makes a member repeat its refutation, at most once per probe interval', () => {
   const bench = benchOfFive();
-  bench.rules.suspect(suspect('me', 1));
+  bench.claims.suspect(suspect('me', 1));
   assert.deepEqual(bench.queued(), ['alive me 2']);
   bench.forget();
-  bench.rules.suspect(suspect('me', 1));
+  bench.claims.suspect(suspect('me', 1));
   assert.deepEqual(bench.queued(), [], 'the first refutation is still in flight');
   bench.clock.runFor(1_000);
-  bench.rules.suspect(suspect('me', 1));
+  bench.claims.suspect(suspect('me', 1));
   assert.deepEqual(bench.queued(), ['alive me 2'], 'the incarnation is unchanged');
-  assert.equal(bench.parts.core.awareness.score, 1, 'the health score is unchanged');
+  assert.equal(bench.parts.context.awareness.score, 1, 'the health score is unchanged');
   bench.forget();
-  bench.rules.dead(dead('me', 1));
+  bench.claims.dead(dead('me', 1));
   assert.deepEqual(bench.queued(), []);
   bench.clock.runFor(1_000);
-  bench.rules.dead(dead('me', 1));
+  bench.claims.dead(dead('me', 1));
   assert.deepEqual(bench.queued(), ['alive me 2']);
-  assert.equal(bench.parts.core.counters.snapshot()['refutations.repeated'], 2);
+  assert.equal(bench.parts.context.counters.snapshot()['refutations.repeated'], 2);
 });
 
 test('with secondChance off, a stale accusation is ignored, as in Go', () => {
   const bench = benchOfFive(OFF);
-  bench.rules.suspect(suspect('me', 1));
+  bench.claims.suspect(suspect('me', 1));
   bench.forget();
   bench.clock.runFor(5_000);
-  bench.rules.suspect(suspect('me', 1));
+  bench.claims.suspect(suspect('me', 1));
   assert.deepEqual(bench.queued(), []);
 });
 
 test('an accuser repeats an unconfirmed suspicion so that the suspect learns of it', () => {
   const bench = benchOfFive();
-  bench.rules.suspect(suspect('a', 1, 'me'));
+  bench.claims.suspect(suspect('a', 1, 'me'));
   for (const round of [1, 2]) {
     bench.forget();
     bench.clock.runFor(3_900);
@@ -70,11 +70,11 @@ test('an accuser repeats an unconfirmed suspicion so that the suspect learns of 
     bench.clock.runFor(100);
     assert.deepEqual(bench.queued(), ['suspect a 1'], `round ${round}`);
   }
-  bench.rules.suspect(suspect('a', 1, 'b'));
+  bench.claims.suspect(suspect('a', 1, 'b'));
   bench.forget();
   bench.clock.runFor(3_300);
   assert.deepEqual(bench.queued(), [], 'somebody agrees: it was heard');
-  bench.rules.alive(alive('a', 2));
+  bench.claims.alive(alive('a', 2));
   bench.forget();
   bench.clock.runFor(60_000);
   assert.deepEqual(bench.queued(), [], 'and the doubt is over');
@@ -82,13 +82,13 @@ test('an accuser repeats an unconfirmed suspicion so that the suspect learns of 
 
 test('a suspicion is not repeated if another member raised it or it expires soon', () => {
   const bench = benchOfFive();
-  bench.rules.suspect(suspect('a', 1, 'b'));
+  bench.claims.suspect(suspect('a', 1, 'b'));
   bench.forget();
   bench.clock.runFor(20_000);
   assert.deepEqual(bench.queued(), []);
   for (const options of [OFF, { suspicion: { maxTimeoutMult: 1 } }]) {
     const plain = benchOfFive(options);
-    plain.rules.suspect(suspect('a', 1, 'me'));
+    plain.claims.suspect(suspect('a', 1, 'me'));
     plain.forget();
     plain.clock.runFor(3_999);
     assert.deepEqual(plain.queued(), []);
@@ -98,43 +98,43 @@ test('a suspicion is not repeated if another member raised it or it expires soon
 test('each false failure extends the suspicion timeout: three, six, then at most nine times', () => {
   const bench = benchOfFive();
   for (const [round, expectedMs] of [24_000, 72_000, 144_000, 216_000, 216_000].entries()) {
-    bench.rules.suspect(suspect('a', round + 1));
+    bench.claims.suspect(suspect('a', round + 1));
     assert.equal(doubtMs(bench, 'a'), expectedMs);
-    bench.rules.alive(alive('a', round + 2));
+    bench.claims.alive(alive('a', round + 2));
     assert.equal(bench.stateOf('a'), `alive ${round + 2}`);
   }
   bench.clock.runFor(1_800_000);
-  bench.rules.suspect(suspect('a', 6));
+  bench.claims.suspect(suspect('a', 6));
   assert.equal(doubtMs(bench, 'a'), 24_000, 'half an hour later it is like the others');
 });
 
 test('the extended timeout does not apply to a new process or one without a start ID', () => {
   const newcomer = benchOfFive();
-  newcomer.rules.suspect(suspect('a', 1));
+  newcomer.claims.suspect(suspect('a', 1));
   assert.equal(doubtMs(newcomer, 'a'), 24_000);
-  newcomer.rules.alive(alive('a', 2, { startId: startId(9) }));
-  newcomer.rules.suspect(suspect('a', 2));
+  newcomer.claims.alive(alive('a', 2, { startId: startId(9) }));
+  newcomer.claims.suspect(suspect('a', 2));
   assert.equal(doubtMs(newcomer, 'a'), 24_000, 'another process has the name');
 
   const unnamed = benchOfFive();
-  unnamed.rules.alive(alive('e', 1, { startId: new Uint8Array(0) }));
+  unnamed.claims.alive(alive('e', 1, { startId: new Uint8Array(0) }));
   for (const incarnation of [1, 2]) {
-    unnamed.rules.suspect(suspect('e', incarnation));
+    unnamed.claims.suspect(suspect('e', incarnation));
     assert.equal(doubtMs(unnamed, 'e'), 24_000, 'a restart would look alike');
-    unnamed.rules.alive(alive('e', incarnation + 1, { startId: new Uint8Array(0) }));
+    unnamed.claims.alive(alive('e', incarnation + 1, { startId: new Uint8Array(0) }));
   }
 
   const off = benchOfFive(OFF);
   for (const incarnation of [1, 2]) {
-    off.rules.suspect(suspect('a', incarnation));
+    off.claims.suspect(suspect('a', incarnation));
     assert.equal(doubtMs(off, 'a'), 24_000);
-    off.rules.alive(alive('a', incarnation + 1));
+    off.claims.alive(alive('a', incarnation + 1));
   }
 });
 
 test('a suspect is pinged shortly before its earliest timeout, and an ack restarts the minimum timeout', () => {
   const bench = benchOfFive();
-  for (const accuser of ['b', 'c', 'd']) bench.rules.suspect(suspect('a', 1, accuser));
+  for (const accuser of ['b', 'c', 'd']) bench.claims.suspect(suspect('a', 1, accuser));
   bench.clock.runFor(2_499);
   assert.equal(bench.finalProbes.length, 0);
   bench.clock.runFor(501);
@@ -143,12 +143,12 @@ test('a suspect is pinged shortly before its earliest timeout, and an ack restar
   assert.equal(doubtMs(bench, 'a'), 4_000, 'no longer than that: it did not refute');
 
   const silent = benchOfFive();
-  for (const accuser of ['b', 'c', 'd']) silent.rules.suspect(suspect('a', 1, accuser));
+  for (const accuser of ['b', 'c', 'd']) silent.claims.suspect(suspect('a', 1, accuser));
   assert.equal(doubtMs(silent, 'a'), 4_000, 'a silent suspect gets no extra time');
 
   for (const options of [OFF, { probe: { intervalMs: false } }] as const) {
     const off = benchOfFive(options);
-    off.rules.suspect(suspect('a', 1));
+    off.claims.suspect(suspect('a', 1));
     off.clock.runFor(3_999);
     assert.deepEqual(off.finalProbes, []);
   }
@@ -157,32 +157,32 @@ test('a suspect is pinged shortly before its earliest timeout, and an ack restar
 test('the final ping is cancelled when the suspect refutes, leaves or is declared dead', () => {
   for (const end of [alive('a', 2), dead('a', 1, 'a'), dead('a', 1, 'b')]) {
     const bench = benchOfFive();
-    for (const accuser of ['b', 'c', 'd']) bench.rules.suspect(suspect('a', 1, accuser));
+    for (const accuser of ['b', 'c', 'd']) bench.claims.suspect(suspect('a', 1, accuser));
     bench.clock.runFor(3_001);
     assert.equal(bench.finalProbes[0]?.isOver, false);
-    if (end.type === 'alive') bench.rules.alive(end);
-    else bench.rules.dead(end);
+    if (end.type === 'alive') bench.claims.alive(end);
+    else bench.claims.dead(end);
     assert.equal(bench.finalProbes[0].isOver, true);
   }
 });
 
 test('a stale accuser is sent the refutation directly, up to a limit per probe interval', () => {
   const bench = benchOfFive();
-  for (let i = 0; i < 20; i += 1) bench.rules.alive(alive(`m${i}`, 1, { address: ipOf(i) }));
-  bench.rules.suspect(suspect('me', 1, 'm1'));
+  for (let i = 0; i < 20; i += 1) bench.claims.alive(alive(`m${i}`, 1, { address: ipOf(i) }));
+  bench.claims.suspect(suspect('me', 1, 'm1'));
   assert.deepEqual(bench.shown, [], 'it hears the refutation by gossip');
-  bench.rules.suspect(suspect('me', 1, 'm1'));
-  bench.rules.dead(dead('me', 1, 'm2'));
+  bench.claims.suspect(suspect('me', 1, 'm1'));
+  bench.claims.dead(dead('me', 1, 'm2'));
   assert.deepEqual(bench.shown, ['alive me 2 to 10.0.1.1', 'alive me 2 to 10.0.1.2']);
-  for (let i = 0; i < 20; i += 1) bench.rules.suspect(suspect('me', 1, `m${i}`));
+  for (let i = 0; i < 20; i += 1) bench.claims.suspect(suspect('me', 1, `m${i}`));
   assert.equal(bench.shown.length, 16);
   bench.clock.runFor(1_000);
-  for (const accuser of ['m3', 'me', 'nobody']) bench.rules.suspect(suspect('me', 1, accuser));
+  for (const accuser of ['m3', 'me', 'nobody']) bench.claims.suspect(suspect('me', 1, accuser));
   assert.equal(bench.shown.length, 17, 'members only');
 
   const off = benchOfFive(OFF);
-  off.rules.suspect(suspect('me', 1, 'a'));
-  off.rules.suspect(suspect('me', 1, 'a'));
+  off.claims.suspect(suspect('me', 1, 'a'));
+  off.claims.suspect(suspect('me', 1, 'a'));
   assert.deepEqual(off.shown, []);
 });
 

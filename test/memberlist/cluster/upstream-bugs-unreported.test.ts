@@ -17,7 +17,7 @@ import { hostToBytes, SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy } from '../../../src/simulator/index.ts';
 import { RawPeer } from '../../support/peers/raw-peer.ts';
 import { Ring } from '../../support/ring.ts';
-import { RulesBench, suspect } from '../../support/rules-bench.ts';
+import { ClaimsBench, suspect } from '../../support/claims-bench.ts';
 
 /*
  * Bugs found by reading and measuring Go's memberlist. Each test shows that this library avoids one.
@@ -64,10 +64,10 @@ test('members started together do not probe together', async () => {
 });
 
 test('a refutation replaces older queued claims about the local node', () => {
-  const bench = new RulesBench();
-  bench.rules.announce(new Uint8Array(0));
-  bench.rules.suspect(suspect('me', 2));
-  bench.rules.suspect(suspect('me', 7));
+  const bench = new ClaimsBench();
+  bench.claims.announce(new Uint8Array(0));
+  bench.claims.suspect(suspect('me', 2));
+  bench.claims.suspect(suspect('me', 7));
   assert.deepEqual(bench.queued(), ['alive me 8']);
 });
 
@@ -196,9 +196,9 @@ test('awareness.maxMult rejects zero, and a value of one disables scaling', asyn
   assert.throws(() => resolveMemberlistConfig({ awareness: { maxMult: 0 } }), {
     code: 'ERR_CONFIG_INVALID',
   });
-  const bench = new RulesBench({ awareness: { maxMult: 1 } });
-  bench.rules.suspect(suspect('me', 5));
-  assert.equal(bench.parts.core.awareness.score, 0);
+  const bench = new ClaimsBench({ awareness: { maxMult: 1 } });
+  bench.claims.suspect(suspect('me', 5));
+  assert.equal(bench.parts.context.awareness.score, 0);
 });
 
 test('a join with the wrong label reports the reason', async () => {

@@ -8,7 +8,7 @@ import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { RawPeer } from '../../support/peers/raw-peer.ts';
 import type { RingNode } from '../../support/ring.ts';
 import { Ring } from '../../support/ring.ts';
-import { alive, dead, RulesBench, startId, suspect } from '../../support/rules-bench.ts';
+import { alive, dead, ClaimsBench, startId, suspect } from '../../support/claims-bench.ts';
 import { slow } from '../../support/slow.ts';
 
 /*
@@ -208,11 +208,12 @@ test('the address with the default route is preferred over a container bridge', 
 });
 
 test('a claim is encoded once, however often it is sent (243)', () => {
-  const bench = new RulesBench();
-  for (let i = 0; i < 50; i += 1) bench.rules.alive(alive(`a${i}`, 1));
-  const { core } = bench.parts;
+  const bench = new ClaimsBench();
+  for (let i = 0; i < 50; i += 1) bench.claims.alive(alive(`a${i}`, 1));
+  const { context } = bench.parts;
   const sent: Uint8Array[] = [];
-  for (let round = 0; round < 3; round += 1) sent.push(...core.queue.getBroadcasts(2, 1_000_000));
+  for (let round = 0; round < 3; round += 1)
+    sent.push(...context.queue.getBroadcasts(2, 1_000_000));
   assert.equal(sent.length, 150);
   assert.equal(new Set(sent).size, 50, 'the same bytes, not equal ones');
 });
@@ -237,12 +238,12 @@ test('members that left are reaped, and accusations of unknown nodes leave no re
   await ring.settle(b!.member.close());
   assert.ok(ring.runUntil(() => a!.member.nodes().length === 2, 120_000));
   await ring.close();
-  const bench = new RulesBench();
-  bench.rules.suspect(suspect('stranger', 3));
-  bench.rules.dead(dead('stranger', 3));
-  bench.rules.dead(dead('stranger', 3, 'stranger'));
-  bench.rules.merge([{ ...alive('stranger', 3), name: 'stranger', state: 'dead' }]);
-  assert.equal(bench.parts.core.table.size, 1);
+  const bench = new ClaimsBench();
+  bench.claims.suspect(suspect('stranger', 3));
+  bench.claims.dead(dead('stranger', 3));
+  bench.claims.dead(dead('stranger', 3, 'stranger'));
+  bench.claims.merge([{ ...alive('stranger', 3), name: 'stranger', state: 'dead' }]);
+  assert.equal(bench.parts.context.table.size, 1);
 });
 
 slow('an update that gossip misses still reaches every member (209, 247)', async () => {
@@ -289,11 +290,11 @@ test('a leave completes quickly in a large, busy ring (8435)', async () => {
 });
 
 test('a replaced process at an old address cannot take its name back (157, 311)', () => {
-  const bench = new RulesBench();
-  bench.rules.alive(alive('a', 900));
-  bench.rules.dead(dead('a', 900));
-  bench.rules.alive(alive('a', 1, { port: 7999, startId: startId(2) }));
+  const bench = new ClaimsBench();
+  bench.claims.alive(alive('a', 900));
+  bench.claims.dead(dead('a', 900));
+  bench.claims.alive(alive('a', 1, { port: 7999, startId: startId(2) }));
   assert.equal(bench.stateOf('a'), 'alive 1');
-  bench.rules.alive(alive('a', 901));
+  bench.claims.alive(alive('a', 901));
   assert.equal(bench.record('a').address.port, 7999);
 });

@@ -10,7 +10,7 @@ import { seededEntropy } from '../../../src/simulator/index.ts';
 import { RawPeer } from '../../support/peers/raw-peer.ts';
 import type { RingNode } from '../../support/ring.ts';
 import { Ring } from '../../support/ring.ts';
-import { RulesBench, suspect } from '../../support/rules-bench.ts';
+import { ClaimsBench, suspect } from '../../support/claims-bench.ts';
 
 /*
  * Options for joining a ring: the initial incarnation, label checks and required node names.
@@ -67,9 +67,9 @@ test('a timestamp as the initial incarnation avoids refuting old accusations (31
     [0, 3],
     [1_700_000_000, undefined],
   ] as const) {
-    const bench = new RulesBench({ initialIncarnation });
-    for (const old of [100, 5_000, 1_600_000_000]) bench.rules.suspect(suspect('me', old));
-    assert.equal(bench.parts.core.counters.snapshot()['refutations'], refutations);
+    const bench = new ClaimsBench({ initialIncarnation });
+    for (const old of [100, 5_000, 1_600_000_000]) bench.claims.suspect(suspect('me', old));
+    assert.equal(bench.parts.context.counters.snapshot()['refutations'], refutations);
   }
 });
 
@@ -175,7 +175,7 @@ test('requireNodeNames rejects unnamed join and message targets, and accepts nam
 
 test('requireNodeNames ignores probes from unnamed senders', () => {
   for (const requireNodeNames of [true, false]) {
-    const { parts } = new RulesBench({ requireNodeNames, wire: 'memberlist' });
+    const { parts } = new ClaimsBench({ requireNodeNames, wire: 'memberlist' });
     const from = { host: '10.0.9.9', port: 7946 };
     const source = { sourceAddress: hostToBytes('10.0.9.9'), sourcePort: 7946 };
     const target = { target: hostToBytes('10.0.9.8'), port: 7946, wantsNack: false };
@@ -184,7 +184,7 @@ test('requireNodeNames ignores probes from unnamed senders', () => {
     parts.answers.onPing({ type: 'ping', seq: 1, node: '', ...source, sourceNode: 'a' }, from);
     parts.answers.onIndirectPing({ ...ask, node: 'x', sourceNode: '' }, from);
     parts.answers.onIndirectPing({ ...ask, node: 'x', sourceNode: 'a' }, from);
-    const counters = parts.core.counters.snapshot();
+    const counters = parts.context.counters.snapshot();
     assert.equal(counters['pings.unnamed'], requireNodeNames ? 2 : undefined);
     assert.equal(counters['pings.answered'], requireNodeNames ? 1 : 2);
     assert.equal(counters['pings.relayed'], requireNodeNames ? 1 : 2);

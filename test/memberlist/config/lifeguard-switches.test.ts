@@ -7,7 +7,7 @@ import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { RawPeer } from '../../support/peers/raw-peer.ts';
 import type { RingNode } from '../../support/ring.ts';
 import { Ring } from '../../support/ring.ts';
-import { alive, RulesBench, startId, suspect } from '../../support/rules-bench.ts';
+import { alive, ClaimsBench, startId, suspect } from '../../support/claims-bench.ts';
 
 /*
  * Each part of Lifeguard can be disabled separately, so that its benefit can be measured.
@@ -18,10 +18,10 @@ test('local health: with maxMult 1, an accusation does not slow probes', async (
     [8, 1],
     [1, 0],
   ] as const) {
-    const bench = new RulesBench({ awareness: { maxMult } });
-    bench.rules.suspect(suspect('me', 5));
-    assert.equal(bench.parts.core.awareness.score, score);
-    assert.equal(bench.parts.core.awareness.scale(1000), 1000 * (score + 1));
+    const bench = new ClaimsBench({ awareness: { maxMult } });
+    bench.claims.suspect(suspect('me', 5));
+    assert.equal(bench.parts.context.awareness.score, score);
+    assert.equal(bench.parts.context.awareness.scale(1000), 1000 * (score + 1));
   }
 });
 
@@ -56,10 +56,10 @@ test('nacks: when disabled, none are requested and a failed probe adds 1 to the 
 
 test('confirmations: with maxTimeoutMult 1, an unconfirmed suspicion uses the minimum timeout', () => {
   const doubtMs = (options: MemberlistOptions): number => {
-    const bench = new RulesBench(options);
-    for (let i = 0; i < 5; i += 1) bench.rules.alive(alive(`a${i}`, 1));
+    const bench = new ClaimsBench(options);
+    for (let i = 0; i < 5; i += 1) bench.claims.alive(alive(`a${i}`, 1));
     const since = bench.clock.now();
-    bench.rules.suspect(suspect('a0', 1));
+    bench.claims.suspect(suspect('a0', 1));
     assert.ok(bench.clock.runUntil(() => bench.stateOf('a0') === 'dead 1', 600_000));
     return bench.clock.now() - since;
   };

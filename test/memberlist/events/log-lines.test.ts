@@ -10,7 +10,7 @@ import { RawPeer } from '../../support/peers/raw-peer.ts';
 import type { LogLine } from '../../support/ports/recording-logger.ts';
 import { recordingLogger } from '../../support/ports/recording-logger.ts';
 import { Ring } from '../../support/ring.ts';
-import { alive, dead, startId, suspect } from '../../support/rules-bench.ts';
+import { alive, dead, startId, suspect } from '../../support/claims-bench.ts';
 
 /*
  * Log output by level. Each test triggers events and looks for their log lines.

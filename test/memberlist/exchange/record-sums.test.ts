@@ -18,16 +18,16 @@ import { hostToBytes } from '../../../src/runtime/index.ts';
 import type { RingNode } from '../../support/ring.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { Ring } from '../../support/ring.ts';
-import type { RulesBench as Bench } from '../../support/rules-bench.ts';
+import type { ClaimsBench as Bench } from '../../support/claims-bench.ts';
 import { isMember } from '../../../src/memberlist/members/member.ts';
-import { alive, dead, RulesBench, startId, suspect } from '../../support/rules-bench.ts';
+import { alive, dead, ClaimsBench, startId, suspect } from '../../support/claims-bench.ts';
 
 const MEMBERS = 250;
 
 function crowdedBench(): Bench {
-  const bench = new RulesBench();
+  const bench = new ClaimsBench();
   for (let at = 0; at < MEMBERS; at += 1) {
-    bench.rules.alive(
+    bench.claims.alive(
       alive(`m${at}`, 5, { address: hostToBytes(`10.0.1.${at}`), startId: startId(at) }),
     );
   }
@@ -36,7 +36,7 @@ function crowdedBench(): Bench {
 
 /** Reads the table record by record. */
 function recordsOf({ parts }: Bench): PushPullNode[] {
-  return parts.core.table
+  return parts.context.table
     .all()
     .map(({ name, addressBytes, address, metadata, incarnation, state, versions, startId: id }) => {
       return {
@@ -56,7 +56,7 @@ function recordsOf({ parts }: Bench): PushPullNode[] {
 type Step = readonly [kind: string, member: number, incarnation: number];
 
 /** Applies one named change to a record. */
-function take({ rules, parts }: Bench, [kind, member, incarnation]: Step): void {
+function take({ claims, parts }: Bench, [kind, member, incarnation]: Step): void {
   const name = `m${member}`;
   const own = { address: hostToBytes(`10.0.1.${member}`), startId: startId(member) };
   const mapped = Uint8Array.from([...new Uint8Array(10), 255, 255, 10, 0, 1, member]);
@@ -67,16 +67,16 @@ function take({ rules, parts }: Bench, [kind, member, incarnation]: Step): void 
     restart: { startId: startId(77) },
     news: { metadata: Uint8Array.of(incarnation) },
   }[kind];
-  if (changes !== undefined) rules.alive(alive(name, incarnation, { ...own, ...changes }));
-  if (kind === 'suspect') rules.suspect(suspect(name, incarnation));
-  if (kind === 'dead') rules.dead(dead(name, incarnation));
-  if (kind === 'left') rules.dead(dead(name, incarnation, name));
-  if (kind === 'reap') parts.core.table.reap(Infinity, () => undefined);
-  if (kind === 'new') rules.alive(alive(`new ${incarnation}`, incarnation, own));
-  if (kind === 'own') rules.announce(Uint8Array.of(incarnation));
-  if (kind === 'accused') rules.suspect(suspect('me', incarnation));
-  if (kind === 'leave') rules.leave(() => undefined);
-  if (kind === 'back') rules.rejoin(Uint8Array.of(member));
+  if (changes !== undefined) claims.alive(alive(name, incarnation, { ...own, ...changes }));
+  if (kind === 'suspect') claims.suspect(suspect(name, incarnation));
+  if (kind === 'dead') claims.dead(dead(name, incarnation));
+  if (kind === 'left') claims.dead(dead(name, incarnation, name));
+  if (kind === 'reap') parts.context.table.reap(Infinity, () => undefined);
+  if (kind === 'new') claims.alive(alive(`new ${incarnation}`, incarnation, own));
+  if (kind === 'own') claims.announce(Uint8Array.of(incarnation));
+  if (kind === 'accused') claims.suspect(suspect('me', incarnation));
+  if (kind === 'leave') claims.leave(() => undefined);
+  if (kind === 'back') claims.rejoin(Uint8Array.of(member));
 }
 
 const EACH: readonly Step[] = [
@@ -115,8 +115,8 @@ test('the index agrees with a scan, and sums change exactly when the members do'
   );
   const holds = (steps: readonly Step[]): void => {
     const bench = crowdedBench();
-    const scanned = new LocalRecords(bench.parts.core.table);
-    const indexed = new LocalRecords(bench.parts.core.table, 0);
+    const scanned = new LocalRecords(bench.parts.context.table);
+    const indexed = new LocalRecords(bench.parts.context.table, 0);
     for (const step of steps) {
       const before = { sums: scanned.sums(16), members: recordsOf(bench).filter(isMember) };
       take(bench, step);
@@ -129,7 +129,7 @@ test('the index agrees with a scan, and sums change exactly when the members do'
       assert.equal(nodes.length === 0, isDeepStrictEqual(before.members, now.filter(isMember)));
       assert.ok(nodes.length < MEMBERS / 8, 'one change costs one bucket');
     }
-    bench.rules.close();
+    bench.claims.close();
   };
   holds(EACH);
   fc.assert(fc.property(random, holds), { numRuns: 8 });
@@ -144,16 +144,16 @@ function versionsOf(nodes: readonly { readonly versions: Uint8Array }[]): Set<st
 }
 
 test('a push/pull does not scan a large table', () => {
-  const bench = new RulesBench();
-  const records = new LocalRecords(bench.parts.core.table);
-  for (let at = 0; at < MAX_SCANNED_RECORDS; at += 1) bench.rules.alive(alive(`m${at}`, 1));
-  bench.parts.core.table.all = () => assert.fail('the table was scanned');
+  const bench = new ClaimsBench();
+  const records = new LocalRecords(bench.parts.context.table);
+  for (let at = 0; at < MAX_SCANNED_RECORDS; at += 1) bench.claims.alive(alive(`m${at}`, 1));
+  bench.parts.context.table.all = () => assert.fail('the table was scanned');
   const before = records.sums(512);
-  bench.rules.alive(alive('last', 1));
+  bench.claims.alive(alive('last', 1));
   assert.ok(records.compare(before).nodes.some(({ name }) => name === 'last'));
   assert.equal(records.all().length, MAX_SCANNED_RECORDS + 2);
   assert.equal(records.versions().length, 1);
-  bench.rules.close();
+  bench.claims.close();
 });
 
 test('the hash of a record is fixed and covers every field', () => {

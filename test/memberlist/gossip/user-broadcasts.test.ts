@@ -5,7 +5,7 @@ import { hostToBytes } from '../../../src/runtime/index.ts';
 import { RawPeer } from '../../support/peers/raw-peer.ts';
 import type { RingNode } from '../../support/ring.ts';
 import { Ring } from '../../support/ring.ts';
-import { alive, RulesBench } from '../../support/rules-bench.ts';
+import { alive, ClaimsBench } from '../../support/claims-bench.ts';
 import { slow } from '../../support/slow.ts';
 
 const note = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -65,10 +65,10 @@ test('the share is the fraction of packets that user broadcasts fill first', () 
     const getBroadcasts = (overhead: number, limit: number): Uint8Array[] => {
       return limit > 900 ? [new Uint8Array(limit - overhead)] : [];
     };
-    const bench = new RulesBench({ gossip: { userBroadcastShare } }, { user: { getBroadcasts } });
+    const bench = new ClaimsBench({ gossip: { userBroadcastShare } }, { user: { getBroadcasts } });
     let count = 0;
     for (let packet = 0; packet < 400; packet += 1) {
-      for (let i = 0; i < 20; i += 1) bench.rules.alive(alive(`a${i}`, packet + 1));
+      for (let i = 0; i < 20; i += 1) bench.claims.alive(alive(`a${i}`, packet + 1));
       const news = bench.parts.sender.takeBroadcasts(1_000, true);
       if (news.some(({ length }) => length > 900)) count += 1;
     }
@@ -81,11 +81,11 @@ test('at most one unused turn is carried over', () => {
   const getBroadcasts = (overhead: number, limit: number): Uint8Array[] => {
     return isTalking && limit > 900 ? [new Uint8Array(limit - overhead)] : [];
   };
-  const bench = new RulesBench({}, { user: { getBroadcasts } });
+  const bench = new ClaimsBench({}, { user: { getBroadcasts } });
   const turns: boolean[] = [];
   for (let packet = 0; packet < 60; packet += 1) {
     isTalking = packet >= 50;
-    for (let i = 0; i < 20; i += 1) bench.rules.alive(alive(`a${i}`, packet + 1));
+    for (let i = 0; i < 20; i += 1) bench.claims.alive(alive(`a${i}`, packet + 1));
     const news = bench.parts.sender.takeBroadcasts(1_000, true);
     if (isTalking) turns.push(news.some(({ length }) => length > 900));
   }

@@ -86,8 +86,8 @@ function handoffAlone(): { handoff: UserInbox; handed: number[]; clock: VirtualC
     handed.push(message.length);
   };
   const config = resolveMemberlistConfig({});
-  const { core } = assemble(config, resolvePorts(runtime), { user: { onUserMessage } });
-  return { handoff: new UserInbox(core), handed, clock };
+  const { context } = assemble(config, resolvePorts(runtime), { user: { onUserMessage } });
+  return { handoff: new UserInbox(context), handed, clock };
 }
 
 test('messages within the per-turn limit are delivered without queueing', () => {

@@ -5,16 +5,16 @@ import { test } from 'node:test';
 import { KeyUse } from '../../../src/memberlist/keys/key-use.ts';
 import type { MemberRecord } from '../../../src/memberlist/members/member.ts';
 import { hostToBytes } from '../../../src/runtime/index.ts';
-import { alive, dead, RulesBench, startId } from '../../support/rules-bench.ts';
+import { alive, dead, ClaimsBench, startId } from '../../support/claims-bench.ts';
 
 /** A bench with members `m0` to `m4` at 10.0.1.0 and so on. */
-function benchOfFive(): { bench: RulesBench; use: KeyUse; records: MemberRecord[] } {
-  const bench = new RulesBench();
+function benchOfFive(): { bench: ClaimsBench; use: KeyUse; records: MemberRecord[] } {
+  const bench = new ClaimsBench();
   const records = [0, 1, 2, 3, 4].map((at) => {
-    bench.rules.alive(alive(`m${at}`, 1, { address: hostToBytes(`10.0.1.${at}`) }));
+    bench.claims.alive(alive(`m${at}`, 1, { address: hostToBytes(`10.0.1.${at}`) }));
     return bench.record(`m${at}`);
   });
-  return { bench, use: new KeyUse(bench.parts.core.table), records };
+  return { bench, use: new KeyUse(bench.parts.context.table), records };
 }
 
 function counted(use: KeyUse): Record<string, number> {
@@ -35,7 +35,7 @@ test('with a single key, each member is counted once', () => {
   use.received(c.address, 'one', records[3]);
   use.received({ host: '10.9.9.9', port: 7946 }, 'one', records[4]);
   assert.deepEqual(counted(use), { one: 3 });
-  bench.rules.dead(dead('m1', 1));
+  bench.claims.dead(dead('m1', 1));
   assert.deepEqual(counted(use), { one: 2 });
 });
 
@@ -56,9 +56,9 @@ test('with two keys, each member is counted under the key it used last', () => {
 test('a member that moves to another address is no longer counted', () => {
   const { bench, use, records } = benchOfFive();
   for (const record of records) use.received(record.address, 'one', record);
-  bench.rules.dead(dead('m2', 1, 'm2'));
+  bench.claims.dead(dead('m2', 1, 'm2'));
   const moved = { address: hostToBytes('10.0.2.2'), startId: startId(2) };
-  bench.rules.alive(alive('m2', 5, moved));
+  bench.claims.alive(alive('m2', 5, moved));
   assert.equal(bench.record('m2').address.host, '10.0.2.2');
   assert.deepEqual(counted(use), { one: 4 });
 });

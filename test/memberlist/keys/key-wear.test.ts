@@ -5,16 +5,16 @@ import { test } from 'node:test';
 import type { Warning } from '../../../src/memberlist/index.ts';
 import { KeyWear } from '../../../src/memberlist/keys/key-wear.ts';
 import { Ring } from '../../support/ring.ts';
-import { RulesBench } from '../../support/rules-bench.ts';
+import { ClaimsBench } from '../../support/claims-bench.ts';
 
 const KEY = new Uint8Array(32).fill(7);
 const NEXT = new Uint8Array(32).fill(8);
 
 test('reaching half the AES-GCM usage limit warns once per key', () => {
-  const bench = new RulesBench({ wire: 'memberlist', encryption: { keys: [KEY, NEXT] } });
-  const { keyring, core } = bench.parts;
+  const bench = new ClaimsBench({ wire: 'memberlist', encryption: { keys: [KEY, NEXT] } });
+  const { keyring, context } = bench.parts;
   const told: Warning[] = [];
-  core.events.listeners.on('warning', (warning) => told.push(warning));
+  context.events.listeners.on('warning', (warning) => told.push(warning));
   const { primary } = keyring;
   keyring.countSealed(primary, 2 ** 31 - 1024);
   assert.equal(told.length, 0);
@@ -28,7 +28,7 @@ test('reaching half the AES-GCM usage limit warns once per key', () => {
   keyring.use(NEXT);
   keyring.countSealed(keyring.primary, 2 ** 31);
   assert.equal(told.length, 2);
-  assert.equal(core.counters.get('warnings.WARN_KEY_WORN'), 2);
+  assert.equal(context.counters.get('warnings.WARN_KEY_WORN'), 2);
 });
 
 test('the usage limit of a key is divided among the members', () => {
@@ -64,7 +64,7 @@ for (const wire of ['memberlist', 'protobuf'] as const) {
 }
 
 test('secretbox keys have no usage limit', () => {
-  const bench = new RulesBench({ encryption: { keys: [KEY] } });
+  const bench = new ClaimsBench({ encryption: { keys: [KEY] } });
   bench.parts.keyring.countSealed(bench.parts.keyring.primary, 2 ** 40);
   assert.deepEqual(bench.events, []);
 });

@@ -10,7 +10,7 @@ import {
   MAX_INCARNATION,
   refutingIncarnation,
 } from '../../../src/memberlist/members/precedence.ts';
-import { alive, startId } from '../../support/rules-bench.ts';
+import { alive, startId } from '../../support/claims-bench.ts';
 
 const HERE = { host: '10.0.0.2', port: 7946 };
 const THERE = { host: '10.0.0.3', port: 7946 };

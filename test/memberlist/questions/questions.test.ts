@@ -66,9 +66,9 @@ test('at most sixteen questions are open at once, and silent clients are dropped
 
 test('rejected clients use no slot, and their streams close soon', () => {
   const clock = new VirtualClock();
-  const core = { counters: new Counters(), ports: { clock } } as unknown as MemberContext;
+  const context = { counters: new Counters(), ports: { clock } } as unknown as MemberContext;
   const questions = new Questions(
-    core,
+    context,
     () => false,
     () => [],
   );

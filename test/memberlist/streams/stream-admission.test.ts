@@ -53,18 +53,18 @@ test('the first 64 KiB of a stream is always admitted', () => {
 
 test('reminders are capped per kind, and one kind does not suppress another', () => {
   const clock = new VirtualClock();
-  const reminders = new WarningThrottle(clock);
+  const throttle = new WarningThrottle(clock);
   let told = 0;
   for (let source = 0; source < 10_000; source += 1) {
-    if (reminders.isDue('packets', `10.0.${source >> 8}.${source & 255}`)) told += 1;
+    if (throttle.isDue('packets', `10.0.${source >> 8}.${source & 255}`)) told += 1;
     clock.runFor(1);
   }
   assert.equal(told, 64);
-  assert.equal(reminders.isDue('conflict', 'n1'), true);
-  assert.equal(reminders.isDue('conflict', 'n1'), false);
+  assert.equal(throttle.isDue('conflict', 'n1'), true);
+  assert.equal(throttle.isDue('conflict', 'n1'), false);
   clock.runFor(59_999);
-  assert.equal(reminders.isDue('conflict', 'n1'), false);
+  assert.equal(throttle.isDue('conflict', 'n1'), false);
   clock.runFor(1);
-  assert.equal(reminders.isDue('conflict', 'n1'), true);
-  assert.equal(reminders.isDue('packets', 'another'), true);
+  assert.equal(throttle.isDue('conflict', 'n1'), true);
+  assert.equal(throttle.isDue('packets', 'another'), true);
 });

@@ -25,7 +25,7 @@ import { SharedKeys } from './shared-keys.ts';
  */
 export class ClusterKeys {
   readonly shared: SharedKeys;
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #driver: RotationDriver;
   readonly #questions: KeyQuestions;
   readonly #file: KeyFile | null;
@@ -35,28 +35,28 @@ export class ClusterKeys {
   readonly #pendingWarnings = new Map<string, Timer>();
 
   constructor(
-    core: MemberContext,
+    context: MemberContext,
     keyring: Keyring,
     keyLog: KeyLog | null,
     saved: SavedKeys | null,
   ) {
-    this.#core = core;
-    const { keyFile: path, rotateEveryMs } = core.config.encryption;
-    const now = core.ports.clock.wallTime?.();
+    this.#context = context;
+    const { keyFile: path, rotateEveryMs } = context.config.encryption;
+    const now = context.ports.clock.wallTime?.();
     const known =
       saved === null || saved.content.state === null ? null : keySetOf(saved.content, now);
-    this.shared = new SharedKeys(core, keyring, keyLog, known);
-    this.#driver = new RotationDriver(core, this.shared);
-    this.#questions = new KeyQuestions(core, this.shared);
-    this.#endpoints = new EndpointIndex(core.table);
+    this.shared = new SharedKeys(context, keyring, keyLog, known);
+    this.#driver = new RotationDriver(context, this.shared);
+    this.#questions = new KeyQuestions(context, this.shared);
+    this.#endpoints = new EndpointIndex(context.table);
     this.#file =
       path === null
         ? null
-        : new KeyFile(core, { keys: this.shared, driver: this.#driver, path }, saved);
+        : new KeyFile(context, { keys: this.shared, driver: this.#driver, path }, saved);
     this.#schedule =
       rotateEveryMs === false
         ? null
-        : new Ticker(core.ports, {
+        : new Ticker(context.ports, {
             intervalMs: () => Math.min(MAX_CHECK_MS, rotateEveryMs / 20),
             onTick: () => {
               this.#rotateIfDue(rotateEveryMs);
@@ -89,14 +89,14 @@ export class ClusterKeys {
   /** Handles a key datagram. */
   receive(datagram: Uint8Array, from: Address): void {
     const opened = this.shared.open(datagram);
-    if (opened === null) return this.#core.counters.add('keys.dropped');
+    if (opened === null) return this.#context.counters.add('keys.dropped');
     const { message, key } = opened;
     this.#pendingWarnings.get(from.host)?.cancel();
     this.#pendingWarnings.delete(from.host);
     if (this.shared.follow(message)) this.#driver.overtaken();
     if (message.wantsAnswer) {
       const answer = this.shared.seal(key, { token: message.token, wantsAnswer: false });
-      this.#core.ports.transport.sendPacket(from, answer);
+      this.#context.ports.transport.sendPacket(from, answer);
     }
     if (!message.wantsAnswer && message.token >= FIRST_QUESTION)
       this.#questions.answered(message.token);
@@ -126,7 +126,7 @@ export class ClusterKeys {
     else if (this.shared.state.rotation === 0) return warn();
     if (this.#pendingWarnings.has(from.host) || this.#pendingWarnings.size >= MAX_PENDING_WARNINGS)
       return;
-    const timer = this.#core.ports.clock.schedule(WARNING_DELAY_MS, () => {
+    const timer = this.#context.ports.clock.schedule(WARNING_DELAY_MS, () => {
       this.#pendingWarnings.delete(from.host);
       warn();
     });
@@ -137,11 +137,11 @@ export class ClusterKeys {
     const { ageMs, isRotating } = this.shared;
     if (isRotating || ageMs < everyMs) return;
     const key = new Uint8Array(this.shared.ring[0]?.bytes.length ?? 0);
-    this.#core.ports.entropy.fill(key);
+    this.#context.ports.entropy.fill(key);
     const rotation = { isGiven: false, isRevoking: false, isByFile: false, isAutomatic: true };
     this.#driver.order({ key, ...rotation }, (error) => {
-      const { events, reminders } = this.#core;
-      if (error === null || !reminders.isDue('rotation')) return;
+      const { events, throttle } = this.#context;
+      if (error === null || !throttle.isDue('rotation')) return;
       events.warn('WARN_KEY_ROTATION', error.message, { ...error.fields });
     });
   }

@@ -52,7 +52,7 @@ export interface OrderedRotation {
  * request the keys when they return (`key-questions.ts`).
  */
 export class RotationDriver {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #keys: SharedKeys;
   readonly #orders: Order[] = [];
   /** Every member seen while driving, with the token that identifies its replies. */
@@ -72,8 +72,8 @@ export class RotationDriver {
   #takeoverJitter = 1;
   #timer: Timer | null = null;
 
-  constructor(core: MemberContext, keys: SharedKeys) {
-    this.#core = core;
+  constructor(context: MemberContext, keys: SharedKeys) {
+    this.#context = context;
     this.#keys = keys;
   }
 
@@ -94,7 +94,7 @@ export class RotationDriver {
 
   /** Called after the keys change, locally or through a peer's message. */
   changed(): void {
-    const { clock, random } = this.#core.ports;
+    const { clock, random } = this.#context.ports;
     this.#changedAt = clock.now();
     this.#driverSeenAt = this.#changedAt;
     this.#sentAt = -Infinity;
@@ -120,7 +120,7 @@ export class RotationDriver {
 
   /** Handles a message whose state matches ours. */
   onSameState({ token, wantsAnswer }: KeyMessage): void {
-    if (wantsAnswer) this.#driverSeenAt = this.#core.ports.clock.now();
+    if (wantsAnswer) this.#driverSeenAt = this.#context.ports.clock.now();
     else this.#followed.add(token);
   }
 
@@ -134,7 +134,7 @@ export class RotationDriver {
   #scheduleTurn(delayMs: number): void {
     this.#timer?.cancel();
     if (this.#orders.length === 0 && !this.#keys.isRotating && !this.#hasTakenOver) return;
-    this.#timer = this.#core.ports.clock.schedule(delayMs, () => {
+    this.#timer = this.#context.ports.clock.schedule(delayMs, () => {
       this.#turn();
     });
   }
@@ -151,7 +151,7 @@ export class RotationDriver {
   /** We drive rotations requested here, and those whose driver has gone silent. */
   #isDriving(): boolean {
     if (this.#orders.some((order) => this.#isOurs(order))) return true;
-    const silenceMs = this.#core.ports.clock.now() - this.#driverSeenAt;
+    const silenceMs = this.#context.ports.clock.now() - this.#driverSeenAt;
     const isAbandoned = silenceMs > 3 * this.#takeoverJitter * this.#scaled(FULL_ROUND_MS);
     if (isAbandoned && this.#keys.isRotating) this.#hasTakenOver = true;
     return this.#hasTakenOver;
@@ -167,7 +167,9 @@ export class RotationDriver {
 
   #drive(): void {
     const { isByFile, step } = this.#keys.state;
-    const members = this.#core.table.all().filter((record) => isMember(record) && !record.isLocal);
+    const members = this.#context.table
+      .all()
+      .filter((record) => isMember(record) && !record.isLocal);
     for (const record of members) {
       if (!this.#tokens.has(record)) this.#tokens.set(record, this.#tokens.size);
     }
@@ -185,7 +187,7 @@ export class RotationDriver {
 
   /** Sends our state to lagging members, and periodically to all so that none of them takes over. */
   #sendState(members: readonly MemberRecord[], late: readonly MemberRecord[]): void {
-    const { clock, transport } = this.#core.ports;
+    const { clock, transport } = this.#context.ports;
     const now = clock.now();
     if (this.#round.length === 0) {
       if (now - this.#sentAt < this.#scaled(ROUND_MS)) return;
@@ -205,9 +207,9 @@ export class RotationDriver {
 
   /** Warns once a minute about the members that are delaying the rotation. */
   #warnIfLong(): void {
-    const { events, ports, reminders } = this.#core;
+    const { events, ports, throttle } = this.#context;
     const isLong = ports.clock.now() - this.#changedAt >= LATE_MS;
-    if (!isLong || !reminders.isDue('rotation')) return;
+    if (!isLong || !throttle.isDue('rotation')) return;
     const { isByFile, newKey } = this.#keys.state;
     const members = namesOf(this.#late().filter(isMember));
     const why = isByFile ? ': put the key into their key files' : '';
@@ -268,7 +270,7 @@ export class RotationDriver {
 
   /** Returns the members that do not support rotation. */
   #unable(): readonly MemberRecord[] {
-    const { delegates, table } = this.#core;
+    const { delegates, table } = this.#context;
     const isUnable = ({ isLocal, metadata }: MemberRecord): boolean =>
       !isLocal && delegates.user?.followsKeyRotation?.(metadata) === false;
     return table.all().filter((record) => isMember(record) && isUnable(record));
@@ -281,7 +283,7 @@ export class RotationDriver {
 
   /** Backs off as a step takes longer. Distributing a key by file can take days. */
   #scaled([minMs, maxMs]: readonly [number, number]): number {
-    const ageMs = this.#core.ports.clock.now() - this.#changedAt;
+    const ageMs = this.#context.ports.clock.now() - this.#changedAt;
     return Math.min(maxMs, Math.max(minMs, ageMs / 10));
   }
 }

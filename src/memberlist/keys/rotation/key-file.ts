@@ -49,7 +49,7 @@ export async function openKeyFile(
  * It takes effect once every member has read it from its own file.
  */
 export class KeyFile {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #keys: SharedKeys;
   readonly #driver: RotationDriver;
   readonly #path: string;
@@ -62,17 +62,17 @@ export class KeyFile {
   #isOpen = true;
 
   constructor(
-    core: MemberContext,
+    context: MemberContext,
     o: { readonly keys: SharedKeys; readonly driver: RotationDriver; readonly path: string },
     saved: SavedKeys | null,
   ) {
-    this.#core = core;
+    this.#context = context;
     this.#keys = o.keys;
     this.#driver = o.driver;
     this.#path = o.path;
     this.#known = saved?.text ?? null;
     this.#startupWarning = saved?.warning ?? null;
-    this.#ticker = new Ticker(core.ports, {
+    this.#ticker = new Ticker(context.ports, {
       intervalMs: () => POLL_MS,
       onTick: () => {
         this.#poll();
@@ -90,7 +90,7 @@ export class KeyFile {
     this.#isOpen = false;
     this.#ticker.stop();
     if (!this.#isWriting) return done();
-    const limit = this.#core.ports.clock.schedule(LAST_WRITE_MS, done);
+    const limit = this.#context.ports.clock.schedule(LAST_WRITE_MS, done);
     this.#onWritten = () => {
       limit.cancel();
       done();
@@ -101,7 +101,7 @@ export class KeyFile {
   save(): void {
     this.#known = null;
     if (this.#isWriting) return;
-    const { config, ports } = this.#core;
+    const { config, ports } = this.#context;
     const { admitting, ageMs, ring, state } = this.#keys;
     const date = ports.clock.wallTime?.();
     const usedAt = date === undefined ? null : Math.max(0, Math.round(date - ageMs));
@@ -127,13 +127,13 @@ export class KeyFile {
     if (this.#isWriting) return;
     if (this.#known === null) return this.save();
     const known = this.#known;
-    this.#core.ports.files.read(this.#path, (error, text) => {
+    this.#context.ports.files.read(this.#path, (error, text) => {
       // A write that started during the read makes the result stale.
       if (!this.#isOpen || this.#isWriting || known !== this.#known || text === known) return;
       if (error !== null) return this.#warn(error.message);
       if (text === null) return this.save();
       try {
-        const content = parse(text, this.#core.config);
+        const content = parse(text, this.#context.config);
         this.#known = text;
         this.#apply(content);
       } catch (cause) {
@@ -145,7 +145,8 @@ export class KeyFile {
   #apply(content: KeyFileContent): void {
     const { state } = this.#keys;
     const difference = content.state === null ? 0 : compareKeyStates(content.state, state);
-    if (difference > 0) this.#keys.follow(keySetOf(content, this.#core.ports.clock.wallTime?.()));
+    if (difference > 0)
+      this.#keys.follow(keySetOf(content, this.#context.ports.clock.wallTime?.()));
     else if (difference < 0) this.save();
     else this.#applyEdited(content);
   }
@@ -175,8 +176,8 @@ export class KeyFile {
   }
 
   #warn(message: string): void {
-    const { events, reminders } = this.#core;
-    if (reminders.isDue('key file')) events.warn('WARN_KEY_FILE', message, { path: this.#path });
+    const { events, throttle } = this.#context;
+    if (throttle.isDue('key file')) events.warn('WARN_KEY_FILE', message, { path: this.#path });
   }
 }
 

@@ -22,13 +22,13 @@ interface Question {
  * retried until the peer answers or 1.6 s have passed.
  */
 export class KeyQuestions {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #keys: SharedKeys;
   readonly #open = new Map<string, Question>();
   #nextToken = FIRST_QUESTION;
 
-  constructor(core: MemberContext, keys: SharedKeys) {
-    this.#core = core;
+  constructor(context: MemberContext, keys: SharedKeys) {
+    this.#context = context;
     this.#keys = keys;
   }
 
@@ -63,7 +63,7 @@ export class KeyQuestions {
     this.#nextToken = token === MAX_TOKEN ? FIRST_QUESTION : token + 1;
     const question: Question = { to, token, waiting: new Set(), attempts: 0, timer: null };
     this.#open.set(where, question);
-    this.#core.counters.add('keys.asked');
+    this.#context.counters.add('keys.asked');
     this.#send(question);
     return question;
   }
@@ -71,7 +71,7 @@ export class KeyQuestions {
   #send(question: Question): void {
     if (question.attempts === MAX_ATTEMPTS) return this.#end(question, false);
     question.attempts += 1;
-    const { clock, transport } = this.#core.ports;
+    const { clock, transport } = this.#context.ports;
     for (const key of this.#candidates()) {
       const { to, token } = question;
       transport.sendPacket(to, this.#keys.seal(key, { token, wantsAnswer: true }));

@@ -34,7 +34,7 @@ export interface RotateKeyOptions extends WaitOptions {
  * @throws the same errors as the member's `rotateKey`
  */
 export async function rotateKey(
-  { core, clusterKeys }: { readonly core: MemberContext; readonly clusterKeys: ClusterKeys },
+  { context, clusterKeys }: { readonly context: MemberContext; readonly clusterKeys: ClusterKeys },
   waiters: Waiters,
   options: RotateKeyOptions,
 ): Promise<KeyRotationResult> {
@@ -42,7 +42,7 @@ export async function rotateKey(
   checkFields('rotateKey', options, ['key', 'revoke', 'signal', 'timeoutMs']);
   const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   const rotation = {
-    key: newKey(core, clusterKeys, options),
+    key: newKey(context, clusterKeys, options),
     isGiven: options.key !== undefined,
     isRevoking: options.revoke ?? false,
     isByFile: false,
@@ -53,7 +53,7 @@ export async function rotateKey(
     timer.cancel();
     ordered?.cancel();
   });
-  const timer = core.ports.clock.schedule(timeoutMs, () => {
+  const timer = context.ports.clock.schedule(timeoutMs, () => {
     const missing = ordered?.missing() ?? [];
     const result = ordered?.cancel() ?? null;
     if (result !== null) return waiter.resolve(result);

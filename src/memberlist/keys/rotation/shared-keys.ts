@@ -30,7 +30,7 @@ export interface NewRotation {
  * member join with its configured key however often the cluster has rotated since.
  */
 export class SharedKeys {
-  readonly #core: MemberContext;
+  readonly #context: MemberContext;
   readonly #keyring: Keyring;
   readonly #keyLog: KeyLog | null;
   readonly #codec: KeyMessageCodec;
@@ -42,19 +42,22 @@ export class SharedKeys {
   onChange: () => void = () => undefined;
 
   constructor(
-    core: MemberContext,
+    context: MemberContext,
     keyring: Keyring,
     keyLog: KeyLog | null,
     saved: KeySet | null = null,
   ) {
-    this.#core = core;
+    this.#context = context;
     this.#keyring = keyring;
     this.#keyLog = keyLog;
-    this.#codec = new KeyMessageCodec({ label: core.config.label, entropy: core.ports.entropy });
-    this.#lengths = wireKeyLengths(core.config.wire);
+    this.#codec = new KeyMessageCodec({
+      label: context.config.label,
+      entropy: context.ports.entropy,
+    });
+    this.#lengths = wireKeyLengths(context.config.wire);
     this.#state = saved?.state ?? NO_ROTATION;
     this.#admitting = withinCap(saved?.admitting.filter((key) => key !== null) ?? this.ring);
-    this.#usedSince = core.ports.clock.now() - (saved?.ageMs ?? 0);
+    this.#usedSince = context.ports.clock.now() - (saved?.ageMs ?? 0);
   }
 
   get state(): KeyState {
@@ -78,7 +81,7 @@ export class SharedKeys {
 
   /** Milliseconds that the primary key has been in use, by the oldest report from any member. */
   get ageMs(): number {
-    return this.#core.ports.clock.now() - this.#usedSince;
+    return this.#context.ports.clock.now() - this.#usedSince;
   }
 
   /** Decrypts a datagram with any known key. Returns null if it is invalid. */
@@ -103,7 +106,7 @@ export class SharedKeys {
   follow(message: KeySet): boolean {
     const difference = compareKeyStates(message.state, this.#state);
     if (difference === 0) {
-      const since = this.#core.ports.clock.now() - message.ageMs;
+      const since = this.#context.ports.clock.now() - message.ageMs;
       this.#usedSince = Math.min(this.#usedSince, since);
     }
     if (difference <= 0) return false;
@@ -115,7 +118,7 @@ export class SharedKeys {
     if (primary === undefined || ring.includes(undefined)) return false;
     this.#replace(ring as RingKey[], primary);
     this.#admitting = message.admitting.map(own).filter((key) => key !== undefined);
-    this.#usedSince = this.#core.ports.clock.now() - message.ageMs;
+    this.#usedSince = this.#context.ports.clock.now() - message.ageMs;
     this.#enter(message.state);
     return true;
   }
@@ -142,7 +145,7 @@ export class SharedKeys {
     }
     if (step === 'added') {
       this.#keyring.use(next.bytes);
-      this.#usedSince = this.#core.ports.clock.now();
+      this.#usedSince = this.#context.ports.clock.now();
       this.#enter({ ...this.#state, step: 'used' });
       return;
     }
@@ -176,14 +179,14 @@ export class SharedKeys {
       );
     }
     this.#admit(this.ring.filter((key) => !before.includes(key)));
-    if (this.ring[0] !== before[0]) this.#usedSince = this.#core.ports.clock.now();
+    if (this.ring[0] !== before[0]) this.#usedSince = this.#context.ports.clock.now();
     this.onChange();
   }
 
   #enter(state: KeyState): void {
     this.#state = Object.freeze(state);
     const { rotation, step, newKey } = state;
-    this.#core.ports.logger.info({ rotation, step, key: newKey }, 'the cluster keys changed');
+    this.#context.ports.logger.info({ rotation, step, key: newKey }, 'the cluster keys changed');
     this.onChange();
   }
 

@@ -23,10 +23,10 @@ export interface Question {
 }
 
 /** The rules of a node called `me` at 10.0.0.1. */
-export class RulesBench {
+export class ClaimsBench {
   readonly clock = new VirtualClock();
   readonly parts: Parts;
-  readonly rules: ClaimHandler;
+  readonly claims: ClaimHandler;
   /** `join a`, `suspect a`, …, in order. */
   readonly events: string[] = [];
   readonly asked: Question[] = [];
@@ -44,8 +44,8 @@ export class RulesBench {
     const runtime = createMemoryRuntime({ network, host: '10.0.0.1', seed: 1 });
     const config = resolveMemberlistConfig({ nodeName: 'me', ...options });
     this.parts = assemble(config, resolvePorts(runtime), delegates);
-    const { core } = this.parts;
-    this.rules = new ClaimHandler(core, {
+    const { context } = this.parts;
+    this.claims = new ClaimHandler(context, {
       verifyEndpoint: (node, answer) => this.asked.push({ ...node, answer }),
       isRefusing: ({ name }) => this.refusing.has(name),
       pingSuspect: ({ name }, answer) => {
@@ -66,17 +66,17 @@ export class RulesBench {
       },
     });
     for (const name of ['join', 'suspect', 'fail', 'leave', 'update'] as const) {
-      core.events.listeners.on(name, (member) => this.events.push(`${name} ${member.name}`));
+      context.events.listeners.on(name, (member) => this.events.push(`${name} ${member.name}`));
     }
-    core.events.listeners.on('nameConflict', ({ existing, claimed }) => {
+    context.events.listeners.on('nameConflict', ({ existing, claimed }) => {
       this.events.push(`conflict ${existing.name} ${claimed.host}`);
     });
-    core.events.listeners.on('warning', ({ code }) => this.events.push(code));
-    core.local.amend({
+    context.events.listeners.on('warning', ({ code }) => this.events.push(code));
+    context.local.amend({
       addressBytes: hostToBytes('10.0.0.1'),
       address: { host: '10.0.0.1', port: 7946 },
     });
-    this.rules.announce(new Uint8Array(0));
+    this.claims.announce(new Uint8Array(0));
     this.forget();
   }
 
@@ -84,25 +84,25 @@ export class RulesBench {
   forget(): void {
     this.events.length = 0;
     this.nudges = 0;
-    this.parts.core.queue.clear();
+    this.parts.context.queue.clear();
   }
 
   /** The record of a node; fails when there is none. */
   record(name: string): MemberRecord {
-    const record = this.parts.core.table.get(name);
+    const record = this.parts.context.table.get(name);
     if (record === undefined) throw new Error(`no record of ${name}`);
     return record;
   }
 
   /** `alive 3` and the like. */
   stateOf(name: string): string {
-    const record = this.parts.core.table.get(name);
+    const record = this.parts.context.table.get(name);
     return record === undefined ? 'unknown' : `${record.state} ${record.incarnation}`;
   }
 
   /** Returns the queued broadcasts as `alive a 3`. Each call counts as one transmit. */
   queued(): string[] {
-    const { queue, wire } = this.parts.core;
+    const { queue, wire } = this.parts.context;
     return queue
       .getBroadcasts(0, 1_000_000)
       .map((bytes) => wire.decodePacketMessage(bytes))
