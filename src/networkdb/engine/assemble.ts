@@ -19,7 +19,6 @@ import { Inbound } from '../events/inbound.ts';
 import type { Membership } from '../config/ports.ts';
 import type { TablesOptions } from '../config/config.ts';
 import { LargeEventSender } from '../gossip/large-events.ts';
-import { Overruled } from '../events/overruled.ts';
 import { Publisher } from '../gossip/publisher.ts';
 import { Reaper } from '../sync/reaper.ts';
 import { Reassertions } from '../go/reassertions.ts';
@@ -92,7 +91,6 @@ export function buildParts(
     {
       participantAdded: (network, node) => {
         gossip.newsQueued();
-        oversize.participantAdded(network, node);
         rounds.participantAdded(network, node);
       },
       retired: () => {
@@ -117,10 +115,7 @@ export function buildParts(
     streams,
     isApplyingStream: () => inbound.isApplyingStream,
   });
-  const oversize = new LargeEventSender({
-    ...{ clock, membership, state, pacer, ring },
-    answeredAt: (peer, network) => bulkSync.answeredAt(peer, network),
-  });
+  const oversize = new LargeEventSender(sending);
   const publisher = new Publisher({ ...sending, gossip, oversize });
   const bulkSync = new BulkSync({ clock, membership, state, slices });
   const comparison = new TableComparison({ clock, random, membership, state, slices, bulkSync });
@@ -151,8 +146,7 @@ export function buildParts(
   const refuter = new StaleStateRefuter({ clock, state, publisher, slices });
   const rewrites = new Reassertions({ clock, state, publisher });
   const notices = new OwnerNotices({ clock, state, membership, publisher, pacer });
-  const collisions = new Collisions({ random, state, rewrites, notices });
-  const overruled = new Overruled({ state, rewrites, notices });
+  const collisions = new Collisions({ random, state, publisher, rewrites, notices });
   const conflicts = new Conflicts((conflict) => {
     counters.add('tables.writeConflicts');
     hooks.conflict(conflict);
@@ -164,7 +158,8 @@ export function buildParts(
     refuter,
     conflicts,
     collisions,
-    overruled,
+    rewrites,
+    notices,
     comparison,
     replay: (events) => {
       inbound.replay(events);

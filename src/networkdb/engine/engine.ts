@@ -203,7 +203,6 @@ export class TableEngine {
     this.#state.checkOwnNetworks();
     this.#parts.rounds.joinSync(network, options.signal, (reason) => {
       own.isSynced = true;
-      this.#parts.oversize.synced(network);
       options.done?.(reason);
     });
   }
@@ -220,7 +219,6 @@ export class TableEngine {
     const time = this.#state.networkClock.increment();
     this.#state.attachments.stampOwn(own, time, true);
     own.expiresAt = this.#state.countdown.after(attachmentRetentionMs(this.#state.options));
-    this.#parts.oversize.left(network);
     this.#parts.slices.start(this.#state.leaveNetwork(network), () => undefined);
     this.#parts.publisher.networkEvent('leave', network, time);
   }

@@ -197,7 +197,7 @@ export class TableState {
     }
     for (const group of this.store.groupsOfOwner(record.name)) {
       if (group.state !== 'hidden') continue;
-      // Drop entries that peers reported while it was away (`overruled.ts`). It will send its current ones.
+      // Drop entries that peers reported while it was away (`unknown-owners.ts`). It will send its current ones.
       if (this.attachments.peer(record.name, group.network) === undefined) {
         this.#retire(group);
         continue;

@@ -11,7 +11,9 @@ import type { StaleStateRefuter } from './refutations.ts';
 import type { LamportClock } from '../store/lamport.ts';
 import { isLasting, isValidName, lastingExpiry, networkOf } from '../store/names.ts';
 import { MAX_RESIDUAL_MS } from '../config/config.ts';
-import type { Overruled } from './overruled.ts';
+import type { OwnerNotices } from '../go/owner-notices.ts';
+import type { Reassertions } from '../go/reassertions.ts';
+import { handleUnknownOwner } from './unknown-owners.ts';
 import type { TableComparison } from '../sync/comparison.ts';
 import type { TableState } from '../engine/table-state.ts';
 
@@ -45,7 +47,8 @@ export interface HandlerParts {
   readonly refuter: StaleStateRefuter;
   readonly conflicts: Conflicts;
   readonly collisions: Collisions;
-  readonly overruled: Overruled;
+  readonly rewrites: Reassertions;
+  readonly notices: OwnerNotices;
   readonly comparison: Pick<TableComparison, 'standsAbove'>;
   /** Replays buffered events in order, as gossip. */
   readonly replay: (events: readonly EarlyEvent[]) => void;
@@ -152,7 +155,7 @@ export function handleTableEvent(
   const attachment = state.attachments.peer(owner, network);
   if (attachment === undefined) {
     early.keep({ kind: 'table', node: owner, network, inner: event.encoded() });
-    parts.overruled.told(version);
+    handleUnknownOwner(state, parts.rewrites, version);
     return drop(state, 'ownerUnknown');
   }
   if (attachment.isLeaving) return drop(state, 'ownerLeaving');
@@ -160,7 +163,7 @@ export function handleTableEvent(
   const { isDeleted } = event;
   if (!wins(parts, event, version, held)) {
     if (from !== undefined && isSame(event, time, held)) publisher.acknowledge(event, from);
-    else if (held !== undefined) parts.overruled.passedOver(version, held);
+    else if (held !== undefined && !isDeleted) parts.notices.writeLost(owner, held);
     if (path === 'repair' && held !== undefined) parts.comparison.standsAbove(held);
     return drop(state, 'stale');
   }

@@ -1,7 +1,7 @@
-import type { KeptTableEvent } from '../../codec/index.ts';
 import type { Random } from '../../runtime/index.ts';
 import { randomFraction } from '../../runtime/index.ts';
 import { placeKey, tupleKey } from '../gossip/broadcasts.ts';
+import type { Publisher } from '../gossip/publisher.ts';
 import type { EntryAddress, EntryVersion } from '../store/entries/entry.ts';
 import type { OwnerNotices } from './owner-notices.ts';
 import type { Reassertions } from './reassertions.ts';
@@ -27,6 +27,7 @@ const DELAY_SPAN_MS = 1_000;
 export interface CollisionsParts {
   readonly random: Random;
   readonly state: TableState;
+  readonly publisher: Publisher;
   readonly rewrites: Reassertions;
   readonly notices: OwnerNotices;
 }
@@ -74,17 +75,9 @@ export class Collisions {
     const owners = tupleKey(winner.owner, loser.owner);
     const id = tupleKey(placeKey(address), tupleKey(`${winner.time}`, owners));
     const news = isForeignWinner ? winner : loser;
-    this.#parts.notices.send(actor, id, () => this.#event(address, news));
-  }
-
-  #event(
-    { network, table, key }: EntryAddress,
-    { time, owner, isDeleted, value }: EntryVersion,
-  ): KeptTableEvent {
-    const kind = isDeleted ? 'delete' : 'create';
-    const seconds = Math.max(1, Math.floor(this.#parts.state.options.reapEntryMs / 1000));
-    const residualReapSeconds = isDeleted ? seconds : 0;
-    return { kind, time, owner, network, table, key, value, residualReapSeconds };
+    const { notices, publisher } = this.#parts;
+    const kind = news.isDeleted ? 'delete' : 'create';
+    notices.send(actor, id, () => publisher.encodeWrite(kind, address, news));
   }
 
   #plan(address: EntryAddress, mine: EntryVersion): void {

@@ -1,9 +1,12 @@
-import type { KeptTableEvent } from '../../codec/index.ts';
 import { encodeTableEventMessage } from '../../codec/index.ts';
 import type { Clock } from '../../runtime/index.ts';
 import type { Membership } from '../config/ports.ts';
 import type { Publisher } from '../gossip/publisher.ts';
 import { TokenBucket } from '../../runtime/index.ts';
+import { placeKey, tupleKey } from '../gossip/broadcasts.ts';
+import { FEATURE } from '../store/capabilities.ts';
+import type { StoredEntry } from '../store/entries/entry.ts';
+import { eventOf } from '../sync/sync-content.ts';
 import { Cooldown } from './cooldown.ts';
 import type { TablePacing } from '../gossip/table-pacing.ts';
 import type { TableState } from '../engine/table-state.ts';
@@ -37,11 +40,23 @@ export class OwnerNotices {
   }
 
   /**
+   * Sends a hidden entry to the owner of a live write that lost to it (see `unknown-owners.ts`). Only members
+   * of the first release need this. The others get the entry when they compare tables.
+   */
+  writeLost(owner: string, winner: StoredEntry): void {
+    const { state } = this.#parts;
+    if (winner.group.state !== 'hidden' || winner.owner === owner) return;
+    if (state.nodes.announces(owner, FEATURE.comparison)) return;
+    const id = tupleKey(placeKey(winner), tupleKey(owner, winner.owner));
+    this.send(owner, id, () => encodeTableEventMessage(eventOf(state, winner)));
+  }
+
+  /**
    * Sends a write to an owner, unless it is inactive or a Go node.
    *
    * @param id - identifies the notice for the cooldown
    */
-  send(owner: string, id: string, event: () => KeptTableEvent): void {
+  send(owner: string, id: string, encode: () => Uint8Array): void {
     const { clock, membership, pacer, publisher, state } = this.#parts;
     if (!state.nodes.isActive(owner) || state.nodes.isForeign(owner)) return;
     const now = clock.now();
@@ -50,7 +65,7 @@ export class OwnerNotices {
       state.counters.add('tables.rewrites.skipped');
       return;
     }
-    const message = encodeTableEventMessage(event());
+    const message = encode();
     if (message.length <= publisher.packetRoomBytes()) membership.sendPackets([owner], message);
     else if (pacer.hasCredit()) {
       pacer.spend(message.length);

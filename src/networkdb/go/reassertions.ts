@@ -7,7 +7,7 @@ import type { TableState } from '../engine/table-state.ts';
 
 /*
  * Rewrites local entries with a later time when members disagree about them, as detected by
- * `equal-times.ts` and `overruled.ts`. Rewrites of a key are spaced at least 30 s apart, so that two
+ * `equal-times.ts` and `unknown-owners.ts`. Rewrites of a key are spaced at least 30 s apart, so that two
  * owners cannot trigger each other in a tight loop. All state is bounded. If the queue is full, the
  * next bulk sync finds the disagreement again.
  */

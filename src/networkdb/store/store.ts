@@ -60,7 +60,7 @@ export class EntryStore {
   readonly #tombstones = new Tombstones();
   /** Tombstones of network-owned entries, which never expire. */
   readonly #lastingTombstones = new Tombstones();
-  /** Cached until a group is added or changes state. */
+  /** Cached until a group is added, is dropped or changes state. */
   readonly #present = new Map<string, ReadonlySet<OwnerGroup>>();
   #size = 0;
   /** Tombstones included in `#size`. */
@@ -174,7 +174,8 @@ export class EntryStore {
     let present = this.#present.get(network);
     if (present === undefined) {
       present = new Set(this.groupsOf(network).filter(({ state }) => state === 'present'));
-      this.#present.set(network, present);
+      // An empty set is not cached, because nothing would remove it for a network without entries.
+      if (present.size > 0) this.#present.set(network, present);
     }
     return present;
   }
@@ -223,7 +224,6 @@ export class EntryStore {
   retire(group: OwnerGroup): void {
     if (group.state === 'gone') return;
     group.state = 'gone';
-    this.#present.delete(group.network);
     this.#dropGroup(group);
     this.#size -= group.entries.size;
     this.#heldTombstones -= group.tombstoneCount;
@@ -404,6 +404,7 @@ export class EntryStore {
     const owners = this.#groups.get(group.network);
     if (owners?.get(group.owner) !== group) return;
     owners.delete(group.owner);
+    this.#present.delete(group.network);
     if (owners.size === 0) this.#groups.delete(group.network);
   }
 }

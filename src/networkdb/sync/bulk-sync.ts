@@ -158,12 +158,6 @@ export class BulkSync {
     return this.#answering.has(peer);
   }
 
-  /** When the latest answer to a peer started, if it is still remembered and covers the network. Else null. */
-  answeredAt(peer: string, network: string): number | null {
-    const recent = this.#recent.get(peer);
-    return recent?.wanted.networks.has(network) === true ? recent.at : null;
-  }
-
   /** Returns `own` if the peer supports that scope, otherwise `all`. */
   ownScope(peer: string): SyncScope {
     return this.#parts.state.nodes.announces(peer, FEATURE.ownOnlySync) ? 'own' : 'all';

@@ -113,3 +113,12 @@ test('empty tables and networks leave nothing behind', () => {
   assert.deepEqual(store.snapshot({ table: 't' }), []);
   assert.deepEqual(store.groupsOf('n'), []);
 });
+
+test('a group is no longer present once its last entry is removed', () => {
+  const store = new EntryStore();
+  const entry = put(store, store.group('n', 'a', 'present'), ['t', 'k'], write(1));
+  const before = store.presentGroups('n');
+  store.remove(entry);
+  assert.equal(store.presentGroups('n').size, 0);
+  assert.equal(before.size, 1, 'an earlier snapshot is unchanged');
+});

@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { encodeTableEventMessage } from '../../../src/codec/index.ts';
+import { LOCAL_FEATURES } from '../../../src/networkdb/store/capabilities.ts';
 import type { FakeNode } from '../../support/peers/fake-membership.ts';
-import { encode, FakeCluster, view } from '../../support/peers/fake-membership.ts';
+import { encode, FakeCluster, FIRST_FEATURES, view } from '../../support/peers/fake-membership.ts';
 import { MixedCluster } from '../../support/peers/go-node.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -26,13 +27,14 @@ interface Scene {
 interface SceneOptions {
   /** The value that the failing node writes. */
   readonly large?: Uint8Array;
+  readonly features?: number;
   readonly maxBytesPerSecond?: number;
 }
 
 /** A node writes keys and crashes. A newcomer wrote the same keys earlier and has not joined yet. */
 function scene(deed: Deed, keys: readonly string[] = ['k'], options: SceneOptions = {}): Scene {
-  const { large = encode('failed'), ...tables } = options;
-  const cluster = new FakeCluster({ tables });
+  const { large = encode('failed'), features = LOCAL_FEATURES, ...tables } = options;
+  const cluster = new FakeCluster({ tables, features });
   const newcomer = cluster.start('new');
   newcomer.engine.joinNetwork('prod');
   for (const key of keys) newcomer.engine.set(at(key), encode(`new ${key}`));
@@ -73,11 +75,12 @@ for (const [deed, name] of [
     assert.equal(count(newcomer, 'tables.rewrites.written'), 1);
     cluster.clock.runFor(600_000);
     assert.equal(count(newcomer, 'tables.rewrites.written'), 1, 'once is enough');
+    for (const node of witnesses) assert.equal(count(node, 'tables.rewrites.forwarded'), 0);
   });
 }
 
-test('a node that skips a write notifies its owner at most once per 30 s', () => {
-  const { cluster, witnesses, newcomer } = scene('sets');
+test('a node that skips a write notifies a first-release owner at most once per 30 s', () => {
+  const { cluster, witnesses, newcomer } = scene('sets', ['k'], { features: FIRST_FEATURES });
   const [w1] = witnesses;
   assert.ok(w1);
   cluster.introduce(newcomer, w1);
@@ -194,6 +197,7 @@ test('forwarding many large skipped writes to their owner respects the rate limi
   const large = new Uint8Array(4_000);
   const { cluster, witnesses, newcomer } = scene('sets', keys, {
     large,
+    features: FIRST_FEATURES,
     maxBytesPerSecond: 400_000,
   });
   const [w1] = witnesses;
