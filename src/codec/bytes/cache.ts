@@ -1,4 +1,4 @@
-import { copyBytes, equalBytes } from './bytes.ts';
+import { copyBytes, equalBytes, readUint32 } from './bytes.ts';
 import { tryDecodeText } from './text.ts';
 
 /*
@@ -68,12 +68,15 @@ export function decodeName(bytes: Uint8Array, start: number, length: number): st
   return names.read(bytes, tryDecodeText, start, start + length);
 }
 
-/** FNV-1a, cut to 30 bits to fit a V8 small integer. */
+/** A multiplicative hash that takes four bytes per step, cut to 30 bits to fit a V8 small integer. */
 export function hashOf(bytes: Uint8Array, start = 0, end: number = bytes.length): number {
-  let hash = 0x811c9dc5 | 0;
-  for (let i = start; i < end; i += 1) {
-    hash = Math.imul(hash ^ (bytes[i] as number), 0x01000193);
+  let hash = Math.imul(end - start, 0x85ebca6b);
+  let at = start;
+  for (; at + 4 <= end; at += 4) {
+    hash = Math.imul(hash ^ readUint32(bytes, at), 0x9e3779b1);
+    hash ^= hash >>> 15;
   }
+  for (; at < end; at += 1) hash = Math.imul(hash ^ (bytes[at] as number), 0x9e3779b1);
   return (hash ^ (hash >>> 16)) & 0x3fffffff;
 }
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { DecodeCache } from '../../../src/codec/bytes/cache.ts';
+import { DecodeCache, hashOf } from '../../../src/codec/bytes/cache.ts';
 import { utf8 } from '../../../src/runtime/index.ts';
 
 test('the decode cache hits only on identical bytes', () => {
@@ -36,4 +36,19 @@ test('the decode cache hits only on identical bytes', () => {
     cache.read(utf8('ä'), () => null),
     null,
   );
+});
+
+test('keys with the same hash get their own values', () => {
+  const seen = new Map<number, Uint8Array>();
+  let key = utf8('');
+  for (let i = 1_000_000; !seen.has(hashOf(key)); i += 1) {
+    seen.set(hashOf(key), key);
+    key = utf8(`node-${i}`);
+  }
+  const other = seen.get(hashOf(key))!;
+  // With two entries the first key is in the old generation, and with eight in the young one.
+  for (const maxEntries of [2, 8]) {
+    const cache = new DecodeCache<string>(maxEntries);
+    for (const bytes of [key, other, key]) assert.equal(cache.read(bytes, String), String(bytes));
+  }
 });
