@@ -100,7 +100,7 @@ export class RingTime {
     if (now === null || time <= now) return false;
     const aheadMs = time - now;
     this.#offsetMs = (this.#offsetMs ?? 0) + aheadMs;
-    if (aheadMs >= WARN_SKEW_MS) this.#onAhead(from, aheadMs);
+    if (aheadMs >= REPORTED_SKEW_MS) this.#onAhead(from, aheadMs);
     return true;
   }
 
@@ -117,7 +117,7 @@ export class RingTime {
 }
 
 /** The smallest clock skew that raises a warning. */
-const WARN_SKEW_MS = 30_000;
+const REPORTED_SKEW_MS = 30_000;
 
 /**
  * A set of nonces, each represented by six of its random bytes.
