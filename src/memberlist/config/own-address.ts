@@ -1,5 +1,6 @@
 import type { Address, InterfaceAddress } from '../../runtime/index.ts';
 import { hostToBytes, isLinkLocalV6, isLocalScope, isPrivateHost } from '../../runtime/index.ts';
+import { warnOfLostAddress, warnOfNewAddress } from '../events/warnings.ts';
 import type { MemberContext } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
 
@@ -48,7 +49,7 @@ export class OwnAddress {
     const { host: former } = local.address;
     const interfaces = ports.transport.interfaceAddresses();
     if (interfaces.length === 0 || interfaces.some(({ host }) => host === former)) return;
-    if (this.#isFixed) return this.#askForRestart(former, interfaces);
+    if (this.#isFixed) return warnOfLostAddress(this.#context, former, interfaces);
     const { host, concern } = chooseAdvertiseHost(this.#bound, null, interfaces);
     const next = interfaces.find((each) => each.host === host);
     // While switching networks, a machine has only loopback and perhaps a container bridge.
@@ -62,25 +63,14 @@ export class OwnAddress {
   }
 
   #move(former: string, host: string, interfaces: readonly InterfaceAddress[]): void {
-    const { events, local, ports } = this.#context;
+    const { local, ports } = this.#context;
     const startId = new Uint8Array(local.startId.length);
     ports.entropy.fill(startId);
     local.amend({ startId });
     this.#formerHosts.add(former).delete(host);
     this.#take(host, interfaces);
     this.#announce();
-    const text = `this machine's address changed from ${former} to ${host}; announcing the new address`;
-    events.warn('WARN_ADDRESS_CHANGED', text, { former, host });
-  }
-
-  #askForRestart(former: string, interfaces: readonly InterfaceAddress[]): void {
-    const { events, throttle } = this.#context;
-    if (!throttle.isDue('address')) return;
-    const hosts = interfaces.map(({ host }) => host);
-    const text =
-      `this machine no longer has the address ${former}, which this node advertises: restart it ` +
-      `with bindAddress or advertiseAddress set to one that the machine has (${hosts.join(', ')})`;
-    events.warn('WARN_ADDRESS_CHANGED', text, { former, interfaces: hosts });
+    warnOfNewAddress(this.#context, former, host);
   }
 
   get #isFixed(): boolean {

@@ -1,5 +1,5 @@
 import type { Refusal, RingKey } from '../../codec/index.ts';
-import type { Address, ErrorCode, GossipError } from '../../runtime/index.ts';
+import type { Address, ErrorCode, GossipError, InterfaceAddress } from '../../runtime/index.ts';
 import { formatAddress, NO_DESCRIPTORS } from '../../runtime/index.ts';
 import type { MemberlistLimits } from '../config/options.ts';
 import type { MemberContext } from '../member-context.ts';
@@ -172,6 +172,26 @@ export function warnOfPathMtu(
     `packets of ${lostBytes} bytes do not reach ${node} at ${formatAddress(address)}, those of ${packetBytes} do, so ` +
     `this node sends none larger than that: set maxPacketBytes to ${packetBytes} on all members, or raise the MTU of the path`;
   events.warn('WARN_PATH_MTU', text, { node, ...address, lostBytes, packetBytes });
+}
+
+/** Warns that the machine lost an address that the configuration fixes. */
+export function warnOfLostAddress(
+  { events, throttle }: MemberContext,
+  former: string,
+  interfaces: readonly InterfaceAddress[],
+): void {
+  if (!throttle.isDue('address')) return;
+  const hosts = interfaces.map(({ host }) => host);
+  const text =
+    `this machine no longer has the address ${former}, which this node advertises: restart it ` +
+    `with bindAddress or advertiseAddress set to one that the machine has (${hosts.join(', ')})`;
+  events.warn('WARN_ADDRESS_CHANGED', text, { former, interfaces: hosts });
+}
+
+/** Warns that this member moved to another address of its machine. */
+export function warnOfNewAddress({ events }: MemberContext, former: string, host: string): void {
+  const text = `this machine's address changed from ${former} to ${host}; announcing the new address`;
+  events.warn('WARN_ADDRESS_CHANGED', text, { former, host });
 }
 
 /** Warns that loopback is advertised for lack of a better address. */

@@ -10,11 +10,11 @@ import {
   refuseType,
   splitCompound,
 } from '../../codec/index.ts';
-import type { Address } from '../../runtime/index.ts';
+import type { Address, Timer } from '../../runtime/index.ts';
 import { CryptoError, GossipError } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { warnOfRefusal } from '../events/warnings.ts';
-import { UserInbox } from './user-inbox.ts';
+import { callHook } from '../member-context.ts';
+import { warnOfLimit, warnOfRefusal } from '../events/warnings.ts';
 
 /** The handlers for each kind of inbound message. */
 export interface InboundHandlers {
@@ -161,3 +161,103 @@ const REPLAYED = new Refusal('ERR_REPLAYED', () => {
 const PING_COST = 64;
 /** Extra cost of a corrupt part, in parts. Thirty of them exhaust a packet's budget. */
 const DAMAGED_PART_COST = 16;
+
+interface Waiting {
+  readonly payload: Uint8Array;
+  readonly from: Address;
+}
+
+/**
+ * Delivers user messages from packets to the delegate, in one bounded batch per turn of the event loop.
+ *
+ * Membership messages take microseconds and are applied on arrival. A user's hook can take any time, so
+ * user messages beyond {@link TURN_MESSAGES} wait for later turns. The socket is read in between, which
+ * lets probes and claims overtake a flood.
+ *
+ * Node reads no more packets between batches than a batch holds (32 per turn, for at most four turns). So
+ * messages sent one per packet are never queued or dropped here, however busy the machine is. That is
+ * also why there is no time limit: a process starved of CPU would exceed it on every message.
+ *
+ * Invariant: new messages never bypass a non-empty queue (though `lifo` takes them first). The queue is
+ * bounded in count and bytes, and drops the oldest messages.
+ *
+ * @remarks memberlist handles alive claims before suspect, dead and user messages, each newest first, and
+ * drops the newest when full. With a single thread, only user messages need a queue.
+ */
+export class UserInbox {
+  readonly #context: MemberContext;
+  readonly #waiting: Waiting[] = [];
+  #waitingBytes = 0;
+  #turn: Timer | null = null;
+  #delivered = 0;
+
+  constructor(context: MemberContext) {
+    this.#context = context;
+  }
+
+  /** The number of queued messages. */
+  get waitingCount(): number {
+    return this.#waiting.length;
+  }
+
+  /** Delivers a message, or queues it. */
+  push(payload: Uint8Array, from: Address): void {
+    if (this.#waiting.length === 0 && this.#hasRoom()) this.#deliver({ payload, from });
+    else this.#enqueue({ payload, from });
+  }
+
+  /** Discards the queued messages. */
+  stop(): void {
+    this.#turn?.cancel();
+    this.#turn = null;
+    this.#waiting.length = 0;
+    this.#waitingBytes = 0;
+  }
+
+  #hasRoom(): boolean {
+    if (this.#turn === null) this.#beginTurn();
+    return this.#delivered < TURN_MESSAGES;
+  }
+
+  #beginTurn(): void {
+    this.#delivered = 0;
+    this.#turn = this.#context.ports.clock.afterPendingInput(() => {
+      this.#turn = null;
+      this.#drain();
+    });
+  }
+
+  #drain(): void {
+    if (this.#waiting.length === 0) return;
+    this.#context.counters.add('messages.slices');
+    while (this.#waiting.length > 0 && this.#hasRoom()) {
+      const isLifo = this.#context.config.userMessageOrder === 'lifo';
+      const next = (isLifo ? this.#waiting.pop() : this.#waiting.shift()) as Waiting;
+      this.#waitingBytes -= next.payload.length;
+      this.#deliver(next);
+    }
+  }
+
+  #deliver({ payload, from }: Waiting): void {
+    this.#delivered += 1;
+    const { user } = this.#context.delegates;
+    callHook(this.#context, 'onUserMessage', () => user?.onUserMessage?.(payload, from), undefined);
+  }
+
+  #enqueue(message: Waiting): void {
+    const { maxWaitingUserMessages: limit } = this.#context.config.limits;
+    this.#waiting.push(message);
+    this.#waitingBytes += message.payload.length;
+    while (this.#waiting.length > limit || this.#waitingBytes > MAX_WAITING_BYTES) {
+      this.#waitingBytes -= (this.#waiting.shift() as Waiting).payload.length;
+      this.#context.counters.add('messages.dropped');
+      const text = `the inbound queue of ${limit} user messages is full; the oldest are dropped`;
+      warnOfLimit(this.#context, 'limits.maxWaitingUserMessages', text, { limit });
+    }
+  }
+}
+
+/** User messages delivered per turn of the event loop. */
+const TURN_MESSAGES = 128;
+/** Maximum queued bytes. A count is not enough, since one packet can decompress to a megabyte. */
+const MAX_WAITING_BYTES = 16_777_216;

@@ -6,7 +6,7 @@ import { assemble } from '../../../src/memberlist/wiring/assemble.ts';
 import { resolvePorts } from '../../../src/memberlist/wiring/ports.ts';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
-import { UserInbox } from '../../../src/memberlist/gossip/user-inbox.ts';
+import { UserInbox } from '../../../src/memberlist/gossip/inbound.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../../src/simulator/index.ts';
 import { RawPeer } from '../../support/peers/raw-peer.ts';
