@@ -15,7 +15,7 @@ export class ReplayGuard {
   readonly #time: RingTime;
   #recent = new NonceSet();
   #older = new NonceSet();
-  /** When `#recent` was created, in clock time and in ring time. */
+  /** When the period of `#recent` began, in clock time and in ring time. */
   #begunAt: number;
   #begunTime: number;
   #forgottenAt: number;
@@ -30,7 +30,7 @@ export class ReplayGuard {
 
   /** Checks the nonce of a decrypted message. @returns whether to accept the message */
   admits(nonce: Uint8Array, from: Address): boolean {
-    if (this.#recent.size >= MAX_REMEMBERED || this.#ageMs() >= REMEMBERED_MS) this.#forget();
+    this.#rotateIfDue();
     const sealedAt = dateOfNonce(nonce);
     if (sealedAt !== null) {
       if (sealedAt <= this.#forgottenAt) return false;
@@ -42,23 +42,26 @@ export class ReplayGuard {
 
   /** Advances ring time from the reply to our request. @returns whether our time was behind */
   followAnswer(nonce: Uint8Array, from: Address): boolean {
+    this.#rotateIfDue();
     const sealedAt = dateOfNonce(nonce);
     return sealedAt !== null && this.#time.follow(sealedAt, from);
   }
 
-  #ageMs(): number {
-    return this.#clock.now() - this.#begunAt;
-  }
-
-  /** Drops the older set. The cutoff is when that set ended, so a later jump in ring time locks no peer out. */
-  #forget(): void {
+  /**
+   * Drops the older set. The cutoff is when that set ended, so a later jump in ring time locks no peer out.
+   * A late rotation is backdated to when it was due; otherwise a quiet member would accept older messages.
+   */
+  #rotateIfDue(): void {
+    const overdueMs = this.#clock.now() - this.#begunAt - REMEMBERED_MS;
+    if (overdueMs < 0 && this.#recent.size < MAX_REMEMBERED) return;
     const now = this.#time.now() ?? 0;
-    const wasIdle = this.#ageMs() >= 2 * REMEMBERED_MS;
+    const wasIdle = overdueMs >= REMEMBERED_MS;
+    const backdateMs = wasIdle ? 0 : Math.max(0, overdueMs);
     this.#forgottenAt = wasIdle ? now - REMEMBERED_MS : this.#begunTime;
     this.#older = this.#recent;
     this.#recent = new NonceSet();
-    this.#begunAt = this.#clock.now();
-    this.#begunTime = now;
+    this.#begunAt = this.#clock.now() - backdateMs;
+    this.#begunTime = now - backdateMs;
   }
 }
 

@@ -71,7 +71,7 @@ test('an encrypted message is accepted at most once, regardless of delay or orde
     if (isTaken) packet.timesTaken += 1;
     const isNewAndYoung = packet.timesTaken === 0 && clock.now() - packet.at < 59_000;
     assert.ok(!isNewAndYoung, 'new packets are accepted');
-    if (isTaken) assert.ok(clock.now() - packet.at <= 121_000, 'old packets are rejected');
+    if (isTaken) assert.ok(clock.now() - packet.at <= 120_000, 'old packets are rejected');
   }
   assert.ok(sealed.some(({ timesTaken }) => timesTaken === 1));
   assert.ok(sealed.every(({ timesTaken }) => timesTaken <= 1));
@@ -134,6 +134,35 @@ test('an old packet is rejected even if it is the first after an idle period', (
   clock.runFor(3_600_000);
   assert.equal(admits(old), false);
   assert.ok(admits(sender.nonce()));
+});
+
+test('a quiet member accepts a packet for one minute, and never after two', () => {
+  const random = new SeededRandom(8);
+  const clock = new VirtualClock();
+  const sender = guardOn(clock, 2);
+  const { admits } = guardOn(clock);
+  const aged = (ageMs: number): Uint8Array => {
+    const nonce = sender.nonce();
+    dateNonce(nonce, clock.wallTime() - ageMs);
+    return nonce;
+  };
+  const seen: Uint8Array[] = [];
+  for (let i = 0; i < 500; i += 1) {
+    clock.runFor(randomBelow(random, 150_000));
+    assert.equal(admits(aged(120_000)), false);
+    assert.ok(!seen.slice(-10).some(admits));
+    seen.push(aged(59_999), aged(0));
+    assert.ok(seen.slice(-2).every(admits));
+  }
+});
+
+test('peers get a minute to catch up after a reply advances the time of a quiet member', () => {
+  const clock = new VirtualClock();
+  const [ours, peer] = [guardOn(clock), guardOn(clock, 3)];
+  clock.runFor(119_000);
+  assert.ok(ours.guard.followAnswer(guardOn(ahead(clock, 3_600_000), 2).nonce(), FROM));
+  clock.runFor(59_000);
+  assert.ok(ours.admits(peer.nonce()));
 });
 
 test('nonces without a timestamp are rejected as replays only while cached', () => {
