@@ -76,6 +76,7 @@ const codec: readonly Row[] = [
     ['date the nonce of a packet', 'date', null],
     ['remember a packet, so that it counts once', 'admit', null],
     ['refuse 60 bytes that no key opens', 'refuse-sealed', null],
+    ['refuse 60 bytes that no key opens, memberlist wire', 'refuse-aes', null],
     ['refuse 60 bytes that are not sealed', 'refuse-plain', null],
     ['look through a name for control characters', 'escape', null],
   ]),

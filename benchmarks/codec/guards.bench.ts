@@ -1,3 +1,4 @@
+import type { WireName } from '../../src/codec/index.ts';
 import { createWire, Keyring, Refusal, wireKeyLengths } from '../../src/codec/index.ts';
 import { ReplayGuard, RingTime } from '../../src/memberlist/keys/replay-guard.ts';
 import type { Clock } from '../../src/runtime/index.ts';
@@ -23,14 +24,21 @@ const sevens = { fill: (target: Uint8Array) => target.fill(7) };
 const dated = new RingTime(stopped, () => undefined).dated(sevens);
 const guard = new ReplayGuard(running, new RingTime(running, () => undefined));
 
-const { packets } = createWire('protobuf', {
-  keyring: new Keyring([new Uint8Array(32).fill(7)], wireKeyLengths('protobuf')),
-  label: new Uint8Array(0),
-  entropy: nodeEntropy(),
-  verifyIncoming: true,
-  verifyOutgoing: true,
-  compression: false,
-});
+/** Returns a function that reads a packet with one key and returns the code of the refusal. */
+function refuserOf(wire: WireName): (packet: Uint8Array) => string {
+  const { packets } = createWire(wire, {
+    keyring: new Keyring([new Uint8Array(32).fill(7)], wireKeyLengths(wire)),
+    label: new Uint8Array(0),
+    entropy: nodeEntropy(),
+    verifyIncoming: true,
+    verifyOutgoing: true,
+    compression: false,
+  });
+  return (packet) => {
+    const read = packets.read(packet);
+    return read instanceof Refusal ? read.code : 'taken';
+  };
+}
 
 const subject = {
   date: (nonce: Uint8Array): Uint8Array => {
@@ -38,14 +46,12 @@ const subject = {
     return nonce;
   },
   admit: (nonce: Uint8Array) => guard.admits(nonce, FROM),
-  refuse: (packet: Uint8Array): string => {
-    const read = packets.read(packet);
-    return read instanceof Refusal ? read.code : 'taken';
-  },
+  refuse: refuserOf('protobuf'),
+  refuseAes: refuserOf('memberlist'),
   escape: (text: string) => printable(text),
 };
 
-function play({ date, admit, refuse, escape }: typeof subject, extent: Extent): Figures {
+function play({ date, admit, refuse, refuseAes, escape }: typeof subject, extent: Extent): Figures {
   const { budgetMs, size } = extent;
   const nonce = new Uint8Array(24);
   // 10^12 in six bytes, the mark, and what entropy gave.
@@ -62,14 +68,17 @@ function play({ date, admit, refuse, escape }: typeof subject, extent: Extent): 
   check(admit(next()) && !admit(fresh), 'a nonce counts once');
   // A shorter one is refused as cut, without a look at the keys.
   const sealed = new Uint8Array(Math.max(LEAST_SEALED_BYTES, size)).fill(0xe2);
+  const envelope = new Uint8Array(sealed.length).fill(1);
   const plain = new Uint8Array(size).fill(3);
   check(refuse(sealed) === 'ERR_KEY_MISMATCH', 'noise with the mark of a seal is refused');
+  check(refuseAes(envelope) === 'ERR_KEY_MISMATCH', 'noise in an AES envelope is refused');
   check(refuse(plain) === 'ERR_NOT_SEALED', 'plain noise is refused');
   check(escape(NAME) === NAME && escape('\n') === '\\u{a}', 'names are escaped where they must');
   return {
     date: nanosPer(budgetMs, () => date(nonce)),
     admit: nanosPer(budgetMs, () => admit(next())),
     'refuse-sealed': nanosPer(budgetMs, () => refuse(sealed)),
+    'refuse-aes': nanosPer(budgetMs, () => refuseAes(envelope)),
     'refuse-plain': nanosPer(budgetMs, () => refuse(plain)),
     escape: nanosPer(budgetMs, () => escape(NAME)),
   };

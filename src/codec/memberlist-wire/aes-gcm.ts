@@ -1,3 +1,4 @@
+import type { DecipherGCM } from 'node:crypto';
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 
 import { CodecError } from '../../runtime/errors.ts';
@@ -11,8 +12,8 @@ import { Refusal, refuseMalformed, refuseTruncated } from '../common/refusal.ts'
  *   version (1) | nonce (12) | ciphertext | tag (16)
  *
  * Version 0 adds PKCS #7 padding to a multiple of 16 bytes; version 1 does not. The version byte is not
- * authenticated: if it is altered, the envelope either decrypts with its padding still attached or is
- * rejected for invalid padding.
+ * authenticated. A change from 0 to 1 leaves the padding attached. A change from 1 to 0 is rejected,
+ * unless the plaintext happens to fill whole blocks and to end in valid padding.
  */
 
 /** Key sizes in bytes that this cipher accepts. */
@@ -123,11 +124,7 @@ export function* openEnvelopeInSteps(
     plaintext.pushOwned(plainBytes(decipher.update(slice)));
     stepBytes += slice.length;
   }
-  try {
-    decipher.final();
-  } catch {
-    return null;
-  }
+  if (!isAuthentic(decipher)) return null;
   if (version === 0) dropPadding(plaintext);
   return plaintext;
 }
@@ -161,25 +158,41 @@ export function openEnvelope(
   if (bound.length > 0) decipher.setAAD(bound);
   decipher.setAuthTag(envelope.subarray(tagAt));
   const plaintext = plainBytes(decipher.update(envelope.subarray(1 + AES_NONCE_BYTES, tagAt)));
+  if (!isAuthentic(decipher)) return null;
+  if (envelope[0] !== 0) return plaintext;
+  const padding = readPadding(plaintext, plaintext.length);
+  return padding === null ? WRONG_PADDING : plaintext.subarray(0, plaintext.length - padding);
+}
+
+/**
+ * Verifies the tag. Node reports a wrong tag only by throwing, and outsiders decide how often that
+ * happens, so the error gets no stack trace. `Reflect.set` does not throw if `Error` is frozen.
+ */
+function isAuthentic(decipher: DecipherGCM): boolean {
+  const limit = Error.stackTraceLimit;
+  Reflect.set(Error, 'stackTraceLimit', 0);
   try {
     decipher.final();
+    return true;
   } catch {
-    return null;
+    return false;
+  } finally {
+    Reflect.set(Error, 'stackTraceLimit', limit);
   }
-  if (envelope[0] !== 0) return plaintext;
-  const padding = plaintext.at(-1) ?? 0;
-  if (!isPadding(padding, plaintext.length)) return WRONG_PADDING;
-  return plaintext.subarray(0, plaintext.length - padding);
 }
 
 function dropPadding(padded: ByteChunks): void {
-  const [padding = 0] = padded.copy(Math.max(0, padded.length - 1), padded.length);
-  if (!isPadding(padding, padded.length)) throw WRONG_PADDING.explain();
+  const lastBlock = padded.copy(Math.max(0, padded.length - BLOCK_BYTES), padded.length);
+  const padding = readPadding(lastBlock, padded.length);
+  if (padding === null) throw WRONG_PADDING.explain();
   padded.dropLast(padding);
 }
 
-function isPadding(padding: number, sizeBytes: number): boolean {
-  return padding >= 1 && padding <= BLOCK_BYTES && padding <= sizeBytes;
+/** Returns the length of the padding, or null if it is invalid. `tail` holds at least the last block. */
+function readPadding(tail: Uint8Array, sizeBytes: number): number | null {
+  const padding = tail.at(-1) ?? 0;
+  if (sizeBytes % BLOCK_BYTES !== 0 || padding < 1 || padding > BLOCK_BYTES) return null;
+  return tail.subarray(-padding).every((byte) => byte === padding) ? padding : null;
 }
 
 function paddingBytes(version: EnvelopeVersion, plaintextBytes: number): number {

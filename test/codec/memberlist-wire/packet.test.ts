@@ -1,14 +1,17 @@
 // Datagrams of the memberlist wire: overheads, error codes, foreign traffic, decompression bombs.
 import assert from 'node:assert/strict';
+import { createDecipheriv } from 'node:crypto';
 import { test } from 'node:test';
 
 import fc from 'fast-check';
 
+import { ByteChunks } from '../../../src/codec/bytes/byte-chunks.ts';
 import type { StreamEnvelopeOptions } from '../../../src/codec/index.ts';
 import { createWire, encodeCompound, Keyring, wireKeyLengths } from '../../../src/codec/index.ts';
 import {
   findEnvelopeFault,
   openEnvelope,
+  openEnvelopeInSteps,
   sealEnvelope,
 } from '../../../src/codec/memberlist-wire/aes-gcm.ts';
 import {
@@ -33,6 +36,10 @@ const NEW = { peerMaxVersion: 5 };
 
 function keyOf(length: number, byte = 1): Uint8Array {
   return new Uint8Array(length).fill(byte);
+}
+
+function flipped(bytes: Uint8Array, bit: number): Uint8Array {
+  return bytes.map((byte, at) => (at === bit >> 3 ? byte ^ (1 << (bit & 7)) : byte));
 }
 
 function packets(
@@ -134,6 +141,67 @@ test('invalid padding and empty messages are rejected', () => {
   assert.equal(findEnvelopeFault(0, 44)?.code, 'ERR_CODEC_TRUNCATED');
   assert.equal(findEnvelopeFault(2, 50)?.code, 'ERR_CODEC_UNSUPPORTED');
   assert.equal(findEnvelopeFault(1, 29), null);
+});
+
+test('every byte of the padding is checked, and so is the block size', () => {
+  const secret = { key: keyOf(16), nonce: new Uint8Array(12), bound: new Uint8Array(0) };
+  const wrong = Array.from({ length: 16 }, (_, at) =>
+    new Uint8Array(32).fill(16).fill(99, 16 + at, 17 + at),
+  );
+  for (const plaintext of [...wrong, new Uint8Array(17).fill(1)]) {
+    const envelope = sealEnvelope(1, plaintext, secret).fill(0, 0, 1);
+    const malformed = { code: 'ERR_CODEC_MALFORMED' };
+    assert.throws(() => packets([secret.key]).open(envelope), malformed);
+    const chunks = new ByteChunks();
+    chunks.pushOwned(envelope);
+    assert.throws(() => [...openEnvelopeInSteps(chunks, secret.key, secret.bound)], malformed);
+  }
+});
+
+test('a sealed packet with a checksum is rejected if any bit changes', () => {
+  // With the checksum this fills one block, and its end looks like padding.
+  const message = utf8('\x08a secret\x02\x02');
+  for (const protocolVersion of [1, 2]) {
+    const codec = packets([keyOf(16)], { protocolVersion, labelText: 'blue' });
+    const sealed = codec.seal(message, NEW);
+    assert.deepEqual(codec.open(sealed).message, message);
+    assert.ok(!Buffer.from(sealed).includes('secret'));
+    for (let bit = 0; bit < 8 * sealed.length; bit += 1) {
+      assert.ok(codec.read(flipped(sealed, bit)) instanceof Refusal, `bit ${bit}`);
+    }
+  }
+});
+
+test('without a checksum only the version byte can change, which adds or removes padding', () => {
+  const short = utf8('\x08thirteen more');
+  const padded = joinBytes([short, Uint8Array.of(2, 2)]);
+  for (const [protocolVersion, sent, expected] of [
+    [1, short, [{ bit: 0, message: padded }]],
+    [2, padded, [{ bit: 0, message: short }]],
+    [2, joinBytes([short, Uint8Array.of(1, 2)]), []],
+  ] as const) {
+    const codec = packets([keyOf(16)], { protocolVersion });
+    const sealed = codec.seal(sent);
+    const accepted = [];
+    for (let bit = 0; bit < 8 * sealed.length; bit += 1) {
+      const read = codec.read(flipped(sealed, bit));
+      if (!(read instanceof Refusal)) accepted.push({ bit, message: read.message });
+    }
+    assert.deepEqual(accepted, expected);
+  }
+});
+
+test('a failed decryption captures no stack trace and restores the stack trace limit', (t) => {
+  const decipher = createDecipheriv('aes-128-gcm', keyOf(16), new Uint8Array(12));
+  const final = t.mock.method(Object.getPrototypeOf(decipher) as typeof decipher, 'final');
+  const limit = Error.stackTraceLimit;
+  const codec = packets([keyOf(16, 2), keyOf(16, 3)]);
+  assert.ok(codec.read(packets([keyOf(16)]).seal(PING)) instanceof Refusal);
+  const lines = final.mock.calls.map(({ error }) => (error as Error).stack?.split('\n').length);
+  assert.deepEqual(lines, [1, 1]);
+  assert.equal(Error.stackTraceLimit, limit);
+  codec.open(codec.seal(PING));
+  assert.equal(Error.stackTraceLimit, limit);
 });
 
 test('with keys, plaintext packets are rejected unless verifyIncoming is off', () => {
