@@ -25,6 +25,13 @@ function promisesOf(text: string): Promised[] {
   });
 }
 
+/** Whether the source has a test of this name. An ellipsis stands for a placeholder in a template. */
+function hasTest(source: string, name: string): boolean {
+  return (
+    source.includes(`'${name}'`) || source.replace(/\$\{[^}]+\}/g, '…').includes(`\`${name}\``)
+  );
+}
+
 test('every promise and every claim names tests that exist', () => {
   assert.equal(docs.length, 2);
   for (const doc of docs) {
@@ -33,7 +40,7 @@ test('every promise and every claim names tests that exist', () => {
     for (const { row, shownBy } of promises) {
       assert.ok(shownBy.length > 0, row);
       for (const { file, name } of shownBy) {
-        assert.ok(tests.get(`test/${file}`)?.includes(`'${name}'`), `${file}: ${name}`);
+        assert.ok(hasTest(tests.get(`test/${file}`) ?? '', name), `${file}: ${name}`);
       }
     }
   }

@@ -92,6 +92,20 @@ test('without a key, members answer only their own machine, and the command says
   await cluster.close();
 });
 
+test('with a key, members answer only a command that has the key', async () => {
+  for (const wire of ['protobuf', 'memberlist'] as const) {
+    const cluster = new Cluster();
+    await cluster.spawnJoinedDbs(2, { wire, encryption });
+    const keyless = await runCommand(cluster, ['members', '-s', '10.1.0.1']);
+    const wrong = await runCommand(cluster, ['members', ...withKey], { input: '08'.repeat(32) });
+    for (const { exitCode, output } of [keyless, wrong])
+      assert.deepEqual([exitCode, output], [3, '']);
+    const right = await runCommand(cluster, ['members', ...withKey], { input: KEY });
+    assert.match(right.output, /^d2 .* alive/m);
+    await cluster.close();
+  }
+});
+
 test('a usage or configuration error prints its cause on one line and sets the exit code', async () => {
   const cluster = new Cluster();
   await cluster.spawnDb({ encryption });

@@ -12,8 +12,12 @@ import { RawPeer } from '../support/peers/raw-peer.ts';
 import { recordedTransport } from '../support/peers/recorder.ts';
 import { slow } from '../support/slow.ts';
 
-/** Records a node's table fetch and replays it after each of `waitsMs`. */
-async function playBack(wire: WireName, waitsMs: readonly number[]): Promise<void> {
+/** Records a node's table fetch and replays it after each of `waitsMs`. After `servedAfterMs` more, it works again. */
+async function playBack(
+  wire: WireName,
+  waitsMs: readonly number[],
+  servedAfterMs?: number,
+): Promise<void> {
   const sealed = { wire, encryption: { keys: [new Uint8Array(32).fill(9)] } };
   const cluster = new Cluster();
   const owner = await cluster.spawnDb(sealed);
@@ -45,6 +49,14 @@ async function playBack(wire: WireName, waitsMs: readonly number[]): Promise<voi
     assert.equal(refused() - before.refused, 5 * recorded.length);
     assert.ok(sentBytes() - before.sent < 10_000, `${sentBytes() - before.sent} bytes`);
   }
+  if (servedAfterMs !== undefined) {
+    cluster.runFor(servedAfterMs);
+    const before = { sent: sentBytes(), refused: refused() };
+    for (const request of recorded) await cluster.settle(outsider.dialBytes(owner, request.bytes));
+    cluster.runFor(1000);
+    assert.equal(refused(), before.refused);
+    assert.ok(sentBytes() - before.sent > 200_000, `${sentBytes() - before.sent} bytes`);
+  }
   await cluster.close();
   await cluster.settle(outsider.close());
 }
@@ -53,6 +65,6 @@ slow('a replayed request for a full table is rejected', async () => {
   await playBack('protobuf', [0, 1000, 90_000, 600_000]);
 });
 
-test('on the memberlist wire a replayed request is rejected for at least a minute', async () => {
-  await playBack('memberlist', [0, 1000, 40_000]);
+test('on the memberlist wire a replayed request is rejected for a minute, and served after two', async () => {
+  await playBack('memberlist', [0, 1000, 54_000], 60_000);
 });

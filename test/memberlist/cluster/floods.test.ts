@@ -111,6 +111,49 @@ test('streams that an outsider holds open are evicted for members or time out', 
   await close(raw);
 });
 
+test('the oldest unauthenticated stream is evicted first, even if it has just sent bytes', async () => {
+  const { ring, nodes, close } = await watchedRing(1, limited({ maxInboundStreams: 16 }, SEALED));
+  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const closed: number[] = [];
+  const hold = (id: number) => {
+    const connection = raw.transport.dial(
+      { host: nodes[0]!.host, port: 7946 },
+      { onData: () => undefined, onClose: () => closed.push(id) },
+    );
+    ring.runFor(20);
+    return connection;
+  };
+  const [oldest] = Array.from({ length: 10 }, (_, id) => hold(id));
+  oldest!.write(Uint8Array.of(0x0a, 0xe2));
+  ring.runFor(20);
+  assert.equal(closed.length, 0);
+  for (let id = 10; id < 20; id += 1) hold(id);
+  assert.deepEqual(closed.slice(0, 4), [0, 1, 2, 3]);
+  await close(raw);
+});
+
+test('each MiB received extends the timeout of a stream by one second', async () => {
+  const { ring, nodes, close } = await watchedRing(1, {});
+  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const { request } = raw.wire.streams.initiate();
+  const message = { type: 'user', payload: noise(2 * 1_048_576) } as const;
+  const chunks = [...raw.wire.encodeStreamMessage(message)].flatMap((p) => request.push(p));
+  const whole = new Uint8Array(Buffer.concat([...chunks, ...request.finish()]));
+  const startedAt = ring.clock.now();
+  let openMs = 0;
+  const connection = raw.transport.dial(
+    { host: nodes[0]!.host, port: 7946 },
+    { onData: () => undefined, onClose: () => (openMs = ring.clock.now() - startedAt) },
+  );
+  connection.write(whole.subarray(0, -60));
+  for (let at = -60; at < -1 && openMs === 0; at += 1) {
+    connection.write(whole.subarray(at, at + 1));
+    ring.runFor(500);
+  }
+  assert.ok(openMs >= 12_000 && openMs < 12_100, `${openMs} ms`);
+  await close(raw);
+});
+
 test('a trickling stream is dropped at its timeout', async () => {
   const { ring, nodes, lost, close } = await watchedRing(2, {});
   const [target] = nodes as [RingNode];
@@ -208,7 +251,7 @@ test('live members refute false dead messages from a key holder', async () => {
   await close(raw);
 });
 
-test('a relay does not amplify traffic: it sends fewer bytes than it receives', async () => {
+test('a relay sends fewer bytes to an unlisted address than it receives', async () => {
   const options = limited({ maxRelayedProbes: 100 });
   const { ring, nodes, own, lost, close } = await watchedRing(3, options);
   const [relay] = nodes as [RingNode];
@@ -238,6 +281,35 @@ test('a relay does not amplify traffic: it sends fewer bytes than it receives', 
   assert.deepEqual(lost, []);
   assert.ok(isWhole(nodes, own));
   await close(raw, victim);
+});
+
+test('answers to an invented member carry gossip, in one packet per ping', async () => {
+  const { ring, nodes, close } = await watchedRing(1, {
+    probe: { intervalMs: false },
+    gossip: { intervalMs: false },
+  });
+  const [relay] = nodes as [RingNode];
+  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const address = hostToBytes('10.8.0.1');
+  const bytes = { toRelay: 0, toVictim: 0 };
+  let answers = 0;
+  ring.network.onPacket = (_from, to, { length }) => {
+    if (to.host === relay.host) bytes.toRelay += length;
+    if (to.host !== '10.8.0.1') return;
+    bytes.toVictim += length;
+    answers += 1;
+    assert.ok(length <= 1400);
+  };
+  const invented = { node: 'victim', address, metadata: noise(500) };
+  const forged = { sourceAddress: address, sourcePort: 7946, sourceNode: 'victim' };
+  for (let seq = 0; seq < 200; seq += 1) {
+    if (seq % 4 === 0) raw.send(relay, raw.alive({ ...invented, incarnation: seq + 1 }));
+    raw.send(relay, { type: 'ping', seq, node: relay.member.name, ...forged });
+    ring.runFor(10);
+  }
+  assert.equal(answers, 200);
+  assert.ok(bytes.toVictim > 2 * bytes.toRelay, `${bytes.toVictim} of ${bytes.toRelay}`);
+  await close(raw);
 });
 
 test('concurrent relayed probes are capped', async () => {

@@ -152,6 +152,25 @@ test('a state with an incompatible member merges nothing at all', async () => {
   await ring.settle(raw.close());
 });
 
+test('an incompatible member on record blocks push/pulls until it is dead', async () => {
+  const ring = new Ring();
+  const node = await ring.spawn(OFF);
+  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  raw.send(node, raw.alive({ node: 'future', versions: Uint8Array.of(4, 5, 5, 0, 0, 0) }));
+  ring.runFor(10);
+  assert.equal(node.member.member('future')?.state, 'alive');
+  await ring.settle(raw.request(node, raw.pushPull(crowd(5))));
+  ring.runFor(10);
+  assert.equal(node.member.memberCount, 2);
+  raw.send(node, { type: 'dead', node: 'future', from: 'accuser', incarnation: 1 });
+  ring.runFor(10);
+  await ring.settle(raw.request(node, raw.pushPull(crowd(5))));
+  ring.runFor(10);
+  assert.equal(node.member.memberCount, 6);
+  await ring.close();
+  await ring.settle(raw.close());
+});
+
 test('a node at its push/pull cap answers busy until a stream ends', async () => {
   const ring = new Ring();
   const node = await ring.spawn({ ...OFF, limits: { maxConcurrentPushPulls: 2 } });

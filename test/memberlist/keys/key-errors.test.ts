@@ -8,6 +8,7 @@ import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
 import { resolveNetworkDBConfig } from '../../../src/networkdb/index.ts';
 import { GossipError } from '../../../src/runtime/index.ts';
+import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { checkNodeConfig } from '../../../src/simulator/spawn-options.ts';
 import { Ring } from '../../support/ring.ts';
 
@@ -92,6 +93,42 @@ test('a keyring rejects a malformed key without revealing it', async () => {
     );
   }
   await ring.close();
+});
+
+test('logs, warnings and stats show no key during joins, a mismatch and a rotation', async () => {
+  const [next, wrong] = [Buffer.from('n3xt'.repeat(8)), Buffer.from('b4d?'.repeat(8))];
+  for (const wire of ['protobuf', 'memberlist'] as const) {
+    const ring = new Ring();
+    const output: unknown[] = [];
+    const keep = (...args: unknown[]): void => void output.push(args);
+    const logger = { debug: keep, info: keep, warn: keep, error: keep };
+    const spawn = async (seed: number, key: Uint8Array) => {
+      const host = `10.0.5.${seed}`;
+      const runtime = createMemoryRuntime({ network: ring.network, host, seed, logger });
+      const { member } = await ring.spawn({ wire, runtime, encryption: { keys: [key] } }, { host });
+      member.on('warning', keep);
+      if (seed > 1) await ring.settle(member.join(['10.0.5.1']).catch(keep));
+      return member;
+    };
+    const first = await spawn(1, KEY);
+    await spawn(2, KEY);
+    await spawn(3, wrong);
+    keep(await ring.settle(first.rotateKey({ key: next })));
+    await spawn(4, KEY);
+    keep(first.stats(), first.keyring.list());
+    await ring.close();
+    const text = inspect(output, { depth: 9, maxArrayLength: null }).replace(/\s/g, '');
+    assert.match(text, /ERR_KEY_MISMATCH/);
+    for (const start of [KEY, next, wrong].map((key) => key.subarray(0, 6))) {
+      const forms = [
+        start.toString('hex'),
+        start.toString('base64'),
+        start.toString(),
+        start.join(),
+      ];
+      for (const form of forms) assert.ok(!text.includes(form), form);
+    }
+  }
 });
 
 test('a key works as text wherever it works as bytes', async () => {

@@ -38,12 +38,18 @@ test('initial keys are logged at startup, and later keys once when added', async
   await ring.close();
 });
 
-test('without the option nothing is written', async () => {
+test('without the option nothing is written', async (t) => {
   const ring = new Ring();
   const files = new MemoryFiles();
-  await ring.spawn({ encryption: { keys: [keyOf(1)] } }, { files });
+  const writes = t.mock.method(files, 'set').mock;
+  const { member } = await ring.spawn({ encryption: { keys: [keyOf(1)] } }, { files });
+  member.keyring.add(keyOf(2));
+  await ring.settle(member.rotateKey());
+  await ring.settle(member.close());
+  assert.equal(writes.callCount(), 0);
+  await ring.spawn({ encryption: { keys: [keyOf(1)], keyLogFile: PATH } }, { files });
   ring.runFor(1);
-  assert.equal(files.get(PATH), null);
+  assert.equal(writes.callCount(), 1, 'the mock sees writes');
   await ring.close();
 });
 

@@ -4,6 +4,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { isKeyMessage } from '../../../src/codec/index.ts';
 import type { Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
@@ -58,6 +59,9 @@ test('a member that has returned survives a replay of its leave', async () => {
   await ring.settle(back.member.join([nodes[0]!.host]));
   const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
   const present = [nodes[0]!, nodes[1]!, back];
+  ring.runFor(2000);
+  const removed: string[] = [];
+  for (const { member } of present) member.on('leave', ({ name }) => removed.push(name));
   for (const datagram of recorded.datagrams) {
     for (const node of present) raw.sendBytes(node, datagram);
     ring.runFor(50);
@@ -66,9 +70,57 @@ test('a member that has returned survives a replay of its leave', async () => {
     present.every(({ member }) =>
       present.every((other) => member.member(other.member.name)?.state === 'alive'),
     );
-  assert.ok(ring.runUntil(isWhole, 30_000));
+  ring.runFor(30_000);
+  assert.ok(recorded.datagrams.length > 0);
+  assert.deepEqual(removed, []);
+  assert.ok(isWhole());
   await ring.close();
   await ring.settle(raw.close());
+});
+
+test('a restarted member refutes a replay of its leave', async () => {
+  const ring = new Ring();
+  const [, leaver] = await ring.spawnJoined(2, SEALED);
+  const recorded = record(ring);
+  await ring.settle(leaver!.member.leave());
+  recorded.stop();
+  await ring.settle(leaver!.member.close());
+  const back = await ring.spawn({ ...SEALED, nodeName: leaver!.member.name });
+  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  for (const datagram of recorded.datagrams) raw.sendBytes(back, datagram);
+  ring.runFor(50);
+  assert.equal(back.member.stats().counters['refutations'], 1);
+  assert.equal(back.member.localMember.state, 'alive');
+  await ring.close();
+  await ring.settle(raw.close());
+});
+
+test('a key question needs a cluster key, and each replay gets an answer of the same length', async () => {
+  const ring = new Ring();
+  const node = await ring.spawn(SEALED);
+  await ring.settle(node.member.rotateKey());
+  const recorded = record(ring);
+  const joiner = await ring.spawn(SEALED);
+  await ring.settle(joiner.member.join([node.host]));
+  const question = recorded.datagrams.find(isKeyMessage);
+  assert.ok(question !== undefined);
+  const foreign = await ring.spawn({ encryption: { keys: [new Uint8Array(32).fill(4)] } });
+  const outsider = await ring.spawn();
+  const send = ({ host }: { host: string }, bytes: Uint8Array): void => {
+    outsider.runtime.transport.sendPacket({ host, port: 7946 }, bytes);
+  };
+  const answers: number[] = [];
+  ring.network.onPacket = (_from, to, { length }) =>
+    to.host === outsider.host && answers.push(length);
+  send(foreign, question);
+  send(node, question.slice().fill(0, -16));
+  ring.runFor(180_000);
+  assert.equal(answers.length, 0);
+  send(node, question);
+  send(node, question);
+  ring.runFor(50);
+  assert.deepEqual(answers, [question.length, question.length]);
+  await ring.close();
 });
 
 test('a replayed alive revives a dead member until probes fail, and is ignored after two minutes', async () => {

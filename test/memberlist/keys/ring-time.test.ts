@@ -47,6 +47,7 @@ for (const [what, aheadMs, warned] of [
   ['three minutes ahead', [0, 3 * MINUTE, 0], ['WARN_CLOCK_BEHIND 0', 'WARN_CLOCK_BEHIND 2']],
   ['three minutes behind', [3 * MINUTE, 0, 3 * MINUTE], ['WARN_CLOCK_BEHIND 1']],
   ['a year behind, at the first member', [0, 365 * 24 * 60 * MINUTE], ['WARN_CLOCK_BEHIND 0']],
+  ['31 seconds ahead', [0, 31_000], ['WARN_CLOCK_BEHIND 0']],
   ['twenty seconds ahead', [0, 20_000, 0], []],
 ] as const) {
   test(`an encrypted ring forms with a clock that is ${what}, and warns only of large skew`, async () => {

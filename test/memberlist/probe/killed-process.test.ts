@@ -52,6 +52,31 @@ test('a firewall that rejects streams causes no false failure, even with packet 
 });
 
 test('a paused member refuses no connections and gets the full suspicion timeout', async () => {
+  const suspicionMs = async (seed: number, stop: (node: RingNode) => void): Promise<number> => {
+    const ring = new Ring({ seed });
+    const [victim, ...others] = (await ring.spawnJoined(5)) as [RingNode, ...RingNode[]];
+    const failed = failures(others);
+    stop(victim);
+    const isAlive = ({ member }: RingNode): boolean =>
+      member.member(victim.member.name)?.state === 'alive';
+    while (others.every(isAlive) && ring.clock.now() < 60_000) ring.clock.runNext();
+    const suspectedAt = ring.clock.now();
+    while (failed.length === 0 && ring.clock.now() < 60_000) ring.clock.runNext();
+    const elapsedMs = ring.clock.now() - suspectedAt;
+    assert.equal(failed[0], victim.member.name);
+    ring.runFor(60_000);
+    await ring.close();
+    return Math.round(elapsedMs);
+  };
+  for (const seed of [1, 2, 3]) {
+    // With five members and enough confirmations, the timeout is four probe intervals.
+    const pausedMs = await suspicionMs(seed, ({ runtime }) => runtime.pause(60_000));
+    const killedMs = await suspicionMs(seed, ({ runtime }) => runtime.crash());
+    assert.ok(pausedMs >= 4_000 && killedMs < 2_000, `paused: ${pausedMs}, killed: ${killedMs} ms`);
+  }
+});
+
+test('a member survives a pause that is shorter than the suspicion timeout', async () => {
   const ring = new Ring({ seed: 2 });
   const nodes = await ring.spawnJoined(5);
   const failed = failures(nodes.slice(1));
