@@ -510,7 +510,7 @@ export class Memberlist implements AsyncDisposable {
     const { table } = this.#parts.context;
     for (const record of table.all()) watcher(record, 'changed');
     table.watch((record, what) => {
-      if (what !== 'retold') watcher(record, what);
+      if (what !== 'reencoded') watcher(record, what);
     });
   }
 

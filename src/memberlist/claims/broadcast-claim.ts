@@ -4,7 +4,7 @@ import type { MemberContext } from '../member-context.ts';
 import { aliveClaim, broadcastRoomBytes } from '../member-context.ts';
 import { warnOfLimit, warnOfOversize } from '../events/warnings.ts';
 import type { MemberRecord } from '../members/member.ts';
-import { goesRound } from '../members/neighbours.ts';
+import { usesRingRelay } from '../members/neighbours.ts';
 
 /**
  * Queues a claim about a node for gossip; it replaces any older one about the same node.
@@ -48,17 +48,13 @@ export function spreadNewcomer(context: MemberContext, claim: AliveMessage): voi
  *
  * @returns whether an echo was queued
  */
-export function answerNewcomer(
-  context: MemberContext,
-  record: MemberRecord,
-  from: Address,
-): boolean {
+export function echoNewcomer(context: MemberContext, record: MemberRecord, from: Address): boolean {
   const { config, newcomers, ports } = context;
   const { intervalMs } = config.gossip;
-  if (intervalMs === false || !goesRound(config) || record.state !== 'alive') return false;
+  if (intervalMs === false || !usesRingRelay(config) || record.state !== 'alive') return false;
   const now = ports.clock.now();
   if (now - record.stateChangedAt > ANSWERED_INTERVALS * intervalMs) return false;
-  const hasAnswer = newcomers.answer(record.name, from, now, () =>
+  const hasAnswer = newcomers.echo(record.name, from, now, () =>
     encodeClaim(context, aliveClaim(record)),
   );
   if (hasAnswer) keepWithinCap(context);

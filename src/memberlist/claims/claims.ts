@@ -8,15 +8,15 @@ import { expectedConfirmations, suspicionMinMs } from '../members/formulas.ts';
 import { warnOfLimit } from '../events/warnings.ts';
 import type { Member, MemberFacts } from '../members/member.ts';
 import { claimedFacts, isGone, MemberRecord, sameBytes, toMember } from '../members/member.ts';
-import { goesRound } from '../members/neighbours.ts';
+import { usesRingRelay } from '../members/neighbours.ts';
 import {
   HIGH_INCARNATION,
   judgeAlive,
   refutingIncarnation,
-  saysTheSame,
+  matchesRecord,
 } from '../members/precedence.ts';
 import { FalsePositiveGuard } from './false-positives.ts';
-import { answerNewcomer, spreadClaim, spreadNewcomer } from './broadcast-claim.ts';
+import { echoNewcomer, spreadClaim, spreadNewcomer } from './broadcast-claim.ts';
 import { Suspicion } from './suspicion.ts';
 
 /** Callbacks from the claim handler to other components. */
@@ -146,7 +146,7 @@ export class ClaimHandler {
     switch (judgeAlive(record, claim, endpoint, this.#isReclaimable(record))) {
       case 'stale':
         // A duplicate that #isOldNews missed, because of large metadata or an admission hook.
-        if (typeof path === 'object' && saysTheSame(record, claim, endpoint))
+        if (typeof path === 'object' && matchesRecord(record, claim, endpoint))
           this.#onDuplicate(record, incoming, path);
         return this.#keepNewestAddressForm(record, claim, endpoint);
       case 'accept':
@@ -402,8 +402,8 @@ export class ClaimHandler {
     if (this.#isLeaving) return;
     const isOurStart = claim.startId.length > 0 && sameBytes(claim.startId, local.startId);
     if (isOurStart || sameAddress(endpoint, local.address)) {
-      const isEcho = saysTheSame(local, claim, endpoint);
-      if (isEcho && typeof path === 'object') newcomers.heard(local.name, path);
+      const isEcho = matchesRecord(local, claim, endpoint);
+      if (isEcho && typeof path === 'object') newcomers.received(local.name, path);
       if (!isEcho && claim.incarnation >= local.incarnation) this.#refute(claim.incarnation);
       return;
     }
@@ -451,7 +451,7 @@ export class ClaimHandler {
     if (!sameAddress(record.address, endpoint)) return;
     const isOther = !sameBytes(record.addressBytes, claim.address);
     record.amend({ addressBytes: claim.address });
-    if (isOther) this.#context.table.retold(record);
+    if (isOther) this.#context.table.reencoded(record);
   }
 
   #verify(record: MemberRecord, claim: AliveMessage, facts: MemberFacts, path: ClaimPath): void {
@@ -541,16 +541,16 @@ export class ClaimHandler {
   #spreadNewcomer(claim: AliveMessage, path: ClaimPath): void {
     const { config, newcomers, ports } = this.#context;
     // If gossip rounds are off, the claim is piggybacked on probes.
-    if (!goesRound(config)) {
+    if (!usesRingRelay(config)) {
       if (path !== 'known') this.#spread(claim);
       return;
     }
     if (path === 'known' || path === 'exchange')
-      newcomers.keepSilent(claim.node, ports.clock.now());
+      newcomers.markUnrelayed(claim.node, ports.clock.now());
     if (path === 'known') return this.#hooks.nudgeNewcomers();
     if (path === 'exchange') return this.#spread(claim);
     spreadNewcomer(this.#context, claim);
-    if (path !== 'newcomer') newcomers.heard(claim.node, path);
+    if (path !== 'newcomer') newcomers.received(claim.node, path);
     this.#hooks.nudgeNewcomers();
   }
 
@@ -558,9 +558,12 @@ export class ClaimHandler {
   #onDuplicate(record: MemberRecord, incoming: AliveMessage, from: Address): void {
     const { newcomers } = this.#context;
     if (incoming.incarnation !== record.incarnation) return;
-    if (record.state === 'alive' && newcomers.isSilent(record.name)) {
+    if (record.state === 'alive' && newcomers.isUnrelayed(record.name)) {
       this.#spreadNewcomer(incoming, from);
-    } else if (!newcomers.heard(record.name, from) && answerNewcomer(this.#context, record, from)) {
+    } else if (
+      !newcomers.received(record.name, from) &&
+      echoNewcomer(this.#context, record, from)
+    ) {
       this.#hooks.nudgeNewcomers();
     }
   }

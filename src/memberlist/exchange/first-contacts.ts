@@ -1,6 +1,6 @@
 import type { PushPullNode } from '../../codec/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { goesRound } from '../members/neighbours.ts';
+import { usesRingRelay } from '../members/neighbours.ts';
 import type { PathOf } from '../claims/claims.ts';
 
 /** An exchange started by a node that has no peers yet. */
@@ -17,6 +17,8 @@ export interface FirstContact {
  * A new node that joins through one seed learns only what the seed's neighbours already know, so
  * gossiping it would send every record to every member. But a node that joins through several seeds
  * may bridge separate clusters, and each cluster then needs the records that its seed did not send.
+ *
+ * Without this, starting 300 nodes sends 18 MB instead of 13 (`npm run sim -- speed`).
  *
  * Invariant: a record that one seed sent and another did not is gossiped.
  */
@@ -36,7 +38,7 @@ export class FirstContacts {
   /** Starts an exchange. Returns null if we already have peers, whose records go out with the request. */
   begin(): FirstContact | null {
     const { config, table } = this.#context;
-    if (!goesRound(config)) return null;
+    if (!usesRingRelay(config)) return null;
     if (table.size > 1) return null;
     this.#open += 1;
     let isOpen = true;
@@ -52,15 +54,15 @@ export class FirstContacts {
   }
 
   #pathsOf(nodes: readonly PushPullNode[]): PathOf {
-    const said = new Set<string>();
-    for (const { name } of nodes) said.add(name);
+    const listed = new Set<string>();
+    for (const { name } of nodes) listed.add(name);
     const known = this.#known;
     if (known === null) {
-      this.#known = said;
-      return (name) => (said.has(name) ? 'known' : 'exchange');
+      this.#known = listed;
+      return (name) => (listed.has(name) ? 'known' : 'exchange');
     }
     for (const name of known) {
-      if (said.has(name)) continue;
+      if (listed.has(name)) continue;
       known.delete(name);
       this.#spread(name);
     }

@@ -18,8 +18,8 @@ import {
   shownTarget,
 } from './join-targets.ts';
 import type { PushPull, PushPullCallback } from './push-pull.ts';
-import type { Task } from './side-by-side.ts';
-import { SideBySide } from './side-by-side.ts';
+import type { Task } from './task-pool.ts';
+import { TaskPool } from './task-pool.ts';
 
 /** Why one target could not be joined. */
 export interface JoinAttempt {
@@ -51,7 +51,7 @@ export interface JoinFailure {
 interface Contact {
   readonly target: JoinTarget;
   readonly to: Address;
-  giveUp: () => void;
+  cancel: () => void;
 }
 
 /**
@@ -67,7 +67,7 @@ export class Joiner {
   readonly #context: MemberContext;
   readonly #hooks: JoinerHooks;
   readonly #targets: readonly JoinTarget[];
-  readonly #tasks: SideBySide;
+  readonly #tasks: TaskPool;
   readonly #open = new Set<Contact>();
   readonly #failures: JoinFailure[] = [];
   #grace: Timer | null = null;
@@ -79,7 +79,7 @@ export class Joiner {
     this.#context = context;
     this.#hooks = hooks;
     this.#targets = [...targets];
-    this.#tasks = new SideBySide(context.ports.clock, () => {
+    this.#tasks = new TaskPool(context.ports.clock, () => {
       this.#finish();
     });
   }
@@ -94,7 +94,7 @@ export class Joiner {
     this.#isOver = true;
     this.#grace?.cancel();
     this.#tasks.stop();
-    for (const contact of this.#open) contact.giveUp();
+    for (const contact of this.#open) contact.cancel();
     this.#open.clear();
   }
 
@@ -113,7 +113,7 @@ export class Joiner {
 
   #contact(target: JoinTarget, to: Address): Task {
     return (ended) => {
-      const contact: Contact = { target, to, giveUp: () => undefined };
+      const contact: Contact = { target, to, cancel: () => undefined };
       this.#open.add(contact);
       this.#ask(contact, 0, (error) => {
         this.#open.delete(contact);
@@ -125,16 +125,16 @@ export class Joiner {
   }
 
   #ask(contact: Contact, pauses: number, done: PushPullCallback): void {
-    contact.giveUp = this.#hooks.exchange(contact.to, (error) => {
+    contact.cancel = this.#hooks.exchange(contact.to, (error) => {
       const pauseMs = BUSY_PAUSES_MS[pauses];
-      const isWorthIt = error !== null && pauses < retriesAfter(error);
-      if (!isWorthIt || pauseMs === undefined) return done(error);
+      const shouldRetry = error !== null && pauses < retriesAfter(error);
+      if (!shouldRetry || pauseMs === undefined) return done(error);
       this.#context.counters.add('joins.retried');
       const { clock, random } = this.#context.ports;
       const timer = clock.schedule(pauseMs * (0.5 + randomFraction(random)), () => {
         this.#ask(contact, pauses + 1, done);
       });
-      contact.giveUp = () => {
+      contact.cancel = () => {
         timer.cancel();
       };
     });
@@ -195,7 +195,7 @@ export function createJoin(
     exchange: (to, answered) => pushPull.exchange(to, true, answered),
     done: (contacted, failures) => {
       if (contacted > 0) pushPull.followUp();
-      done(judgeJoin(context, contacted, failures), contacted);
+      done(joinError(context, contacted, failures), contacted);
     },
   });
 }
@@ -215,7 +215,7 @@ function checkJoinTargets(context: MemberContext, targets: readonly JoinTarget[]
 }
 
 /** Returns an error if every target failed. If only some failed, warns about them. */
-function judgeJoin(
+function joinError(
   context: MemberContext,
   contacted: number,
   failures: readonly JoinFailure[],
@@ -246,8 +246,10 @@ function isOwnAddress({ local, ports }: MemberContext, address: Address | null):
   if (address.host === host) return true;
   // On loopback each member has an address of its own.
   if (isLocalScope(host)) return false;
-  const isHere = ports.transport.interfaceAddresses().some((each) => each.host === address.host);
-  return isHere || isLocalScope(address.host);
+  const isOwnInterface = ports.transport
+    .interfaceAddresses()
+    .some((each) => each.host === address.host);
+  return isOwnInterface || isLocalScope(address.host);
 }
 
 /** The port to use for a target without one. */

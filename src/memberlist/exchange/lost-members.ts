@@ -10,7 +10,7 @@ export interface LostMember {
 interface Entry extends LostMember {
   /** Clock time of its failure. */
   readonly since: number;
-  calledAt: number;
+  pingedAt: number;
 }
 
 /**
@@ -48,9 +48,9 @@ export class LostMembers {
   add({ name, endpoint }: LostMember, since: number): void {
     if (this.#byName.size === 0) this.#due = randomFraction(this.#random);
     // When many fail at once, the jitter makes each member start with a different target.
-    const calledAt = since - randomFraction(this.#random) * this.#tickMs;
+    const pingedAt = since - randomFraction(this.#random) * this.#tickMs;
     this.#byName.delete(name);
-    this.#byName.set(name, { name, endpoint, since, calledAt });
+    this.#byName.set(name, { name, endpoint, since, pingedAt });
     const [oldest] = this.#byName.keys();
     if (oldest !== undefined && this.#byName.size > MAX_LOST) this.#byName.delete(oldest);
   }
@@ -70,7 +70,7 @@ export class LostMembers {
    * @param now - clock time
    */
   next(memberCount: number, now: number): LostMember | null {
-    let callsPerTick = 0;
+    let pingsPerTick = 0;
     let first: Entry | null = null;
     let mostOverdue = -1;
     for (const lost of this.#byName.values()) {
@@ -79,17 +79,17 @@ export class LostMembers {
         continue;
       }
       const pauseMs = this.#pauseMs(now - lost.since);
-      const overdue = (now - lost.calledAt) / pauseMs;
-      callsPerTick += this.#tickMs / pauseMs;
+      const overdue = (now - lost.pingedAt) / pauseMs;
+      pingsPerTick += this.#tickMs / pauseMs;
       if (overdue <= mostOverdue) continue;
       mostOverdue = overdue;
       first = lost;
     }
     if (first === null) return null;
-    this.#due += callsPerTick / Math.max(this.#byName.size, memberCount);
+    this.#due += pingsPerTick / Math.max(this.#byName.size, memberCount);
     if (this.#due < 1) return null;
     this.#due -= 1;
-    first.calledAt = now;
+    first.pingedAt = now;
     return first;
   }
 

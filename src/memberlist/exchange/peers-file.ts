@@ -27,9 +27,9 @@ export class PeersFile {
   start(done: (peers: readonly Address[]) => void): void {
     const { ports, events } = this.#context;
     this.#isOpen = true;
-    ports.files.read(this.#path, (error, text, doubt) => {
+    ports.files.read(this.#path, (error, text, warning) => {
       if (!this.#isOpen) return;
-      if (doubt !== undefined) events.warn('WARN_PEERS_FILE', doubt, { path: this.#path });
+      if (warning !== undefined) events.warn('WARN_PEERS_FILE', warning, { path: this.#path });
       for (const name of ['join', 'fail', 'leave'] as const) {
         events.listeners.on(name, () => {
           this.#saveSoon();

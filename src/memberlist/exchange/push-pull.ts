@@ -26,7 +26,7 @@ import { bucketCountFor } from './record-sums.ts';
 import type { PathOf } from '../claims/claims.ts';
 import { asExchange } from '../claims/claims.ts';
 import { FirstContacts } from './first-contacts.ts';
-import { goesRound } from '../members/neighbours.ts';
+import { usesRingRelay } from '../members/neighbours.ts';
 import { watchStateSize } from './state-size.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
 import type { ServedStream } from '../streams/stream-server.ts';
@@ -183,7 +183,7 @@ export class PushPull {
   followUp(): void {
     if (this.#ticker === null || this.#followUp !== null) return;
     const { config, ports, table } = this.#context;
-    if (goesRound(config) && table.size > MAX_FOLLOW_UP_MEMBERS) return;
+    if (usesRingRelay(config) && table.size > MAX_FOLLOW_UP_MEMBERS) return;
     const { clock, random } = ports;
     const delayMs = FOLLOW_UP_MS * (1 + randomFraction(random));
     this.#followUp = clock.schedule(delayMs, () => {
@@ -339,6 +339,7 @@ export class PushPull {
   }
 
   #incompatibility(nodes: readonly PushPullNode[]): GossipError | null {
+    if (nodes.length === 0) return null;
     const outsider = findIncompatible(nodes, this.#records.versions());
     if (outsider === null) return null;
     const { name: node, versions } = outsider;

@@ -19,7 +19,7 @@ export interface RejoinHooks {
   /** Runs a joining push/pull with one endpoint. @returns a function that cancels it */
   readonly exchange: (to: Address, done: (error: GossipError | null) => void) => () => void;
   /** Checks over a stream that the named member is at its endpoint. */
-  readonly isThere: (member: LostMember, done: (isThere: boolean) => void) => void;
+  readonly ping: (member: LostMember, done: (isReachable: boolean) => void) => void;
 }
 
 /**
@@ -47,7 +47,7 @@ export class Rejoin {
   #targets: readonly JoinTarget[] = [];
   #saved: readonly Address[] = [];
   #search: Joiner | null = null;
-  #isCalling = false;
+  #isPinging = false;
   #isOpen = false;
   #first: Timer | null = null;
 
@@ -59,7 +59,7 @@ export class Rejoin {
     this.#lost = new LostMembers(context.ports.random, reconnectIntervalMs || 0);
     this.#reconnect = this.#addTicker(reconnectIntervalMs, {
       onTick: () => {
-        this.#callLost();
+        this.#pingLost();
       },
       isIdle: () => this.#lost.size === 0,
     });
@@ -147,19 +147,19 @@ export class Rejoin {
     return ticker;
   }
 
-  #callLost(): void {
+  #pingLost(): void {
     const { counters, ports, table } = this.#context;
-    if (this.#isCalling) return;
+    if (this.#isPinging) return;
     const lost = this.#lost.next(table.memberCount(), ports.clock.now());
     if (lost === null) return;
     const endpoint = this.#hooks.currentAddress(lost.endpoint);
     // Skip the address if another member now uses it.
     if (withoutMembers(table, [endpoint]).length === 0) return;
     counters.add('rejoin.attempts');
-    this.#isCalling = true;
-    this.#hooks.isThere({ name: lost.name, endpoint }, (isThere) => {
-      this.#isCalling = false;
-      if (isThere && this.#isOpen) this.#hooks.exchange(endpoint, this.#countContact);
+    this.#isPinging = true;
+    this.#hooks.ping({ name: lost.name, endpoint }, (isReachable) => {
+      this.#isPinging = false;
+      if (isReachable && this.#isOpen) this.#hooks.exchange(endpoint, this.#countContact);
     });
   }
 

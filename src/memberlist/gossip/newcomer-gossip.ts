@@ -7,10 +7,11 @@ import type { PacketRoom } from './newcomers.ts';
 import type { PacketSender } from './packet-sender.ts';
 
 /**
- * Sends newcomer announcements to both neighbours and to random members. `newcomers.ts` has the rules.
+ * Sends newcomer announcements to both neighbours and to random members. `newcomers.ts` has the rules
+ * and the measured savings.
  *
- * The first announcement is sent within {@link GATHER_MS}. Those right after it are batched for
- * {@link BURST_GATHER_MS}, so that a mass start does not cost every member one packet per newcomer.
+ * The first announcement is sent within {@link BATCH_MS}. Those right after it are batched for
+ * {@link BURST_BATCH_MS}, so that a mass start does not cost every member one packet per newcomer.
  */
 export class NewcomerGossip {
   readonly #context: MemberContext;
@@ -45,7 +46,7 @@ export class NewcomerGossip {
     if (neighbours.both().length === 0) return;
     const { clock } = ports;
     const sinceMs = clock.now() - this.#sentAt;
-    this.#timer = clock.schedule(Math.max(GATHER_MS, BURST_GATHER_MS - sinceMs), () => {
+    this.#timer = clock.schedule(Math.max(BATCH_MS, BURST_BATCH_MS - sinceMs), () => {
       this.#timer = null;
       this.#sendFresh();
     });
@@ -55,14 +56,14 @@ export class NewcomerGossip {
   repeat(intervalMs: number): void {
     const { newcomers, ports } = this.#context;
     const now = ports.clock.now();
-    newcomers.forgetSilent(now - SILENT_INTERVALS * intervalMs);
+    newcomers.expireUnrelayed(now - UNRELAYED_INTERVALS * intervalMs);
     if (newcomers.length === 0) return;
     this.nudge();
     const room = this.#room();
     for (let packet = 0; packet < MAX_REPEATED_PACKETS && this.#budget.hasCredit(); packet += 1) {
       const repeat = newcomers.takeRepeat(room, now, intervalMs / 2);
       if (repeat === null) return;
-      this.#send([...repeat.to, ...this.#others(repeat.isUnheard ? 1 : 0)], repeat.messages);
+      this.#send([...repeat.to, ...this.#others(repeat.awaitsEcho ? 1 : 0)], repeat.messages);
     }
   }
 
@@ -103,11 +104,11 @@ export class NewcomerGossip {
 }
 
 /** Batching delay for the first announcement. */
-const GATHER_MS = 2;
+const BATCH_MS = 2;
 /** Minimum time between sends. */
-const BURST_GATHER_MS = 50;
+const BURST_BATCH_MS = 50;
 /** Gossip intervals after which announcements in flight when we joined have reached every member. */
-const SILENT_INTERVALS = 8;
+const UNRELAYED_INTERVALS = 8;
 /** Maximum packets per batch, for first sends and for repeats. */
 const MAX_FRESH_PACKETS = 32;
 const MAX_REPEATED_PACKETS = 8;

@@ -13,7 +13,7 @@ import type { MemberRecord } from '../members/member.ts';
  *
  *   first    to both neighbours and random members, batched so that a mass start shares packets
  *   repeats  on each gossip tick, to current neighbours that have not echoed, and to a random member
- *   answers  to a neighbour that sends an announcement we already discarded, since it repeats until we echo
+ *   echoes   to a neighbour that sends an announcement we already discarded, since it repeats until we echo
  *
  * The ring works only if every member relays every announcement. A member that learned of a newcomer
  * by push/pull has not relayed it yet, so it treats the announcement as new when it arrives.
@@ -22,23 +22,26 @@ import type { MemberRecord } from '../members/member.ts';
  * record. It is kept for a while after sending, to reach a new neighbour or answer a repeat. It is sent
  * no more often than a claim in the broadcast queue. Claims dropped at the queue cap are left to push/pull.
  *
+ * Correctness does not need the ring. But with random gossip alone, starting 300 nodes sends 47 MB instead
+ * of 13 and takes 1.8 times the CPU (`npm run sim -- speed` with `usesRingRelay` returning false).
+ *
  * Only newcomers are announced this way. Accusations and refutations race a timer, so they use random gossip.
  *
  * @remarks Demers et al. 1987, rumor mongering with feedback. Table events are relayed in the same way.
  */
 
 /** A queued announcement, and the neighbours known to have it. */
-interface Word {
+interface Announcement {
   readonly message: Uint8Array;
   sends: number;
   /** Clock time of the last send. */
   sentAt: number;
   /** The last two neighbours that sent it to us. */
-  heard: readonly MemberRecord[];
+  receivedFrom: readonly MemberRecord[];
   /** The last two neighbours we sent it to. We assume it arrived unless they repeat it. */
-  told: readonly MemberRecord[];
+  sentTo: readonly MemberRecord[];
   /** Whether we have already reacted to a neighbour's repeat. */
-  hasAnswered: boolean;
+  hasEchoed: boolean;
 }
 
 /** The space available in a packet. */
@@ -52,7 +55,7 @@ export interface Repeat {
   readonly to: readonly MemberRecord[];
   readonly messages: readonly Uint8Array[];
   /** Whether a recipient has yet to echo one of the messages. If false, this packet is only our echo. */
-  readonly isUnheard: boolean;
+  readonly awaitsEcho: boolean;
 }
 
 /** The queue of newcomer announcements. */
@@ -60,14 +63,14 @@ export class Newcomers {
   readonly #neighbours: () => readonly MemberRecord[];
   readonly #sendLimit: () => number;
   /** Never sent, in the order of arrival. */
-  readonly #fresh = new Map<string, Word>();
+  readonly #fresh = new Map<string, Announcement>();
   /** Sent, ordered by last send. */
-  readonly #sent = new Map<string, Word>();
+  readonly #sent = new Map<string, Announcement>();
   /** Needing no repeat but kept for a while, ordered by last send. */
-  readonly #settled = new Map<string, Word>();
+  readonly #settled = new Map<string, Announcement>();
   /** Names learned by push/pull that we have not relayed around the ring. */
-  #silent = new Set<string>();
-  #silentSince = 0;
+  #unrelayed = new Set<string>();
+  #unrelayedSince = 0;
 
   /**
    * @param neighbours - returns the current neighbours
@@ -90,14 +93,14 @@ export class Newcomers {
 
   /** Whether gossip rounds have anything to resend or expire. */
   get needsRounds(): boolean {
-    return this.length > 0 || this.#silent.size > 0;
+    return this.length > 0 || this.#unrelayed.size > 0;
   }
 
   /** Adds a claim, replacing any claim about the same name. */
   add(name: string, message: Uint8Array): void {
     this.drop(name);
-    this.#silent.delete(name);
-    this.#fresh.set(name, wordOf(message));
+    this.#unrelayed.delete(name);
+    this.#fresh.set(name, unsent(message));
   }
 
   /** Drops the claim about a name, if there is one. */
@@ -110,10 +113,10 @@ export class Newcomers {
   /** Drops `count` claims, starting with those already sent. */
   dropSome(count: number): void {
     let left = count;
-    for (const words of [this.#settled, this.#sent, this.#fresh]) {
-      for (const name of words.keys()) {
+    for (const entries of [this.#settled, this.#sent, this.#fresh]) {
+      for (const name of entries.keys()) {
         if (left <= 0) return;
-        words.delete(name);
+        entries.delete(name);
         left -= 1;
       }
     }
@@ -123,23 +126,23 @@ export class Newcomers {
     this.#fresh.clear();
     this.#sent.clear();
     this.#settled.clear();
-    this.#silent.clear();
+    this.#unrelayed.clear();
   }
 
   /** Records a newcomer that we learned of by push/pull and have not relayed. */
-  keepSilent(name: string, now: number): void {
-    if (this.#silent.size === 0) this.#silentSince = now;
-    this.#silent.add(name);
+  markUnrelayed(name: string, now: number): void {
+    if (this.#unrelayed.size === 0) this.#unrelayedSince = now;
+    this.#unrelayed.add(name);
   }
 
   /** Whether we know this newcomer but have yet to relay its announcement. */
-  isSilent(name: string): boolean {
-    return this.#silent.has(name);
+  isUnrelayed(name: string): boolean {
+    return this.#unrelayed.has(name);
   }
 
   /** Clears the unrelayed names if the oldest was added by `until`. Their announcements have spread by now. */
-  forgetSilent(until: number): void {
-    if (this.#silent.size > 0 && this.#silentSince <= until) this.#silent = new Set();
+  expireUnrelayed(until: number): void {
+    if (this.#unrelayed.size > 0 && this.#unrelayedSince <= until) this.#unrelayed = new Set();
   }
 
   /**
@@ -147,11 +150,11 @@ export class Newcomers {
    *
    * @returns false if no claim about the name is queued
    */
-  heard(name: string, from: Address): boolean {
+  received(name: string, from: Address): boolean {
     const settled = this.#settled.get(name);
-    const word = settled ?? this.#sent.get(name) ?? this.#fresh.get(name);
-    if (word === undefined) return false;
-    this.#noteHeard(name, word, from, settled !== undefined);
+    const entry = settled ?? this.#sent.get(name) ?? this.#fresh.get(name);
+    if (entry === undefined) return false;
+    this.#noteReceived(name, entry, from, settled !== undefined);
     return true;
   }
 
@@ -161,34 +164,35 @@ export class Newcomers {
    * @param message - returns the encoded claim, or null if it does not fit in a packet
    * @returns whether an echo was queued
    */
-  answer(name: string, from: Address, now: number, message: () => Uint8Array | null): boolean {
+  echo(name: string, from: Address, now: number, message: () => Uint8Array | null): boolean {
     const neighbours = this.#neighbours();
-    const asker = neighbours.find(({ address }) => sameAddress(address, from));
-    if (asker === undefined || asker.name === name) return false;
+    const sender = neighbours.find(({ address }) => sameAddress(address, from));
+    if (sender === undefined || sender.name === name) return false;
     const bytes = message();
     if (bytes === null) return false;
-    const told = neighbours.filter((each) => each !== asker);
-    const word = wordOf(bytes);
-    word.sentAt = now;
-    word.heard = neighbours;
-    word.told = told;
-    this.#sent.set(name, word);
+    const sentTo = neighbours.filter((each) => each !== sender);
+    const entry = unsent(bytes);
+    entry.sentAt = now;
+    entry.receivedFrom = neighbours;
+    entry.sentTo = sentTo;
+    this.#sent.set(name, entry);
     return true;
   }
 
-  #noteHeard(name: string, word: Word, from: Address, isSettled: boolean): void {
+  #noteReceived(name: string, entry: Announcement, from: Address, isSettled: boolean): void {
     const neighbour = this.#neighbours().find(({ address }) => sameAddress(address, from));
     if (neighbour === undefined) return;
-    if (!word.heard.includes(neighbour)) {
-      word.heard = [...word.heard.slice(-1), neighbour];
-    } else if (neighbour.name !== name && !word.hasAnswered) {
+    if (!entry.receivedFrom.includes(neighbour)) {
+      const last = entry.receivedFrom.at(-1);
+      entry.receivedFrom = last === undefined ? [neighbour] : [last, neighbour];
+    } else if (neighbour.name !== name && !entry.hasEchoed) {
       // A repeat means that this neighbour missed our echo, unless it is announcing itself.
-      word.hasAnswered = true;
-      word.told = word.told.filter((each) => each !== neighbour);
+      entry.hasEchoed = true;
+      entry.sentTo = entry.sentTo.filter((each) => each !== neighbour);
     }
-    if (!isSettled || word.told.includes(neighbour)) return;
+    if (!isSettled || entry.sentTo.includes(neighbour)) return;
     this.#settled.delete(name);
-    this.#sent.set(name, word);
+    this.#sent.set(name, entry);
   }
 
   /** Takes one packet's worth of unsent claims and marks them as sent. */
@@ -196,17 +200,17 @@ export class Newcomers {
     const neighbours = this.#neighbours();
     const messages: Uint8Array[] = [];
     let left = room.limitBytes - room.overheadBytes;
-    for (const [name, word] of this.#fresh) {
-      if (word.message.length > left) {
+    for (const [name, entry] of this.#fresh) {
+      if (entry.message.length > left) {
         if (messages.length > 0) break;
         // The claim no longer fits in any packet, for example because encryption was turned on.
         this.#fresh.delete(name);
         continue;
       }
-      left -= word.message.length + room.overheadBytes;
-      messages.push(word.message);
+      left -= entry.message.length + room.overheadBytes;
+      messages.push(entry.message);
       this.#fresh.delete(name);
-      this.#noteSent(name, word, neighbours, now);
+      this.#noteSent(name, entry, neighbours, now);
     }
     return messages;
   }
@@ -225,33 +229,33 @@ export class Newcomers {
     const limit = this.#sendLimit();
     const messages: Uint8Array[] = [];
     let to: readonly MemberRecord[] | null = null;
-    let isUnheard = false;
-    const mostBytes = room.limitBytes - room.overheadBytes;
-    let left = mostBytes;
+    let awaitsEcho = false;
+    const maxBytes = room.limitBytes - room.overheadBytes;
+    let left = maxBytes;
     let passes = LOOKAHEAD;
-    for (const [name, word] of this.#sent) {
-      if (word.sentAt > now - pauseMs || passes === 0) break;
+    for (const [name, entry] of this.#sent) {
+      if (entry.sentAt > now - pauseMs || passes === 0) break;
       passes -= 1;
-      if (word.sends >= limit || word.message.length > mostBytes) {
+      if (entry.sends >= limit || entry.message.length > maxBytes) {
         this.#sent.delete(name);
         continue;
       }
       const lacking = neighbours.filter((neighbour) => {
-        return !word.heard.includes(neighbour) || !word.told.includes(neighbour);
+        return !entry.receivedFrom.includes(neighbour) || !entry.sentTo.includes(neighbour);
       });
       if (lacking.length === 0) {
         this.#sent.delete(name);
-        this.#settled.set(name, word);
+        this.#settled.set(name, entry);
         continue;
       }
       // All claims in a packet go to the same neighbours. The others wait for the next packet.
-      if (word.message.length > left || !isSame((to ??= lacking), lacking)) continue;
-      left -= word.message.length + room.overheadBytes;
-      messages.push(word.message);
-      isUnheard ||= lacking.some((each) => !word.heard.includes(each));
-      this.#noteSent(name, word, lacking, now);
+      if (entry.message.length > left || !isSame((to ??= lacking), lacking)) continue;
+      left -= entry.message.length + room.overheadBytes;
+      messages.push(entry.message);
+      awaitsEcho ||= lacking.some((each) => !entry.receivedFrom.includes(each));
+      this.#noteSent(name, entry, lacking, now);
     }
-    return to === null ? null : { to, messages, isUnheard };
+    return to === null ? null : { to, messages, awaitsEcho };
   }
 
   #forgetSettled(sentUntil: number): void {
@@ -261,19 +265,19 @@ export class Newcomers {
     }
   }
 
-  #noteSent(name: string, word: Word, to: readonly MemberRecord[], now: number): void {
+  #noteSent(name: string, entry: Announcement, to: readonly MemberRecord[], now: number): void {
     this.#sent.delete(name); // it goes to the end
-    this.#sent.set(name, word);
-    word.sends += 1;
-    word.sentAt = now;
-    word.told =
-      to.length > 1 ? to : [...word.told.filter((each) => !to.includes(each)), ...to].slice(-2);
+    this.#sent.set(name, entry);
+    entry.sends += 1;
+    entry.sentAt = now;
+    entry.sentTo =
+      to.length > 1 ? to : [...entry.sentTo.filter((each) => !to.includes(each)), ...to].slice(-2);
   }
 }
 
 /** Creates an unsent entry. Avoids object spread, which would give each entry its own V8 shape. */
-function wordOf(message: Uint8Array): Word {
-  return { message, sends: 0, sentAt: 0, heard: NOBODY, told: NOBODY, hasAnswered: false };
+function unsent(message: Uint8Array): Announcement {
+  return { message, sends: 0, sentAt: 0, receivedFrom: NOBODY, sentTo: NOBODY, hasEchoed: false };
 }
 
 function isSame(a: readonly MemberRecord[], b: readonly MemberRecord[]): boolean {

@@ -8,7 +8,7 @@ import { isGone, isMember } from './member.ts';
 /** Like {@link RecordWatcher}, but also called when only a record's encoding changes. */
 type TableWatcher = (
   record: Readonly<MemberRecord>,
-  what: 'changed' | 'retold' | 'forgotten',
+  what: 'changed' | 'reencoded' | 'forgotten',
 ) => void;
 
 /**
@@ -32,7 +32,8 @@ export class MemberTable {
   readonly #byName = new Map<string, MemberRecord>();
   #order: MemberRecord[] = [];
   #nextProbe = 0;
-  #version = 0;
+  /** The last result of {@link beside}, for as long as it holds. */
+  #beside: Beside | null = null;
 
   constructor(random: Random) {
     this.#random = random;
@@ -43,19 +44,10 @@ export class MemberTable {
     return this.#order.length;
   }
 
-  /**
-   * Increases whenever a record is added, removed or changed. Code that modifies a record must call
-   * {@link changed} or {@link retold}; a test checks the notifications against the records.
-   */
-  get version(): number {
-    return this.#version;
-  }
-
   /** Must be called after modifying a record. */
   changed(record: MemberRecord): void {
-    this.#version += 1;
     this.#place(record);
-    this.#tell(record, 'changed');
+    this.#notify(record, 'changed');
   }
 
   /** Subscribes to all future record changes. */
@@ -64,9 +56,8 @@ export class MemberTable {
   }
 
   /** Must be called when only a record's encoding has changed. A {@link RecordWatcher} does not see this. */
-  retold(record: MemberRecord): void {
-    this.#version += 1;
-    this.#tell(record, 'retold');
+  reencoded(record: MemberRecord): void {
+    this.#notify(record, 'reencoded');
   }
 
   get(name: string): MemberRecord | undefined {
@@ -85,11 +76,16 @@ export class MemberTable {
 
   /** Returns a record's successor and predecessor in the ring of members sorted by name. */
   beside(record: MemberRecord): readonly MemberRecord[] {
+    if (this.#beside?.record === record) return this.#beside.neighbours;
     const place = this.#members.lowerBound(record);
     const isListed = this.#members.at(place) === record;
     const next = isListed ? this.#members.after(place) : this.#members.at(place);
     const both = new Set([next ?? this.#members.after(place), this.#members.before(place)]);
-    return [...both].filter((each) => each !== undefined && each !== record) as MemberRecord[];
+    const neighbours = [...both].filter(
+      (each) => each !== undefined && each !== record,
+    ) as MemberRecord[];
+    this.#beside = { record, neighbours };
+    return neighbours;
   }
 
   /** Counts records by state. */
@@ -101,7 +97,6 @@ export class MemberTable {
 
   /** Adds a record. Its name must not be in the table yet. */
   insert(record: MemberRecord): void {
-    this.#version += 1;
     this.#byName.set(record.name, record);
     const at = this.#order.length === 0 ? 0 : randomBelow(this.#random, this.#order.length);
     this.#order.push(record);
@@ -109,7 +104,7 @@ export class MemberTable {
     const displaced = this.#order[at] as MemberRecord;
     this.#order[at] = record;
     this.#order[last] = displaced;
-    this.#place(record);
+    if (isMember(record)) this.#place(record);
   }
 
   /** Adds a record to the sorted member list or removes it, depending on its state. */
@@ -117,11 +112,12 @@ export class MemberTable {
     const place = this.#members.lowerBound(record);
     const isListed = this.#members.at(place) === record;
     if (isMember(record) === isListed) return;
+    if (this.#beside !== null && affects(record.name, this.#beside)) this.#beside = null;
     if (isListed) this.#members.removeAt(place);
     else this.#members.insert(record);
   }
 
-  #tell(record: MemberRecord, what: 'changed' | 'retold' | 'forgotten'): void {
+  #notify(record: MemberRecord, what: 'changed' | 'reencoded' | 'forgotten'): void {
     for (const watcher of this.#watchers) watcher(record, what);
   }
 
@@ -170,11 +166,10 @@ export class MemberTable {
     }
     if (reaped.length === 0) return false;
     this.#order = kept;
-    this.#version += 1;
     this.#nextProbe = nextProbe;
     for (const record of reaped) {
       this.#byName.delete(record.name);
-      this.#tell(record, 'forgotten');
+      this.#notify(record, 'forgotten');
     }
     for (const record of reaped) onReap(record);
     return reaped.length === MAX_REAPED;
@@ -214,6 +209,19 @@ const MAX_REAPED = 1024;
 const SMALL = 16;
 /** Maximum random draws per requested node. */
 const DRAWS = 32;
+
+interface Beside {
+  readonly record: MemberRecord;
+  readonly neighbours: readonly MemberRecord[];
+}
+
+/** Whether a name lies on the arc from the predecessor to the successor, both included. */
+function affects(name: string, { neighbours }: Beside): boolean {
+  const next = neighbours[0]?.name;
+  const previous = neighbours[1]?.name;
+  if (next === undefined || previous === undefined) return true;
+  return previous < next ? previous <= name && name <= next : previous <= name || name <= next;
+}
 
 function byName(a: MemberRecord, b: MemberRecord): number {
   if (a === b) return 0;

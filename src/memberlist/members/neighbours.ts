@@ -4,14 +4,12 @@ import type { MemberTable } from './member-table.ts';
 
 /**
  * Our neighbours in the ring of members sorted by name. Nodes with the same member list see the same
- * ring. The result is cached until the table changes.
+ * ring. Only newcomer announcements use it; `newcomers.ts` has the measured savings.
  */
 export class Neighbours {
   readonly #table: MemberTable;
   readonly #localName: string;
-  #both: readonly MemberRecord[] = [];
-  /** The table version of the cached result. */
-  #asOf = -1;
+  #local: MemberRecord | undefined;
 
   constructor(table: MemberTable, localName: string) {
     this.#table = table;
@@ -20,12 +18,8 @@ export class Neighbours {
 
   /** Returns the successor and the predecessor, or fewer if there are fewer than two peers. */
   both(): readonly MemberRecord[] {
-    const { version } = this.#table;
-    if (this.#asOf === version) return this.#both;
-    this.#asOf = version;
-    const local = this.#table.get(this.#localName);
-    this.#both = local === undefined ? [] : this.#table.beside(local);
-    return this.#both;
+    this.#local ??= this.#table.get(this.#localName);
+    return this.#local === undefined ? [] : this.#table.beside(this.#local);
   }
 }
 
@@ -33,6 +27,6 @@ export class Neighbours {
  * Whether newcomer announcements go around the ring. They use random gossip instead on the Go wire,
  * and when gossip rounds or prompt sends are off.
  */
-export function goesRound({ wire, gossip }: MemberlistConfig): boolean {
+export function usesRingRelay({ wire, gossip }: MemberlistConfig): boolean {
   return wire !== 'memberlist' && gossip.intervalMs !== false && gossip.prompt;
 }

@@ -55,7 +55,11 @@ export function judgeAlive(
 }
 
 /** Whether an alive claim matches the record. For the local record, that means it is our own echo. */
-export function saysTheSame(record: MemberRecord, claim: AliveMessage, endpoint: Address): boolean {
+export function matchesRecord(
+  record: MemberRecord,
+  claim: AliveMessage,
+  endpoint: Address,
+): boolean {
   return (
     claim.incarnation === record.incarnation &&
     sameAddress(record.address, endpoint) &&

@@ -208,7 +208,7 @@ export function assemble(
   const rejoin = new Rejoin(context, {
     currentAddress: (endpoint) => ownAddress.currentAddress(endpoint),
     exchange: (to, done) => pushPull.exchange(to, true, done),
-    isThere: (member, done) => {
+    ping: (member, done) => {
       streamPing(member, 2 * config.probe.timeoutMs, (outcome) => {
         if (outcome !== 'answered') ownAddress.review();
         done(outcome === 'answered');

@@ -78,134 +78,136 @@ describe('a newcomer announcement', () => {
     (messages ?? []).map((message) => new TextDecoder().decode(message));
 
   test('is repeated to a neighbour until it is echoed, and expires later', () => {
-    const words = list();
-    words.add('x', word('x'));
-    words.heard('x', next.address);
-    assert.deepEqual(texts(words.takeFresh(ROOM, 0)), ['x']);
-    assert.equal(words.takeRepeat(ROOM, 50, 100), null, 'it may still be answered');
-    const repeat = words.takeRepeat(ROOM, 100, 100);
+    const announcements = list();
+    announcements.add('x', word('x'));
+    announcements.received('x', next.address);
+    assert.deepEqual(texts(announcements.takeFresh(ROOM, 0)), ['x']);
+    assert.equal(announcements.takeRepeat(ROOM, 50, 100), null, 'it may still be answered');
+    const repeat = announcements.takeRepeat(ROOM, 100, 100);
     assert.deepEqual(texts(repeat?.messages), ['x']);
     assert.deepEqual(repeat?.to, [previous]);
-    words.heard('x', previous.address);
-    assert.equal(words.takeRepeat(ROOM, 300, 100), null);
-    assert.equal(words.length, 1);
-    assert.equal(words.takeRepeat(ROOM, 1100, 100), null);
-    assert.equal(words.length, 0);
+    announcements.received('x', previous.address);
+    assert.equal(announcements.takeRepeat(ROOM, 300, 100), null);
+    assert.equal(announcements.length, 1);
+    assert.equal(announcements.takeRepeat(ROOM, 1100, 100), null);
+    assert.equal(announcements.length, 0);
   });
 
   test('is sent to a silent neighbour up to the retransmit limit', () => {
-    const words = list(3);
-    words.add('x', word('x'));
-    words.takeFresh(ROOM, 0);
-    const sent = [1, 2, 3, 4].map((at) => words.takeRepeat(ROOM, 200 * at, 100)?.messages.length);
+    const announcements = list(3);
+    announcements.add('x', word('x'));
+    announcements.takeFresh(ROOM, 0);
+    const sent = [1, 2, 3, 4].map(
+      (at) => announcements.takeRepeat(ROOM, 200 * at, 100)?.messages.length,
+    );
     assert.deepEqual(sent, [1, 1, undefined, undefined]);
-    assert.equal(words.length, 0);
+    assert.equal(announcements.length, 0);
   });
 
   test('is sent to a member that has since become a neighbour', () => {
-    const words = list();
-    words.add('x', word('x'));
-    words.takeFresh(ROOM, 0);
-    words.heard('x', next.address);
-    words.heard('x', previous.address);
+    const announcements = list();
+    announcements.add('x', word('x'));
+    announcements.takeFresh(ROOM, 0);
+    announcements.received('x', next.address);
+    announcements.received('x', previous.address);
     const between = record('o');
     beside = [between, previous];
-    assert.deepEqual(words.takeRepeat(ROOM, 100, 100)?.to, [between]);
+    assert.deepEqual(announcements.takeRepeat(ROOM, 100, 100)?.to, [between]);
     beside = [next, previous];
   });
 
   test('is echoed to a new neighbour even if both former neighbours have it', () => {
-    const words = list();
-    words.add('x', word('x'));
-    words.takeFresh(ROOM, 0);
-    words.heard('x', next.address);
-    words.heard('x', previous.address);
-    assert.equal(words.takeRepeat(ROOM, 100, 100), null);
+    const announcements = list();
+    announcements.add('x', word('x'));
+    announcements.takeFresh(ROOM, 0);
+    announcements.received('x', next.address);
+    announcements.received('x', previous.address);
+    assert.equal(announcements.takeRepeat(ROOM, 100, 100), null);
     const between = record('o');
     beside = [between, previous];
-    words.heard('x', between.address);
-    assert.deepEqual(words.takeRepeat(ROOM, 200, 100)?.to, [between]);
-    assert.equal(words.takeRepeat(ROOM, 400, 100), null);
+    announcements.received('x', between.address);
+    assert.deepEqual(announcements.takeRepeat(ROOM, 200, 100)?.to, [between]);
+    assert.equal(announcements.takeRepeat(ROOM, 400, 100), null);
     beside = [next, previous];
   });
 
   test('is resent once to a neighbour that repeats it, unless that neighbour is the newcomer', () => {
-    const words = list();
-    for (const name of ['x', 'n']) words.add(name, word(name));
-    words.takeFresh(ROOM, 0);
+    const announcements = list();
+    for (const name of ['x', 'n']) announcements.add(name, word(name));
+    announcements.takeFresh(ROOM, 0);
     for (const name of ['x', 'n']) {
-      for (const { address } of [next, previous, next, next]) words.heard(name, address);
+      for (const { address } of [next, previous, next, next]) announcements.received(name, address);
     }
-    const repeat = words.takeRepeat(ROOM, 100, 100);
+    const repeat = announcements.takeRepeat(ROOM, 100, 100);
     assert.deepEqual(texts(repeat?.messages), ['x']);
     assert.deepEqual(repeat?.to, [next]);
-    words.heard('x', next.address);
-    assert.equal(words.takeRepeat(ROOM, 300, 100), null, 'one answer ends it');
+    announcements.received('x', next.address);
+    assert.equal(announcements.takeRepeat(ROOM, 300, 100), null, 'one answer ends it');
   });
 
   test('that has expired is echoed once, only to the neighbour that sent it', () => {
-    const words = list();
+    const announcements = list();
     const x = (): Uint8Array => word('x');
-    assert.equal(words.heard('x', next.address), false);
-    assert.equal(words.answer('x', record('o').address, 0, x), false, 'not to a stranger');
-    assert.equal(words.answer('n', next.address, 0, x), false, 'not to whom it is about');
+    assert.equal(announcements.received('x', next.address), false);
+    assert.equal(announcements.echo('x', record('o').address, 0, x), false, 'not to a stranger');
+    assert.equal(announcements.echo('n', next.address, 0, x), false, 'not to whom it is about');
     assert.equal(
-      words.answer('x', next.address, 0, () => null),
+      announcements.echo('x', next.address, 0, () => null),
       false,
     );
-    assert.equal(words.length, 0);
-    assert.equal(words.answer('x', next.address, 0, x), true);
-    const repeat = words.takeRepeat(ROOM, 100, 100);
+    assert.equal(announcements.length, 0);
+    assert.equal(announcements.echo('x', next.address, 0, x), true);
+    const repeat = announcements.takeRepeat(ROOM, 100, 100);
     assert.deepEqual(texts(repeat?.messages), ['x']);
     assert.deepEqual(repeat?.to, [next]);
-    assert.equal(repeat.isUnheard, false);
-    assert.equal(words.takeRepeat(ROOM, 300, 100), null);
+    assert.equal(repeat.awaitsEcho, false);
+    assert.equal(announcements.takeRepeat(ROOM, 300, 100), null);
   });
 
   test('distinguishes a neighbour that may lack it from one that only awaits the echo', () => {
-    const words = list();
-    words.add('x', word('x'));
-    words.takeFresh(ROOM, 0);
-    words.heard('x', next.address);
-    assert.equal(words.takeRepeat(ROOM, 100, 100)?.isUnheard, true);
-    words.heard('x', previous.address);
-    words.heard('x', previous.address);
-    const repeat = words.takeRepeat(ROOM, 300, 100);
+    const announcements = list();
+    announcements.add('x', word('x'));
+    announcements.takeFresh(ROOM, 0);
+    announcements.received('x', next.address);
+    assert.equal(announcements.takeRepeat(ROOM, 100, 100)?.awaitsEcho, true);
+    announcements.received('x', previous.address);
+    announcements.received('x', previous.address);
+    const repeat = announcements.takeRepeat(ROOM, 300, 100);
     assert.deepEqual(repeat?.to, [previous]);
-    assert.equal(repeat.isUnheard, false);
+    assert.equal(repeat.awaitsEcho, false);
   });
 
   test('shares a packet with others that the same neighbours lack', () => {
-    const words = list();
-    for (const name of ['x', 'y', 'z']) words.add(name, word(name.repeat(400)));
-    assert.equal(words.takeFresh(ROOM, 0).length, 2);
-    assert.equal(words.takeFresh(ROOM, 0).length, 1);
-    words.heard('y', next.address);
-    assert.deepEqual(words.takeRepeat(ROOM, 100, 100)?.messages.length, 2);
-    assert.deepEqual(words.takeRepeat(ROOM, 100, 100)?.to, [previous]);
-    assert.equal(words.takeRepeat(ROOM, 100, 100), null);
+    const announcements = list();
+    for (const name of ['x', 'y', 'z']) announcements.add(name, word(name.repeat(400)));
+    assert.equal(announcements.takeFresh(ROOM, 0).length, 2);
+    assert.equal(announcements.takeFresh(ROOM, 0).length, 1);
+    announcements.received('y', next.address);
+    assert.deepEqual(announcements.takeRepeat(ROOM, 100, 100)?.messages.length, 2);
+    assert.deepEqual(announcements.takeRepeat(ROOM, 100, 100)?.to, [previous]);
+    assert.equal(announcements.takeRepeat(ROOM, 100, 100), null);
   });
 
   test('that no longer fits in a packet does not block the others', () => {
-    const words = list();
-    words.add('x', word('x'.repeat(900)));
-    words.takeFresh(ROOM, 0);
-    words.add('y', word('y'.repeat(900)));
-    words.add('z', word('z'));
+    const announcements = list();
+    announcements.add('x', word('x'.repeat(900)));
+    announcements.takeFresh(ROOM, 0);
+    announcements.add('y', word('y'.repeat(900)));
+    announcements.add('z', word('z'));
     const less = { ...ROOM, limitBytes: 800 };
-    assert.deepEqual(texts(words.takeFresh(less, 0)), ['z']);
-    assert.deepEqual(texts(words.takeRepeat(less, 100, 100)?.messages), ['z']);
-    assert.equal(words.length, 1);
+    assert.deepEqual(texts(announcements.takeFresh(less, 0)), ['z']);
+    assert.deepEqual(texts(announcements.takeRepeat(less, 100, 100)?.messages), ['z']);
+    assert.equal(announcements.length, 1);
   });
 
   test('that was already sent is dropped first when the queue is full', () => {
-    const words = list();
-    words.add('x', word('x'));
-    words.takeFresh(ROOM, 0);
-    words.add('y', word('y'));
-    words.dropSome(1);
-    assert.equal(words.length, 1);
-    assert.deepEqual(texts(words.takeFresh(ROOM, 0)), ['y']);
+    const announcements = list();
+    announcements.add('x', word('x'));
+    announcements.takeFresh(ROOM, 0);
+    announcements.add('y', word('y'));
+    announcements.dropSome(1);
+    assert.equal(announcements.length, 1);
+    assert.deepEqual(texts(announcements.takeFresh(ROOM, 0)), ['y']);
   });
 });
 

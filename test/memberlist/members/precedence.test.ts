@@ -5,7 +5,7 @@ import type { NodeState } from '../../../src/codec/index.ts';
 import type { MemberFacts } from '../../../src/memberlist/members/member.ts';
 import { MemberRecord } from '../../../src/memberlist/members/member.ts';
 import {
-  saysTheSame,
+  matchesRecord,
   judgeAlive,
   MAX_INCARNATION,
   refutingIncarnation,
@@ -79,13 +79,15 @@ test('old gossip does not revive a replaced process', () => {
 test('a claim is an echo only if every field matches', () => {
   const ours = record('alive');
   const echo = alive('a', 5);
-  assert.ok(saysTheSame(ours, echo, HERE));
-  assert.ok(!saysTheSame(ours, echo, THERE));
-  assert.ok(!saysTheSame(ours, echo, OTHER_PORT));
-  assert.ok(!saysTheSame(ours, alive('a', 6), HERE));
-  assert.ok(!saysTheSame(ours, alive('a', 5, { metadata: Uint8Array.of(1) }), HERE));
-  assert.ok(!saysTheSame(ours, alive('a', 5, { versions: Uint8Array.of(1, 5, 3, 0, 0, 0) }), HERE));
-  assert.ok(!saysTheSame(ours, alive('a', 5, { startId: startId(2) }), HERE));
+  assert.ok(matchesRecord(ours, echo, HERE));
+  assert.ok(!matchesRecord(ours, echo, THERE));
+  assert.ok(!matchesRecord(ours, echo, OTHER_PORT));
+  assert.ok(!matchesRecord(ours, alive('a', 6), HERE));
+  assert.ok(!matchesRecord(ours, alive('a', 5, { metadata: Uint8Array.of(1) }), HERE));
+  assert.ok(
+    !matchesRecord(ours, alive('a', 5, { versions: Uint8Array.of(1, 5, 3, 0, 0, 0) }), HERE),
+  );
+  assert.ok(!matchesRecord(ours, alive('a', 5, { startId: startId(2) }), HERE));
 });
 
 test('a refutation exceeds both the local and the accused incarnation', () => {

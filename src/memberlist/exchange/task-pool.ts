@@ -6,15 +6,15 @@ export type Task = (ended: () => void) => void;
 /**
  * Runs tasks concurrently, so that a hung task does not block the rest.
  *
- * There are {@link ABREAST} slots. A task frees its slot when it ends or after {@link PATIENCE_MS},
+ * There are {@link SLOT_COUNT} slots. A task frees its slot when it ends or after {@link SLOT_TIMEOUT_MS},
  * so a dead address holds a slot for one second rather than the whole ten-second dial timeout.
  */
-export class SideBySide {
+export class TaskPool {
   readonly #clock: Clock;
   readonly #onIdle: () => void;
   #waiting: Task[] = [];
   /** One timer per occupied slot. It frees the slot if the task takes too long. */
-  readonly #places = new Set<Timer>();
+  readonly #slots = new Set<Timer>();
   #running = 0;
   #isStarting = false;
 
@@ -32,15 +32,15 @@ export class SideBySide {
   /** Discards queued tasks. The caller must cancel the running ones. */
   stop(): void {
     this.#waiting = [];
-    for (const place of this.#places) place.cancel();
-    this.#places.clear();
+    for (const slot of this.#slots) slot.cancel();
+    this.#slots.clear();
   }
 
   #start(): void {
     // A task may end, or add others, before it returns.
     if (this.#isStarting) return;
     this.#isStarting = true;
-    while (this.#places.size < ABREAST) {
+    while (this.#slots.size < SLOT_COUNT) {
       const task = this.#waiting.shift();
       if (task === undefined) break;
       this.#run(task);
@@ -50,15 +50,15 @@ export class SideBySide {
 
   #run(task: Task): void {
     this.#running += 1;
-    const place = this.#clock.schedule(PATIENCE_MS, () => {
-      this.#places.delete(place);
+    const slot = this.#clock.schedule(SLOT_TIMEOUT_MS, () => {
+      this.#slots.delete(slot);
       this.#start();
     });
-    this.#places.add(place);
+    this.#slots.add(slot);
     task(() => {
       this.#running -= 1;
-      place.cancel();
-      this.#places.delete(place);
+      slot.cancel();
+      this.#slots.delete(slot);
       this.#start();
       if (this.#running === 0 && this.#waiting.length === 0) this.#onIdle();
     });
@@ -66,5 +66,5 @@ export class SideBySide {
 }
 
 /** The number of slots. */
-const ABREAST = 8;
-const PATIENCE_MS = 1_000;
+const SLOT_COUNT = 8;
+const SLOT_TIMEOUT_MS = 1_000;
