@@ -35,7 +35,7 @@ export function notConverged(
     checker: 'convergence',
     expected: boundMs === 0 ? 'all agree now' : `all agree within ${boundMs.toFixed(0)} ms of calm`,
     found: problems.length === 1 ? '1 disagreement' : `${problems.length} disagreements`,
-    history: problems.slice(0, MOST_PROBLEMS),
+    history: problems.slice(0, MAX_PROBLEMS),
   });
   return failedAt(error, site);
 }
@@ -77,4 +77,4 @@ function shownMs(ms: number): number {
 const FRAME = '    at ';
 const TAIL_LINES = 40;
 const STACK_LINES = 12;
-const MOST_PROBLEMS = 20;
+const MAX_PROBLEMS = 20;

@@ -197,13 +197,13 @@ export class SimProcess {
   };
 
   /** Whether the process is paused. @internal */
-  get standsStill(): boolean {
+  get isPaused(): boolean {
     return this.#isRunning && this.network.clock.now() < this.#pausedUntil;
   }
 
   /** Waits for a pause to end. Never resolves if the process is killed first. @internal */
   protected async awake(): Promise<void> {
-    while (this.standsStill) {
+    while (this.isPaused) {
       await new Promise<void>((resolve) => {
         this.runtime.clock.schedule(0, resolve);
       });
@@ -268,15 +268,15 @@ export class SimNode extends SimProcess {
     const ownNow = (): number => this.runtime.clock.now();
     this.#life = this.#checks?.started(db, { ...base, runtime: {} }, ownNow) ?? null;
     const { name } = this;
-    if (this.#trace.hasWrites) this.#tellWrites(db);
-    const tell = (what: string) => (member: { readonly name: string }) => {
+    if (this.#trace.hasWrites) this.#traceWrites(db);
+    const report = (what: string) => (member: { readonly name: string }) => {
       this.#trace.add('member', name, `${what} ${member.name}`);
     };
-    db.on('join', tell('sees'));
-    db.on('suspect', tell('suspects'));
-    db.on('fail', tell('declares dead'));
-    db.on('leave', tell('hears the good-bye of'));
-    db.on('update', tell('hears news of'));
+    db.on('join', report('sees'));
+    db.on('suspect', report('suspects'));
+    db.on('fail', report('declares dead'));
+    db.on('leave', report('hears the good-bye of'));
+    db.on('update', report('hears news of'));
     db.on('warning', ({ code, message }) => {
       this.#trace.add('member', name, `warns ${code} ${message}`);
     });
@@ -284,7 +284,7 @@ export class SimNode extends SimProcess {
 
   /** Waits for any pause to end, then leaves the cluster and exits. Resolves early if killed while leaving. */
   async stop(): Promise<void> {
-    if (this.standsStill) await this.awake();
+    if (this.isPaused) await this.awake();
     if (!this.isRunning) return;
     await this.db.leave().catch(() => undefined);
     await this.close();
@@ -292,7 +292,7 @@ export class SimNode extends SimProcess {
 
   /** Waits for any pause to end, then exits without leaving the cluster. `db.close()` also ends the process. */
   async close(): Promise<void> {
-    if (this.standsStill) await this.awake();
+    if (this.isPaused) await this.awake();
     if (!this.isRunning) return;
     await this.#db?.close();
     this.#closed();
@@ -318,7 +318,7 @@ export class SimNode extends SimProcess {
     this.#lifeEnds();
   }
 
-  #tellWrites(db: NetworkDB): void {
+  #traceWrites(db: NetworkDB): void {
     const { name } = this;
     db.watchEntries((entry) => {
       const { network, table, key, owner, time, isDeleted, value } = entry;

@@ -150,9 +150,9 @@ export class Trace {
 
   /** Adds a line to the hash as UTF-8. */
   #hashed(text: string): void {
-    const mostBytes = 3 * text.length;
-    if (this.#unhashedLength + mostBytes > UNHASHED_BYTES) this.#flush();
-    if (mostBytes > UNHASHED_BYTES) this.#hash.update(text);
+    const maxBytes = 3 * text.length;
+    if (this.#unhashedLength + maxBytes > UNHASHED_BYTES) this.#flush();
+    if (maxBytes > UNHASHED_BYTES) this.#hash.update(text);
     else this.#unhashedLength += this.#writeText(text);
   }
 

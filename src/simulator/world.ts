@@ -57,7 +57,7 @@ export class World {
   /** The name service that every process asks. */
   readonly names: MemoryNames = new MemoryNames(
     (text) => {
-      this.#tell(text);
+      this.#report(text);
     },
     () => {
       this.#assertOpen();
@@ -108,7 +108,7 @@ export class World {
         this.trace.addStream(from, to);
       };
     }
-    this.#hearNetwork();
+    this.#observeNetwork();
     this.network.guard = () => {
       this.#assertOpen();
     };
@@ -173,8 +173,8 @@ export class World {
     options: Omit<SpawnOptions, 'name' | 'host'> = {},
   ): Promise<SimNode[]> {
     this.#assertOpen();
-    const isCount = Number.isInteger(count) && count >= 0 && count <= MOST_NODES;
-    checkArgument(isCount, 'count', count, `an integer from 0 to ${MOST_NODES}`);
+    const isCount = Number.isInteger(count) && count >= 0 && count <= MAX_NODES;
+    checkArgument(isCount, 'count', count, `an integer from 0 to ${MAX_NODES}`);
     checkSpawn('spawnMany', options, SPAWN_MANY_FIELDS);
     const nodes: SimNode[] = [];
     for (let i = 0; i < count; i += 1) nodes.push(await this.spawn(options));
@@ -320,7 +320,7 @@ export class World {
       }
       const boundMs = withinMs ?? checks.boundMs;
       if (this.now - start < boundMs) {
-        await this.sleep(Math.min(CONVERGE_LOOK_MS, boundMs - (this.now - start)));
+        await this.sleep(Math.min(CONVERGE_POLL_MS, boundMs - (this.now - start)));
         continue;
       }
       throw notConverged(boundMs, problems, site);
@@ -454,9 +454,9 @@ export class World {
   step(limitMs: number): boolean {
     const next = this.#clock.nextTime() ?? Infinity;
     if (next > this.now) {
-      this.checks?.look();
+      this.checks?.sample();
       // Handle failed checks and satisfied conditions before time advances.
-      if (this.#failure !== null || this.#waits.look()) return true;
+      if (this.#failure !== null || this.#waits.poll()) return true;
     }
     if (next > limitMs && next !== Infinity) {
       this.#clock.runFor(limitMs - this.now);
@@ -544,19 +544,19 @@ export class World {
 
   /** Changes the network, and traces the change with process names instead of addresses. */
   #change(text: string, make: () => void): void {
-    this.#tell(text);
+    this.#report(text);
     this.network.onChange = () => undefined;
     make();
-    this.#hearNetwork();
+    this.#observeNetwork();
   }
 
-  #hearNetwork(): void {
+  #observeNetwork(): void {
     this.network.onChange = (text) => {
-      this.#tell(text);
+      this.#report(text);
     };
   }
 
-  #tell(text: string): void {
+  #report(text: string): void {
     this.checks?.disturbed();
     this.trace.add('network', '', text);
   }
@@ -593,6 +593,6 @@ export class World {
   }
 }
 
-const CONVERGE_LOOK_MS = 250;
-const MOST_NODES = 10_000;
+const CONVERGE_POLL_MS = 250;
+const MAX_NODES = 10_000;
 const UNTIL_FIELDS = ['withinMs', 'what', 'mayOutlast'];

@@ -54,7 +54,7 @@ test('a broken rule inside a node ends the simulation with its history', async (
   const run = simulate({ seed: 7, nodes: 2, checks: true }, async (world) => {
     const { checks } = world;
     const about = { kind: 'member', node: 'n2', endpoint: '10.0.0.2:7946', isOwn: false } as const;
-    checks?.tell({ ...about, life: 'n1', atMs: world.now, state: 'alive', incarnation: 7 });
+    checks?.report({ ...about, life: 'n1', atMs: world.now, state: 'alive', incarnation: 7 });
     await world.sleep(1_000_000);
   });
   await assert.rejects(run, ({ checker, history }: CheckError) => {
@@ -85,9 +85,9 @@ slow(
         await world.converge();
         await world.sleep(60_000);
         const { checks, now: atMs } = world;
-        checks?.tell({ ...grown, atMs, size: 1 });
+        checks?.report({ ...grown, atMs, size: 1 });
         await disturb(world, table);
-        checks?.tell({ ...grown, atMs, size: 2 });
+        checks?.report({ ...grown, atMs, size: 2 });
         await world.sleep(1_000);
       });
     };
@@ -125,7 +125,7 @@ slow(
     // A declared calm period must be ended explicitly.
     const declared = inCalm(({ checks }, table) => {
       checks?.calm(true);
-      checks?.tell({ ...grown, atMs: 1, size: 1 });
+      checks?.report({ ...grown, atMs: 1, size: 1 });
       table.set('k', 2);
     });
     await assert.rejects(declared, found);
@@ -157,7 +157,7 @@ test('converge() is rejected when no spawned node is running', async () => {
 test('convergence starts no calm period while clogged traffic is pending', async () => {
   await simulate({ seed: 12, nodes: 3, checks: true }, async (world) => {
     const grown = { kind: 'size', life: 'n1', what: 'things', sort: 'held', cap: 9 } as const;
-    const grow = (size: number): void => world.checks?.tell({ ...grown, atMs: world.now, size });
+    const grow = (size: number): void => world.checks?.report({ ...grown, atMs: world.now, size });
     world.clog('n1', 'n2', 6_000, 'oneWay');
     await world.sleep(2_500);
     world.heal();

@@ -35,7 +35,7 @@ const FORM_MS = 300;
 const QUIET_MS = 2_000;
 const SPREAD_MS = 10_000;
 const TRACE_LINES = 80;
-const MOST_PROBLEMS = 12;
+const MAX_PROBLEMS = 12;
 const LINK_REST = { lossRate: 0, duplicateRate: 0, reorderRate: 0, jitterMs: 0 };
 
 /** Runs a plan to its end. */
@@ -151,7 +151,7 @@ function isSettled({ memberSinceMs, networks }: Vessel): boolean {
 
 function requireNone(what: string, problems: readonly string[]): void {
   if (problems.length === 0) return;
-  throw new Error(`${what}:\n  ${problems.slice(0, MOST_PROBLEMS).join('\n  ')}`);
+  throw new Error(`${what}:\n  ${problems.slice(0, MAX_PROBLEMS).join('\n  ')}`);
 }
 
 /** Nothing happens any more: nothing grows, all stay as they are, and in the end tombstones are forgotten. */

@@ -27,7 +27,7 @@ interface Watched {
 }
 
 /** A node's record of a peer that may be a guest. */
-interface Meeting {
+interface PeerRecord {
   readonly node: string;
   readonly endpoint: string | undefined;
   readonly isOwn: boolean;
@@ -52,7 +52,7 @@ export class Checks {
   readonly #watched = new Map<string, Watched>();
   readonly #recent: Fact[] = [];
   readonly #counts = new Map<string, number>();
-  #nextLookMs = 0;
+  #nextSampleMs = 0;
   #isFailed = false;
   /** The scenario has declared a calm period and will end it explicitly. */
   #isDeclaredCalm = false;
@@ -97,10 +97,10 @@ export class Checks {
     this.#watched.set(life, { db, config, endpoint });
     this.#gone.delete(name);
     this.#noteEndpoints();
-    const tell = (fact: Fact): void => {
-      if (this.#watched.has(life)) this.tell(fact);
+    const report = (fact: Fact): void => {
+      if (this.#watched.has(life)) this.report(fact);
     };
-    watchNode(db, life, { now: this.#parts.now, ownNow, config, tell });
+    watchNode(db, life, { now: this.#parts.now, ownNow, config, report });
     return life;
   }
 
@@ -117,13 +117,13 @@ export class Checks {
     this.#watched.delete(life);
     this.#noteEndpoints();
     this.#gone.set(watched.db.name, watched.endpoint);
-    this.tell({ kind: 'end', atMs: this.#parts.now(), life });
+    this.report({ kind: 'end', atMs: this.#parts.now(), life });
   }
 
   /** Reports the resources that a life leaked on close, by kind. */
   closed(life: string, residue: Readonly<Record<string, number>>): void {
     for (const [what, count] of Object.entries(residue)) {
-      this.tell({ kind: 'residue', atMs: this.#parts.now(), life, what, count });
+      this.report({ kind: 'residue', atMs: this.#parts.now(), life, what, count });
     }
   }
 
@@ -131,7 +131,7 @@ export class Checks {
   calm(isCalm: boolean): void {
     this.#isDeclaredCalm = isCalm;
     this.#isCalmUntilDisturbed = false;
-    this.tell({ kind: 'calm', atMs: this.#parts.now(), isCalm, isStill: true });
+    this.report({ kind: 'calm', atMs: this.#parts.now(), isCalm, isStill: true });
   }
 
   /**
@@ -140,41 +140,41 @@ export class Checks {
    */
   agreed(): void {
     if (this.#isDeclaredCalm || this.#isCalmUntilDisturbed || this.#guests.size > 0) return;
-    this.tell({ kind: 'calm', atMs: this.#parts.now(), isCalm: true, isStill: false });
+    this.report({ kind: 'calm', atMs: this.#parts.now(), isCalm: true, isStill: false });
     this.#isCalmUntilDisturbed = true;
-    this.lookNow();
+    this.sampleNow();
   }
 
   /** Ends the calm period that `agreed` started, if any. */
   disturbed(): void {
     if (!this.#isCalmUntilDisturbed) return;
     this.#isCalmUntilDisturbed = false;
-    this.tell({ kind: 'calm', atMs: this.#parts.now(), isCalm: false, isStill: false });
+    this.report({ kind: 'calm', atMs: this.#parts.now(), isCalm: false, isStill: false });
   }
 
   /** Samples sizes at most once per virtual second. */
-  look(): void {
+  sample(): void {
     const now = this.#parts.now();
-    if (now < this.#nextLookMs) return;
-    this.#nextLookMs = now + LOOK_MS;
-    this.lookNow();
+    if (now < this.#nextSampleMs) return;
+    this.#nextSampleMs = now + SAMPLE_INTERVAL_MS;
+    this.sampleNow();
   }
 
   /** Samples sizes now. */
-  lookNow(): void {
+  sampleNow(): void {
     const atMs = this.#parts.now();
     for (const [life, { db, config }] of this.#watched) {
       if (!db.isOpen) continue;
-      for (const fact of sizesOf(db, { life, atMs }, config)) this.tell(fact);
+      for (const fact of sizesOf(db, { life, atMs }, config)) this.report(fact);
     }
   }
 
   /** Passes a fact to all checkers. */
-  tell(fact: Fact): void {
+  report(fact: Fact): void {
     this.#counts.set(fact.kind, (this.#counts.get(fact.kind) ?? 0) + 1);
-    if (fact.kind === 'member') this.#meet(fact);
+    if (fact.kind === 'member') this.#detectGuest(fact);
     // A guest's network join can arrive before its member record.
-    if (fact.kind === 'attachment') this.#meet({ ...fact, endpoint: this.#gone.get(fact.node) });
+    if (fact.kind === 'attachment') this.#detectGuest({ ...fact, endpoint: this.#gone.get(fact.node) });
     const isDisturbing = this.#disturbs(fact);
     if (this.#isCalmUntilDisturbed && isDisturbing) this.disturbed();
     if (fact.kind !== 'size') this.#remember(fact);
@@ -191,7 +191,7 @@ export class Checks {
   problems(): string[] {
     const disagreements = this.disagreements();
     if (disagreements.length > 0) return disagreements;
-    this.lookNow();
+    this.sampleNow();
     return this.sizes.problems();
   }
 
@@ -224,13 +224,13 @@ export class Checks {
   }
 
   /** Exempts a guest from checks permanently, because its writes and refutations are unknown. */
-  #meet({ node, endpoint, isOwn }: Meeting): void {
+  #detectGuest({ node, endpoint, isOwn }: PeerRecord): void {
     if (isOwn || endpoint === undefined || this.#guests.has(node)) return;
     if (this.#endpoints.has(endpoint) || !this.#parts.isGuest(endpoint)) return;
     this.#guests.add(node);
     this.disturbed();
-    this.membership.meet(node);
-    this.tables.meet(node);
+    this.membership.addGuest(node);
+    this.tables.addGuest(node);
   }
 
   /** Whether the fact comes from a user action on a node. */
@@ -266,6 +266,6 @@ export class Checks {
   }
 }
 
-const LOOK_MS = 1_000;
+const SAMPLE_INTERVAL_MS = 1_000;
 const RECENT_FACTS = 5_000;
 const HISTORY_LINES = 20;

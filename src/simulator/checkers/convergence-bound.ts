@@ -23,8 +23,8 @@ export function convergenceTerms(config: NetworkDBConfig, { nodes, gone }: RingS
   const records = nodes + gone;
   const scale = Math.max(1, Math.log10(records));
   const exchangeMs = (pushPull.intervalMs || 0) + (bulkSyncIntervalMs || 0);
-  const patience = suspicion.secondChance && wire === 'protobuf' ? MOST_PATIENCE : 1;
-  const looks = suspicion.secondChance ? MOST_LOOKS : 0;
+  const patience = suspicion.secondChance && wire === 'protobuf' ? MAX_SUSPICION_FACTOR : 1;
+  const looks = suspicion.secondChance ? MAX_FINAL_PROBES : 0;
   const shortestMs = patience * suspicion.mult * scale * probeMs;
   const healthMs = (awareness.maxMult * (awareness.maxMult + 1) * probeMs) / 2;
   return {
@@ -48,9 +48,9 @@ export function convergenceBoundMs(config: NetworkDBConfig, size: RingSize): num
 }
 
 /** Maximum suspicion timeout multiplier for a member that was wrongly declared dead. */
-const MOST_PATIENCE = 9;
+const MAX_SUSPICION_FACTOR = 9;
 /** How often a suspect's reply can extend its suspicion by the minimum timeout. */
-const MOST_LOOKS = 2;
+const MAX_FINAL_PROBES = 2;
 /** On the memberlist wire, a dead member's name can move to another address after this delay. */
 const TAKE_OVER_MS = 30_000;
 /** The longest pause between attempts to reconnect to lost members, in ticks. */

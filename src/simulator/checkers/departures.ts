@@ -68,7 +68,7 @@ export class Departures {
   }
 
   /** Marks a name as used by an unwatched process. */
-  meet(guest: string): void {
+  addGuest(guest: string): void {
     this.#guests.add(guest);
   }
 

@@ -236,9 +236,9 @@ export function isRelated(earlier: Fact, fact: Fact): boolean {
   const isMembership = fact.kind === 'member' || fact.kind === 'memberForgotten';
   if (isMembership) {
     const isSame = earlier.kind === 'member' || earlier.kind === 'memberForgotten';
-    const isTold =
+    const isRelevant =
       isSame && (earlier.life === fact.life || (earlier.kind === 'member' && earlier.isOwn));
-    return isTold && earlier.node === fact.node;
+    return isRelevant && earlier.node === fact.node;
   }
   if (fact.kind === 'entry' || fact.kind === 'entryForgotten') {
     if (earlier.kind === 'owner') {
@@ -252,8 +252,8 @@ export function isRelated(earlier: Fact, fact: Fact): boolean {
   }
   if (isPresence(fact) && isPresence(earlier)) {
     const isSame = ownerOf(fact) === ownerOf(earlier);
-    const isTold = earlier.kind === 'farewell' || (earlier.kind === 'attachment' && earlier.isOwn);
-    return isSame && (isTold || earlier.life === fact.life);
+    const isRelevant = earlier.kind === 'farewell' || (earlier.kind === 'attachment' && earlier.isOwn);
+    return isSame && (isRelevant || earlier.life === fact.life);
   }
   return earlier.life === fact.life && earlier.kind === fact.kind;
 }

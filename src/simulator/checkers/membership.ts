@@ -47,13 +47,13 @@ export class MembershipChecker implements Checker {
       this.#views.set(fact.life, view);
       const held = view.get(fact.node);
       if (fact.isOwn) this.#checkOwn(fact, held);
-      else this.#checkTold(fact, held);
+      else this.#checkClaim(fact, held);
       view.set(fact.node, fact);
     }
   }
 
   /** Marks a name as used by an unwatched process. */
-  meet(guest: string): void {
+  addGuest(guest: string): void {
     this.#guests.add(guest);
   }
 
@@ -111,7 +111,7 @@ export class MembershipChecker implements Checker {
       this.#left.set(node, (this.#left.get(node) ?? new Set()).add(incarnation));
   }
 
-  #checkTold(fact: MemberFact, held: MemberFact | undefined): void {
+  #checkClaim(fact: MemberFact, held: MemberFact | undefined): void {
     const { node, state, incarnation } = fact;
     const issued = this.#guests.has(node) ? undefined : this.#issued.get(node);
     if (issued !== undefined && incarnation > issued) {

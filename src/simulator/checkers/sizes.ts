@@ -12,7 +12,7 @@ export class SizesChecker implements Checker {
   readonly name = 'sizes';
   readonly #last = new Map<string, Map<string, SizeFact>>();
   /** The peak of each `held` size per life in the current calm period. */
-  readonly #most = new Map<string, number>();
+  readonly #peaks = new Map<string, number>();
   #isCalm = false;
   #isStill = false;
 
@@ -22,7 +22,7 @@ export class SizesChecker implements Checker {
       this.#isStill = fact.isStill;
       // Sizes from before the calm period are not a valid baseline.
       this.#last.clear();
-      this.#most.clear();
+      this.#peaks.clear();
     } else if (fact.kind === 'end') this.#last.delete(fact.life);
     else if (fact.kind === 'size') this.#sized(fact);
   }
@@ -43,11 +43,11 @@ export class SizesChecker implements Checker {
     sizes.set(what, fact);
     if (!this.#isCalm || sort !== 'held') return;
     const id = JSON.stringify([life, what]);
-    const before = (this.#isStill ? last : this.#most.get(id)) ?? Infinity;
+    const before = (this.#isStill ? last : this.#peaks.get(id)) ?? Infinity;
     if (size > before) {
       this.#fail(fact, `nothing grows in the calm, and there were ${before} ${what}`);
     }
-    this.#most.set(id, Math.max(size, this.#most.get(id) ?? 0));
+    this.#peaks.set(id, Math.max(size, this.#peaks.get(id) ?? 0));
   }
 
   #fail(fact: SizeFact, expected: string): never {

@@ -24,15 +24,15 @@ export function watchNode(
     /** The node's own clock. */
     readonly ownNow: () => number;
     readonly config: NetworkDBConfig;
-    readonly tell: (fact: Fact) => void;
+    readonly report: (fact: Fact) => void;
   },
 ): void {
-  const { now, ownNow, config, tell } = o;
+  const { now, ownNow, config, report } = o;
   const { name, host, port } = db.localMember;
   const endpoint = endpointText({ host, port });
   const growth = new Growth(name, config.tables.limits);
   const { reapEntryMs: keepsMs, reapPeriodMs: tickMs } = config.tables;
-  tell({ kind: 'start', atMs: now(), life, name, endpoint, keepsMs, tickMs });
+  report({ kind: 'start', atMs: now(), life, name, endpoint, keepsMs, tickMs });
   const at = (): { atMs: number; ownMs: number; life: string } => {
     return { atMs: now(), ownMs: ownNow(), life };
   };
@@ -52,44 +52,44 @@ export function watchNode(
   db.watchState({
     record: (record, what) => {
       const node = { atMs: now(), life, node: record.name };
-      if (what === 'forgotten') return tell({ kind: 'memberForgotten', ...node });
+      if (what === 'forgotten') return report({ kind: 'memberForgotten', ...node });
       const { state, incarnation, address, isLocal } = record;
       const about = { state, incarnation, endpoint: endpointText(address), isOwn: isLocal };
-      tell({ kind: 'member', ...node, ...about });
+      report({ kind: 'member', ...node, ...about });
     },
     presence: {
       announced: (network, attached) => {
-        tell({ ...attachment(name, network, attached), isOwn: true });
+        report({ ...attachment(name, network, attached), isOwn: true });
       },
       leaving: (time) => {
-        tell({ kind: 'farewell', atMs: now(), life, node: name, time });
+        report({ kind: 'farewell', atMs: now(), life, node: name, time });
       },
       attachment: (node, network, attached) => {
         const fact = { ...attachment(node, network, attached), isOwn: false };
-        tell(fact);
-        for (const size of growth.attached(fact, fact)) tell(size);
+        report(fact);
+        for (const size of growth.attached(fact, fact)) report(size);
       },
       node: (record, what) => {
         const { name: node, time, address } = record;
         const state = what === 'forgotten' ? what : record.state;
-        tell({ kind: 'node', ...at(), node, state, time, endpoint: endpointText(address) });
+        report({ kind: 'node', ...at(), node, state, time, endpoint: endpointText(address) });
       },
     },
     store: {
       stored: (entry, isNew, occupied) => {
         const isHidden = entry.group.state === 'hidden';
-        if (isLasting(entry.network)) tell(lasting(entry, false));
-        else tell({ kind: 'entry', atMs: now(), life, ...entryOf(entry), isHidden });
-        for (const size of growth.stored(at(), entry, isNew, occupied)) tell(size);
+        if (isLasting(entry.network)) report(lasting(entry, false));
+        else report({ kind: 'entry', atMs: now(), life, ...entryOf(entry), isHidden });
+        for (const size of growth.stored(at(), entry, isNew, occupied)) report(size);
       },
       removed: (entry) => {
-        if (isLasting(entry.network)) tell(lasting(entry, true));
-        else tell({ kind: 'entryForgotten', ...at(), ...entryOf(entry) });
+        if (isLasting(entry.network)) report(lasting(entry, true));
+        else report({ kind: 'entryForgotten', ...at(), ...entryOf(entry) });
       },
       groupChanged: ({ network, owner, state, entries }: OwnerGroup) => {
-        if (!isLasting(network)) tell({ kind: 'owner', ...at(), network, owner, state });
+        if (!isLasting(network)) report({ kind: 'owner', ...at(), network, owner, state });
         // These entries were kept in a file while the node was off the network.
-        else if (state === 'present') for (const entry of entries) tell(lasting(entry, false));
+        else if (state === 'present') for (const entry of entries) report(lasting(entry, false));
       },
     },
   });
@@ -108,7 +108,7 @@ export function sizesOf(
   const size = (sort: SizeFact['sort'], what: string, count: number, cap: number): SizeFact => {
     return { kind: 'size', ...at, sort, what, size: count, cap };
   };
-  const most = (of: (network: (typeof networks)[number]) => number): number =>
+  const largest = (of: (network: (typeof networks)[number]) => number): number =>
     Math.max(0, ...networks.map(of));
   // A queue cannot drain without peers.
   const spreads = membership.members > 1 ? 'queue' : 'kept';
@@ -122,21 +122,21 @@ export function sizesOf(
     size(
       publishes,
       'own events',
-      most(({ own }) => own),
+      largest(({ own }) => own),
       limits.maxQueuedEvents,
     ),
     size(
       publishes,
       'events of others',
-      most(({ relay }) => relay),
+      largest(({ relay }) => relay),
       3 * limits.maxQueuedEvents,
     ),
     size(spreads, 'cluster events', queued.cluster, 2 * limits.maxQueuedEvents),
     // Syncs keep delivering entries of departed owners.
     size('kept', 'early events', earlyEvents, limits.maxEarlyEvents),
     size('queue', 'bytes to apply', waitingBytes, limits.maxWaitingBytes),
-    size('kept', 'keys to write anew', held.waitingRewrites, MOST_REWRITES),
-    size('kept', 'peers counted', Object.keys(held.peerSyncs).length, MOST_PEER_SYNCS),
+    size('kept', 'keys to write anew', held.waitingRewrites, MAX_REWRITES),
+    size('kept', 'peers counted', Object.keys(held.peerSyncs).length, MAX_PEER_SYNCS),
     // Local writes are never rejected, so there is no cap here. `growth.ts` checks the cap on remote ones.
     size('held', 'live entries', entries - tombstones - hidden, Infinity),
     size('kept', 'tombstones', tombstones, Infinity),
@@ -145,9 +145,9 @@ export function sizesOf(
 }
 
 /** Maximum keys waiting to be rewritten in a cluster with Go members. */
-const MOST_REWRITES = 4_096;
+const MAX_REWRITES = 4_096;
 /** Maximum peers with their own bulk sync counters. */
-const MOST_PEER_SYNCS = 1_024;
+const MAX_PEER_SYNCS = 1_024;
 
 /** Resolves the options with defaults, leaving out the process's runtime. */
 export function configOf(options: NetworkDBOptions): NetworkDBConfig {

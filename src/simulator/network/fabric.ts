@@ -38,7 +38,7 @@ const STREAM_PORT_COUNT = 16_384;
 export type PacketDelivery = (from: Address, to: Address, bytes: Uint8Array) => void;
 
 /** A packet in flight. It is its own arrival event, which saves thousands of allocations per second. */
-class PacketUnderWay extends QueuedEvent {
+class InFlightPacket extends QueuedEvent {
   readonly #fabric: Fabric;
   readonly #from: Address;
   readonly #to: Address;
@@ -141,7 +141,7 @@ export class Fabric {
       const travelMs = link.latencyMs + this.#jitter(link.jitterMs) + heldMs;
       const delayMs = queuedMs + cloggedMs + travelMs;
       if (cloggedMs > 0) this.#holds(delayMs);
-      const packet = new PacketUnderWay(this, from, to, this.#copy(bytes), deliver);
+      const packet = new InFlightPacket(this, from, to, this.#copy(bytes), deliver);
       const { clock } = this;
       if (clock instanceof VirtualClock) clock.enqueue(delayMs, 0, packet);
       else clock.schedule(delayMs, () => packet.fire());

@@ -5,18 +5,18 @@ import { checkArgument, checkDuration, checkList, checkText, hostGiven } from '.
 /** The records and faults of a simulated name service. */
 export class MemoryNames {
   readonly #hosts = new Map<string, readonly string[]>();
-  readonly #tell: (text: string) => void;
+  readonly #report: (text: string) => void;
   readonly #counters = new Counters();
   readonly #guard: () => void;
   #delayMs = 0;
   #isFailing = false;
 
   /**
-   * @param tell - called with a description of each change
+   * @param report - called with a description of each change
    * @param guard - throws once changes are no longer allowed
    */
-  constructor(tell: (text: string) => void = () => undefined, guard: () => void = () => undefined) {
-    this.#tell = tell;
+  constructor(report: (text: string) => void = () => undefined, guard: () => void = () => undefined) {
+    this.#report = report;
     this.#guard = guard;
   }
 
@@ -33,7 +33,7 @@ export class MemoryNames {
     const before = this.#hosts.get(name) ?? [];
     this.#hosts.set(name, addresses);
     if (addresses.join() === before.join()) return;
-    this.#tell(`names: ${name} is ${addresses.length === 0 ? 'unknown' : addresses.join(' ')}`);
+    this.#report(`names: ${name} is ${addresses.length === 0 ? 'unknown' : addresses.join(' ')}`);
   }
 
   /**
@@ -44,7 +44,7 @@ export class MemoryNames {
   setDelay(delayMs: number): void {
     this.#guard();
     checkDuration('delayMs', delayMs);
-    if (delayMs !== this.#delayMs) this.#tell(`names: answers take ${delayMs} ms`);
+    if (delayMs !== this.#delayMs) this.#report(`names: answers take ${delayMs} ms`);
     this.#delayMs = delayMs;
   }
 
@@ -52,7 +52,7 @@ export class MemoryNames {
   setFailing(isFailing: boolean): void {
     this.#guard();
     checkArgument(typeof isFailing === 'boolean', 'isFailing', isFailing, 'true or false');
-    if (isFailing !== this.#isFailing) this.#tell(`names: ${isFailing ? 'failing' : 'at work'}`);
+    if (isFailing !== this.#isFailing) this.#report(`names: ${isFailing ? 'failing' : 'at work'}`);
     this.#isFailing = isFailing;
   }
 

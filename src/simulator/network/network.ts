@@ -39,7 +39,7 @@ export class MemoryNetwork {
   readonly clock: Clock;
   readonly #fabric: Fabric;
   readonly #ports = new PortTable<MemoryTransport>();
-  #tell: (text: string) => void = () => undefined;
+  #report: (text: string) => void = () => undefined;
   #guard: () => void = () => undefined;
   readonly #settled = new Map<string, string>();
 
@@ -59,7 +59,7 @@ export class MemoryNetwork {
     this.#guard();
     checkObject('changes', changes);
     this.#fabric.links.change(changes);
-    this.#tell(`links ${JSON.stringify(changes)}`);
+    this.#report(`links ${JSON.stringify(changes)}`);
   }
 
   /** Changes the link in the direction from one host to the other. */
@@ -69,7 +69,7 @@ export class MemoryNetwork {
     const [a, b] = [hostGiven('from', from), hostGiven('to', to)];
     this.#fabric.links.changeOne(a, b, changes);
     for (const host of [a, b]) this.#settled.set(host, 'setLink');
-    this.#tell(`link ${a} > ${b} ${JSON.stringify(changes)}`);
+    this.#report(`link ${a} > ${b} ${JSON.stringify(changes)}`);
   }
 
   /** Sets the packet loss rate of every link that has no settings of its own. */
@@ -89,7 +89,7 @@ export class MemoryNetwork {
     this.#fabric.setBandwidth(at, bytesPerSecond);
     this.#settled.set(at, 'setBandwidth');
     const limit = bytesPerSecond === null ? 'without limit' : `${bytesPerSecond} bytes a second`;
-    this.#tell(`bandwidth of ${at} ${limit}`);
+    this.#report(`bandwidth of ${at} ${limit}`);
   }
 
   /** Cuts the link between two hosts, both ways or only from `a` to `b`, for all traffic or one kind. */
@@ -97,7 +97,7 @@ export class MemoryNetwork {
     this.#guard();
     const [from, to] = twoHosts(a, b);
     checkCut(direction, mode);
-    this.#tell(`cut ${from} ${direction === 'both' ? '<>' : '>'} ${to}, ${mode}`);
+    this.#report(`cut ${from} ${direction === 'both' ? '<>' : '>'} ${to}, ${mode}`);
     this.#fabric.links.cut(from, to, mode);
     if (direction === 'both') this.#fabric.links.cut(to, from, mode);
   }
@@ -107,7 +107,7 @@ export class MemoryNetwork {
     this.#guard();
     const [from, to] = twoHosts(a, b);
     checkCut(direction, mode);
-    this.#tell(`mended ${from} ${direction === 'both' ? '' : '> '}${to}, ${mode}`);
+    this.#report(`mended ${from} ${direction === 'both' ? '' : '> '}${to}, ${mode}`);
     this.#fabric.links.mend(from, to, mode);
     if (direction === 'both') this.#fabric.links.mend(to, from, mode);
   }
@@ -122,7 +122,7 @@ export class MemoryNetwork {
     checkDuration('durationMs', durationMs);
     checkDirection(direction);
     const way = direction === 'both' ? '' : '> ';
-    this.#tell(`clogged ${from} ${way}${to} for ${durationMs} ms`);
+    this.#report(`clogged ${from} ${way}${to} for ${durationMs} ms`);
     const until = this.clock.now() + durationMs;
     this.#fabric.links.clog(from, to, until);
     if (direction === 'both') this.#fabric.links.clog(to, from, until);
@@ -143,14 +143,14 @@ export class MemoryNetwork {
     checkGroups(hosts);
     checkSomeGroup(hosts);
     checkMode(mode);
-    this.#tell(`split ${hosts.map((group) => group.join(' ')).join(' | ')}, ${mode}`);
+    this.#report(`split ${hosts.map((group) => group.join(' ')).join(' | ')}, ${mode}`);
     this.#fabric.links.partition(hosts, mode);
   }
 
   /** Ends partitions, cuts and clogs. Keeps link settings. */
   heal(): void {
     this.#guard();
-    this.#tell('healed');
+    this.#report('healed');
     this.#fabric.links.heal();
   }
 
@@ -181,8 +181,8 @@ export class MemoryNetwork {
   }
 
   /** Called with a description of every fault and setting. @internal */
-  set onChange(tell: (text: string) => void) {
-    this.#tell = tell;
+  set onChange(report: (text: string) => void) {
+    this.#report = report;
   }
 
   /** Kills the process behind a transport: it falls silent, its streams break, its port is free. */

@@ -13,7 +13,7 @@ import type { Fabric } from './fabric.ts';
  * One end of a stream in memory. Each end sends segments to the other in order:
  *
  *   dialler                                    acceptor
- *     knock ------------------------------------> onStream
+ *     SYN --------------------------------------> onStream
  *     onOpen <------------------------- open
  *     data, end ------------------------> onData, onEnd
  *     onData, onEnd <-------------- data, end
@@ -101,7 +101,7 @@ export class MemoryStream implements StreamConnection {
     stream.#limitTimer = fabric.clock.schedule(dialTimeoutMs, () => {
       stream.#fail(dialFailed(stream.remote, `no answer within ${dialTimeoutMs} ms`));
     });
-    fabric.clock.schedule(stream.#delayTo(0), () => stream.#knock(find));
+    fabric.clock.schedule(stream.#delayTo(0), () => stream.#sendSyn(find));
     return stream;
   }
 
@@ -118,10 +118,10 @@ export class MemoryStream implements StreamConnection {
     return stream;
   }
 
-  /** The acceptor's end of a dialled stream; the handler follows with {@link MemoryStream.hear}. */
+  /** The acceptor's end of a dialled stream; the handler follows with {@link MemoryStream.getHandlers}. */
   static accept(fabric: Fabric, owner: StreamOwner, dialler: MemoryStream): MemoryStream {
     const remote = { host: dialler.#owner.host, port: fabric.nextStreamPort() };
-    const stream = new MemoryStream(fabric, owner, remote, DEAF);
+    const stream = new MemoryStream(fabric, owner, remote, NOOP_HANDLERS);
     stream.#peer = dialler;
     dialler.#peer = stream;
     stream.#send({ kind: 'open' });
@@ -131,7 +131,7 @@ export class MemoryStream implements StreamConnection {
   }
 
   /** Gives an accepted stream its handler. */
-  hear(handlers: StreamHandlers): void {
+  getHandlers(handlers: StreamHandlers): void {
     this.#handlers = handlers;
   }
 
@@ -183,10 +183,10 @@ export class MemoryStream implements StreamConnection {
     this.#fail(streamClosed(this.remote, 'destroyed'));
   }
 
-  #knock(find: () => StreamAcceptor | undefined): void {
+  #sendSyn(find: () => StreamAcceptor | undefined): void {
     if (this.#phase !== 'connecting') return;
     if (this.#isCutToPeer()) {
-      this.#fabric.clock.schedule(RETRY_MS, () => this.#knock(find));
+      this.#fabric.clock.schedule(RETRY_MS, () => this.#sendSyn(find));
       return;
     }
     const verdict = this.#fabric.dropDial?.(this.#owner.host, this.remote);
@@ -357,4 +357,4 @@ export class MemoryStream implements StreamConnection {
 }
 
 /** No-op handlers, used until an accepted stream has its own and after the transport closes. */
-export const DEAF: StreamHandlers = { onData: () => undefined, onClose: () => undefined };
+export const NOOP_HANDLERS: StreamHandlers = { onData: () => undefined, onClose: () => undefined };

@@ -22,7 +22,7 @@ import {
 import type { Fabric, PacketDelivery } from './fabric.ts';
 import type { PortTable } from './port-table.ts';
 import { PauseGate } from '../time/pause-gate.ts';
-import { DEAF, MemoryStream } from './stream.ts';
+import { NOOP_HANDLERS, MemoryStream } from './stream.ts';
 import type { StreamAcceptor, StreamOwner } from './stream.ts';
 
 /*
@@ -195,8 +195,8 @@ export class MemoryTransport implements Transport, StreamAcceptor {
     this.#streams.add(stream);
     this.#inbound.add(stream);
     const handlers = this.#handlers;
-    const hear = (): StreamHandlers => (this.#phase === 'open' ? handlers.onStream(stream) : DEAF);
-    stream.hear(this.#gate.wrap(hear, () => stream.isDropped));
+    const getHandlers = (): StreamHandlers => (this.#phase === 'open' ? handlers.onStream(stream) : NOOP_HANDLERS);
+    stream.getHandlers(this.#gate.wrap(getHandlers, () => stream.isDropped));
   }
 
   #packetArrived(bytes: Uint8Array, from: Address): void {
@@ -206,10 +206,10 @@ export class MemoryTransport implements Transport, StreamAcceptor {
       this.#handlers?.onPacket(bytes, from);
       return;
     }
-    const isHeard = this.#gate.runPacket(() => {
+    const isDelivered = this.#gate.runPacket(() => {
       if (this.#phase === 'open') this.#handlers?.onPacket(bytes, from);
     });
-    this.#fabric.counters.add(isHeard ? 'packets.delivered' : 'packets.overflowed');
+    this.#fabric.counters.add(isDelivered ? 'packets.delivered' : 'packets.overflowed');
   }
 
   #refuseListen({ bindAddress, bindPort }: ListenOptions): GossipError | null {

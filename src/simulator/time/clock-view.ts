@@ -139,14 +139,14 @@ export class ClockView implements Clock {
 
   /** Defined only if the view reports stalls. */
   readonly onStall?: NonNullable<Clock['onStall']>;
-  readonly #stallHearers: ((beganAt: number, endedAt: number) => void)[] = [];
+  readonly #stallListeners: ((beganAt: number, endedAt: number) => void)[] = [];
   #stallEnd: StallEnd | null = null;
 
   constructor(clock: EventClock, tellsStalls: boolean) {
     this.#clock = clock;
     if (!tellsStalls) return;
-    this.onStall = (hear) => {
-      this.#stallHearers.push(hear);
+    this.onStall = (listener) => {
+      this.#stallListeners.push(listener);
     };
   }
 
@@ -233,7 +233,7 @@ export class ClockView implements Clock {
 
   /** Reports a stall when it ends. Overlapping stalls are reported as one. */
   #stall(): void {
-    if (this.#stallHearers.length === 0) return;
+    if (this.#stallListeners.length === 0) return;
     this.#stallEnd ??= new StallEnd(this, this.now());
     this.#clock.dequeue(this.#stallEnd);
     const leftMs = Math.max(0, this.#pausedUntil - this.#clock.now());
@@ -269,7 +269,7 @@ export class ClockView implements Clock {
   fireStallEnd(end: StallEnd): void {
     if (!this.#runsFreely && !this.#mayRun(end)) return;
     this.#stallEnd = null;
-    for (const hear of this.#stallHearers) hear(end.beganAt, this.now());
+    for (const listener of this.#stallListeners) listener(end.beganAt, this.now());
   }
 
   /** Cancels a pending call. @internal */

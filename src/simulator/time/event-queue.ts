@@ -34,16 +34,16 @@ export interface EventClock {
 }
 
 const NOT_QUEUED = -1;
-const LEAST_COMPACTED = 1024;
+const MIN_COMPACTION_SIZE = 1024;
 const CHILDREN = 4;
 /** Weight of the phase in a rank, larger than any insertion count. */
 const PHASE_RANK = 2 ** 52;
 
 /** Priority queue of events. */
 export class EventQueue {
-  #times = new Float64Array(LEAST_COMPACTED);
+  #times = new Float64Array(MIN_COMPACTION_SIZE);
   /** Phase, then insertion. */
-  #ranks = new Float64Array(LEAST_COMPACTED);
+  #ranks = new Float64Array(MIN_COMPACTION_SIZE);
   #events: QueuedEvent[] = [];
   #nextOrder = 0;
   #liveCount = 0;
@@ -69,8 +69,8 @@ export class EventQueue {
     if (event.rank === NOT_QUEUED) return;
     event.rank = NOT_QUEUED;
     this.#liveCount -= 1;
-    const husks = this.#events.length - this.#liveCount;
-    if (this.#events.length >= LEAST_COMPACTED && husks > this.#liveCount) this.#compact();
+    const cancelledCount = this.#events.length - this.#liveCount;
+    if (this.#events.length >= MIN_COMPACTION_SIZE && cancelledCount > this.#liveCount) this.#compact();
   }
 
   /** Time of the first event, or null when there is none. */

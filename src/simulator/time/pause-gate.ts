@@ -64,12 +64,12 @@ export class PauseGate {
    */
   wrap(handlers: () => StreamHandlers, isDropped: () => boolean): StreamHandlers {
     let real: StreamHandlers | null = null;
-    const heard = (): StreamHandlers => (real ??= handlers());
-    if (this.isOpen) heard();
-    else this.run(() => void heard());
+    const target = (): StreamHandlers => (real ??= handlers());
+    if (this.isOpen) target();
+    else this.run(() => void target());
     const pass = (call: (to: StreamHandlers) => void): void => {
       this.run(() => {
-        if (!isDropped()) call(heard());
+        if (!isDropped()) call(target());
       });
     };
     return {
@@ -77,7 +77,7 @@ export class PauseGate {
       onData: (bytes) => pass((to) => to.onData(bytes)),
       onEnd: () => pass((to) => to.onEnd?.()),
       onDrain: () => pass((to) => to.onDrain?.()),
-      onClose: (error) => this.run(() => heard().onClose(error)),
+      onClose: (error) => this.run(() => target().onClose(error)),
     };
   }
 

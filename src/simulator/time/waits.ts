@@ -54,7 +54,7 @@ export class Waits {
       const alarm = this.#clock.schedule(withinMs, () => undefined);
       const waiting = { ...parts, condition, until, alarm, resolve, reject };
       this.#waiting.add(waiting);
-      this.#look(waiting);
+      this.#poll(waiting);
     });
   }
 
@@ -64,13 +64,13 @@ export class Waits {
   }
 
   /** Evaluates all conditions. @returns whether a wait has ended */
-  look(): boolean {
+  poll(): boolean {
     const before = this.#waiting.size;
-    for (const waiting of this.#waiting) this.#look(waiting);
+    for (const waiting of this.#waiting) this.#poll(waiting);
     return this.#waiting.size < before;
   }
 
-  #look(waiting: Waiting): void {
+  #poll(waiting: Waiting): void {
     try {
       const holds = waiting.condition();
       checkAnswer(holds);

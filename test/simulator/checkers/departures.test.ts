@@ -162,6 +162,6 @@ test('unwatched nodes are exempt from these rules', () => {
   feed(make(), there, sees('a', 'guest', 'left'), ownerIs('a', 'guest', 'gone'));
   const checker = make();
   feed(checker, written);
-  checker.meet('b');
+  checker.addGuest('b');
   checker.see({ ...dropped, atMs: 99, ownMs: 99 } as Parameters<TablesChecker['see']>[0]);
 });
