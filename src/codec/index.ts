@@ -41,7 +41,7 @@ export { decodeComparison, encodeComparison } from './tables/comparison.ts';
 export { BulkSyncWriter } from './tables/bulk-sync-writer.ts';
 export { CompoundReader } from './tables/envelope.ts';
 export type { KeptBytes } from './bytes/kept-bytes.ts';
-export { bytesOf, compareKept, keepBytes } from './bytes/kept-bytes.ts';
+export { bytesOf, compareKept, keepBytes, MAX_TEXT_BYTES } from './bytes/kept-bytes.ts';
 export type { BytePlace } from './bytes/kept-pages.ts';
 export { fitsPage, lastPage, pageText, putInPage } from './bytes/kept-pages.ts';
 export type { KeptTableEvent } from './tables/table-event.ts';

@@ -101,7 +101,14 @@ test('thousands of identical writes are all stored and form a single range', () 
 });
 
 test('the hash covers owner, table, key, time, kind and value, but not how the value is stored', () => {
-  const one = { owner: 'a', table: 't', text: 'k', time: 2 ** 40 + 1, isDeleted: false };
+  const one = {
+    network: 'n',
+    owner: 'a',
+    table: 't',
+    text: 'k',
+    time: 2 ** 40 + 1,
+    isDeleted: false,
+  };
   const bytes = Uint8Array.from({ length: 700 }, (_, i) => i & 255);
   const changed = bytes.slice();
   changed[699] = 0;

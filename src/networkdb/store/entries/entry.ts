@@ -98,15 +98,15 @@ export class StoredEntry implements EntryVersion, EntryAddress, Leaf<StoredEntry
     version: NewVersion,
     expiresAt: number,
   ) {
-    const { failureCount, owner } = group;
+    const { failureCount, network, owner } = group;
     const { time, isDeleted, valuePlace } = version;
     this.group = group;
     this.table = table;
     this.text = utf8Bytes(key);
     this.time = time;
     this.place = -1;
-    const { text } = this;
-    const hash = hashOf({ owner, table, text, time, isDeleted }, valuePlace ?? version.value);
+    const hashed = { network, owner, table, text: this.text, time, isDeleted };
+    const hash = hashOf(hashed, valuePlace ?? version.value);
     this.hashA = hash.hashA;
     this.hashB = hash.hashB;
     this.retention =

@@ -1,4 +1,5 @@
 import type { BytePlace, KeptBytes } from '../../../codec/index.ts';
+import { MAX_TEXT_BYTES } from '../../../codec/index.ts';
 
 /*
  * A set's checksum is the sum of its entries' hashes, in two halves modulo 2^32. Members with equal sums
@@ -29,6 +30,8 @@ export function isSameSum(one: Readonly<Sum>, other: Readonly<Sum>): boolean {
 
 /** The fields that are hashed along with the value. */
 export interface Hashed {
+  /** Hashed because a probe carries one total for all networks. */
+  readonly network: string;
   readonly owner: string;
   readonly table: string;
   /** The key in the tree's encoding. */
@@ -36,9 +39,6 @@ export interface Hashed {
   readonly time: number;
   readonly isDeleted: boolean;
 }
-
-/** Bytes hashed at each end of a long value. It only has to distinguish writes with the same owner and time. */
-const VALUE_BYTES = 256;
 
 /** Hash state, shared because only one hash is computed at a time. */
 let left = 0;
@@ -48,6 +48,7 @@ let right = 0;
 export function hashOf(entry: Hashed, value: KeptBytes | BytePlace): Sum {
   left = 0x2545_f491;
   right = 0x2722_0a95;
+  mixText(entry.network);
   mixText(entry.owner);
   mixText(entry.table);
   mixText(entry.text);
@@ -81,8 +82,10 @@ function mixValue(value: KeptBytes | BytePlace): void {
   const isPlace = !(value instanceof Uint8Array);
   const bytes = isPlace ? value.bytes : value;
   const [start, end] = isPlace ? [value.start, value.end] : [0, value.length];
-  if (end - start <= 2 * VALUE_BYTES) return mixBytes(bytes, start, end);
-  mixBytes(bytes, start, start + VALUE_BYTES);
-  mixBytes(bytes, end - VALUE_BYTES, end);
-  mix(end - start);
+  if (end - start <= MAX_TEXT_BYTES) return mixBytes(bytes, start, end);
+  // A long value is never stored as text, so it can be hashed four bytes at a time.
+  const view = new DataView(bytes.buffer, bytes.byteOffset, end);
+  let at = start;
+  for (; at + 4 <= end; at += 4) mix(view.getInt32(at, true));
+  mixBytes(bytes, at, end);
 }
