@@ -32,6 +32,9 @@ export interface ProcessParts {
   readonly fail?: (error: unknown) => void;
 }
 
+/** Creates the node of a process. */
+export type CreateDb = (options: NetworkDBOptions) => Promise<NetworkDB>;
+
 /** A simulated process. */
 export class SimProcess {
   readonly name: string;
@@ -47,6 +50,8 @@ export class SimProcess {
   readonly #fail: ((error: unknown) => void) | null;
   readonly #disturb: () => void;
   readonly #guard: (() => void) | undefined;
+  /** Callers of `awake`. Their timers die with the process, so its end must release them. */
+  readonly #waiters: (() => void)[] = [];
   #isRunning = true;
   #pausedUntil = -Infinity;
   #ownTimers = 0;
@@ -84,9 +89,7 @@ export class SimProcess {
 
   /** Stops the process itself. Used by `crash` and when the simulation ends. @internal */
   halt(): void {
-    this.#isRunning = false;
-    this.note('crashes');
-    this.runtime.crash();
+    this.#exit('crashes');
   }
 
   /** Number of `sleep` and `every` timers, which belong to the scenario and end with the process. @internal */
@@ -201,10 +204,11 @@ export class SimProcess {
     return this.#isRunning && this.network.clock.now() < this.#pausedUntil;
   }
 
-  /** Waits for a pause to end. Never resolves if the process is killed first. @internal */
+  /** Waits until the pause or the process ends. @internal */
   protected async awake(): Promise<void> {
     while (this.isPaused) {
       await new Promise<void>((resolve) => {
+        this.#waiters.push(resolve);
         this.runtime.clock.schedule(0, resolve);
       });
     }
@@ -218,9 +222,14 @@ export class SimProcess {
 
   /** Marks the process as having exited normally. @internal */
   ended(): void {
+    this.#exit('ends');
+  }
+
+  #exit(note: string): void {
     this.#isRunning = false;
-    this.note('ends');
+    this.note(note);
     this.runtime.crash();
+    for (const resolve of this.#waiters.splice(0)) resolve();
   }
 }
 
@@ -257,9 +266,9 @@ export class SimNode extends SimProcess {
   }
 
   /** Creates the node and binds its sockets. @internal */
-  async open(): Promise<void> {
+  async open(create: CreateDb = (options) => NetworkDB.create(options)): Promise<void> {
     const base = { ...this.config, nodeName: this.name, bindAddress: this.host };
-    const db = await NetworkDB.create({ ...base, runtime: this.runtime });
+    const db = await create({ ...base, runtime: this.runtime });
     this.#db = db;
     db.hearClosed(() => {
       this.#closed();
@@ -282,7 +291,7 @@ export class SimNode extends SimProcess {
     });
   }
 
-  /** Waits for any pause to end, then leaves the cluster and exits. Resolves early if killed while leaving. */
+  /** Waits for any pause to end, then leaves the cluster and exits. Resolves early if the process is killed. */
   async stop(): Promise<void> {
     if (this.isPaused) await this.awake();
     if (!this.isRunning) return;

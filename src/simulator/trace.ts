@@ -135,7 +135,8 @@ export class Trace {
   /** Returns the kept lines, oldest first. @throws StateError with `ERR_ARGUMENT_INVALID` for a bad filter */
   lines(filter: TraceFilter = {}): readonly TraceLine[] {
     checkFilter(filter);
-    return this.#lines.filter((line) => matches(line, filter)).map((line) => Object.freeze(line));
+    const kept = this.#lines.slice(-this.#maxLines);
+    return kept.filter((line) => matches(line, filter)).map((line) => Object.freeze(line));
   }
 
   /** Formats the kept lines as text. @throws as {@link Trace.lines} */

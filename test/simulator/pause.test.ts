@@ -163,3 +163,18 @@ describe('a paused transport', () => {
     assert.deepEqual(log, ['open', 'closed', 'closed late']);
   });
 });
+
+for (const call of ['stop', 'close'] as const) {
+  test(`${call}() on a paused node resolves when the node is killed`, async () => {
+    await simulate({ nodes: 2, maxVirtualMs: 2 * PAUSE_MS }, async (world) => {
+      const node = world.node('n1');
+      node.pause(PAUSE_MS);
+      const ending = node[call]();
+      await world.sleep(1_000);
+      node.crash();
+      const killedAt = world.now;
+      await ending;
+      assert.equal(world.now, killedAt);
+    });
+  });
+}

@@ -96,3 +96,15 @@ test('rejected calls have helpful messages', async () => {
     });
   });
 });
+
+test('the trace returns only the newest maxLines lines', async () => {
+  await simulate({ trace: { maxLines: 3 } }, (world) => {
+    const notes: string[] = [];
+    for (let i = 0; i < 10; i += 1) {
+      notes.push(`note ${i}`);
+      world.note(`note ${i}`);
+      const texts = world.trace.lines().map(({ text }) => text);
+      assert.deepEqual(texts, notes.slice(-3));
+    }
+  });
+});

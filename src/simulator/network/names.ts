@@ -15,7 +15,10 @@ export class MemoryNames {
    * @param report - called with a description of each change
    * @param guard - throws once changes are no longer allowed
    */
-  constructor(report: (text: string) => void = () => undefined, guard: () => void = () => undefined) {
+  constructor(
+    report: (text: string) => void = () => undefined,
+    guard: () => void = () => undefined,
+  ) {
     this.#report = report;
     this.#guard = guard;
   }

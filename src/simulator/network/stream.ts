@@ -118,7 +118,7 @@ export class MemoryStream implements StreamConnection {
     return stream;
   }
 
-  /** The acceptor's end of a dialled stream; the handler follows with {@link MemoryStream.getHandlers}. */
+  /** The acceptor's end of a dialled stream; the handler follows with {@link MemoryStream.setHandlers}. */
   static accept(fabric: Fabric, owner: StreamOwner, dialler: MemoryStream): MemoryStream {
     const remote = { host: dialler.#owner.host, port: fabric.nextStreamPort() };
     const stream = new MemoryStream(fabric, owner, remote, NOOP_HANDLERS);
@@ -131,7 +131,7 @@ export class MemoryStream implements StreamConnection {
   }
 
   /** Gives an accepted stream its handler. */
-  getHandlers(handlers: StreamHandlers): void {
+  setHandlers(handlers: StreamHandlers): void {
     this.#handlers = handlers;
   }
 

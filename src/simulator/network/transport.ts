@@ -195,8 +195,9 @@ export class MemoryTransport implements Transport, StreamAcceptor {
     this.#streams.add(stream);
     this.#inbound.add(stream);
     const handlers = this.#handlers;
-    const getHandlers = (): StreamHandlers => (this.#phase === 'open' ? handlers.onStream(stream) : NOOP_HANDLERS);
-    stream.getHandlers(this.#gate.wrap(getHandlers, () => stream.isDropped));
+    const getHandlers = (): StreamHandlers =>
+      this.#phase === 'open' ? handlers.onStream(stream) : NOOP_HANDLERS;
+    stream.setHandlers(this.#gate.wrap(getHandlers, () => stream.isDropped));
   }
 
   #packetArrived(bytes: Uint8Array, from: Address): void {

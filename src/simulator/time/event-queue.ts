@@ -70,7 +70,8 @@ export class EventQueue {
     event.rank = NOT_QUEUED;
     this.#liveCount -= 1;
     const cancelledCount = this.#events.length - this.#liveCount;
-    if (this.#events.length >= MIN_COMPACTION_SIZE && cancelledCount > this.#liveCount) this.#compact();
+    if (this.#events.length >= MIN_COMPACTION_SIZE && cancelledCount > this.#liveCount)
+      this.#compact();
   }
 
   /** Time of the first event, or null when there is none. */
