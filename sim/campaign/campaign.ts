@@ -2,12 +2,14 @@ import type { Outcome } from './run/run.ts';
 import { run } from './run/run.ts';
 import type { Fault, Plan } from './run/plan.ts';
 import { faultOf, NO_MTU, planOf, reduced } from './run/plan.ts';
+import { releasedFactory } from './run/released.ts';
 import { playHere, playShared } from './players.ts';
 import { shrink } from './shrink.ts';
 
 /** A run that failed. */
 export interface Failure {
   readonly seed: number;
+  readonly isMixed: boolean;
   readonly outcome: Outcome;
   /** The same with what it does not need left out; null when that was not asked for. */
   readonly smaller: { readonly plan: Plan; readonly outcome: Outcome } | null;
@@ -36,16 +38,22 @@ export interface CampaignOptions {
   readonly jobs?: number;
   /** The rule that these processes take out; this one has it out already. Default none. */
   readonly broken?: string | null;
+  /** Whether half the nodes run the first release. Default false. */
+  readonly isMixed?: boolean;
   readonly onRun?: (seed: number, outcome: Outcome) => void;
 }
 
 /** Runs the plans of some seeds. */
 export async function campaign(options: CampaignOptions): Promise<Findings> {
   const { seeds, maxFailures = 1, shrinkRuns = 0, jobs = 1, broken = null, onRun } = options;
+  const { isMixed = false } = options;
+  // Build the release here, or all workers would build it at once.
+  if (isMixed) await releasedFactory();
   const failures: Failure[] = [];
   const counts: Record<string, number> = {};
   let [runs, longestCalmMs, largestCalmShare, virtualMs] = [0, 0, 0, 0];
-  const answers = jobs > 1 ? playShared(seeds, { jobs, broken }) : playHere(seeds);
+  const answers =
+    jobs > 1 ? playShared(seeds, { jobs, broken, isMixed }) : playHere(seeds, isMixed);
   for await (const { seed, outcome } of answers) {
     runs += 1;
     longestCalmMs = Math.max(longestCalmMs, outcome.calmMs);
@@ -54,7 +62,12 @@ export async function campaign(options: CampaignOptions): Promise<Findings> {
     addCounts(counts, outcome.counts);
     onRun?.(seed, outcome);
     if (outcome.problem === null) continue;
-    failures.push({ seed, outcome, smaller: await smallerOf(planOf(seed), outcome, shrinkRuns) });
+    failures.push({
+      seed,
+      isMixed,
+      outcome,
+      smaller: await smallerOf(planOf(seed, isMixed), outcome, shrinkRuns),
+    });
     if (failures.length >= maxFailures) break;
   }
   return { runs, failures, counts, longestCalmMs, largestCalmShare, virtualMs };

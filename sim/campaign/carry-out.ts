@@ -18,13 +18,22 @@ export async function carryOut(orders: Orders): Promise<number> {
 
 /** Runs all seeds. */
 async function whole(orders: Orders): Promise<number> {
-  const { seed: first, seeds: count, jobs, maxFailures, shrinkRuns, broken, isJson } = orders;
+  const {
+    seed: first,
+    seeds: count,
+    jobs,
+    maxFailures,
+    shrinkRuns,
+    broken,
+    isMixed,
+    isJson,
+  } = orders;
   const seeds = Array.from({ length: count }, (_, i) => first + i);
   const progress = new Progress(process.stderr, count);
   const startedAt = performance.now();
   let runs = 0;
   const findings = await campaign({
-    ...{ seeds, jobs, maxFailures, shrinkRuns, broken },
+    ...{ seeds, jobs, maxFailures, shrinkRuns, broken, isMixed },
     onRun: (seed, { problem }) => {
       runs += 1;
       const perSecond = (runs * 1_000) / (performance.now() - startedAt);
@@ -52,8 +61,8 @@ async function whole(orders: Orders): Promise<number> {
 }
 
 /** Runs a part of one seed's plan. */
-async function replay({ seed, broken, isJson }: Orders, part: Part): Promise<number> {
-  const plan = partOfPlan(seed, part);
+async function replay({ seed, broken, isMixed, isJson }: Orders, part: Part): Promise<number> {
+  const plan = partOfPlan(seed, part, isMixed);
   const outcome = await run(plan);
   const hasFailed = outcome.problem !== null;
   if (isJson) {
@@ -61,7 +70,8 @@ async function replay({ seed, broken, isJson }: Orders, part: Part): Promise<num
     printJson({ seed, again, plan, outcome, ...verdict(broken, hasFailed) });
   } else {
     if (broken !== null) print(`${hasFailed ? 'noticed' : 'NOT noticed'}: ${broken}`);
-    if (hasFailed) print(failureText({ seed, outcome, smaller: { plan, outcome } }, broken));
+    if (hasFailed)
+      print(failureText({ seed, isMixed, outcome, smaller: { plan, outcome } }, broken));
     else print(`seed ${seed}: all well after ${outcome.virtualMs.toFixed(0)} ms`);
   }
   return hasFailed === (broken !== null) ? 0 : 1;

@@ -69,6 +69,7 @@ const LEAST: Readonly<Record<string, number>> = {
   'checked: member': 2_000,
   'checked: entry': 3_000,
   'checked: owner': 300,
+  'checked: sum': 1_000,
   'checked: size': 50_000,
   'checked: residue': 2_000,
 };

@@ -22,6 +22,8 @@ export interface Orders {
   readonly part: Part | null;
   /** The rule that is missing; null for the code as it is. */
   readonly broken: string | null;
+  /** Whether half the nodes run the first release. */
+  readonly isMixed: boolean;
   readonly isJson: boolean;
 }
 
@@ -46,13 +48,14 @@ export function ordersOf(values: CommandValues): Orders {
     shrinkRuns: values['no-shrink'] === true ? 0 : SHRINK_RUNS,
     part,
     broken,
+    isMixed: values['mixed'] === true,
     isJson: values['json'] === true,
   };
 }
 
 /** The part of a seed's plan. */
-export function partOfPlan(seed: number, { nodes, keep, off }: Part): Plan {
-  return reduced(planOf(seed), {
+export function partOfPlan(seed: number, { nodes, keep, off }: Part, isMixed = false): Plan {
+  return reduced(planOf(seed, isMixed), {
     off,
     ...(nodes === null ? {} : { nodes }),
     ...(keep === null ? {} : { keep: new Set(keep) }),

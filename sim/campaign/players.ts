@@ -9,8 +9,11 @@ import { run } from './run/run.ts';
 import type { Answer } from './worker.ts';
 
 /** Runs the plans of seeds one after the other, in this process. */
-export async function* playHere(seeds: Iterable<number>): AsyncGenerator<Answer, void> {
-  for (const seed of seeds) yield { seed, outcome: await run(planOf(seed)) };
+export async function* playHere(
+  seeds: Iterable<number>,
+  isMixed = false,
+): AsyncGenerator<Answer, void> {
+  for (const seed of seeds) yield { seed, outcome: await run(planOf(seed, isMixed)) };
 }
 
 /**
@@ -20,7 +23,7 @@ export async function* playHere(seeds: Iterable<number>): AsyncGenerator<Answer,
  */
 export async function* playShared(
   seeds: readonly number[],
-  o: { readonly jobs: number; readonly broken: string | null },
+  o: { readonly jobs: number; readonly broken: string | null; readonly isMixed?: boolean },
 ): AsyncGenerator<Answer, void> {
   const left = seeds[Symbol.iterator]();
   const worker = fileURLToPath(new URL('./worker.js', import.meta.url));
@@ -39,7 +42,7 @@ export async function* playShared(
         at,
         answered.then((answer) => ({ at, answer })),
       );
-      child.send(next.value);
+      child.send({ seed: next.value, isMixed: o.isMixed === true });
     };
     for (const at of children.keys()) feed(at);
     while (waiting.size > 0) {

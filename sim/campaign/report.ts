@@ -10,6 +10,7 @@ export function replayLine(plan: Plan, broken: string | null = null): string {
     (fault) => whole.settings.faults.includes(fault) && !settings.faults.includes(fault),
   );
   const parts = [`npm run sim -- campaign --seed ${settings.seed} --seeds 1`];
+  if (settings.isMixed) parts.push('--mixed');
   if (settings.nodes !== whole.settings.nodes) parts.push(`--nodes ${settings.nodes}`);
   if (off.length > 0) parts.push(`--off ${off.join(',')}`);
   if (steps.length < reduced(whole, { off }).steps.length) {
@@ -47,10 +48,10 @@ export function rangesOf(text: string): ReadonlySet<number> | null {
 
 /** A failure as a reader wants it: what is wrong, how it came to it, how to see it again. */
 export function failureText(
-  { seed, outcome, smaller }: Failure,
+  { seed, isMixed, outcome, smaller }: Failure,
   broken: string | null = null,
 ): string {
-  const plan = smaller?.plan ?? planOf(seed);
+  const plan = smaller?.plan ?? planOf(seed, isMixed);
   const shown = smaller?.outcome ?? outcome;
   const { settings, steps } = plan;
   return [

@@ -15,16 +15,16 @@ export interface Answer {
 const [broken] = process.argv.slice(2);
 if (broken !== undefined) breakRule(broken);
 
-async function play(seed: number): Promise<void> {
+async function play(seed: number, isMixed: boolean): Promise<void> {
   const [{ planOf }, { run }] = await Promise.all([
     import('./run/plan.ts'),
     import('./run/run.ts'),
   ]);
-  const answer: Answer = { seed, outcome: await run(planOf(seed)) };
+  const answer: Answer = { seed, outcome: await run(planOf(seed, isMixed)) };
   process.send?.(answer);
 }
 
-process.on('message', (seed: number) => {
-  void play(seed);
+process.on('message', ({ seed, isMixed }: { seed: number; isMixed: boolean }) => {
+  void play(seed, isMixed);
 });
 process.on('disconnect', () => process.exit());

@@ -15,6 +15,7 @@ import { UsageError } from '../command.ts';
 const HELP = `  --seeds N       seeds to run (default 300)
   --seed S        the first of them (default 1); a seed always gives the same run
   --jobs N        processes to share them out to, one per seed at most (default 1)
+  --mixed         run half the nodes on the first release, built from the git history
   --failures N    end after so many failures (default 3; with --break 1)
   --no-shrink     show a failure as it came, not the smallest that can be found
   --nodes N       run one seed with so many nodes
@@ -34,6 +35,7 @@ export const campaignCommand: Command = {
     seeds: { type: 'string' },
     seed: { type: 'string' },
     jobs: { type: 'string' },
+    mixed: { type: 'boolean' },
     failures: { type: 'string' },
     'no-shrink': { type: 'boolean' },
     nodes: { type: 'string' },

@@ -22,7 +22,7 @@ import { callSite, notConverged } from './failure.ts';
 import type { CutMode, LinkSettings } from './network/links.ts';
 import { MemoryNames } from './network/names.ts';
 import { MemoryNetwork } from './network/network.ts';
-import type { ProcessParts } from './process.ts';
+import type { CreateDb, ProcessParts } from './process.ts';
 import { SimNode, SimProcess } from './process.ts';
 import type { SpawnOptions, StartOptions } from './spawn-options.ts';
 import {
@@ -67,6 +67,8 @@ export class World {
   readonly network: MemoryNetwork;
   /** The checkers, if the `checks` option is on. @internal */
   readonly checks: Checks | null;
+  /** Replaces `NetworkDB.create` in `spawn`, to run another release. @internal */
+  createDb: CreateDb | undefined;
   readonly #clock: VirtualClock;
   readonly #config: NetworkDBOptions;
   readonly #processes: SimProcess[] = [];
@@ -156,7 +158,7 @@ export class World {
     this.#processes.push(node);
     const call = this.#begin(`the spawn of ${node.name} was under way`);
     try {
-      await node.open().catch((error: unknown) => {
+      await node.open(this.createDb).catch((error: unknown) => {
         if (node.isRunning) node.crash();
         throw error;
       });

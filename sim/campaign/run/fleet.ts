@@ -2,6 +2,7 @@ import type { Memberlist } from '../../../src/memberlist/index.ts';
 import type { Network, NetworkDBOptions, Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import type { MemoryFiles, SimNode, World } from '../../../src/simulator/index.ts';
+import type { CreateDb } from '../../../src/simulator/process.ts';
 import { Fold } from './fold.ts';
 import { Model } from './model.ts';
 import type { Settings } from './plan.ts';
@@ -19,6 +20,8 @@ interface Joined {
 /** A node of the run, with what its user does with it. */
 export interface Vessel {
   readonly node: SimNode;
+  /** Whether it runs the first release. */
+  readonly isReleased: boolean;
   readonly networks: Map<string, Joined>;
   /** Networks that it has left, perhaps to come back. */
   readonly exited: Set<string>;
@@ -63,12 +66,14 @@ export class Fleet {
   keys: Uint8Array[];
   /** Watches that were opened and have not ended. */
   readonly open = new Set<Fold>();
+  readonly #createReleased: CreateDb | undefined;
   #started = 0;
   #hosts = 0;
   #ending = 0;
   #keysMade = 0;
 
-  constructor(world: World, settings: Settings) {
+  constructor(world: World, settings: Settings, createReleased?: CreateDb) {
+    this.#createReleased = createReleased;
     this.world = world;
     this.settings = settings;
     this.keys = settings.isEncrypted ? [this.nextKey()] : [];
@@ -122,10 +127,17 @@ export class Fleet {
     const { name, host, seeds, files } = o;
     this.#started += 1;
     const disk = files === undefined ? {} : { files };
-    const { world } = this;
+    const { world, settings } = this;
+    const isReleased = settings.isMixed && (settings.seed + this.#started) % 2 === 0;
+    world.createDb = isReleased ? this.#createReleased : undefined;
+    if (isReleased) {
+      this.count('nodes of the first release');
+      world.note(`${name} runs the first release`);
+    }
     const node = await world.spawn({ name, host, join: false, config: this.options(), ...disk });
     const vessel: Vessel = {
       node,
+      isReleased,
       networks: new Map(),
       exited: new Set(),
       folds: new Map(),

@@ -97,6 +97,8 @@ export interface Step {
 /** What holds for a whole run. */
 export interface Settings {
   readonly seed: number;
+  /** Whether every second process runs the first release. */
+  readonly isMixed: boolean;
   readonly isPrompt: boolean;
   readonly faults: readonly Fault[];
   readonly nodes: number;
@@ -162,11 +164,11 @@ const DELETE = 15;
 type Below = (n: number) => number;
 
 /** The run of a seed. */
-export function planOf(seed: number): Plan {
+export function planOf(seed: number, isMixed = false): Plan {
   const random = new SeededRandom(seed);
   for (let i = 0; i < 4; i += 1) random.uint32();
   const below = (n: number): number => randomBelow(random, n);
-  const settings = settingsOf(seed, below);
+  const settings = { ...settingsOf(seed, below), isMixed };
   const weights = weightsOf(settings, below);
   const { isPrompt, nodes, faults } = settings;
   const isLarge = nodes > (isPrompt ? 8 : 6);
@@ -265,7 +267,7 @@ const MINUTES_10 = 600_000;
 /** No datagram is too large. */
 export const NO_MTU = 65_507;
 
-function settingsOf(seed: number, below: Below): Settings {
+function settingsOf(seed: number, below: Below): Omit<Settings, 'isMixed'> {
   const isPrompt = below(3) === 0;
   const drawn = FAULTS.filter((fault) => below(SELDOM[fault] ?? 2) === 0);
   const faults = isPrompt ? drawn.filter((fault) => HARMLESS.includes(fault)) : drawn;

@@ -6,6 +6,7 @@ import { startForger } from './forger.ts';
 import type { Plan, Settings } from './plan.ts';
 import { NO_MTU } from './plan.ts';
 import { ownProblems, readProblems } from './reads.ts';
+import { releasedFactory } from './released.ts';
 import { enter, take } from './steps.ts';
 
 /*
@@ -52,13 +53,14 @@ export async function run(
     calmShare: 0,
     world: null,
   };
+  const createReleased = settings.isMixed ? await releasedFactory() : undefined;
   let problem: string | null = null;
   let signature = '';
   try {
     const options = { seed: settings.seed, checks: true, network, maxVirtualMs: 7_200_000 };
     await simulate(options, async (world) => {
       if (o.hashPackets !== true) world.network.onPacket = null;
-      const fleet = new Fleet(world, settings);
+      const fleet = new Fleet(world, settings, createReleased);
       Object.assign(state, { fleet, world });
       await form(fleet);
       for (const step of plan.steps) {

@@ -461,6 +461,7 @@ export class TableEngine {
   /** Adds a watcher after the existing ones. It receives the restored entries first, then every change. */
   watchStore(watcher: StoreWatcher): void {
     const { store } = this.#state;
+    watcher.attached?.(store);
     for (const entry of store.lastingEntries()) watcher.stored(entry, true, store.occupied);
     store.watcher = store.watcher === null ? watcher : bothOf(store.watcher, watcher);
   }

@@ -36,6 +36,8 @@ export interface FrozenTable {
  * not throw or modify its arguments.
  */
 export interface StoreWatcher {
+  /** Called once, when watching starts. */
+  attached?(store: EntryStore): void;
   /**
    * An entry was added or replaced.
    *

@@ -14,7 +14,7 @@ export interface Checker {
 
 /** A checker found an invariant violation. */
 export class CheckError extends GossipError {
-  /** Which checker: `membership`, `tables`, `lasting`, `sizes`, `leaks` or `convergence`. */
+  /** Which checker: `membership`, `tables`, `lasting`, `sums`, `sizes`, `leaks` or `convergence`. */
   readonly checker: string;
   /** The rule that does not hold. */
   readonly expected: string;

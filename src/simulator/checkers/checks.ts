@@ -8,6 +8,7 @@ import { LastingChecker } from './lasting.ts';
 import { LeaksChecker } from './leaks.ts';
 import { MembershipChecker } from './membership.ts';
 import { SizesChecker } from './sizes.ts';
+import { SumSampler, SumsChecker } from './sums.ts';
 import { TablesChecker } from './tables.ts';
 import { configOf, endpointText, sizesOf, watchNode } from './watch-node.ts';
 
@@ -24,6 +25,7 @@ interface Watched {
   readonly db: NetworkDB;
   readonly config: NetworkDBConfig;
   readonly endpoint: string;
+  readonly sums: SumSampler;
 }
 
 /** A node's record of a peer that may be a guest. */
@@ -68,7 +70,14 @@ export class Checks {
 
   constructor(parts: ChecksParts) {
     this.#parts = parts;
-    this.#checkers = [this.membership, this.tables, this.lasting, this.sizes, new LeaksChecker()];
+    this.#checkers = [
+      this.membership,
+      this.tables,
+      this.lasting,
+      this.sizes,
+      new SumsChecker(),
+      new LeaksChecker(),
+    ];
   }
 
   /** Whether any watched node is running. */
@@ -94,13 +103,14 @@ export class Checks {
     this.#counts.set(`lives of ${name}`, before + 1);
     const life = before === 0 ? name : `${name}'${before + 1}`;
     const config = configOf(options);
-    this.#watched.set(life, { db, config, endpoint });
+    const sums = new SumSampler();
+    this.#watched.set(life, { db, config, endpoint, sums });
     this.#gone.delete(name);
     this.#noteEndpoints();
     const report = (fact: Fact): void => {
       if (this.#watched.has(life)) this.report(fact);
     };
-    watchNode(db, life, { now: this.#parts.now, ownNow, config, report });
+    watchNode(db, life, { now: this.#parts.now, ownNow, config, sums, report });
     return life;
   }
 
@@ -152,7 +162,7 @@ export class Checks {
     this.report({ kind: 'calm', atMs: this.#parts.now(), isCalm: false, isStill: false });
   }
 
-  /** Samples sizes at most once per virtual second. */
+  /** Samples sizes and sums at most once per virtual second. */
   sample(): void {
     const now = this.#parts.now();
     if (now < this.#nextSampleMs) return;
@@ -160,12 +170,13 @@ export class Checks {
     this.sampleNow();
   }
 
-  /** Samples sizes now. */
+  /** Samples sizes and sums now. */
   sampleNow(): void {
     const atMs = this.#parts.now();
-    for (const [life, { db, config }] of this.#watched) {
+    for (const [life, { db, config, sums }] of this.#watched) {
       if (!db.isOpen) continue;
       for (const fact of sizesOf(db, { life, atMs }, config)) this.report(fact);
+      for (const fact of sums.sample({ life, atMs })) this.report(fact);
     }
   }
 
@@ -174,7 +185,8 @@ export class Checks {
     this.#counts.set(fact.kind, (this.#counts.get(fact.kind) ?? 0) + 1);
     if (fact.kind === 'member') this.#detectGuest(fact);
     // A guest's network join can arrive before its member record.
-    if (fact.kind === 'attachment') this.#detectGuest({ ...fact, endpoint: this.#gone.get(fact.node) });
+    if (fact.kind === 'attachment')
+      this.#detectGuest({ ...fact, endpoint: this.#gone.get(fact.node) });
     const isDisturbing = this.#disturbs(fact);
     if (this.#isCalmUntilDisturbed && isDisturbing) this.disturbed();
     if (fact.kind !== 'size') this.#remember(fact);

@@ -137,6 +137,17 @@ export interface SizeFact extends At {
   readonly sort: 'queue' | 'held' | 'kept';
 }
 
+/** A checksum that a process compares with its peers, and the state that it covers. */
+export interface SumFact extends At {
+  readonly kind: 'sum';
+  readonly what: string;
+  /** The sum as the process keeps it. */
+  readonly sum: string;
+  readonly recomputed: string;
+  /** A cryptographic digest of the state. */
+  readonly state: string;
+}
+
 /** A calm period, with no writes and no faults, started or ended. */
 export interface CalmFact {
   readonly kind: 'calm';
@@ -170,6 +181,7 @@ export type Fact =
   | FarewellFact
   | NodeFact
   | SizeFact
+  | SumFact
   | CalmFact
   | ResidueFact;
 
@@ -212,6 +224,8 @@ function saidOf(fact: Fact): string {
       return `has ${fact.node} ${fact.state} at ${fact.endpoint}, last heard of at time ${fact.time}`;
     case 'size':
       return `has ${fact.size} ${fact.what} of ${fact.cap}`;
+    case 'sum':
+      return `has sum ${fact.sum} for state ${fact.state} of ${fact.what}`;
     case 'calm':
       return fact.isCalm ? 'calm' : 'calm no more';
     case 'residue':
@@ -252,7 +266,8 @@ export function isRelated(earlier: Fact, fact: Fact): boolean {
   }
   if (isPresence(fact) && isPresence(earlier)) {
     const isSame = ownerOf(fact) === ownerOf(earlier);
-    const isRelevant = earlier.kind === 'farewell' || (earlier.kind === 'attachment' && earlier.isOwn);
+    const isRelevant =
+      earlier.kind === 'farewell' || (earlier.kind === 'attachment' && earlier.isOwn);
     return isSame && (isRelevant || earlier.life === fact.life);
   }
   return earlier.life === fact.life && earlier.kind === fact.kind;

@@ -9,6 +9,7 @@ import type {
 import { isLasting, networkOf, resolveNetworkDBConfig } from '../../networkdb/index.ts';
 import type { AttachmentFact, Fact, LastingFact, SizeFact } from './facts.ts';
 import { Growth } from './growth.ts';
+import type { SumSampler } from './sums.ts';
 
 /*
  * The only source of facts about running nodes: every change to a record or entry as it happens, and
@@ -24,10 +25,11 @@ export function watchNode(
     /** The node's own clock. */
     readonly ownNow: () => number;
     readonly config: NetworkDBConfig;
+    readonly sums: SumSampler;
     readonly report: (fact: Fact) => void;
   },
 ): void {
-  const { now, ownNow, config, report } = o;
+  const { now, ownNow, config, sums, report } = o;
   const { name, host, port } = db.localMember;
   const endpoint = endpointText({ host, port });
   const growth = new Growth(name, config.tables.limits);
@@ -76,17 +78,23 @@ export function watchNode(
       },
     },
     store: {
+      attached: (store) => {
+        sums.store = store;
+      },
       stored: (entry, isNew, occupied) => {
+        sums.changed(entry.network);
         const isHidden = entry.group.state === 'hidden';
         if (isLasting(entry.network)) report(lasting(entry, false));
         else report({ kind: 'entry', atMs: now(), life, ...entryOf(entry), isHidden });
         for (const size of growth.stored(at(), entry, isNew, occupied)) report(size);
       },
       removed: (entry) => {
+        sums.changed(entry.network);
         if (isLasting(entry.network)) report(lasting(entry, true));
         else report({ kind: 'entryForgotten', ...at(), ...entryOf(entry) });
       },
       groupChanged: ({ network, owner, state, entries }: OwnerGroup) => {
+        sums.changed(network);
         if (!isLasting(network)) report({ kind: 'owner', ...at(), network, owner, state });
         // These entries were kept in a file while the node was off the network.
         else if (state === 'present') for (const entry of entries) report(lasting(entry, false));

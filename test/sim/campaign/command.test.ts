@@ -35,6 +35,7 @@ test('--break matches a rule by unique substring and combines with other options
   const values = { seed: '2', keep: '1-3', break: 'never declared', jobs: '4', json: true };
   assert.deepEqual(ordersOf(values), {
     ...{ seed: 2, seeds: 1, jobs: 4, maxFailures: 1, shrinkRuns: 200, isJson: true },
+    isMixed: false,
     part: { nodes: null, keep: [1, 2, 3], off: [] },
     broken: 'suspects are never declared dead',
   });

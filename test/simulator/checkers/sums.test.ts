@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import type { StoredEntry } from '../../../src/networkdb/index.ts';
+import { utf8 } from '../../../src/networkdb/index.ts';
+import type { SimNode } from '../../../src/simulator/index.ts';
+import { simulate } from '../../../src/simulator/index.ts';
+
+async function write({ db }: SimNode, network: string, value: string): Promise<StoredEntry> {
+  const stored: StoredEntry[] = [];
+  db.watchEntries((entry) => stored.push(entry));
+  (await db.joinNetwork(network)).table('t', utf8()).set('key', value);
+  assert.ok(stored[0]);
+  return stored[0];
+}
+
+test('a kept sum that drifts from its entries fails the simulation', async () => {
+  const run = simulate({ nodes: 1, checks: true }, async (world) => {
+    const { group } = await write(world.node('n1'), 'prod', 'up');
+    await world.sleep(3_000);
+    group.entries.sum.hashB ^= 1;
+    await world.sleep(3_000);
+  });
+  await assert.rejects(run, { checker: 'sums', expected: /equals the recomputed one/ });
+});
+
+test('two nodes with equal sums and different entries fail the simulation', async () => {
+  const run = simulate({ nodes: 1, checks: true }, async (world) => {
+    const { hashA, hashB } = await write(world.node('n1'), 'prod', 'up');
+    const entry = await write(await world.spawn({ join: false }), 'prod', 'down');
+    for (const sum of [entry, entry.group.entries.sum]) Object.assign(sum, { hashA, hashB });
+    await world.sleep(3_000);
+  });
+  await assert.rejects(run, { checker: 'sums', expected: /equal sums mean equal states/ });
+});
+
+const long = (middle: string): string => middle.padStart(1_000).padEnd(2_001);
+
+for (const [where, network, value] of [
+  ['the middle of a long value', 'prod', long('b')],
+  ['the last byte of a long value', 'prod', `${long('a').slice(0, -1)}!`],
+  ['their network', 'test', long('a')],
+] as const) {
+  test(`writes that differ only in ${where} have different sums`, async () => {
+    await simulate({ nodes: 1, checks: true }, async (world) => {
+      const before = await write(world.node('n1'), 'prod', long('a'));
+      await world.sleep(3_000);
+      const after = await write(await world.restart(world.node('n1')), network, value);
+      await world.sleep(3_000);
+      assert.equal(after.time, before.time);
+      assert.notDeepEqual(after.group.entries.sum, before.group.entries.sum);
+    });
+  });
+}
