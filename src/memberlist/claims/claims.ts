@@ -385,6 +385,8 @@ export class ClaimHandler {
 
   #aliveUnknown(claim: AliveMessage, facts: MemberFacts, path: ClaimPath): void {
     const { table, config, counters, ports } = this.#context;
+    // A transport may deliver packets before our first announcement. The name is reserved for the local record.
+    if (claim.node === this.#context.local.name) return;
     if (claim.incarnation === 0) return counters.add('claims.refused.malformed');
     const { maxMembers } = config.limits;
     if (table.size >= maxMembers) {

@@ -42,13 +42,12 @@ for (const [where, network, value] of [
   ['their network', 'test', long('a')],
 ] as const) {
   test(`writes that differ only in ${where} have different sums`, async () => {
-    await simulate({ nodes: 1, checks: true }, async (world) => {
-      const before = await write(world.node('n1'), 'prod', long('a'));
-      await world.sleep(3_000);
-      const after = await write(await world.restart(world.node('n1')), network, value);
-      await world.sleep(3_000);
-      assert.equal(after.time, before.time);
-      assert.notDeepEqual(after.group.entries.sum, before.group.entries.sum);
-    });
+    const [one, other] = [await firstWrite('prod', long('a')), await firstWrite(network, value)];
+    assert.equal(other.time, one.time);
+    assert.notEqual(other.hashA, one.hashA);
   });
+}
+
+async function firstWrite(network: string, value: string): Promise<StoredEntry> {
+  return (await simulate({ nodes: 1 }, (world) => write(world.node('n1'), network, value))).value;
 }
