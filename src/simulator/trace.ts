@@ -233,6 +233,13 @@ export function compareTraces(left: Trace, right: Trace): TraceDifference | null
   return null;
 }
 
+/** Returns a short hex SHA-256 of the parts. */
+export function digestOf(...parts: readonly (string | Uint8Array)[]): string {
+  const hash = nodeSha256();
+  for (const part of parts) hash.update(part);
+  return hash.digest().slice(0, 16);
+}
+
 function checkTrace(argument: string, value: unknown): void {
   checkArgument(value instanceof Trace, argument, value, 'a Trace, such as `result.trace`');
 }

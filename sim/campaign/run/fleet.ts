@@ -13,6 +13,8 @@ import { judgeDelete } from './prompt.ts';
 interface Joined {
   /** When it was asked for, in virtual milliseconds. */
   readonly sinceMs: number;
+  /** Whether the node knew no other member of the network at that time. */
+  readonly wasAlone: boolean;
   /** Null until the handle is there. */
   handle: Network | null;
 }
@@ -135,6 +137,8 @@ export class Fleet {
       world.note(`${name} runs the first release`);
     }
     const node = await world.spawn({ name, host, join: false, config: this.options(), ...disk });
+    if (isReleased)
+      world.checks?.tables.departures.allowEarlyEviction(world.checks.lifeOf(node.db));
     const vessel: Vessel = {
       node,
       isReleased,
@@ -198,7 +202,8 @@ export class Fleet {
   /** Joins a network; then runs with the handle, at once or after the first exchange. */
   enter(vessel: Vessel, network: string, waitForSync: boolean, then: () => void): void {
     if (vessel.networks.has(network)) return;
-    const joined: Joined = { sinceMs: this.world.now, handle: null };
+    const wasAlone = vessel.node.db.peers(network).length === 0;
+    const joined: Joined = { sinceMs: this.world.now, wasAlone, handle: null };
     vessel.networks.set(network, joined);
     this.world.note(`${vessel.node.name} enters ${network}${waitForSync ? '' : ' at once'}`);
     void vessel.node.db.joinNetwork(network, { waitForSync }).then((handle) => {

@@ -6,7 +6,7 @@ import { startForger } from './forger.ts';
 import type { Plan, Settings } from './plan.ts';
 import { NO_MTU } from './plan.ts';
 import { ownProblems, readProblems } from './reads.ts';
-import { releasedFactory } from './released.ts';
+import { hasSkippedFirstSync, releasedFactory } from './released.ts';
 import { enter, take } from './steps.ts';
 
 /*
@@ -131,7 +131,10 @@ async function calm(fleet: Fleet): Promise<{ calmMs: number; calmShare: number }
     if (isOver && world.checks?.problems().length === 0 && readProblems(fleet).length === 0) break;
     await world.sleep(250);
   }
-  await world.converge({ withinMs: Math.max(0, boundMs - (world.now - start)) });
+  const isExcused = settings.isPrompt && hasSkippedFirstSync(fleet);
+  if (isExcused) fleet.count('first syncs skipped by the first release');
+  const leftMs = (isExcused ? safeMs : boundMs) - (world.now - start);
+  await world.converge({ withinMs: Math.max(0, leftMs) });
   const calmMs = world.now - start;
   requireNone('all agree, but not with the writes', readProblems(fleet));
   world.note(`all agree after ${calmMs.toFixed(0)} ms`);

@@ -46,6 +46,7 @@ interface View {
 export class Departures {
   readonly #views = new Map<string, View>();
   readonly #guests = new Set<string>();
+  readonly #earlyEvictors = new Set<string>();
   /** Where processes of a name have run. */
   readonly #endpoints = new Map<string, Set<string>>();
   /** How many processes of a name have run. */
@@ -70,6 +71,11 @@ export class Departures {
   /** Marks a name as used by an unwatched process. */
   addGuest(guest: string): void {
     this.#guests.add(guest);
+  }
+
+  /** Lets a process drop a node as soon as another name has its address, as the first release does. */
+  allowEarlyEviction(life: string): void {
+    this.#earlyEvictors.add(life);
   }
 
   /** Whether all processes with this name are watched, so that all their announcements are known. */
@@ -163,9 +169,9 @@ export class Departures {
       view.farewells.set(node, time);
       return;
     }
-    const hasFailed = !isThere(view.members.get(node));
+    const mayEvict = !isThere(view.members.get(node)) || this.#earlyEvictors.has(fact.life);
     for (const [name, member] of view.members) {
-      if (!hasFailed || name === node || member.endpoint !== endpoint || !isThere(member)) continue;
+      if (!mayEvict || name === node || member.endpoint !== endpoint || !isThere(member)) continue;
       if (!this.isWatched(name) || this.#endpoints.get(name)?.has(endpoint) === true) return;
     }
     fail(fact, `${node} has neither announced a new leave, nor failed and lost its address`);

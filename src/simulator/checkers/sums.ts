@@ -1,6 +1,6 @@
 import { bytesOf } from '../../codec/index.ts';
 import type { EntryStore, StoredEntry, Sum } from '../../networkdb/index.ts';
-import { nodeSha256 } from '../../runtime/node/index.ts';
+import { digestOf } from '../trace.ts';
 import type { Checker } from './checker.ts';
 import { CheckError } from './checker.ts';
 import type { Fact, SumFact } from './facts.ts';
@@ -91,10 +91,4 @@ function entryDigest(entry: StoredEntry): string {
     digests.set(entry, digest);
   }
   return digest;
-}
-
-function digestOf(...parts: readonly (string | Uint8Array)[]): string {
-  const hash = nodeSha256();
-  for (const part of parts) hash.update(part);
-  return hash.digest().slice(0, 16);
 }
