@@ -1,4 +1,3 @@
-import type { DecipherGCM } from 'node:crypto';
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 
 import { CodecError } from '../../runtime/errors.ts';
@@ -168,7 +167,7 @@ export function openEnvelope(
  * Verifies the tag. Node reports a wrong tag only by throwing, and outsiders decide how often that
  * happens, so the error gets no stack trace. `Reflect.set` does not throw if `Error` is frozen.
  */
-function isAuthentic(decipher: DecipherGCM): boolean {
+function isAuthentic(decipher: { final(): unknown }): boolean {
   const limit = Error.stackTraceLimit;
   Reflect.set(Error, 'stackTraceLimit', 0);
   try {
