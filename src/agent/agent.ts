@@ -156,6 +156,7 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
   };
 
   const lost = (code: number, reason: string): void => {
+    if (code === TOO_LARGE) return end(fault('ERR_MESSAGE_TOO_LARGE', 'the state is too large'));
     socket = null;
     cancelNext();
     cancelTimeout();
@@ -168,13 +169,14 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
       if (each.isSent)
         each.end(fault('ERR_REQUEST_LOST', 'the connection ended before the answer'));
     }
-    setStatus('connecting', error);
     const most = Math.min(
       MAX_BACKOFF_MS,
       Math.max(100 * 2 ** failures, failures === 0 ? spreadMs : 0),
     );
-    if (status === 'connecting') cancelNext = after(random() * most, dial);
+    cancelNext = after(random() * most, dial);
     failures += 1;
+    // Listeners run last, because they may throw or close the agent.
+    setStatus('connecting', error);
   };
 
   /** Gives up on the gateway unless it answers in time. */
@@ -208,10 +210,11 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
       cancelNext = after(next, beat);
       spreadMs = message.spread ?? 0;
       failures = 0;
-      if (status === 'connected') return;
-      setStatus('connected');
+      if (status === 'connected') return clearRevoked();
+      status = 'connected';
       sendState();
       for (const each of pending.values()) transmit(each);
+      emit({ kind: 'status', status });
     } else if (message.ask !== undefined) beat();
     else if (message.gateways !== undefined) known = message.gateways;
     else if (table !== undefined) update(table, message);
@@ -248,6 +251,13 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
     if (error)
       emit({ kind: 'table', table, error: fault(error, `the table is too large: ${table}`) });
     else emit({ kind: 'table', table, keys: [...keys] });
+  };
+
+  /** All snapshots arrive before the first heartbeat's answer. The agent has lost any other table. */
+  const clearRevoked = (): void => {
+    for (const [table, map] of tables) {
+      if (map.size > 0 && !synced.has(table)) update(table, { all: [] });
+    }
   };
 
   const transmit = (request: Pending): void => {
@@ -362,6 +372,7 @@ function fault(code: string, message: string): AgentError {
   return Object.assign(new Error(message), { code });
 }
 
+const TOO_LARGE = 1009;
 const REFUSED = 4403;
 const TIMEOUT_MS = 5_000;
 const MAX_BACKOFF_MS = 30_000;

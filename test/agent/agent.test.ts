@@ -179,3 +179,35 @@ test('the agent imports nothing, and is smaller than 3 KB compressed', (t) => {
   t.diagnostic(`${sizeBytes} bytes`);
   assert.ok(sizeBytes < 3_000, `${sizeBytes} bytes`);
 });
+
+test('a listener that throws stops neither waiting requests nor the reconnect', async () => {
+  const { agent, sockets, pending } = started({ gateways: ['wss://gw.example.com/'] });
+  const answer = agent.request('x');
+  agent.listen(() => assert.fail('listener'));
+  assert.throws(() => sockets[0]!.receive({ next: 5_000 }), /listener/);
+  assert.deepEqual(sockets[0]!.sent, ['{"ask":1,"body":"x"}']);
+  assert.throws(() => sockets[0]!.onclose?.({ code: 1006, reason: '' }), /listener/);
+  await assert.rejects(answer, { code: 'ERR_REQUEST_LOST' });
+  [...pending][0]!.run();
+  assert.equal(sockets.length, 2);
+});
+
+test('a table that the new gateway does not send is emptied at the first heartbeat', () => {
+  const { agent, sockets, pending } = started({ gateways: ['wss://gw.example.com/'] });
+  for (const table of ['kept', 'revoked']) sockets[0]!.receive({ table, all: [['a', 1]] });
+  sockets[0]!.onclose?.({ code: 1006, reason: '' });
+  [...pending][0]!.run();
+  sockets[1]!.receive({ next: 5_000 });
+  assert.equal(agent.table('kept').size, 1);
+  sockets[1]!.receive({ table: 'kept', all: [['a', 1]] });
+  sockets[1]!.receive({ next: 5_000 });
+  assert.deepEqual([agent.table('kept').size, agent.table('revoked').size], [1, 0]);
+});
+
+test('a frame above the size limit closes the agent with a code', async () => {
+  const { agent, sockets, pending } = started({ gateways: ['wss://gw.example.com/'] });
+  const answer = agent.request('x');
+  sockets[0]!.onclose?.({ code: 1009, reason: '' });
+  assert.equal(pending.size, 0);
+  await assert.rejects(answer, { code: 'ERR_MESSAGE_TOO_LARGE' });
+});
