@@ -196,7 +196,9 @@ class PresenceFeed<T> implements Feed<PresenceChanges<T>> {
   }
 
   changed(slot: Slot): void {
-    this.#changed.add(slot);
+    // An entry that came and went unread leaves nothing behind, however long the reader pauses.
+    if (slot.present === null && !this.#reported.has(slot)) this.#changed.delete(slot);
+    else this.#changed.add(slot);
     this.#listener.news();
   }
 

@@ -154,7 +154,7 @@ test('a slow reader gets the net changes since its last read', async () => {
     }
     tracked[0]!.end();
     presence!.track('brief', { tab: 'x' }).end();
-    assert.equal(watch.bufferedCount, 251);
+    assert.equal(watch.bufferedCount, 250);
     const changes = [(await watch.next()).value!, (await watch.next()).value!];
     assert.equal(changes[0]!.leaves[0]?.id, 'u0');
     assert.ok(changes.every(({ updates }) => updates.every(({ state }) => state.tab === '20')));
@@ -190,5 +190,18 @@ test('invalid arguments are rejected and undecodable states are skipped', async 
     assert.throws(() => b!.entries(), { code: 'ERR_CLOSED' });
     assert.equal((await watch.next()).value?.joins.length, 1);
     assert.equal((await watch.next()).done, true);
+  });
+});
+
+test('a reader that pauses keeps nothing for entries that came and went', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const presence = online(await joined(world))[0]!;
+    const ann = presence.track('ann', { tab: 'a' });
+    const watch = presence.watch();
+    await watch.next();
+    for (let at = 0; at < 100; at += 1) presence.track(`guest ${at}`, { tab: 'b' }).end();
+    ann.end();
+    assert.equal(watch.bufferedCount, 1);
+    assert.deepEqual(shown((await watch.next()).value?.leaves ?? []), ['ann a up']);
   });
 });
