@@ -144,7 +144,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
       ...{ clock, random, counters, logger, localName, presence, graceMs },
       directory: this.#directory,
       subscriptions: this.#subscriptions,
-      viewsOf: (id) => tables?.({ id }) ?? [],
+      viewsOf: (id) => this.#subscriptions.resolve(tables?.({ id }) ?? []),
       ask: (id, body, delayMs) => this.#requests.ask(id, body, delayMs),
       requestsPerSecond: options.requestsPerSecond ?? 100,
       onSweep: () => {

@@ -84,7 +84,7 @@ function hasOnly(value: object, fields: readonly string[]): boolean {
   return Object.keys(value).every((field) => fields.includes(field));
 }
 
-/** Close codes. 44xx is final; after any other code the agent reconnects. */
+/** Close codes. 44xx is final; after the others the agent reconnects. */
 const REFUSALS = {
   message: [4400, 'ERR_AGENT_MESSAGE'],
   refused: [4403, 'ERR_AGENT_REFUSED'],

@@ -35,11 +35,13 @@ export class RequestRouter {
   readonly #logger: Logger;
   readonly #channel: Channel<RelayMessage>;
   readonly #pending = new Map<number, Pending>();
-  #count = 0;
+  #count: number;
 
   constructor(parts: RequestParts, signal: AbortSignal) {
     this.#parts = parts;
     this.#logger = parts.network.logger;
+    // The leader may still answer requests from before a restart. Their numbers must not match new ones.
+    this.#count = parts.network.random.uint32() * 2 ** 20;
     this.#channel = parts.network.channel('requests', json(readRelayMessage));
     void this.#listen(signal);
   }
@@ -107,7 +109,9 @@ export class RequestRouter {
   /** The handler's errors may contain secrets, so the agent receives only a code. */
   async #handle(id: string, body: unknown): Promise<Answer> {
     try {
-      return JSON.stringify({ body: (await this.#parts.handle(id, body)) ?? null });
+      const answer = JSON.stringify({ body: (await this.#parts.handle(id, body)) ?? null });
+      if (answer === '{}') throw new TypeError('the answer cannot be serialized as JSON');
+      return answer;
     } catch (error) {
       this.#logger.error({ agent: id, error }, 'gateway: onRequest threw');
       return FAILED;

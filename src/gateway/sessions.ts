@@ -55,6 +55,8 @@ interface Session<State> {
   /** Null while the agent is disconnected. */
   link: Link | null;
   readonly views: readonly TableView[];
+  /** Bytes queued on admission. They do not count against the agent's unread answers. */
+  snapshotBytes: number;
   /** When to probe the agent, and when to declare it down. */
   probeAt: number;
   downAt: number;
@@ -129,6 +131,7 @@ export class Sessions<State> {
     this.#guard(session, () => {
       for (const view of session.views) this.#parts.subscriptions.subscribe(link, view);
     });
+    session.snapshotBytes = link.waitingBytes;
     return {
       message: (text) => {
         if (session.link === link) this.#guard(session, () => this.#receive(session, link, text));
@@ -185,6 +188,7 @@ export class Sessions<State> {
       record,
       link,
       views,
+      snapshotBytes: 0,
       tracked: previous?.tracked ?? null,
       publishTimer: null,
       probeAt: Infinity,
@@ -244,7 +248,8 @@ export class Sessions<State> {
       link.send(`{"answer":${ask},${given.slice(1)}`);
     };
     // The agent sends requests but does not read the answers.
-    if (link.waitingBytes > MAX_UNREAD_BYTES) return this.#evict(session, 'limit');
+    const unreadBytes = link.waitingBytes - session.snapshotBytes;
+    if (unreadBytes > MAX_UNREAD_BYTES) return this.#evict(session, 'limit');
     const { requests } = session;
     if (requests.pending >= MAX_PENDING_REQUESTS) {
       return this.#isAllowed(session)

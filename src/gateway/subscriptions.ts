@@ -1,4 +1,4 @@
-import type { Table } from '../networkdb/index.ts';
+import { Table } from '../networkdb/index.ts';
 import type { Clock, Counters, Link, Logger, Timer } from '../runtime/index.ts';
 import { MAX_UNREAD_BYTES } from './messages.ts';
 import type { PrefixListener } from './prefix-watch.ts';
@@ -7,7 +7,7 @@ import type { TableView, ViewSnapshot } from './views.ts';
 import { encodeChanges, encodeSnapshot, MAX_VIEW_ENTRIES } from './views.ts';
 
 /*
- * Sends tables to agents. Agents with the same table handle and prefix share a feed, which encodes
+ * Sends tables to agents. Agents with the same table, codec and prefix share a feed, which encodes
  * each message once. Names cannot identify a feed: two networks may have tables of the same name.
  *
  *   change ──> waiting ──> next 100 ms tick, or 100 keys ──> ready ──> sent
@@ -57,6 +57,20 @@ export class Subscriptions {
     this.#parts = parts;
   }
 
+  /**
+   * Checks and copies the result of the `tables` callback. Equivalent handles are replaced by the one
+   * that is already watched, so the callback may open its tables for each agent.
+   */
+  resolve(views: readonly TableView[]): readonly TableView[] {
+    const rule = 'tables must return an array of { table, prefix }, and cannot be async';
+    if (!(Symbol.iterator in views)) throw new TypeError(rule);
+    return Array.from(views, ({ table, prefix }) => {
+      const isPrefix = prefix === undefined || typeof prefix === 'string';
+      if (!(table instanceof Table) || !isPrefix) throw new TypeError(rule);
+      return { table: this.#sharedHandle(table), prefix };
+    });
+  }
+
   /** Sends a snapshot of the view, and its changes from then on. */
   subscribe(link: Link, view: TableView): void {
     const known = this.#watchOf(view)?.get(view.prefix ?? '');
@@ -99,6 +113,12 @@ export class Subscriptions {
     for (const each of [this.#watches, this.#waiting, this.#ready, this.#behind]) each.clear();
     this.#tickTimer?.cancel();
     this.#sendTimer?.cancel();
+  }
+
+  #sharedHandle(table: Table<unknown>): Table<unknown> {
+    if (this.#watches.has(table)) return table;
+    for (const watched of this.#watches.keys()) if (watched.readsLike(table)) return watched;
+    return table;
   }
 
   #watchOf({ table, prefix = '' }: TableView): PrefixWatch<Feed> | undefined {

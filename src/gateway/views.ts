@@ -4,7 +4,7 @@ import { utf8 } from '../runtime/index.ts';
 
 /** The part of a table that an agent may see. */
 export interface TableView {
-  /** Values must be serializable as JSON. Reuse one handle for all agents, so that they share a watch. */
+  /** Values must be serializable as JSON. Handles of one table share a watch if they have the same codec. */
   // eslint-disable-next-line @typescript-eslint/no-explicit-any
   readonly table: Table<any>;
   /** Only keys with this prefix. Agent ids contain no slash, so `${id}/` never covers another agent. */

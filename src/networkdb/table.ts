@@ -216,6 +216,18 @@ export class Table<T> {
       : engine.watchAs(filter, options, map);
   }
 
+  /** Whether both handles read the same entries in the same way. @internal */
+  readsLike(other: Table<unknown>): boolean {
+    const [own, theirs] = [this.#parts, other.#parts];
+    return (
+      own.codec === theirs.codec &&
+      own.name === theirs.name &&
+      own.engine === theirs.engine &&
+      own.options.onUnreadable === theirs.options.onUnreadable &&
+      this.#space === other.#space
+    );
+  }
+
   #at(key: string): EntryAddress {
     if (typeof key !== 'string') checkName('key', key);
     return { network: this.#space, table: this.name, key };

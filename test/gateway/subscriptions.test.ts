@@ -118,3 +118,68 @@ slow('agents get a snapshot when the watch overflows', async () => {
     assert.deepEqual(batches(link).at(-1), [['count', 0]]);
   });
 });
+
+test('handles opened in the tables callback share watches, unless their codecs differ', async (t) => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const prod = await world.node('n1').db.joinNetwork('prod');
+    const table = prod.table('news', json());
+    const redacted = json(() => 'hidden');
+    const { enter } = await gatewayOf(world, {
+      tables: ({ id }) => [{ table: prod.table('news', id === 'guest' ? redacted : json()) }],
+    });
+    const watch = t.mock.method(Object.getPrototypeOf(table) as typeof table, 'watch');
+    const [first, ...links] = [await enter('ann'), await enter('bob'), await enter('guest')];
+    first.drop();
+    table.set('a', 'secret');
+    await world.sleep(200);
+    assert.deepEqual(links.map(batches), [[[['a', 'secret']]], [[['a', 'hidden']]]]);
+    for (const link of links) link.drop();
+    assert.deepEqual(
+      watch.mock.calls.map((call) => call.arguments[0]?.signal?.aborted),
+      [true, true],
+    );
+  });
+});
+
+test('an invalid result of the tables callback refuses the agent before it is listed', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json());
+    const results = [Promise.resolve([]), { table }, [undefined], [table], [{ table, prefix: 1 }]];
+    const { gateway, enter } = await gatewayOf(world, {
+      tables: ({ id }) => results[Number(id)] as never,
+    });
+    for (const at of results.keys()) assert.equal((await enter(`${at}`)).end, '4500 ERR_INTERNAL');
+    assert.deepEqual(gateway.agents.list(), []);
+  });
+});
+
+test('a subscription ends with its link even if the caller has changed its views', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json());
+    const views = [{ table }];
+    const link = await (await gatewayOf(world, { tables: () => views })).enter('ann');
+    views.pop();
+    link.drop();
+    table.set('a', 1);
+    await world.sleep(200);
+    assert.deepEqual(batches(link), []);
+  });
+});
+
+test('agents follow a table after their gateway leaves its network and joins again', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { db } = world.node('n1');
+    const prod = await db.joinNetwork('prod');
+    const table = prod.table('news', json());
+    table.set('old', 0);
+    const fleet = new SimFleet(world, { tables: () => [{ table }] });
+    await fleet.serve(world.node('n1'));
+    const map = fleet.connect('ann').table('news');
+    await world.sleep(200);
+    prod.leave();
+    await world.sleep(2_000);
+    (await db.joinNetwork('prod')).table('news', json()).set('new', 1);
+    await world.sleep(5_000);
+    assert.deepEqual([...map], [['new', 1]]);
+  });
+});

@@ -24,8 +24,16 @@ export const bytes: TableCodec<Uint8Array> = Object.freeze({
   decode: (value: Uint8Array): Uint8Array => value,
 });
 
-/** Creates a codec for UTF-8 strings. */
+// Codecs without parameters are created once, so that `Table.readsLike` can compare them.
+const UTF8 = createUtf8();
+const PLAIN_JSON = createJson();
+
+/** Returns the codec for UTF-8 strings. */
 export function utf8(): TableCodec<string> {
+  return UTF8;
+}
+
+function createUtf8(): TableCodec<string> {
   const encoder = new TextEncoder();
   const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
   return Object.freeze({
@@ -45,6 +53,10 @@ export function utf8(): TableCodec<string> {
  * @throws StateError `ERR_ARGUMENT_INVALID` if the schema has an unsupported form
  */
 export function json<T>(schema?: Schema<T>): TableCodec<T> {
+  return schema === undefined ? (PLAIN_JSON as TableCodec<T>) : createJson(schema);
+}
+
+function createJson<T>(schema?: Schema<T>): TableCodec<T> {
   const text = utf8();
   const check = schema === undefined ? null : checkOf(schema);
   const parse = (encoded: string): T => {

@@ -1,0 +1,56 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { SimFleet } from '../../sim/agents/fleet.ts';
+import { json } from '../../src/index.ts';
+import { simulate } from '../../src/simulator/index.ts';
+import type { TestLink } from './test-link.ts';
+import { gatewayOf } from './test-link.ts';
+
+const leader = (): string => 'n2';
+
+function answers({ sent }: TestLink): string[] {
+  return sent.filter((text) => text.startsWith('{"answer"'));
+}
+
+test('a late answer does not reach another agent after the gateway restarts', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const onRequest = (id: string): Promise<string> => world.sleep(5_000).then(() => `for ${id}`);
+    await new SimFleet(world).serve(world.node('n2'), { leader, onRequest });
+    const old = await gatewayOf(world, { leader });
+    (await old.enter('ann')).handlers?.message('{"ask":1}');
+    await world.sleep(500);
+    old.gateway.close();
+    const bob = await (await gatewayOf(world, { leader })).enter('bob');
+    bob.handlers?.message('{"ask":1}');
+    await world.sleep(6_000);
+    assert.deepEqual(answers(bob), ['{"answer":1,"body":"for bob"}']);
+  });
+});
+
+test('an answer that JSON cannot represent fails the request', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const link = await (await gatewayOf(world, { onRequest: () => leader })).enter('ann');
+    link.handlers?.message('{"ask":1}');
+    await world.sleep(1);
+    assert.deepEqual(answers(link), ['{"answer":1,"error":"ERR_REQUEST_FAILED"}']);
+  });
+});
+
+test('an agent may send a request while it downloads its first snapshot', async (t) => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json());
+    for (let at = 0; at < 400; at += 1) table.set(`k${at}`, 'x'.repeat(800));
+    const { open } = await gatewayOf(world, { tables: () => [{ table }], onRequest: () => 1 });
+    const link = open();
+    const send = t.mock.method(link, 'send', ({ length }: string | Uint8Array) => {
+      link.waitingBytes += length;
+    });
+    link.handlers?.message('{"hello":{"token":"ann","session":"s","dial":1}}');
+    await world.sleep(1);
+    send.mock.restore();
+    link.handlers?.message('{"ask":1}');
+    await world.sleep(1);
+    assert.deepEqual(answers(link), ['{"answer":1,"body":1}']);
+  });
+});
