@@ -10,6 +10,7 @@ import {
   wrapGossip,
 } from '../../codec/index.ts';
 import type { Attachment } from '../store/attachments.ts';
+import { encodeSum } from '../store/entries/sums.ts';
 import type { HandlerParts } from './handlers.ts';
 import { drop, handleNetworkEvent, handleNodeEvent } from './handlers.ts';
 import type { TableState } from '../engine/table-state.ts';
@@ -30,6 +31,16 @@ const FRAME_BYTES = 1_024;
 const ENTRY_BYTES = 64;
 
 const NO_BYTES = new Uint8Array(0);
+
+/**
+ * Returns the sum of the attachments. A periodic push/pull between members with equal sums carries none.
+ *
+ * It leaves out leaves and the attachments of failed nodes, because a later member never learns of those.
+ * A missed leave still shows, as a join that only one side counts.
+ */
+export function attachmentSum({ attachments, localName }: TableState): Uint8Array {
+  return encodeSum(attachments.sum(localName));
+}
 
 /**
  * Encodes all known attachments for a peer.

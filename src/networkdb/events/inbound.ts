@@ -1,6 +1,8 @@
+import type { ComparedSpace } from '../../codec/index.ts';
 import {
   CompoundReader,
   decodeBulkSync,
+  decodeComparison,
   decodeGossip,
   decodeNetworkEvent,
   decodeNodeEvent,
@@ -34,12 +36,17 @@ const MAX_INLINE_BYTES = 2_048;
 /** Slice budget charged per event, on top of its size. */
 const PART_BYTES = 32;
 
+/** A larger summary in a bulk sync is ignored, because it stays in memory until the answer is sent. */
+const MAX_SUMMARY_BYTES = 8_192;
+
 /** How a message arrived, and its sender's address if known. */
 interface Source {
   readonly path: EventPath;
   readonly from: Address | undefined;
   /** The sender's name, for a bulk sync. */
   readonly sender?: string;
+  /** Set while a bulk sync is read: the sums of what its sender already holds. */
+  summary?: readonly ComparedSpace[];
 }
 
 const STREAM: Source = { path: 'stream', from: undefined };
@@ -276,6 +283,10 @@ export class Inbound {
       case GOSSIP_TYPE.bulkSync:
         return this.#bulkSync(data, source.path);
       case GOSSIP_TYPE.comparison:
+        if (source.path === 'bulk-sync') {
+          if (data.length <= MAX_SUMMARY_BYTES) source.summary = decodeComparison(data).spaces;
+          return;
+        }
         return this.#parts.comparison.message(
           data,
           source.from === undefined ? 'stream' : 'packets',
@@ -302,12 +313,12 @@ export class Inbound {
     if (time > 0) state.tableClock.witness(time);
     const isRepair = message.networks.length === 0;
     const kind = isRepair ? 'repair' : 'bulk-sync';
-    const source = { path: kind, from: undefined, sender: message.node } as const;
+    const source: Source = { path: kind, from: undefined, sender: message.node };
     const end = this.#bulkSyncs.begin(message.node);
     this.#workStream(message.payload, source, (isHandled) => {
       end(() => {
         if (isRepair) comparison.applied(message.node);
-        if (isHandled) bulkSync.applied(message, time);
+        if (isHandled) bulkSync.applied(message, time, source.summary);
         else bulkSync.dropped(message.node);
       });
     });

@@ -116,6 +116,7 @@ export function delegatesOf(events: MembershipEvents, goLevel: number | null): M
       onUserMessage: events.message.bind(events),
       getBroadcasts: events.getBroadcasts.bind(events),
       hasBroadcasts: events.hasBroadcasts.bind(events),
+      stateSum: events.stateSum.bind(events),
       localState: events.localState.bind(events),
       mergeRemoteState: events.mergeRemoteState.bind(events),
     },

@@ -11,7 +11,7 @@ import type { Inbound } from './inbound.ts';
 import type { StandingAcceptor } from '../../memberlist/index.ts';
 import type { Channels } from '../channels/channels.ts';
 import type { ClusterNode, MembershipEvents } from '../config/ports.ts';
-import { localPushPull } from './attachment-exchange.ts';
+import { attachmentSum, localPushPull } from './attachment-exchange.ts';
 import type { NodeRecord } from '../store/nodes.ts';
 import { compareBytes } from '../store/order.ts';
 import type { StreamSpread } from '../gossip/stream-gossip.ts';
@@ -120,6 +120,10 @@ export class MembershipHandler implements MembershipEvents {
 
   hasBroadcasts(): boolean {
     return !this.#parts.state.isClosed && this.#parts.broadcasts.hasClusterNews;
+  }
+
+  stateSum(): Uint8Array {
+    return attachmentSum(this.#parts.state);
   }
 
   localState(join: boolean): Uint8Array {

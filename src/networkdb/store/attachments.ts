@@ -1,4 +1,6 @@
 import { StateError } from '../../runtime/index.ts';
+import type { Sum } from './entries/sums.ts';
+import { addSum, hashOf, noSum } from './entries/sums.ts';
 import { sortedTexts } from './order.ts';
 import type { PresenceWatcher } from './presence-watcher.ts';
 
@@ -42,6 +44,8 @@ export class Attachments {
   readonly #sorted = new Map<string, readonly string[]>();
   readonly #networkUses = new Map<string, number>();
   readonly #encoded = new Map<string, Uint8Array>();
+  /** Sum of the attachments of the peers that are participants. */
+  readonly #peerSum = noSum();
 
   /** Number of networks that we are on. */
   get joinedCount(): number {
@@ -137,6 +141,7 @@ export class Attachments {
     const into = attachment.isLeaving ? this.#left : this.#peers;
     const networks = into.get(node) ?? new Map<string, Attachment>();
     into.set(node, networks.set(network, attachment));
+    this.#count(node, network, 1);
     if (!attachment.isLeaving) {
       this.#networkUses.set(network, (this.#networkUses.get(network) ?? 0) + 1);
     }
@@ -203,15 +208,33 @@ export class Attachments {
     const nodes = this.#participants.get(network) ?? new Set<string>();
     if (nodes.has(node)) return false;
     this.#participants.set(network, nodes.add(node));
+    this.#count(node, network, 1);
     this.#sorted.delete(network);
     return true;
   }
 
   removeParticipant(network: string, node: string): void {
+    this.#count(node, network, -1);
     const nodes = this.#participants.get(network);
     if (nodes?.delete(node) !== true) return;
     this.#sorted.delete(network);
     if (nodes.size === 0) this.#participants.delete(network);
+  }
+
+  /** The sum of the attachments of all participants, including this node. */
+  sum(localName: string): Sum {
+    const sum = { ...this.#peerSum };
+    for (const { network, time, isLeaving } of this.#own.values()) {
+      if (!isLeaving) addSum(sum, hashAttachment(localName, network, time));
+    }
+    return sum;
+  }
+
+  /** Adds or subtracts a peer's attachment, if the peer is a participant. */
+  #count(node: string, network: string, sign: 1 | -1): void {
+    const attachment = this.#peers.get(node)?.get(network);
+    if (attachment === undefined || !this.isParticipant(network, node)) return;
+    addSum(this.#peerSum, hashAttachment(node, network, attachment.time), sign);
   }
 
   *#attachmentsOf(node: string): Generator<[string, Attachment], void> {
@@ -221,6 +244,7 @@ export class Attachments {
 
   /** Removes a peer's attachment to a network. @returns whether it had one */
   #take(node: string, network: string): boolean {
+    this.#count(node, network, -1);
     const wasOn = takeFrom(this.#peers, node, network);
     if (!wasOn && !takeFrom(this.#left, node, network)) return false;
     this.#encoded.delete(node);
@@ -233,6 +257,10 @@ export class Attachments {
 }
 
 const NONE: ReadonlyMap<string, Attachment> = new Map();
+
+function hashAttachment(node: string, network: string, time: number): Sum {
+  return hashOf({ owner: node, network, table: '', text: '', time, isDeleted: false }, '');
+}
 
 function takeFrom(from: Map<string, ByNetwork>, node: string, network: string): boolean {
   const networks = from.get(node);

@@ -31,6 +31,8 @@ export class LimitWarnings {
   readonly #limits: TableLimits;
   readonly #throttle: WarningThrottle;
   readonly #listener: LimitReached;
+  /** The limit that most recently refused an entry. */
+  #refusing: keyof TableLimits | null = null;
 
   constructor(clock: Clock, limits: TableLimits, listener: LimitReached) {
     this.#limits = limits;
@@ -40,10 +42,20 @@ export class LimitWarnings {
 
   /** @param fields - context, such as the affected node or network */
   reached(name: keyof TableLimits, fields: Readonly<Record<string, unknown>> = {}): void {
+    if (name === 'maxEntries' || name === 'maxTombstones' || name === 'maxValueBytes')
+      this.#refusing = name;
     const option = `limits.${name}`;
     if (!this.#throttle.isDue('limit', option)) return;
     const limit = this.#limits[name];
     const message = `${option}: the limit of ${limit} is reached: ${CONSEQUENCES[name]}`;
     this.#listener(message, { option, limit, ...fields });
+  }
+
+  /** Warns that a repair cannot make the tables equal, because a limit refuses a member's entries. */
+  diverged(node: string): void {
+    if (this.#refusing === null || !this.#throttle.isDue('limit', 'diverged')) return;
+    const option = `limits.${this.#refusing}`;
+    const message = `${option}: tables will differ from those of ${node} until the limit is raised or entries are deleted`;
+    this.#listener(message, { option, limit: this.#limits[this.#refusing], node });
   }
 }

@@ -1,14 +1,15 @@
-import type { BulkSync as BulkSyncMessage } from '../../codec/index.ts';
-import { BulkSyncWriter } from '../../codec/index.ts';
+import type { BulkSync as BulkSyncMessage, ComparedSpace } from '../../codec/index.ts';
+import { BulkSyncWriter, encodeComparison, GOSSIP_TYPE, wrapGossip } from '../../codec/index.ts';
 import type { Address, Clock, Timer } from '../../runtime/index.ts';
 import { GossipError, sameAddress, StateError, TimeoutError } from '../../runtime/index.ts';
 import { FEATURE } from '../store/capabilities.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import type { Membership } from '../config/ports.ts';
+import { isInOrder, PARTS } from './ranges.ts';
 import { PeerSyncs } from './sync-stats.ts';
 import type { Slices } from '../store/slices.ts';
 import type { SyncScope } from './sync-content.ts';
-import { SyncWalk } from './sync-content.ts';
+import { summaryFor, SyncWalk } from './sync-content.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
@@ -59,6 +60,8 @@ export interface BulkSyncParts {
 /** The content that a peer requested. */
 interface Wanted {
   readonly networks: Set<string>;
+  /** The sums of what the peer already holds. */
+  readonly summary: readonly ComparedSpace[];
   readonly scope: SyncScope;
 }
 
@@ -164,7 +167,7 @@ export class BulkSync {
   }
 
   /** Handles a fully applied message, which may answer our requests and may itself be a request. */
-  applied(message: BulkSyncMessage, time: number): void {
+  applied(message: BulkSyncMessage, time: number, summary: readonly ComparedSpace[] = []): void {
     const scope = message.ownOnly === true ? 'own' : 'all';
     const { attachments } = this.#parts.state;
     this.#failPredecessors(message.node);
@@ -185,7 +188,8 @@ export class BulkSync {
       const isAlone = attachments.participants(network).length <= 2;
       if (own !== undefined && isAlone) own.hasMetPeers = true;
     }
-    this.#queueAnswer(message.node, message.networks, scope);
+    const networks = new Set(message.networks);
+    this.#queueAnswer(message.node, { networks, scope, summary: isUsable(summary) ? summary : [] });
   }
 
   /** Whether a message covers every wanted network that its sender is on. If not, it answers another request. */
@@ -219,12 +223,12 @@ export class BulkSync {
     if (deferred !== undefined) {
       deferred.timer.cancel();
       this.#unknownSenders.delete(node);
-      this.#queueAnswer(node, [...deferred.wanted.networks], deferred.wanted.scope);
+      this.#queueAnswer(node, deferred.wanted);
     } else if (recent !== undefined && address !== undefined) {
       const isRecent = this.#parts.clock.now() - recent.at < UNKNOWN_SENDER_MS;
       if (!isRecent || sameAddress(recent.address, address)) return;
       this.#answering.delete(node);
-      this.#queueAnswer(node, [...recent.wanted.networks], recent.wanted.scope);
+      this.#queueAnswer(node, recent.wanted);
     }
   }
 
@@ -251,7 +255,7 @@ export class BulkSync {
     for (const pending of [...(this.#pending.get(peer) ?? [])]) pending.finish(error);
   }
 
-  #queueAnswer(peer: string, networks: readonly string[], scope: SyncScope): void {
+  #queueAnswer(peer: string, request: Wanted): void {
     const { state } = this.#parts;
     const queued = this.#answers.get(peer);
     if (queued === undefined && this.waitingAnswers >= state.options.limits.maxWaitingAnswers) {
@@ -260,25 +264,27 @@ export class BulkSync {
       return;
     }
     if (state.nodes.get(peer) === undefined) {
-      this.#deferRequest(peer, networks, scope);
+      this.#deferRequest(peer, request);
       return;
     }
-    this.#answers.set(peer, this.#joinWanted(queued, networks, scope));
+    this.#answers.set(peer, this.#joinWanted(queued, request));
     this.#pumpAnswers();
   }
 
   /** Merges a peer's queued requests. One answer with a later time satisfies them all. */
-  #joinWanted(earlier: Wanted | undefined, networks: readonly string[], scope: SyncScope): Wanted {
+  #joinWanted(earlier: Wanted | undefined, { networks, scope, summary }: Wanted): Wanted {
     const { attachments } = this.#parts.state;
-    const joined = networks.filter((name) => attachments.joined(name) !== undefined);
+    const joined = [...networks].filter((name) => attachments.joined(name) !== undefined);
     return {
       networks: new Set([...(earlier?.networks ?? []), ...joined]),
       scope: earlier?.scope === 'all' ? 'all' : scope,
+      // An earlier summary may be out of date.
+      summary,
     };
   }
 
   /** Holds a request from an unknown node. A joiner's stream often arrives before the gossip about it. */
-  #deferRequest(peer: string, networks: readonly string[], scope: SyncScope): void {
+  #deferRequest(peer: string, request: Wanted): void {
     const { clock, state } = this.#parts;
     const earlier = this.#unknownSenders.get(peer);
     earlier?.timer.cancel();
@@ -286,7 +292,7 @@ export class BulkSync {
       this.#unknownSenders.delete(peer);
       state.counters.add('tables.sync.unanswered');
     });
-    const wanted = this.#joinWanted(earlier?.wanted, networks, scope);
+    const wanted = this.#joinWanted(earlier?.wanted, request);
     this.#unknownSenders.set(peer, { wanted, timer });
   }
 
@@ -306,7 +312,8 @@ export class BulkSync {
     this.#answering.add(peer);
     this.#recordAnswer(peer, wanted);
     const networks = [...wanted.networks];
-    this.#send({ peer, networks, scope, isRequest: false }, (error) => {
+    const summary = scope === 'own' ? wanted.summary : [];
+    this.#send({ peer, networks, scope, summary, isRequest: false }, (error) => {
       this.#answering.delete(peer);
       counters.add(error === null ? 'tables.sync.answered' : 'tables.sync.answerFailed');
       this.peerSyncs.note(peer, error === null ? 'answered' : 'answerFailed', null);
@@ -315,7 +322,8 @@ export class BulkSync {
   }
 
   /** Drops a queued request that this answer covers. The last chunk's time is later, so it answers both. */
-  #serve({ peer, networks, scope }: Exchange): void {
+  #serve({ peer, networks, scope, summary = [] }: Exchange): void {
+    if (summary.length > 0) return;
     const queued = this.#answers.get(peer);
     if (queued === undefined || (scope === 'own' && queued.scope === 'all')) return;
     if ([...queued.networks].every((name) => networks.includes(name))) this.#answers.delete(peer);
@@ -336,7 +344,7 @@ export class BulkSync {
 
   #send(exchange: Exchange, done: SyncDone): void {
     const { state, slices } = this.#parts;
-    const { peer, networks, scope, owners = null, entries = null } = exchange;
+    const { peer, networks, scope, owners = null, entries = null, summary = [] } = exchange;
     const record = state.nodes.get(peer);
     if (record === undefined || record.state === 'left') {
       done(new StateError('ERR_MEMBER_UNKNOWN', `cannot sync with ${peer}`, { peer }));
@@ -346,7 +354,7 @@ export class BulkSync {
     const holdsLasting = owners === null && state.nodes.announces(peer, FEATURE.lastingEntries);
     const isFew = state.store.lastingCount(networks) <= MAX_LASTING_IN_EVERY_ANSWER;
     const lasting = !holdsLasting ? 'none' : isFew && !exchange.isRequest ? 'all' : scope;
-    const content = { networks, scope, owners, entries, hasAttachments, lasting } as const;
+    const content = { networks, scope, owners, entries, hasAttachments, lasting, summary } as const;
     const walk = new SyncWalk(state, content);
     const head = {
       node: state.localName,
@@ -372,6 +380,7 @@ export class BulkSync {
     const isRequest = chunk.isRequest && isLast;
     const time = isLast ? state.tableClock.increment() : 0;
     if (isLast && !chunk.isRequest) this.#serve(chunk);
+    if (isRequest && chunk.scope === 'own') this.#addSummary(chunk);
     const message = chunk.writer.finish({ time, isRequest });
     state.counters.add('tables.sync.bytes', message.length);
     const pending = isRequest ? this.#register(chunk, time, done) : null;
@@ -386,6 +395,17 @@ export class BulkSync {
       else if (isLast) done(null);
       else nextChunk();
     });
+  }
+
+  /** Adds the sums of what we already hold to a request for one network. */
+  #addSummary({ peer, networks: [network, ...others], writer }: Chunk): void {
+    const { state } = this.#parts;
+    if (network === undefined || others.length > 0) return;
+    if (!state.nodes.announces(peer, FEATURE.comparison)) return;
+    const spaces = summaryFor(state, peer, network);
+    if (spaces.length === 0) return;
+    const summary = { node: state.localName, isAnswer: false, number: 0, settled: 0, spaces };
+    writer.add(wrapGossip(GOSSIP_TYPE.comparison, encodeComparison(summary)));
   }
 
   /** Registers a request before it is sent. The timeout starts once it has been sent. */
@@ -442,6 +462,7 @@ interface Exchange {
   readonly networks: readonly string[];
   readonly scope: SyncScope;
   readonly isRequest: boolean;
+  readonly summary?: readonly ComparedSpace[];
   /** Send only these owners' entries and attachments. */
   readonly owners?: readonly string[];
   /** Specific entries to send. */
@@ -452,6 +473,14 @@ interface Chunk extends Exchange {
   /** Holds the chunk's content. */
   readonly writer: BulkSyncWriter;
   readonly isLast: boolean;
+}
+
+/** Whether a summary is no larger than `summaryFor` makes it. It is checked in one event loop turn. */
+function isUsable(summary: readonly ComparedSpace[]): boolean {
+  return (
+    summary.length <= 2 &&
+    summary.every(({ ranges }) => ranges.length <= PARTS + 2 && isInOrder(ranges))
+  );
 }
 
 function asGossipError(error: Error): GossipError {

@@ -13,7 +13,7 @@ import { FEATURE } from '../store/capabilities.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import type { Slices } from '../store/slices.ts';
 import { networkOf, spacesOf } from '../store/names.ts';
-import { isSameSum } from '../store/entries/sums.ts';
+import { encodeSum, isSameSum } from '../store/entries/sums.ts';
 import type { TableState } from '../engine/table-state.ts';
 import type { BulkSync } from './bulk-sync.ts';
 import { LagTracker } from './lag.ts';
@@ -21,12 +21,15 @@ import {
   boundsOf,
   describe,
   entriesIn,
+  hasOtherSum,
   isInOrder,
   measure,
   PARTS,
   RangeList,
+  SPACE_END,
   sumOfNetworks,
   summarizeSpace,
+  WHOLE_SPACE,
 } from './ranges.ts';
 
 /*
@@ -45,6 +48,9 @@ import {
  *
  * Only the prober fetches, from one member at a time, so it receives nothing twice. The peer does the
  * same when it probes us.
+ *
+ * One comparison covers a limited number of ranges. If the ranges that it covered suggest that more than a
+ * third of the entries are still missing, the next one asks for whole spaces, by sending an empty list.
  *
  * Sums exclude failed owners' entries and tombstones in the last sixth of their retention, because members
  * reap those at different times. If such an entry beats one that we fetched, we send it back to the peer.
@@ -99,6 +105,18 @@ interface Session {
   endsAt: number;
 }
 
+/** How much the latest comparison covered. */
+interface Coverage {
+  /** Entries fetched, and entries refused by a limit, before it began. */
+  readonly fetched: number;
+  readonly refused: number;
+  /** Our entries in the ranges that it listed, and in the differing ranges that did not fit. */
+  listed: number;
+  skipped: number;
+  /** The spaces with ranges that did not fit. */
+  readonly truncated: Set<string>;
+}
+
 interface Backoff {
   readonly lengthMs: number;
   readonly endsAt: number;
@@ -118,6 +136,9 @@ export class TableComparison {
   /** Local entries that beat the ones we received. */
   #winners: StoredEntry[] = [];
   #session: Session | null = null;
+  #coverage: Coverage | null = null;
+  /** The peer named in the warning about refused entries, until our sums match or it is gone. */
+  #divergedFrom: string | null = null;
   #timer: Timer | null = null;
   /** Pending `verify` requests, by sequence number. */
   readonly #asked = new Map<number, { readonly peer: string; readonly onMatch: () => void }>();
@@ -149,12 +170,7 @@ export class TableComparison {
   /** Returns the checksum of the networks shared with a peer, for our ack to its probe. */
   sumFor(peer: string): Uint8Array {
     if (!this.isWith(peer)) return NO_BYTES;
-    const { hashA, hashB } = sumOfNetworks(this.#parts.state.store, this.#sharedNetworks(peer));
-    const bytes = new Uint8Array(SUM_BYTES);
-    const view = new DataView(bytes.buffer);
-    view.setInt32(0, hashA);
-    view.setInt32(4, hashB);
-    return bytes;
+    return encodeSum(sumOfNetworks(this.#parts.state.store, this.#sharedNetworks(peer)));
   }
 
   /** Handles the checksum in a peer's ack. */
@@ -170,6 +186,7 @@ export class TableComparison {
     if (networks.length === 0) this.lag.forget(peer);
     if (isSameSum(theirs, sumOfNetworks(state.store, networks))) {
       if (networks.length > 0) this.lag.record(peer, 0);
+      if (this.#divergedFrom === peer) this.#divergedFrom = null;
       this.#backoffs.delete(peer);
       return;
     }
@@ -204,6 +221,7 @@ export class TableComparison {
   peerGone(peer: string): void {
     this.#backoffs.delete(peer);
     this.#returned.delete(peer);
+    if (this.#divergedFrom === peer) this.#divergedFrom = null;
     this.lag.forget(peer);
     if (this.#session?.peer === peer) this.#session = null;
   }
@@ -262,6 +280,29 @@ export class TableComparison {
     const winners = this.#winners;
     this.#winners = [];
     this.#serve(peer, winners);
+    if (this.#coverage === null || this.#refusedCount() === this.#coverage.refused) return;
+    // Forget the coverage, because a whole table would be refused too.
+    this.#coverage = null;
+    const { counters, limits } = this.#parts.state;
+    counters.add('tables.comparisons.limited');
+    if (this.#divergedFrom === null) limits.diverged(peer);
+    this.#divergedFrom ??= peer;
+  }
+
+  #refusedCount(): number {
+    const { counters } = this.#parts.state;
+    return counters.get('tables.dropped.limit') + counters.get('tables.dropped.value');
+  }
+
+  /** The spaces that the last comparison did not finish, if more than a third of their entries seem missing. */
+  #spacesToFetchWhole(fetchedNow: number): ReadonlySet<string> {
+    if (this.#coverage === null) return new Set();
+    const { fetched, listed, skipped, truncated } = this.#coverage;
+    const missing = ((fetchedNow - fetched) / Math.max(1, listed)) * skipped;
+    let total = missing;
+    for (const space of truncated)
+      total += measure(this.#parts.state.store, space, WHOLE_SPACE).size;
+    return missing > total / 3 ? truncated : new Set();
   }
 
   #answer(request: Comparison, route: Route): void {
@@ -330,8 +371,14 @@ export class TableComparison {
     this.#backoffs.set(peer, { lengthMs, endsAt: now + lengthMs, fetched });
     this.#session = { peer, route, settled, rounds: 0, number: 0, endsAt: 0 };
     state.counters.add('tables.comparisons.begun');
-    const outgoing = sample(random, spaces, MAX_COMPARED_RANGES).map((name) =>
-      summarizeSpace(state.store, name),
+    const whole = this.#spacesToFetchWhole(fetched);
+    if (spaces.some((name) => whole.has(name))) state.counters.add('tables.comparisons.whole');
+    const refused = this.#refusedCount();
+    this.#coverage = { fetched, refused, listed: 0, skipped: 0, truncated: new Set() };
+    const outgoing = sample(random, spaces, MAX_COMPARED_RANGES).map((name): ComparedSpace =>
+      whole.has(name)
+        ? { name, ranges: [{ ...SPACE_END, kind: 'ids', hashes: [], late: [] }] }
+        : summarizeSpace(state.store, name),
     );
     this.#nextRound(this.#session, outgoing);
   }
@@ -376,6 +423,7 @@ export class TableComparison {
   /** Describes each differing range by the sums of its parts, or by a list of its entries. */
   *#narrow({ spaces }: Comparison, outgoing: ComparedSpace[]): Generator<number, void> {
     const { store } = this.#parts.state;
+    const coverage = this.#coverage;
     let room = MAX_COMPARED_RANGES - 2 * PARTS;
     for (const { name, ranges } of spaces) {
       const parts = new RangeList();
@@ -384,7 +432,15 @@ export class TableComparison {
         const isOpen = range.kind === 'differs' && parts.ranges.length < room;
         if (isOpen) for (const part of describe(store, name, within)) parts.add(part);
         else parts.skip(within.upTo);
+        if (coverage !== null && range.kind === 'differs' && !isOpen) {
+          const { size } = measure(store, name, within);
+          coverage.skipped += size;
+          if (size > 0) coverage.truncated.add(name);
+        }
         yield RANGE_BYTES;
+      }
+      for (const { kind, hashes } of parts.ranges) {
+        if (coverage !== null && kind === 'ids') coverage.listed += hashes.length / 2;
       }
       if (!parts.hasAny) continue;
       outgoing.push({ name, ranges: parts.ranges });
@@ -405,7 +461,6 @@ export class TableComparison {
       const parts = new RangeList();
       for (const { range, within } of boundsOf(ranges)) {
         yield RANGE_BYTES;
-        const [hashA = 0, hashB = 0] = range.hashes;
         if (range.kind === 'ids') {
           const [listed, late] = [idsOf(range.hashes), idsOf(range.late)];
           for (const entry of entriesIn(store, name, within)) {
@@ -416,10 +471,7 @@ export class TableComparison {
               missing.push(entry);
           }
           parts.skip(within.upTo);
-        } else if (
-          range.kind === 'sum' &&
-          !isSameSum({ hashA, hashB }, measure(store, name, within).sum)
-        ) {
+        } else if (hasOtherSum(store, name, { range, within })) {
           parts.add({ ...within.upTo, kind: 'differs', hashes: [], late: [] });
         } else parts.skip(within.upTo);
       }

@@ -1,11 +1,14 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
+import { FEATURE } from '../store/capabilities.ts';
 import type { BulkSync } from './bulk-sync.ts';
 import type { SyncScope } from './sync-content.ts';
 
 /*
  * The initial sync of a network. One member sends all its entries, and the others send only their own.
- * That is at most two copies of the tables, whereas Go fetches one from every member.
+ * Members that compare tables are asked after the full copy has arrived. Their request carries sums, and
+ * they send only the ranges that differ. So a joiner receives one copy of the tables, or two from members
+ * on the first release, whereas Go fetches one from every member.
  *
  * Guarantee: afterwards we have everything that each responding member had written when it answered. A
  * live member always holds its own writes, and it sends us later ones because our request announced us.
@@ -29,6 +32,9 @@ const OTHERS_MS = 2_000;
 /** Milliseconds in which news of a join reaches nearly all nodes of a large cluster. */
 const NEWS_MS = 300;
 
+/** The other members are asked anyway if the full copy adds no entry for this long. */
+const COPY_STALL_MS = 1_000;
+
 /** Collaborators of {@link JoinSync}. */
 export interface JoinSyncParts {
   readonly clock: Clock;
@@ -49,6 +55,9 @@ export class JoinSync {
   /** Pending requests for a full copy. */
   #wholesAsked = 0;
   #hasWhole = false;
+  /** Members that are asked once the full copy has arrived, failed or stalled. */
+  readonly #deferred: string[] = [];
+  #copyTimer: Timer | null = null;
   /** Active while we wait for nodes that may not be members. */
   #othersTimer: Timer | null = null;
   #awaitsNews = false;
@@ -97,6 +106,7 @@ export class JoinSync {
   abandon(): void {
     this.#isOver = true;
     this.#othersTimer?.cancel();
+    this.#copyTimer?.cancel();
   }
 
   #run(): void {
@@ -104,7 +114,7 @@ export class JoinSync {
     this.#isAsking = true;
     for (let peer = this.#next(); peer !== undefined; peer = this.#next()) this.#ask(peer);
     this.#isAsking = false;
-    const isOpen = this.#awaitsNews && this.#othersTimer !== null;
+    const isOpen = (this.#awaitsNews && this.#othersTimer !== null) || this.#deferred.length > 0;
     if (this.#isOver || isOpen || this.#awaitedCount() > 0) return;
     this.abandon();
     this.#done();
@@ -113,7 +123,10 @@ export class JoinSync {
   #next(): string | undefined {
     if (this.#isOver || this.#awaitedCount() >= SYNCS_AT_ONCE) return undefined;
     for (let peer = this.#unasked.shift(); peer !== undefined; peer = this.#unasked.shift()) {
-      if (!this.#asked.has(peer) && this.#isAwaited(peer)) return peer;
+      if (this.#asked.has(peer) || !this.#isAwaited(peer)) continue;
+      const compares = this.#parts.state.nodes.announces(peer, FEATURE.comparison);
+      if (this.#copyTimer === null || !compares || !this.#isMember(peer)) return peer;
+      this.#deferred.push(peer);
     }
     // Every node has been asked. If the full copy is still missing, ask a member that answered.
     return this.#needsWhole ? this.#answered.shift() : undefined;
@@ -145,13 +158,31 @@ export class JoinSync {
     this.#asked.add(peer);
     this.#running.add(peer);
     if (scope === 'all') this.#wholesAsked += 1;
+    if (isForAll) this.#awaitCopy();
     bulkSync.request(peer, [this.#network], scope, (error) => {
       this.#running.delete(peer);
+      if (isForAll) this.#releaseDeferred();
       if (scope === 'all') this.#wholesAsked -= 1;
       if (error !== null) this.#asked.delete(peer);
       else if (this.#isMember(peer)) this.#memberAnswered(peer, scope);
       this.#run();
     });
+  }
+
+  #awaitCopy(): void {
+    const { clock, state } = this.#parts;
+    const size = state.store.sizeOf(this.#network);
+    this.#copyTimer = clock.schedule(COPY_STALL_MS, () => {
+      if (state.store.sizeOf(this.#network) > size) this.#awaitCopy();
+      else this.#releaseDeferred();
+      this.#run();
+    });
+  }
+
+  #releaseDeferred(): void {
+    this.#copyTimer?.cancel();
+    this.#copyTimer = null;
+    this.#unasked.unshift(...this.#deferred.splice(0));
   }
 
   #memberAnswered(peer: string, scope: SyncScope): void {

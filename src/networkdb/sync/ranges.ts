@@ -7,7 +7,7 @@ import { compareText } from '../store/order.ts';
 import { spacesOf } from '../store/names.ts';
 import type { EntryStore } from '../store/store.ts';
 import type { Sum } from '../store/entries/sums.ts';
-import { addSum, noSum } from '../store/entries/sums.ts';
+import { addSum, isSameSum, noSum } from '../store/entries/sums.ts';
 
 /*
  * Orders a space's present entries by owner, then time, then hash. A range in that order is described
@@ -29,12 +29,18 @@ export interface Range {
 export const SPACE_END: SpacePlace = Object.freeze({ owner: '', ...LAST_PLACE });
 
 /** Sorts before every entry. No owner's name is a zero byte. */
-export const SPACE_START: SpacePlace = Object.freeze({ owner: '\0', ...FIRST_PLACE });
+const SPACE_START: SpacePlace = Object.freeze({ owner: '\0', ...FIRST_PLACE });
 
-/** Number of parts that a range is split into. */
+/** The range of all entries. */
+export const WHOLE_SPACE: Range = Object.freeze({ after: SPACE_START, upTo: SPACE_END });
+
+/** Maximum number of parts that a range is split into. */
 export const PARTS = 16;
 
-export function compareSpacePlaces(a: SpacePlace, b: SpacePlace): number {
+/** The sums of smaller parts would take more bytes than a list of their entries. */
+const MIN_PART_ENTRIES = MAX_COMPARED_IDS / 2;
+
+function compareSpacePlaces(a: SpacePlace, b: SpacePlace): number {
   return compareOwners(a.owner, b.owner) || comparePlaces(a, b);
 }
 
@@ -91,11 +97,42 @@ export function* entriesIn(
   for (const { group, span } of partsOf(store, space, range)) yield* group.entries.entriesOf(span);
 }
 
+/** An owner's entries, without the ranges that a peer's summary shows to be equal. */
+export function* differingEntries(
+  store: EntryStore,
+  owner: string,
+  { name, ranges }: ComparedSpace,
+): Generator<StoredEntry, void> {
+  for (const bounded of boundsOf(ranges)) {
+    const { after, upTo } = bounded.within;
+    const isOwners = after.owner === owner && upTo.owner === owner;
+    if (isOwners && hasOtherSum(store, name, bounded))
+      yield* entriesIn(store, name, bounded.within);
+  }
+}
+
+/** Whether a peer's range has a sum, and that sum differs from ours. */
+export function hasOtherSum(store: EntryStore, space: string, { range, within }: Bounded): boolean {
+  const [hashA = 0, hashB = 0] = range.hashes;
+  return range.kind === 'sum' && !isSameSum({ hashA, hashB }, measure(store, space, within).sum);
+}
+
+/** Describes one range of a space by the sums of its parts, and skips the rest. */
+export function summarizeParts(store: EntryStore, name: string, range: Range): ComparedSpace {
+  const { size } = measure(store, name, range);
+  return { name, ranges: [skippedRange(range.after), ...split(store, name, range, size)] };
+}
+
 /** Describes a small range by listing its entries, and a large one by the sums of its parts. */
 export function describe(store: EntryStore, space: string, range: Range): ComparedRange[] {
   const { size } = measure(store, space, range);
-  if (size <= MAX_COMPARED_IDS) return [listOf(store, space, range)];
-  const partSize = Math.ceil(size / PARTS);
+  return size <= MAX_COMPARED_IDS
+    ? [listOf(store, space, range)]
+    : split(store, space, range, size);
+}
+
+function split(store: EntryStore, space: string, range: Range, size: number): ComparedRange[] {
+  const partSize = Math.max(MIN_PART_ENTRIES, Math.ceil(size / PARTS));
   const parts: ComparedRange[] = [];
   let [count, sum] = [0, noSum()];
   const closePart = (end: SpacePlace): void => {

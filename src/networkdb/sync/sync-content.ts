@@ -1,10 +1,18 @@
-import type { BulkSyncWriter, KeptTableEvent } from '../../codec/index.ts';
+import type { BulkSyncWriter, ComparedSpace, KeptTableEvent } from '../../codec/index.ts';
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../codec/index.ts';
 import { tupleKey } from '../gossip/broadcasts.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import { expiryOf } from '../store/entries/entry.ts';
 import { isLasting, spaceOf } from '../store/names.ts';
 import type { TableState } from '../engine/table-state.ts';
+import {
+  boundsOf,
+  differingEntries,
+  hasOtherSum,
+  rangeOfOwner,
+  summarizeParts,
+  summarizeSpace,
+} from './ranges.ts';
 
 /*
  * The content of a bulk sync: all entries of the networks or only this node's, including tombstones and
@@ -17,6 +25,9 @@ import type { TableState } from '../engine/table-state.ts';
  *
  * Network-owned entries (`names.ts`) have no owner to send them. So unless there are many, every answer
  * includes all of them, even with the `own` scope. A joiner then has whatever any responder had.
+ *
+ * A request for a member's own entries may carry a summary: the sums of what the requester already holds.
+ * The answer leaves out the ranges with equal sums.
  */
 
 /** Whether a sync carries all entries or only the sender's. */
@@ -34,6 +45,18 @@ export interface SyncContent {
   readonly hasAttachments: boolean;
   /** Which network-owned entries to send. */
   readonly lasting: SyncScope | 'none';
+  /** The sums of what the receiver already holds. */
+  readonly summary: readonly ComparedSpace[];
+}
+
+/** Summarizes what we hold of the entries that a peer would send for the scope `own`. */
+export function summaryFor({ store }: TableState, peer: string, network: string): ComparedSpace[] {
+  const summary: ComparedSpace[] = [];
+  if (store.findGroup(network, peer) !== undefined)
+    summary.push(summarizeParts(store, network, rangeOfOwner(peer)));
+  if (store.lastingCount([network]) > 0)
+    summary.push(summarizeSpace(store, spaceOf(network, 'network')));
+  return summary;
 }
 
 /** Walks the selected entries and writes them into chunks. */
@@ -56,11 +79,25 @@ export class SyncWalk {
     this.#hasAttachments = o.hasAttachments;
     this.#owners = owners ?? [];
     const lasting = o.lasting === 'none' ? [] : networks.map((name) => spaceOf(name, 'network'));
-    this.#entries = concat(
+    const { localName, store } = state;
+    const summaries = new Map(o.summary.map((space) => [space.name, space]));
+    const inNetwork = (network: string): Iterable<StoredEntry> => {
+      if (owners !== null) return entriesOf(state, [network], owners);
+      const summary = summaries.get(network);
+      // Copied now, because a key that is overwritten during the walk moves to another range.
+      return summary === undefined
+        ? entriesWithin(state, [network], scope)
+        : [...differingEntries(store, localName, summary)];
+    };
+    const isWanted = (space: string): boolean => {
+      const [whole] = boundsOf(summaries.get(space)?.ranges ?? []);
+      return whole === undefined || hasOtherSum(store, space, whole);
+    };
+    this.#entries = concat([
       o.entries ?? [],
-      owners === null ? entriesWithin(state, networks, scope) : entriesOf(state, networks, owners),
-      entriesWithin(state, lasting, o.lasting === 'all' ? 'all' : 'own'),
-    );
+      ...networks.map(inNetwork),
+      entriesWithin(state, lasting.filter(isWanted), o.lasting === 'all' ? 'all' : 'own'),
+    ]);
   }
 
   /** Whether everything has been put into chunks. */
@@ -150,7 +187,7 @@ export function eventOf({ countdown, options }: TableState, entry: StoredEntry):
   };
 }
 
-function* concat(...parts: readonly Iterable<StoredEntry>[]): Generator<StoredEntry, void> {
+function* concat(parts: readonly Iterable<StoredEntry>[]): Generator<StoredEntry, void> {
   for (const part of parts) yield* part;
 }
 
@@ -181,7 +218,5 @@ function entriesOf(
     owners.map((owner) => state.store.findGroup(network, owner)),
   );
   const copies = groups.map((group) => group?.entries.toArray() ?? []);
-  return (function* (): Generator<StoredEntry, void> {
-    for (const copy of copies) yield* copy;
-  })();
+  return concat(copies);
 }

@@ -257,7 +257,7 @@ test('a burst of 2,500 entries reaches five nodes within about a second', () => 
 
 test('a late joiner gets 5,000 entries in slices of at most 128', () => {
   const cluster = new FakeCluster();
-  const [a] = cluster.startOn('prod', ['a', 'b']);
+  const [a] = cluster.startOn('prod', ['a']);
   assert.ok(a);
   for (let i = 0; i < 5_000; i += 1) a.engine.create(at(`key-${i}`), encode(`value ${i}`));
   cluster.clock.runFor(3_000);

@@ -11,6 +11,7 @@ import {
   wrapGossip,
 } from '../../../src/codec/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../src/networkdb/index.ts';
+import { Cluster } from '../../support/cluster.ts';
 import { encode, FakeCluster } from '../../support/peers/fake-membership.ts';
 import type { FakeNode } from '../../support/peers/fake-membership.ts';
 import { slow } from '../../support/slow.ts';
@@ -131,4 +132,38 @@ test('truncated state is merged up to the cut, and does not block a join', () =>
   assert.ok(isJoined);
   assert.equal(self.engine.stats().counters['tables.dropped.malformed'], 1);
   assert.ok(told(self).length > 290);
+});
+
+test('attachment sums differ after a missed join or leave, and ignore failed nodes and old leaves', () => {
+  const cluster = new FakeCluster();
+  const [a, b, c] = cluster.startOn('prod', ['a', 'b', 'c']) as [FakeNode, FakeNode, FakeNode];
+  const sumOf = ({ engine }: FakeNode): string => engine.events.stateSum().join();
+  for (const change of ['joinNetwork', 'leaveNetwork'] as const) {
+    b.engine[change]('other');
+    assert.notEqual(sumOf(a), sumOf(b));
+    cluster.pushPull(a, b, false);
+    assert.equal(sumOf(a), sumOf(b));
+  }
+  const withC = sumOf(a);
+  a.engine.events.nodeGone(c.asClusterNode());
+  assert.notEqual(sumOf(a), withC);
+  a.engine.events.nodeJoined(c.asClusterNode());
+  assert.equal(sumOf(a), withC);
+  cluster.crash(c);
+  cluster.clock.runFor(3_000);
+  const late = cluster.start('late');
+  cluster.join(late);
+  assert.equal(sumOf(late), sumOf(a));
+});
+
+test('periodic push/pulls carry no attachments while members agree', async () => {
+  const cluster = new Cluster();
+  const dbs = (await cluster.spawnJoinedDbs(3)).map(({ db }) => db);
+  for (const db of dbs) await cluster.settle(db.joinNetwork('prod'));
+  cluster.runFor(60_000);
+  const repeats = () => dbs.map((db) => db.stats().tables.counters['tables.dropped.stale']);
+  const before = repeats();
+  cluster.runFor(120_000);
+  assert.deepEqual(repeats(), before);
+  await cluster.close();
 });

@@ -2,10 +2,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { encodeComparison, GOSSIP_TYPE, wrapGossip } from '../../../src/codec/index.ts';
+import {
+  encodeComparison,
+  encodeTableEvent,
+  GOSSIP_TYPE,
+  wrapGossip,
+} from '../../../src/codec/index.ts';
 import { DEFAULT_TABLES_OPTIONS, encodeCapabilities } from '../../../src/networkdb/index.ts';
 import type { FakeNode } from '../../support/peers/fake-membership.ts';
 import { encode, FakeCluster, FIRST_FEATURES, view } from '../../support/peers/fake-membership.ts';
+import { slow } from '../../support/slow.ts';
 
 const at = (key: string) => ({ network: 'prod', table: 't', key });
 
@@ -135,7 +141,11 @@ test('entries that a member rejects are offered less and less often', () => {
   const begun = counter([c, d], 'tables.comparisons.begun');
   limited.clock.runFor(300_000);
   assert.ok(counter([c, d], 'tables.comparisons.begun') - begun <= 2 * 11);
-  assert.ok(d.warnings.length > 0);
+  assert.ok(counter([d], 'tables.comparisons.limited') > 10);
+  const warnings = d.warnings.filter((warning) =>
+    JSON.stringify(warning).includes('limits.maxEntries: tables will differ from those of c'),
+  );
+  assert.equal(warnings.length, 1);
   killAll([c, d]);
 });
 
@@ -206,3 +216,108 @@ test('unordered ranges, unknown senders and unsolicited answers change nothing',
   assert.equal(a.sent.packets + a.sent.streams, sent);
   killAll(nodes);
 });
+
+test('fetched entries are not gossiped if all members compare', () => {
+  const cluster = new FakeCluster();
+  const [a, , c] = cluster.startOn('prod', ['a', 'b', 'c']) as [FakeNode, FakeNode, FakeNode];
+  deaf(cluster, [c], () => a.engine.set(at('k'), encode('x')));
+  assert.ok(cluster.clock.runUntil(() => view(c)['k'] === 'x', 60_000));
+  const sent = { ...c.sent };
+  assert.equal(c.engine.stats().queued.relay, 0);
+  cluster.clock.runFor(400);
+  assert.deepEqual(c.sent, sent);
+});
+
+test('false checksums cost one comparison at a time and change no entry', () => {
+  const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
+  const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
+  const [a] = nodes as [FakeNode];
+  a.engine.set(at('k'), encode('x'));
+  cluster.clock.runFor(5_000);
+  for (const peer of ['b', 'c', 'b']) a.engine.events.probeAnswered(peer, new Uint8Array(8));
+  cluster.clock.runFor(499);
+  assert.equal(counter(nodes, 'tables.comparisons.begun'), 0);
+  cluster.clock.runFor(5_000);
+  assert.equal(counter(nodes, 'tables.comparisons.begun'), 1);
+  assert.equal(counter(nodes, 'tables.comparisons.sent'), 0);
+  for (const node of nodes) assert.deepEqual(view(node), { k: 'x' });
+});
+
+test('a joiner receives one copy of the tables, plus the ranges that the copy lacked', () => {
+  for (const hasUnspreadWrites of [false, true]) {
+    const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
+    const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
+    for (const { engine, localName } of nodes) {
+      for (let i = 0; i < 200; i += 1) engine.set(at(`${localName}${i}`), encode('x'));
+      engine.set({ ...at(localName), network: 'prod\0' }, encode('lasting'));
+    }
+    cluster.clock.runFor(5_000);
+    deaf(cluster, nodes, () => {
+      if (!hasUnspreadWrites) return;
+      for (const { engine, localName } of nodes) engine.set(at(`${localName}7`), encode('y'));
+    });
+    const late = cluster.start('late');
+    cluster.join(late);
+    let isSynced = false;
+    late.engine.joinNetwork('prod', { done: () => (isSynced = true) });
+    assert.ok(cluster.clock.runUntil(() => isSynced, 500));
+    assert.equal(late.engine.stats().entries, 804);
+    const updated = Object.values(view(late)).filter((value) => value === 'y');
+    assert.equal(updated.length, hasUnspreadWrites ? 4 : 0);
+    // Repeated attachments count as stale too.
+    const repeats = counter([late], 'tables.dropped.stale');
+    assert.ok(repeats <= (hasUnspreadWrites ? 110 : 15), `${repeats}`);
+  }
+});
+
+test('a joiner asks the other members when the full copy stalls', () => {
+  const cluster = new FakeCluster();
+  for (const { engine, localName } of cluster.startOn('prod', ['a', 'b', 'c']))
+    engine.set(at(localName), encode('x'));
+  cluster.clock.runFor(20_000);
+  const late = cluster.start('late');
+  cluster.join(late);
+  const send = late.sendStream.bind(late);
+  late.sendStream = () => {
+    late.sendStream = send;
+  };
+  late.engine.joinNetwork('prod');
+  cluster.clock.runFor(1_100);
+  assert.equal(Object.keys(view(late)).length, 2);
+});
+
+slow('tables that exceed one comparison are fetched whole if more than a third is missing', () => {
+  // Each network takes 17 ranges, and one comparison has room for 2,048.
+  const networks = Array.from({ length: 130 }, (_, i) => `n${i}`);
+  for (const [size, wholeRequests] of [
+    [512, 1],
+    [300, 0],
+  ] as const) {
+    const cluster = new FakeCluster();
+    const nodes = cluster.startAll(['a', 'b']);
+    const [a, b] = nodes as [FakeNode, FakeNode];
+    for (const { engine } of nodes) for (const network of networks) engine.joinNetwork(network);
+    cluster.clock.runFor(2_000);
+    deaf(cluster, nodes, () => {
+      for (let time = 1; time <= size; time += 1) {
+        const holders = (time * 256) % size < 256 ? nodes : [a];
+        for (const network of networks) storeLasting(holders, network, time);
+      }
+    });
+    cluster.clock.runFor(40_000);
+    assert.equal(b.engine.stats().entries, size * networks.length);
+    assert.equal(counter(nodes, 'tables.comparisons.whole'), wholeRequests);
+  }
+});
+
+function storeLasting(nodes: readonly FakeNode[], network: string, time: number): void {
+  const write = {
+    ...at(`${time}`),
+    network: `${network}\0`,
+    owner: 'gone',
+    time,
+    value: encode('x'),
+  };
+  const event = encodeTableEvent({ ...write, kind: 'create', residualReapSeconds: 0 });
+  for (const { engine } of nodes) engine.events.message(wrapGossip(GOSSIP_TYPE.tableEvent, event));
+}

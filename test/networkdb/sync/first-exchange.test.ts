@@ -16,7 +16,7 @@ import type { TablesOptions } from '../../../src/networkdb/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom, StateError } from '../../../src/runtime/index.ts';
 import type { FakeNode } from '../../support/peers/fake-membership.ts';
-import { encode, FakeCluster } from '../../support/peers/fake-membership.ts';
+import { encode, FakeCluster, FIRST_FEATURES } from '../../support/peers/fake-membership.ts';
 import { slow } from '../../support/slow.ts';
 
 /* The initial sync on joining a network: peer selection, completeness and chunking. */
@@ -53,7 +53,7 @@ function joinWhole(cluster: FakeCluster, node: FakeNode): void {
 }
 
 test('a joiner fetches a full table from one peer and only their own writes from the rest', () => {
-  const cluster = new FakeCluster({ tables: OFF });
+  const cluster = new FakeCluster({ tables: OFF, features: FIRST_FEATURES });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   for (const node of nodes) {
     for (let i = 0; i < 200; i += 1) node.engine.create(at(`${node.localName}${i}`), encode('v'));
@@ -145,7 +145,11 @@ test('a joiner receives every write of live members despite crashes and packet l
 });
 
 test('a reply with less than was requested does not complete a sync, but one with more does', () => {
-  const cluster = new FakeCluster({ tables: { ...OFF, bulkSyncTimeoutMs: 500 } });
+  // Members on the first release get both kinds of request at once.
+  const cluster = new FakeCluster({
+    tables: { ...OFF, bulkSyncTimeoutMs: 500 },
+    features: FIRST_FEATURES,
+  });
   const self = cluster.start('self');
   const asked = new Map<string, boolean>();
   cluster.stream = (_from, to, bytes, done) => {

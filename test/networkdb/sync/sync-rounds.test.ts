@@ -48,7 +48,12 @@ test('an initial sync finishes even if thousands of members disappear during it'
   const waiting: SyncDone[] = [];
   const gone = new StateError('ERR_MEMBER_UNKNOWN', 'gone');
   const parts = {
-    state: { attachments: { joined: () => undefined, isParticipant: () => true } },
+    clock: new FakeCluster().clock,
+    state: {
+      attachments: { joined: () => undefined, isParticipant: () => true },
+      nodes: { announces: () => false },
+      store: { sizeOf: () => 0 },
+    },
     bulkSync: {
       ownScope: () => 'own',
       request: (peer: string, _networks: readonly string[], _scope: string, done: SyncDone) => {

@@ -24,6 +24,15 @@ export function noSum(): Sum {
   return { hashA: 0, hashB: 0 };
 }
 
+/** Encodes a sum in 8 bytes. */
+export function encodeSum({ hashA, hashB }: Readonly<Sum>): Uint8Array {
+  const bytes = new Uint8Array(8);
+  const view = new DataView(bytes.buffer);
+  view.setInt32(0, hashA);
+  view.setInt32(4, hashB);
+  return bytes;
+}
+
 export function isSameSum(one: Readonly<Sum>, other: Readonly<Sum>): boolean {
   return one.hashA === other.hashA && one.hashB === other.hashB;
 }
