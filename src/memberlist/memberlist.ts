@@ -514,6 +514,11 @@ export class Memberlist implements AsyncDisposable {
     });
   }
 
+  /** The sums that a push/pull compares. For simulations. @internal */
+  pushPullSums(): Readonly<Record<'records' | 'state', Uint8Array>> {
+    return this.#parts.pushPull.sums(1);
+  }
+
   /** Returns the current sizes and counters. */
   stats(): MemberlistStats {
     this.#assertOpen();

@@ -458,6 +458,11 @@ export class NetworkDB implements AsyncDisposable {
     this.#engine.watchStore(watcher.store);
   }
 
+  /** The sums that a push/pull compares. For simulations. @internal */
+  pushPullSums(): Readonly<Record<'records' | 'state', Uint8Array>> {
+    return this.#memberlist.pushPullSums();
+  }
+
   /** Reports every entry stored from now on, local or remote. For simulations. @internal */
   watchEntries(stored: StoreWatcher['stored']): void {
     this.#engine.watchStore({ stored, removed: ignore, groupChanged: ignore });

@@ -211,14 +211,18 @@ export class PushPull {
     } else this.exchange(target.address, false, done);
   }
 
+  /** Returns the sums of our records and of the delegate's state. */
+  sums(bucketCount: number): PushPullSums {
+    return { records: this.#records.sums(bucketCount), state: this.#stateSum() };
+  }
+
   #compare(peer: MemberFacts, done: PushPullCallback): void {
     this.#countStart(peer.address, false);
-    const records = this.#records.sums(bucketCountFor(this.#context.table.size));
-    const ours = { records, state: this.#stateSum() };
+    const ours = this.sums(bucketCountFor(this.#context.table.size));
     const userState = ours.state.length === 0 ? this.#userState(false) : NO_BYTES;
     this.#send(peer.address, partial(ours, [], userState), done, (reply) => {
       const theirs = reply.sums;
-      const canCompare = theirs?.records.length === records.length;
+      const canCompare = theirs?.records.length === ours.records.length;
       if (!canCompare) this.#legacyPeers.add(peer);
       this.#merge(reply, false, asExchange, (error) => {
         if (error !== null) done(error);

@@ -108,6 +108,7 @@ export class Checks {
     this.#gone.delete(name);
     this.#noteEndpoints();
     const report = (fact: Fact): void => {
+      sums.see(fact);
       if (this.#watched.has(life)) this.report(fact);
     };
     watchNode(db, life, { now: this.#parts.now, ownNow, config, sums, report });
@@ -176,7 +177,7 @@ export class Checks {
     for (const [life, { db, config, sums }] of this.#watched) {
       if (!db.isOpen) continue;
       for (const fact of sizesOf(db, { life, atMs }, config)) this.report(fact);
-      for (const fact of sums.sample({ life, atMs })) this.report(fact);
+      for (const fact of sums.sample(db, { life, atMs })) this.report(fact);
     }
   }
 

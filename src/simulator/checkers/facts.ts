@@ -143,7 +143,8 @@ export interface SumFact extends At {
   readonly what: string;
   /** The sum as the process keeps it. */
   readonly sum: string;
-  readonly recomputed: string;
+  /** Only for tables. */
+  readonly recomputed?: string;
   /** A cryptographic digest of the state. */
   readonly state: string;
 }

@@ -1,17 +1,19 @@
 import { bytesOf } from '../../codec/index.ts';
-import type { EntryStore, StoredEntry, Sum } from '../../networkdb/index.ts';
+import type { MemberRecord } from '../../memberlist/index.ts';
+import type { EntryStore, NetworkDB, StoredEntry, Sum } from '../../networkdb/index.ts';
 import { digestOf } from '../trace.ts';
 import type { Checker } from './checker.ts';
 import { CheckError } from './checker.ts';
-import type { Fact, SumFact } from './facts.ts';
+import type { AttachmentFact, Fact, SumFact } from './facts.ts';
 import { factText } from './facts.ts';
 
 /*
- * Nodes skip a repair when their checksums are equal, so two rules must hold:
+ * Nodes skip a repair when their checksums are equal, so three rules must hold:
  *
- * - a sum that a node updates with each change equals the sum recomputed from its tables;
+ * - a table sum that a node updates with each change equals the sum recomputed from its entries;
  * - equal sums mean equal states, across all nodes, networks and moments of a run. Networks count too,
- *   because a probe carries one total for all of them.
+ *   because a probe carries one total for all of them;
+ * - equal states have equal sums. This catches a drifting sum of members or attachments.
  *
  * A state is identified by a SHA-256 of its entries, which shares no code with the checksum.
  */
@@ -20,10 +22,11 @@ import { factText } from './facts.ts';
 export class SumsChecker implements Checker {
   readonly name = 'sums';
   readonly #firstBySum = new Map<string, SumFact>();
+  readonly #sumByState = new Map<string, string>();
 
   see(fact: Fact): void {
     if (fact.kind !== 'sum') return;
-    if (fact.sum !== fact.recomputed) {
+    if (fact.recomputed !== undefined && fact.sum !== fact.recomputed) {
       this.#fail(fact, `a kept sum equals the recomputed one, which is ${fact.recomputed}`);
     }
     const first = this.#firstBySum.get(fact.sum);
@@ -31,6 +34,9 @@ export class SumsChecker implements Checker {
     else if (first.state !== fact.state) {
       this.#fail(fact, `equal sums mean equal states, and at ${factText(first).trim()}`);
     }
+    const sum = this.#sumByState.get(fact.state) ?? fact.sum;
+    if (sum !== fact.sum) this.#fail(fact, `equal states have equal sums, and this one had ${sum}`);
+    this.#sumByState.set(fact.state, sum);
   }
 
   #fail(fact: SumFact, expected: string): never {
@@ -38,22 +44,45 @@ export class SumsChecker implements Checker {
   }
 }
 
-/** Reads the sums of one node's tables. */
+/** Reads the sums of one node's tables, members and attachments. */
 export class SumSampler {
   /** Stays null for a node of the first release, which has no sums. */
   store: EntryStore | null = null;
   /** The last sampled sum of each space, or null if its entries have changed since. */
   readonly #sampled = new Map<string, string | null>();
+  readonly #records = new Map<string, Readonly<MemberRecord>>();
+  readonly #attachments = new Map<string, AttachmentFact>();
+  readonly #activeNodes = new Set<string>();
+  #hasMembershipChanged = false;
+
+  /** Tracks a member record. */
+  recordChanged(record: Readonly<MemberRecord>): void {
+    if (record.state === 'alive' || record.state === 'suspect')
+      this.#records.set(record.name, record);
+    else this.#records.delete(record.name);
+    this.#hasMembershipChanged = true;
+  }
+
+  /** Tracks which nodes are on which networks. */
+  see(fact: Fact): void {
+    if (fact.kind !== 'attachment' && fact.kind !== 'node') return;
+    this.#hasMembershipChanged = true;
+    if (fact.kind === 'attachment')
+      this.#attachments.set(JSON.stringify([fact.node, fact.network]), fact);
+    else if (fact.state === 'active') this.#activeNodes.add(fact.node);
+    else this.#activeNodes.delete(fact.node);
+  }
 
   /** Marks a space for the next sample. */
   changed(space: string): void {
     this.#sampled.set(space, null);
   }
 
-  /** Yields a fact for each space whose entries or sum changed since the last sample. */
-  *sample(at: Pick<SumFact, 'life' | 'atMs'>): Generator<SumFact, void> {
+  /** Yields a fact for each state that changed since the last sample. */
+  *sample(db: NetworkDB, at: At): Generator<SumFact, void> {
     const { store } = this;
     if (store === null) return;
+    if (this.#hasMembershipChanged) yield* this.#sampleMembership(db, at);
     for (const [space, last] of this.#sampled) {
       const sum = totalOf([store.sumOf(space)]);
       if (sum === last) continue;
@@ -66,6 +95,33 @@ export class SumSampler {
       yield { kind: 'sum', ...at, what: space, sum, recomputed: totalOf(entries), state };
     }
   }
+
+  *#sampleMembership(db: NetworkDB, at: At): Generator<SumFact, void> {
+    this.#hasMembershipChanged = false;
+    const fact = (what: string, sum: Uint8Array, items: string[]): SumFact => {
+      const state = digestOf(what, items.sort().join());
+      return { kind: 'sum', ...at, what, sum: `${what}:${sum.join('.')}`, state };
+    };
+    const { records, state } = db.pushPullSums();
+    yield fact('members', records, Array.from(this.#records.values(), recordText));
+    // An empty sum is never compared.
+    if (state.length === 0) return;
+    const joins = [...this.#attachments]
+      .filter(
+        ([, each]) => each.state === 'joined' && (each.isOwn || this.#activeNodes.has(each.node)),
+      )
+      .map(([id, { time }]) => `${id} ${time}`);
+    yield fact('attachments', state, joins);
+  }
+}
+
+type At = Pick<SumFact, 'life' | 'atMs'>;
+
+function recordText({ facts, state, incarnation }: Readonly<MemberRecord>): string {
+  const { name, address, addressBytes, metadata, versions, startId } = facts;
+  return [name, state, incarnation, addressBytes, address.port, metadata, versions, startId].join(
+    ' ',
+  );
 }
 
 /** Sums leave out only the entries of absent owners and tombstones that are close to expiry. */

@@ -53,6 +53,7 @@ export function watchNode(
   };
   db.watchState({
     record: (record, what) => {
+      sums.recordChanged(record);
       const node = { atMs: now(), life, node: record.name };
       if (what === 'forgotten') return report({ kind: 'memberForgotten', ...node });
       const { state, incarnation, address, isLocal } = record;

@@ -4,9 +4,10 @@ import { test } from 'node:test';
 import { campaign } from '../../../sim/campaign/campaign.ts';
 import { ENOUGH_RUNS, idleOf } from '../../../sim/campaign/exercised.ts';
 import { playShared } from '../../../sim/campaign/players.ts';
-import { failureText } from '../../../sim/campaign/report.ts';
+import { failureText, replayLine } from '../../../sim/campaign/report.ts';
 import { planOf } from '../../../sim/campaign/run/plan.ts';
 import { run } from '../../../sim/campaign/run/run.ts';
+import { loadReleased } from '../../support/released.ts';
 import { slow } from '../../support/slow.ts';
 
 /* A fixed range of campaign seeds. `.ci/run` runs more. */
@@ -50,6 +51,18 @@ slow(
     assert.equal(hashes.size, 2);
   },
 );
+
+slow('a mixed campaign runs the first release in its workers and in replays', async (t) => {
+  assert.match(replayLine(planOf(1, true)), / --mixed/);
+  if ((await loadReleased()) === null)
+    return t.diagnostic('the git history lacks the first release');
+  const { failures, counts } = await campaign({ seeds: [111, 125], isMixed: true, jobs: 2 });
+  assert.deepEqual(
+    failures.map((each) => failureText(each)),
+    [],
+  );
+  assert.ok((counts['nodes of the first release'] ?? 0) >= 4);
+});
 
 test('a campaign reports the events that it exercised too rarely', () => {
   const idle = idleOf({ crashes: 40 }, ENOUGH_RUNS);

@@ -34,6 +34,31 @@ test('two nodes with equal sums and different entries fail the simulation', asyn
   await assert.rejects(run, { checker: 'sums', expected: /equal sums mean equal states/ });
 });
 
+for (const field of ['records', 'state'] as const) {
+  for (const [fault, sumOf, expected] of [
+    ['ignores a change', () => 0, /equal sums mean equal states/],
+    [
+      'differs between nodes that agree',
+      (name: string) => name.charCodeAt(1),
+      /equal states have equal sums/,
+    ],
+  ] as const) {
+    test(`a push/pull sum of the ${field} that ${fault} fails the simulation`, async () => {
+      const run = simulate({ nodes: 2, checks: true }, async (world) => {
+        for (const { db, name } of world.nodes) {
+          const real = db.pushPullSums.bind(db);
+          db.pushPullSums = () => ({ ...real(), [field]: Uint8Array.of(sumOf(name)) });
+          await db.joinNetwork('prod');
+        }
+        await world.sleep(3_000);
+        await world.node('n2').stop();
+        await world.sleep(3_000);
+      });
+      await assert.rejects(run, { checker: 'sums', expected });
+    });
+  }
+}
+
 const long = (middle: string): string => middle.padStart(1_000).padEnd(2_001);
 
 for (const [where, network, value] of [
