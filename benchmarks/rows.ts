@@ -170,7 +170,7 @@ const ringRows = (size: number): Row[] => [
     [`1,000 creates until all of ${size}, processor time`, 'cpu-ms', null, 'ms cpu'],
   ]),
   ...rowsOf({ bench: 'killed', size, runs: 3, unit: 'ms' }, [
-    [`killed process known to all of ${size}`, 'ms', null],
+    [`killed process known to all of ${size}`, 'ms', 0.3],
   ]),
   ...rowsOf({ bench: 'idle', size, runs: 3, unit: 'ms cpu/s' }, [
     [`idle member of ${size}, processor time`, 'cpu-ms-per-s', size === 20 ? 2.5 : null],

@@ -70,7 +70,7 @@ function pathHints({ memberlist }: NetworkDBConfig, about: Circumstances): strin
   if (roundTripMs >= probe.timeoutMs) {
     hints.push(
       `probe.timeoutMs ${probe.timeoutMs} is below the slowest round trip of ${roundTripMs} ms: healthy members ` +
-        'answer too late, and probes ask helpers for nothing. Set it to the 99th percentile of round trips or more.',
+        'answer too late, so other members are asked to probe them needlessly. Set it to the 99th percentile of round trips or more.',
     );
   } else if (roundTripMs > probe.timeoutMs / 2) {
     hints.push(

@@ -19,7 +19,10 @@ export interface TableCodec<T> {
 export const bytes: TableCodec<Uint8Array> = Object.freeze({
   encode: (value: Uint8Array): Uint8Array => {
     if (value instanceof Uint8Array) return value;
-    throw new StateError('ERR_TABLE_CODEC', 'a value of a table without a codec must be bytes');
+    throw new StateError(
+      'ERR_TABLE_CODEC',
+      'a value must be bytes unless its table or channel has a codec, such as json()',
+    );
   },
   decode: (value: Uint8Array): Uint8Array => value,
 });
@@ -95,7 +98,7 @@ function guarded<R>(what: 'encode' | 'decode', run: () => R): R {
     return run();
   } catch (error) {
     if (error instanceof StateError && error.code === 'ERR_TABLE_CODEC') throw error;
-    throw new StateError('ERR_TABLE_CODEC', `the table's codec could not ${what} a value`, {
+    throw new StateError('ERR_TABLE_CODEC', `the codec could not ${what} a value`, {
       cause: error,
     });
   }
