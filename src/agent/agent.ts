@@ -166,6 +166,8 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
     const isFinal = code >= 4400 && code < 4500;
     if (isFinal && !(code === REFUSED && typeof token === 'function')) return end(error);
     for (const each of [...pending.values()]) {
+      // 4000: the gateway was drained, and has answered every request that it ran.
+      if (code === 4000) each.isSent = false;
       if (each.isSent)
         each.end(fault('ERR_REQUEST_LOST', 'the connection ended before the answer'));
     }

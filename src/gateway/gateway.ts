@@ -15,7 +15,6 @@ import type { RawSocket } from './handshakes.ts';
 import { Handshakes } from './handshakes.ts';
 import { GatewayDirectory, isHeartbeat, isWeight } from './directory.ts';
 import { Sessions } from './sessions.ts';
-import { MAX_UNREAD_BYTES } from './messages.ts';
 import type { AgentStore } from './recorder.ts';
 import { Recorder } from './recorder.ts';
 import { RequestRouter } from './requests.ts';
@@ -203,6 +202,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
 
   /**
    * Sets the weight to 0 and gradually moves all agents to other gateways. Call it before `close()`.
+   * Each agent first gets its pending answers, which time out after 30 s. Its next gateway runs newer requests.
    *
    * @throws StateError `ERR_CLOSED`, `ERR_ARGUMENT_INVALID`; ConfigError; the signal's reason (the weight stays 0)
    */
@@ -218,16 +218,17 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
     this.#directory.setWeight(0);
     const { clock } = this.#network;
     const signal = AbortSignal.any([this.#end.signal, ...(options.signal ? [options.signal] : [])]);
-    const links = this.#sessions.links();
-    const beganAt = clock.now();
-    const { overMs = links.length } = options;
     // Let the new gateway list reach the agents first.
     await sleep(clock, LIST_PUSH_MS, signal);
-    for (const [at, link] of links.entries()) {
-      const waitMs = beganAt + LIST_PUSH_MS + (overMs * at) / links.length - clock.now();
+    const ids = this.#sessions.connected();
+    const beganAt = clock.now();
+    const { overMs = ids.length } = options;
+    for (const [at, id] of ids.entries()) {
+      const waitMs = beganAt + (overMs * at) / ids.length - clock.now();
       if (waitMs > 0) await sleep(clock, waitMs, signal);
-      this.#sessions.shed(link);
+      this.#sessions.drain(id);
     }
+    while (this.#sessions.isDraining) await sleep(clock, DRAIN_POLL_MS, signal);
   }
 
   /** Sizes and counters, as a plain object. */
@@ -280,10 +281,8 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
   }
 
   async #pushGatewayList(): Promise<void> {
-    const { message } = this.#directory;
-    for (const [at, link] of this.#sessions.links().entries()) {
-      // An agent that is not reading gets the list when it reconnects.
-      if (link.waitingBytes <= MAX_UNREAD_BYTES) link.send(message);
+    for (const [at, id] of this.#sessions.connected().entries()) {
+      this.#sessions.sendGatewayList(id);
       if (at % SLICE !== SLICE - 1) continue;
       await new Promise<void>((resolve) => {
         this.#network.clock.afterPendingInput(resolve);
@@ -313,4 +312,5 @@ function readRecord<State>(value: unknown): AgentRecord<State> {
 
 /** A changed gateway list reaches the agents within this time. */
 const LIST_PUSH_MS = 200;
+const DRAIN_POLL_MS = 20;
 const SLICE = 256;

@@ -93,8 +93,10 @@ const REFUSALS = {
   failed: [4500, 'ERR_INTERNAL'],
   silent: [4508, 'ERR_TIMEOUT'],
   limit: [4529, 'ERR_AGENT_LIMIT'],
-  /** The gateway is closing or draining. */
+  /** The gateway is closing, or the agent has a newer connection. */
   elsewhere: [1012, ''],
+  /** Every request that ran has been answered, so the agent can resend the others. */
+  drained: [4000, ''],
 } as const;
 
 /** A reason to close a link. */

@@ -55,6 +55,8 @@ interface Session<State> {
   /** Null while the agent is disconnected. */
   link: Link | null;
   readonly views: readonly TableView[];
+  /** The last gateway list that was sent on this link. */
+  gatewayList: Uint8Array | null;
   /** Bytes queued on admission. They do not count against the agent's unread answers. */
   snapshotBytes: number;
   /** When to probe the agent, and when to declare it down. */
@@ -74,6 +76,8 @@ export class Sessions<State> {
   readonly #sessions = new Map<string, Session<State>>();
   /** Ids that another gateway may also track, and when each was noticed. */
   readonly #duplicates = new Map<string, number>();
+  /** Sessions that wait for their pending answers before they move. */
+  readonly #draining = new Set<Session<State>>();
   #timer: Timer | null = null;
   /** Agents that arrived from other gateways since the last sweep. */
   #recentMoves = 0;
@@ -89,9 +93,14 @@ export class Sessions<State> {
     return this.#sessions.size;
   }
 
-  /** Returns the links of all connected agents. */
-  links(): readonly Link[] {
-    return [...this.#sessions.values()].map(({ link }) => link).filter((link) => link !== null);
+  /** Whether a drained agent still waits for an answer. */
+  get isDraining(): boolean {
+    return this.#draining.size > 0;
+  }
+
+  /** Returns the ids of all connected agents. */
+  connected(): readonly string[] {
+    return [...this.#sessions.values()].filter(({ link }) => link !== null).map(({ id }) => id);
   }
 
   /** Starts or resumes the session of an authorized agent. */
@@ -126,7 +135,6 @@ export class Sessions<State> {
       this.#parts.logger.error({ agent: id, error }, 'gateway: failed to admit an agent');
       return this.#reject(link, 'failed');
     }
-    link.send(this.#parts.directory.message);
     this.#scheduleHeartbeat(session);
     this.#guard(session, () => {
       for (const view of session.views) this.#parts.subscriptions.subscribe(link, view);
@@ -150,19 +158,32 @@ export class Sessions<State> {
       this.#duplicates.set(id, this.#parts.clock.now());
   }
 
-  /** Sends an agent to another gateway. */
-  shed(link: Link): void {
-    refuse(link, 'elsewhere');
+  /** Sends an agent to another gateway as soon as its pending requests are answered or have timed out. */
+  drain(id: string): void {
+    const session = this.#sessions.get(id);
+    if (!session?.link) return;
+    if (session.requests.pending === 0) this.#disconnect(session, 'drained');
+    else this.#draining.add(session);
+  }
+
+  /** Sends the gateway list if it has changed. A slow reader gets it with a later heartbeat. */
+  sendGatewayList(id: string): void {
+    const session = this.#sessions.get(id);
+    if (!session?.link || session.link.waitingBytes > MAX_UNREAD_BYTES) return;
+    const { message } = this.#parts.directory;
+    if (session.gatewayList !== message) session.link.send(message);
+    session.gatewayList = message;
   }
 
   /** Disconnects all agents. Other gateways list them as unknown once this one has left. */
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
-    for (const link of this.links()) refuse(link, 'elsewhere');
+    for (const { link } of this.#sessions.values()) if (link !== null) refuse(link, 'elsewhere');
     for (const { publishTimer } of this.#sessions.values()) publishTimer?.cancel();
     this.#sessions.clear();
     this.#duplicates.clear();
+    this.#draining.clear();
   }
 
   /** Table reads and writes throw once the node has left or closed. */
@@ -188,6 +209,7 @@ export class Sessions<State> {
       record,
       link,
       views,
+      gatewayList: null,
       snapshotBytes: 0,
       tracked: previous?.tracked ?? null,
       publishTimer: null,
@@ -244,6 +266,8 @@ export class Sessions<State> {
     link: Link,
     { ask, body }: Extract<AgentMessage, { kind: 'ask' }>,
   ): void {
+    // The agent resends this request to its next gateway.
+    if (this.#draining.has(session)) return;
     const answer = (given: Answer): void => {
       link.send(`{"answer":${ask},${given.slice(1)}`);
     };
@@ -261,6 +285,9 @@ export class Sessions<State> {
     void this.#parts.ask(session.id, body, delayMs).then((given) => {
       requests.pending -= 1;
       answer(given);
+      // The agent may have reconnected since it asked.
+      const current = this.#sessions.get(session.id);
+      if (current !== undefined && this.#draining.has(current)) this.drain(current.id);
     });
   }
 
@@ -276,6 +303,7 @@ export class Sessions<State> {
     session.isProbed = false;
     // Do not queue more messages for an agent that is not reading.
     if (session.link === null || session.link.waitingBytes > MAX_UNREAD_BYTES) return;
+    this.sendGatewayList(session.id);
     session.link.send(`{"next":${next},"spread":${reconnectWindowMs(this.#sessions.size)}}`);
   }
 
@@ -361,6 +389,7 @@ export class Sessions<State> {
     if (session.link === null) return;
     for (const view of session.views) this.#parts.subscriptions.unsubscribe(session.link, view);
     session.link = null;
+    this.#draining.delete(session);
   }
 
   /** Ends the session and its presence entry. */

@@ -214,3 +214,16 @@ test('an id with markup is refused if it has a slash, and is otherwise kept as d
     );
   });
 });
+
+test('a slow reader gets the gateway list that it missed, once', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const { gateway, enter } = await gatewayOf(world);
+    const link = await enter('ann');
+    link.waitingBytes = 300_000;
+    gateway.setWeight(3);
+    await world.sleep(1_000);
+    link.waitingBytes = 0;
+    for (let beat = 0; beat < 2; beat += 1) link.handlers?.message('{"beat":1}');
+    assert.equal(link.sent.filter((text) => text.includes('"weight":3')).length, 1);
+  });
+});
