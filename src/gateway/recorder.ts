@@ -54,6 +54,7 @@ export class Recorder {
   /** The agents that this gateway has recorded as up. */
   readonly #written = new Map<string, string>();
   #isWriting = false;
+  #hasOverflowed = false;
 
   constructor(parts: RecorderParts, signal: AbortSignal) {
     this.#parts = parts;
@@ -87,7 +88,19 @@ export class Recorder {
     if (this.#written.get(id) === status) return;
     if (status === 'up') this.#written.set(id, status);
     else this.#written.delete(id);
-    this.#add({ id, status, gateway, since });
+    // Live agents bound the `up` records, but nothing bounds the ids that come and go.
+    if (status === 'down' && this.#pending.size >= MAX_PENDING) this.#discard(id);
+    else this.#add({ id, status, gateway, since });
+  }
+
+  #discard(id: string): void {
+    this.#pending.delete(id);
+    if (this.#hasOverflowed) return;
+    this.#hasOverflowed = true;
+    this.#parts.network.logger.warn(
+      { limit: MAX_PENDING },
+      'gateway: too many unwritten agent records',
+    );
   }
 
   #isResponsible(id: string, status: 'up' | 'down', gateway: string): boolean {
@@ -124,9 +137,11 @@ export class Recorder {
       }
     }
     this.#isWriting = false;
+    if (this.#hasOverflowed) void this.#supervise(this.#expireOrphans());
+    this.#hasOverflowed = false;
   }
 
-  /** Marks agents down whose gateway died while no other gateway was running. */
+  /** Marks agents down whose record was discarded, or whose gateway died while no other was running. */
   async #expireOrphans(): Promise<void> {
     const { store, network, agents, graceMs } = this.#parts;
     for (let pauseMs = graceMs; ; pauseMs = MAX_PAUSE_MS) {
@@ -148,4 +163,5 @@ export class Recorder {
 
 const BATCH_MS = 100;
 const MAX_BATCH = 100;
+const MAX_PENDING = 10_000;
 const MAX_PAUSE_MS = 30_000;

@@ -4,6 +4,8 @@ import { test } from 'node:test';
 import { SimFleet } from '../../sim/agents/fleet.ts';
 import { Etcd } from '../../src/etcd/etcd.ts';
 import { decodeAgent } from '../../src/etcd/agents.ts';
+import type { AgentInfo, AgentStore } from '../../src/gateway/index.ts';
+import { Recorder } from '../../src/gateway/recorder.ts';
 import type { SimNode } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { FakeEtcd } from '../support/etcd/fake-etcd.ts';
@@ -63,4 +65,47 @@ test('version 1 agent records can be decoded', () => {
   for (const wrong of ['', 'null', '{}', sample.replace('1', '2'), sample.replace('up', 'x')]) {
     assert.equal(decodeAgent(wrong), null, wrong);
   }
+});
+
+test('the backlog of a store outage is capped, and stale records are corrected later', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const stored = new Map<string, string>();
+    let isAway = false;
+    const store: AgentStore = {
+      recordAgents: (batch) => {
+        if (isAway) return Promise.reject(new Error('away'));
+        for (const { id, status } of batch) stored.set(id, status);
+        return Promise.resolve();
+      },
+      nodes: () =>
+        Promise.resolve(
+          [...stored].map(([name, status]) => ({ name, status, role: 'agent', gateway: 'n1' })),
+        ),
+    };
+    const info = (id: string, status: 'up' | 'down'): AgentInfo => ({
+      id,
+      status,
+      gateway: 'n1',
+      since: 0,
+      state: null,
+    });
+    async function* watch(): AsyncGenerator<AgentInfo> {
+      await world.sleep(2_000);
+      yield info('old', 'up');
+      await world.sleep(1_000);
+      isAway = true;
+      for (let at = 0; at < 12_000; at += 1) yield* [info(`a${at}`, 'up'), info(`a${at}`, 'down')];
+      yield* [info('new', 'up'), info('old', 'down')];
+      await world.sleep(1_000);
+      isAway = false;
+    }
+    const get = (id: string): AgentInfo | undefined => (id === 'new' ? info(id, 'up') : undefined);
+    const network = await world.node('n1').db.joinNetwork('prod');
+    new Recorder(
+      { store, network, agents: { get, watch }, graceMs: 1_000 },
+      new AbortController().signal,
+    );
+    await world.sleep(30_000);
+    assert.deepEqual([stored.size, stored.get('old'), stored.get('new')], [10_001, 'down', 'up']);
+  });
 });

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import type { IncomingMessage, Server } from 'node:http';
 import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
+import { createConnection } from 'node:net';
 import { test } from 'node:test';
 
 import { WebSocket } from 'ws';
@@ -53,7 +54,7 @@ async function start(options: Partial<ServeAgentsOptions> = {}) {
     const options = { gateways: [url], token: `${SECRET}${id}`, WebSocket, ...given };
     return connectAgent(options as AgentOptions);
   };
-  return { db, gateway, url, port, connect, end };
+  return { db, server, gateway, url, port, connect, end };
 }
 
 /** Sends the messages on a new socket, and returns its close code and reason. */
@@ -217,4 +218,18 @@ slow('one change reaches 1,000 agents', async () => {
   assert.equal(gateway.stats().agents, 1_000);
   for (const agent of agents) agent.close();
   await end();
+});
+
+test('a refused upgrade frees its socket even if the client stays half open', async (t) => {
+  const { server, port, end } = await start();
+  t.after(end);
+  const client = createConnection({ host: '127.0.0.1', port, allowHalfOpen: true });
+  t.after(() => client.destroy());
+  const [socket] = (await once(server, 'connection')) as [Socket];
+  client.write(
+    'GET /other HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n',
+  );
+  const [response] = await Promise.all([once(client, 'data'), once(socket, 'finish')]);
+  assert.match(String(response), /^HTTP\/1.1 404/);
+  assert.ok(socket.destroyed);
 });

@@ -46,6 +46,8 @@ export async function serveWebSockets(options: WebSocketOptions): Promise<() => 
       return;
     }
     socket.on('error', () => undefined);
+    // HTTP servers allow half-open sockets, so end() alone would wait for the client.
+    socket.once('finish', () => socket.destroy());
     socket.end(`HTTP/1.1 ${status} Refused\r\nConnection: close\r\nContent-Length: 0\r\n\r\n`);
   };
   server.on('upgrade', onUpgrade);
