@@ -39,7 +39,7 @@ export interface GatewayOptions<State = unknown, Request = unknown> {
    * @defaultValue none
    */
   readonly tables?: ((agent: { readonly id: string }) => readonly TableView[]) | undefined;
-  /** Answers a request on the leader with a JSON value. Errors are logged, and the agent gets only a code. */
+  /** Answers a request on the leader with up to 256 KiB of JSON. Errors are logged, and the agent gets only a code. */
   readonly onRequest?: ((id: string, body: unknown) => unknown) | undefined;
   /**
    * Rate limit for each agent's requests, 10 to 1000000. Faster requests are delayed, and refused with

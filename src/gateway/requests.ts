@@ -1,6 +1,7 @@
 import type { Channel, Network } from '../networkdb/index.ts';
 import { json } from '../networkdb/index.ts';
 import type { ErrorCode, Logger, Timer } from '../runtime/index.ts';
+import { utf8Length } from '../runtime/index.ts';
 
 /*
  * The leader answers agents' requests. Other gateways relay them through a channel, which keeps one
@@ -97,9 +98,12 @@ export class RequestRouter {
     else await this.#channel.send(pending.leader, request);
   }
 
+  /** Returns undefined unless the leader is a live gateway. */
   #leader(): string | undefined {
     try {
-      return this.#parts.leader();
+      const { network } = this.#parts;
+      const name = this.#parts.leader() ?? '';
+      return name === network.localName || network.peers().includes(name) ? name : undefined;
     } catch (error) {
       this.#logger.error({ error }, 'gateway: leader threw');
       return undefined;
@@ -111,6 +115,7 @@ export class RequestRouter {
     try {
       const answer = JSON.stringify({ body: (await this.#parts.handle(id, body)) ?? null });
       if (answer === '{}') throw new TypeError('the answer cannot be serialized as JSON');
+      if (utf8Length(answer) > MAX_ANSWER_BYTES) throw new RangeError('the answer exceeds 256 KiB');
       return answer;
     } catch (error) {
       this.#logger.error({ agent: id, error }, 'gateway: onRequest threw');
@@ -169,4 +174,5 @@ const FAILED = errorAnswer('ERR_REQUEST_FAILED');
 const LOST = errorAnswer('ERR_REQUEST_LOST');
 const UNKNOWN = errorAnswer('ERR_LEADER_UNKNOWN');
 const TIMEOUT_MS = 30_000;
+const MAX_ANSWER_BYTES = 262_144;
 const MAX_PENDING = 16_384;

@@ -395,7 +395,8 @@ export class Sessions<State> {
   /** Ends the session and its presence entry. */
   #down(session: Session<State>): void {
     const { link } = session;
-    this.#release(session);
+    this.#disconnect(session, 'silent');
+    // A silent agent would not finish the closing handshake.
     link?.drop();
     if (this.#sessions.get(session.id) !== session) return;
     this.#sessions.delete(session.id);

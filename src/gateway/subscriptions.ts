@@ -1,6 +1,6 @@
 import { Table } from '../networkdb/index.ts';
 import type { Clock, Counters, Link, Logger, Timer } from '../runtime/index.ts';
-import { MAX_UNREAD_BYTES } from './messages.ts';
+import { MAX_UNREAD_BYTES, refuse } from './messages.ts';
 import type { PrefixListener } from './prefix-watch.ts';
 import { PrefixWatch } from './prefix-watch.ts';
 import type { TableView, ViewSnapshot } from './views.ts';
@@ -23,6 +23,8 @@ interface Subscriber {
   readonly feed: Feed;
   /** Number of the last batch that it has. */
   version: number;
+  /** Its last snapshot was too large, so it gets no changes. */
+  isRefused: boolean;
 }
 
 interface Feed extends PrefixListener {
@@ -31,7 +33,7 @@ interface Feed extends PrefixListener {
   /** Keys that still have to be sent; null if the whole view does. */
   dirty: Set<string> | null;
   version: number;
-  /** Cached until the view changes. */
+  /** Cached until the view changes. A refusal stays until a sweep finds that the view fits. */
   snapshot: ViewSnapshot | null;
 }
 
@@ -48,6 +50,8 @@ export class Subscriptions {
   readonly #watches = new Map<Table<unknown>, readonly PrefixWatch<Feed>[]>();
   readonly #waiting = new Set<Feed>();
   readonly #ready = new Set<Feed>();
+  /** Feeds that were too large and have changed since. */
+  readonly #oversized = new Set<Feed>();
   /** Slow readers, and when each fell behind. */
   readonly #behind = new Map<Subscriber, number>();
   #tickTimer: Timer | null = null;
@@ -74,11 +78,16 @@ export class Subscriptions {
   /** Sends a snapshot of the view, and its changes from then on. */
   subscribe(link: Link, view: TableView): void {
     const known = this.#watchOf(view)?.get(view.prefix ?? '');
-    const snapshot = known ? this.#snapshotOf(known) : encodeSnapshot(view, this.#parts.logger);
+    const snapshot = known ? this.#snapshotOf(known) : this.#encode(view);
     link.send(snapshot.message);
-    if (snapshot.isTooLarge) return;
     const feed = known ?? this.#openFeed(view);
-    feed.subscribers.set(link, { link, feed, version: feed.version });
+    if (snapshot.isTooLarge) feed.snapshot = snapshot;
+    feed.subscribers.set(link, {
+      link,
+      feed,
+      version: feed.version,
+      isRefused: snapshot.isTooLarge,
+    });
   }
 
   unsubscribe(link: Link, view: TableView): void {
@@ -88,7 +97,9 @@ export class Subscriptions {
     if (watch === undefined || subscriber === undefined) return;
     this.#behind.delete(subscriber);
     subscriber.feed.subscribers.delete(link);
-    if (subscriber.feed.subscribers.size === 0) watch.delete(prefix);
+    if (subscriber.feed.subscribers.size > 0) return;
+    watch.delete(prefix);
+    this.#oversized.delete(subscriber.feed);
     if (!watch.isEmpty) return;
     watch.stop();
     const others = this.#watches.get(table)?.filter((each) => each !== watch) ?? [];
@@ -96,23 +107,39 @@ export class Subscriptions {
     else this.#watches.set(table, others);
   }
 
-  /** Sends a snapshot to slow readers that have caught up, and drops those that read nothing. */
+  /** Sends a snapshot to slow readers that have caught up, and disconnects those that read nothing. */
   sweep(): void {
     const { clock, counters } = this.#parts;
     for (const [subscriber, since] of this.#behind) {
       this.#catchUp(subscriber);
       if (!this.#behind.has(subscriber) || clock.now() - since < UNREAD_MS) continue;
-      this.#behind.delete(subscriber);
+      this.unsubscribe(subscriber.link, subscriber.feed.view);
       counters.add('closed.unread');
-      subscriber.link.drop();
+      refuse(subscriber.link, 'limit');
     }
+    this.#retryOversized();
   }
 
   stop(): void {
     for (const watch of [...this.#watches.values()].flat()) watch.stop();
     for (const each of [this.#watches, this.#waiting, this.#ready, this.#behind]) each.clear();
+    this.#oversized.clear();
     this.#tickTimer?.cancel();
     this.#sendTimer?.cancel();
+  }
+
+  /** Checks only one view per sweep, because each check encodes up to a full snapshot. */
+  #retryOversized(): void {
+    const [feed] = this.#oversized;
+    if (feed === undefined) return;
+    this.#oversized.delete(feed);
+    try {
+      if (encodeSnapshot(feed.view, this.#parts.logger).isTooLarge) return;
+      feed.snapshot = null;
+      feed.resync();
+    } catch (error) {
+      this.#parts.logger.error({ error }, 'gateway: failed to send table changes');
+    }
   }
 
   #sharedHandle(table: Table<unknown>): Table<unknown> {
@@ -156,7 +183,8 @@ export class Subscriptions {
   }
 
   #enqueue(feed: Feed): void {
-    feed.snapshot = null;
+    if (feed.snapshot?.isTooLarge === true) this.#oversized.add(feed);
+    else feed.snapshot = null;
     this.#waiting.add(feed);
     if (this.#tickTimer === null) this.#tick();
     else if ((feed.dirty?.size ?? 0) >= BATCH_SIZE) this.#markReady(feed);
@@ -194,13 +222,11 @@ export class Subscriptions {
   *#sendReady(): Generator<void, void> {
     for (const feed of this.#ready) {
       const keys = this.#takeBatch(feed);
-      const message =
-        keys === null
-          ? this.#snapshotOf(feed).message
-          : encodeChanges(feed.view, keys, this.#parts.logger);
+      const update =
+        keys === null ? this.#snapshotOf(feed) : encodeChanges(feed.view, keys, this.#parts.logger);
       feed.version += 1;
       for (const subscriber of feed.subscribers.values()) {
-        this.#send(subscriber, message);
+        this.#send(subscriber, update);
         yield;
       }
       for (let left = keys?.length ?? SLICE; left > 0; left -= 1) yield;
@@ -224,14 +250,15 @@ export class Subscriptions {
     return keys;
   }
 
-  #send(subscriber: Subscriber, message: Uint8Array): void {
+  #send(subscriber: Subscriber, update: Uint8Array | ViewSnapshot): void {
     const { link, feed } = subscriber;
     if (this.#behind.has(subscriber)) return this.#catchUp(subscriber);
     // It received a snapshot while this batch was being sent.
     if (subscriber.version === feed.version) return;
     subscriber.version = feed.version;
     if (link.waitingBytes > MAX_UNREAD_BYTES) this.#behind.set(subscriber, this.#parts.clock.now());
-    else link.send(message);
+    else if ('message' in update) sendSnapshot(subscriber, update);
+    else if (!subscriber.isRefused) link.send(update);
   }
 
   #catchUp(subscriber: Subscriber): void {
@@ -239,13 +266,27 @@ export class Subscriptions {
     if (link.waitingBytes > 0) return;
     this.#behind.delete(subscriber);
     subscriber.version = feed.version;
-    link.send(this.#snapshotOf(feed).message);
+    sendSnapshot(subscriber, this.#snapshotOf(feed));
   }
 
   #snapshotOf(feed: Feed): ViewSnapshot {
-    feed.snapshot ??= encodeSnapshot(feed.view, this.#parts.logger);
+    feed.snapshot ??= this.#encode(feed.view);
     return feed.snapshot;
   }
+
+  #encode(view: TableView): ViewSnapshot {
+    const { logger } = this.#parts;
+    const { table, prefix = '' } = view;
+    const snapshot = encodeSnapshot(view, logger);
+    if (snapshot.isTooLarge)
+      logger.warn({ table: table.name, prefix }, 'gateway: a view is too large');
+    return snapshot;
+  }
+}
+
+function sendSnapshot(subscriber: Subscriber, { message, isTooLarge }: ViewSnapshot): void {
+  subscriber.isRefused = isTooLarge;
+  subscriber.link.send(message);
 }
 
 const BATCH_SIZE = 100;

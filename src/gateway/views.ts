@@ -29,7 +29,6 @@ export function encodeSnapshot(view: TableView, logger: Logger): ViewSnapshot {
     rows.push(row);
     size += row.length;
     if (size <= MAX_VIEW_CHARACTERS && rows.length <= MAX_VIEW_ENTRIES) continue;
-    logger.warn({ table: table.name, prefix }, 'gateway: a view is too large');
     return { message: utf8(`${head},"all":[],"error":"ERR_AGENT_LIMIT"}`), isTooLarge: true };
   }
   return { message: utf8(`${head},"all":[${rows.join()}]}`), isTooLarge: false };

@@ -73,7 +73,7 @@ test('a slow reader gets a snapshot when it catches up, or is dropped after 30 s
       await world.sleep(2_500);
     }
     assert.equal(slow.end, '');
-    assert.equal(deaf.end, 'dropped');
+    assert.equal(deaf.end, '4529 ERR_AGENT_LIMIT');
     assert.equal(gateway.stats().counters['closed.unread'], 1);
   });
 });
@@ -123,7 +123,7 @@ test('a silent agent is probed before it is declared down', async () => {
     assert.equal(gateway.agents.get('ann')?.status, 'up');
     await world.sleep(17_000);
     assert.equal(gateway.agents.get('ann'), undefined);
-    assert.equal(link.end, 'dropped');
+    assert.equal(link.end, '4508 ERR_TIMEOUT');
   });
 });
 
@@ -160,7 +160,7 @@ test('a stall of the gateway extends the deadlines by its length', async () => {
     await world.sleep(72_000);
     assert.equal(gateway.agents.get('ann')?.status, 'up');
     await world.sleep(5_000);
-    assert.equal(link.end, 'dropped');
+    assert.equal(link.end, '4508 ERR_TIMEOUT');
   });
 });
 

@@ -91,3 +91,27 @@ test('drain waits for a hanging request only until it times out', async () => {
     assert.equal(link.end, '4000 ');
   });
 });
+
+test('an answer above 256 KiB fails the request, whether local or relayed', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const fleet = new SimFleet(world, { leader, onRequest: (_, size) => 'x'.repeat(Number(size)) });
+    for (const node of world.nodes) await fleet.serve(node);
+    await world.sleep(1_000);
+    for (const { url, node } of fleet.gateways) {
+      const agent = fleet.connect(node.name, { gateways: [url] });
+      assert.equal((await agent.request<string>(262_000)).length, 262_000);
+      await assert.rejects(agent.request(262_144), { code: 'ERR_REQUEST_FAILED' });
+    }
+  });
+});
+
+test('a leader that is no member, or runs no gateway, is unknown', async () => {
+  for (const nodes of [1, 2]) {
+    await simulate({ nodes }, async (world) => {
+      const link = await (await gatewayOf(world, { leader })).enter('ann');
+      link.handlers?.message('{"ask":1}');
+      await world.sleep(1);
+      assert.deepEqual(answers(link), ['{"answer":1,"error":"ERR_LEADER_UNKNOWN"}']);
+    });
+  }
+});

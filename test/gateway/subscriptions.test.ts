@@ -183,3 +183,31 @@ test('agents follow a table after their gateway leaves its network and joins aga
     assert.deepEqual([...map], [['new', 1]]);
   });
 });
+
+test('a view that is too large is encoded once, and arrives when it has shrunk', async (t) => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json());
+    for (let at = 0; at < 1_400; at += 1) table.set(`k${at}`, 'x'.repeat(800));
+    const { enter } = await gatewayOf(world, { tables: () => [{ table }] });
+    const entries = t.mock.method(table, 'entries');
+    const links: TestLink[] = [];
+    for (const id of ['ann', 'bob', 'eve']) {
+      links.push(await enter(id));
+      table.set('last', id);
+      await world.sleep(10);
+    }
+    assert.equal(entries.mock.callCount(), 1);
+    await world.sleep(2_000);
+    for (const { sent } of links) assert.match(sent.at(-1)!, /ERR_AGENT_LIMIT/);
+    for (let at = 0; at < 1_400; at += 1) table.delete(`k${at}`);
+    await world.sleep(2_000);
+    table.delete('last');
+    await world.sleep(200);
+    for (const { sent } of links) {
+      assert.deepEqual(sent.slice(3), [
+        '{"table":"news","all":[["last","eve"]]}',
+        '{"table":"news","changes":[["last"]]}',
+      ]);
+    }
+  });
+});
