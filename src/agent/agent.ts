@@ -31,7 +31,7 @@ export interface AgentOptions<State = unknown> {
   readonly WebSocket?: AgentSocketClass | undefined;
 }
 
-/** A failed request, or a refusal by a gateway. */
+/** A failed request or connection attempt, or a refusal by a gateway. */
 export interface AgentError extends Error {
   readonly code: string;
 }
@@ -93,7 +93,8 @@ interface Pending {
 
 /** Starts an agent with the given sockets, timers and random numbers. */
 export function startAgent<State>(options: AgentOptions<State>, ports: AgentPorts): Agent<State> {
-  const { gateways, token } = options;
+  const { token } = options;
+  const gateways: readonly string[] = Array.isArray(options.gateways) ? options.gateways : [];
   const allowedHosts = options.allowedHosts ?? gateways.map(hostOf);
   const isAllowed = (url: string): boolean => {
     const host = hostOf(url);
@@ -104,7 +105,7 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
   };
   const seeds = gateways.filter(isAllowed).map((url) => ({ url, weight: 1 }));
   if (seeds.length === 0) {
-    throw fault('ERR_ARGUMENT_INVALID', 'no gateway is a wss: URL on an allowed host');
+    throw fault('ERR_ARGUMENT_INVALID', 'gateways must be an array of allowed wss: URLs');
   }
   const { after, random } = ports;
   const session = random().toString(36).slice(2);
@@ -155,14 +156,18 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
     setStatus('closed', error);
   };
 
-  const lost = (code: number, reason: string): void => {
+  const lost = (code: number, reason: string, cause?: unknown): void => {
     if (code === TOO_LARGE) return end(fault('ERR_MESSAGE_TOO_LARGE', 'the state is too large'));
     socket = null;
     cancelNext();
     cancelTimeout();
     // 44xx is final, unless the token was refused and a function can supply a new one.
     const error =
-      code > 4000 ? fault(reason, `the gateway closed the connection: ${reason}`) : undefined;
+      code > 4000
+        ? fault(reason, `the gateway closed the connection: ${reason}`)
+        : status === 'connecting'
+          ? fault('ERR_DIAL_FAILED', `the connection failed: ${gateway}`, cause)
+          : undefined;
     const isFinal = code >= 4400 && code < 4500;
     if (isFinal && !(code === REFUSED && typeof token === 'function')) return end(error);
     for (const each of [...pending.values()]) {
@@ -275,6 +280,7 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
     const current = ports.open(gateway);
     socket = current;
     expectReply(TIMEOUT_MS * 2 ** Math.min(failures, 4));
+    let cause: unknown;
     const isCurrent = (): boolean => socket === current;
     current.onopen = () => {
       void new Promise((resolve) => resolve(typeof token === 'function' ? token() : token)).then(
@@ -283,7 +289,8 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
           isDirty = false;
           send({ hello: { id: options.id, token: secret, state, session, dial: dials } });
         },
-        () => {
+        (error: unknown) => {
+          cause = error;
           if (isCurrent()) current.close();
         },
       );
@@ -297,9 +304,12 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
       }
       if (message !== null && isCurrent()) receive(message);
     };
-    current.onerror = nothing;
+    // Node gives the reason. Browsers hide it.
+    current.onerror = ({ error }: { readonly error?: unknown }) => {
+      cause ??= error;
+    };
     current.onclose = ({ code, reason }) => {
-      if (isCurrent()) lost(code, reason);
+      if (isCurrent()) lost(code, reason, cause);
     };
   };
   dial();
@@ -370,8 +380,8 @@ function hostOf(url: string): string {
   }
 }
 
-function fault(code: string, message: string): AgentError {
-  return Object.assign(new Error(message), { code });
+function fault(code: string, message: string, cause?: unknown): AgentError {
+  return Object.assign(new Error(message, { cause }), { code });
 }
 
 const TOO_LARGE = 1009;

@@ -153,7 +153,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
       },
     });
     this.#handshakes = new Handshakes<Request>({
-      ...{ clock, counters, authorize },
+      ...{ clock, counters, logger, authorize },
       admit: (admission) => this.#sessions.admit(admission),
     });
     this.#directory.setWeight(weight);

@@ -1,4 +1,4 @@
-import type { Clock, Counters, Link, LinkHandlers } from '../runtime/index.ts';
+import type { Clock, Counters, Link, LinkHandlers, Logger } from '../runtime/index.ts';
 import { isWellFormed, utf8Length } from '../runtime/index.ts';
 import type { Credentials, Hello, RefusalKind } from './messages.ts';
 import { MAX_HELLO_BYTES, readAgentMessage, refuse } from './messages.ts';
@@ -25,6 +25,7 @@ export interface Admission {
 export interface HandshakeParts<Request> {
   readonly clock: Clock;
   readonly counters: Counters;
+  readonly logger: Logger;
   /** Returns the agent's id. To refuse the agent, it throws or returns nothing. */
   readonly authorize: (hello: Credentials, request: Request) => unknown;
   readonly admit: (admission: Admission) => LinkHandlers;
@@ -35,6 +36,8 @@ export class Handshakes<Request> {
   readonly #parts: HandshakeParts<Request>;
   /** Number of pending handshakes per address. */
   readonly #waiting = new Map<string, number>();
+  /** When each problem of `authorize` was last logged. */
+  readonly #loggedAt = new Map<string, number>();
   #count = 0;
 
   constructor(parts: HandshakeParts<Request>) {
@@ -106,15 +109,30 @@ export class Handshakes<Request> {
     };
   }
 
-  /** Returns null to refuse. Errors from `authorize` may contain the token, so they are not logged. */
+  /** Returns null to refuse. Errors and results may contain the token, so only their type is logged. */
   async #idOf({ credentials }: Hello, request: Request): Promise<string | null> {
     try {
       const id = await this.#parts.authorize(credentials, request);
       const isId = typeof id === 'string' && id !== '' && !id.includes('/') && isWellFormed(id);
-      return isId && utf8Length(id) <= MAX_ID_BYTES ? id : null;
-    } catch {
-      return null;
+      if (isId && utf8Length(id) <= MAX_ID_BYTES) return id;
+      if (id !== undefined && id !== null && id !== false) {
+        this.#warn(
+          `returned ${typeof id === 'object' ? 'an' : 'a'} ${typeof id} that is not a valid id`,
+        );
+      }
+    } catch (error) {
+      const bug = BUGS.find((type) => error instanceof type);
+      if (bug !== undefined) this.#warn(`threw a ${bug.name}`);
     }
+    return null;
+  }
+
+  /** Any client can trigger these warnings, so each appears at most once a minute. */
+  #warn(problem: string): void {
+    const { clock, logger } = this.#parts;
+    if (clock.now() - (this.#loggedAt.get(problem) ?? -Infinity) < WARN_MS) return;
+    this.#loggedAt.set(problem, clock.now());
+    logger.warn({ problem }, 'gateway: authorize may have a bug');
   }
 
   #add(address: string, by: number): void {
@@ -125,6 +143,9 @@ export class Handshakes<Request> {
   }
 }
 
+/** Other errors are ordinary refusals. */
+const BUGS = [ReferenceError, TypeError, RangeError, SyntaxError];
+const WARN_MS = 60_000;
 const HELLO_MS = 5_000;
 const MAX_WAITING = 4_096;
 const MAX_WAITING_PER_ADDRESS = 1_024;

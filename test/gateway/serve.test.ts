@@ -8,7 +8,7 @@ import { test } from 'node:test';
 
 import { WebSocket } from 'ws';
 
-import type { Agent, AgentOptions } from '../../src/agent/index.ts';
+import type { Agent, AgentEvent, AgentOptions } from '../../src/agent/index.ts';
 import { connectAgent } from '../../src/agent/index.ts';
 import type { ServeAgentsOptions } from '../../src/gateway/index.ts';
 import { serveAgents } from '../../src/gateway/index.ts';
@@ -232,4 +232,43 @@ test('a refused upgrade frees its socket even if the client stays half open', as
   const [response] = await Promise.all([once(client, 'data'), once(socket, 'finish')]);
   assert.match(String(response), /^HTTP\/1.1 404/);
   assert.ok(socket.destroyed);
+});
+
+test('an agent reports why it cannot connect', async (t) => {
+  const { url, connect, end } = await start();
+  t.after(end);
+  for (const [options, cause] of [
+    [{ gateways: [`${url}/wrong`] }, /404/],
+    [{ gateways: [url.replace('ws:', 'wss:')] }, /SSL|TLS/],
+    [{ token: () => assert.fail('no login') }, /no login/],
+  ] as const) {
+    const agent = connect('ann', options);
+    const event = await new Promise<AgentEvent>((resolve) => agent.listen(resolve));
+    agent.close();
+    assert.ok(event.kind === 'status' && event.status === 'connecting');
+    assert.equal(event.error?.code, 'ERR_DIAL_FAILED');
+    assert.match(String(event.error.cause), cause);
+  }
+  assert.throws(() => connect('ann', { gateways: url as never }), {
+    code: 'ERR_ARGUMENT_INVALID',
+    message: /must be an array/,
+  });
+});
+
+test('a bug in authorize is logged once, without the token', async (t) => {
+  const { url, end } = await start({
+    authorize: ({ id, token }) => {
+      if (id === 'bug') throw Object.assign(new ReferenceError(token), { name: token });
+      if (id === 'expired') throw new Error(token);
+      return id === 'true' ? (true as never) : undefined;
+    },
+  });
+  t.after(end);
+  lines.length = 0;
+  for (const id of ['bug', 'bug', 'true', 'expired', 'nothing']) await closeOf(url, hello({ id }));
+  assert.deepEqual(lines.join().match(/(threw|returned) a \w+/g), [
+    'threw a ReferenceError',
+    'returned a boolean',
+  ]);
+  assert.doesNotMatch(lines.join(), new RegExp(SECRET));
 });

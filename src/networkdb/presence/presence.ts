@@ -95,14 +95,14 @@ export class Presence<T> {
       });
     }
     const { topic, codec } = this.#parts;
-    let entry: OwnEntry | null = topic.track(id, encodeValue(codec, state));
+    let entry: OwnEntry | null = topic.track(id, encodeState(codec, state));
     return {
       update: (next) => {
         if (entry === null) {
           const text = `presence: ${JSON.stringify(id)} has ended; track it again`;
           throw new StateError('ERR_ENTRY_NOT_FOUND', text, { id });
         }
-        topic.write(entry, encodeValue(codec, next));
+        topic.write(entry, encodeState(codec, next));
       },
       end: () => {
         const ended = entry;
@@ -251,3 +251,13 @@ function endQuietly(topic: Topic, entry: OwnEntry): void {
 
 const MAX_CHANGES = 100;
 const GONE: readonly string[] = ['ERR_LEFT', 'ERR_CLOSED', 'ERR_NETWORK_NOT_JOINED'];
+
+/** A custom codec may accept `undefined`, so the codec decides whether a state is required. */
+function encodeState<T>(codec: TableCodec<T>, state: T): Uint8Array {
+  try {
+    return encodeValue(codec, state);
+  } catch (error) {
+    if (state !== undefined) throw error;
+    throw new StateError('ERR_TABLE_CODEC', 'presence: a state is required, as in track(id, {})');
+  }
+}

@@ -205,3 +205,13 @@ test('a reader that pauses keeps nothing for entries that came and went', async 
     assert.deepEqual(shown((await watch.next()).value?.leaves ?? []), ['ann a up']);
   });
 });
+
+test('track says that the state is missing', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const [presence] = online(await joined(world));
+    assert.throws(() => presence!.track('a', undefined as never), {
+      code: 'ERR_TABLE_CODEC',
+      message: /a state is required/,
+    });
+  });
+});
