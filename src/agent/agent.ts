@@ -188,11 +188,9 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
 
   /** Gives up on the gateway unless it answers in time. */
   const expectReply = (withinMs: number): void => {
-    const current = socket;
     cancelTimeout();
     cancelTimeout = after(withinMs, () => {
-      if (current !== socket) return;
-      current?.close();
+      socket?.close();
       lost(0, '');
     });
   };
@@ -281,17 +279,16 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
     socket = current;
     expectReply(TIMEOUT_MS * 2 ** Math.min(failures, 4));
     let cause: unknown;
-    const isCurrent = (): boolean => socket === current;
     current.onopen = () => {
       void new Promise((resolve) => resolve(typeof token === 'function' ? token() : token)).then(
         (secret) => {
-          if (!isCurrent()) return;
+          if (socket !== current) return;
           isDirty = false;
           send({ hello: { id: options.id, token: secret, state, session, dial: dials } });
         },
         (error: unknown) => {
           cause = error;
-          if (isCurrent()) current.close();
+          if (socket === current) current.close();
         },
       );
     };
@@ -302,14 +299,14 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
       } catch {
         current.close(); // The server is not a gateway.
       }
-      if (message !== null && isCurrent()) receive(message);
+      if (message !== null && socket === current) receive(message);
     };
     // Node gives the reason. Browsers hide it.
     current.onerror = ({ error }: { readonly error?: unknown }) => {
       cause ??= error;
     };
     current.onclose = ({ code, reason }) => {
-      if (isCurrent()) lost(code, reason, cause);
+      if (socket === current) lost(code, reason, cause);
     };
   };
   dial();
