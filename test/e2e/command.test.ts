@@ -55,7 +55,7 @@ slow('a port that speaks another protocol gives a one-line error', async () => {
   const { port } = server.address() as AddressInfo;
   const { exitCode, output, told } = await networkdb(['members', '-s', `127.0.0.1:${port}`]);
   assert.deepEqual([exitCode, output], [3, '']);
-  assert.match(told, /^networkdb: 127\.0\.0\.1:\d+: what listens there is no member.*\n$/);
+  assert.match(told, /^networkdb: 127\.0\.0\.1:\d+: the process there is not a member.*\n$/);
   server.close();
 });
 
