@@ -48,15 +48,15 @@ slow('the command queries a real member, which keeps serving afterwards', async 
   await db.close();
 });
 
-slow('a port that speaks another protocol gives a one-line error', async () => {
+slow('a port that speaks another protocol gives a one-line error', async (t) => {
   const server = createServer((_request, response) => response.end());
+  t.after(() => server.close());
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
   const { exitCode, output, told } = await networkdb(['members', '-s', `127.0.0.1:${port}`]);
   assert.deepEqual([exitCode, output], [3, '']);
   assert.match(told, /^networkdb: 127\.0\.0\.1:\d+: the process there is not a member.*\n$/);
-  server.close();
 });
 
 slow('output that cannot be written is an error', async () => {

@@ -91,6 +91,7 @@ export function buildParts(
     {
       participantAdded: (network, node) => {
         gossip.newsQueued();
+        oversize.participantAdded(network, node);
         rounds.participantAdded(network, node);
       },
       retired: () => {
@@ -115,7 +116,12 @@ export function buildParts(
     streams,
     isApplyingStream: () => inbound.isApplyingStream,
   });
-  const oversize = new LargeEventSender(sending);
+  const oversize = new LargeEventSender({
+    ...sending,
+    sendOwnEntries: (peer, network) => {
+      bulkSync.tell({ peer, networks: [network], owners: [localName] }, () => undefined);
+    },
+  });
   const publisher = new Publisher({ ...sending, gossip, oversize });
   const bulkSync = new BulkSync({ clock, membership, state, slices });
   const comparison = new TableComparison({ clock, random, membership, state, slices, bulkSync });

@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
-import { placeKey } from './broadcasts.ts';
+import { placeKey, tupleKey } from './broadcasts.ts';
+import { FEATURE } from '../store/capabilities.ts';
 import type { EntryAddress } from '../store/entries/entry.ts';
 import type { Membership } from '../config/ports.ts';
 import type { Ring } from './ring.ts';
@@ -12,10 +13,19 @@ import type { TableState } from '../engine/table-state.ts';
  * budget. They are not relayed. A joiner that the writer did not know yet gets them in its initial sync,
  * and table comparison or bulk sync covers any other peer that was missed.
  *
+ * A joiner that cannot compare tables may skip its initial sync. If one appears soon after a large write, the
+ * writer sends it all its own entries. Without this, 5 of 100 runs of `sim -- campaign --mixed` wait for a periodic sync.
+ *
  * For an event from a Go node, the first non-Go member that receives it by bulk sync does the sending.
  */
 
 const MAX_STREAMS = 8;
+
+/** A peer that appears within this time after a write may have joined before it. */
+const RECENT_MS = 5_000;
+
+/** Time for a new peer to learn of this node, or it would reject our entries. */
+const SETTLE_MS = 500;
 
 interface Delivery {
   readonly message: Uint8Array;
@@ -29,12 +39,16 @@ export interface LargeEventParts {
   readonly state: TableState;
   readonly pacer: TablePacing;
   readonly ring: Ring;
+  readonly sendOwnEntries: (peer: string, network: string) => void;
 }
 
 /** Sends large events by stream. */
 export class LargeEventSender {
   readonly #parts: LargeEventParts;
   readonly #queue = new Map<string, Delivery>();
+  /** By network and peer. */
+  readonly #lateJoiners = new Map<string, Timer>();
+  #lastWriteAt = -Infinity;
   #bytes = 0;
   #inFlight = 0;
   #timer: Timer | null = null;
@@ -55,7 +69,8 @@ export class LargeEventSender {
    * @param owner - the writer, which is skipped
    */
   send(address: EntryAddress, message: Uint8Array, owner?: string): void {
-    const { ring, state } = this.#parts;
+    const { clock, ring, state } = this.#parts;
+    if (owner === undefined) this.#lastWriteAt = clock.now();
     const { maxQueuedEvents, maxWaitingBytes } = state.options.limits;
     const peers = ring
       .members(address.network)
@@ -76,7 +91,21 @@ export class LargeEventSender {
     this.#pump();
   }
 
+  /** Sends our entries to a new peer that may have missed a large write and cannot compare tables. */
+  participantAdded(network: string, peer: string): void {
+    const { clock, sendOwnEntries, state } = this.#parts;
+    if (clock.now() - this.#lastWriteAt > RECENT_MS || peer === state.localName) return;
+    const id = tupleKey(network, peer);
+    if (state.nodes.announces(peer, FEATURE.comparison) || this.#lateJoiners.has(id)) return;
+    const timer = clock.schedule(SETTLE_MS, () => {
+      this.#lateJoiners.delete(id);
+      if (state.attachments.joined(network) !== undefined) sendOwnEntries(peer, network);
+    });
+    this.#lateJoiners.set(id, timer);
+  }
+
   stop(): void {
+    for (const timer of this.#lateJoiners.values()) timer.cancel();
     this.#isStopped = true;
     this.#timer?.cancel();
     this.#timer = null;

@@ -64,6 +64,19 @@ slow('a mixed campaign runs the first release in its workers and in replays', as
   assert.ok((counts['nodes of the first release'] ?? 0) >= 4);
 });
 
+slow(
+  'a joiner of the first release gets recent large values without a periodic sync',
+  async (t) => {
+    if ((await loadReleased()) === null)
+      return t.diagnostic('the git history lacks the first release');
+    const { failures, counts } = await campaign({ seeds: [2, 4, 40, 80, 84], isMixed: true });
+    assert.deepEqual(
+      [failures, counts['first syncs skipped by the first release']],
+      [[], undefined],
+    );
+  },
+);
+
 test('a campaign reports the events that it exercised too rarely', () => {
   const idle = idleOf({ crashes: 40 }, ENOUGH_RUNS);
   assert.ok(idle.includes('leaves: 0 times, at least 20'));
