@@ -228,7 +228,8 @@ export class BulkSync {
       const isRecent = this.#parts.clock.now() - recent.at < UNKNOWN_SENDER_MS;
       if (!isRecent || sameAddress(recent.address, address)) return;
       this.#answering.delete(node);
-      this.#queueAnswer(node, recent.wanted);
+      // The summary may describe an earlier process.
+      this.#queueAnswer(node, { ...recent.wanted, summary: [] });
     }
   }
 
@@ -376,10 +377,12 @@ export class BulkSync {
 
   #sendChunk(chunk: Chunk, nextChunk: () => void, done: SyncDone): void {
     const { membership, state } = this.#parts;
-    const { peer, isLast } = chunk;
+    const { peer, isLast, owners = [] } = chunk;
     const isRequest = chunk.isRequest && isLast;
-    const time = isLast ? state.tableClock.increment() : 0;
-    if (isLast && !chunk.isRequest) this.#serve(chunk);
+    // A push of some owners' entries carries no time, or the peer would take it for a full answer.
+    const hasTime = isLast && owners.length === 0;
+    const time = hasTime ? state.tableClock.increment() : 0;
+    if (hasTime && !chunk.isRequest) this.#serve(chunk);
     if (isRequest && chunk.scope === 'own') this.#addSummary(chunk);
     const message = chunk.writer.finish({ time, isRequest });
     state.counters.add('tables.sync.bytes', message.length);
