@@ -169,7 +169,7 @@ test('an oversized message causes a warning', async () => {
     await world.sleep(10);
     assert.match(
       warnings.join(),
-      /^WARN_LIMIT socket\.io: a message of \d+ bytes is above the cap of 1048576$/,
+      /^WARN_LIMIT socket\.io: a message of \d+ bytes exceeds the limit of 1048576$/,
     );
   });
 });
