@@ -62,7 +62,7 @@ export interface Wire {
   inflateMessage(bytes: Uint8Array, maxBytes: number): Uint8Array;
   /** Encodes a message as stream plaintext, in pieces of at most 64 KiB. */
   encodeStreamMessage(message: StreamMessage): Iterable<Uint8Array>;
-  /** Returns the given list. @deprecated Lists are no longer cached, so use the list directly. */
+  /** Returns the given list. It exists for programs of the first release, which cached lists. */
   sharedNodes(nodes: readonly PushPullNode[]): readonly PushPullNode[];
   /** Reads one message from the plaintext of a stream. */
   createStreamReader(limits?: Partial<StreamReaderLimits>): StreamReader;

@@ -516,6 +516,7 @@ export class Memberlist implements AsyncDisposable {
 
   /** The sums that a push/pull compares. For simulations. @internal */
   pushPullSums(): Readonly<Record<'records' | 'state', Uint8Array>> {
+    this.#assertOpen();
     return this.#parts.pushPull.sums(1);
   }
 

@@ -191,6 +191,7 @@ test('every public method of a closed member throws ERR_CLOSED', async () => {
     (m) => m.nodes(),
     (m) => m.member('n1'),
     (m) => m.stats(),
+    (m) => m.pushPullSums(),
     (m) => m.packetRoomBytes(),
     (m) => m.sendBestEffort('n1', key),
     (m) => m.sendStream({ host: '10.0.0.2', port: 1 }, key, () => {}),
