@@ -184,7 +184,8 @@ class Run {
     let stepMs = firstMs;
     // Replaying changes what later inputs meet where they share state; there only the first counts.
     const isReplayable = this.#target.prepare === undefined;
-    const isReplayed = isReplayable && stepMs > Math.max(this.#worstStepMs, FAST_ENOUGH_MS);
+    const replayAboveMs = Math.min(Math.max(this.#worstStepMs, FAST_ENOUGH_MS), STEP_LIMIT_MS);
+    const isReplayed = isReplayable && stepMs > replayAboveMs;
     for (let replay = 0; isReplayed && replay < REPLAYS; replay += 1) {
       const startedAt = this.#options.now();
       try {

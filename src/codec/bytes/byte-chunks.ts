@@ -1,4 +1,7 @@
-import { copyBytes } from './bytes.ts';
+import { concatBytes, copyBytes } from './bytes.ts';
+
+/** Chunks below this size are merged with the next one. */
+const SMALL_CHUNK_BYTES = 4_096;
 
 /**
  * A byte sequence, stored as the chunks it arrived in.
@@ -14,9 +17,22 @@ export class ByteChunks {
     return this.#length;
   }
 
-  /** Appends a copy of the bytes. */
+  /**
+   * Appends a copy of the bytes. Each chunk costs memory and a call of the cipher, and a stranger can send one
+   * byte at a time. So small chunks of similar size are merged, which copies each byte only a few times.
+   */
   push(bytes: Uint8Array): void {
-    if (bytes.length > 0) this.pushOwned(copyBytes(bytes));
+    if (bytes.length === 0) return;
+    const parts = [bytes];
+    let length = bytes.length;
+    for (let last = this.#chunks.at(-1); last !== undefined; last = this.#chunks.at(-1)) {
+      if (last.length >= SMALL_CHUNK_BYTES || last.length > 2 * length) break;
+      this.#chunks.pop();
+      parts.unshift(last);
+      length += last.length;
+    }
+    this.#chunks.push(parts.length === 1 ? copyBytes(bytes) : concatBytes(parts));
+    this.#length += bytes.length;
   }
 
   /** Appends the array without copying it. The caller must not modify it afterwards. */

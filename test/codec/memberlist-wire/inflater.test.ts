@@ -273,7 +273,7 @@ test('a sealed message that ends inside its compressed data is truncated', () =>
 test('ByteChunks slices, copies and shrinks like a single array', () => {
   const bytes = noise(100);
   const chunks = new ByteChunks();
-  for (const piece of cut(bytes, [7, 1, 30])) chunks.push(piece);
+  for (const piece of cut(bytes, [7, 1, 30])) chunks.pushOwned(piece);
   assert.equal(chunks.length, 100);
   for (const [from, to, size] of [
     [0, 100, 9],
