@@ -164,14 +164,15 @@ test('every metric exists from the start, including those that the dashboard and
     for (const [name] of COUNTERS) assert.ok(names.has(name), name);
     assert.match(body, /^networkdb_limit_allowed\{limit="maxEntries"\} 1000000$/m);
     for (const file of ['dashboard.json', 'alerts.yaml']) {
-      const asked = readFileSync(`docs/monitoring/${file}`, 'utf8').match(/networkdb_\w+/g) ?? [];
+      const asked =
+        readFileSync(`docs/operations/monitoring/${file}`, 'utf8').match(/networkdb_\w+/g) ?? [];
       assert.ok(asked.length > 3);
       assert.deepEqual(
         asked.filter((name) => !names.has(name)),
         [],
       );
     }
-    const page = readFileSync('docs/monitoring.md', 'utf8');
+    const page = readFileSync('docs/operations/monitoring.md', 'utf8');
     assert.deepEqual(
       [...names].filter((name) => !page.includes(`\`${name}\``)),
       [],
@@ -189,7 +190,7 @@ test('the counters behind the metrics exist', () => {
 });
 
 test('no alert depends on the health score, which drops to 0 between stalls', () => {
-  const alerts = readFileSync('docs/monitoring/alerts.yaml', 'utf8');
+  const alerts = readFileSync('docs/operations/monitoring/alerts.yaml', 'utf8');
   assert.equal(alerts.match(/^ +expr:/gm)?.length, 3);
   assert.ok(!alerts.includes('networkdb_health_score'));
 });

@@ -1,7 +1,7 @@
 /*
  * What upstream's own test says, run on one machine: `TestNetworkDBConvergenceLatency` and `…UnderChurn` of
  * github.com/moby/moby/v2 v2.0.0-beta.24, in virtual time, links without latency. The command stands in
- * docs/scoreboard-tables.md. A change that costs no timer takes no time there.
+ * docs/internals/scoreboard-tables.md. A change that costs no timer takes no time there.
  */
 
 /** Upstream's figures of one change at one size, in milliseconds. */

@@ -4,7 +4,7 @@ import { isMember } from '../members/member.ts';
 
 /*
  * Sums of member records. A record's name selects its bucket, and a bucket's sum adds up the 64-bit hashes
- * of its records. The hash is part of the protocol: see docs/protocol.md.
+ * of its records. The hash is part of the protocol: see docs/internals/protocol.md.
  *
  * Dead and left records count as absent. Nodes reap them at different times, and merging one changes
  * nothing unless the receiver still lists the member, in which case the sums differ anyway.

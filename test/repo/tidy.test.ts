@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { test } from 'node:test';
 
-import { ERROR_CODES } from '../src/runtime/errors.ts';
-import type { SourceFile } from './support/repo/source-files.ts';
-import { readFiles } from './support/repo/source-files.ts';
+import { ERROR_CODES } from '../../src/runtime/errors.ts';
+import type { SourceFile } from '../support/repo/source-files.ts';
+import { readFiles } from '../support/repo/source-files.ts';
 import {
   checkAmbient,
   checkCycles,
@@ -13,7 +13,7 @@ import {
   checkLeftovers,
   checkLengths,
   checkSwitchedOff,
-} from './support/repo/tidy-rules.ts';
+} from '../support/repo/tidy-rules.ts';
 
 /*
  * Checks that would otherwise fall to code review. Each rule is tested twice: the project must pass it,
@@ -174,7 +174,7 @@ test('a missing, unknown, duplicate or incomplete error entry is found', () => {
 
 test('the coverage tables name files that exist', () => {
   const named = readFiles(['docs'], ['.md'])
-    .filter(({ path }) => path.startsWith('docs/coverage-'))
+    .filter(({ path }) => path.startsWith('docs/internals/coverage-'))
     .flatMap(({ text }) => text.match(/(?<=`)[\w/-]+(\.test)?\.ts(?=`)/g) ?? []);
   assert.ok(named.length > 50);
   const isThere = (path: string): boolean =>

@@ -3,8 +3,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import { test } from 'node:test';
 
-import type { SourceFile } from './support/repo/source-files.ts';
-import { readFiles } from './support/repo/source-files.ts';
+import type { SourceFile } from '../support/repo/source-files.ts';
+import { readFiles } from '../support/repo/source-files.ts';
 
 /*
  * Every relative link in a Markdown file must lead to an existing file, and its anchor to a heading.

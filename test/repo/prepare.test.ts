@@ -5,7 +5,7 @@ import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { slow } from './support/slow.ts';
+import { slow } from '../support/slow.ts';
 
 const BUILD = `node -e "fs.writeFileSync('built', '')"`;
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { readFiles } from './support/repo/source-files.ts';
+import { readFiles } from '../support/repo/source-files.ts';
 
 /*
  * Each documented guarantee names the tests that show it, and those tests must exist.

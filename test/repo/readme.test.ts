@@ -8,11 +8,11 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 
-import { freePort } from './interop/system/ports.ts';
-import type { DocBlock } from './support/repo/doc-blocks.ts';
-import { compileBlocks, runnableModule, tsBlocks } from './support/repo/doc-blocks.ts';
-import { readFiles } from './support/repo/source-files.ts';
-import { slow } from './support/slow.ts';
+import { freePort } from '../interop/system/ports.ts';
+import type { DocBlock } from '../support/repo/doc-blocks.ts';
+import { compileBlocks, runnableModule, tsBlocks } from '../support/repo/doc-blocks.ts';
+import { readFiles } from '../support/repo/source-files.ts';
+import { slow } from '../support/slow.ts';
 
 /*
  * Every TypeScript block in the README and docs/ must compile against the sources. Blocks marked to

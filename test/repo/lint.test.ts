@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { ESLint } from 'eslint';
-import { slow } from './support/slow.ts';
+import { slow } from '../support/slow.ts';
 
 /*
  * Shows that each lint rule the design relies on really fires. Samples use the path of an existing

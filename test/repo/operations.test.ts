@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { ERROR_CODES } from '../src/index.ts';
-import { counterNames, documentedCounters } from './support/repo/counter-names.ts';
-import { readFiles } from './support/repo/source-files.ts';
+import { ERROR_CODES } from '../../src/index.ts';
+import { counterNames, documentedCounters } from '../support/repo/counter-names.ts';
+import { readFiles } from '../support/repo/source-files.ts';
 
 /*
  * The operations docs must list every counter, warning and log message that operators can see.
