@@ -1,4 +1,4 @@
-import type { AnyBench } from './bench.ts';
+import type { AnyBench } from './framework/bench.ts';
 import { compound } from './codec/compound.bench.ts';
 import { guards } from './codec/guards.bench.ts';
 import { lzw } from './codec/lzw.bench.ts';

@@ -1,8 +1,8 @@
 import type { Check } from './expectations.ts';
 import type { Ledger } from './ledger.ts';
-import type { Snapshot } from './messages.ts';
-import { TABLES } from './messages.ts';
-import type { Orchestra } from './orchestra.ts';
+import type { Snapshot } from './processes/messages.ts';
+import { TABLES } from './processes/messages.ts';
+import type { Orchestra } from './processes/orchestra.ts';
 
 /*
  * What expectations look at: each check says null when every live member agrees, otherwise what the

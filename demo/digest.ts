@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import type { SeenEntry } from './messages.ts';
+import type { SeenEntry } from './processes/messages.ts';
 
 /*
  * How the demo compares tables: by a hash over what a reader of the table sees. It does not rest on the

@@ -1,8 +1,8 @@
 import type { Audit } from './ledger.ts';
 import { byTable } from './ledger.ts';
 import type { Met } from './expectations.ts';
-import type { TableName } from './messages.ts';
-import type { Orchestra } from './orchestra.ts';
+import type { TableName } from './processes/messages.ts';
+import type { Orchestra } from './processes/orchestra.ts';
 
 /*
  * The figures of a run: what `--json` prints, and what the summary is made of.

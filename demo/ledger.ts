@@ -1,5 +1,5 @@
-import type { Dump, SeenEntry, TableName, Written } from './messages.ts';
-import { TABLES } from './messages.ts';
+import type { Dump, SeenEntry, TableName, Written } from './processes/messages.ts';
+import { TABLES } from './processes/messages.ts';
 import { tableHash } from './digest.ts';
 
 /*

@@ -1,12 +1,12 @@
 import { parseArgs } from 'node:util';
 
-import type { Paint } from './colour.ts';
-import { paintFor } from './colour.ts';
-import { Orchestra } from './orchestra.ts';
+import type { Paint } from './screen/colour.ts';
+import { paintFor } from './screen/colour.ts';
+import { Orchestra } from './processes/orchestra.ts';
 import { tell } from './story.ts';
-import { summarize } from './summary.ts';
-import type { View } from './view.ts';
-import { LiveView, plainView, silentView } from './view.ts';
+import { summarize } from './screen/summary.ts';
+import type { View } from './screen/view.ts';
+import { LiveView, plainView, silentView } from './screen/view.ts';
 
 /*
  * The demo: five processes, one encrypted cluster, and everything that happens to a cluster in a bad

@@ -5,8 +5,8 @@ import type { Expectations } from './expectations.ts';
 import { ExpectationFailed } from './expectations.ts';
 import type { Measured } from './figures.ts';
 import type { Audit, Ledger } from './ledger.ts';
-import type { MemberProcess } from './member-process.ts';
-import type { Orchestra } from './orchestra.ts';
+import type { MemberProcess } from './processes/member-process.ts';
+import type { Orchestra } from './processes/orchestra.ts';
 
 /*
  * What the stages of the demo have in common: what they work with, and the steps that several take.

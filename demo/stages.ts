@@ -11,7 +11,7 @@ import {
   tellsTruth,
 } from './checks.ts';
 import { DATASET_MIN_ENTRIES } from './dataset.ts';
-import { seconds } from './frame.ts';
+import { seconds } from './screen/frame.ts';
 import type { Scene } from './scene.ts';
 import { agree, close, compare, fingerprintOf, publish, start, writesGoOn } from './scene.ts';
 

@@ -4,10 +4,10 @@ import { Expectations, ExpectationFailed } from './expectations.ts';
 import type { Figures } from './figures.ts';
 import { collectFigures, nothingMeasured } from './figures.ts';
 import { Ledger } from './ledger.ts';
-import type { Orchestra } from './orchestra.ts';
+import type { Orchestra } from './processes/orchestra.ts';
 import type { Scene } from './scene.ts';
 import { STAGES } from './stages.ts';
-import type { View } from './view.ts';
+import type { View } from './screen/view.ts';
 
 /** The demo is over by then, or it has failed. It takes half a minute, and longer on a busy machine. */
 const TOTAL_LIMIT_MS = 300_000;

@@ -1,12 +1,12 @@
-import { agentTargets } from './targets-agents.ts';
-import { channelTargets } from './targets-channels.ts';
-import { goTargets } from './targets-go.ts';
-import { lookupTargets } from './targets-lookups.ts';
-import { nodeTargets } from './targets-nodes.ts';
-import { packetTargets } from './targets-packets.ts';
-import { streamTargets } from './targets-streams.ts';
-import { storeTargets } from './targets-store.ts';
-import { tableTargets } from './targets-tables.ts';
+import { agentTargets } from './targets/agents.ts';
+import { channelTargets } from './targets/channels.ts';
+import { goTargets } from './targets/go.ts';
+import { lookupTargets } from './targets/lookups.ts';
+import { nodeTargets } from './targets/nodes.ts';
+import { packetTargets } from './targets/packets.ts';
+import { streamTargets } from './targets/streams.ts';
+import { storeTargets } from './targets/store.ts';
+import { tableTargets } from './targets/tables.ts';
 import type { FuzzTarget } from './target.ts';
 
 /**

@@ -8,7 +8,7 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
-import { outputOf, temporaryFolder } from '../output.ts';
+import { outputOf, temporaryFolder } from '../framework/output.ts';
 import { startRedis } from '../redis/server.ts';
 import type { BenchClient } from './clients.ts';
 import { agentClient, socketIoClient } from './clients.ts';

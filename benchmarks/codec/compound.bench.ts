@@ -3,10 +3,10 @@ import {
   decodeGoPacketMessage,
   encodeGoPacketMessage,
 } from '../../src/codec/memberlist-wire/packet-messages.ts';
-import type { AnyBench } from '../bench.ts';
-import { benchOf, check, checkSame } from '../bench.ts';
-import { nanosPer } from '../timing.ts';
-import { aliveOf } from '../workload.ts';
+import type { AnyBench } from '../framework/bench.ts';
+import { benchOf, check, checkSame } from '../framework/bench.ts';
+import { nanosPer } from '../framework/timing.ts';
+import { aliveOf } from '../framework/workload.ts';
 
 /** A compound of so many alive messages on the memberlist wire. */
 export function compoundOf(count: number): Uint8Array {

@@ -4,9 +4,9 @@ import { ReplayGuard, RingTime } from '../../src/memberlist/keys/replay-guard.ts
 import type { Clock } from '../../src/runtime/index.ts';
 import { printable } from '../../src/runtime/index.ts';
 import { nodeClock, nodeEntropy } from '../../src/runtime/node/index.ts';
-import type { AnyBench, Extent, Figures } from '../bench.ts';
-import { benchOf, check, checkSame } from '../bench.ts';
-import { nanosPer } from '../timing.ts';
+import type { AnyBench, Extent, Figures } from '../framework/bench.ts';
+import { benchOf, check, checkSame } from '../framework/bench.ts';
+import { nanosPer } from '../framework/timing.ts';
 
 /*
  * What it costs to keep strangers and recordings out: what is added to each packet that a member seals and opens, and

@@ -2,9 +2,9 @@ import {
   compressMessage,
   inflateMessage,
 } from '../../src/codec/memberlist-wire/compressed-message.ts';
-import type { AnyBench } from '../bench.ts';
-import { benchOf, checkSame } from '../bench.ts';
-import { nanosPer } from '../timing.ts';
+import type { AnyBench } from '../framework/bench.ts';
+import { benchOf, checkSame } from '../framework/bench.ts';
+import { nanosPer } from '../framework/timing.ts';
 import { compoundOf } from './compound.bench.ts';
 
 const MAX_BYTES = 65_536;

@@ -1,9 +1,9 @@
 import type { PacketEnvelope, WireName } from '../../src/codec/index.ts';
 import { createWire, Keyring, wireKeyLengths } from '../../src/codec/index.ts';
 import { nodeEntropy } from '../../src/runtime/node/index.ts';
-import type { AnyBench, Extent, Figures } from '../bench.ts';
-import { benchOf, checkSame } from '../bench.ts';
-import { nanosPer } from '../timing.ts';
+import type { AnyBench, Extent, Figures } from '../framework/bench.ts';
+import { benchOf, checkSame } from '../framework/bench.ts';
+import { nanosPer } from '../framework/timing.ts';
 
 /*
  * A packet sealed and opened with a fresh nonce each, on either wire: AES-256-GCM on memberlist's, secretbox on the

@@ -4,10 +4,10 @@ import {
   decodeGoPacketMessage,
   encodeGoPacketMessage,
 } from '../../src/codec/memberlist-wire/packet-messages.ts';
-import type { AnyBench, Extent, Figures } from '../bench.ts';
-import { benchOf, checkSame } from '../bench.ts';
-import { nanosPer } from '../timing.ts';
-import { aliveOf } from '../workload.ts';
+import type { AnyBench, Extent, Figures } from '../framework/bench.ts';
+import { benchOf, checkSame } from '../framework/bench.ts';
+import { nanosPer } from '../framework/timing.ts';
+import { aliveOf } from '../framework/workload.ts';
 
 /* SWIM messages to bytes and back, on either wire. */
 

@@ -1,9 +1,9 @@
 import type { TableEvent } from '../../src/codec/index.ts';
 import { decodeGossip, decodeTableEvent, encodeTableEventMessage } from '../../src/codec/index.ts';
-import type { AnyBench } from '../bench.ts';
-import { benchOf, check, checkSame } from '../bench.ts';
-import { nanosPer } from '../timing.ts';
-import { eventOf, nodeName } from '../workload.ts';
+import type { AnyBench } from '../framework/bench.ts';
+import { benchOf, check, checkSame } from '../framework/bench.ts';
+import { nanosPer } from '../framework/timing.ts';
+import { eventOf, nodeName } from '../framework/workload.ts';
 
 /* One table event with its header, to bytes and back. */
 export const tableEvent: AnyBench = benchOf({

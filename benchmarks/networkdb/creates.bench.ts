@@ -1,9 +1,9 @@
 import type { Table } from '../../src/networkdb/index.ts';
-import type { AnyBench } from '../bench.ts';
-import { benchOf, check, checkSame } from '../bench.ts';
+import type { AnyBench } from '../framework/bench.ts';
+import { benchOf, check, checkSame } from '../framework/bench.ts';
 import { closeAll, startRing } from '../rings/ring.ts';
-import { cpuMs } from '../timing.ts';
-import { keyOf, valueOf } from '../workload.ts';
+import { cpuMs } from '../framework/timing.ts';
+import { keyOf, valueOf } from '../framework/workload.ts';
 
 /** Entries of another network before those that are timed, for the compiler. */
 const WARM_UP = 5_000;

@@ -10,7 +10,7 @@ import {
 } from '../../src/codec/index.ts';
 import { FakeCluster } from '../../test/support/peers/fake-membership.ts';
 import type { FakeNode } from '../../test/support/peers/fake-membership.ts';
-import { eventOf, NETWORK, nodeName } from '../workload.ts';
+import { eventOf, NETWORK, nodeName } from '../framework/workload.ts';
 
 /* Two nodes on one network without sockets: what their tables cost, and nothing else. */
 

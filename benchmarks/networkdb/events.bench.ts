@@ -1,9 +1,9 @@
 import type { Address } from '../../src/runtime/index.ts';
 import type { FakeNode } from '../../test/support/peers/fake-membership.ts';
-import type { AnyBench, Figures } from '../bench.ts';
-import { benchOf, check, checkSame } from '../bench.ts';
-import { cpuMs } from '../timing.ts';
-import { keyOf, NETWORK, nodeName, TABLE, valueOf } from '../workload.ts';
+import type { AnyBench, Figures } from '../framework/bench.ts';
+import { benchOf, check, checkSame } from '../framework/bench.ts';
+import { cpuMs } from '../framework/timing.ts';
+import { keyOf, NETWORK, nodeName, TABLE, valueOf } from '../framework/workload.ts';
 import { bulkSyncOf, packedEvents, pairOnNetwork } from './engine.ts';
 
 /*

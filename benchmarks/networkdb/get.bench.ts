@@ -1,8 +1,8 @@
 import type { TableEngine } from '../../src/networkdb/index.ts';
-import type { AnyBench } from '../bench.ts';
-import { benchOf, checkSame } from '../bench.ts';
-import { nanosPer } from '../timing.ts';
-import { keyOf, NETWORK, TABLE, valueOf } from '../workload.ts';
+import type { AnyBench } from '../framework/bench.ts';
+import { benchOf, checkSame } from '../framework/bench.ts';
+import { nanosPer } from '../framework/timing.ts';
+import { keyOf, NETWORK, TABLE, valueOf } from '../framework/workload.ts';
 import { pairOnNetwork } from './engine.ts';
 
 /* One key looked up among so many. */

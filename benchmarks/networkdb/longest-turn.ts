@@ -12,8 +12,8 @@ import {
 import type { ClusterNode } from '../../src/networkdb/index.ts';
 import type { FakeNode } from '../../test/support/peers/fake-membership.ts';
 import { FakeCluster } from '../../test/support/peers/fake-membership.ts';
-import { cpuMs } from '../timing.ts';
-import { eventOf, keyOf, NETWORK, TABLE, valueOf } from '../workload.ts';
+import { cpuMs } from '../framework/timing.ts';
+import { eventOf, keyOf, NETWORK, TABLE, valueOf } from '../framework/workload.ts';
 import { bulkSyncOf, packedEvents } from './engine.ts';
 
 /*

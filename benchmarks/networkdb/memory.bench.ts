@@ -1,7 +1,7 @@
 import type { FakeNode } from '../../test/support/peers/fake-membership.ts';
-import type { AnyBench } from '../bench.ts';
-import { benchOf, check } from '../bench.ts';
-import { NETWORK } from '../workload.ts';
+import type { AnyBench } from '../framework/bench.ts';
+import { benchOf, check } from '../framework/bench.ts';
+import { NETWORK } from '../framework/workload.ts';
 import { bulkSyncOf, packedEvents, pairOnNetwork, usedBytes } from './engine.ts';
 
 const PER_MESSAGE = 1000;

@@ -1,5 +1,5 @@
-import type { AnyBench } from '../bench.ts';
-import { benchOf } from '../bench.ts';
+import type { AnyBench } from '../framework/bench.ts';
+import { benchOf } from '../framework/bench.ts';
 import { playChat } from './chat.ts';
 import { playChannels } from './play.ts';
 

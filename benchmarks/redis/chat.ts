@@ -1,5 +1,5 @@
-import type { Figures } from '../bench.ts';
-import { check } from '../bench.ts';
+import type { Figures } from '../framework/bench.ts';
+import { check } from '../framework/bench.ts';
 import { pause } from '../rings/ring.ts';
 import type { ChatOrder, ChatTold } from './chat-member.ts';
 import { Process } from './process.ts';

@@ -1,6 +1,6 @@
-import { quantile } from '../../sim/statistics.ts';
-import type { Figures } from '../bench.ts';
-import { check } from '../bench.ts';
+import { quantile } from '../../sim/framework/statistics.ts';
+import type { Figures } from '../framework/bench.ts';
+import { check } from '../framework/bench.ts';
 import { pause } from '../rings/ring.ts';
 import type { Order, Told } from './member.ts';
 import { Process } from './process.ts';

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 
-import { installPackages } from '../install.ts';
+import { installPackages } from '../framework/install.ts';
 import { playChat } from './chat.ts';
 import { playChannels } from './play.ts';
 import { startRedis } from './server.ts';

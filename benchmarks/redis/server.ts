@@ -4,8 +4,8 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
 
-import { UsageError } from '../../sim/command.ts';
-import { outputOf, temporaryFolder } from '../output.ts';
+import { UsageError } from '../../sim/framework/command.ts';
+import { outputOf, temporaryFolder } from '../framework/output.ts';
 import { until } from '../rings/ring.ts';
 import { RespClient } from './resp.ts';
 

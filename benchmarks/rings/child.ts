@@ -1,5 +1,5 @@
 import type { Table } from '../../src/networkdb/index.ts';
-import { keyOf, NETWORK, valueOf, WARM_UP_NETWORK } from '../workload.ts';
+import { keyOf, NETWORK, valueOf, WARM_UP_NETWORK } from '../framework/workload.ts';
 import type { ChildAnswer, ChildOrder } from './other-process.ts';
 import type { LoopDelay } from './loop-delay.ts';
 import { watchLoop } from './loop-delay.ts';

@@ -1,8 +1,8 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 
-import { quantile } from '../../sim/statistics.ts';
-import { cpuMs } from '../timing.ts';
+import { quantile } from '../../sim/framework/statistics.ts';
+import { cpuMs } from '../framework/timing.ts';
 
 const EVERY_MS = 1;
 const NANOS_PER_MS = 1e6;

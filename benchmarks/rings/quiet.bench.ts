@@ -1,6 +1,6 @@
-import type { AnyBench } from '../bench.ts';
-import { benchOf, check } from '../bench.ts';
-import { cpuMs } from '../timing.ts';
+import type { AnyBench } from '../framework/bench.ts';
+import { benchOf, check } from '../framework/bench.ts';
+import { cpuMs } from '../framework/timing.ts';
 import { OtherProcess } from './other-process.ts';
 import { closeAll, noneSent, pause, startRing, until } from './ring.ts';
 

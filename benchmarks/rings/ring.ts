@@ -1,7 +1,7 @@
 import type { WireName } from '../../src/memberlist/public.ts';
 import type { Table } from '../../src/networkdb/index.ts';
 import { NetworkDB } from '../../src/networkdb/index.ts';
-import { NETWORK, nodeName, TABLE } from '../workload.ts';
+import { NETWORK, nodeName, TABLE } from '../framework/workload.ts';
 import type { Sent } from './counting-transport.ts';
 import { CountingTransport } from './counting-transport.ts';
 

@@ -1,8 +1,8 @@
-import { quantile } from '../../sim/statistics.ts';
-import type { AnyBench } from '../bench.ts';
-import { benchOf, check } from '../bench.ts';
-import { cpuMs } from '../timing.ts';
-import { keyOf, valueOf } from '../workload.ts';
+import { quantile } from '../../sim/framework/statistics.ts';
+import type { AnyBench } from '../framework/bench.ts';
+import { benchOf, check } from '../framework/bench.ts';
+import { cpuMs } from '../framework/timing.ts';
+import { keyOf, valueOf } from '../framework/workload.ts';
 import type { RingMember } from './ring.ts';
 import { closeAll, isSettled, pause, startRing, until } from './ring.ts';
 

@@ -1,8 +1,8 @@
 import type { WireName } from '../../src/memberlist/public.ts';
-import type { AnyBench, Extent, Figures } from '../bench.ts';
-import { benchOf, check, checkSame } from '../bench.ts';
-import { cpuMs } from '../timing.ts';
-import { keyOf, VALUE_BYTES, valueOf, WARM_UP_NETWORK } from '../workload.ts';
+import type { AnyBench, Extent, Figures } from '../framework/bench.ts';
+import { benchOf, check, checkSame } from '../framework/bench.ts';
+import { cpuMs } from '../framework/timing.ts';
+import { keyOf, VALUE_BYTES, valueOf, WARM_UP_NETWORK } from '../framework/workload.ts';
 import type { LoopDelay } from './loop-delay.ts';
 import { watchLoop } from './loop-delay.ts';
 import { OtherProcess } from './other-process.ts';

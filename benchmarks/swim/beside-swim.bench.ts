@@ -1,5 +1,5 @@
-import type { AnyBench } from '../bench.ts';
-import { benchOf } from '../bench.ts';
+import type { AnyBench } from '../framework/bench.ts';
+import { benchOf } from '../framework/bench.ts';
 import { NodeProcess } from './node-process.ts';
 import type { Kind } from './node.ts';
 import type { MakeRing } from './ring-play.ts';

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 
-import { installPackages } from '../install.ts';
+import { installPackages } from '../framework/install.ts';
 
 /**
  * Installs the npm package `swim`, which is no dependency of ours. Its two native parts do not compile for the Node of

@@ -1,6 +1,6 @@
-import { median } from '../../sim/statistics.ts';
-import type { Figures } from '../bench.ts';
-import { check } from '../bench.ts';
+import { median } from '../../sim/framework/statistics.ts';
+import type { Figures } from '../framework/bench.ts';
+import { check } from '../framework/bench.ts';
 import { pause, until } from '../rings/ring.ts';
 import type { RingNode } from './node.ts';
 import { FIRST_METADATA } from './node.ts';

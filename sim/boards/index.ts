@@ -1,4 +1,4 @@
-import type { Board } from '../board.ts';
+import type { Board } from '../framework/board.ts';
 import { convergence } from './convergence/index.ts';
 import { delivery } from './delivery/index.ts';
 import { forecast } from './forecast/index.ts';

@@ -1,7 +1,7 @@
 import { playAgents } from '../agents/play.ts';
-import type { Command } from '../command.ts';
-import { numberOf } from '../command.ts';
-import { Progress } from '../progress.ts';
+import type { Command } from '../framework/command.ts';
+import { numberOf } from '../framework/command.ts';
+import { Progress } from '../framework/progress.ts';
 
 /** Runs agents against gateways with random faults. */
 export const agents: Command = {

@@ -5,8 +5,8 @@ import { fileURLToPath } from 'node:url';
 import { BREAKAGES } from '../campaign/breakages.ts';
 import { ordersOf } from '../campaign/orders.ts';
 import type { Orders } from '../campaign/orders.ts';
-import type { Command, CommandValues } from '../command.ts';
-import { UsageError } from '../command.ts';
+import type { Command, CommandValues } from '../framework/command.ts';
+import { UsageError } from '../framework/command.ts';
 
 /*
  * `npm run sim -- campaign`: clusters under faults drawn from seeds, under the eyes of all checkers.

@@ -1,6 +1,6 @@
 import { BREAKAGES } from '../campaign/breakages.ts';
-import type { Command } from '../command.ts';
-import { numberOf } from '../command.ts';
+import type { Command } from '../framework/command.ts';
+import { numberOf } from '../framework/command.ts';
 import { campaignCommand } from './campaign.ts';
 
 /** The campaign as `npm run test:property` calls it: `--runs` are its seeds, and of several rules the first is taken. */

@@ -4,12 +4,12 @@ import { runInNewContext } from 'node:vm';
 import type { WireName } from '../../src/codec/index.ts';
 import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import type { Command } from '../command.ts';
-import { numberOf, UsageError } from '../command.ts';
-import { layerShares } from '../layers.ts';
-import { Progress } from '../progress.ts';
-import type { Tell } from '../telling.ts';
-import { stage, untold } from '../telling.ts';
+import type { Command } from '../framework/command.ts';
+import { numberOf, UsageError } from '../framework/command.ts';
+import { layerShares } from '../framework/layers.ts';
+import { Progress } from '../framework/progress.ts';
+import type { Tell } from '../framework/telling.ts';
+import { stage, untold } from '../framework/telling.ts';
 
 /*
  * How fast a simulated ring runs, and what it holds in memory: the speed of the real protocol code, since

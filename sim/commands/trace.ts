@@ -3,8 +3,8 @@ import type { NetworkDB, Table } from '../../src/networkdb/index.ts';
 import { utf8 } from '../../src/networkdb/index.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import type { Command } from '../command.ts';
-import { numberOf } from '../command.ts';
+import type { Command } from '../framework/command.ts';
+import { numberOf } from '../framework/command.ts';
 
 /*
  * A life that touches everything, told as one hash: equal for two runs of a seed, on every version of Node that

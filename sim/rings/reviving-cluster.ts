@@ -1,8 +1,8 @@
 import { NetworkDB } from '../../src/networkdb/index.ts';
 import type { NetworkDBOptions } from '../../src/networkdb/index.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
-import type { Tell } from '../telling.ts';
-import { stage, untold } from '../telling.ts';
+import type { Tell } from '../framework/telling.ts';
+import { stage, untold } from '../framework/telling.ts';
 import type { TableNode } from '../tables/cluster.ts';
 import { TableCluster } from '../tables/cluster.ts';
 

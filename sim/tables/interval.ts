@@ -1,4 +1,4 @@
-import { quantile } from '../statistics.ts';
+import { quantile } from '../framework/statistics.ts';
 
 /** A quantile and the interval in which it lies with 95 %. */
 export interface QuantileInterval {

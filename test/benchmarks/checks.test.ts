@@ -3,12 +3,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { AnyBench, Subject } from '../../benchmarks/bench.ts';
+import type { AnyBench, Subject } from '../../benchmarks/framework/bench.ts';
 import { CODEC_BENCHES, TABLE_BENCHES } from '../../benchmarks/benches.ts';
-import { compareReports } from '../../benchmarks/compare.ts';
-import type { BenchReport } from '../../benchmarks/report.ts';
-import { failuresText, growthTable, rowsTable } from '../../benchmarks/report.ts';
-import { growthOf, resultOf } from '../../benchmarks/results.ts';
+import { compareReports } from '../../benchmarks/framework/compare.ts';
+import type { BenchReport } from '../../benchmarks/framework/report.ts';
+import { failuresText, growthTable, rowsTable } from '../../benchmarks/framework/report.ts';
+import { growthOf, resultOf } from '../../benchmarks/framework/results.ts';
 import type { Row } from '../../benchmarks/rows.ts';
 import { ROWS } from '../../benchmarks/rows.ts';
 import { slow } from '../support/slow.ts';

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import type { Figures } from '../../benchmarks/bench.ts';
+import type { Figures } from '../../benchmarks/framework/bench.ts';
 import type { Cost, RingNode, View } from '../../benchmarks/swim/node.ts';
 import { FIRST_METADATA } from '../../benchmarks/swim/node.ts';
 import type { Pace } from '../../benchmarks/swim/ring-play.ts';

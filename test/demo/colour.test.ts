@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { paintFor } from '../../demo/colour.ts';
+import { paintFor } from '../../demo/screen/colour.ts';
 
 const LINE = '    ✓ all know after 3.81 s';
 const terminal = { isTTY: true, hasColors: () => true };

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { agreementOf, drawFrame } from '../../demo/frame.ts';
-import type { FrameModel } from '../../demo/frame.ts';
-import type { Snapshot, TableView } from '../../demo/messages.ts';
+import { agreementOf, drawFrame } from '../../demo/screen/frame.ts';
+import type { FrameModel } from '../../demo/screen/frame.ts';
+import type { Snapshot, TableView } from '../../demo/processes/messages.ts';
 
 function snapshotOf(datasetHash: string): Snapshot {
   const table = (hash: string): TableView => ({ entries: 7, hash });

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { tableHash } from '../../demo/digest.ts';
 import { Ledger } from '../../demo/ledger.ts';
-import type { Dump, SeenEntry } from '../../demo/messages.ts';
+import type { Dump, SeenEntry } from '../../demo/processes/messages.ts';
 
 /*
  * The demo's claim "lost = 0" is only as good as its audit. These tests give the audit missing,

@@ -3,8 +3,8 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { compare } from './check.ts';
-import { CHECKS, reportOn } from './report.ts';
+import { compare } from './recorded/check.ts';
+import { CHECKS, reportOn } from './recorded/report.ts';
 
 /*
  * Encodes and decodes bytes recorded from the Go programs. `npm run test:vectors` prints the counts.

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 
-import { tasksOf } from '../../sim/board-command.ts';
-import { InputError } from '../../sim/command.ts';
+import { tasksOf } from '../../sim/framework/board-command.ts';
+import { InputError } from '../../sim/framework/command.ts';
 import type { PlainOptions } from '../../sim/boards/forecast/config.ts';
 import {
   configOf,

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { countFalseAlarms, playDistress } from '../../sim/boards/lifeguard/distress.ts';
 import { playCrash } from '../../sim/boards/lifeguard/crash.ts';
 import { lifeguard } from '../../sim/boards/lifeguard/index.ts';
-import { UsageError } from '../../sim/command.ts';
+import { UsageError } from '../../sim/framework/command.ts';
 import type { RingEvent } from '../../sim/rings/member-ring.ts';
 import { slow } from '../support/slow.ts';
 

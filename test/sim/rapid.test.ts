@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { countRemovals, playFault } from '../../sim/boards/rapid/faults.ts';
 import { rapid } from '../../sim/boards/rapid/index.ts';
 import { playStartup } from '../../sim/boards/rapid/startup.ts';
-import { UsageError } from '../../sim/command.ts';
+import { UsageError } from '../../sim/framework/command.ts';
 import type { RingEvent } from '../../sim/rings/member-ring.ts';
 import { slow } from '../support/slow.ts';
 

@@ -1,7 +1,7 @@
-import type { Board, Plain, Task } from '../../board.ts';
-import type { CommandValues } from '../../command.ts';
-import { numberOf, numbersOf, UsageError } from '../../command.ts';
-import type { Tell } from '../../telling.ts';
+import type { Board, Plain, Task } from '../../framework/board.ts';
+import type { CommandValues } from '../../framework/command.ts';
+import { numberOf, numbersOf, UsageError } from '../../framework/command.ts';
+import type { Tell } from '../../framework/telling.ts';
 import type { DeliveryInput, DeliveryOutcome } from './play.ts';
 import { playDelivery } from './play.ts';
 import { deliveryReport } from './report.ts';

@@ -7,8 +7,8 @@ import type { Histogram } from '../../tables/histogram.ts';
 import { count } from '../../tables/histogram.ts';
 import type { PacketKind } from '../../tables/packets.ts';
 import { emptyKinds, PACKET_KINDS, PacketReader } from '../../tables/packets.ts';
-import type { Tell } from '../../telling.ts';
-import { stage, untold } from '../../telling.ts';
+import type { Tell } from '../../framework/telling.ts';
+import { stage, untold } from '../../framework/telling.ts';
 
 /*
  * Events one after the other in one ring, each when the one before has gone quiet.

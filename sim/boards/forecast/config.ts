@@ -5,8 +5,8 @@ import type { NetworkDBConfig, NetworkDBOptions } from '../../../src/networkdb/i
 import { resolveNetworkDBConfig } from '../../../src/networkdb/index.ts';
 import type { ConfigError } from '../../../src/runtime/index.ts';
 import { fileText, parseJson } from '../../../src/runtime/index.ts';
-import type { Plain } from '../../board.ts';
-import { InputError } from '../../command.ts';
+import type { Plain } from '../../framework/board.ts';
+import { InputError } from '../../framework/command.ts';
 
 /*
  * A user's own options, as JSON: the fields of `NetworkDB.create` without functions and ports, keys as text.

@@ -1,9 +1,9 @@
 import { basename } from 'node:path';
 
-import type { Board, Plain, Task } from '../../board.ts';
-import type { CommandValues } from '../../command.ts';
-import { numberOf } from '../../command.ts';
-import type { Tell } from '../../telling.ts';
+import type { Board, Plain, Task } from '../../framework/board.ts';
+import type { CommandValues } from '../../framework/command.ts';
+import { numberOf } from '../../framework/command.ts';
+import type { Tell } from '../../framework/telling.ts';
 import type { PlainOptions } from './config.ts';
 import { readOptions, withoutSecrets, withProfile } from './config.ts';
 import type { ForecastInput, ForecastOutcome } from './play.ts';

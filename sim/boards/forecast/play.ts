@@ -1,11 +1,11 @@
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
-import { InputError } from '../../command.ts';
+import { InputError } from '../../framework/command.ts';
 import { loseHosts } from '../../rings/lost-hosts.ts';
 import type { TableNode } from '../../tables/cluster.ts';
 import { TableCluster, tableOf } from '../../tables/cluster.ts';
 import { entryOf, fill } from '../../tables/entries.ts';
-import type { Tell } from '../../telling.ts';
-import { passTelling, stage, untold } from '../../telling.ts';
+import type { Tell } from '../../framework/telling.ts';
+import { passTelling, stage, untold } from '../../framework/telling.ts';
 import type { Traffic } from '../../tables/traffic.ts';
 import type { PlainOptions } from './config.ts';
 import { configOf, optionsOf, sharedOptions } from './config.ts';

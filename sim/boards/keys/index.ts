@@ -1,8 +1,8 @@
-import type { Board, Plain, Task } from '../../board.ts';
-import type { CommandValues } from '../../command.ts';
-import { numberOf } from '../../command.ts';
-import type { Cell, Report } from '../../report.ts';
-import type { Tell } from '../../telling.ts';
+import type { Board, Plain, Task } from '../../framework/board.ts';
+import type { CommandValues } from '../../framework/command.ts';
+import { numberOf } from '../../framework/command.ts';
+import type { Cell, Report } from '../../framework/report.ts';
+import type { Tell } from '../../framework/telling.ts';
 import type { KeysInput, KeysOutcome } from './play.ts';
 import { playKeys, sleepMs } from './play.ts';
 

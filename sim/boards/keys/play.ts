@@ -2,8 +2,8 @@ import { randomBelow, SeededRandom, shuffle } from '../../../src/runtime/index.t
 import { bytesOf, RevivingCluster } from '../../rings/reviving-cluster.ts';
 import { turn } from '../../rings/settle.ts';
 import { tableOf } from '../../tables/cluster.ts';
-import type { Tell } from '../../telling.ts';
-import { stage, untold } from '../../telling.ts';
+import type { Tell } from '../../framework/telling.ts';
+import { stage, untold } from '../../framework/telling.ts';
 
 /*
  * The ring's key changes every minute, in three steps that an operator gives to every node: add the new one, use

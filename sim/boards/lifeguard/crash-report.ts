@@ -1,6 +1,6 @@
-import type { Aim, Cell, Plot, ReportTable } from '../../report.ts';
-import { verdict } from '../../report.ts';
-import { median, quantile } from '../../statistics.ts';
+import type { Aim, Cell, Plot, ReportTable } from '../../framework/report.ts';
+import { verdict } from '../../framework/report.ts';
+import { median, quantile } from '../../framework/statistics.ts';
 import type { QuantileInterval } from '../../tables/interval.ts';
 import { quantileInterval } from '../../tables/interval.ts';
 import type { CrashInput, CrashOutcome } from './crash.ts';

@@ -1,8 +1,8 @@
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { loseHosts } from '../../rings/lost-hosts.ts';
 import { MemberRing, nameOfPlace } from '../../rings/member-ring.ts';
-import type { Tell } from '../../telling.ts';
-import { stage, untold } from '../../telling.ts';
+import type { Tell } from '../../framework/telling.ts';
+import { stage, untold } from '../../framework/telling.ts';
 import { configurationOf } from './configurations.ts';
 
 /*

@@ -3,8 +3,8 @@ import type { BlockedRuntime } from '../../rings/blocked-runtime.ts';
 import { blockedRuntime } from '../../rings/blocked-runtime.ts';
 import type { RingEvent } from '../../rings/member-ring.ts';
 import { MemberRing } from '../../rings/member-ring.ts';
-import type { Tell } from '../../telling.ts';
-import { stage, untold } from '../../telling.ts';
+import type { Tell } from '../../framework/telling.ts';
+import { stage, untold } from '../../framework/telling.ts';
 import { configurationOf } from './configurations.ts';
 
 /*

@@ -1,5 +1,5 @@
-import type { Board, Plain } from '../../board.ts';
-import type { Tell } from '../../telling.ts';
+import type { Board, Plain } from '../../framework/board.ts';
+import type { Tell } from '../../framework/telling.ts';
 import type { CrashInput } from './crash.ts';
 import { playCrash } from './crash.ts';
 import type { DistressInput } from './distress.ts';

@@ -1,7 +1,7 @@
-import type { Plain, Task } from '../../board.ts';
-import type { Aim, Cell, Report, ReportTable } from '../../report.ts';
-import type { Share } from '../../statistics.ts';
-import { ratioOfSums } from '../../statistics.ts';
+import type { Plain, Task } from '../../framework/board.ts';
+import type { Aim, Cell, Report, ReportTable } from '../../framework/report.ts';
+import type { Share } from '../../framework/statistics.ts';
+import { ratioOfSums } from '../../framework/statistics.ts';
 import { CONFIGURATIONS, PAPER_SWIM } from './configurations.ts';
 import type { CrashInput, CrashOutcome } from './crash.ts';
 import type { CrashRun } from './crash-report.ts';

@@ -1,7 +1,7 @@
-import type { Board, Plain, Task } from '../../board.ts';
-import type { CommandValues } from '../../command.ts';
-import { numberOf, numbersOf } from '../../command.ts';
-import type { Tell } from '../../telling.ts';
+import type { Board, Plain, Task } from '../../framework/board.ts';
+import type { CommandValues } from '../../framework/command.ts';
+import { numberOf, numbersOf } from '../../framework/command.ts';
+import type { Tell } from '../../framework/telling.ts';
 import type { PartitionInput, Trouble } from './play.ts';
 import { playPartition } from './play.ts';
 import { reportPartition } from './report.ts';

@@ -2,8 +2,8 @@ import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { RevivingCluster, bytesOf } from '../../rings/reviving-cluster.ts';
 import { turn } from '../../rings/settle.ts';
 import { tableOf } from '../../tables/cluster.ts';
-import type { Tell } from '../../telling.ts';
-import { passTelling, stage, untold } from '../../telling.ts';
+import type { Tell } from '../../framework/telling.ts';
+import { passTelling, stage, untold } from '../../framework/telling.ts';
 
 /*
  * Three ways to lose sight of each other, and the time until all see the same again: a split, a restart of all

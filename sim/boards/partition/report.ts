@@ -1,7 +1,7 @@
-import type { Plain, Task } from '../../board.ts';
-import type { Aim, Cell, Plot, Report } from '../../report.ts';
-import { verdict } from '../../report.ts';
-import { median } from '../../statistics.ts';
+import type { Plain, Task } from '../../framework/board.ts';
+import type { Aim, Cell, Plot, Report } from '../../framework/report.ts';
+import { verdict } from '../../framework/report.ts';
+import { median } from '../../framework/statistics.ts';
 import type { PartitionInput, PartitionOutcome } from './play.ts';
 
 interface Row {

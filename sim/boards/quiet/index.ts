@@ -1,8 +1,8 @@
 import { pushPullScaleMs } from '../../../src/memberlist/index.ts';
-import type { Board, Plain, Task } from '../../board.ts';
-import type { CommandValues } from '../../command.ts';
-import { numberOf, numbersOf } from '../../command.ts';
-import type { Tell } from '../../telling.ts';
+import type { Board, Plain, Task } from '../../framework/board.ts';
+import type { CommandValues } from '../../framework/command.ts';
+import { numberOf, numbersOf } from '../../framework/command.ts';
+import type { Tell } from '../../framework/telling.ts';
 import type { QuietInput, QuietOutcome } from './play.ts';
 import { playQuiet } from './play.ts';
 import { quietReport } from './report.ts';

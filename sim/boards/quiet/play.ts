@@ -3,8 +3,8 @@ import { SeededRandom } from '../../../src/runtime/index.ts';
 import { TableCluster } from '../../tables/cluster.ts';
 import { fill } from '../../tables/entries.ts';
 import type { Traffic } from '../../tables/traffic.ts';
-import type { Tell } from '../../telling.ts';
-import { passTelling, stage, untold } from '../../telling.ts';
+import type { Tell } from '../../framework/telling.ts';
+import { passTelling, stage, untold } from '../../framework/telling.ts';
 
 /*
  * A cluster with some entries in its tables and nothing to say: what does it send all the same?

@@ -2,8 +2,8 @@ import { randomFraction, SeededRandom, shuffle } from '../../../src/runtime/inde
 import { loseHosts } from '../../rings/lost-hosts.ts';
 import type { RingEvent } from '../../rings/member-ring.ts';
 import { hostOfPlace, MemberRing } from '../../rings/member-ring.ts';
-import type { Tell } from '../../telling.ts';
-import { stage, untold } from '../../telling.ts';
+import type { Tell } from '../../framework/telling.ts';
+import { stage, untold } from '../../framework/telling.ts';
 import { configurationOf } from '../lifeguard/configurations.ts';
 import type { TrafficSummary } from './traffic.ts';
 import { Traffic } from './traffic.ts';

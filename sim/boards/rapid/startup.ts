@@ -3,8 +3,8 @@ import { randomFraction, SeededRandom } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../../src/simulator/index.ts';
 import { hostOfPlace, nameOfPlace } from '../../rings/member-ring.ts';
 import { turn } from '../../rings/settle.ts';
-import type { Tell } from '../../telling.ts';
-import { untold } from '../../telling.ts';
+import type { Tell } from '../../framework/telling.ts';
+import { untold } from '../../framework/telling.ts';
 import type { TrafficSummary } from './traffic.ts';
 import { Traffic } from './traffic.ts';
 

@@ -1,5 +1,5 @@
-import type { Board, Task } from '../../board.ts';
-import { numberOf, numbersOf } from '../../command.ts';
+import type { Board, Task } from '../../framework/board.ts';
+import { numberOf, numbersOf } from '../../framework/command.ts';
 import type { RepairInput, RepairOutcome } from './play.ts';
 import { PATTERNS, playRepair } from './play.ts';
 import { repairReport } from './report.ts';

@@ -2,8 +2,8 @@ import { SeededRandom } from '../../../src/runtime/index.ts';
 import type { TableNode } from '../../tables/cluster.ts';
 import { NETWORK, TableCluster } from '../../tables/cluster.ts';
 import { entryBytes, fill } from '../../tables/entries.ts';
-import type { Tell } from '../../telling.ts';
-import { stage, untold } from '../../telling.ts';
+import type { Tell } from '../../framework/telling.ts';
+import { stage, untold } from '../../framework/telling.ts';
 
 /*
  * Members that share a small part of a processor, one of which is killed every 20 s and starts again at another

@@ -1,13 +1,13 @@
 import { MIXED_SCENARIOS } from '../faults/mixed-scenarios.ts';
 import type { Build } from './builds.ts';
 import { BUILDS } from './builds.ts';
-import { MEMBERLIST_SCENARIOS } from './memberlist-scenarios.ts';
+import { MEMBERLIST_SCENARIOS } from './scenarios/memberlist.ts';
 import type { Mode } from './modes.ts';
 import { MODES } from './modes.ts';
-import { NETWORKDB_SCENARIOS } from './networkdb-scenarios.ts';
+import { NETWORKDB_SCENARIOS } from './scenarios/networkdb.ts';
 import type { Kind } from './peer.ts';
-import { RETURN_SCENARIOS } from './return-scenarios.ts';
-import { STRANGER_SCENARIOS } from './stranger-scenarios.ts';
+import { RETURN_SCENARIOS } from './scenarios/return.ts';
+import { STRANGER_SCENARIOS } from './scenarios/stranger.ts';
 import type { Scenario } from './scenario.ts';
 
 /** One line of the report. */

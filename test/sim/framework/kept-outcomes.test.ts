@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
-import type { Plain } from '../../../sim/board.ts';
+import type { Plain } from '../../../sim/framework/board.ts';
 import { forecast } from '../../../sim/boards/forecast/index.ts';
-import { InputError } from '../../../sim/command.ts';
-import { KeptOutcomes } from '../../../sim/kept-outcomes.ts';
+import { InputError } from '../../../sim/framework/command.ts';
+import { KeptOutcomes } from '../../../sim/framework/kept-outcomes.ts';
 
 const task = (seed: number) => ({ title: `seed ${seed}`, input: { seed } });
 

@@ -7,14 +7,14 @@ import { join, resolve as resolvePath } from 'node:path';
 import type { TestContext } from 'node:test';
 import { test } from 'node:test';
 
-import { boardCommand, tasksOf } from '../../../sim/board-command.ts';
+import { boardCommand, tasksOf } from '../../../sim/framework/board-command.ts';
 import { convergence } from '../../../sim/boards/convergence/index.ts';
 import { delivery } from '../../../sim/boards/delivery/index.ts';
 import { BOARDS } from '../../../sim/boards/index.ts';
 import { lifeguard } from '../../../sim/boards/lifeguard/index.ts';
-import type { Board } from '../../../sim/board.ts';
+import type { Board } from '../../../sim/framework/board.ts';
 import { rapid } from '../../../sim/boards/rapid/index.ts';
-import { numberOf, readValues, UsageError } from '../../../sim/command.ts';
+import { numberOf, readValues, UsageError } from '../../../sim/framework/command.ts';
 import { slow } from '../../support/slow.ts';
 
 interface Ended {
@@ -237,7 +237,9 @@ slow('a signal stops a parallel run without worker output and says how to resume
 });
 
 test('a worker exits silently when its parent disconnects', async () => {
-  const player = fork('.test-dist/sim/player.js', { stdio: ['ignore', 'ignore', 'pipe', 'ipc'] });
+  const player = fork('.test-dist/sim/framework/player.js', {
+    stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
+  });
   let err = '';
   player.stderr?.setEncoding('utf8').on('data', (text: string) => (err += text));
   const [task] = delivery.plan({ nodes: '5', loss: '0', events: '40', seeds: '1' }, 1);

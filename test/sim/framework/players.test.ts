@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Board, Plain, Task } from '../../../sim/board.ts';
+import type { Board, Plain, Task } from '../../../sim/framework/board.ts';
 import { forecast } from '../../../sim/boards/forecast/index.ts';
 import { delivery } from '../../../sim/boards/delivery/index.ts';
 import { keys } from '../../../sim/boards/keys/index.ts';
 import { partition } from '../../../sim/boards/partition/index.ts';
 import { quiet } from '../../../sim/boards/quiet/index.ts';
 import { rapid } from '../../../sim/boards/rapid/index.ts';
-import { InputError } from '../../../sim/command.ts';
-import { playAll } from '../../../sim/players.ts';
-import { nowAndThen } from '../../../sim/telling.ts';
+import { InputError } from '../../../sim/framework/command.ts';
+import { playAll } from '../../../sim/framework/players.ts';
+import { nowAndThen } from '../../../sim/framework/telling.ts';
 import { slow } from '../../support/slow.ts';
 
 /** A board whose runs double a number and fail on -1. */

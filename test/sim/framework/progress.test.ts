@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Progress } from '../../../sim/progress.ts';
-import { nowAndThen, stage } from '../../../sim/telling.ts';
+import { Progress } from '../../../sim/framework/progress.ts';
+import { nowAndThen, stage } from '../../../sim/framework/telling.ts';
 
 /** Captures progress lines, with a clock that the test controls. */
 function shown(total: number): { lines: string[]; progress: Progress; at: { ms: number } } {

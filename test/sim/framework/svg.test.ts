@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Plot } from '../../../sim/report.ts';
-import { plotSvg } from '../../../sim/svg.ts';
+import type { Plot } from '../../../sim/framework/report.ts';
+import { plotSvg } from '../../../sim/framework/svg.ts';
 
 const PLOT: Plot = {
   name: 'p',

@@ -1,0 +1,77 @@
+import { readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+import type { Extent, Figures } from './bench.ts';
+import { outputOf, temporaryFolder } from './output.ts';
+import { redisVersion } from '../redis/server.ts';
+import { installSwim } from '../swim/install.ts';
+
+/* Each side plays a benchmark in a process of its own, which prints one line. */
+
+/** What is started to play: a program and the arguments before name, size and budget. */
+export interface Side {
+  readonly name: string;
+  readonly program: string;
+  readonly args: readonly string[];
+}
+
+const PLAY_LIMIT_MS = 600_000;
+const GO_FOLDER = resolve('benchmarks/go');
+
+export const OURS: Side = {
+  name: 'ours',
+  program: process.execPath,
+  args: [fileURLToPath(new URL('./player.js', import.meta.url))],
+};
+
+/**
+ * Builds the Go program.
+ *
+ * @returns it, and the version of Go
+ * @throws Error when there is no Go or the packages are out of reach
+ */
+export async function buildGo(): Promise<{ readonly side: Side; readonly version: string }> {
+  const program = join(temporaryFolder('networkdb-bench-'), 'bench');
+  const env = { ...process.env, GOFLAGS: '-mod=readonly -buildvcs=false', CGO_ENABLED: '0' };
+  const options = { cwd: GO_FOLDER, env, timeout: PLAY_LIMIT_MS };
+  await outputOf('go', ['build', '-o', program, '.'], options);
+  const version = await outputOf('go', ['env', 'GOVERSION'], options);
+  return { side: { name: 'go', program, args: [] }, version: version.trim() };
+}
+
+/**
+ * Fetches the npm package swim.
+ *
+ * @returns what plays with it, and its version
+ * @throws Error when it cannot be had
+ */
+export async function fetchSwim(): Promise<{ readonly side: Side; readonly version: string }> {
+  const folder = await installSwim();
+  const path = join(folder, 'node_modules', 'swim', 'package.json');
+  const { version } = JSON.parse(readFileSync(path, 'utf8')) as { readonly version: string };
+  const player = fileURLToPath(new URL('../swim/player.js', import.meta.url));
+  const side = { name: 'swim', program: process.execPath, args: [player, folder] };
+  return { side, version: `swim ${version}` };
+}
+
+/**
+ * Looks for a redis-server.
+ *
+ * @returns what plays with it, and its version
+ * @throws Error that says how to install one
+ */
+export async function findRedis(): Promise<{ readonly side: Side; readonly version: string }> {
+  const version = await redisVersion();
+  const player = fileURLToPath(new URL('../redis/player.js', import.meta.url));
+  return { side: { name: 'redis', program: process.execPath, args: [player] }, version };
+}
+
+/** Plays a benchmark on one side. @throws Error when its check failed */
+export async function play(side: Side, bench: string, extent: Extent): Promise<Figures> {
+  const { size, budgetMs } = extent;
+  const args = [...side.args, bench, `${size}`, `${budgetMs}`];
+  const text = await outputOf(side.program, args, { timeout: PLAY_LIMIT_MS });
+  const line: unknown = JSON.parse(text.trim().split('\n').at(-1) ?? '');
+  return (line as { readonly figures: Figures }).figures;
+}

@@ -1,0 +1,137 @@
+import type { Paint } from './colour.ts';
+import type { Met } from '../expectations.ts';
+import { drawFrame } from './frame.ts';
+import type { Orchestra } from '../processes/orchestra.ts';
+
+/** How the demo is followed while it runs. */
+export interface View {
+  /** A stage begins. */
+  stage(title: string): void;
+  /** An expectation is waited for. */
+  open(name: string): void;
+  /** An expectation holds. */
+  met(met: Met): void;
+  /** The stage is over: what came of it. */
+  outcome(text: string): void;
+  /** Leaves the output ready for other text. */
+  end(): void;
+}
+
+function noop(): void {
+  // There is nothing to show.
+}
+
+/** For `--json`: nothing. */
+export function silentView(): View {
+  return { stage: noop, open: noop, met: noop, outcome: noop, end: noop };
+}
+
+/** For pipes and files: two lines for each stage. */
+export function plainView(output: NodeJS.WritableStream, paint: Paint): View {
+  const write = (line: string): void => {
+    output.write(`${paint(line)}\n`);
+  };
+  return {
+    ...silentView(),
+    stage: write,
+    outcome: (text) => {
+      write(outcomeLine(text));
+    },
+  };
+}
+
+const REDRAW_MS = 100;
+const HIDE_CURSOR = '\u001b[?25l';
+const SHOW_CURSOR = '\u001b[?25h';
+
+/**
+ * For terminals: a picture that is drawn again in its place, several times a second. In the end the lines of the plain
+ * view take its place.
+ */
+export class LiveView implements View {
+  readonly #orchestra: Orchestra;
+  readonly #output: NodeJS.WriteStream;
+  readonly #paint: Paint;
+  readonly #startedAt = performance.now();
+  /** The lines that stay. */
+  readonly #story: string[] = [];
+  readonly #timer: NodeJS.Timeout;
+  #met: Met[] = [];
+  #open: string | null = null;
+  #drawnLines = 0;
+  #hasEnded = false;
+
+  constructor(orchestra: Orchestra, output: NodeJS.WriteStream, paint: Paint) {
+    this.#orchestra = orchestra;
+    this.#output = output;
+    this.#paint = paint;
+    output.write(HIDE_CURSOR);
+    this.#timer = setInterval(() => {
+      this.#redraw();
+    }, REDRAW_MS);
+  }
+
+  stage(title: string): void {
+    this.#story.push(title);
+    this.#met = [];
+    this.#draw();
+  }
+
+  open(name: string): void {
+    this.#open = name;
+    this.#draw();
+  }
+
+  met(met: Met): void {
+    this.#met.push(met);
+    this.#open = null;
+    this.#draw();
+  }
+
+  outcome(text: string): void {
+    this.#story.push(outcomeLine(text));
+    this.#met = [];
+    this.#draw();
+  }
+
+  end(): void {
+    if (this.#hasEnded) return;
+    this.#hasEnded = true;
+    clearInterval(this.#timer);
+    this.#replace(this.#story);
+    this.#output.write(SHOW_CURSOR);
+  }
+
+  /** Draws what the members say now, also while nothing is waited for. */
+  #redraw(): void {
+    this.#orchestra.refresh().then(
+      () => {
+        this.#draw();
+      },
+      () => undefined,
+    );
+  }
+
+  #draw(): void {
+    if (this.#hasEnded) return;
+    const model = {
+      elapsedMs: performance.now() - this.#startedAt,
+      story: this.#story,
+      members: this.#orchestra.all(),
+      met: this.#met,
+      open: this.#open,
+    };
+    const { columns, rows } = this.#output;
+    this.#replace(drawFrame(model, { columns: columns || 80, rows: (rows || 24) - 1 }));
+  }
+
+  #replace(lines: readonly string[]): void {
+    const back = this.#drawnLines === 0 ? '' : `\u001b[${this.#drawnLines}A`;
+    this.#output.write(`${back}\u001b[J${lines.map((line) => `${this.#paint(line)}\n`).join('')}`);
+    this.#drawnLines = lines.length;
+  }
+}
+
+function outcomeLine(text: string): string {
+  return `    ✓ ${text}`;
+}
