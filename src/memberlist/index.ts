@@ -14,6 +14,7 @@ export {
 export { Listeners } from './events/events.ts';
 export type { Seeds, Seeker } from './exchange/join-seeds.ts';
 export { parseJoinTarget, resolveJoinTarget } from './exchange/join-targets.ts';
+export type { MemberSender } from './gossip/packet-sender.ts';
 export { parseKeyFile } from './keys/rotation/key-file-text.ts';
 export { pushPullScaleMs } from './members/formulas.ts';
 export type { MemberRecord } from './members/member.ts';

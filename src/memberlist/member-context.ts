@@ -1,5 +1,4 @@
-import type { AliveMessage, MessageSource, PacketOptions, Wire } from '../codec/index.ts';
-import { COMPOUND_HEADER_BYTES, COMPOUND_PART_BYTES } from '../codec/index.ts';
+import type { AliveMessage, Keyring, MessageSource, Wire } from '../codec/index.ts';
 import type {
   Clock,
   Counters,
@@ -15,7 +14,6 @@ import { StateError } from '../runtime/index.ts';
 import type { AllowedNetworks } from './config/allowed-networks.ts';
 import type { Awareness } from './probe/awareness.ts';
 import type { BroadcastQueue } from './gossip/broadcast-queue.ts';
-import { PROTOCOL_VERSION } from './config/compatibility.ts';
 import type { MemberlistDelegates } from './events/delegates.ts';
 import type { MemberEvents } from './events/events.ts';
 import type { LoopHealth } from './probe/loop-health.ts';
@@ -48,6 +46,7 @@ export interface MemberContext {
   readonly ports: Ports;
   readonly config: MemberlistConfig;
   readonly wire: Wire;
+  readonly keyring: Keyring;
   readonly counters: Counters;
   readonly table: MemberTable;
   /** Membership claims queued for gossip. */
@@ -70,18 +69,9 @@ export interface MemberContext {
   readonly throttle: WarningThrottle;
   readonly delegates: MemberlistDelegates;
   readonly allowedNetworks: AllowedNetworks;
-  /** The current packet size limit: `maxPacketBytes`, or less if the path to a member is narrower. */
-  readonly path: {
-    packetBytes: number;
-    /** Size of the largest user message that fits. Both change only through {@link setPacketBytes}. */
-    userBytes: number;
-  };
   /** The local record; also in the table once the node has announced itself. */
   readonly local: MemberRecord;
 }
-
-/** The kind of peer with the most packet overhead. A message that fits for it fits for every peer. */
-export const NEWEST_PEER: PacketOptions = { peerMaxVersion: PROTOCOL_VERSION.max };
 
 /** Returns the maximum duration of a probe in milliseconds, before scaling by local health. */
 export function probeIntervalMs(config: MemberlistConfig): number {
@@ -114,21 +104,6 @@ export function aliveClaim(record: MemberRecord): AliveMessage {
     versions: record.versions,
     startId: record.startId,
   };
-}
-
-/** Size of the type prefix of a user message. */
-export const USER_TYPE_BYTES = 1;
-
-/** Sets the packet size. Call it again when encryption is turned on, which leaves less room. */
-export function setPacketBytes({ path, wire }: MemberContext, packetBytes: number): void {
-  path.packetBytes = packetBytes;
-  path.userBytes = packetBytes - wire.packets.overheadBytes(NEWEST_PEER) - USER_TYPE_BYTES;
-}
-
-/** Returns the size in bytes of the largest message that can be gossiped. */
-export function broadcastRoomBytes({ path, wire }: MemberContext): number {
-  const envelopeBytes = wire.packets.overheadBytes(NEWEST_PEER);
-  return path.packetBytes - envelopeBytes - COMPOUND_HEADER_BYTES - COMPOUND_PART_BYTES;
 }
 
 /** Calls a hook. If it throws, counts and logs the error and returns `fallback`. */

@@ -31,6 +31,8 @@ import type { MemberlistStats } from './events/stats.ts';
 import { collectStats } from './events/stats.ts';
 import type { LocalUpdate } from './gossip/until-gossiped.ts';
 import { untilGossiped } from './gossip/until-gossiped.ts';
+import type { MemberSender } from './gossip/packet-sender.ts';
+import { requireBytes } from './member-context.ts';
 
 type Phase = 'open' | 'left' | 'closed';
 
@@ -45,8 +47,8 @@ export class Memberlist implements AsyncDisposable {
   readonly keyring: RingKeys;
   /** Long-lived streams. @internal */
   readonly standing: Parts['standing'];
-  /** Holds the value of `packetRoomBytes()`, which the tables read at every write. @internal */
-  readonly path: { readonly userBytes: number };
+  /** Sends the table layer's packets. @internal */
+  readonly sender: MemberSender;
   readonly #parts: Parts;
   readonly #config: MemberlistConfig;
   readonly #waiters: Waiters;
@@ -61,7 +63,7 @@ export class Memberlist implements AsyncDisposable {
   private constructor(parts: Parts, config: MemberlistConfig) {
     this.#parts = parts;
     this.#config = config;
-    this.path = parts.context.path;
+    this.sender = parts.sender;
     this.#waiters = new Waiters(parts.context.ports.clock);
     const assertOpen = (): void => {
       this.#assertOpen();
@@ -199,8 +201,8 @@ export class Memberlist implements AsyncDisposable {
     if (this.#joins > 0) {
       throw new StateError('ERR_JOIN_RUNNING', 'a join from before the leave is still running');
     }
-    const { context, rejoin, claims } = this.#parts;
-    const metadata = localMetadata(context);
+    const { rejoin, claims } = this.#parts;
+    const metadata = localMetadata(this.#parts);
     return this.#join(targets === undefined ? rejoin.lastKnown() : targets, wait, () => {
       this.#phase = 'open';
       this.#leaving = null;
@@ -265,8 +267,8 @@ export class Memberlist implements AsyncDisposable {
    */
   async updateNode(wait: WaitOptions = {}): Promise<void> {
     this.#assertActive();
-    const { context, claims } = this.#parts;
-    const metadata = localMetadata(context);
+    const { claims } = this.#parts;
+    const metadata = localMetadata(this.#parts);
     const enqueue = (done: () => void): void => {
       claims.announce(metadata, done);
     };
@@ -303,7 +305,7 @@ export class Memberlist implements AsyncDisposable {
   /** Returns the size of the largest `sendBestEffort` message that fits within `maxPacketBytes`. */
   packetRoomBytes(): number {
     this.#assertOpen();
-    return this.path.userBytes;
+    return this.sender.packetRoomBytes;
   }
 
   /**
@@ -314,18 +316,8 @@ export class Memberlist implements AsyncDisposable {
    */
   sendBestEffort(to: MessageTarget, message: Uint8Array): void {
     this.#assertOpen();
-    const { messages } = this.#parts;
-    messages.sendPackets([messages.resolve(to).endpoint], message);
-  }
-
-  /**
-   * Like `sendBestEffort` for several members, sealing the packet once. Unknown names are skipped.
-   *
-   * @internal
-   */
-  sendBestEffortToAll(names: readonly string[], message: Uint8Array): void {
-    this.#assertOpen();
-    this.#parts.messages.sendPacketsToNames(names, message);
+    const { messages, sender } = this.#parts;
+    sender.sendUserMessage([messages.resolve(to).endpoint], requireBytes(message, 'a message'));
   }
 
   /**

@@ -45,26 +45,29 @@ export class ClaimsBench {
     const config = resolveMemberlistConfig({ nodeName: 'me', ...options });
     this.parts = assemble(config, resolvePorts(runtime), delegates);
     const { context } = this.parts;
-    this.claims = new ClaimHandler(context, {
-      verifyEndpoint: (node, answer) => this.asked.push({ ...node, answer }),
-      isRefusing: ({ name }) => this.refusing.has(name),
-      pingSuspect: ({ name }, answer) => {
-        const probe = { name, answer, isOver: false };
-        this.finalProbes.push(probe);
-        return () => {
-          probe.isOver = true;
-        };
+    this.claims = new ClaimHandler(
+      { ...context, sender: this.parts.sender },
+      {
+        verifyEndpoint: (node, answer) => this.asked.push({ ...node, answer }),
+        isRefusing: ({ name }) => this.refusing.has(name),
+        pingSuspect: ({ name }, answer) => {
+          const probe = { name, answer, isOver: false };
+          this.finalProbes.push(probe);
+          return () => {
+            probe.isOver = true;
+          };
+        },
+        sendDirect: ({ type, node, incarnation }, { host }) => {
+          this.shown.push(`${type} ${node} ${incarnation} to ${host}`);
+        },
+        nudge: () => {
+          this.nudges += 1;
+        },
+        nudgeNewcomers: () => {
+          this.nudges += 1;
+        },
       },
-      sendDirect: ({ type, node, incarnation }, { host }) => {
-        this.shown.push(`${type} ${node} ${incarnation} to ${host}`);
-      },
-      nudge: () => {
-        this.nudges += 1;
-      },
-      nudgeNewcomers: () => {
-        this.nudges += 1;
-      },
-    });
+    );
     for (const name of ['join', 'suspect', 'fail', 'leave', 'update'] as const) {
       context.events.listeners.on(name, (member) => this.events.push(`${name} ${member.name}`));
     }

@@ -1,10 +1,13 @@
 import type { AliveMessage, PacketMessage } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { aliveClaim, broadcastRoomBytes } from '../member-context.ts';
+import { aliveClaim } from '../member-context.ts';
 import { warnOfLimit, warnOfOversize } from '../events/warnings.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { usesRingRelay } from '../members/neighbours.ts';
+import type { PacketSender } from '../gossip/packet-sender.ts';
+
+export type SpreadContext = MemberContext & { readonly sender: PacketSender };
 
 /**
  * Queues a claim about a node for gossip; it replaces any older one about the same node.
@@ -12,7 +15,7 @@ import { usesRingRelay } from '../members/neighbours.ts';
  * A claim too large for a packet would stay queued forever, so it is left to push/pull.
  */
 export function spreadClaim(
-  context: MemberContext,
+  context: SpreadContext,
   claim: PacketMessage & { node: string },
   finished?: () => void,
 ): void {
@@ -34,7 +37,7 @@ export function spreadClaim(
  * Queues a newcomer announcement to be passed around the ring, replacing any older claim about that node.
  * Our own announcement also stays in the gossip queue, because a newcomer's member list is the least reliable.
  */
-export function spreadNewcomer(context: MemberContext, claim: AliveMessage): void {
+export function spreadNewcomer(context: SpreadContext, claim: AliveMessage): void {
   const message = encodeClaim(context, claim);
   if (claim.node !== context.local.name) context.queue.drop(claim.node);
   if (message === null) return context.newcomers.drop(claim.node);
@@ -48,7 +51,7 @@ export function spreadNewcomer(context: MemberContext, claim: AliveMessage): voi
  *
  * @returns whether an echo was queued
  */
-export function echoNewcomer(context: MemberContext, record: MemberRecord, from: Address): boolean {
+export function echoNewcomer(context: SpreadContext, record: MemberRecord, from: Address): boolean {
   const { config, newcomers, ports } = context;
   const { intervalMs } = config.gossip;
   if (intervalMs === false || !usesRingRelay(config) || record.state !== 'alive') return false;
@@ -63,11 +66,11 @@ export function echoNewcomer(context: MemberContext, record: MemberRecord, from:
 
 /** Encodes a claim. Returns null if it does not fit in a packet. */
 function encodeClaim(
-  context: MemberContext,
+  context: SpreadContext,
   claim: PacketMessage & { node: string },
 ): Uint8Array | null {
   const message = context.wire.encodePacketMessage(claim);
-  const limitBytes = broadcastRoomBytes(context);
+  const limitBytes = context.sender.maxBroadcastBytes;
   if (message.length <= limitBytes) return message;
   const { node } = claim;
   const text = `the record of ${node} is too large to be gossiped, so only push/pull carries it: raise maxPacketBytes`;
@@ -77,7 +80,7 @@ function encodeClaim(
 }
 
 /** Both queues share one cap. Newcomer announcements are dropped first, since other nodes relay them too. */
-function keepWithinCap(context: MemberContext): void {
+function keepWithinCap(context: SpreadContext): void {
   const { config, newcomers, queue } = context;
   const excess = newcomers.length + queue.length - config.limits.maxQueuedBroadcasts;
   if (excess <= 0) return;
@@ -85,7 +88,7 @@ function keepWithinCap(context: MemberContext): void {
   noteDropped(context, excess);
 }
 
-function noteDropped(context: MemberContext, dropped: number): void {
+function noteDropped(context: SpreadContext, dropped: number): void {
   if (dropped === 0) return;
   context.counters.add('claims.dropped', dropped);
   warnOfLimit(

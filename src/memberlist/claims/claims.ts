@@ -2,7 +2,6 @@ import type { AliveMessage, DeadMessage, PushPullNode, SuspectMessage } from '..
 import type { Address } from '../../runtime/index.ts';
 import { isReachableHost, sameAddress } from '../../runtime/index.ts';
 import { isSaneVersionVector } from '../config/compatibility.ts';
-import type { MemberContext } from '../member-context.ts';
 import { aliveClaim, callHook, peerPort, probeIntervalMs } from '../member-context.ts';
 import { expectedConfirmations, suspicionMinMs } from '../members/formulas.ts';
 import { warnOfLimit } from '../events/warnings.ts';
@@ -18,6 +17,7 @@ import {
 import { FalsePositiveGuard } from './false-positives.ts';
 import { echoNewcomer, spreadClaim, spreadNewcomer } from './broadcast-claim.ts';
 import { Suspicion } from './suspicion.ts';
+import type { SpreadContext } from './broadcast-claim.ts';
 
 /** Callbacks from the claim handler to other components. */
 export interface ClaimHooks {
@@ -67,7 +67,7 @@ type ClaimPath = Address | ExchangePath;
  * @remarks SWIM section 4.2 (suspicion and incarnations); memberlist aliveNode, suspectNode, deadNode
  */
 export class ClaimHandler {
-  readonly #context: MemberContext;
+  readonly #context: SpreadContext;
   readonly #hooks: ClaimHooks;
   readonly #suspicions = new Map<string, Suspicion>();
   /** Names whose old endpoint is being pinged. Bounded by the table's size. */
@@ -75,7 +75,7 @@ export class ClaimHandler {
   readonly #falsePositives: FalsePositiveGuard;
   #isLeaving = false;
 
-  constructor(context: MemberContext, hooks: ClaimHooks) {
+  constructor(context: SpreadContext, hooks: ClaimHooks) {
     this.#context = context;
     this.#hooks = hooks;
     this.#falsePositives = new FalsePositiveGuard(context);

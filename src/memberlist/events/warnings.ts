@@ -165,9 +165,9 @@ export function warnOfPathMtu(
   context: MemberContext,
   { name: node, address }: MemberRecord,
   lostBytes: number,
+  packetBytes: number,
 ): void {
-  const { events, path } = context;
-  const { packetBytes } = path;
+  const { events } = context;
   const text =
     `packets of ${lostBytes} bytes do not reach ${node} at ${formatAddress(address)}, those of ${packetBytes} do, so ` +
     `this node sends none larger than that: set maxPacketBytes to ${packetBytes} on all members, or raise the MTU of the path`;

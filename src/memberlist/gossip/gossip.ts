@@ -1,7 +1,6 @@
 import type { Timer } from '../../runtime/index.ts';
 import { Ticker, TokenBucket } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { COMPOUND_HEADER_BYTES } from '../../codec/index.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { NewcomerGossip } from './newcomer-gossip.ts';
 import type { PacketSender } from './packet-sender.ts';
@@ -135,7 +134,7 @@ export class Gossip {
 
   #send(targets: readonly MemberRecord[], parts: readonly Uint8Array[]): void {
     this.#budget.spend(
-      this.#sender.sendPartsToAll(
+      this.#sender.sendParts(
         targets.map(({ address }) => address),
         parts,
       ),
@@ -143,7 +142,7 @@ export class Gossip {
   }
 
   #limitBytes(): number {
-    return this.#sender.roomBytes() - COMPOUND_HEADER_BYTES;
+    return this.#sender.gossipRoomBytes;
   }
 
   #targets(): MemberRecord[] {

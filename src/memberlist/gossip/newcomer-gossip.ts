@@ -1,4 +1,4 @@
-import { COMPOUND_HEADER_BYTES, COMPOUND_PART_BYTES } from '../../codec/index.ts';
+import { COMPOUND_PART_BYTES } from '../../codec/index.ts';
 import type { Timer, TokenBucket } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
@@ -84,7 +84,7 @@ export class NewcomerGossip {
 
   #send(to: readonly MemberRecord[], messages: readonly Uint8Array[]): void {
     const addresses = to.map(({ address }) => address);
-    this.#budget.spend(this.#sender.sendPartsToAll(addresses, messages));
+    this.#budget.spend(this.#sender.sendParts(addresses, messages));
   }
 
   /** Picks random members. Excludes the neighbours, which would take a duplicate to mean their echo was lost. */
@@ -98,7 +98,7 @@ export class NewcomerGossip {
   }
 
   #room(): PacketRoom {
-    const limitBytes = this.#sender.roomBytes() - COMPOUND_HEADER_BYTES;
+    const limitBytes = this.#sender.gossipRoomBytes;
     return { overheadBytes: COMPOUND_PART_BYTES, limitBytes };
   }
 }

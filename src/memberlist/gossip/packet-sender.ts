@@ -5,21 +5,24 @@ import {
   encodeCompound,
   MAX_COMPOUND_PARTS,
   MESSAGE_TYPE,
-  NO_BYTES,
 } from '../../codec/index.ts';
 import type { Address, GossipError } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { callHook, NEWEST_PEER, requireBytes } from '../member-context.ts';
+import { callHook, requireBytes } from '../member-context.ts';
 import { PADDING_SEQ } from '../probe/acks.ts';
 import { EndpointIndex } from '../members/endpoint-index.ts';
 import { warnOfOversize } from '../events/warnings.ts';
+import { PROTOCOL_VERSION } from '../config/compatibility.ts';
 
 /** Reports whether a packet was handed to the network. Null does not mean that it arrived. */
 export type SendCallback = (error: GossipError | null) => void;
 
+/** The part of the sender that the table layer calls. */
+export type MemberSender = Readonly<Pick<PacketSender, 'packetRoomBytes' | 'sendToMembers'>>;
+
 /**
- * Packs messages into packets that fit the path size (`context.path`), including all overhead.
+ * Packs messages into packets that fit the path, including all overhead.
  *
  * ```
  *   [label] [seal | checksum] [compound count, lengths] message [news …]
@@ -30,136 +33,159 @@ export type SendCallback = (error: GossipError | null) => void;
  * @remarks SWIM section 4.1, infection-style dissemination; memberlist sendMsg
  */
 export class PacketSender {
+  /** The packet size limit: `maxPacketBytes`, or less on a narrow path. Only {@link resize} sets the sizes. */
+  packetBytes = 0;
+  /** Size of the largest user message that fits in a packet of its own. */
+  packetRoomBytes = 0;
+  /** Room in a packet for gossiped messages and their compound lengths. */
+  gossipRoomBytes = 0;
   readonly #context: MemberContext;
   readonly #endpoints: EndpointIndex;
   /** At 1 or more, user broadcasts get priority in the next packet. */
   #userCredit = 0;
-  readonly #userShare: number;
   /** The queues were empty at the last check, and nothing has been queued since. */
   #isQuiet = false;
+  #isStopped = false;
 
   constructor(context: MemberContext) {
     this.#context = context;
-    this.#userShare = context.config.gossip.userBroadcastShare;
     this.#endpoints = new EndpointIndex(context.table);
+    this.resize(context.config.maxPacketBytes);
+    // Encryption leaves less room.
+    context.keyring.onEnabled = () => this.resize(this.packetBytes);
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  resize(packetBytes: number): void {
+    this.packetBytes = packetBytes;
+    this.packetRoomBytes = this.#roomBytes() - USER_TYPE_BYTES;
+    this.gossipRoomBytes = this.#roomBytes() - COMPOUND_HEADER_BYTES;
+  }
+
+  /** Size of the largest message that can be gossiped. */
+  get maxBroadcastBytes(): number {
+    return this.gossipRoomBytes - COMPOUND_PART_BYTES;
   }
 
   /**
-   * Returns the bytes available for messages in one packet, before compound overhead.
+   * Sends a user message in a packet of its own.
    *
-   * @param to - the destination; omit it for a size that suits any peer
+   * @throws StateError with `ERR_PACKET_TOO_LARGE`; nothing was sent
    */
-  roomBytes(to?: Address): number {
-    return this.#context.path.packetBytes - this.overheadBytes(to);
+  sendUserMessage(to: readonly Address[], message: Uint8Array): void {
+    const limitBytes = this.#context.config.maxDirectPacketBytes;
+    for (const address of to) {
+      const sizeBytes = message.length + USER_TYPE_BYTES + this.#overheadBytes(address);
+      if (sizeBytes <= limitBytes) continue;
+      const text = `a packet of ${sizeBytes} bytes is above the cap of ${limitBytes}`;
+      throw new StateError('ERR_PACKET_TOO_LARGE', text, { sizeBytes, limitBytes });
+    }
+    this.#sendPacket(to, asUserMessage(message));
   }
 
-  /** Returns the maximum envelope overhead, which depends on the destination's protocol version. */
-  overheadBytes(to?: Address): number {
-    return this.#context.wire.packets.overheadBytes(
-      to === undefined ? NEWEST_PEER : this.#optionsFor(to),
-    );
+  /** Sends a user message to the named nodes. Skips unknown names, and logs errors instead of throwing. */
+  sendToMembers(nodes: readonly string[], message: Uint8Array): void {
+    if (this.#isStopped) return;
+    const { ports, table } = this.#context;
+    try {
+      this.sendUserMessage(table.addressesOf(nodes), message);
+    } catch (error) {
+      ports.logger.debug({ nodes, error }, 'a packet was not sent');
+    }
   }
 
   /** Sends one message and piggybacks as much gossip as fits. */
   sendWithGossip(to: Address, message: PacketMessage, done?: SendCallback): void {
     const encoded = this.#context.wire.encodePacketMessage(message);
-    if (!this.mayHaveBroadcasts()) {
-      this.#giveCredit(0);
-      this.#sendGroup(to, [encoded], done);
-      return;
-    }
-    const room = this.roomBytes(to) - COMPOUND_HEADER_BYTES - COMPOUND_PART_BYTES - encoded.length;
-    this.sendParts(to, [encoded, ...this.takeBroadcasts(room, false)], done);
+    let parts = [encoded];
+    if (this.mayHaveBroadcasts()) {
+      const usedBytes = COMPOUND_HEADER_BYTES + COMPOUND_PART_BYTES + encoded.length;
+      parts = parts.concat(this.takeBroadcasts(this.#roomBytes(to) - usedBytes, false));
+    } else this.#giveCredit(0);
+    this.sendParts([to], parts, done);
   }
 
   /** Sends messages together, without piggybacked gossip. */
   sendTogether(to: Address, messages: readonly PacketMessage[], done?: SendCallback): void {
     const parts = messages.map((message) => this.#context.wire.encodePacketMessage(message));
-    this.sendParts(to, parts, done);
+    this.sendParts([to], parts, done);
+  }
+
+  /** Sends one message, padded to `packetBytes` with an ack that every member ignores. Ignores the size limit. */
+  sendPadded(to: Address, message: PacketMessage, packetBytes: number): void {
+    const { wire } = this.#context;
+    const ackOf = (payloadBytes: number): Uint8Array => {
+      const payload = incompressible(Math.max(0, payloadBytes));
+      return wire.encodePacketMessage({ type: 'ack', seq: PADDING_SEQ, payload });
+    };
+    const encoded = wire.encodePacketMessage(message);
+    const fixedBytes = this.#overheadBytes(to) + COMPOUND_HEADER_BYTES + 2 * COMPOUND_PART_BYTES;
+    const ackBytes = packetBytes - fixedBytes - encoded.length;
+    const headerBytes = ackOf(ackBytes).length - ackBytes;
+    this.#sendPacket([to], encodeCompound([encoded, ackOf(ackBytes - headerBytes)]));
   }
 
   /**
-   * Sends encoded messages in as few packets as possible.
+   * Sends encoded messages to each address, in order and in as few packets as possible.
    *
    * @param done - called for the packet that holds the first message
    * @returns bytes handed to the network
    */
-  sendParts(to: Address, parts: readonly Uint8Array[], done?: SendCallback): number {
+  sendParts(to: readonly Address[], parts: readonly Uint8Array[], done?: SendCallback): number {
+    const roomBytes = this.#roomBytes(to.length === 1 ? to[0] : undefined);
+    const count = countFitting(parts, roomBytes - COMPOUND_HEADER_BYTES);
+    const message = count > 1 ? encodeCompound(parts.slice(0, count)) : (parts[0] as Uint8Array);
     let sentBytes = 0;
-    let onSent = done;
-    for (const group of this.#groups(parts, this.roomBytes(to) - COMPOUND_HEADER_BYTES)) {
-      sentBytes += this.#sendGroup(to, group, onSent);
-      onSent = undefined;
-    }
-    return sentBytes;
+    if (message.length <= roomBytes) sentBytes = this.#sendPacket(to, message, done);
+    else this.#refuseOversize(message.length, roomBytes, done);
+    return count < parts.length ? sentBytes + this.sendParts(to, parts.slice(count)) : sentBytes;
   }
 
-  /**
-   * Sends one message padded to `packetBytes`, ignoring the current size limit. The padding is an unsolicited ack.
-   */
-  sendPadded(to: Address, message: PacketMessage, packetBytes: number): void {
-    const encoded = this.#context.wire.encodePacketMessage(message);
-    const fixedBytes = this.overheadBytes(to) + COMPOUND_HEADER_BYTES + 2 * COMPOUND_PART_BYTES;
-    const padding = this.#padding(packetBytes - fixedBytes - encoded.length);
-    this.sendAlone([to], encodeCompound([encoded, padding]));
+  #refuseOversize(sizeBytes: number, limitBytes: number, done?: SendCallback): void {
+    const text = `a message of ${sizeBytes} bytes does not fit into a packet`;
+    this.#context.counters.add('packets.oversized');
+    this.#context.ports.clock.afterPendingInput(() => {
+      done?.(new StateError('ERR_PACKET_TOO_LARGE', text, { sizeBytes, limitBytes }));
+    });
   }
 
-  /** Builds a message of the given length that every member ignores. */
-  #padding(lengthBytes: number): Uint8Array {
-    const ackOf = (payloadBytes: number): Uint8Array => {
-      const payload = incompressible(Math.max(0, payloadBytes));
-      return this.#context.wire.encodePacketMessage({ type: 'ack', seq: PADDING_SEQ, payload });
-    };
-    const headerBytes = ackOf(lengthBytes).length - lengthBytes;
-    return ackOf(lengthBytes - headerBytes);
-  }
-
-  /**
-   * Sends the same encoded messages to several peers. If they fit in one packet, it is sealed only once.
-   *
-   * @returns bytes handed to the network
-   */
-  sendPartsToAll(to: readonly Address[], parts: readonly Uint8Array[]): number {
-    const [only = NO_BYTES] = parts;
-    const isOnePacket = parts.length <= MAX_COMPOUND_PARTS;
-    const message = parts.length === 1 || !isOnePacket ? only : encodeCompound(parts);
-    if (isOnePacket && message.length <= this.roomBytes()) return this.sendAlone(to, message);
-    return to.reduce((sentBytes, each) => sentBytes + this.sendParts(each, parts), 0);
-  }
-
-  /**
-   * Sends one encoded message in a packet of its own, whatever its size. Sealing costs more than sending,
-   * so recipients of the same bytes share one sealed packet.
-   *
-   * @param done - called once per packet
-   * @returns bytes handed to the network
-   */
-  sendAlone(to: readonly Address[], message: Uint8Array, done?: SendCallback): number {
-    const { wire } = this.#context;
-    const sealed = to.length === 1 ? null : new Map<number | undefined, Uint8Array>();
+  /** Sealing costs more than sending, so recipients with the same protocol version share one sealed packet. */
+  #sendPacket(to: readonly Address[], message: Uint8Array, done?: SendCallback): number {
+    const { counters, ports, wire } = this.#context;
+    let datagram: Uint8Array | undefined;
+    let sealedFor: number | undefined;
     let sentBytes = 0;
     for (const address of to) {
       const options = this.#optionsFor(address);
-      const known = sealed?.get(options.peerMaxVersion);
-      const datagram = known ?? wire.packets.seal(message, options);
-      if (known === undefined) sealed?.set(options.peerMaxVersion, datagram);
+      if (datagram === undefined || options.peerMaxVersion !== sealedFor) {
+        datagram = wire.packets.seal(message, options);
+        sealedFor = options.peerMaxVersion;
+      }
       sentBytes += datagram.length;
-      this.#sendDatagram(address, datagram, done);
+      counters.add('packets.sent');
+      counters.add('packets.sentBytes', datagram.length);
+      ports.transport.sendPacket(address, datagram, (error) => {
+        if (error !== null) {
+          counters.add('packets.sendFailed');
+          ports.logger.warn({ ...address, error }, 'a packet was not sent');
+        }
+        done?.(error);
+      });
     }
     return sentBytes;
   }
 
-  #sendDatagram(to: Address, datagram: Uint8Array, done?: SendCallback): void {
-    const { counters, ports } = this.#context;
-    counters.add('packets.sent');
-    counters.add('packets.sentBytes', datagram.length);
-    ports.transport.sendPacket(to, datagram, (error) => {
-      if (error !== null) {
-        counters.add('packets.sendFailed');
-        ports.logger.warn({ ...to, error }, 'a packet was not sent');
-      }
-      done?.(error);
-    });
+  /** Returns the room inside the envelope. @param to - omit it for a size that suits any peer */
+  #roomBytes(to?: Address): number {
+    return this.packetBytes - this.#overheadBytes(to);
+  }
+
+  #overheadBytes(to?: Address): number {
+    const options = to === undefined ? NEWEST_PEER : this.#optionsFor(to);
+    return this.#context.wire.packets.overheadBytes(options);
   }
 
   /** Returns the envelope options. They depend on the recipient only on the memberlist wire. */
@@ -167,44 +193,6 @@ export class PacketSender {
     if (this.#context.config.wire !== 'memberlist') return NO_OPTIONS;
     const peerMaxVersion = this.#endpoints.find(to)?.versions[1];
     return peerMaxVersion === undefined ? NO_OPTIONS : { peerMaxVersion };
-  }
-
-  #sendGroup(to: Address, group: readonly Uint8Array[], done?: SendCallback): number {
-    const [only = NO_BYTES] = group;
-    const message = group.length === 1 ? only : encodeCompound(group);
-    const roomBytes = this.roomBytes(to);
-    if (message.length <= roomBytes) {
-      const datagram = this.#context.wire.packets.seal(message, this.#optionsFor(to));
-      this.#sendDatagram(to, datagram, done);
-      return datagram.length;
-    }
-    const sizeBytes = message.length;
-    const text = `a message of ${sizeBytes} bytes does not fit into a packet`;
-    this.#context.counters.add('packets.oversized');
-    this.#context.ports.clock.afterPendingInput(() => {
-      done?.(new StateError('ERR_PACKET_TOO_LARGE', text, { sizeBytes, limitBytes: roomBytes }));
-    });
-    return 0;
-  }
-
-  /** Splits messages, in order, into groups that each fit in one packet. */
-  #groups(parts: readonly Uint8Array[], roomBytes: number): Uint8Array[][] {
-    const groups: Uint8Array[][] = [];
-    let group: Uint8Array[] = [];
-    let usedBytes = 0;
-    for (const part of parts) {
-      const neededBytes = part.length + COMPOUND_PART_BYTES;
-      const isFull = group.length === MAX_COMPOUND_PARTS || usedBytes + neededBytes > roomBytes;
-      if (group.length > 0 && isFull) {
-        groups.push(group);
-        group = [];
-        usedBytes = 0;
-      }
-      group.push(part);
-      usedBytes += neededBytes;
-    }
-    if (group.length > 0) groups.push(group);
-    return groups;
   }
 
   /** Whether there may be gossip to send. This check makes gossip nearly free in an idle cluster. */
@@ -252,7 +240,7 @@ export class PacketSender {
 
   /** Adds one packet's share to the user broadcast credit and deducts `spent`. */
   #giveCredit(spent: number): void {
-    const share = this.#userShare;
+    const share = this.#context.config.gossip.userBroadcastShare;
     this.#userCredit = Math.min(1 + share, this.#userCredit + share - spent);
   }
 
@@ -287,7 +275,7 @@ export class PacketSender {
     });
     if (fitting.length < offered.length) {
       this.#context.counters.add('hooks.oversizedBroadcasts', offered.length - fitting.length);
-      const sizeBytes = offered.reduce((sum, message) => sum + message.length + USER_PART_BYTES, 0);
+      const sizeBytes = costOf(offered, USER_PART_BYTES);
       const text = 'the delegate returned broadcasts beyond its byte limit; they were dropped';
       warnOfOversize(this.#context, 'getBroadcasts', text, { sizeBytes, limitBytes: room });
     }
@@ -307,7 +295,7 @@ function listOfBytes(offered: readonly Uint8Array[]): readonly Uint8Array[] {
 }
 
 /** Prefixes a payload with the user message type byte. */
-export function asUserMessage(payload: Uint8Array): Uint8Array {
+function asUserMessage(payload: Uint8Array): Uint8Array {
   const message = new Uint8Array(payload.length + 1);
   message[0] = MESSAGE_TYPE.user;
   message.set(payload, 1);
@@ -328,6 +316,22 @@ function costOf(messages: readonly Uint8Array[], overheadBytes: number): number 
   return messages.reduce((sum, { length }) => sum + length + overheadBytes, 0);
 }
 
-/** Cost of a user message in a compound: its length bytes and its type byte. */
-const USER_PART_BYTES = COMPOUND_PART_BYTES + 1;
+/** Returns how many of the first messages go into one compound; at least one. */
+function countFitting(parts: readonly Uint8Array[], roomBytes: number): number {
+  let count = 0;
+  let left = roomBytes;
+  for (const { length } of parts) {
+    left -= length + COMPOUND_PART_BYTES;
+    if (left < 0 || count === MAX_COMPOUND_PARTS) break;
+    count += 1;
+  }
+  return Math.max(1, count);
+}
+
+/** Size of the type prefix of a user message. */
+export const USER_TYPE_BYTES = 1;
+/** Overhead of a user message in a compound. */
+const USER_PART_BYTES = COMPOUND_PART_BYTES + USER_TYPE_BYTES;
+/** The kind of peer with the most packet overhead. A message that fits for it fits for every peer. */
+const NEWEST_PEER: PacketOptions = { peerMaxVersion: PROTOCOL_VERSION.max };
 const NO_OPTIONS: PacketOptions = {};

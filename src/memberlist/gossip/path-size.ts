@@ -3,9 +3,10 @@ import { sharedAddress } from '../../runtime/index.ts';
 import { minPacketBytes } from '../config/config.ts';
 import { warnOfPathMtu } from '../events/warnings.ts';
 import type { MemberContext } from '../member-context.ts';
-import { broadcastRoomBytes, setPacketBytes, USER_TYPE_BYTES } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
+import type { PacketSender } from './packet-sender.ts';
+import { USER_TYPE_BYTES } from './packet-sender.ts';
 
 /** Pings a member, padding to `packetBytes` unless it is null, and tells `done` whether it answered in time. */
 export type SizedPing = (
@@ -50,6 +51,7 @@ interface Search {
  */
 export class PathSize {
   readonly #context: MemberContext;
+  readonly #sender: PacketSender;
   readonly #ping: SizedPing;
   readonly #sizes: readonly number[];
   /** Addresses due for measurement. Address objects are interned, so identity works as a key. */
@@ -61,8 +63,9 @@ export class PathSize {
   #search: Search | null = null;
   #nextAt = 0;
 
-  constructor(context: MemberContext, ping: SizedPing) {
+  constructor(context: MemberContext, sender: PacketSender, ping: SizedPing) {
     this.#context = context;
+    this.#sender = sender;
     this.#ping = ping;
     this.#sizes = packetSizes(context.config);
   }
@@ -70,11 +73,11 @@ export class PathSize {
   /** Called when a member acks a direct probe. Starts a measurement if one is due. */
   answered(record: MemberRecord): void {
     if (this.#search !== null || this.#sizes.length === 1) return;
-    const { path, ports } = this.#context;
+    const { ports } = this.#context;
     const { address } = record;
     const now = ports.clock.now();
     const isDue = this.#due.delete(address) || now >= this.#nextAt;
-    const first = isDue ? 0 : this.#sizes.indexOf(path.packetBytes);
+    const first = isDue ? 0 : this.#sizes.indexOf(this.#sender.packetBytes);
     if (!isDue && (first === 0 || this.#notified.has(address))) return;
     if (isDue) this.#nextAt = now + MEASURE_EVERY_MS;
     else this.#notified.add(address);
@@ -89,7 +92,7 @@ export class PathSize {
 
   /** Called when a peer measures its path to us with `paddingBytes` of padding. */
   onPadding(paddingBytes: number, { host, port }: Address): void {
-    if (paddingBytes + PING_BYTES < this.#context.path.packetBytes) {
+    if (paddingBytes + PING_BYTES < this.#sender.packetBytes) {
       this.#due.add(sharedAddress(host, port));
     }
   }
@@ -119,15 +122,15 @@ export class PathSize {
     this.#end();
     if (at === 0) this.#narrow.delete(record);
     else if (at > first) this.#narrow.set(record, size);
-    const { config, path, queue, userQueue } = this.#context;
+    const { config, queue, userQueue } = this.#context;
     for (const known of this.#narrow.keys()) if (!isMember(known)) this.#narrow.delete(known);
-    const former = path.packetBytes;
-    setPacketBytes(this.#context, Math.min(config.maxPacketBytes, ...this.#narrow.values()));
-    if (path.packetBytes >= former) return;
-    const roomBytes = broadcastRoomBytes(this.#context);
+    const former = this.#sender.packetBytes;
+    this.#sender.resize(Math.min(config.maxPacketBytes, ...this.#narrow.values()));
+    if (this.#sender.packetBytes >= former) return;
+    const roomBytes = this.#sender.maxBroadcastBytes;
     queue.dropLongerThan(roomBytes);
     userQueue.dropLongerThan(roomBytes - USER_TYPE_BYTES);
-    warnOfPathMtu(this.#context, record, former);
+    warnOfPathMtu(this.#context, record, former, this.#sender.packetBytes);
   }
 }
 

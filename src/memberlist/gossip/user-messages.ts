@@ -7,9 +7,9 @@ import {
   StateError,
 } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { broadcastRoomBytes, requireBytes, USER_TYPE_BYTES } from '../member-context.ts';
+import { requireBytes } from '../member-context.ts';
 import type { PacketSender } from './packet-sender.ts';
-import { asUserMessage } from './packet-sender.ts';
+import { USER_TYPE_BYTES } from './packet-sender.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
 
 /** A destination address, which need not belong to a member. */
@@ -86,22 +86,6 @@ export class Messages {
     return { name, endpoint: { host, port: Number(port) } };
   }
 
-  /** Sends one packet to each endpoint, sealing it only once. */
-  sendPackets(to: readonly Address[], message: Uint8Array): void {
-    requireBytes(message, 'a message');
-    for (const address of to) this.#assertFitsPacket(message, address);
-    this.#sender.sendAlone(to, asUserMessage(message));
-  }
-
-  /** Sends one packet to each named node, skipping unknown names. */
-  sendPacketsToNames(names: readonly string[], message: Uint8Array): void {
-    const { table } = this.#context;
-    this.sendPackets(
-      names.flatMap((name) => table.get(name)?.address ?? []),
-      message,
-    );
-  }
-
   /**
    * Sends one message over a new stream.
    *
@@ -126,7 +110,7 @@ export class Messages {
       throw new StateError('ERR_ARGUMENT_INVALID', text, { key });
     }
     const sizeBytes = message.length;
-    const limitBytes = broadcastRoomBytes(this.#context) - USER_TYPE_BYTES;
+    const limitBytes = this.#sender.maxBroadcastBytes - USER_TYPE_BYTES;
     if (sizeBytes > limitBytes) {
       const text = `a broadcast of ${sizeBytes} bytes is above the ${limitBytes} that a packet holds`;
       throw new StateError('ERR_PACKET_TOO_LARGE', text, { sizeBytes, limitBytes });
@@ -145,14 +129,5 @@ export class Messages {
     if (sizeBytes <= limitBytes) return;
     const text = `a message of ${sizeBytes} bytes is above the cap of ${limitBytes}`;
     throw new StateError('ERR_MESSAGE_TOO_LARGE', text, { sizeBytes, limitBytes });
-  }
-
-  #assertFitsPacket(message: Uint8Array, to: Address): void {
-    const overheadBytes = USER_TYPE_BYTES + this.#sender.overheadBytes(to);
-    const sizeBytes = message.length + overheadBytes;
-    const limitBytes = this.#context.config.maxDirectPacketBytes;
-    if (sizeBytes <= limitBytes) return;
-    const text = `a packet of ${sizeBytes} bytes is above the cap of ${limitBytes}`;
-    throw new StateError('ERR_PACKET_TOO_LARGE', text, { sizeBytes, limitBytes });
   }
 }

@@ -1,5 +1,5 @@
 import type { NodeState } from '../../codec/index.ts';
-import type { Random } from '../../runtime/index.ts';
+import type { Address, Random } from '../../runtime/index.ts';
 import { randomBelow, sample, shuffle } from '../../runtime/index.ts';
 import type { MemberRecord } from './member.ts';
 import { OrderedList } from '../gossip/ordered-list.ts';
@@ -62,6 +62,11 @@ export class MemberTable {
 
   get(name: string): MemberRecord | undefined {
     return this.#byName.get(name);
+  }
+
+  /** Returns the addresses of the named nodes, skipping unknown names. */
+  addressesOf(names: readonly string[]): Address[] {
+    return names.flatMap((name) => this.#byName.get(name)?.facts.address ?? []);
   }
 
   /** Returns every record, in no particular order. Do not modify the table while iterating. */

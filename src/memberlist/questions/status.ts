@@ -7,6 +7,7 @@ import type { AnswerLine } from './question.ts';
 
 /** The data that a status report needs from other components. */
 export interface StatusParts {
+  readonly sender: { readonly packetBytes: number };
   readonly keys: () => readonly KeyInfo[];
   /** Returns the members that suspect the named member. */
   readonly accusersOf: (name: string) => readonly string[];
@@ -47,7 +48,7 @@ export class Status {
   }
 
   *#lines(loopDelayMs: number): Generator<AnswerLine, void> {
-    const { awareness, config, counters, local, loopHealth, path, ports, table } = this.#context;
+    const { awareness, config, counters, local, loopHealth, ports, table } = this.#context;
     const now = ports.clock.now();
     const { probe, gossip, suspicion } = config;
     yield {
@@ -58,7 +59,7 @@ export class Status {
       stalls: { ...loopHealth.stalls, agoMs: Math.round(now - loopHealth.lastStallAt) },
       healthScore: awareness.score,
       members: table.memberCount(),
-      packetBytes: path.packetBytes,
+      packetBytes: this.#parts.sender.packetBytes,
       traffic: {
         packetsIn: counters.get('packets.received'),
         packetsOut: counters.get('packets.sent'),

@@ -14,14 +14,7 @@ import { Awareness } from '../probe/awareness.ts';
 import { BroadcastQueue, retransmitLimit } from '../gossip/broadcast-queue.ts';
 import { localVersions } from '../config/compatibility.ts';
 import type { MemberContext, Ports } from '../member-context.ts';
-import {
-  aliveClaim,
-  broadcastRoomBytes,
-  callHook,
-  probeIntervalMs,
-  requireBytes,
-  setPacketBytes,
-} from '../member-context.ts';
+import { aliveClaim, callHook, probeIntervalMs, requireBytes } from '../member-context.ts';
 import type { MemberlistDelegates } from '../events/delegates.ts';
 import { MemberEvents } from '../events/events.ts';
 import { Gossip } from '../gossip/gossip.ts';
@@ -137,7 +130,8 @@ export function assemble(
   });
   const streamPing = createStreamPing(context, client);
   const gossip = new Gossip(context, sender);
-  const claims: ClaimHandler = new ClaimHandler(context, {
+  const spreading = { ...context, sender };
+  const claims: ClaimHandler = new ClaimHandler(spreading, {
     verifyEndpoint: (node, done) => {
       prober.ping(node, config.probe.timeoutMs, (roundTripMs) => {
         done(roundTripMs !== null);
@@ -180,12 +174,16 @@ export function assemble(
       ports.logger.debug({ node: name }, 'removed an expired member record');
     },
   });
-  const pathSize = new PathSize(context, ({ name, address: endpoint }, packetBytes, done) => {
-    const answer = (roundTripMs: number | null): void => {
-      done(roundTripMs !== null);
-    };
-    prober.ping({ name, endpoint }, config.probe.timeoutMs, answer, packetBytes);
-  });
+  const pathSize = new PathSize(
+    context,
+    sender,
+    ({ name, address: endpoint }, packetBytes, done) => {
+      const answer = (roundTripMs: number | null): void => {
+        done(roundTripMs !== null);
+      };
+      prober.ping({ name, endpoint }, config.probe.timeoutMs, answer, packetBytes);
+    },
+  );
   const udpBlocked = new UdpBlocked(context, {
     ping: ({ name, address: endpoint }, timeoutMs, done) => {
       prober.ping({ name, endpoint }, timeoutMs, (roundTripMs) => {
@@ -247,6 +245,7 @@ export function assemble(
       clusterKeys,
       accusersOf: (name) => claims.accusersOf(name),
       limits: () => limitsOf({ context, server, pushPull, answers, inbound }),
+      sender,
       prober,
       streamPing,
     }),
@@ -341,7 +340,7 @@ export function startParts(parts: Parts, bound: Address): Timer {
   const { config, local, ports } = context;
   const { host, concern } = ownAddress.choose(bound);
   ports.logger.debug({ bound, advertised: local.address }, 'listening');
-  claims.announce(localMetadata(context));
+  claims.announce(localMetadata(parts));
   for (const part of [gossip, prober, pushPull, rejoin, clusterKeys]) part.start();
   parts.keyLog?.note(parts.keyring.entries().map(({ bytes }) => bytes));
   return ports.clock.afterPendingInput(() => {
@@ -359,6 +358,7 @@ export async function stopParts(parts: Parts): Promise<void> {
     clusterKeys.stop(resolve);
   });
   inbound.stop();
+  parts.sender.stop();
   gossip.stop();
   prober.stop();
   pushPull.stop();
@@ -451,12 +451,8 @@ function createContext(
     }),
     delegates,
     allowedNetworks: new AllowedNetworks(config.allowedNetworks),
-    path: { packetBytes: 0, userBytes: 0 },
+    keyring,
     local,
-  };
-  setPacketBytes(context, config.maxPacketBytes);
-  keyring.onEnabled = () => {
-    setPacketBytes(context, context.path.packetBytes);
   };
   return context;
 }
@@ -538,13 +534,13 @@ function route(
  * @throws StateError with `ERR_VALUE_TOO_LARGE` above 512 bytes, or when the announcement would not fit
  * into a packet
  */
-export function localMetadata(context: MemberContext): Uint8Array {
+export function localMetadata({ context, sender }: Parts): Uint8Array {
   const given: unknown = context.delegates.user?.localMetadata?.() ?? NO_BYTES;
   const metadata = requireBytes(given, 'localMetadata');
   const sizeBytes = metadata.length;
   const bare = { ...aliveClaim(context.local), metadata: NO_BYTES, incarnation: MAX_INCARNATION };
   const bareBytes = context.wire.encodePacketMessage(bare).length + METADATA_HEADER_BYTES;
-  const limitBytes = Math.min(MAX_OWN_METADATA_BYTES, broadcastRoomBytes(context) - bareBytes);
+  const limitBytes = Math.min(MAX_OWN_METADATA_BYTES, sender.maxBroadcastBytes - bareBytes);
   // On a Buffer, `slice` would return a view of memory that the delegate may reuse.
   if (sizeBytes <= limitBytes) return new Uint8Array(metadata);
   const text = `metadata of ${sizeBytes} bytes is above ${limitBytes}`;

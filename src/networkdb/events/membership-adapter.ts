@@ -41,12 +41,12 @@ export class MembershipAdapter implements Membership {
   }
 
   packetRoomBytes(): number {
-    return this.#memberlist?.path.userBytes ?? 0;
+    return this.#memberlist?.sender.packetRoomBytes ?? 0;
   }
 
   sendPackets(nodes: readonly string[], message: Uint8Array): void {
     try {
-      this.#memberlist?.sendBestEffortToAll(nodes, message);
+      this.#memberlist?.sender.sendToMembers(nodes, message);
     } catch (error) {
       this.#logger.debug({ nodes, error }, 'a packet was not sent');
     }

@@ -203,7 +203,6 @@ test('every public method of a closed member throws ERR_CLOSED', async () => {
     (m) => m.keyring.replaceKeys([key], key),
     (m) => m.keyring.list(),
     (m) => m.setBootstrap([]),
-    (m) => m.sendBestEffortToAll(['n1'], key),
     (m) => m.broadcast(key),
     (m) => m.pruneBroadcasts(0),
     (m) => m.events(),
