@@ -12,6 +12,7 @@ export {
   resolveMemberlistConfig,
 } from './config/config.ts';
 export { Listeners } from './events/events.ts';
+export { Warnings } from './events/warnings.ts';
 export type { Seeds, Seeker } from './exchange/join-seeds.ts';
 export { parseJoinTarget, resolveJoinTarget } from './exchange/join-targets.ts';
 export type { MemberSender } from './gossip/packet-sender.ts';

@@ -23,6 +23,7 @@ import type { Neighbours } from './members/neighbours.ts';
 import type { Newcomers } from './gossip/newcomers.ts';
 import type { MemberlistConfig } from './config/options.ts';
 import type { Reachability } from './events/reachability.ts';
+import type { Warnings } from './events/warnings.ts';
 import type { ReplayGuard } from './keys/replay-guard.ts';
 
 /** The runtime ports of one instance, with defaults filled in. */
@@ -65,6 +66,7 @@ export interface MemberContext {
   readonly reachability: Reachability;
   /** Rejects replayed messages. */
   readonly replays: ReplayGuard;
+  readonly warn: Warnings;
   /** Rate-limits warnings. */
   readonly throttle: WarningThrottle;
   readonly delegates: MemberlistDelegates;

@@ -14,14 +14,8 @@ export type {
 } from './events/delegates.ts';
 export type { EventItem, EventStreamOptions } from './events/event-stream.ts';
 export { EventStream } from './events/event-stream.ts';
-export type {
-  Listener,
-  MemberEvent,
-  MemberEventMap,
-  NameConflict,
-  Warning,
-  WarningCode,
-} from './events/events.ts';
+export type { Listener, MemberEvent, MemberEventMap, NameConflict } from './events/events.ts';
+export type { Warning, WarningCode } from './events/warnings.ts';
 export type { JoinTarget, JoinTargetObject } from './exchange/join-targets.ts';
 export type { JoinAttempt } from './exchange/join.ts';
 export type { Member } from './members/member.ts';

@@ -32,7 +32,7 @@ function countingInbound() {
     onMessage: () => undefined,
     onKeyUsed: () => undefined,
     onKeyMessage: () => undefined,
-    onForeignKey: () => undefined,
+    onRefused: () => undefined,
   };
   const inbound = new Inbound({ ...context, wire: { ...wire, inflateMessage } }, handlers);
   return { inbound, allowedBytes, handed, counters: context.counters };

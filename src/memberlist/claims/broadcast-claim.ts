@@ -2,7 +2,6 @@ import type { AliveMessage, PacketMessage } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { aliveClaim } from '../member-context.ts';
-import { warnOfLimit, warnOfOversize } from '../events/warnings.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { usesRingRelay } from '../members/neighbours.ts';
 import type { PacketSender } from '../gossip/packet-sender.ts';
@@ -72,10 +71,8 @@ function encodeClaim(
   const message = context.wire.encodePacketMessage(claim);
   const limitBytes = context.sender.maxBroadcastBytes;
   if (message.length <= limitBytes) return message;
-  const { node } = claim;
-  const text = `the record of ${node} is too large to be gossiped, so only push/pull carries it: raise maxPacketBytes`;
   context.counters.add('claims.notGossiped');
-  warnOfOversize(context, node, text, { node, sizeBytes: message.length, limitBytes });
+  context.warn.oversizeRecord(claim.node, message.length, limitBytes);
   return null;
 }
 
@@ -91,11 +88,7 @@ function keepWithinCap(context: SpreadContext): void {
 function noteDropped(context: SpreadContext, dropped: number): void {
   if (dropped === 0) return;
   context.counters.add('claims.dropped', dropped);
-  warnOfLimit(
-    context,
-    'limits.maxQueuedBroadcasts',
-    'claims were dropped before they were fully gossiped',
-  );
+  context.warn.claimsDropped();
 }
 
 /** Number of gossip intervals after a join during which a peer may still repeat the announcement. */

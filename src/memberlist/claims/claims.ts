@@ -4,7 +4,6 @@ import { isReachableHost, sameAddress } from '../../runtime/index.ts';
 import { isSaneVersionVector } from '../config/compatibility.ts';
 import { aliveClaim, callHook, peerPort, probeIntervalMs } from '../member-context.ts';
 import { expectedConfirmations, suspicionMinMs } from '../members/formulas.ts';
-import { warnOfLimit } from '../events/warnings.ts';
 import type { Member, MemberFacts } from '../members/member.ts';
 import { claimedFacts, isGone, MemberRecord, sameBytes, toMember } from '../members/member.ts';
 import { usesRingRelay } from '../members/neighbours.ts';
@@ -391,8 +390,7 @@ export class ClaimHandler {
     const { maxMembers } = config.limits;
     if (table.size >= maxMembers) {
       counters.add('claims.refused.limit');
-      const text = `the member table is full at ${maxMembers} nodes; new nodes are rejected`;
-      return warnOfLimit(this.#context, 'limits.maxMembers', text, { maxMembers });
+      return this.#context.warn.memberTableFull(maxMembers);
     }
     const record = new MemberRecord(facts, 0, 'dead', ports.clock.now());
     table.insert(record);
@@ -501,14 +499,10 @@ export class ClaimHandler {
   }
 
   #refute(accused: number): void {
-    const { local, awareness, counters, events, ports, throttle, table } = this.#context;
+    const { local, awareness, counters, ports, table, warn } = this.#context;
     awareness.apply(1);
     const next = refutingIncarnation(local.incarnation, accused);
-    if (next === null) {
-      if (!throttle.isDue('incarnation')) return;
-      events.warn('WARN_INCARNATION_EXHAUSTED', 'no greater incarnation is left to refute with');
-      return;
-    }
+    if (next === null) return warn.incarnationExhausted();
     local.incarnation = next;
     table.changed(local);
     counters.add('refutations');

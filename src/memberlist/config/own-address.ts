@@ -1,6 +1,5 @@
 import type { Address, InterfaceAddress } from '../../runtime/index.ts';
 import { hostToBytes, isLinkLocalV6, isLocalScope, isPrivateHost } from '../../runtime/index.ts';
-import { warnOfLostAddress, warnOfNewAddress } from '../events/warnings.ts';
 import type { MemberContext } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
 
@@ -49,7 +48,11 @@ export class OwnAddress {
     const { host: former } = local.address;
     const interfaces = ports.transport.interfaceAddresses();
     if (interfaces.length === 0 || interfaces.some(({ host }) => host === former)) return;
-    if (this.#isFixed) return warnOfLostAddress(this.#context, former, interfaces);
+    if (this.#isFixed)
+      return this.#context.warn.addressLost(
+        former,
+        interfaces.map(({ host }) => host),
+      );
     const { host, concern } = chooseAdvertiseHost(this.#bound, null, interfaces);
     const next = interfaces.find((each) => each.host === host);
     // While switching networks, a machine has only loopback and perhaps a container bridge.
@@ -70,7 +73,7 @@ export class OwnAddress {
     this.#formerHosts.add(former).delete(host);
     this.#take(host, interfaces);
     this.#announce();
-    warnOfNewAddress(this.#context, former, host);
+    this.#context.warn.addressChanged(former, host);
   }
 
   get #isFixed(): boolean {

@@ -2,6 +2,7 @@ import type { Counters, Logger } from '../../runtime/index.ts';
 import { printable } from '../../runtime/index.ts';
 import type { MemberObserver } from './delegates.ts';
 import type { EventItem, EventTap } from './event-stream.ts';
+import type { Warning, WarningCode } from './warnings.ts';
 import type { Member, MemberRecord } from '../members/member.ts';
 import { toMember } from '../members/member.ts';
 
@@ -12,40 +13,6 @@ export interface NameConflict {
   /** Where the other claim came from. */
   readonly claimed: { readonly host: string; readonly port: number };
 }
-
-/** Something an operator should know, which does not stop the protocol. */
-export interface Warning {
-  readonly code: WarningCode;
-  /** A single line. Control characters, such as those in a peer's name, are escaped. */
-  readonly message: string;
-  readonly fields: Readonly<Record<string, unknown>>;
-}
-
-/** Kinds of warnings. Only append. */
-export type WarningCode =
-  | 'WARN_ADVERTISE_LOOPBACK'
-  | 'WARN_PUBLIC_UNENCRYPTED'
-  | 'WARN_JOIN_PARTIAL'
-  | 'WARN_UDP_BLOCKED'
-  | 'WARN_FOREIGN_TRAFFIC'
-  | 'WARN_INCARNATION_EXHAUSTED'
-  | 'WARN_PEERS_FILE'
-  | 'WARN_HOSTILE_TIME'
-  | 'WARN_OVERSIZE'
-  | 'WARN_LIMIT'
-  | 'WARN_KEY_LOG'
-  | 'WARN_KEY_WORN'
-  | 'WARN_UNREACHED'
-  | 'WARN_ADVERTISE_MISMATCH'
-  | 'WARN_ALONE'
-  | 'WARN_SEEDS'
-  | 'WARN_ADDRESS_CHANGED'
-  | 'WARN_PATH_MTU'
-  | 'WARN_DESCRIPTORS'
-  | 'WARN_CLOCK_BEHIND'
-  | 'WARN_KEY_FILE'
-  | 'WARN_TABLES_FILE'
-  | 'WARN_KEY_ROTATION';
 
 /** Member events and their payloads. */
 export interface MemberEventMap {

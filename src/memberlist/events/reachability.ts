@@ -1,4 +1,8 @@
 import type { Clock } from '../../runtime/index.ts';
+import type { MemberContext } from '../member-context.ts';
+import { probeIntervalMs } from '../member-context.ts';
+import { pushPullScaleMs } from '../members/formulas.ts';
+import { isMember } from '../members/member.ts';
 
 /** A channel over which peers reach us. */
 export type Channel = 'packets' | 'streams';
@@ -75,3 +79,35 @@ export class Reachability {
 }
 
 const CHANNELS: readonly Channel[] = ['packets', 'streams'];
+
+/** Warns the operator when peers cannot reach this member. */
+export function watchReachability(
+  context: () => MemberContext,
+  o: Pick<MemberContext, 'config' | 'ports'>,
+): Reachability {
+  return new Reachability({
+    clock: o.ports.clock,
+    creditMs: CREDIT_INTERVALS * probeIntervalMs(o.config),
+    maxSilenceMs: (way) => maxSilenceMs(context(), way),
+    onSilent: (way, silentMs) => {
+      context().warn.unreached(way, silentMs, context().local.address, o.ports.transport);
+    },
+  });
+}
+
+/** How long a channel may stay silent, or null if no traffic is expected on it. */
+function maxSilenceMs({ config, local, table }: MemberContext, way: Channel): number | null {
+  if (!isMember(local) || table.size < 2) return null;
+  const { intervalMs } = config.pushPull;
+  const exchangeMs = intervalMs === false ? null : pushPullScaleMs(intervalMs, table.size);
+  if (way === 'streams') return exchangeMs === null ? null : SILENT_EXCHANGES * exchangeMs;
+  if (config.probe.intervalMs === false) return null;
+  // A peer that has forgotten us learns about us again at the next push/pull.
+  return Math.max(SILENT_PROBES * config.probe.intervalMs, 2 * (exchangeMs ?? 0));
+}
+
+/** Warn after this many probe intervals without an inbound probe, or push/pull intervals without a stream. */
+const SILENT_PROBES = 60;
+const SILENT_EXCHANGES = 30;
+/** Maximum credit for one reply, in probe intervals. */
+const CREDIT_INTERVALS = 3;

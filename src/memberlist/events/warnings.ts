@@ -1,88 +1,333 @@
-import type { Refusal, RingKey } from '../../codec/index.ts';
-import type { Address, ErrorCode, GossipError, InterfaceAddress } from '../../runtime/index.ts';
-import { formatAddress, NO_DESCRIPTORS } from '../../runtime/index.ts';
-import type { MemberlistLimits } from '../config/options.ts';
-import type { MemberContext } from '../member-context.ts';
-import type { KeyWearEstimate } from '../keys/key-wear.ts';
-import { MAX_SEALED_MESSAGES } from '../keys/key-wear.ts';
-import type { MemberRecord } from '../members/member.ts';
-import { probeIntervalMs } from '../member-context.ts';
-import { pushPullScaleMs } from '../members/formulas.ts';
-import { isMember } from '../members/member.ts';
-import { Reachability } from './reachability.ts';
-import type { Channel } from './reachability.ts';
+import type { Refusal } from '../../codec/index.ts';
+import type {
+  Address,
+  Clock,
+  ErrorCode,
+  GossipError,
+  LogFields,
+  Transport,
+} from '../../runtime/index.ts';
+import { formatAddress, NO_DESCRIPTORS, WarningThrottle } from '../../runtime/index.ts';
 
-/*
- * Warnings for the operator. Each one says what is wrong and how to fix it. A warning that peers can
- * trigger is raised once a minute per subject. `docs/operations/troubleshooting.md` lists the codes.
- */
-
-/** Warns that a configurable limit is reached or near. The option has the same name in every layer. */
-export function warnOfLimit(
-  context: MemberContext,
-  option: `limits.${keyof MemberlistLimits}`,
-  message: string,
-  fields: Readonly<Record<string, unknown>> = {},
-): void {
-  if (!context.throttle.isDue('limit', option)) return;
-  context.events.warn('WARN_LIMIT', `${option}: ${message}`, { option, ...fields });
+/** Something an operator should know, which does not stop the protocol. */
+export interface Warning {
+  readonly code: WarningCode;
+  /** A single line. Control characters, such as those in a peer's name, are escaped. */
+  readonly message: string;
+  readonly fields: Readonly<Record<string, unknown>>;
 }
 
-/** Warns about a fixed limit; the message suggests a workaround. @param subject - reported once a minute */
-export function warnOfFixedLimit(
-  context: MemberContext,
-  subject: string,
-  message: string,
-  fields: Readonly<Record<string, unknown>>,
-): void {
-  if (!context.throttle.isDue('limit', subject)) return;
-  context.events.warn('WARN_LIMIT', message, fields);
-}
+/** Kinds of warnings. Only append. */
+export type WarningCode =
+  | 'WARN_ADVERTISE_LOOPBACK'
+  | 'WARN_PUBLIC_UNENCRYPTED'
+  | 'WARN_JOIN_PARTIAL'
+  | 'WARN_UDP_BLOCKED'
+  | 'WARN_FOREIGN_TRAFFIC'
+  | 'WARN_INCARNATION_EXHAUSTED'
+  | 'WARN_PEERS_FILE'
+  | 'WARN_HOSTILE_TIME'
+  | 'WARN_OVERSIZE'
+  | 'WARN_LIMIT'
+  | 'WARN_KEY_LOG'
+  | 'WARN_KEY_WORN'
+  | 'WARN_UNREACHED'
+  | 'WARN_ADVERTISE_MISMATCH'
+  | 'WARN_ALONE'
+  | 'WARN_SEEDS'
+  | 'WARN_ADDRESS_CHANGED'
+  | 'WARN_PATH_MTU'
+  | 'WARN_DESCRIPTORS'
+  | 'WARN_CLOCK_BEHIND'
+  | 'WARN_KEY_FILE'
+  | 'WARN_TABLES_FILE'
+  | 'WARN_KEY_ROTATION';
 
-/** Warns that a message is too large to gossip. @param subject - the message's owner */
-export function warnOfOversize(
-  context: MemberContext,
-  subject: string,
-  message: string,
-  fields: Readonly<Record<string, unknown>> = {},
-): void {
-  if (!context.throttle.isDue('oversize', subject)) return;
-  context.events.warn('WARN_OVERSIZE', message, fields);
-}
-
-/** Warns if an exchange failed because the process ran out of file descriptors. */
-export function warnOfDescriptors(context: MemberContext, error: GossipError): void {
-  if (error.fields['reason'] !== 'descriptors' || !context.throttle.isDue('descriptors')) return;
-  context.events.warn('WARN_DESCRIPTORS', `cannot reach other members: ${NO_DESCRIPTORS}`);
-}
-
-/** Fraction of a limit at which warnings start. */
-export const NEAR_LIMIT_SHARE = 0.6;
+type Raise = (code: WarningCode, message: string, fields: LogFields) => void;
+type Way = 'packets' | 'streams';
+type Peer = { readonly name: string; readonly address: Address };
+/** The size of one part of a push/pull, and its limit. */
+type StateSize = { readonly way: string; readonly size: number; readonly limit: number };
 
 /**
- * Reports rejected traffic. A likely configuration mismatch (label, key or wire) raises a warning, and
- * anything else is logged. Each source and cause is reported once a minute, up to 64 reports a minute.
+ * Every warning of the membership and the tables. Each one says what is wrong and how to fix it.
+ *
+ * A warning that peers can trigger is raised once a minute per subject, unless its caller sets the pace.
+ * `docs/operations/troubleshooting.md` lists the codes.
  */
-export function warnOfRefusal(
-  context: MemberContext,
-  what: 'packets' | 'streams',
-  from: Address,
-  refusal: Refusal,
-): void {
-  const { code } = refusal;
-  const advice = ADVICE[code];
-  if (advice === undefined) {
-    context.ports.logger.warn({ what, code, ...from }, 'junk was refused');
-    return;
+export class Warnings {
+  readonly #throttle: WarningThrottle;
+  readonly #raise: Raise;
+
+  constructor(clock: Clock, raise: Raise) {
+    this.#throttle = new WarningThrottle(clock);
+    this.#raise = raise;
   }
-  if (!context.throttle.isDue(what, `${code} ${from.host}`)) return;
-  const { message } = refusal.explain();
-  const text = `${what} from ${formatAddress(from)} are refused: ${message}; ${advice}`;
-  context.events.warn('WARN_FOREIGN_TRAFFIC', text, { code, ...from });
+
+  // Addresses and paths
+
+  loopback(host: string): void {
+    const text =
+      'this machine has no address that peers can reach, so loopback is advertised: set advertiseAddress';
+    this.#raise('WARN_ADVERTISE_LOOPBACK', text, { host });
+  }
+
+  addressLost(former: string, interfaces: readonly string[]): void {
+    const text =
+      `this machine no longer has the address ${former}, which this node advertises: restart it ` +
+      `with bindAddress or advertiseAddress set to one that the machine has (${interfaces.join(', ')})`;
+    this.#throttled('WARN_ADDRESS_CHANGED', text, { former, interfaces });
+  }
+
+  addressChanged(former: string, host: string): void {
+    const text = `this machine's address changed from ${former} to ${host}; announcing the new address`;
+    this.#raise('WARN_ADDRESS_CHANGED', text, { former, host });
+  }
+
+  unreached(way: Way, silentMs: number, address: Address, transport: Transport): void {
+    if (!this.#throttle.isDue('unreached', way)) return;
+    const hosts = transport.interfaceAddresses().map(({ host }) => host);
+    const seconds = Math.round(silentMs / 1000);
+    const what = way === 'packets' ? 'probed it over UDP' : 'opened a stream to it (TCP)';
+    const silence = `peers have answered this member for ${seconds} s, but none has ${what} at ${formatAddress(address)}`;
+    const advice = 'set advertiseAddress and advertisePort to an address that peers can reach';
+    const fields = { way, ...address, silentMs, interfaces: hosts };
+    if (way === 'packets' && hosts.length > 0 && !hosts.includes(address.host)) {
+      const text =
+        `${silence}, which is not an address of this machine (${hosts.join(', ')}): ` +
+        `${advice}, and forward UDP and TCP from there`;
+      return this.#raise('WARN_ADVERTISE_MISMATCH', text, fields);
+    }
+    const text = `${silence}: allow inbound ${way === 'packets' ? 'UDP' : 'TCP'} on that port, or ${advice}`;
+    this.#raise('WARN_UNREACHED', text, fields);
+  }
+
+  udpBlocked({ name: node, address }: Peer, local: Address): void {
+    const isOtherFamily = address.host.includes(':') !== local.host.includes(':');
+    const advice = isOtherFamily
+      ? "one of the two listens on IPv4 only: set its bindAddress to '::'"
+      : `allow inbound UDP on that port and on this node's (${formatAddress(local)})`;
+    const text = `${node} at ${formatAddress(address)} answers over TCP but not over UDP: ${advice}`;
+    this.#raise('WARN_UDP_BLOCKED', text, { node, ...address });
+  }
+
+  pathMtu({ name: node, address }: Peer, lostBytes: number, packetBytes: number): void {
+    const text =
+      `packets of ${lostBytes} bytes do not reach ${node} at ${formatAddress(address)}, those of ${packetBytes} do, so ` +
+      `this node sends none larger than that: set maxPacketBytes to ${packetBytes} on all members, or raise the MTU of the path`;
+    this.#raise('WARN_PATH_MTU', text, { node, ...address, lostBytes, packetBytes });
+  }
+
+  noDescriptors(): void {
+    this.#throttled('WARN_DESCRIPTORS', `cannot reach other members: ${NO_DESCRIPTORS}`, {});
+  }
+
+  // Joining
+
+  joinPartial(attempts: readonly unknown[]): void {
+    const text = `${attempts.length} join targets could not be contacted`;
+    this.#raise('WARN_JOIN_PARTIAL', text, { attempts });
+  }
+
+  alone(afterMs: number, seeds: readonly unknown[], error: unknown): void {
+    const text = `nobody found within ${afterMs / 1_000} s: this node is a cluster of its own`;
+    this.#raise('WARN_ALONE', text, { seeds, error });
+  }
+
+  /** Passes on a problem in the words of a seed source. */
+  seeds(message: string, fields: LogFields): void {
+    this.#throttled('WARN_SEEDS', message, fields, message);
+  }
+
+  seedSourceFailed(error: unknown): void {
+    this.seeds(`the source of seeds failed: ${messageOf(error)}`, { error });
+  }
+
+  // What peers send
+
+  /** Warns if refused traffic points to another label, key or wire. @returns false if it is just junk */
+  foreignTraffic(way: Way, from: Address, refusal: Refusal): boolean {
+    const { code } = refusal;
+    const advice = MISMATCH_ADVICE[code];
+    if (advice !== undefined && this.#throttle.isDue(way, `${code} ${from.host}`)) {
+      const text = `${way} from ${formatAddress(from)} are refused: ${refusal.explain().message}; ${advice}`;
+      this.#raise('WARN_FOREIGN_TRAFFIC', text, { code, ...from });
+    }
+    return advice !== undefined;
+  }
+
+  clockBehind(from: Address, behindMs: number): void {
+    const text =
+      `the clock of this machine is ${Math.round(behindMs / 1000)} s behind the time reported by ` +
+      `${formatAddress(from)}: synchronise the clocks of all members, preferably with NTP`;
+    this.#throttled('WARN_CLOCK_BEHIND', text, { behindMs: Math.round(behindMs), ...from });
+  }
+
+  incarnationExhausted(): void {
+    const text = 'no greater incarnation is left to refute with';
+    this.#throttled('WARN_INCARNATION_EXHAUSTED', text, {});
+  }
+
+  hostileTime(fields: LogFields): void {
+    const text = "tables: lamport-jump, a time far ahead of the cluster's was refused";
+    this.#raise('WARN_HOSTILE_TIME', text, fields);
+  }
+
+  // Limits
+
+  memberTableFull(maxMembers: number): void {
+    const text = `the member table is full at ${maxMembers} nodes; new nodes are rejected`;
+    this.#limit('maxMembers', text, { maxMembers });
+  }
+
+  relaysFull(maxRelayedProbes: number): void {
+    const text = `${maxRelayedProbes} indirect probes are in progress; more are refused`;
+    this.#limit('maxRelayedProbes', text, { maxRelayedProbes });
+  }
+
+  pushPullsFull(limit: number): void {
+    const text = `${limit} push/pulls are being served; more are refused`;
+    this.#limit('maxConcurrentPushPulls', text, { limit });
+  }
+
+  inboxFull(limit: number): void {
+    const text = `the inbound queue of ${limit} user messages is full; the oldest are dropped`;
+    this.#limit('maxWaitingUserMessages', text, { limit });
+  }
+
+  claimsDropped(): void {
+    this.#limit('maxQueuedBroadcasts', 'claims were dropped before they were fully gossiped', {});
+  }
+
+  manyRecords(use: StateSize): void {
+    this.#limit('maxMembers', `a ${use.way} push/pull is at ${percent(use)} % of the limit`, use);
+  }
+
+  largeUserState(use: StateSize): void {
+    const text =
+      `the list of networks that members are on (localState of a Memberlist) takes ${percent(use)} % of the ` +
+      `push/pull size limit: leave unused networks`;
+    this.#throttled('WARN_LIMIT', text, use, 'user state');
+  }
+
+  largeStateForGo(use: StateSize): void {
+    const text =
+      `member and network state takes ${percent(use)} % of the push/pull size limit of Go nodes: shorten the ` +
+      `metadata of members, or split the ring`;
+    this.#throttled('WARN_LIMIT', text, use, 'push/pull');
+  }
+
+  oversizeRecord(node: string, sizeBytes: number, limitBytes: number): void {
+    const text = `the record of ${node} is too large to be gossiped, so only push/pull carries it: raise maxPacketBytes`;
+    this.#throttled('WARN_OVERSIZE', text, { node, sizeBytes, limitBytes }, node);
+  }
+
+  oversizeBroadcasts(sizeBytes: number, limitBytes: number): void {
+    const text = 'the delegate returned broadcasts beyond its byte limit; they were dropped';
+    this.#throttled('WARN_OVERSIZE', text, { sizeBytes, limitBytes });
+  }
+
+  /** @param fields - context, such as the affected node or network */
+  tableLimit(name: keyof typeof AT_TABLE_LIMIT, limit: number, fields: LogFields = {}): void {
+    const text = `the limit of ${limit} is reached: ${AT_TABLE_LIMIT[name]}`;
+    this.#limit(name, text, { limit, ...fields });
+  }
+
+  tablesDiverge(name: keyof typeof AT_TABLE_LIMIT, limit: number, node: string): void {
+    const text = `tables will differ from those of ${node} until the limit is raised or entries are deleted`;
+    this.#limit(name, text, { limit, node }, 'diverged');
+  }
+
+  // Keys
+
+  unencrypted(host: string, missing: keyof typeof WITHOUT_ENCRYPTION): void {
+    const text = `a public address is advertised and ${WITHOUT_ENCRYPTION[missing]}`;
+    this.#raise('WARN_PUBLIC_UNENCRYPTED', text, { host });
+  }
+
+  keyWorn(fingerprint: string, sealedMessages: number, members: number): void {
+    const text =
+      `the ring has sealed some 2^${Math.floor(Math.log2(sealedMessages * Math.max(1, members)))} messages with ` +
+      `key ${fingerprint}, and AES-GCM allows 2^32: rotate the key (rotateKey)`;
+    const fields = { fingerprint, sealedMessages, members, limitMessages: 2 ** 32 };
+    this.#raise('WARN_KEY_WORN', text, fields);
+  }
+
+  rotationFailed({ message, fields }: GossipError): void {
+    this.#throttled('WARN_KEY_ROTATION', message, { ...fields });
+  }
+
+  rotationWaits(fingerprint: string, isByFile: boolean, late: () => readonly string[]): void {
+    if (!this.#throttle.isDue('WARN_KEY_ROTATION')) return;
+    const members = late();
+    const advice = isByFile ? ': put the key into their key files' : '';
+    const text = `the change to key ${fingerprint} waits for ${listed(members)}${advice}`;
+    this.#raise('WARN_KEY_ROTATION', text, { fingerprint, members });
+  }
+
+  // Files. A `message` comes from an error or from the file store.
+
+  keyLog(path: string, { message }: Error): void {
+    this.#throttled('WARN_KEY_LOG', `the key log ${path} cannot be written: ${message}`, { path });
+  }
+
+  keyFile(path: string, message: string): void {
+    this.#throttled('WARN_KEY_FILE', message, { path });
+  }
+
+  keyFileInvalid(path: string, { message }: Error): void {
+    this.keyFile(path, `${message}; the keys stay as they are`);
+  }
+
+  keyFileNotWritten(path: string, { message }: Error): void {
+    const result = 'the member has the current keys, but would restart with the old ones';
+    this.keyFile(path, `${message}; ${result}`);
+  }
+
+  peersFileExposed(path: string, message: string): void {
+    this.#raise('WARN_PEERS_FILE', message, { path });
+  }
+
+  peersFile(path: string, fault: keyof typeof PEERS_FILE_FAULTS, error: unknown): void {
+    const text = `the peers file ${path} ${PEERS_FILE_FAULTS[fault]}: ${messageOf(error)}`;
+    this.#throttled('WARN_PEERS_FILE', text, { path });
+  }
+
+  tablesFileDamaged(path: string, lines: readonly number[], copy: string): void {
+    const others = lines.length > 1 ? ` and ${lines.length - 1} more` : '';
+    const text =
+      `the tables file ${path}: line ${String(lines[0])}${others} is damaged and was skipped; ` +
+      `all other lines were loaded. The original is in ${copy}`;
+    this.#raise('WARN_TABLES_FILE', text, { path });
+  }
+
+  tablesFileFull(path: string, maxBytes: number): void {
+    const text = `the tables file ${path} would be larger than ${maxBytes} bytes: changes are kept only in memory`;
+    this.#raise('WARN_TABLES_FILE', text, { path });
+  }
+
+  tablesFileNotCompacted(path: string, { message }: Error): void {
+    const text = `${message}; the file was not compacted and keeps growing`;
+    this.#raise('WARN_TABLES_FILE', text, { path });
+  }
+
+  tablesFileNotWritten(path: string, { message }: Error): void {
+    const text = `${message}; changes are kept in memory and will be written later`;
+    this.#raise('WARN_TABLES_FILE', text, { path });
+  }
+
+  #limit(name: string, text: string, fields: LogFields, subject = name): void {
+    if (!this.#throttle.isDue('WARN_LIMIT', subject)) return;
+    const option = `limits.${name}`;
+    this.#raise('WARN_LIMIT', `${option}: ${text}`, { option, ...fields });
+  }
+
+  #throttled(code: WarningCode, text: string, fields: LogFields, subject = ''): void {
+    if (this.#throttle.isDue(code, subject)) this.#raise(code, text, fields);
+  }
 }
 
-/** The suggested fix for each error code. */
-const ADVICE: { readonly [Code in ErrorCode]?: string } = {
+const MISMATCH_ADVICE: { readonly [Code in ErrorCode]?: string } = {
   ERR_LABEL_MISMATCH: 'give both sides the same option label, or keep the rings apart',
   ERR_KEY_MISMATCH: 'add the key of one side to encryption.keys of the other',
   ERR_NOT_SEALED: 'give that node the encryption.keys of this one',
@@ -90,141 +335,48 @@ const ADVICE: { readonly [Code in ErrorCode]?: string } = {
   ERR_CODEC_OTHER_WIRE: 'give both sides the same option wire',
 };
 
-/** Warns the operator when peers cannot reach this member. */
-export function watchReachability(
-  context: () => MemberContext,
-  o: Pick<MemberContext, 'config' | 'ports'>,
-): Reachability {
-  return new Reachability({
-    clock: o.ports.clock,
-    creditMs: CREDIT_INTERVALS * probeIntervalMs(o.config),
-    maxSilenceMs: (way) => maxSilenceMs(context(), way),
-    onSilent: (way, silentMs) => {
-      warnOfUnreached(context(), way, silentMs);
-    },
-  });
+const AT_TABLE_LIMIT = {
+  maxEntries: 'members with this limit reject new entries from peers',
+  maxTombstones: 'deletions are forgotten early, so deleted entries may come back',
+  maxNetworks: 'members with this limit see no peers on additional networks',
+  maxNetworksPerNode: 'members with this limit do not see a node on further networks',
+  maxNodes: 'entries from additional members are rejected',
+  maxValueBytes: 'larger values from peers are rejected',
+  maxQueuedEvents:
+    'events are no longer sent again, and members that missed them wait for a bulk sync',
+  maxEarlyEventsPerOwner: 'writes of a member that is not known yet wait for a bulk sync',
+  maxEarlyEvents: 'writes of members that are not known yet wait for a bulk sync',
+  maxWaitingBytes: 'large messages are dropped, and a later bulk sync brings their content',
+  maxWaitingAnswers: 'some members get no answer to a bulk sync, and ask others',
+};
+
+const WITHOUT_ENCRYPTION = {
+  keys: 'nothing is encrypted: set encryption.keys',
+  verifyOutgoing:
+    'nothing is encrypted in spite of the keys: set encryption.verifyOutgoing to true',
+  verifyIncoming:
+    'anyone who can reach it is accepted as a member: set encryption.verifyIncoming to true',
+};
+
+const PEERS_FILE_FAULTS = {
+  read: 'cannot be read',
+  write: 'cannot be written',
+  format: 'is not a peers file',
+  entry: 'has an invalid entry, which is skipped',
+};
+
+function percent({ size, limit }: StateSize): number {
+  return Math.floor((100 * size) / limit);
 }
 
-/** How long a channel may stay silent, or null if no traffic is expected on it. */
-function maxSilenceMs({ config, local, table }: MemberContext, way: Channel): number | null {
-  if (!isMember(local) || table.size < 2) return null;
-  const { intervalMs } = config.pushPull;
-  const exchangeMs = intervalMs === false ? null : pushPullScaleMs(intervalMs, table.size);
-  if (way === 'streams') return exchangeMs === null ? null : SILENT_EXCHANGES * exchangeMs;
-  if (config.probe.intervalMs === false) return null;
-  // A peer that has forgotten us learns about us again at the next push/pull.
-  return Math.max(SILENT_PROBES * config.probe.intervalMs, 2 * (exchangeMs ?? 0));
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }
 
-/** Warn after this many probe intervals without an inbound probe, or push/pull intervals without a stream. */
-const SILENT_PROBES = 60;
-const SILENT_EXCHANGES = 30;
-/** Maximum credit for one reply, in probe intervals. */
-const CREDIT_INTERVALS = 3;
-
-function warnOfUnreached(context: MemberContext, way: Channel, silentMs: number): void {
-  const { events, local, ports, throttle } = context;
-  if (!throttle.isDue('unreached', way)) return;
-  const { address } = local;
-  const hosts = ports.transport.interfaceAddresses().map(({ host }) => host);
-  const seconds = Math.round(silentMs / 1000);
-  const what = way === 'packets' ? 'probed it over UDP' : 'opened a stream to it (TCP)';
-  const silence =
-    `peers have answered this member for ${seconds} s, but none has ${what} ` +
-    `at ${formatAddress(address)}`;
-  const fields = { way, ...address, silentMs, interfaces: hosts };
-  if (way === 'packets' && hosts.length > 0 && !hosts.includes(address.host)) {
-    const text =
-      `${silence}, which is not an address of this machine (${hosts.join(', ')}): set advertiseAddress and ` +
-      `advertisePort to an address that peers can reach, and forward UDP and TCP from there`;
-    events.warn('WARN_ADVERTISE_MISMATCH', text, fields);
-    return;
-  }
-  const text =
-    `${silence}: allow inbound ${way === 'packets' ? 'UDP' : 'TCP'} on that port, or set advertiseAddress and ` +
-    `advertisePort to an address that peers can reach`;
-  events.warn('WARN_UNREACHED', text, fields);
+/** Formats names for a message, truncating a long list. */
+export function listed(names: readonly string[]): string {
+  const rest = names.length - MAX_LISTED;
+  return names.slice(0, MAX_LISTED).join(', ') + (rest > 0 ? ` and ${rest} more` : '');
 }
 
-/** Warns that a member answers over TCP only. */
-export function warnOfBlockedUdp(
-  context: MemberContext,
-  { name: node, address }: MemberRecord,
-): void {
-  const { events, local } = context;
-  const isOtherFamily = address.host.includes(':') !== local.address.host.includes(':');
-  const advice = isOtherFamily
-    ? "one of the two listens on IPv4 only: set its bindAddress to '::'"
-    : `allow inbound UDP on that port and on this node's (${formatAddress(local.address)})`;
-  const text = `${node} at ${formatAddress(address)} answers over TCP but not over UDP: ${advice}`;
-  events.warn('WARN_UDP_BLOCKED', text, { node, ...address });
-}
-
-/** Warns that packets of `lostBytes` do not reach a member. */
-export function warnOfPathMtu(
-  context: MemberContext,
-  { name: node, address }: MemberRecord,
-  lostBytes: number,
-  packetBytes: number,
-): void {
-  const { events } = context;
-  const text =
-    `packets of ${lostBytes} bytes do not reach ${node} at ${formatAddress(address)}, those of ${packetBytes} do, so ` +
-    `this node sends none larger than that: set maxPacketBytes to ${packetBytes} on all members, or raise the MTU of the path`;
-  events.warn('WARN_PATH_MTU', text, { node, ...address, lostBytes, packetBytes });
-}
-
-/** Warns that the machine lost an address that the configuration fixes. */
-export function warnOfLostAddress(
-  { events, throttle }: MemberContext,
-  former: string,
-  interfaces: readonly InterfaceAddress[],
-): void {
-  if (!throttle.isDue('address')) return;
-  const hosts = interfaces.map(({ host }) => host);
-  const text =
-    `this machine no longer has the address ${former}, which this node advertises: restart it ` +
-    `with bindAddress or advertiseAddress set to one that the machine has (${hosts.join(', ')})`;
-  events.warn('WARN_ADDRESS_CHANGED', text, { former, interfaces: hosts });
-}
-
-/** Warns that this member moved to another address of its machine. */
-export function warnOfNewAddress({ events }: MemberContext, former: string, host: string): void {
-  const text = `this machine's address changed from ${former} to ${host}; announcing the new address`;
-  events.warn('WARN_ADDRESS_CHANGED', text, { former, host });
-}
-
-/** Warns that loopback is advertised for lack of a better address. */
-export function warnOfLoopback({ events }: MemberContext, host: string): void {
-  const text =
-    'this machine has no address that peers can reach, so loopback is advertised: set advertiseAddress';
-  events.warn('WARN_ADVERTISE_LOOPBACK', text, { host });
-}
-
-/** Warns that this machine's clock is behind a peer's. */
-export function warnOfClockBehind(
-  { events, throttle }: MemberContext,
-  from: Address,
-  behindMs: number,
-): void {
-  if (!throttle.isDue('clock')) return;
-  const seconds = Math.round(behindMs / 1000);
-  const text =
-    `the clock of this machine is ${seconds} s behind the time reported by ${formatAddress(from)}: ` +
-    'synchronise the clocks of all members, preferably with NTP';
-  events.warn('WARN_CLOCK_BEHIND', text, { behindMs: Math.round(behindMs), ...from });
-}
-
-/** Tells the operator to rotate the key. */
-export function warnOfWornKey(
-  context: MemberContext,
-  { fingerprint }: RingKey,
-  estimate: KeyWearEstimate,
-): void {
-  const { members, sealedMessages } = estimate;
-  const text =
-    `the ring has sealed some 2^${Math.floor(Math.log2(sealedMessages * Math.max(1, members)))} messages with ` +
-    `key ${fingerprint}, and AES-GCM allows 2^32: rotate the key (rotateKey)`;
-  const limitMessages = MAX_SEALED_MESSAGES;
-  context.events.warn('WARN_KEY_WORN', text, { fingerprint, ...estimate, limitMessages });
-}
+const MAX_LISTED = 5;

@@ -223,8 +223,7 @@ function joinError(
   if (failures.length === 0) return null;
   if (contacted > 0) {
     const attempts = failures.filter(({ isOurs }) => !isOurs).map(asAttempt);
-    const text = `${attempts.length} join targets could not be contacted`;
-    if (attempts.length > 0) context.events.warn('WARN_JOIN_PARTIAL', text, { attempts });
+    if (attempts.length > 0) context.warn.joinPartial(attempts);
     return null;
   }
   const attempts = failures.map(asAttempt);

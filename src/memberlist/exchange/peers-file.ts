@@ -29,13 +29,13 @@ export class PeersFile {
     this.#isOpen = true;
     ports.files.read(this.#path, (error, text, warning) => {
       if (!this.#isOpen) return;
-      if (warning !== undefined) events.warn('WARN_PEERS_FILE', warning, { path: this.#path });
+      if (warning !== undefined) this.#context.warn.peersFileExposed(this.#path, warning);
       for (const name of ['join', 'fail', 'leave'] as const) {
         events.listeners.on(name, () => {
           this.#saveSoon();
         });
       }
-      if (error !== null) this.#warn('cannot be read', error);
+      if (error !== null) this.#context.warn.peersFile(this.#path, 'read', error);
       done(text === null ? [] : this.#parse(text));
     });
   }
@@ -70,7 +70,7 @@ export class PeersFile {
         this.#saved = text;
         counters.add('rejoin.peersSaved');
       } else {
-        this.#warn('cannot be written', error);
+        this.#context.warn.peersFile(this.#path, 'write', error);
       }
     });
   }
@@ -81,7 +81,7 @@ export class PeersFile {
       if (version !== 1 || !Array.isArray(peers)) throw new TypeError('unexpected format');
       return peers.slice(0, MAX_PEERS).flatMap((peer) => this.#parsePeer(String(peer)));
     } catch (error) {
-      this.#warn('is not a peers file', error);
+      this.#context.warn.peersFile(this.#path, 'format', error);
       return [];
     }
   }
@@ -91,17 +91,9 @@ export class PeersFile {
     try {
       return [parseJoinTarget(peer.trim(), this.#context.local.address.port)];
     } catch (error) {
-      this.#warn('has an invalid entry, which is skipped', error);
+      this.#context.warn.peersFile(this.#path, 'entry', error);
       return [];
     }
-  }
-
-  #warn(what: string, error: unknown): void {
-    const { events, throttle } = this.#context;
-    if (!throttle.isDue('peers file')) return;
-    const reason = error instanceof Error ? error.message : String(error);
-    const text = `the peers file ${this.#path} ${what}: ${reason}`;
-    events.warn('WARN_PEERS_FILE', text, { path: this.#path });
   }
 }
 

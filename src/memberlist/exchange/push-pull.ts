@@ -18,7 +18,6 @@ import { findIncompatible } from '../config/compatibility.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook, requireBytes } from '../member-context.ts';
 import { pushPullScaleMs } from '../members/formulas.ts';
-import { warnOfLimit } from '../events/warnings.ts';
 import type { Member, MemberFacts } from '../members/member.ts';
 import { sameBytes } from '../members/member.ts';
 import { LocalRecords } from './local-records.ts';
@@ -147,8 +146,7 @@ export class PushPull {
     const { maxConcurrentPushPulls: limit } = config.limits;
     if (this.#serving >= limit) {
       counters.add('pushPulls.refused');
-      const text = `${limit} push/pulls are being served; more are refused`;
-      warnOfLimit(this.#context, 'limits.maxConcurrentPushPulls', text, { limit });
+      this.#context.warn.pushPullsFull(limit);
       return { type: 'error', reason: 'busy', text: 'too many push/pulls at once' };
     }
     counters.add('pushPulls.served');

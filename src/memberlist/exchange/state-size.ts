@@ -1,7 +1,6 @@
 import type { PushPullMessage } from '../../codec/index.ts';
 import { MAX_USER_STATE_BYTES } from '../../codec/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { NEAR_LIMIT_SHARE, warnOfFixedLimit, warnOfLimit } from '../events/warnings.ts';
 
 /**
  * Warns before a push/pull grows too large to exchange, which would stop nodes from joining.
@@ -16,36 +15,21 @@ export function watchStateSize(
   way: 'sent' | 'received',
   { nodes, userState }: PushPullMessage,
 ): void {
-  const { config } = context;
-  const warnAbove = (
-    size: number,
-    limit: number,
-    warn: (percent: number, fields: Readonly<Record<string, unknown>>) => void,
-  ): void => {
-    if (size <= NEAR_LIMIT_SHARE * limit) return;
-    warn(Math.floor((100 * size) / limit), { way, size, limit });
-  };
+  const { config, table, warn } = context;
   // A comparison sends few records, but the next join will need them all.
-  const recordCount = way === 'sent' ? context.table.size : nodes.length;
-  warnAbove(recordCount, config.limits.maxMembers, (percent, fields) => {
-    const text = `a ${way} push/pull is at ${percent} % of the limit`;
-    warnOfLimit(context, 'limits.maxMembers', text, fields);
-  });
-  warnAbove(userState.length, MAX_USER_STATE_BYTES, (percent, fields) => {
-    const text =
-      `the list of networks that members are on (localState of a Memberlist) takes ${percent} % of the push/pull ` +
-      `size limit: leave unused networks`;
-    warnOfFixedLimit(context, 'user state', text, fields);
-  });
+  const size = way === 'sent' ? table.size : nodes.length;
+  const records = { way, size, limit: config.limits.maxMembers };
+  if (isNearLimit(records)) warn.manyRecords(records);
+  const state = { way, size: userState.length, limit: MAX_USER_STATE_BYTES };
+  if (isNearLimit(state)) warn.largeUserState(state);
   if (config.wire !== 'memberlist') return;
-  let bytes = userState.length;
-  for (const { name, metadata } of nodes) bytes += RECORD_BYTES + name.length + metadata.length;
-  warnAbove(bytes, GO_STATE_BYTES, (percent, fields) => {
-    const text =
-      `member and network state takes ${percent} % of the push/pull size limit of Go nodes: shorten the ` +
-      `metadata of members, or split the ring`;
-    warnOfFixedLimit(context, 'push/pull', text, fields);
-  });
+  const all = { ...state, limit: GO_STATE_BYTES };
+  for (const { name, metadata } of nodes) all.size += RECORD_BYTES + name.length + metadata.length;
+  if (isNearLimit(all)) warn.largeStateForGo(all);
+}
+
+function isNearLimit({ size, limit }: { size: number; limit: number }): boolean {
+  return size > 0.6 * limit;
 }
 
 /** Size of a record on the memberlist wire without its name and metadata: field names and numbers. */

@@ -14,15 +14,13 @@ import type { Address, Timer } from '../../runtime/index.ts';
 import { CryptoError, GossipError } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
-import { warnOfLimit, warnOfRefusal } from '../events/warnings.ts';
 
 /** The handlers for each kind of inbound message. */
 export interface InboundHandlers {
   readonly onMessage: (message: PacketMessage, from: Address) => void;
   /** Handles a datagram that carries the cluster's keys. */
   readonly onKeyMessage: (datagram: Uint8Array, from: Address) => void;
-  /** Called when none of our keys decrypts a packet. @param warn - raises the warning */
-  readonly onForeignKey: (from: Address, warn: () => void) => void;
+  readonly onRefused: (from: Address, refusal: Refusal) => void;
   /** Reports the key that decrypted a packet. @param message - its first protocol message, if any */
   readonly onKeyUsed: (from: Address, fingerprint: string, message: PacketMessage | null) => void;
 }
@@ -146,11 +144,7 @@ export class Inbound {
 
   #refuse(refusal: Refusal, from: Address): void {
     this.#context.counters.add(`packets.dropped.${refusal.code}`);
-    const warn = (): void => {
-      warnOfRefusal(this.#context, 'packets', from, refusal);
-    };
-    if (refusal.code === 'ERR_KEY_MISMATCH') this.#handlers.onForeignKey(from, warn);
-    else warn();
+    this.#handlers.onRefused(from, refusal);
   }
 }
 
@@ -251,8 +245,7 @@ export class UserInbox {
     while (this.#waiting.length > limit || this.#waitingBytes > MAX_WAITING_BYTES) {
       this.#waitingBytes -= (this.#waiting.shift() as Waiting).payload.length;
       this.#context.counters.add('messages.dropped');
-      const text = `the inbound queue of ${limit} user messages is full; the oldest are dropped`;
-      warnOfLimit(this.#context, 'limits.maxWaitingUserMessages', text, { limit });
+      this.#context.warn.inboxFull(limit);
     }
   }
 }

@@ -12,7 +12,6 @@ import type { MemberContext } from '../member-context.ts';
 import { callHook, requireBytes } from '../member-context.ts';
 import { PADDING_SEQ } from '../probe/acks.ts';
 import { EndpointIndex } from '../members/endpoint-index.ts';
-import { warnOfOversize } from '../events/warnings.ts';
 import { PROTOCOL_VERSION } from '../config/compatibility.ts';
 
 /** Reports whether a packet was handed to the network. Null does not mean that it arrived. */
@@ -276,8 +275,7 @@ export class PacketSender {
     if (fitting.length < offered.length) {
       this.#context.counters.add('hooks.oversizedBroadcasts', offered.length - fitting.length);
       const sizeBytes = costOf(offered, USER_PART_BYTES);
-      const text = 'the delegate returned broadcasts beyond its byte limit; they were dropped';
-      warnOfOversize(this.#context, 'getBroadcasts', text, { sizeBytes, limitBytes: room });
+      this.#context.warn.oversizeBroadcasts(sizeBytes, room);
     }
     return fitting;
   }

@@ -1,7 +1,6 @@
 import type { Address } from '../../runtime/index.ts';
 import { sharedAddress } from '../../runtime/index.ts';
 import { minPacketBytes } from '../config/config.ts';
-import { warnOfPathMtu } from '../events/warnings.ts';
 import type { MemberContext } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
@@ -130,7 +129,7 @@ export class PathSize {
     const roomBytes = this.#sender.maxBroadcastBytes;
     queue.dropLongerThan(roomBytes);
     userQueue.dropLongerThan(roomBytes - USER_TYPE_BYTES);
-    warnOfPathMtu(this.#context, record, former, this.#sender.packetBytes);
+    this.#context.warn.pathMtu(record, former, this.#sender.packetBytes);
   }
 }
 

@@ -22,11 +22,11 @@ export class EncryptionCheck {
   /** Runs the check. Called at startup and after an address change. */
   run(): void {
     this.stop();
-    const { events, local, ports } = this.#context;
+    const { warn, local, ports } = this.#context;
     const { host } = local.address;
     const fault = concernOf(host) === 'public' ? this.#findFault() : null;
     if (fault === null) return;
-    events.warn('WARN_PUBLIC_UNENCRYPTED', `a public address is advertised and ${fault}`, { host });
+    warn.unencrypted(host, fault);
     this.#timer = ports.clock.schedule(REPEAT_MS, () => {
       this.run();
     });
@@ -37,14 +37,11 @@ export class EncryptionCheck {
     this.#timer = null;
   }
 
-  #findFault(): string | null {
+  #findFault(): 'keys' | 'verifyOutgoing' | 'verifyIncoming' | null {
     const { verifyIncoming, verifyOutgoing } = this.#context.config.encryption;
-    if (!this.#keyring.isEnabled) return 'nothing is encrypted: set encryption.keys';
-    if (!verifyOutgoing) {
-      return 'nothing is encrypted in spite of the keys: set encryption.verifyOutgoing to true';
-    }
-    if (verifyIncoming) return null;
-    return 'anyone who can reach it is accepted as a member: set encryption.verifyIncoming to true';
+    if (!this.#keyring.isEnabled) return 'keys';
+    if (!verifyOutgoing) return 'verifyOutgoing';
+    return verifyIncoming ? null : 'verifyIncoming';
   }
 }
 

@@ -38,10 +38,7 @@ export class KeyLog {
         return;
       }
       this.#waiting = text + this.#waiting;
-      const { events, throttle } = this.#context;
-      if (!throttle.isDue('key log')) return;
-      const message = `the key log ${this.#path} cannot be written: ${error.message}`;
-      events.warn('WARN_KEY_LOG', message, { path: this.#path });
+      this.#context.warn.keyLog(this.#path, error);
     });
   }
 }

@@ -46,5 +46,3 @@ export class KeyWear {
 
 /** The cluster-wide message count at which a key should be replaced: half of 2^32. */
 const WORN_AT_MESSAGES = 2 ** 31;
-/** Maximum messages per AES-GCM key with random nonces (NIST SP 800-38D section 8.3). */
-export const MAX_SEALED_MESSAGES: number = 2 ** 32;

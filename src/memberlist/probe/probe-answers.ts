@@ -14,7 +14,6 @@ import { wantsStreamPing } from './stream-ping.ts';
 import { STREAM_PING_SHARE } from './probe.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook, peerPort, pingSource, requireBytes } from '../member-context.ts';
-import { warnOfLimit } from '../events/warnings.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { endpointOf, isMember, sameBytes } from '../members/member.ts';
 import type { PacketSender } from '../gossip/packet-sender.ts';
@@ -105,8 +104,7 @@ export class ProbeAnswers {
     const { maxRelayedProbes } = config.limits;
     if (this.#relays.size >= maxRelayedProbes) {
       counters.add('pings.relayLimit');
-      const text = `${maxRelayedProbes} indirect probes are in progress; more are refused`;
-      return warnOfLimit(this.#context, 'limits.maxRelayedProbes', text, { maxRelayedProbes });
+      return this.#context.warn.relaysFull(maxRelayedProbes);
     }
     counters.add('pings.relayed');
     const requester = answerTo(request, from);

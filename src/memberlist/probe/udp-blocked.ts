@@ -1,4 +1,3 @@
-import { warnOfBlockedUdp } from '../events/warnings.ts';
 import type { MemberContext } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
@@ -50,7 +49,7 @@ export class UdpBlocked {
       } else {
         this.#streamPing(record, timeoutMs, (isThere) => {
           this.#isChecking = false;
-          if (isThere) warnOfBlockedUdp(this.#context, record);
+          if (isThere) this.#context.warn.udpBlocked(record, this.#context.local.address);
         });
       }
     });

@@ -164,7 +164,7 @@ export class Visitor {
       onKeyMessage: (datagram, from) => {
         clusterKeys.receive(datagram, from);
       },
-      onForeignKey: ignore,
+      onRefused: ignore,
       onKeyUsed: ignore,
     });
     const { streamTimeoutMs, maxStreamMessageBytes } = config.limits;

@@ -10,7 +10,6 @@ import {
   TransportError,
 } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { warnOfDescriptors } from '../events/warnings.ts';
 import { StreamDeadline } from './stream-deadline.ts';
 import { StreamIntake } from './stream-intake.ts';
 import { StreamPump } from './stream-pump.ts';
@@ -87,7 +86,7 @@ export class StreamClient {
       this.#open.delete(exchange);
       if (error !== null) {
         this.#context.counters.add('streams.failed');
-        warnOfDescriptors(this.#context, error);
+        if (error.fields['reason'] === 'descriptors') this.#context.warn.noDescriptors();
       } else if (reply !== null) this.#context.reachability.answered();
       done(error, reply);
     });

@@ -7,8 +7,8 @@ import type {
   StreamHandlers,
 } from '../../runtime/index.ts';
 import { CodecError, CryptoError, StateError } from '../../runtime/index.ts';
+import type { ClusterKeys } from '../keys/rotation/cluster-keys.ts';
 import type { MemberContext } from '../member-context.ts';
-import { warnOfRefusal } from '../events/warnings.ts';
 import { StreamDeadline } from './stream-deadline.ts';
 import { maxPushPullNodes, refusalReasonOf } from './stream-client.ts';
 import { StreamIntake } from './stream-intake.ts';
@@ -39,20 +39,15 @@ export type RequestHandler = (request: StreamMessage, stream: ServedStream) => S
  */
 export class StreamServer {
   readonly #context: MemberContext;
-  readonly #onForeignKey: (from: Address, warn: () => void) => void;
+  readonly #keys: ClusterKeys;
   readonly #handle: RequestHandler;
   readonly #open = new Map<StreamConnection, () => void>();
   readonly #admission: StreamAdmission<StreamConnection>;
   #isOpen = true;
 
-  /** @param onForeignKey - called when none of our keys decrypts a request; `warn` raises the warning */
-  constructor(
-    context: MemberContext,
-    onForeignKey: (from: Address, warn: () => void) => void,
-    handle: RequestHandler,
-  ) {
+  constructor(context: MemberContext, keys: ClusterKeys, handle: RequestHandler) {
     this.#context = context;
-    this.#onForeignKey = onForeignKey;
+    this.#keys = keys;
     this.#handle = handle;
     const { maxInboundStreams, maxStreamMessageBytes } = context.config.limits;
     this.#admission = new StreamAdmission({
@@ -222,11 +217,7 @@ export class StreamServer {
   ): void {
     this.#context.counters.add(`streams.rejected.${error.code}`);
     const refusal = new Refusal(error.code, () => error);
-    const warn = (): void => {
-      warnOfRefusal(this.#context, 'streams', connection.remote, refusal);
-    };
-    if (error.code === 'ERR_KEY_MISMATCH') this.#onForeignKey(connection.remote, warn);
-    else warn();
+    this.#keys.refused('streams', connection.remote, refusal);
     for (const chunk of encode(refusalReasonOf(error.code), error.code)) connection.write(chunk);
     connection.end();
   }

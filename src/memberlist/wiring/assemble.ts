@@ -19,12 +19,8 @@ import type { MemberlistDelegates } from '../events/delegates.ts';
 import { MemberEvents } from '../events/events.ts';
 import { Gossip } from '../gossip/gossip.ts';
 import { Inbound } from '../gossip/inbound.ts';
-import {
-  warnOfClockBehind,
-  warnOfLoopback,
-  warnOfWornKey,
-  watchReachability,
-} from '../events/warnings.ts';
+import { watchReachability } from '../events/reachability.ts';
+import { Warnings } from '../events/warnings.ts';
 import { ClusterKeys } from '../keys/rotation/cluster-keys.ts';
 import type { SavedKeys } from '../keys/rotation/key-file.ts';
 import { KeyLog } from '../keys/key-log.ts';
@@ -101,7 +97,7 @@ export function assemble(
   const wear = new KeyWear({
     memberCount: () => context.table.memberCount(),
     onWorn: (key, estimate) => {
-      warnOfWornKey(context, key, estimate);
+      context.warn.keyWorn(key.fingerprint, estimate.sealedMessages, estimate.members);
     },
   });
   const keyring = new Keyring(
@@ -213,10 +209,7 @@ export function assemble(
       });
     },
   });
-  const onForeignKey = (from: Address, warn: () => void): void => {
-    clusterKeys.foreign(from, warn);
-  };
-  const server = new StreamServer(context, onForeignKey, (request, stream) => {
+  const server = new StreamServer(context, clusterKeys, (request, stream) => {
     switch (request.type) {
       case 'pushPull':
         return pushPull.serve(request, stream);
@@ -264,7 +257,7 @@ export function assemble(
     onKeyMessage: (datagram, from) => {
       clusterKeys.receive(datagram, from);
     },
-    onForeignKey,
+    onRefused: (from, refusal) => clusterKeys.refused('packets', from, refusal),
     onKeyUsed: (from, fingerprint, message) => {
       // Most packets are pings and acks, whose handlers look up the sender's record anyway.
       if (message?.type === 'ping') {
@@ -345,7 +338,7 @@ export function startParts(parts: Parts, bound: Address): Timer {
   parts.keyLog?.note(parts.keyring.entries().map(({ bytes }) => bytes));
   return ports.clock.afterPendingInput(() => {
     const isChosen = isWildcard(bound.host) && config.advertiseAddress === null;
-    if (concern === 'loopback' && isChosen) warnOfLoopback(context, host);
+    if (concern === 'loopback' && isChosen) context.warn.loopback(host);
     parts.encryptionCheck.run();
   });
 }
@@ -398,7 +391,7 @@ function createContext(
   const { label, encryption } = config;
   const { verifyIncoming, verifyOutgoing } = encryption;
   const time = new RingTime(ports.clock, (from, aheadMs) => {
-    warnOfClockBehind(context, from, aheadMs);
+    context.warn.clockBehind(from, aheadMs);
   });
   const logger = quietLogger(ports.logger, ports.clock);
   const awareness = new Awareness(config.awareness.maxMult);
@@ -439,6 +432,7 @@ function createContext(
     userQueue: newQueue(),
     awareness,
     loopHealth,
+    warn: new Warnings(ports.clock, (...warning) => context.events.warn(...warning)),
     throttle: new WarningThrottle(ports.clock),
     reachability: watchReachability(() => context, { config, ports }),
     replays: new ReplayGuard(ports.clock, time),

@@ -1,13 +1,6 @@
 import type { JoinTarget, Memberlist, Seeds, Seeker } from '../../memberlist/index.ts';
-import { parseJoinTarget } from '../../memberlist/index.ts';
-import {
-  GossipError,
-  randomFraction,
-  sample,
-  sleep,
-  StateError,
-  WarningThrottle,
-} from '../../runtime/index.ts';
+import { parseJoinTarget, Warnings } from '../../memberlist/index.ts';
+import { GossipError, randomFraction, sample, sleep, StateError } from '../../runtime/index.ts';
 import type { Clock, Random, Waiter } from '../../runtime/index.ts';
 
 /**
@@ -25,7 +18,7 @@ export class SeedFollower {
   readonly #random: Random;
   readonly #memberlist: Memberlist;
   readonly #join: (targets: readonly JoinTarget[]) => Promise<number>;
-  readonly #throttle: WarningThrottle;
+  readonly #warn: Warnings;
   readonly #stop = new AbortController();
   #first: Waiter<number> | null = null;
   #ended: Promise<unknown> = Promise.resolve();
@@ -44,7 +37,9 @@ export class SeedFollower {
     this.#random = random;
     this.#memberlist = memberlist;
     this.#join = join;
-    this.#throttle = new WarningThrottle(clock);
+    this.#warn = new Warnings(clock, (...warning) => {
+      if (!this.#stop.signal.aborted) memberlist.warn(...warning);
+    });
   }
 
   get #isAlone(): boolean {
@@ -105,7 +100,7 @@ export class SeedFollower {
         void this.end();
         return false;
       }
-      this.#warn(`the source of seeds failed: ${messageOf(error)}`, { error });
+      this.#warn.seedSourceFailed(error);
       return true;
     }
   }
@@ -136,9 +131,7 @@ export class SeedFollower {
   async #warnIfAlone(): Promise<void> {
     await this.#sleep(ALONE_WARNING_MS);
     if (!this.#isAlone) return;
-    const text = `nobody found within ${ALONE_WARNING_MS / 1_000} s: this node is a cluster of its own`;
-    const seeds = this.#latest?.slice(0, MAX_SHOWN) ?? [];
-    this.#memberlist.warn('WARN_ALONE', text, { seeds, error: this.#failure });
+    this.#warn.alone(ALONE_WARNING_MS, this.#latest?.slice(0, MAX_SHOWN) ?? [], this.#failure);
   }
 
   async #giveUpFirst(first: Waiter<number>): Promise<void> {
@@ -164,7 +157,7 @@ export class SeedFollower {
         return this.#sleep(Math.min(ms, this.#alonePauseMs(tries - 1)));
       },
       warn: (message: string, fields: Readonly<Record<string, unknown>> = {}) => {
-        this.#warn(message, fields);
+        this.#warn.seeds(message, fields);
       },
     });
   }
@@ -190,16 +183,11 @@ export class SeedFollower {
         parseJoinTarget(target, ANY_PORT);
         return true;
       } catch (error) {
-        this.#warn(messageOf(error), { target });
+        this.#warn.seeds((error as Error).message, { target });
         return false;
       }
     });
     return sample(this.#random, usable, MAX_SEEDS);
-  }
-
-  #warn(message: string, fields: Readonly<Record<string, unknown>>): void {
-    if (this.#stop.signal.aborted || !this.#throttle.isDue('seeds', message)) return;
-    this.#memberlist.warn('WARN_SEEDS', message, fields);
   }
 }
 
@@ -211,10 +199,6 @@ function listsOf(seeds: Seeds, ...args: Parameters<Seeds>): AsyncIterable<readon
   const text =
     'join takes a function that yields lists: an async generator, or every() of networkdb/discovery';
   throw new StateError('ERR_ARGUMENT_INVALID', text, { returned: lists });
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** Seeds sampled from one list. A registry may hold far more than a node needs. */

@@ -1,4 +1,4 @@
-import type { Keyring } from '../../../codec/index.ts';
+import type { Keyring, Refusal } from '../../../codec/index.ts';
 import type { Address, Timer } from '../../../runtime/index.ts';
 import { Ticker } from '../../../runtime/index.ts';
 import type { MemberContext } from '../../member-context.ts';
@@ -115,12 +115,15 @@ export class ClusterKeys {
   }
 
   /**
-   * Handles traffic that none of our keys decrypts. If a member sent it, we may have missed a rotation. After a
-   * rotation, it may be a new member with an old key. In both cases, we warn only if no key exchange follows soon.
-   *
-   * @param warn - raises the warning
+   * Reports refused traffic. If none of our keys decrypts it and a member sent it, we may have missed a rotation.
+   * After a rotation, it may be a new member with an old key. In both cases, we warn only if no key exchange follows.
    */
-  foreign(from: Address, warn: () => void): void {
+  refused(what: 'packets' | 'streams', from: Address, refusal: Refusal): void {
+    const warn = (): void => {
+      if (this.#context.warn.foreignTraffic(what, from, refusal)) return;
+      this.#context.ports.logger.warn({ what, code: refusal.code, ...from }, 'junk was refused');
+    };
+    if (refusal.code !== 'ERR_KEY_MISMATCH') return warn();
     const isMember = this.#endpoints.find(from) !== undefined;
     if (isMember) this.#questions.ask(from, ignore);
     else if (this.shared.state.rotation === 0) return warn();
@@ -140,9 +143,7 @@ export class ClusterKeys {
     this.#context.ports.entropy.fill(key);
     const rotation = { isGiven: false, isRevoking: false, isByFile: false, isAutomatic: true };
     this.#driver.order({ key, ...rotation }, (error) => {
-      const { events, throttle } = this.#context;
-      if (error === null || !throttle.isDue('rotation')) return;
-      events.warn('WARN_KEY_ROTATION', error.message, { ...error.fields });
+      if (error !== null) this.#context.warn.rotationFailed(error);
     });
   }
 }

@@ -2,6 +2,7 @@ import type { RingKey } from '../../../codec/index.ts';
 import { keyFingerprint } from '../../../codec/index.ts';
 import type { GossipError, Timer } from '../../../runtime/index.ts';
 import { randomFraction, StateError } from '../../../runtime/index.ts';
+import { listed } from '../../events/warnings.ts';
 import type { MemberContext } from '../../member-context.ts';
 import type { MemberRecord } from '../../members/member.ts';
 import { isMember } from '../../members/member.ts';
@@ -197,24 +198,17 @@ export class RotationDriver {
       this.#sentAt = now;
       if (isForAll) this.#sentToAllAt = now;
     }
-    this.#warnIfLong();
+    if (now - this.#changedAt >= LATE_MS) {
+      const { newKey, isByFile } = this.#keys.state;
+      this.#context.warn.rotationWaits(newKey, isByFile, () =>
+        namesOf(this.#late().filter(isMember)),
+      );
+    }
     const key = this.#commonKey();
     for (const record of this.#round.splice(0, BATCH_MEMBERS)) {
       const token = this.#tokens.get(record) ?? 0;
       transport.sendPacket(record.address, this.#keys.seal(key, { token, wantsAnswer: true }));
     }
-  }
-
-  /** Warns once a minute about the members that are delaying the rotation. */
-  #warnIfLong(): void {
-    const { events, ports, throttle } = this.#context;
-    const isLong = ports.clock.now() - this.#changedAt >= LATE_MS;
-    if (!isLong || !throttle.isDue('rotation')) return;
-    const { isByFile, newKey } = this.#keys.state;
-    const members = namesOf(this.#late().filter(isMember));
-    const why = isByFile ? ': put the key into their key files' : '';
-    const text = `the change to key ${newKey} waits for ${listed(members)}${why}`;
-    events.warn('WARN_KEY_ROTATION', text, { fingerprint: newKey, members });
   }
 
   /** Picks the old key, which lagging members have. Every third round picks the new key, in case they are ahead. */
@@ -292,12 +286,6 @@ function namesOf(records: readonly MemberRecord[]): readonly string[] {
   return records.map(({ name }) => name).sort();
 }
 
-/** Formats names for a message, truncating a long list. */
-export function listed(names: readonly string[]): string {
-  const rest = names.length - MAX_LISTED;
-  return names.slice(0, MAX_LISTED).join(', ') + (rest > 0 ? ` and ${rest} more` : '');
-}
-
 /** Minimum and maximum milliseconds between turns, between rounds, and between rounds to all members. */
 const TURN_MS = [20, 1000] as const;
 const ROUND_MS = [50, 5000] as const;
@@ -307,4 +295,3 @@ const LATE_MS = 30_000;
 /** Members contacted per turn of the event loop, and the delay between those batches. */
 const BATCH_MEMBERS = 64;
 const NEXT_BATCH_MS = 5;
-const MAX_LISTED = 5;

@@ -113,8 +113,7 @@ export class KeyFile {
       this.#isWriting = false;
       if (error !== null) {
         this.#known = null;
-        const advice = 'the member has the current keys, but would restart with the old ones';
-        this.#warn(`${error.message}; ${advice}`);
+        this.#context.warn.keyFileNotWritten(this.#path, error);
       } else if (this.#known === null) return this.save();
       this.#onWritten();
     });
@@ -122,7 +121,7 @@ export class KeyFile {
 
   #poll(): void {
     // Deferred from startup, when no listener is attached yet.
-    if (this.#startupWarning !== null) this.#warn(this.#startupWarning);
+    if (this.#startupWarning !== null) this.#context.warn.keyFile(this.#path, this.#startupWarning);
     this.#startupWarning = null;
     if (this.#isWriting) return;
     if (this.#known === null) return this.save();
@@ -130,14 +129,14 @@ export class KeyFile {
     this.#context.ports.files.read(this.#path, (error, text) => {
       // A write that started during the read makes the result stale.
       if (!this.#isOpen || this.#isWriting || known !== this.#known || text === known) return;
-      if (error !== null) return this.#warn(error.message);
+      if (error !== null) return this.#context.warn.keyFile(this.#path, error.message);
       if (text === null) return this.save();
       try {
         const content = parse(text, this.#context.config);
         this.#known = text;
         this.#apply(content);
       } catch (cause) {
-        this.#warn(`${fault(this.#path, cause).message}; the keys stay as they are`);
+        this.#context.warn.keyFileInvalid(this.#path, fault(this.#path, cause));
       }
     });
   }
@@ -161,7 +160,7 @@ export class KeyFile {
       const rotation = { isGiven: true, isRevoking: true, isByFile: true, isAutomatic: false };
       this.#driver.order({ key: first.bytes, ...rotation }, (error) => {
         if (error === null) return;
-        this.#warn(error.message);
+        this.#context.warn.keyFile(this.#path, error.message);
         // Make the next poll retry.
         this.#known = '';
       });
@@ -173,11 +172,6 @@ export class KeyFile {
       if (keys.isRotating) for (const key of written) keyring.add(key);
       else keyring.replace(written, first.bytes);
     });
-  }
-
-  #warn(message: string): void {
-    const { events, throttle } = this.#context;
-    if (throttle.isDue('key file')) events.warn('WARN_KEY_FILE', message, { path: this.#path });
   }
 }
 

@@ -10,7 +10,7 @@ import {
 import type { MemberContext } from '../../member-context.ts';
 import type { ClusterKeys } from './cluster-keys.ts';
 import type { KeyRotationResult, OrderedRotation } from './driver.ts';
-import { listed } from './driver.ts';
+import { listed } from '../../events/warnings.ts';
 
 /** Options for rotating the cluster's key. */
 export interface RotateKeyOptions extends WaitOptions {
