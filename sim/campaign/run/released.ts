@@ -4,7 +4,7 @@ import type { Fleet } from './fleet.ts';
 
 /*
  * Runs the real code of the first release in today's simulator. Only the names of the internal hooks for the
- * checkers are translated. docs/simulator.md lists the known faults that these nodes are excused for.
+ * checkers are translated. docs/internals/campaigns.md lists the known faults that these nodes are excused for.
  */
 
 /** Loads the first release, and builds it if needed. @throws Error if the git history lacks it */

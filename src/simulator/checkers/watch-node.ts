@@ -104,7 +104,7 @@ export function watchNode(
   });
 }
 
-/** Returns the capped sizes (docs/limits.md) that `stats()` exposes. docs/simulator.md lists them. */
+/** Returns the capped sizes (docs/limits.md) that `stats()` exposes. docs/internals/campaigns.md lists them. */
 export function sizesOf(
   db: NetworkDB,
   at: { readonly life: string; readonly atMs: number },

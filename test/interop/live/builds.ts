@@ -9,7 +9,7 @@ import { join, resolve } from 'node:path';
 
 export type Family = 'memberlist' | 'networkdb';
 
-/** Generation of NetworkDB: `docs/interop.md`. */
+/** Generation of NetworkDB: `docs/internals/interop-tests.md`. */
 export type Generation = 'G23' | 'G29' | 'G26';
 
 /** One build of a Go program. */
