@@ -44,6 +44,8 @@ export interface UserDelegate {
    * @internal
    */
   stateSum?(): Uint8Array;
+  /** Replaces `localState` for a peer whose `stateSum` differs, and may omit what it has. @internal */
+  differingState?(peerSum: Uint8Array): Uint8Array;
   /** Receives a peer's state, after its member records were merged. The state is never empty. */
   mergeRemoteState?(state: Uint8Array, join: boolean): void;
 }

@@ -237,7 +237,7 @@ export class PushPull {
     if (wereEqual) counters.add('pushPulls.unchanged');
     const nodes = wereEqual ? [] : this.#records.compare(theirs.records).nodes;
     const hasState = ours.state.length === 0 || sameBytes(this.#stateSum(), theirs.state);
-    const userState = hasState ? NO_BYTES : this.#userState(false);
+    const userState = hasState ? NO_BYTES : this.#userState(false, theirs.state);
     if (nodes.length === 0 && userState.length === 0) return done(null);
     counters.add('pushPulls.pushed');
     this.#send(to, partial(NO_SUMS, nodes, userState), done, () => done(null));
@@ -251,7 +251,11 @@ export class PushPull {
     if (sameBytes(records, theirs.records)) this.#context.counters.add('pushPulls.unchanged');
     const state = this.#stateSum();
     const hasState = state.length > 0 && sameBytes(state, theirs.state);
-    return partial({ records, state }, nodes, hasState ? NO_BYTES : this.#userState(false));
+    return partial(
+      { records, state },
+      nodes,
+      hasState ? NO_BYTES : this.#userState(false, theirs.state),
+    );
   }
 
   #countStart(to: Address, isJoin: boolean): void {
@@ -281,9 +285,10 @@ export class PushPull {
     return { type: 'pushPull', join, nodes: this.#records.all(), userState };
   }
 
-  #userState(isJoin: boolean): Uint8Array {
+  #userState(isJoin: boolean, peerSum?: Uint8Array): Uint8Array {
     const { user } = this.#context.delegates;
     const read = (): Uint8Array =>
+      (peerSum && user?.differingState?.(peerSum)) ??
       requireBytes(user?.localState?.(isJoin) ?? NO_BYTES, 'localState');
     return callHook(this.#context, 'localState', read, NO_BYTES);
   }

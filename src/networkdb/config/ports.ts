@@ -56,7 +56,7 @@ export interface MembershipEvents {
   getBroadcasts(overheadBytes: number, limitBytes: number, freshOnly: boolean): Uint8Array[];
   /** Whether there is anything to gossip to the cluster. */
   hasBroadcasts(): boolean;
-  localState(join: boolean): Uint8Array;
+  localState(join: boolean, peerSum?: Uint8Array): Uint8Array;
   /** Returns a sum of that state. Peers with equal sums need not exchange it. @internal */
   stateSum(): Uint8Array;
   mergeRemoteState(state: Uint8Array, join: boolean): void;

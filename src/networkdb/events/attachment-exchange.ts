@@ -10,7 +10,8 @@ import {
   wrapGossip,
 } from '../../codec/index.ts';
 import type { Attachment } from '../store/attachments.ts';
-import { encodeSum } from '../store/entries/sums.ts';
+import { bucketOf, SUM_BUCKETS } from '../store/attachments.ts';
+import { addSum, encodeSum, noSum } from '../store/entries/sums.ts';
 import type { HandlerParts } from './handlers.ts';
 import { drop, handleNetworkEvent, handleNodeEvent } from './handlers.ts';
 import type { TableState } from '../engine/table-state.ts';
@@ -30,25 +31,52 @@ const FRAME_BYTES = 1_024;
 /** Slice budget charged per attachment. */
 const ENTRY_BYTES = 64;
 
+/** Up to this many attachments share one sum. They take about as many bytes as a packet. */
+const MAX_IN_ONE_SUM = 64;
+
+const BUCKET_BYTES = 4;
+
 const NO_BYTES = new Uint8Array(0);
 
 /**
- * Returns the sum of the attachments. A periodic push/pull between members with equal sums carries none.
+ * Returns one sum of the attachments or, if there are many, one per bucket. A periodic push/pull carries
+ * only the buckets whose sums differ.
  *
- * It leaves out leaves and the attachments of failed nodes, because a later member never learns of those.
+ * Sums exclude leaves and the attachments of failed nodes, because a later member never learns of those.
  * A missed leave still shows, as a join that only one side counts.
  */
 export function attachmentSum({ attachments, localName }: TableState): Uint8Array {
-  return encodeSum(attachments.sum(localName));
+  const { count, buckets } = attachments.sums(localName);
+  if (count > MAX_IN_ONE_SUM)
+    return Uint8Array.from(buckets.flatMap((sum) => [...encodeSum(sum).subarray(0, BUCKET_BYTES)]));
+  const total = noSum();
+  for (const sum of buckets) addSum(total, sum);
+  return encodeSum(total);
+}
+
+/** Returns the peers in the buckets whose sums differ. Returns all unless both sides have buckets. */
+function peersToSend(state: TableState, theirs: Uint8Array): Iterable<string> {
+  const peers = state.attachments.peers();
+  if (theirs.length !== SUM_BUCKETS * BUCKET_BYTES) return peers;
+  const ours = attachmentSum(state);
+  const differing = new Set<number>();
+  for (const [at, byte] of theirs.entries())
+    if (byte !== ours[at]) differing.add(Math.floor(at / BUCKET_BYTES));
+  return [...peers].filter((node) => differing.has(bucketOf(node)));
 }
 
 /**
- * Encodes all known attachments for a peer.
+ * Encodes our own attachments and those that a peer may lack.
  *
  * @param join - whether a node is joining the cluster. If so, local attachments get a new time, so that
  * a peer that still considers us gone accepts them.
+ * @param peerSum - the peer's {@link attachmentSum}, if it sent one
  */
-export function localPushPull(state: TableState, join: boolean): Uint8Array {
+export function localPushPull(
+  state: TableState,
+  join: boolean,
+  peerSum: Uint8Array = NO_BYTES,
+): Uint8Array {
   const { attachments, localName, networkClock } = state;
   const own = attachments.ownList();
   if (join) {
@@ -60,7 +88,7 @@ export function localPushPull(state: TableState, join: boolean): Uint8Array {
   ];
   let count = own.length;
   let sizeBytes = FRAME_BYTES + (runs[0] ?? NO_BYTES).length;
-  for (const node of attachments.peers()) {
+  for (const node of peersToSend(state, peerSum)) {
     const run = encodedPeer(state, node);
     count += attachments.networkCountOf(node) + attachments.leftBy(node).size;
     sizeBytes += run.length;

@@ -117,6 +117,7 @@ export function delegatesOf(events: MembershipEvents, goLevel: number | null): M
       getBroadcasts: events.getBroadcasts.bind(events),
       hasBroadcasts: events.hasBroadcasts.bind(events),
       stateSum: events.stateSum.bind(events),
+      differingState: (peerSum) => events.localState(false, peerSum),
       localState: events.localState.bind(events),
       mergeRemoteState: events.mergeRemoteState.bind(events),
     },

@@ -126,8 +126,8 @@ export class MembershipHandler implements MembershipEvents {
     return attachmentSum(this.#parts.state);
   }
 
-  localState(join: boolean): Uint8Array {
-    return this.#parts.state.isClosed ? NO_BYTES : localPushPull(this.#parts.state, join);
+  localState(join: boolean, peerSum?: Uint8Array): Uint8Array {
+    return this.#parts.state.isClosed ? NO_BYTES : localPushPull(this.#parts.state, join, peerSum);
   }
 
   mergeRemoteState(state: Uint8Array): void {

@@ -12,6 +12,9 @@ import type { PresenceWatcher } from './presence-watcher.ts';
  * Networks that a peer has left are remembered separately for a while, and do not count towards its total.
  */
 
+/** Attachments are summed in this many buckets, by node name. */
+export const SUM_BUCKETS = 16;
+
 type ByNetwork = Map<string, Attachment>;
 
 /** A peer's attachment to a network. */
@@ -44,8 +47,9 @@ export class Attachments {
   readonly #sorted = new Map<string, readonly string[]>();
   readonly #networkUses = new Map<string, number>();
   readonly #encoded = new Map<string, Uint8Array>();
-  /** Sum of the attachments of the peers that are participants. */
-  readonly #peerSum = noSum();
+  /** Sums and number of the attachments of the peers that are participants. */
+  readonly #peerSums = Array.from({ length: SUM_BUCKETS }, noSum);
+  #summedCount = 0;
 
   /** Number of networks that we are on. */
   get joinedCount(): number {
@@ -221,20 +225,23 @@ export class Attachments {
     if (nodes.size === 0) this.#participants.delete(network);
   }
 
-  /** The sum of the attachments of all participants, including this node. */
-  sum(localName: string): Sum {
-    const sum = { ...this.#peerSum };
+  /** The number of attachments of all participants, including this node, and their sums by {@link bucketOf}. */
+  sums(localName: string): { readonly count: number; readonly buckets: readonly Sum[] } {
+    const buckets = this.#peerSums.map((sum) => ({ ...sum }));
+    const ours = buckets[bucketOf(localName)] as Sum;
     for (const { network, time, isLeaving } of this.#own.values()) {
-      if (!isLeaving) addSum(sum, hashAttachment(localName, network, time));
+      if (!isLeaving) addSum(ours, hashAttachment(localName, network, time));
     }
-    return sum;
+    return { count: this.#summedCount + this.joinedCount, buckets };
   }
 
   /** Adds or subtracts a peer's attachment, if the peer is a participant. */
   #count(node: string, network: string, sign: 1 | -1): void {
     const attachment = this.#peers.get(node)?.get(network);
     if (attachment === undefined || !this.isParticipant(network, node)) return;
-    addSum(this.#peerSum, hashAttachment(node, network, attachment.time), sign);
+    this.#summedCount += sign;
+    const bucket = this.#peerSums[bucketOf(node)] as Sum;
+    addSum(bucket, hashAttachment(node, network, attachment.time), sign);
   }
 
   *#attachmentsOf(node: string): Generator<[string, Attachment], void> {
@@ -257,6 +264,11 @@ export class Attachments {
 }
 
 const NONE: ReadonlyMap<string, Attachment> = new Map();
+
+/** The bucket in which a node's attachments are summed. */
+export function bucketOf(node: string): number {
+  return (hashAttachment(node, '', 0).hashA >>> 0) % SUM_BUCKETS;
+}
 
 function hashAttachment(node: string, network: string, time: number): Sum {
   return hashOf({ owner: node, network, table: '', text: '', time, isDeleted: false }, '');

@@ -167,3 +167,26 @@ test('periodic push/pulls carry no attachments while members agree', async () =>
   assert.deepEqual(repeats(), before);
   await cluster.close();
 });
+
+test('of many attachments, only those in buckets with different sums are sent', () => {
+  const cluster = new FakeCluster();
+  const [a, b] = cluster.startAll(['a', 'b']) as [FakeNode, FakeNode];
+  const entries = Array.from({ length: 200 }, (_, i) => {
+    return { network: 'prod', time: 5, node: `peer${i}`, isLeaving: false };
+  });
+  const [ours, theirs] = [a.engine.events, b.engine.events];
+  for (const [i, { node: name }] of entries.entries()) {
+    const address = { host: `10.1.0.${i}`, port: 7946 };
+    for (const events of [ours, theirs])
+      events.nodeJoined({ name, address, metadata: a.metadata, hasLeft: false });
+  }
+  ours.mergeRemoteState(stateOf(entries), false);
+  theirs.mergeRemoteState(stateOf(entries.slice(1)), false);
+  cluster.clock.runFor(1);
+  assert.notDeepEqual(ours.stateSum(), theirs.stateSum());
+  const [whole, part] = [ours.localState(false), ours.localState(false, theirs.stateSum())];
+  assert.ok(part.length < whole.length / 8, `${part.length} of ${whole.length} bytes`);
+  assert.deepEqual(ours.localState(false, new Uint8Array(3)), whole);
+  theirs.mergeRemoteState(part, false);
+  assert.deepEqual(ours.stateSum(), theirs.stateSum());
+});
