@@ -859,6 +859,9 @@ export namespace networkdb {
         /** Comparison spaces. */
         spaces: networkdb.ComparedSpace.$Properties[];
 
+        /** Comparison hasEntries. */
+        hasEntries: boolean;
+
         /**
          * Encodes the specified Comparison message. Does not implicitly {@link networkdb.Comparison.verify|verify} messages.
          * @param message Comparison message or plain object to encode
@@ -898,6 +901,9 @@ export namespace networkdb {
             /** Comparison spaces */
             spaces?: (networkdb.ComparedSpace.$Properties[]|null);
 
+            /** Comparison hasEntries */
+            hasEntries?: (boolean|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
@@ -931,6 +937,9 @@ export namespace networkdb {
         /** ComparedSpace ranges. */
         ranges: networkdb.ComparedRange.$Properties[];
 
+        /** ComparedSpace timeTotal. */
+        timeTotal: number;
+
         /**
          * Encodes the specified ComparedSpace message. Does not implicitly {@link networkdb.ComparedSpace.verify|verify} messages.
          * @param message ComparedSpace message or plain object to encode
@@ -960,6 +969,9 @@ export namespace networkdb {
 
             /** ComparedSpace ranges */
             ranges?: (networkdb.ComparedRange.$Properties[]|null);
+
+            /** ComparedSpace timeTotal */
+            timeTotal?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -1006,6 +1018,9 @@ export namespace networkdb {
         /** ComparedRange late. */
         late: number[];
 
+        /** ComparedRange count. */
+        count: number;
+
         /**
          * Encodes the specified ComparedRange message. Does not implicitly {@link networkdb.ComparedRange.verify|verify} messages.
          * @param message ComparedRange message or plain object to encode
@@ -1047,6 +1062,9 @@ export namespace networkdb {
 
             /** ComparedRange late */
             late?: (number[]|null);
+
+            /** ComparedRange count */
+            count?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

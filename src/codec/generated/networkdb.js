@@ -1314,6 +1314,8 @@ export const networkdb = $root.networkdb = (() => {
 
         Comparison.prototype.spaces = $util.emptyArray;
 
+        Comparison.prototype.hasEntries = false;
+
         Comparison.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
@@ -1332,6 +1334,8 @@ export const networkdb = $root.networkdb = (() => {
                     $root.networkdb.ComparedSpace.encode(message.spaces[i], writer.uint32(/* id 4, wireType 2 =*/34).fork(), _depth + 1).ldelim();
             if (message.number != null && $Object.hasOwnProperty.call(message, "number") && message.number !== 0)
                 writer.uint32(/* id 5, wireType 0 =*/40).uint32(message.number);
+            if (message.hasEntries != null && $Object.hasOwnProperty.call(message, "hasEntries") && message.hasEntries !== false)
+                writer.uint32(/* id 6, wireType 0 =*/48).bool(message.hasEntries);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1409,6 +1413,15 @@ export const networkdb = $root.networkdb = (() => {
                         message.spaces.push($root.networkdb.ComparedSpace.decode(reader, reader.size(), $undefined, _depth + 1));
                         continue;
                     }
+                case 6: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.hasEntries = value;
+                        else
+                            delete message.hasEntries;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -1443,6 +1456,8 @@ export const networkdb = $root.networkdb = (() => {
 
         ComparedSpace.prototype.ranges = $util.emptyArray;
 
+        ComparedSpace.prototype.timeTotal = 0;
+
         ComparedSpace.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
@@ -1455,6 +1470,8 @@ export const networkdb = $root.networkdb = (() => {
             if (message.ranges != null && message.ranges.length)
                 for (let i = 0; i < message.ranges.length; ++i)
                     $root.networkdb.ComparedRange.encode(message.ranges[i], writer.uint32(/* id 2, wireType 2 =*/18).fork(), _depth + 1).ldelim();
+            if (message.timeTotal != null && $Object.hasOwnProperty.call(message, "timeTotal") && message.timeTotal !== 0)
+                writer.uint32(/* id 3, wireType 5 =*/29).fixed32(message.timeTotal);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1505,6 +1522,15 @@ export const networkdb = $root.networkdb = (() => {
                         message.ranges.push($root.networkdb.ComparedRange.decode(reader, reader.size(), $undefined, _depth + 1));
                         continue;
                     }
+                case 3: {
+                        if (wireType !== 5)
+                            break;
+                        if (value = reader.fixed32())
+                            message.timeTotal = value;
+                        else
+                            delete message.timeTotal;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -1548,6 +1574,8 @@ export const networkdb = $root.networkdb = (() => {
 
         ComparedRange.prototype.late = $util.emptyArray;
 
+        ComparedRange.prototype.count = 0;
+
         ComparedRange.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
@@ -1567,6 +1595,8 @@ export const networkdb = $root.networkdb = (() => {
                 writer.uint32(/* id 5, wireType 2 =*/42).fixed32s(message.hashes);
             if (message.late != null && message.late.length)
                 writer.uint32(/* id 6, wireType 2 =*/50).fixed32s(message.late);
+            if (message.count != null && $Object.hasOwnProperty.call(message, "count") && message.count !== 0)
+                writer.uint32(/* id 7, wireType 0 =*/56).uint32(message.count);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1662,6 +1692,15 @@ export const networkdb = $root.networkdb = (() => {
                         if (!(message.late && message.late.length))
                             message.late = [];
                         message.late.push(reader.fixed32());
+                        continue;
+                    }
+                case 7: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.count = value;
+                        else
+                            delete message.count;
                         continue;
                     }
                 }

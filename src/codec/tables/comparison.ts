@@ -24,12 +24,16 @@ export interface ComparedRange {
   readonly hashes: readonly number[];
   /** Hashes of entries that are about to expire, which sums exclude. */
   readonly late: readonly number[];
+  /** uint32. In a range that differs, the number of the sender's entries. Absent for 0. */
+  readonly count?: number;
 }
 
 /** The ranges of one space. */
 export interface ComparedSpace {
   readonly name: string;
   readonly ranges: readonly ComparedRange[];
+  /** uint32. In a reply about a whole space, the total of its entries' Lamport times. Absent for 0. */
+  readonly timeTotal?: number;
 }
 
 /** A comparison request or reply. */
@@ -41,6 +45,8 @@ export interface Comparison {
   /** A Lamport time. Later writes may still be in flight. */
   readonly settled: WireTime;
   readonly spaces: readonly ComparedSpace[];
+  /** In a reply: missing entries were sent by stream just before it. Absent for false. */
+  readonly hasEntries?: boolean;
 }
 
 const KINDS = ['same', 'sum', 'ids', 'differs'] as const;
@@ -50,12 +56,11 @@ export function encodeComparison({ settled, spaces, ...message }: Comparison): U
   return encodeBody(schema.Comparison, {
     ...message,
     settled: toWireTime(settled),
-    spaces: spaces.map(({ name, ranges }) => ({
-      name,
+    spaces: spaces.map(({ ranges, ...space }) => ({
+      ...space,
       ranges: ranges.map((range) => ({
-        owner: range.owner,
+        ...range,
         time: toWireTime(range.time),
-        hash: range.hash,
         kind: KINDS.indexOf(range.kind),
         hashes: range.hashes as number[],
         late: range.late as number[],
@@ -69,15 +74,20 @@ export function decodeComparison(data: Uint8Array): Comparison {
   return decodeGuarded('comparison', () => {
     const m = schema.Comparison.decode(readerOf(data));
     let count = 0;
-    const spaces = (m.spaces as readonly ReadSpace[]).map(({ name, ranges }) => {
+    const spaces = (m.spaces as readonly ReadSpace[]).map(({ name, ranges, timeTotal }) => {
       count += Math.max(1, ranges.length);
       if (count > MAX_COMPARED_RANGES) {
         throw limitError('ranges of a comparison', count, MAX_COMPARED_RANGES);
       }
-      return { name: requireName(name), ranges: ranges.map(rangeOf) };
+      return {
+        name: requireName(name),
+        ranges: ranges.map(rangeOf),
+        ...(timeTotal > 0 && { timeTotal }),
+      };
     });
     const [node, settled] = [requireName(m.node), fromWireTime(m.settled)];
-    return { node, isAnswer: m.isAnswer, number: m.number, settled, spaces };
+    const { isAnswer, number, hasEntries } = m;
+    return { node, isAnswer, number, settled, spaces, ...(hasEntries && { hasEntries }) };
   });
 }
 
@@ -85,12 +95,14 @@ export function decodeComparison(data: Uint8Array): Comparison {
 interface ReadSpace {
   readonly name: string;
   readonly ranges: readonly ReadRange[];
+  readonly timeTotal: number;
 }
 
-type ReadRange = Pick<schema.ComparedRange, 'owner' | 'time' | 'hash' | 'kind' | 'hashes' | 'late'>;
+type ReadRange = Pick<schema.ComparedRange, keyof ComparedRange>;
 
 function rangeOf(m: ReadRange): ComparedRange {
-  const { owner, hash, hashes, late } = m;
+  const { owner, hash, count } = m;
+  const [hashes, late] = [m.hashes.map(toInt32), m.late.map(toInt32)];
   const kind = KINDS[m.kind];
   if (kind === undefined) throw malformedError('a comparison range has an unknown kind');
   const ids = Math.max(hashes.length, late.length) / 2;
@@ -100,7 +112,7 @@ function rangeOf(m: ReadRange): ComparedRange {
     throw malformedError('a comparison range has the wrong number of hashes');
   }
   const time = fromWireTime(m.time);
-  return { owner, time, hash, kind, hashes: hashes.map(toInt32), late: late.map(toInt32) };
+  return { owner, time, hash, kind, hashes, late, ...(count > 0 && { count }) };
 }
 
 function toInt32(value: number): number {

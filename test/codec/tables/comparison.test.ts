@@ -21,7 +21,8 @@ function comparisonOf(ranges: readonly ComparedRange[]): Comparison {
     isAnswer: false,
     number: 3,
     settled: 9,
-    spaces: [{ name: 'prod\0', ranges }],
+    spaces: [{ name: 'prod\0', ranges, timeTotal: 0xffff_fffe }],
+    hasEntries: true,
   };
 }
 
@@ -30,7 +31,7 @@ test('a comparison round-trips, and a truncated one throws or decodes to less', 
     range,
     { ...range, kind: 'same', hashes: [], late: [] },
     { ...range, kind: 'sum', hashes: [7, -7], late: [] },
-    { ...range, kind: 'differs', hashes: [], late: [] },
+    { ...range, kind: 'differs', hashes: [], late: [], count: 70_000 },
   ]);
   const bytes = encodeComparison(comparison);
   assert.deepEqual(decodeComparison(bytes), comparison);

@@ -60,6 +60,8 @@ interface Page<T extends Paged> {
 export class EntryPages<T extends Paged> implements Iterable<T> {
   /** Sum of all counted entries. */
   readonly sum: Sum = noSum();
+  /** Total of the counted entries' Lamport times, as an int32. It grows with every overwrite. */
+  timeTotal = 0;
   readonly #pages: Page<T>[] = [pageOf([], LAST_PLACE)];
   #size = 0;
 
@@ -179,6 +181,7 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
   #count(page: Page<T>, entry: T, sign: 1 | -1): void {
     addSum(page.sum, entry, sign);
     addSum(this.sum, entry, sign);
+    this.timeTotal = (this.timeTotal + sign * (entry.time | 0)) | 0;
   }
 
   /** Index of the first page that ends at or after `place`. */
