@@ -6,11 +6,7 @@ export * from './public.ts';
 
 export type { Ports } from './member-context.ts';
 export { resolvePorts } from './wiring/ports.ts';
-export {
-  MEMBERLIST_OPTION_KEYS,
-  readMemberlistOptions,
-  resolveMemberlistConfig,
-} from './config/config.ts';
+export { readMemberlistOptions, resolveMemberlistConfig } from './config/config.ts';
 export { Listeners } from './events/events.ts';
 export { Warnings } from './events/warnings.ts';
 export type { Seeds, Seeker } from './exchange/join-seeds.ts';
@@ -21,7 +17,8 @@ export { pushPullScaleMs } from './members/formulas.ts';
 export type { MemberRecord } from './members/member.ts';
 export type { RecordWatcher } from './members/member-table.ts';
 export { randomNodeName } from './config/node-name.ts';
-export type * from './config/options.ts';
+export type { MemberlistConfig } from './config/config.ts';
+export * as rule from './config/rule.ts';
 export type * from './questions/question.ts';
 export type { VisitedNode } from './questions/visitor.ts';
 export { Visitor } from './questions/visitor.ts';

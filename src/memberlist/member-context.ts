@@ -21,7 +21,7 @@ import type { MemberRecord } from './members/member.ts';
 import type { MemberTable } from './members/member-table.ts';
 import type { Neighbours } from './members/neighbours.ts';
 import type { Newcomers } from './gossip/newcomers.ts';
-import type { MemberlistConfig } from './config/options.ts';
+import type { MemberlistConfig } from './config/config.ts';
 import type { Reachability } from './events/reachability.ts';
 import type { Warnings } from './events/warnings.ts';
 import type { ReplayGuard } from './keys/replay-guard.ts';

@@ -22,7 +22,7 @@ import type { Member, MemberRecord } from './members/member.ts';
 import { isMember, toMember } from './members/member.ts';
 import type { RecordWatcher } from './members/member-table.ts';
 import type { BroadcastOptions, MessageTarget } from './gossip/user-messages.ts';
-import type { MemberlistConfig, MemberlistOptions } from './config/options.ts';
+import type { MemberlistConfig, MemberlistOptions } from './config/config.ts';
 import { RingKeys } from './keys/ring-keys.ts';
 import type { KeyRotationResult } from './keys/rotation/driver.ts';
 import { openKeyFile } from './keys/rotation/key-file.ts';

@@ -24,20 +24,18 @@ export { Memberlist } from './memberlist.ts';
 export type { BroadcastOptions, MessageEndpoint, MessageTarget } from './gossip/user-messages.ts';
 export type {
   AwarenessOptions,
-  DelegateVersion,
   DnsOptions,
-  EncryptionOptions,
   GossipOptions,
   MemberlistLimits,
-  MemberlistOptions,
   ProbeOptions,
   Profile,
   PushPullOptions,
   RejoinOptions,
-  RuntimeOptions,
   SuspicionOptions,
-  WireName,
-} from './config/options.ts';
+} from './config/tuning.ts';
+export type { DelegateVersion } from './config/compatibility.ts';
+export type { EncryptionOptions, MemberlistOptions, RuntimeOptions } from './config/config.ts';
+export type { WireName } from '../codec/index.ts';
 export type { RingKeyInfo, RingKeys } from './keys/ring-keys.ts';
 export type { KeyRotationResult } from './keys/rotation/driver.ts';
 export type { RotateKeyOptions } from './keys/rotation/rotate-key.ts';

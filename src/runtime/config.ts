@@ -86,6 +86,11 @@ export class Validator {
     return holds;
   }
 
+  /** Whether none of these options has a problem so far, so that they can be compared with each other. */
+  passed(...paths: readonly string[]): boolean {
+    return !this.#problems.some(({ path }) => paths.includes(path));
+  }
+
   /** @throws ConfigError with `ERR_CONFIG_INVALID` when anything was recorded */
   throwIfAny(): void {
     if (this.#problems.length > 0) throw new ConfigError(this.#problems);

@@ -1,19 +1,36 @@
 import type { NodeState, VersionVector } from '../../codec/index.ts';
 import { isMember } from '../members/member.ts';
-import type { MemberlistConfig } from './options.ts';
+import type { Rule } from './rule.ts';
+import * as rule from './rule.ts';
 
 /** The protocol versions that this node supports, in memberlist's numbering. */
 export const PROTOCOL_VERSION = { min: 1, max: 5, current: 2 } as const;
 
+/** Application protocol versions, each 0 to 255. */
+export interface DelegateVersion {
+  readonly min: number;
+  readonly max: number;
+  /** The version in use, from `min` to `max`. */
+  readonly current: number;
+}
+
+export const delegateVersionRule: Rule<DelegateVersion> = rule.group<DelegateVersion>(
+  { min: rule.integer(0, 0, 255), max: rule.integer(0, 0, 255), current: rule.integer(0, 0, 255) },
+  ({ min, max, current }, validator) => {
+    const path = 'delegateVersion.current';
+    if (!validator.passed('delegateVersion.min', 'delegateVersion.max', path)) return;
+    validator.integer(path, current, min, max);
+  },
+);
+
 /** The version vector of this node. */
-export function localVersions({
-  protocolVersion,
-  delegateVersion: { min, max, current },
-}: Pick<MemberlistConfig, 'protocolVersion' | 'delegateVersion'>): VersionVector {
-  return Uint8Array.of(
-    ...[PROTOCOL_VERSION.min, PROTOCOL_VERSION.max, protocolVersion],
-    ...[min, max, current],
-  );
+export function localVersions(config: {
+  readonly protocolVersion: number;
+  readonly delegateVersion: DelegateVersion;
+}): VersionVector {
+  const { min, max } = PROTOCOL_VERSION;
+  const { protocolVersion, delegateVersion: delegate } = config;
+  return Uint8Array.of(min, max, protocolVersion, delegate.min, delegate.max, delegate.current);
 }
 
 /**
@@ -34,12 +51,6 @@ export interface VersionedNode {
   readonly versions: VersionVector;
 }
 
-/** A node whose versions are incompatible with the rest. */
-export interface IncompatibleNode {
-  readonly name: string;
-  readonly versions: VersionVector;
-}
-
 /**
  * Returns the first incompatible node, or null if there is none.
  *
@@ -53,31 +64,27 @@ export interface IncompatibleNode {
 export function findIncompatible(
   theirs: readonly VersionedNode[],
   ours: readonly VersionedNode[],
-): IncompatibleNode | null {
+): VersionedNode | null {
+  // Most nodes share one interned vector, so one node stands for each run of them.
+  const nodes: VersionedNode[] = [];
+  const add = (node: VersionedNode): void => {
+    if (node.versions !== nodes.at(-1)?.versions) nodes.push(node);
+  };
+  for (const node of theirs) if (node.state === 'alive') add(node);
+  for (const node of ours) if (isMember(node)) add(node);
   const range = { min: 0, max: 255, delegateMin: 0, delegateMax: 255 };
-  // Most nodes share one interned vector, so skip consecutive repeats.
-  let last: VersionVector | null = null;
-  const narrow = (versions: VersionVector): void => {
-    if (versions === last) return;
-    last = versions;
-    if (versions.length < 6) return;
+  for (const { versions } of nodes) {
+    if (versions.length < 6) continue;
     const [min = 0, max = 0, , delegateMin = 0, delegateMax = 0] = versions;
     range.min = Math.max(range.min, min);
     range.max = Math.min(range.max, max);
     range.delegateMin = Math.max(range.delegateMin, delegateMin);
     range.delegateMax = Math.min(range.delegateMax, delegateMax);
-  };
-  for (const { state, versions } of theirs) if (state === 'alive') narrow(versions);
-  for (const node of ours) if (isMember(node)) narrow(node.versions);
-  last = null;
-  const isOutside = (versions: VersionVector): boolean => {
-    if (versions === last) return false;
-    last = versions;
-    const [, , current = 0, , , delegate = 0] = versions;
-    const isInRange = current >= range.min && current <= range.max;
-    return !isInRange || delegate < range.delegateMin || delegate > range.delegateMax;
-  };
-  for (const node of theirs) if (node.state === 'alive' && isOutside(node.versions)) return node;
-  for (const node of ours) if (isMember(node) && isOutside(node.versions)) return node;
+  }
+  for (const node of nodes) {
+    const [, , current = 0, , , delegate = 0] = node.versions;
+    if (current < range.min || current > range.max) return node;
+    if (delegate < range.delegateMin || delegate > range.delegateMax) return node;
+  }
   return null;
 }

@@ -1,6 +1,8 @@
 import { toHex } from '../../codec/index.ts';
-import type { Entropy, Validator } from '../../runtime/index.ts';
+import type { Entropy } from '../../runtime/index.ts';
 import { isWellFormed, utf8Length } from '../../runtime/index.ts';
+import type { Rule } from './rule.ts';
+import * as rule from './rule.ts';
 
 /**
  * Generates a default node name in Docker's format: twelve hex digits, not all of them decimal.
@@ -25,13 +27,12 @@ export function isNodeName(name: unknown): name is string {
   return name === name.trim() && !UNPRINTABLE.test(name) && utf8Length(name) <= MAX_NAME_BYTES;
 }
 
-/** Validates the `nodeName` option. */
-export function checkNodeName(name: unknown, validator: Validator): void {
+export const nodeNameRule: Rule<string | null> = rule.checked(null, (name, path, validator) => {
   const isUntrimmed = typeof name === 'string' && isNodeName(name.trim());
   const hint = isUntrimmed ? '; trim() a name that was read from a file' : '';
-  const rule = `text of 1 to ${MAX_NAME_BYTES} bytes without control characters or surrounding whitespace${hint}`;
-  validator.check(isNodeName(name), 'nodeName', name, rule);
-}
+  const text = `text of 1 to ${MAX_NAME_BYTES} bytes without control characters or surrounding whitespace${hint}`;
+  validator.check(isNodeName(name), path, name, text);
+});
 
 const NAME_BYTES = 6;
 const MAX_NAME_BYTES = 255;

@@ -1,5 +1,5 @@
 import type { NodeState } from '../../codec/index.ts';
-import type { MemberlistLimits } from '../config/options.ts';
+import type { MemberlistLimits } from '../config/tuning.ts';
 import type { MemberContext } from '../member-context.ts';
 
 /** The result of a member's `stats()`. */

@@ -1,4 +1,4 @@
-import type { MemberlistConfig } from '../config/options.ts';
+import type { MemberlistConfig } from '../config/config.ts';
 import type { MemberRecord } from './member.ts';
 import type { MemberTable } from './member-table.ts';
 

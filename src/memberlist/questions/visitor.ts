@@ -5,7 +5,7 @@ import type { Parts } from '../wiring/assemble.ts';
 import { assemble } from '../wiring/assemble.ts';
 import { resolvePorts } from '../wiring/ports.ts';
 import { resolveMemberlistConfig } from '../config/config.ts';
-import type { MemberlistOptions } from '../config/options.ts';
+import type { MemberlistOptions } from '../config/config.ts';
 import { Inbound } from '../gossip/inbound.ts';
 import type { StreamOutcome } from '../probe/stream-ping.ts';
 import { createStreamPing } from '../probe/stream-ping.ts';

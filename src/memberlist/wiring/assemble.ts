@@ -35,7 +35,7 @@ import { MemberTable } from '../members/member-table.ts';
 import { Messages } from '../gossip/user-messages.ts';
 import { Neighbours } from '../members/neighbours.ts';
 import { Newcomers } from '../gossip/newcomers.ts';
-import type { MemberlistConfig } from '../config/options.ts';
+import type { MemberlistConfig } from '../config/config.ts';
 import { MAX_INCARNATION } from '../members/precedence.ts';
 import { randomNodeName } from '../config/node-name.ts';
 import { chooseBindHost, isWildcard, OwnAddress } from '../config/own-address.ts';

@@ -9,7 +9,8 @@ import {
   nodeResolver,
   NodeTransport,
 } from '../../runtime/node/index.ts';
-import type { DnsOptions, RuntimeOptions } from '../config/options.ts';
+import type { RuntimeOptions } from '../config/config.ts';
+import type { DnsOptions } from '../config/tuning.ts';
 import type { Ports } from '../member-context.ts';
 
 /**

@@ -3,7 +3,7 @@ import type {
   MemberlistLimits,
   MemberlistOptions,
 } from '../../memberlist/index.ts';
-import { MEMBERLIST_OPTION_KEYS, readMemberlistOptions } from '../../memberlist/index.ts';
+import { readMemberlistOptions, rule } from '../../memberlist/index.ts';
 import { Validator } from '../../runtime/index.ts';
 
 /** How to handle an event too large for a packet. */
@@ -80,70 +80,19 @@ export interface TableLimits {
   readonly maxWaitingAnswers: number;
 }
 
-/** Options of the table engine. */
-export interface TablesOptions {
-  /** Milliseconds between retransmissions. */
-  readonly gossipIntervalMs: number;
-  /** Number of random peers per send. */
-  readonly gossipNodes: number;
-  /** An event is sent `retransmitMult * ceil(log10(nodes + 1))` times. */
-  readonly retransmitMult: number;
-  /** Bytes of table events per second, across all peers. */
-  readonly maxBytesPerSecond: number;
-  /** Milliseconds between bulk syncs with peers that cannot compare tables, or false to disable. */
-  readonly bulkSyncIntervalMs: number | false;
-  /** Milliseconds to wait for each chunk of a bulk sync reply before trying another peer. */
-  readonly bulkSyncTimeoutMs: number;
-  /** Milliseconds between two rounds of the reaper. */
-  readonly reapPeriodMs: number;
-  /** Milliseconds that a tombstone, or the entry of a failed node, is kept. */
-  readonly reapEntryMs: number;
-  readonly oversize: OversizePolicy;
-  /** The file that stores network-owned entries, or null. */
-  readonly file: string | null;
-  /** Whether local names may contain a slash. Go nodes split paths at slashes and would truncate the name. */
-  readonly allowSlash: boolean;
-  readonly limits: TableLimits;
-}
-
-/** Defaults; intervals are those of Go's NetworkDB. */
-export const DEFAULT_TABLES_OPTIONS: TablesOptions = Object.freeze({
-  gossipIntervalMs: 200,
-  gossipNodes: 3,
-  retransmitMult: 4,
-  maxBytesPerSecond: 4_000_000,
-  bulkSyncIntervalMs: 30_000,
-  bulkSyncTimeoutMs: 30_000,
-  reapPeriodMs: 5_000,
-  reapEntryMs: 1_800_000,
-  oversize: 'reliable',
-  file: null,
-  allowSlash: true,
-  limits: Object.freeze({
-    maxEntries: 1_000_000,
-    maxTombstones: 1_000_000,
-    maxNetworks: 16_384,
-    maxNetworksPerNode: 4_096,
-    maxNodes: 16_384,
-    maxValueBytes: 1_048_576,
-    maxQueuedEvents: 65_536,
-    maxEarlyEventsPerOwner: 256,
-    maxEarlyEvents: 1_000,
-    maxWaitingBytes: 134_217_728,
-    maxWaitingAnswers: 1_024,
-  }),
-});
-
-/** Milliseconds that a failed or left node is remembered. */
-export const NODE_RETENTION_MS = 86_400_000;
-
-/** Longest tombstone retention that a peer can request, in milliseconds. */
-export const MAX_RESIDUAL_MS = 86_400_000;
-
-/** How long a left attachment is remembered: longer than any entry it could let back in. */
-export function attachmentRetentionMs(options: TablesOptions): number {
-  return options.reapEntryMs + 5 * options.reapPeriodMs;
-}
+const LIMIT_RULES: rule.Rules<TableLimits> = {
+  maxEntries: rule.integer(1_000_000, 1),
+  maxTombstones: rule.integer(1_000_000, 1),
+  maxNetworks: rule.integer(16_384, 1),
+  maxNetworksPerNode: rule.integer(4_096, 1),
+  maxNodes: rule.integer(16_384, 1),
+  maxValueBytes: rule.integer(1_048_576, 1),
+  maxQueuedEvents: rule.integer(65_536, 1),
+  maxEarlyEventsPerOwner: rule.integer(256, 1),
+  maxEarlyEvents: rule.integer(1_000, 1),
+  maxWaitingBytes: rule.integer(134_217_728, 1),
+  maxWaitingAnswers: rule.integer(1_024, 1),
+};
 
 /** Replication and retention of tables. */
 export interface TableTimings {
@@ -191,10 +140,42 @@ export interface TableTimings {
   readonly file: string | null;
 }
 
+/** The intervals are those of Go's NetworkDB. */
+function timingsRule({ pushPull }: MemberlistConfig): rule.Rule<TableTimings> {
+  const rules = {
+    bulkSyncIntervalMs: rule.durationOrOff(pushPull.intervalMs),
+    bulkSyncTimeoutMs: rule.duration(30_000),
+    reapPeriodMs: rule.duration(5_000),
+    reapEntryMs: rule.duration(1_800_000),
+    oversize: rule.oneOf('reliable', ['reliable', 'bulk-only', 'reject']),
+    file: rule.optionalFile(),
+  };
+  return rule.group<TableTimings>(rules, ({ reapEntryMs, reapPeriodMs }, validator) => {
+    if (!validator.passed('tables.reapEntryMs', 'tables.reapPeriodMs')) return;
+    const text = 'at least twice tables.reapPeriodMs';
+    validator.check(reapEntryMs >= 2 * reapPeriodMs, 'tables.reapEntryMs', reapEntryMs, text);
+  });
+}
+
 /** Options of a {@link NetworkDB}: the membership options plus the table options. */
 export interface NetworkDBOptions extends Omit<MemberlistOptions, 'limits'> {
   readonly tables?: Partial<TableTimings>;
   readonly limits?: Partial<MemberlistLimits & TableLimits>;
+}
+
+/** Options of the table engine. */
+export interface TablesOptions extends TableTimings {
+  /** Milliseconds between retransmissions. */
+  readonly gossipIntervalMs: number;
+  /** Number of random peers per send. */
+  readonly gossipNodes: number;
+  /** An event is sent `retransmitMult * ceil(log10(nodes + 1))` times. */
+  readonly retransmitMult: number;
+  /** Bytes of table events per second, across all peers. */
+  readonly maxBytesPerSecond: number;
+  /** Whether local names may contain a slash. Go nodes split paths at slashes and would truncate the name. */
+  readonly allowSlash: boolean;
+  readonly limits: TableLimits;
 }
 
 /** Options with every default filled in; frozen. */
@@ -203,16 +184,6 @@ export interface NetworkDBConfig {
   readonly tables: TablesOptions;
 }
 
-const OPTION_KEYS = [...MEMBERLIST_OPTION_KEYS, 'tables'];
-const TABLE_KEYS = [
-  'bulkSyncIntervalMs',
-  'bulkSyncTimeoutMs',
-  'reapPeriodMs',
-  'reapEntryMs',
-  'oversize',
-  'file',
-] as const;
-
 /**
  * Fills in defaults, checks everything and freezes the result.
  *
@@ -220,72 +191,45 @@ const TABLE_KEYS = [
  */
 export function resolveNetworkDBConfig(options: NetworkDBOptions): NetworkDBConfig {
   const validator = new Validator();
-  if (!validator.knownKeys('', options, OPTION_KEYS)) {
-    if (typeof options !== 'object' || (options as unknown) === null) validator.throwIfAny();
-  }
-  validator.knownKeys('tables', options.tables, TABLE_KEYS);
-  const split = splitLimits(options.limits);
-  const memberlist = readMemberlistOptions({ ...options, limits: split.memberlist }, validator);
-  const tables = resolveTables(options, memberlist, split.tables);
-  checkTables(tables, validator);
-  const { intervalMs } = memberlist.gossip;
+  rule.requireGroup(options, validator);
+  const { tables: timings, limits, ...others } = options;
+  const [tableLimits, memberLimits] = splitLimits(limits ?? {});
+  const memberlist = readMemberlistOptions({ ...others, limits: memberLimits }, validator);
+  const { intervalMs, nodes, retransmitMult, maxBytesPerSecond } = memberlist.gossip;
   validator.check(intervalMs !== false, 'gossip.intervalMs', intervalMs, 'on: tables need gossip');
+  const tables = Object.freeze({
+    ...timingsRule(memberlist)(timings, 'tables', validator),
+    gossipIntervalMs: intervalMs as number,
+    gossipNodes: nodes,
+    retransmitMult,
+    maxBytesPerSecond,
+    allowSlash: memberlist.wire !== 'memberlist',
+    limits: rule.group(LIMIT_RULES)(tableLimits, 'limits', validator),
+  });
   validator.throwIfAny();
   return Object.freeze({ memberlist, tables });
 }
 
-function resolveTables(
-  options: NetworkDBOptions,
-  memberlist: MemberlistConfig,
-  limits: Partial<TableLimits>,
-): TablesOptions {
-  const { gossip, pushPull } = memberlist;
-  return Object.freeze({
-    ...DEFAULT_TABLES_OPTIONS,
-    bulkSyncIntervalMs: pushPull.intervalMs,
-    ...options.tables,
-    gossipIntervalMs: gossip.intervalMs === false ? 1 : gossip.intervalMs,
-    gossipNodes: gossip.nodes,
-    retransmitMult: gossip.retransmitMult,
-    maxBytesPerSecond: gossip.maxBytesPerSecond,
-    allowSlash: memberlist.wire !== 'memberlist',
-    limits: Object.freeze({ ...DEFAULT_TABLES_OPTIONS.limits, ...limits }),
-  });
+/** Splits the limits by layer. Anything unknown goes to the membership layer, which rejects it. */
+function splitLimits(limits: object): [tables: object, memberlist: object] {
+  if (typeof limits !== 'object') return [{}, limits];
+  const entries = Object.entries(limits).filter(([, value]) => value !== undefined);
+  return [
+    Object.fromEntries(entries.filter(([name]) => name in LIMIT_RULES)),
+    Object.fromEntries(entries.filter(([name]) => !(name in LIMIT_RULES))),
+  ];
 }
 
-function checkTables(tables: TablesOptions, validator: Validator): void {
-  validator.durationOrOff('tables.bulkSyncIntervalMs', tables.bulkSyncIntervalMs);
-  validator.duration('tables.bulkSyncTimeoutMs', tables.bulkSyncTimeoutMs);
-  validator.oneOf('tables.oversize', tables.oversize, ['reliable', 'bulk-only', 'reject']);
-  const { file } = tables;
-  const isPath = file === null || (typeof file === 'string' && file !== '');
-  validator.check(isPath, 'tables.file', file, 'a path, or null for none');
-  const isReapPeriod = validator.duration('tables.reapPeriodMs', tables.reapPeriodMs);
-  const isReapEntry = validator.duration('tables.reapEntryMs', tables.reapEntryMs);
-  if (isReapPeriod && isReapEntry) {
-    const holds = tables.reapEntryMs >= 2 * tables.reapPeriodMs;
-    const rule = 'at least twice tables.reapPeriodMs';
-    validator.check(holds, 'tables.reapEntryMs', tables.reapEntryMs, rule);
-  }
-  for (const [name, value] of Object.entries(tables.limits)) {
-    validator.integer(`limits.${name}`, value, 1);
-  }
-}
+/** The engine's options when none is given. */
+export const DEFAULT_TABLES_OPTIONS: TablesOptions = resolveNetworkDBConfig({}).tables;
 
-/** Splits the limits by layer. Unknown names go to the membership layer, which rejects them. */
-function splitLimits(limits: NetworkDBOptions['limits']): {
-  readonly memberlist: Partial<MemberlistLimits>;
-  readonly tables: Partial<TableLimits>;
-} {
-  const given: unknown = limits ?? {};
-  if (typeof given !== 'object' || given === null) {
-    return { memberlist: given as Partial<MemberlistLimits>, tables: {} };
-  }
-  const entries = Object.entries(given).filter(([, value]) => value !== undefined);
-  const isTableLimit = ([name]: [string, unknown]): boolean =>
-    name in DEFAULT_TABLES_OPTIONS.limits;
-  return {
-    memberlist: Object.fromEntries(entries.filter((entry) => !isTableLimit(entry))),
-    tables: Object.fromEntries(entries.filter(isTableLimit)),
-  };
+/** Milliseconds that a failed or left node is remembered. */
+export const NODE_RETENTION_MS = 86_400_000;
+
+/** Longest tombstone retention that a peer can request, in milliseconds. */
+export const MAX_RESIDUAL_MS = 86_400_000;
+
+/** How long a left attachment is remembered: longer than any entry it could let back in. */
+export function attachmentRetentionMs(options: TablesOptions): number {
+  return options.reapEntryMs + 5 * options.reapPeriodMs;
 }

@@ -141,6 +141,8 @@ test('each invalid value is reported under its own path', () => {
     [{ nodeName: '\ud800' }, 'nodeName'],
     [{ nodeName: 'ü'.repeat(128) }, 'nodeName'],
     [{ nodeName: 7 }, 'nodeName'],
+    [{ bindAddress: 7 }, 'bindAddress'],
+    [{ advertiseAddress: null }, 'advertiseAddress'],
     [{ bindAddress: 'fe80::1%eth0' }, 'bindAddress'],
     [{ advertiseAddress: '224.0.0.1' }, 'advertiseAddress'],
     [{ advertiseAddress: 'host.example' }, 'advertiseAddress'],

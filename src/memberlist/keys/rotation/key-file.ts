@@ -1,6 +1,6 @@
 import { wireKeyLengths } from '../../../codec/index.ts';
 import { GossipError, Ticker } from '../../../runtime/index.ts';
-import type { MemberlistConfig } from '../../config/options.ts';
+import type { MemberlistConfig } from '../../config/config.ts';
 import type { MemberContext, Ports } from '../../member-context.ts';
 import type { RotationDriver } from './driver.ts';
 import type { KeyFileContent } from './key-file-text.ts';

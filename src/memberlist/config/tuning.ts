@@ -1,172 +1,15 @@
 import type { WireName } from '../../codec/index.ts';
-import type {
-  Clock,
-  Entropy,
-  FileStore,
-  Logger,
-  Random,
-  Resolver,
-  Transport,
-} from '../../runtime/index.ts';
+import { wireStreamLimits } from '../../codec/index.ts';
+import type { Validator } from '../../runtime/index.ts';
+import type { Rule } from './rule.ts';
+import * as rule from './rule.ts';
+
+/*
+ * The groups of options that tune the protocol. The numbers of the profiles are those that memberlist publishes.
+ */
 
 /** Timing presets for different kinds of network. */
 export type Profile = 'lan' | 'wan' | 'local';
-
-export type { WireName } from '../../codec/index.ts';
-
-/** Overrides for the system services an instance uses, as in the simulator. Unknown fields are rejected. */
-export interface RuntimeOptions {
-  readonly clock?: Clock;
-  readonly random?: Random;
-  readonly entropy?: Entropy;
-  readonly transport?: Transport;
-  readonly resolver?: Resolver;
-  readonly files?: FileStore;
-  readonly logger?: Logger;
-  /** Receives errors thrown by listeners, which are also logged. Used to fail a simulation. @internal */
-  readonly onListenerThrow?: ((error: unknown) => void) | undefined;
-}
-
-/** Options for a member. Every field is optional. */
-export interface MemberlistOptions {
-  /**
-   * Node name, unique in the cluster: 1 to 255 bytes of UTF-8, without control characters or surrounding whitespace.
-   * Default: twelve random hex digits.
-   */
-  readonly nodeName?: string;
-  /**
-   * IP address to listen on. `0.0.0.0` is all of IPv4, `::` all of both families. Default `0.0.0.0`; `::` if an IPv6
-   * address is advertised or the machine's only routable addresses are IPv6.
-   */
-  readonly bindAddress?: string;
-  /** Port for packets and streams; 0 picks a free one. Default 7946. */
-  readonly bindPort?: number;
-  /**
-   * IP address advertised to peers, in a family that `bindAddress` listens on. Default: the bound address, or a private
-   * address of this machine.
-   */
-  readonly advertiseAddress?: string;
-  /** Port advertised to peers. Default: the bound port. */
-  readonly advertisePort?: number;
-  /**
-   * Wire format, which also determines the cipher. A running cluster cannot change it. Use `memberlist` to
-   * join clusters of Go memberlist nodes. Default `protobuf`.
-   */
-  readonly wire?: WireName;
-  /**
-   * Protocol version that this node speaks, 1 to 5; relevant on the memberlist wire. Below 2, peers' advertised
-   * ports are ignored and encrypted payloads are padded, as old Go nodes expect. Default 2.
-   */
-  readonly protocolVersion?: number;
-  /**
-   * Application protocol versions, advertised to peers and checked at every push/pull. Members whose ranges do not
-   * overlap exchange nothing, so raise `max` everywhere before raising `current`. Default all 0, which checks nothing.
-   */
-  readonly delegateVersion?: DelegateVersion;
-  /**
-   * Compress streams, and on the memberlist wire also packets, when that makes them smaller. This saves
-   * bandwidth with many members or large tables, but costs CPU time, and sizes can leak information about
-   * the content. Compressed input is always accepted. Default true.
-   */
-  readonly compression?: boolean;
-  /** Tag that separates clusters sharing a network; up to 255 bytes, sent unencrypted. Default none. */
-  readonly label?: string;
-  /**
-   * Set this if a proxy strips the label from incoming traffic. Unlabelled packets and streams are then
-   * accepted, and labelled ones are rejected. Outgoing traffic still carries the label. Default false.
-   */
-  readonly skipInboundLabelCheck?: boolean;
-  /**
-   * Require a node name with every destination: `name/host:port` in `join`, `name` with `host` and `port` in
-   * messages, and a name in every ping. Without one, a call fails with `ERR_NODE_NAME_REQUIRED` and a
-   * peer's request is silently dropped. Default false.
-   */
-  readonly requireNodeNames?: boolean;
-  /**
-   * The first incarnation is this number plus one; 0 to 4294901758. With Unix time in seconds, a restarted
-   * process outranks all claims about its previous run and need not refute them. If the clock was set
-   * back, the only cost is a refutation. Default 0.
-   */
-  readonly initialIncarnation?: number;
-  /**
-   * CIDR blocks (`10.0.0.0/8`) from which members are accepted. Alive claims about or from other addresses are
-   * ignored. IPv4 addresses match only IPv4 blocks. A list that is too narrow hides members that peers can
-   * see. This does not replace encryption, since source addresses can be forged. Default: all.
-   */
-  readonly allowedNetworks?: readonly string[];
-  /**
-   * Maximum UDP payload, 512 to 65507 bytes. Larger packets carry more gossip, but one lost fragment loses
-   * the whole packet. Packets shrink automatically if the path to a member has a smaller MTU.
-   * Default 1400: fits any Ethernet path.
-   */
-  readonly maxPacketBytes?: number;
-  /**
-   * Maximum bytes in a packet sent with `sendBestEffort`, `maxPacketBytes` to 65507. Packets above the path
-   * MTU are fragmented and lost more often. Default: same as `maxPacketBytes`.
-   */
-  readonly maxDirectPacketBytes?: number;
-  /**
-   * Delivery order of queued user messages from packets: oldest first (`fifo`) or newest first (`lifo`, as
-   * in Go). Messages queue only when more arrive than one turn of the event loop delivers.
-   * Default `fifo`.
-   */
-  readonly userMessageOrder?: 'fifo' | 'lifo';
-  /** Timing preset; individual options override it. Default `lan`. */
-  readonly profile?: Profile;
-  readonly encryption?: EncryptionOptions;
-  readonly probe?: Partial<ProbeOptions>;
-  readonly suspicion?: Partial<SuspicionOptions>;
-  readonly awareness?: Partial<AwarenessOptions>;
-  readonly gossip?: Partial<GossipOptions>;
-  readonly pushPull?: Partial<PushPullOptions>;
-  readonly rejoin?: Partial<RejoinOptions>;
-  readonly dns?: Partial<DnsOptions>;
-  readonly limits?: Partial<MemberlistLimits>;
-  readonly runtime?: RuntimeOptions;
-}
-
-/** Application protocol versions, each 0 to 255. */
-export interface DelegateVersion {
-  readonly min: number;
-  readonly max: number;
-  /** The version in use, from `min` to `max`. */
-  readonly current: number;
-}
-
-/** Encryption of all traffic. */
-export interface EncryptionOptions {
-  /**
-   * Keys of 32 bytes (16, 24 or 32 on the memberlist wire). The first encrypts; all of them decrypt. A string is
-   * `hex:…` or `base64:…`; the prefix is optional if only one encoding gives a key. Required unless `keyFile` exists.
-   */
-  readonly keys?: readonly (Uint8Array | string)[];
-  /**
-   * File that stores the cluster's keys, one per line, primary key first. It is created at startup if missing
-   * and rewritten after each change. Once it exists, it takes precedence over `keys`.
-   * It is polled every 2 s for external changes: see "Keys" in `docs/operations.md`. `null` for none.
-   *
-   * @defaultValue null
-   */
-  readonly keyFile?: string | null;
-  /**
-   * Milliseconds between automatic key rotations (see `rotateKey()`); at least a minute. Any member with
-   * this option may start a rotation. `false` for never.
-   *
-   * @defaultValue false
-   */
-  readonly rotateEveryMs?: number | false;
-  /** Reject unencrypted traffic. Use `false` only while migrating a running cluster to encryption. Default true. */
-  readonly verifyIncoming?: boolean;
-  /** Encrypt outgoing traffic. Use `false` only while migrating a running cluster to encryption. Default true. */
-  readonly verifyOutgoing?: boolean;
-  /**
-   * File that logs each key as a line of hex, at startup and when it is added, for decrypting captured
-   * traffic. A file that other users can read is rejected, since it would expose all traffic. `null` for none.
-   *
-   * @defaultValue null
-   */
-  readonly keyLogFile?: string | null;
-}
 
 /** Failure detection (SWIM section 3, Lifeguard section IV-A). */
 export interface ProbeOptions {
@@ -207,6 +50,25 @@ export interface ProbeOptions {
   readonly nacks: boolean;
 }
 
+export function probeRule(profile: Profile): Rule<ProbeOptions> {
+  const rules = {
+    intervalMs: rule.durationOrOff({ lan: 1000, wan: 5000, local: 1000 }[profile]),
+    timeoutMs: rule.duration({ lan: 500, wan: 3000, local: 200 }[profile]),
+    indirectChecks: rule.integer({ lan: 3, wan: 3, local: 1 }[profile], 0, 64),
+    streamFallback: rule.where(
+      true,
+      'true, false, or a function that returns a boolean for a node name',
+      (given) => typeof given === 'boolean' || typeof given === 'function',
+    ),
+    nacks: rule.boolean(true),
+  };
+  return rule.group<ProbeOptions>(rules, ({ intervalMs, timeoutMs }, validator) => {
+    if (intervalMs === false || !validator.passed('probe.intervalMs', 'probe.timeoutMs')) return;
+    const text = `below probe.intervalMs, which is ${intervalMs}`;
+    validator.check(timeoutMs < intervalMs, 'probe.timeoutMs', timeoutMs, text);
+  });
+}
+
 /** Suspicion timeouts (Lifeguard section IV-B). */
 export interface SuspicionOptions {
   /**
@@ -239,6 +101,15 @@ export interface SuspicionOptions {
   readonly secondChance: boolean;
 }
 
+export function suspicionRule(profile: Profile): Rule<SuspicionOptions> {
+  return rule.group({
+    mult: rule.integer({ lan: 4, wan: 6, local: 3 }[profile], 1, 100),
+    maxTimeoutMult: rule.integer(6, 1, 100),
+    buddySystem: rule.boolean(true),
+    secondChance: rule.boolean(true),
+  });
+}
+
 /** Local health (Lifeguard section IV-A). */
 export interface AwarenessOptions {
   /**
@@ -255,6 +126,11 @@ export interface AwarenessOptions {
    */
   readonly loopHealth: boolean;
 }
+
+export const awarenessRule: Rule<AwarenessOptions> = rule.group({
+  maxMult: rule.integer(8, 1, 100),
+  loopHealth: rule.boolean(true),
+});
 
 /** Gossip of membership changes. */
 export interface GossipOptions {
@@ -309,6 +185,19 @@ export interface GossipOptions {
   readonly userBroadcastShare: number;
 }
 
+export function gossipRule(profile: Profile): Rule<GossipOptions> {
+  const isShare = (given: unknown) => typeof given === 'number' && given >= 0 && given <= 0.9;
+  return rule.group({
+    intervalMs: rule.durationOrOff({ lan: 200, wan: 500, local: 100 }[profile]),
+    prompt: rule.boolean(true),
+    nodes: rule.integer({ lan: 3, wan: 4, local: 3 }[profile], 1, 64),
+    toTheDeadMs: rule.duration({ lan: 30_000, wan: 60_000, local: 15_000 }[profile]),
+    retransmitMult: rule.integer({ lan: 4, wan: 4, local: 2 }[profile], 1, 100),
+    maxBytesPerSecond: rule.integer(4_000_000, 10_000),
+    userBroadcastShare: rule.where(0.25, 'a number from 0 to 0.9', isShare),
+  });
+}
+
 /** Full exchange of member records. */
 export interface PushPullOptions {
   /**
@@ -318,6 +207,12 @@ export interface PushPullOptions {
    * @defaultValue lan 30000, wan 60000, local 15000
    */
   readonly intervalMs: number | false;
+}
+
+export function pushPullRule(profile: Profile): Rule<PushPullOptions> {
+  return rule.group({
+    intervalMs: rule.durationOrOff({ lan: 30_000, wan: 60_000, local: 15_000 }[profile]),
+  });
 }
 
 /** Reconnecting to lost members. */
@@ -344,6 +239,12 @@ export interface RejoinOptions {
    */
   readonly peersFile: string | null;
 }
+
+export const rejoinRule: Rule<RejoinOptions> = rule.group({
+  reconnectIntervalMs: rule.durationOrOff(1000),
+  bootstrapIntervalMs: rule.durationOrOff(60_000),
+  peersFile: rule.optionalFile(),
+});
 
 /**
  * How host names in join targets are resolved. Ignored if `runtime.resolver` is set.
@@ -382,6 +283,31 @@ export interface DnsOptions {
    * @defaultValue 5000
    */
   readonly timeoutMs: number;
+}
+
+export const dnsRule: Rule<DnsOptions> = (given, path, validator) => {
+  const rules = {
+    tcp: rule.boolean(true),
+    configPath: rule.where('/etc/resolv.conf', 'a path', rule.isPath),
+    tcpTimeoutMs: rule.duration(2000),
+    timeoutMs: rule.duration(5000),
+  };
+  return rule.group<DnsOptions>(rules, checkDnsTimeouts)(renameTcpFirst(given), path, validator);
+};
+
+function renameTcpFirst(dns: unknown): unknown {
+  if (!rule.isGroup(dns)) return dns;
+  const { tcpFirst, tcp = tcpFirst, ...others } = dns;
+  return { tcp, ...others };
+}
+
+function checkDnsTimeouts(
+  { tcp, tcpTimeoutMs, timeoutMs }: DnsOptions,
+  validator: Validator,
+): void {
+  if (!tcp || !validator.passed('dns.tcp', 'dns.tcpTimeoutMs', 'dns.timeoutMs')) return;
+  const text = `below dns.timeoutMs, which is ${timeoutMs}`;
+  validator.check(tcpTimeoutMs < timeoutMs, 'dns.tcpTimeoutMs', tcpTimeoutMs, text);
 }
 
 /** Limits on the memory and work that peers can demand. `docs/limits.md` says what happens at each. */
@@ -443,33 +369,17 @@ export interface MemberlistLimits {
   readonly maxWaitingUserMessages: number;
 }
 
-/** Options with every default filled in; frozen. */
-export interface MemberlistConfig {
-  readonly nodeName: string | null;
-  /** If null, it is chosen at startup from the machine's interfaces. */
-  readonly bindAddress: string | null;
-  readonly bindPort: number;
-  readonly advertiseAddress: string | null;
-  readonly advertisePort: number | null;
-  readonly wire: WireName;
-  readonly protocolVersion: number;
-  readonly delegateVersion: DelegateVersion;
-  readonly compression: boolean;
-  readonly label: Uint8Array;
-  readonly skipInboundLabelCheck: boolean;
-  readonly requireNodeNames: boolean;
-  readonly initialIncarnation: number;
-  readonly allowedNetworks: readonly string[] | null;
-  readonly maxPacketBytes: number;
-  readonly maxDirectPacketBytes: number;
-  readonly userMessageOrder: 'fifo' | 'lifo';
-  readonly encryption: Required<EncryptionOptions> & { readonly keys: readonly Uint8Array[] };
-  readonly probe: ProbeOptions;
-  readonly suspicion: SuspicionOptions;
-  readonly awareness: AwarenessOptions;
-  readonly gossip: GossipOptions;
-  readonly pushPull: PushPullOptions;
-  readonly rejoin: RejoinOptions;
-  readonly dns: DnsOptions;
-  readonly limits: MemberlistLimits;
+export function limitsRule(profile: Profile, wire: WireName): Rule<MemberlistLimits> {
+  const { maxUserMessageBytes } = wireStreamLimits(wire);
+  return rule.group({
+    maxMembers: rule.integer(65_536, 2),
+    maxMetadataBytes: rule.integer(65_536, 512, 65_536),
+    maxQueuedBroadcasts: rule.integer(131_072, 64),
+    maxInboundStreams: rule.integer(512, 1, 65_536),
+    maxConcurrentPushPulls: rule.integer(127, 1, 65_536),
+    maxStreamMessageBytes: rule.integer(maxUserMessageBytes, 65_536, maxUserMessageBytes),
+    streamTimeoutMs: rule.duration({ lan: 10_000, wan: 30_000, local: 1000 }[profile]),
+    maxRelayedProbes: rule.integer(1024, 1, 65_536),
+    maxWaitingUserMessages: rule.integer(1024, 64, 1_048_576),
+  });
 }
