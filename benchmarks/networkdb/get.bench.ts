@@ -15,7 +15,7 @@ export const get: AnyBench = benchOf({
   play({ get: read }, { size, budgetMs }) {
     const { engine } = pairOnNetwork().node;
     for (let at = 0; at < size; at += 1) {
-      engine.create({ network: NETWORK, table: TABLE, key: keyOf(at) }, valueOf(at));
+      engine.writer.create({ network: NETWORK, table: TABLE, key: keyOf(at) }, valueOf(at));
     }
     checkSame(read(engine, keyOf(size - 1)), valueOf(size - 1), 'value');
     const keys = Array.from({ length: size }, (_, at) => keyOf((at * 7919) % size));

@@ -86,7 +86,10 @@ function fillEntries(scene: Scene, kind: 'create' | 'delete' = 'create'): void {
 
 function fillOwn(scene: Scene): void {
   for (let at = 0; at < ENTRIES; at += 1) {
-    scene.self.engine.create({ network: NETWORK, table: TABLE, key: keyOf(at) }, valueOf(at));
+    scene.self.engine.writer.create(
+      { network: NETWORK, table: TABLE, key: keyOf(at) },
+      valueOf(at),
+    );
   }
   settle(scene);
 }
@@ -165,7 +168,7 @@ const CASES: readonly Case[] = [
     name: `${MEMBERS} members on the network, and one write`,
     prepare: (scene) => fill(scene, MEMBERS),
     run: ({ self }) => {
-      self.engine.create({ network: NETWORK, table: TABLE, key: 'k' }, valueOf(1));
+      self.engine.writer.create({ network: NETWORK, table: TABLE, key: 'k' }, valueOf(1));
     },
   },
   {
@@ -176,7 +179,10 @@ const CASES: readonly Case[] = [
       fillNetworks(scene, 2, NETWORKS);
       settle(scene);
       for (let n = 0; n < NETWORKS; n += 1) {
-        scene.self.engine.create({ network: `network-${n}`, table: TABLE, key: 'k' }, valueOf(1));
+        scene.self.engine.writer.create(
+          { network: `network-${n}`, table: TABLE, key: 'k' },
+          valueOf(1),
+        );
       }
     },
     run: () => undefined,
@@ -228,13 +234,13 @@ const CASES: readonly Case[] = [
       const inner = joinNetworkPushPull({ time: 5, node: 'member-1' }, runs);
       return wrapGossip(GOSSIP_TYPE.pushPull, inner);
     },
-    run: ({ self }, message) => self.engine.events.mergeRemoteState(message, false),
+    run: ({ self }, message) => self.engine.events.mergeRemoteState(message),
   },
   {
     name: 'corrections of 4,096 entries that were held back around a join',
     prepare: (scene) => {
       fill(scene, 2);
-      scene.self.engine.holdCorrections(1_000);
+      scene.self.engine.refuter.hold(1_000);
       const [payload = new Uint8Array(0)] = packedEvents('self', 4_096, 4_096);
       scene.self.engine.events.message(bulkSyncOf('member-0', payload));
       scene.cluster.clock.runFor(900);

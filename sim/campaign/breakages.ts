@@ -39,8 +39,9 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'deletes of unknown keys leave no tombstone',
     file: 'networkdb/events/handlers.js',
-    find: 'const { isDeleted } = event;',
-    replace: 'const { isDeleted } = event; if (held === undefined && isDeleted) return;',
+    find: 'const residualMs = residualOf(state, write);',
+    replace:
+      'const residualMs = residualOf(state, write); if (held === undefined && isDeleted) return;',
     noticedBy: 'networkdb/events/handlers',
   },
   {
@@ -108,9 +109,9 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'writes of others are not passed on',
-    file: 'networkdb/gossip/publisher.js',
-    find: 'relayWrite(address, inner, path, from) {',
-    replace: 'relayWrite(address, inner, path, from) { return;',
+    file: 'networkdb/gossip/gossip.js',
+    find: 'relay(event, path, from) {',
+    replace: 'relay(event, path, from) { return;',
     noticedBy: 'networkdb/events/handlers',
   },
   {
@@ -143,8 +144,8 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'values too large for a packet wait for the next exchange',
-    file: 'networkdb/gossip/publisher.js',
-    find: 'oversize.send(address, message);',
+    file: 'networkdb/gossip/gossip.js',
+    find: 'this.#largeEvents.send(address, message, queue.ring);',
     replace: '',
     noticedBy: 'networkdb/gossip/large-events',
   },
@@ -193,8 +194,8 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'older writes take the place of newer ones',
     file: 'networkdb/events/handlers.js',
-    find: 'const isNewer = order > 0;',
-    replace: 'const isNewer = order !== 0;',
+    find: 'return order;',
+    replace: 'return Math.abs(order);',
     noticedBy: 2,
   },
   {
@@ -214,13 +215,13 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'what waits for a neighbour that is gone waits for good',
     file: 'networkdb/gossip/broadcasts.js',
-    find: 'joinSides(network) {',
-    replace: 'joinSides(network) { return;',
+    find: 'joinSides() {',
+    replace: 'joinSides() { return;',
     noticedBy: 11,
   },
   {
     name: 'queues of events have no cap',
-    file: 'networkdb/gossip/event-list.js',
+    file: 'networkdb/gossip/broadcasts.js',
     find: 'if (this.#byKey.size > this.#maxEvents) this.#dropOne();',
     replace: '',
     noticedBy: 8,

@@ -84,32 +84,32 @@ export class Network {
 
   /** Name of this node. @internal */
   get localName(): string {
-    return this.#engine.localName;
+    return this.#engine.state.localName;
   }
 
   /** The clock of this node, for parts that are built on networks. @internal */
   get clock(): Clock {
-    return this.#engine.clock;
+    return this.#engine.state.clock;
   }
 
   /** This node's random source. @internal */
   get random(): Random {
-    return this.#engine.random;
+    return this.#engine.state.random;
   }
 
   /** This node's logger. @internal */
   get logger(): Logger {
-    return this.#engine.logger;
+    return this.#engine.state.logger;
   }
 
   /** Whether a member is suspected of failure and can still refute it. @internal */
   isSuspect(member: string): boolean {
-    return this.#engine.isSuspect(member);
+    return this.#engine.state.membership.isSuspect(member);
   }
 
   /** Warns that a feature built on networks has reached a limit. Rate-limited. @internal */
   warnOfLimit(message: string, fields: Readonly<Record<string, unknown>>): void {
-    this.#engine.warnOfLimit(message, fields);
+    this.#engine.state.warn('WARN_LIMIT', message, fields);
   }
 
   /**

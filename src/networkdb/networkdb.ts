@@ -10,14 +10,8 @@ import type {
   RotateKeyOptions,
   Seeds,
 } from '../memberlist/index.ts';
-import {
-  EventStream,
-  Listeners,
-  Memberlist,
-  randomNodeName,
-  resolvePorts,
-} from '../memberlist/index.ts';
-import type { Clock, Timer, WaitOptions } from '../runtime/index.ts';
+import { EventStream, Memberlist, randomNodeName, resolvePorts } from '../memberlist/index.ts';
+import type { Clock, WaitOptions } from '../runtime/index.ts';
 import { checkWait, closedError, StateError, Waiters } from '../runtime/index.ts';
 import { LOCAL_GO_LEVEL } from './store/capabilities.ts';
 import { tableAnswers } from './reading/answers.ts';
@@ -83,42 +77,37 @@ export class NetworkDB implements AsyncDisposable {
   readonly keyring: RingKeys;
   readonly #memberlist: Memberlist;
   readonly #engine: TableEngine;
-  readonly #listeners: Listeners<NetworkDBEventMap>;
   readonly #waiters: Waiters;
   readonly #file: TablesFile | null;
   /** Joined networks, by name. */
   readonly #networks = new Map<string, Network>();
-  readonly #scheduleConflictEnd: (run: () => void) => Timer;
   readonly #nameCheckMs: number;
   readonly #followSeeds: () => SeedFollower;
   #seeds: SeedFollower | null = null;
-  #conflictEnd: Timer | null = null;
   #leaving: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
-  #death: (() => StateError) | null = null;
   #onClosed: (() => void) | null = null;
 
-  private constructor(parts: {
-    readonly memberlist: Memberlist;
-    readonly engine: TableEngine;
-    readonly listeners: Listeners<NetworkDBEventMap>;
-    readonly ports: ReturnType<typeof resolvePorts>;
-    readonly config: NetworkDBConfig;
-    readonly file: TablesFile | null;
-  }) {
-    this.#memberlist = parts.memberlist;
-    this.#engine = parts.engine;
-    this.#listeners = parts.listeners;
-    this.#file = parts.file;
-    this.keyring = parts.memberlist.keyring;
-    this.#nameCheckMs = 2 * parts.config.memberlist.probe.timeoutMs;
-    const { clock } = parts.ports;
-    this.#followSeeds = () => {
-      return new SeedFollower(parts.ports, parts.memberlist, (targets) => this.#join(targets));
-    };
-    this.#waiters = new Waiters(clock);
-    this.#scheduleConflictEnd = (run) => clock.schedule(NAME_CONFLICT_HOLD_MS, run);
-    this.#forwardEvents();
+  private constructor(
+    memberlist: Memberlist,
+    engine: TableEngine,
+    file: TablesFile | null,
+    ports: ReturnType<typeof resolvePorts>,
+    config: NetworkDBConfig,
+  ) {
+    this.#memberlist = memberlist;
+    this.#engine = engine;
+    this.#file = file;
+    this.keyring = memberlist.keyring;
+    this.#nameCheckMs = 2 * config.memberlist.probe.timeoutMs;
+    this.#followSeeds = () => new SeedFollower(ports, memberlist, (targets) => this.#join(targets));
+    this.#waiters = new Waiters(ports.clock);
+    for (const name of FORWARDED_EVENTS) {
+      memberlist.on(name, (...args: unknown[]) => engine.listeners.emit(name, ...(args as never)));
+    }
+    memberlist.on('nameConflict', ({ existing }) => {
+      if (existing.isLocal) engine.refuter.suspend(NAME_CONFLICT_HOLD_MS);
+    });
   }
 
   /**
@@ -133,29 +122,22 @@ export class NetworkDB implements AsyncDisposable {
   static async create(options: NetworkDBOptions = {}): Promise<NetworkDB> {
     const config = resolveNetworkDBConfig(options);
     const ports = resolvePorts(options.runtime, config.memberlist.dns);
-    const { clock, logger } = ports;
-    const localName = config.memberlist.nodeName ?? randomNodeName(ports.entropy);
-    const adapter = new MembershipAdapter({ localName, clock, logger });
-    const listeners = new Listeners<NetworkDBEventMap>((event, error) => {
-      logger.error({ event, error }, 'a listener threw');
-      ports.onListenerThrow?.(error);
-    });
-    const engine = new TableEngine(ports, adapter, config.tables, {
-      writeConflict: (conflict) => {
-        listeners.emit('writeConflict', conflict);
-      },
-      messagesLost: (loss) => {
-        listeners.emit('messagesLost', loss);
-      },
-      warning: ({ reason, message, fields }) => {
-        adapter.warn(reason === 'limit' ? 'WARN_LIMIT' : 'WARN_HOSTILE_TIME', message, fields);
-      },
-    });
+    const nodeName = config.memberlist.nodeName ?? randomNodeName(ports.entropy);
+    const adapter = new MembershipAdapter(nodeName, ports.clock);
+    const engine = new TableEngine(ports, adapter, config.tables);
     const file = await openTablesFile({ config, ports, engine, adapter });
-    const memberlist = await startMembership({ config, localName, ports, engine });
+    const goLevel = config.memberlist.wire === 'memberlist' ? LOCAL_GO_LEVEL : null;
+    const memberlist = await Memberlist.start(
+      { ...config.memberlist, nodeName },
+      { runtime: ports },
+      { ...delegatesOf(engine.events, goLevel), above: tableAnswers(engine) },
+    ).catch((error: unknown) => {
+      engine.stop();
+      throw error;
+    });
     adapter.attach(memberlist);
     engine.start();
-    const db = new NetworkDB({ memberlist, engine, listeners, ports, config, file });
+    const db = new NetworkDB(memberlist, engine, file, ports, config);
     const seeds = await seedsFromEnvironment(options.runtime);
     try {
       if (seeds !== null) await db.join(seeds);
@@ -179,7 +161,7 @@ export class NetworkDB implements AsyncDisposable {
 
   /** The clock of this node, for parts that are built on it. @internal */
   get clock(): Clock {
-    return this.#engine.clock;
+    return this.#engine.state.clock;
   }
 
   /** 0 is healthy. Higher values suggest that this node itself is slow or poorly connected. */
@@ -218,7 +200,8 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   async #join(targets: readonly JoinTarget[], wait: WaitOptions = {}): Promise<number> {
-    this.#engine.holdCorrections(this.#nameCheckMs);
+    // The membership layer needs this long to notice another process with our name.
+    this.#engine.refuter.hold(this.#nameCheckMs);
     const contacted = await this.#memberlist.join(targets, wait);
     this.#engine.announceJoin();
     return contacted;
@@ -388,7 +371,7 @@ export class NetworkDB implements AsyncDisposable {
    * Waits for a leave in progress first. Without a leave, peers detect this node as failed.
    */
   async close(): Promise<void> {
-    if (this.#death !== null) return;
+    if (this.#engine.state.death !== null) return;
     this.#closing ??= this.#close();
     return this.#closing;
   }
@@ -410,10 +393,10 @@ export class NetworkDB implements AsyncDisposable {
   ): this {
     this.#assertOpen();
     checkListener(name, listener);
-    this.#listeners.on(name, listener);
+    this.#engine.listeners.on(name, listener);
     if (name === 'converged') {
       this.#engine.convergence.start((event) => {
-        this.#listeners.emit('converged', event);
+        this.#engine.listeners.emit('converged', event);
       });
     }
     return this;
@@ -424,8 +407,8 @@ export class NetworkDB implements AsyncDisposable {
     name: Name,
     listener: Listener<NetworkDBEventMap[Name]>,
   ): this {
-    this.#listeners.off(name, listener);
-    if (!this.#listeners.has('converged')) this.#engine.convergence.stop();
+    this.#engine.listeners.off(name, listener);
+    if (!this.#engine.listeners.has('converged')) this.#engine.convergence.stop();
     return this;
   }
 
@@ -438,7 +421,7 @@ export class NetworkDB implements AsyncDisposable {
    */
   events(options: EventStreamOptions = {}): EventStream<NetworkDBEventMap> {
     this.#assertOpen();
-    return new EventStream(this.#listeners, options, () => {
+    return new EventStream(this.#engine.listeners, options, () => {
       this.#memberlist.countLostEvent();
     });
   }
@@ -454,7 +437,7 @@ export class NetworkDB implements AsyncDisposable {
    */
   watchState(watcher: NodeWatcher): void {
     this.#memberlist.watchRecords(watcher.record);
-    this.#engine.watchPresence(watcher.presence);
+    this.#engine.state.watchPresence(watcher.presence);
     this.#engine.watchStore(watcher.store);
   }
 
@@ -472,12 +455,12 @@ export class NetworkDB implements AsyncDisposable {
   leftBehind(): Readonly<Record<string, number>> {
     const { watchers, pendingSyncs, waitingBytes, queued } = this.#engine.stats();
     const events = queued.own + queued.relay;
-    return { listeners: this.#listeners.size, watchers, pendingSyncs, waitingBytes, events };
+    return { listeners: this.#engine.listeners.size, watchers, pendingSyncs, waitingBytes, events };
   }
 
   /** False once closing has started or the simulated process has died. @internal */
   get isOpen(): boolean {
-    return this.#closing === null && this.#death === null;
+    return this.#closing === null && this.#engine.state.death === null;
   }
 
   /** Sets a callback for when closing finishes. Simulations use it to end the process. @internal */
@@ -490,7 +473,6 @@ export class NetworkDB implements AsyncDisposable {
    * from `death`. Nothing is sent or emitted. @internal
    */
   abandon(death: () => StateError): void {
-    this.#death = death;
     this.#engine.abandon(death);
     this.#memberlist.abandon(death);
     this.#waiters.abandonAll(death());
@@ -504,68 +486,30 @@ export class NetworkDB implements AsyncDisposable {
         this.#engine.announceLeave(done);
       },
     });
-    const sent = this.#engine.channelsDrained();
+    const sent = this.#engine.channels.drained();
     await Promise.all([this.#memberlist.leave(limited), told, sent, this.#seeds?.end()]);
   }
 
   async #close(): Promise<void> {
     await this.#leaving?.catch(ignore);
     if (this.#seeds !== null) await this.#seeds.end();
-    if (this.#death !== null) return;
-    this.#conflictEnd?.cancel();
+    if (this.#engine.state.death !== null) return;
     this.#engine.stop();
     await this.#file?.close();
     await this.#memberlist.close();
     this.#waiters.failAll(closedError());
-    this.#listeners.clear();
+    this.#engine.listeners.clear();
     this.#onClosed?.();
   }
 
-  #forwardEvents(): void {
-    for (const name of FORWARDED_EVENTS) {
-      this.#memberlist.on(name, (...args: unknown[]) => {
-        this.#listeners.emit(name, ...(args as never));
-      });
-    }
-    this.#memberlist.on('nameConflict', ({ existing }) => {
-      if (existing.isLocal) this.#holdCorrections();
-    });
-  }
-
-  /** While another process uses our name, the two would correct each other's writes forever. */
-  #holdCorrections(): void {
-    this.#engine.setNameConflict(true);
-    this.#conflictEnd?.cancel();
-    this.#conflictEnd = this.#scheduleConflictEnd(() => {
-      this.#engine.setNameConflict(false);
-    });
-  }
-
   #assertOpen(): void {
-    if (this.#death !== null) throw this.#death();
+    this.#engine.state.assertOpen();
     if (this.#closing !== null) throw closedError();
   }
 
   #assertActive(): void {
     this.#assertOpen();
     if (this.#leaving !== null) throw new StateError('ERR_LEFT', 'this node has left its cluster');
-  }
-}
-
-async function startMembership(o: {
-  readonly config: NetworkDBConfig;
-  readonly localName: string;
-  readonly ports: ReturnType<typeof resolvePorts>;
-  readonly engine: TableEngine;
-}): Promise<Memberlist> {
-  const config = { ...o.config.memberlist, nodeName: o.localName };
-  const goLevel = config.wire === 'memberlist' ? LOCAL_GO_LEVEL : null;
-  const delegates = { ...delegatesOf(o.engine.events, goLevel), above: tableAnswers(o.engine) };
-  try {
-    return await Memberlist.start(config, { runtime: o.ports }, delegates);
-  } catch (error) {
-    o.engine.stop();
-    throw error;
   }
 }
 

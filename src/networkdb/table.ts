@@ -95,7 +95,7 @@ export class Table<T> {
    */
   create(key: string, value: T): void {
     const { engine, codec } = this.#parts;
-    engine.create(this.#at(key), encodeValue(codec, value));
+    engine.writer.create(this.#at(key), encodeValue(codec, value));
   }
 
   /**
@@ -105,7 +105,7 @@ export class Table<T> {
    */
   update(key: string, value: T): void {
     const { engine, codec } = this.#parts;
-    engine.update(this.#at(key), encodeValue(codec, value), this.#writers);
+    engine.writer.update(this.#at(key), encodeValue(codec, value), this.#writers);
   }
 
   /**
@@ -117,7 +117,7 @@ export class Table<T> {
    */
   set(key: string, value: T): void {
     const { engine, codec } = this.#parts;
-    engine.set(this.#at(key), encodeValue(codec, value), this.#writers);
+    engine.writer.set(this.#at(key), encodeValue(codec, value), this.#writers);
   }
 
   /**
@@ -127,7 +127,7 @@ export class Table<T> {
    * `ERR_CLOSED`
    */
   delete(key: string): void {
-    this.#parts.engine.delete(this.#at(key), this.#writers);
+    this.#parts.engine.writer.delete(this.#at(key), this.#writers);
   }
 
   /**

@@ -2,16 +2,14 @@ import assert from 'node:assert/strict';
 
 import fc from 'fast-check';
 
-import { DEFAULT_TABLES_OPTIONS } from '../../src/networkdb/index.ts';
 import type { NodeRecord } from '../../src/networkdb/store/nodes.ts';
 import type { Notice } from '../../src/networkdb/reading/change.ts';
-import { Slices } from '../../src/networkdb/store/slices.ts';
 import { FrozenView } from '../../src/networkdb/reading/table-view.ts';
-import { TableState } from '../../src/networkdb/engine/table-state.ts';
+import type { TableState } from '../../src/networkdb/engine/table-state.ts';
 import { SKIPPED, WatchFeed } from '../../src/networkdb/reading/watch-feed.ts';
-import { Counters } from '../../src/runtime/index.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
 import { slow } from '../support/slow.ts';
+import { idleEngine } from '../support/peers/fake-membership.ts';
 
 /*
  * A watch reader must end up with the table's contents, even if it starts late, reads slowly or is
@@ -86,19 +84,7 @@ class Follower {
 
 function stateWithPeers(): { state: TableState; clock: VirtualClock } {
   const clock = new VirtualClock();
-  const slices = new Slices(clock);
-  const base = { localName: 'self', options: DEFAULT_TABLES_OPTIONS, counters: new Counters() };
-  const state = new TableState(
-    { ...base, clock },
-    {
-      participantAdded: () => undefined,
-      retired: () => undefined,
-      limitReached: () => undefined,
-      inSlices: (steps) => {
-        slices.start(steps, () => undefined);
-      },
-    },
-  );
+  const { state } = idleEngine(clock);
   for (const [i, name] of OWNERS.entries()) {
     const address = { host: `10.0.0.${i}`, port: 7946 };
     state.admit({ name, address, metadata: new Uint8Array(0) });

@@ -90,7 +90,7 @@ export class Channel<T> {
     checkFields('channel', options, ['signal']);
     const { engine, codec, network } = this.#parts;
     const channels = engine.channelsOf(network);
-    const { clock } = engine;
+    const { clock } = engine.state;
     const read = (bytes: Uint8Array, from: string): ChannelMessage<T> | typeof SKIPPED => {
       try {
         return { from, message: decodeValue(codec, bytes) };

@@ -1,16 +1,26 @@
-import type { Clock, Logger, Random } from '../../runtime/index.ts';
-import {
-  closedError,
-  silentLogger,
-  StateError,
-  TokenBucket,
-  Waiters,
-} from '../../runtime/index.ts';
-import type { Channels, MessagesLost } from '../channels/channels.ts';
+import { Listeners } from '../../memberlist/index.ts';
+import { closedError, StateError } from '../../runtime/index.ts';
+import { Channels } from '../channels/channels.ts';
+import { Conflicts } from '../events/conflicts.ts';
+import { replay } from '../events/handlers.ts';
+import { Inbound } from '../events/inbound.ts';
+import { EarlyEvents } from '../events/pending-events.ts';
+import { StaleStateRefuter } from '../events/refutations.ts';
+import { Writer } from '../events/writer.ts';
+import { Collisions } from '../go/equal-times.ts';
+import { GoPeers } from '../go/go-peers.ts';
+import { OwnerNotices } from '../go/owner-notices.ts';
+import { Reassertions } from '../go/reassertions.ts';
+import { ClusterGossip } from '../gossip/cluster-gossip.ts';
+import { TableGossip } from '../gossip/gossip.ts';
+import { LargeEventSender } from '../gossip/large-events.ts';
+import { BulkSync } from '../sync/bulk-sync.ts';
+import { TableComparison } from '../sync/comparison.ts';
+import { Reaper } from '../sync/reaper.ts';
+import { Reinstatement } from '../sync/reinstatement.ts';
+import { SyncRounds } from '../sync/sync-rounds.ts';
+import type { NetworkDBEventMap } from './event-map.ts';
 import type { Change, Notice } from '../reading/change.ts';
-import type { WriteConflict } from '../events/conflicts.ts';
-import type { EngineParts, EnginePorts } from './assemble.ts';
-import { buildParts } from './assemble.ts';
 import type { EntryAddress, StoredEntry } from '../store/entries/entry.ts';
 import { isVisible } from '../store/entries/entry.ts';
 import type { SavedEntry } from '../file/log-text.ts';
@@ -19,58 +29,34 @@ import type { RadixRange } from '../store/radix.ts';
 import type { EntryView } from '../reading/table-view.ts';
 import { FrozenView, liveWithin, viewOf } from '../reading/table-view.ts';
 import { MembershipHandler } from '../events/membership-events.ts';
-import type { Membership, MembershipEvents } from '../config/ports.ts';
+import type { Membership } from '../config/ports.ts';
 import type { ForgottenDeletes } from '../store/entries/forgotten-deletes.ts';
 import { checkName, spacesOf } from '../store/names.ts';
 import type { NodeState } from '../store/nodes.ts';
 import type { TablesOptions } from '../config/config.ts';
 import { attachmentRetentionMs } from '../config/config.ts';
-import type { PresenceWatcher } from '../store/presence-watcher.ts';
 import type { TableStats } from './stats.ts';
 import { collectStats } from './stats.ts';
 import type { StoreWatcher } from '../store/store.ts';
 import { ConvergenceMonitor } from '../sync/convergence.ts';
 import type { FlushOptions, FlushResult } from '../sync/flush.ts';
 import { flush } from '../sync/flush.ts';
-import type { TableState } from './table-state.ts';
+import type { EnginePorts } from './table-state.ts';
+import { TableState } from './table-state.ts';
 import type { FeedFilter } from '../reading/watch-feed.ts';
 import type { BatchOptions, WatchFilter, WatchOptions } from '../reading/watch-options.ts';
 import { checkWatch, resolveBatch } from '../reading/watch-options.ts';
 import type { WatchParts } from '../reading/watch.ts';
 import { Watch } from '../reading/watch.ts';
-import type { WritersPolicy } from '../events/writer.ts';
 
 /*
- * One node's tables, as called by the handles and the facade. The rules are in the parts. Nothing
- * here blocks: slow operations finish asynchronously.
+ * Creates the parts of one node's tables around their shared `TableState`, and joins and leaves networks.
+ * The rules are in the parts. Each part calls those created before it directly. The few calls in the other
+ * direction are the callbacks in the constructor.
  */
 
 /** Timeout for announcing a leave. */
 const LEAVE_TIMEOUT_MS = 5_000;
-
-/** At most a few warnings at once, then one a minute. */
-const WARNINGS = { perSecond: 1 / 60, burst: 5 };
-
-/** Callbacks for events other than entry changes. */
-export interface EngineHooks {
-  /** Two nodes wrote a key concurrently. Called once per conflict. */
-  readonly writeConflict?: (conflict: WriteConflict) => void;
-  /** Channel messages to or from this node were lost. */
-  readonly messagesLost?: (loss: MessagesLost) => void;
-  /** Something needs an operator's attention. Rate-limited. */
-  readonly warning?: (warning: TableWarning) => void;
-}
-
-/** A problem that needs an operator's attention. */
-export interface TableWarning {
-  /**
-   * `lamport-jump`: a peer sent an implausibly high time, which was rejected. `limit`: a cap was
-   * reached. Each cap is reported once a minute.
-   */
-  readonly reason: 'lamport-jump' | 'limit';
-  readonly message: string;
-  readonly fields: Readonly<Record<string, unknown>>;
-}
 
 /** How to join a network. */
 export interface JoinNetworkOptions {
@@ -82,95 +68,113 @@ export interface JoinNetworkOptions {
 
 /** The table engine of one node. */
 export class TableEngine {
-  /** Handlers that the membership layer calls. */
-  readonly events: MembershipEvents;
-  /** The source of the `converged` event. @internal */
+  readonly state: TableState;
+  readonly listeners: Listeners<NetworkDBEventMap>;
+  readonly bulkSync: BulkSync;
+  readonly comparison: TableComparison;
   readonly convergence: ConvergenceMonitor;
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly logger: Logger;
-  readonly #membership: Membership;
-  readonly #hooks: EngineHooks;
-  readonly #onListenerThrow: EnginePorts['onListenerThrow'];
-  readonly #warnings: TokenBucket;
-  readonly #parts: EngineParts;
-  readonly #state: TableState;
+  readonly largeEvents: LargeEventSender;
+  readonly gossip: TableGossip;
+  readonly clusterGossip: ClusterGossip;
+  readonly writer: Writer;
+  readonly early: EarlyEvents;
+  readonly refuter: StaleStateRefuter;
+  readonly rewrites: Reassertions;
+  readonly notices: OwnerNotices;
+  readonly collisions: Collisions;
+  readonly conflicts: Conflicts;
+  readonly inbound: Inbound;
+  readonly rounds: SyncRounds;
+  readonly reaper: Reaper;
+  readonly channels: Channels;
+  /** Handlers that the membership layer calls. */
+  readonly events: MembershipHandler;
   /** Pending leave announcements. Each ends by its timeout or when the engine stops. */
   readonly #pendingLeaves = new Set<(isSent: boolean) => void>();
-  readonly #waiters: Waiters;
-  #death: (() => StateError) | null = null;
-  #hasLeft = false;
 
-  constructor(
-    ports: EnginePorts,
-    membership: Membership,
-    options: TablesOptions,
-    hooks: EngineHooks = {},
-  ) {
-    this.clock = ports.clock;
-    this.#waiters = new Waiters(ports.clock);
-    this.random = ports.random;
-    this.logger = ports.logger ?? silentLogger;
-    this.#membership = membership;
-    this.#hooks = hooks;
-    this.#onListenerThrow = ports.onListenerThrow;
-    this.#warnings = new TokenBucket(ports.clock, WARNINGS);
-    const parts = buildParts(ports, membership, options, {
-      conflict: (conflict) => {
-        hooks.writeConflict?.(conflict);
+  constructor(ports: EnginePorts, membership: Membership, options: TablesOptions) {
+    const state = new TableState(ports, membership, options, {
+      participantAdded: (network, node) => {
+        this.gossip.sendSoon();
+        this.largeEvents.participantAdded(network, node);
+        this.rounds.participantAdded(network, node);
       },
-      warn: (reason, fields) => {
-        const message = `tables: ${reason}, a time far ahead of the cluster's was refused`;
-        if (this.#warnings.tryTake()) this.#warn({ reason, message, fields });
-      },
-      limitReached: (message, fields) => {
-        this.#warn({ reason: 'limit', message, fields });
-      },
-      messagesLost: (loss) => {
-        this.#state.counters.add('channels.lost');
-        hooks.messagesLost?.(Object.freeze(loss));
+      retired: () => this.reaper.sweep(),
+    });
+    this.state = state;
+    this.listeners = new Listeners((event, error) => {
+      state.logger.error({ event, error }, 'a listener threw');
+      state.onListenerThrow?.(error);
+    });
+    const { clock, random, slices, pacer } = state;
+    const base = { clock, random, membership, state, slices, pacer };
+    this.bulkSync = new BulkSync(base);
+    this.comparison = new TableComparison({ ...base, bulkSync: this.bulkSync });
+    this.convergence = new ConvergenceMonitor({ ...base, comparison: this.comparison });
+    this.largeEvents = new LargeEventSender(state, this.bulkSync);
+    this.gossip = new TableGossip(state, this.largeEvents);
+    this.clusterGossip = new ClusterGossip(state);
+    this.writer = new Writer(state, this.gossip);
+    this.early = new EarlyEvents(state);
+    this.refuter = new StaleStateRefuter(state, this.writer, this.clusterGossip);
+    this.rewrites = new Reassertions({ ...base, writer: this.writer });
+    this.notices = new OwnerNotices({ ...base, gossip: this.gossip });
+    const { bulkSync, comparison, writer, rewrites, notices } = this;
+    this.collisions = new Collisions({ ...base, writer, rewrites, notices });
+    this.conflicts = new Conflicts((conflict) => {
+      state.counters.add('tables.writeConflicts');
+      this.listeners.emit('writeConflict', conflict);
+    });
+    this.inbound = new Inbound(this);
+    this.rounds = new SyncRounds({
+      ...base,
+      bulkSync,
+      comparison,
+      goPeers: new GoPeers({ ...base, bulkSync }),
+      whenMerged: (run) => this.inbound.whenMerged(run),
+    });
+    const reinstatement = new Reinstatement({
+      state,
+      returned: ({ name }) => {
+        this.rounds.nodeReturned(name);
+        replay(this, this.early.takeAttachments(name));
+        this.bulkSync.nodeJoined(name);
       },
     });
-    this.#parts = parts;
-    this.#state = parts.state;
-    this.convergence = new ConvergenceMonitor({ ...parts, clock: ports.clock });
-    this.events = new MembershipHandler({ ...parts, logger: this.logger });
-  }
-
-  /** Name of this node. */
-  get localName(): string {
-    return this.#state.localName;
+    this.reaper = new Reaper({ ...base, gossip: this.gossip, reinstatement });
+    this.channels = new Channels({
+      ...base,
+      lost: (loss) => {
+        state.counters.add('channels.lost');
+        this.listeners.emit('messagesLost', Object.freeze(loss));
+      },
+    });
+    this.events = new MembershipHandler(this);
   }
 
   /** Starts the periodic tasks. */
   start(): void {
-    this.#checkOpen();
-    this.#parts.gossip.start();
-    this.#parts.rounds.start();
-    this.#parts.reaper.start();
+    this.state.assertOpen();
+    this.gossip.start();
+    this.rounds.start();
+    this.reaper.start();
   }
 
   /** Stops immediately without announcing a leave. Idempotent. */
   stop(): void {
-    if (this.#state.isClosed) return;
-    this.#state.isClosed = true;
-    this.#parts.gossip.stop();
-    this.#parts.oversize.stop();
-    this.#parts.rounds.stop();
-    this.#parts.reaper.stop();
-    this.#parts.early.stop();
-    this.#parts.restartFilter.stop();
-    this.#parts.refuter.stop();
-    this.#parts.rewrites.stop();
-    this.#parts.comparison.stop();
+    if (this.state.isClosed) return;
+    this.state.close();
+    this.gossip.stop();
+    this.largeEvents.stop();
+    this.early.stop();
+    this.rounds.stop();
+    this.reaper.stop();
+    this.rewrites.stop();
+    this.comparison.stop();
     this.convergence.stop();
-    this.#waiters.failAll(closedError());
-    this.#parts.bulkSync.stop();
-    this.#parts.slices.stop();
-    this.#parts.channels.stop(closedError());
-    this.#parts.broadcasts.clear();
-    this.#state.watches.end();
-    for (const finish of [...this.#pendingLeaves]) finish(false);
+    this.bulkSync.stop();
+    this.channels.stop(closedError());
+    for (const finish of this.#pendingLeaves) finish(false);
   }
 
   /**
@@ -179,9 +183,9 @@ export class TableEngine {
    * @throws StateError `ERR_NETWORK_JOINED`, `ERR_NAME_INVALID`, `ERR_CLOSED`
    */
   joinNetwork(network: string, options: JoinNetworkOptions = {}): void {
-    this.#checkOpen();
-    checkName('network', network, this.#state.options.allowSlash);
-    const { attachments, networkClock } = this.#state;
+    this.state.assertOpen();
+    checkName('network', network, this.state.options.allowSlash);
+    const { attachments, networkClock } = this.state;
     if (attachments.joined(network) !== undefined) {
       throw new StateError('ERR_NETWORK_JOINED', `network ${network} is already joined`, {
         network,
@@ -197,11 +201,9 @@ export class TableEngine {
       hasMetPeers: false,
     };
     attachments.setOwn(own);
-    this.#parts.broadcasts.openNetwork(network);
-    this.#state.joinNetwork(network);
-    this.#parts.publisher.networkEvent('join', network, time);
-    this.#state.checkOwnNetworks();
-    this.#parts.rounds.joinSync(network, options.signal, (reason) => {
+    this.state.joinNetwork(network);
+    this.clusterGossip.announceNetwork('join', network, time);
+    this.rounds.joinSync(network, options.signal, (reason) => {
       own.isSynced = true;
       options.done?.(reason);
     });
@@ -214,43 +216,19 @@ export class TableEngine {
    * @throws StateError `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
    */
   leaveNetwork(network: string): void {
-    this.#checkOpen();
-    const own = this.#state.attachments.requireJoined(network);
-    const time = this.#state.networkClock.increment();
-    this.#state.attachments.stampOwn(own, time, true);
-    own.expiresAt = this.#state.countdown.after(attachmentRetentionMs(this.#state.options));
-    this.#parts.slices.start(this.#state.leaveNetwork(network), () => undefined);
-    this.#parts.publisher.networkEvent('leave', network, time);
-  }
-
-  /** Writes a key that does not exist. See {@link Writer.create} for errors. */
-  create(address: EntryAddress, value: Uint8Array): void {
-    this.#checkWritable();
-    this.#parts.writer.create(address, value);
-  }
-
-  /** Writes a key that exists. See {@link Writer.update} for errors. */
-  update(address: EntryAddress, value: Uint8Array, writers: WritersPolicy = 'any'): void {
-    this.#checkWritable();
-    this.#parts.writer.update(address, value, writers);
-  }
-
-  /** Writes a key. See {@link Writer.set} for errors. */
-  set(address: EntryAddress, value: Uint8Array, writers: WritersPolicy = 'any'): void {
-    this.#checkWritable();
-    this.#parts.writer.set(address, value, writers);
-  }
-
-  /** Deletes a key. See {@link Writer.delete} for errors. */
-  delete(address: EntryAddress, writers: WritersPolicy = 'any'): void {
-    this.#checkWritable();
-    this.#parts.writer.delete(address, writers);
+    this.state.assertOpen();
+    const own = this.state.attachments.requireJoined(network);
+    const time = this.state.networkClock.increment();
+    this.state.attachments.stampOwn(own, time, true);
+    own.expiresAt = this.state.countdown.after(attachmentRetentionMs(this.state.options));
+    this.state.slices.start(this.state.leaveNetwork(network), () => undefined);
+    this.clusterGossip.announceNetwork('leave', network, time);
   }
 
   /** Returns a key's visible entry, or undefined. */
   get(address: EntryAddress): EntryView | undefined {
-    this.#checkOpen();
-    const entry = this.#state.store.get(address.network, address.table, address.key);
+    this.state.assertOpen();
+    const entry = this.state.store.get(address.network, address.table, address.key);
     return isVisible(entry) ? viewOf(entry) : undefined;
   }
 
@@ -261,23 +239,23 @@ export class TableEngine {
 
   /** Returns this node's entries in a table. Scans only this node's entries in the network. */
   ownEntries(network: string, table: string, range: RadixRange = {}): readonly EntryView[] {
-    this.#checkOpen();
-    const own = this.#state.store.findGroup(network, this.localName);
+    this.state.assertOpen();
+    const own = this.state.store.findGroup(network, this.state.localName);
     return liveWithin(own, table, range).map(viewOf);
   }
 
   /** Counts a table's visible entries. Linear in the number of owners in the network. */
   tableSize(network: string, table: string): number {
-    this.#checkOpen();
-    return this.#state.store.visibleCount(network, table);
+    this.state.assertOpen();
+    return this.state.store.visibleCount(network, table);
   }
 
   /** Counts the visible entries in each table of a network, sorted by name. */
   tables(network: string): ReadonlyMap<string, number> {
-    this.#checkOpen();
+    this.state.assertOpen();
     const tables = new Map<string, number>();
     for (const space of spacesOf(network)) {
-      for (const [table, count] of this.#state.store.visibleCounts(space)) {
+      for (const [table, count] of this.state.store.visibleCounts(space)) {
         if (count > 0) tables.set(table, (tables.get(table) ?? 0) + count);
       }
     }
@@ -286,13 +264,13 @@ export class TableEngine {
 
   /** Whether a table has visible entries. Also works after closing. */
   hasEntries(network: string, table: string): boolean {
-    return this.#state.store.visibleCount(network, table) > 0;
+    return this.state.store.visibleCount(network, table) > 0;
   }
 
   /** Returns a snapshot of a table's visible entries that stays valid indefinitely. */
   freeze(network: string, table: string): FrozenView {
-    this.#checkOpen();
-    return new FrozenView(this.#state.store, network, table);
+    this.state.assertOpen();
+    return new FrozenView(this.state.store, network, table);
   }
 
   /** Watches entries; see {@link Watch}. */
@@ -326,36 +304,36 @@ export class TableEngine {
 
   /** Names of the active nodes on a network, ourselves included, in byte order. */
   peers(network: string): readonly string[] {
-    this.#checkOpen();
-    return this.#state.attachments.participants(network);
+    this.state.assertOpen();
+    return this.state.attachments.participants(network);
   }
 
   /** Names of the networks that we are on, in byte order. */
   networks(): readonly string[] {
-    this.#checkOpen();
-    return this.#state.attachments.joinedNetworks();
+    this.state.assertOpen();
+    return this.state.attachments.joinedNetworks();
   }
 
   /** Names of the networks that any active node is on, in byte order. */
   knownNetworks(): readonly string[] {
-    this.#checkOpen();
-    return this.#state.attachments.populatedNetworks();
+    this.state.assertOpen();
+    return this.state.attachments.populatedNetworks();
   }
 
   /** Names of the nodes in a state, in byte order. */
   nodes(state: NodeState): readonly string[] {
-    this.#checkOpen();
-    return this.#state.nodes.names(state);
+    this.state.assertOpen();
+    return this.state.nodes.names(state);
   }
 
   /** Counts a value that a table's codec could not decode, and calls the listener if there is one. */
   noteUnreadable<U>(unreadable: U, listener: ((unreadable: U) => void) | undefined): void {
-    this.#state.counters.add('tables.unreadable');
+    this.state.counters.add('tables.unreadable');
     try {
       listener?.(unreadable);
     } catch (error) {
-      this.logger.error({ error }, 'tables: a listener of unreadable values threw');
-      this.#onListenerThrow?.(error);
+      this.state.logger.error({ error }, 'tables: a listener of unreadable values threw');
+      this.state.onListenerThrow?.(error);
     }
   }
 
@@ -365,53 +343,32 @@ export class TableEngine {
    * @throws StateError `ERR_NETWORK_NOT_JOINED`, `ERR_LEFT`, `ERR_CLOSED`
    */
   channelsOf(network: string): Channels {
-    this.#checkWritable();
-    this.#state.attachments.requireJoined(network);
-    return this.#parts.channels;
+    this.state.assertWritable();
+    this.state.attachments.requireJoined(network);
+    return this.channels;
   }
 
   /** Waits until peers have this node's writes to a network. See {@link flush} for errors. */
   async flush(network: string, options: FlushOptions): Promise<FlushResult> {
-    this.#checkOpen();
-    const { clock } = this;
-    return flush({ ...this.#parts, clock, waiters: this.#waiters }, network, options);
-  }
-
-  /** Waits up to one second for channel messages to be delivered. */
-  async channelsDrained(): Promise<void> {
-    return this.#parts.channels.drained();
+    this.state.assertOpen();
+    const { comparison, state } = this;
+    return flush(
+      { state, comparison, clock: state.clock, waiters: state.waiters },
+      network,
+      options,
+    );
   }
 
   /** Counts a message that a channel's codec could not read. */
   noteUnreadableMessage(fields: Readonly<Record<string, unknown>>): void {
-    this.#state.counters.add('channels.unreadable');
-    this.logger.warn(fields, 'channels: a message could not be read');
-  }
-
-  /** Whether a node is suspected of failure and can still refute it. */
-  isSuspect(node: string): boolean {
-    return this.#membership.isSuspect(node);
-  }
-
-  /** Warns that a feature built on the tables has reached a limit. */
-  warnOfLimit(message: string, fields: Readonly<Record<string, unknown>>): void {
-    if (this.#warnings.tryTake()) this.#warn({ reason: 'limit', message, fields });
-  }
-
-  /** Suspends corrections while another process uses our name. */
-  setNameConflict(isOpen: boolean): void {
-    this.#parts.refuter.setSuspended(isOpen);
-  }
-
-  /** Delays corrections until the membership layer knows whether another process uses our name. */
-  holdCorrections(durationMs: number): void {
-    this.#parts.refuter.hold(durationMs);
+    this.state.counters.add('channels.unreadable');
+    this.state.logger.warn(fields, 'channels: a message could not be read');
   }
 
   /** Announces this node to the cluster. This only advances the peers' clocks. */
   announceJoin(): void {
-    this.#checkOpen();
-    this.#parts.publisher.nodeEvent('join', this.#state.networkClock.increment());
+    this.state.assertOpen();
+    this.clusterGossip.announceNode('join', this.state.networkClock.increment());
   }
 
   /**
@@ -421,11 +378,11 @@ export class TableEngine {
    * the engine stopped
    */
   announceLeave(done: (isSent: boolean) => void): void {
-    this.#checkOpen();
-    this.#hasLeft = true;
-    const time = this.#state.networkClock.increment();
-    this.#state.nodes.watcher?.leaving(time);
-    if (this.#state.nodes.activeCount <= 1) {
+    this.state.assertOpen();
+    this.state.hasLeft = true;
+    const time = this.state.networkClock.increment();
+    this.state.nodes.watcher?.leaving(time);
+    if (this.state.nodes.activeCount <= 1) {
       done(true);
       return;
     }
@@ -435,45 +392,40 @@ export class TableEngine {
       done(isSent);
     };
     this.#pendingLeaves.add(finish);
-    const timer = this.clock.schedule(LEAVE_TIMEOUT_MS, () => {
+    const timer = this.state.clock.schedule(LEAVE_TIMEOUT_MS, () => {
       finish(false);
     });
-    this.#parts.publisher.nodeEvent('leave', time, () => {
+    this.clusterGossip.announceNode('leave', time, () => {
       finish(true);
     });
   }
 
   /** Restores an entry from the file. Call before joining any network. */
   restore(saved: SavedEntry): void {
-    this.#state.restore(saved);
+    this.state.restore(saved);
   }
 
   /** The record of permanent tombstones that were evicted at the limit. */
   get forgottenDeletes(): ForgottenDeletes {
-    return this.#state.forgotten;
+    return this.state.forgotten;
   }
 
   /** Returns a snapshot of all network-owned entries, including tombstones. */
   lastingEntries(): Iterable<StoredEntry> {
-    return this.#state.store.lastingEntries();
+    return this.state.store.lastingEntries();
   }
 
   /** Adds a watcher after the existing ones. It receives the restored entries first, then every change. */
   watchStore(watcher: StoreWatcher): void {
-    const { store } = this.#state;
+    const { store } = this.state;
     watcher.attached?.(store);
     for (const entry of store.lastingEntries()) watcher.stored(entry, true, store.occupied);
     store.watcher = store.watcher === null ? watcher : bothOf(store.watcher, watcher);
   }
 
-  /** Reports the current nodes and attachments to the watcher, then every change. @internal */
-  watchPresence(watcher: PresenceWatcher): void {
-    this.#state.watchPresence(watcher);
-  }
-
   /** Sizes and counters, as a plain object. */
   stats(): TableStats {
-    return collectStats(this.#parts);
+    return collectStats(this, this.largeEvents);
   }
 
   #watchParts<C>(
@@ -481,32 +433,17 @@ export class TableEngine {
     options: WatchOptions,
     map: (notice: Notice) => C | null,
   ): WatchParts<C> {
-    this.#checkOpen();
+    this.state.assertOpen();
     checkWatch(filter, options);
-    const source = this.#state.watches;
+    const source = this.state.watches;
     return { source, filter: { hasNodes: false, ...filter }, options, map };
-  }
-
-  #warn(warning: TableWarning): void {
-    this.#hooks.warning?.(Object.freeze(warning));
-  }
-
-  /** A write after leaving would reach no peer. */
-  #checkWritable(): void {
-    this.#checkOpen();
-    if (this.#hasLeft) throw new StateError('ERR_LEFT', 'this node has left its cluster');
   }
 
   /** Marks the simulated process as dead: every later call throws and has no effect. @internal */
   abandon(death: () => StateError): void {
-    this.#death = death;
-    this.#parts.channels.abandon(death());
-    this.#waiters.abandonAll(death());
-  }
-
-  #checkOpen(): void {
-    if (this.#death !== null) throw this.#death();
-    if (this.#state.isClosed) throw closedError();
+    this.state.death = death;
+    this.channels.abandon(death());
+    this.state.waiters.abandonAll(death());
   }
 }
 

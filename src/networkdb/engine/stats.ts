@@ -1,16 +1,10 @@
 import type { LimitUse } from '../../memberlist/index.ts';
-import type { Broadcasts } from '../gossip/broadcasts.ts';
-import type { BulkSync } from '../sync/bulk-sync.ts';
-import type { EarlyEvents } from '../events/pending-events.ts';
-import type { Inbound } from '../events/inbound.ts';
+import type { EngineParts } from '../events/membership-events.ts';
 import type { LargeEventSender } from '../gossip/large-events.ts';
-import type { TableComparison } from '../sync/comparison.ts';
 import type { MemberLag } from '../sync/lag.ts';
 import type { PeerSyncStats } from '../sync/sync-stats.ts';
-import type { Reassertions } from '../go/reassertions.ts';
 import type { TableLimits } from '../config/config.ts';
-import type { SliceCounts, Slices } from '../store/slices.ts';
-import type { TableState } from './table-state.ts';
+import type { SliceCounts } from '../store/slices.ts';
 
 /** Sizes and counters of the tables of one node. */
 export interface TableStats {
@@ -65,66 +59,30 @@ export interface NetworkStats {
   readonly relay: number;
 }
 
-/** Where the figures come from. */
-export interface StatsSources {
-  readonly state: TableState;
-  readonly broadcasts: Broadcasts;
-  readonly oversize: LargeEventSender;
-  readonly early: EarlyEvents;
-  readonly rewrites: Reassertions;
-  readonly inbound: Inbound;
-  readonly bulkSync: BulkSync;
-  readonly comparison: TableComparison;
-  readonly slices: Slices;
-}
-
 /** Reads all figures at once. */
-export function collectStats(sources: StatsSources): TableStats {
-  const { state, broadcasts } = sources;
-  const networks = Object.fromEntries(
-    state.attachments.joinedNetworks().map((network) => [
-      network,
-      {
-        entries: state.store.sizeOf(network),
-        peers: state.attachments.participantCount(network),
-        own: broadcasts.tableLength(network, 'own'),
-        relay: broadcasts.tableLength(network, 'relay'),
-      },
-    ]),
-  );
-  return {
-    ...state.store.counts(),
-    limits: limitsOf(sources),
-    networks,
-    nodes: {
-      active: state.nodes.activeCount,
-      failed: state.nodes.failedCount,
-      left: state.nodes.size - state.nodes.activeCount - state.nodes.failedCount,
-    },
-    queued: { ...broadcasts.lengths(), oversize: sources.oversize.length },
-    earlyEvents: sources.early.size,
-    waitingRewrites: sources.rewrites.waitingCount,
-    watchers: state.watches.size,
-    waitingBytes: sources.inbound.waitingBytes,
-    pendingSyncs: sources.bulkSync.pendingCount,
-    peerSyncs: sources.bulkSync.peerSyncs.snapshot(),
-    lag: sources.comparison.lag.snapshot(),
-    slices: sources.slices.counts(),
-    clocks: { table: state.tableClock.time, network: state.networkClock.time },
-    counters: state.counters.snapshot(),
-  };
-}
-
-function limitsOf(sources: StatsSources): TableStats['limits'] {
-  const { state, broadcasts, bulkSync, early, inbound, oversize } = sources;
+export function collectStats(parts: EngineParts, largeEvents: LargeEventSender): TableStats {
+  const { state, bulkSync, clusterGossip, early, gossip, inbound } = parts;
   const { attachments, nodes, store } = state;
+  const queued = { own: 0, relay: 0, cluster: clusterGossip.length, oversize: largeEvents.length };
+  let longestQueue = Math.max(clusterGossip.networkEvents.length, clusterGossip.nodeEvents.length);
+  for (const queue of gossip.queues.values()) {
+    queued.own += queue.lists.own.length;
+    queued.relay += queue.relayLength;
+    longestQueue = Math.max(longestQueue, queue.longest);
+  }
+  const statsOf = (network: string): NetworkStats => ({
+    entries: store.sizeOf(network),
+    peers: attachments.participantCount(network),
+    own: gossip.queues.get(network)?.lists.own.length ?? 0,
+    relay: gossip.queues.get(network)?.relayLength ?? 0,
+  });
   const used: Readonly<Record<CountedLimit, number>> = {
     maxEntries: store.occupied,
     maxTombstones: store.tombstoneCount,
     maxNetworks: attachments.peerNetworkCount,
     maxNetworksPerNode: Math.max(attachments.joinedCount, attachments.mostNetworks()),
     maxNodes: nodes.size,
-    maxQueuedEvents: Math.max(broadcasts.longest(), oversize.length),
+    maxQueuedEvents: Math.max(longestQueue, largeEvents.length),
     maxEarlyEventsPerOwner: early.mostOfOneNode(),
     maxEarlyEvents: early.size,
     maxWaitingBytes: inbound.waitingBytes,
@@ -133,5 +91,22 @@ function limitsOf(sources: StatsSources): TableStats['limits'] {
   const { limits } = state.options;
   const entries = Object.entries(used) as [CountedLimit, number][];
   const uses = entries.map(([name, count]) => [name, { used: count, allowed: limits[name] }]);
-  return Object.fromEntries(uses) as TableStats['limits'];
+  const { activeCount: active, failedCount: failed } = nodes;
+  return {
+    ...store.counts(),
+    limits: Object.fromEntries(uses) as TableStats['limits'],
+    networks: Object.fromEntries(attachments.joinedNetworks().map((name) => [name, statsOf(name)])),
+    nodes: { active, failed, left: nodes.size - active - failed },
+    queued,
+    earlyEvents: early.size,
+    waitingRewrites: parts.rewrites.waitingCount,
+    watchers: state.watches.size,
+    waitingBytes: inbound.waitingBytes,
+    pendingSyncs: bulkSync.pendingCount,
+    peerSyncs: bulkSync.peerSyncs.snapshot(),
+    lag: parts.comparison.lag.snapshot(),
+    slices: state.slices.counts(),
+    clocks: { table: state.tableClock.time, network: state.networkClock.time },
+    counters: state.counters.snapshot(),
+  };
 }

@@ -1,5 +1,16 @@
-import type { Clock, Counters } from '../../runtime/index.ts';
-import { sameAddress } from '../../runtime/index.ts';
+import type { WarningCode } from '../../memberlist/index.ts';
+import type { Clock, LogFields, Logger, Random, Timer } from '../../runtime/index.ts';
+import {
+  closedError,
+  Counters,
+  sameAddress,
+  silentLogger,
+  StateError,
+  TokenBucket,
+  Waiters,
+} from '../../runtime/index.ts';
+import type { Membership } from '../config/ports.ts';
+import { TablePacing } from '../gossip/table-pacing.ts';
 import type { Attachment } from '../store/attachments.ts';
 import { Attachments } from '../store/attachments.ts';
 import { featuresOf } from '../store/capabilities.ts';
@@ -13,7 +24,6 @@ import type {
 } from '../store/entries/entry.ts';
 import { compareVersions, isVisible } from '../store/entries/entry.ts';
 import type { SavedEntry } from '../file/log-text.ts';
-import type { LimitReached } from '../store/limits.ts';
 import { LimitWarnings } from '../store/limits.ts';
 import { LamportClock, startOfClocks } from '../store/lamport.ts';
 import type { NodeRecord } from '../store/nodes.ts';
@@ -24,13 +34,16 @@ import type { PresenceWatcher } from '../store/presence-watcher.ts';
 import { compareBytes } from '../store/order.ts';
 import { ForgottenDeletes } from '../store/entries/forgotten-deletes.ts';
 import { isLasting, lastingExpiry, spaceOf } from '../store/names.ts';
+import { Slices } from '../store/slices.ts';
+import type { FrozenTable } from '../store/store.ts';
 import { EntryStore } from '../store/store.ts';
 import type { Origin } from '../reading/watch-hub.ts';
 import { WatchHub } from '../reading/watch-hub.ts';
 
 /*
- * The whole state of the tables, and the changes that touch more than one part of it. Each method here
- * is one atomic step: nodes, attachments, participants, entries and watchers agree before and after.
+ * The context that all parts of the table layer share: ports, timers and the whole state. It also makes the
+ * changes that touch more than one part of the state. Each is one atomic step: nodes, attachments,
+ * participants, entries and watchers agree before and after.
  *
  *   owner fails     entries hidden, kept for the retention of a tombstone; not a participant
  *   owner returns   entries visible again, participant where it is attached
@@ -46,35 +59,67 @@ import { WatchHub } from '../reading/watch-hub.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
+/** At most a few warnings at once, then one a minute. */
+const WARNINGS = { perSecond: 1 / 60, burst: 5 };
+
+/** How long the entries of a restarted node's previous process are remembered. */
+const FORMER_ENTRIES_MS = 10_000;
+
+/** Why an inbound event or message was dropped. */
+export type DropReason =
+  | 'malformed'
+  | 'type'
+  | 'kind'
+  | 'name'
+  | 'value'
+  | 'time'
+  | 'nodeUnknown'
+  | 'notAttached'
+  | 'ownerUnknown'
+  | 'ownerLeaving'
+  | 'stale'
+  | 'limit'
+  | 'waiting'
+  | 'depth';
+
+/** Ports of the engine. */
+export interface EnginePorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger?: Logger;
+  /** Receives errors thrown by listeners. */
+  readonly onListenerThrow?: ((error: unknown) => void) | undefined;
+}
+
 /** Callbacks from the state to the rest of the engine. */
 export interface StateHooks {
   /** A node has become a participant of a network. */
   participantAdded(network: string, node: string): void;
   /** There are entries to sweep. */
   retired(): void;
-  /** Runs the first slice of a job immediately and the rest in later event loop turns. */
-  inSlices(steps: Iterator<number, void>): void;
-  readonly limitReached: LimitReached;
 }
 
-/** Dependencies of {@link TableState}. */
-export interface StateBase {
-  readonly localName: string;
-  readonly options: TablesOptions;
-  readonly counters: Counters;
-  readonly clock: Clock;
-}
-
-/** State of the tables. */
+/** The shared context of one node's tables. */
 export class TableState {
   readonly localName: string;
   readonly options: TablesOptions;
-  readonly counters: Counters;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly onListenerThrow: EnginePorts['onListenerThrow'];
+  readonly membership: Membership;
+  readonly slices: Slices;
+  readonly waiters: Waiters;
+  readonly pacer: TablePacing;
+  readonly counters: Counters = new Counters();
   readonly store: EntryStore = new EntryStore();
   readonly attachments: Attachments = new Attachments();
   readonly nodes: NodeTable = new NodeTable();
   readonly countdown: Countdown = new Countdown();
   readonly forgotten: ForgottenDeletes = new ForgottenDeletes();
+  /** By owner: a snapshot of the entries that its recent restart dropped. */
+  readonly formerEntries: Map<string, { tables: readonly FrozenTable[]; expiry: Timer }> =
+    new Map();
   /** Orders attachments and node events. */
   readonly networkClock: LamportClock;
   /** Orders writes to tables. */
@@ -84,27 +129,97 @@ export class TableState {
   readonly limits: LimitWarnings;
   /** Whether the engine has stopped. */
   isClosed = false;
+  /** Whether this node has announced that it leaves the cluster. */
+  hasLeft = false;
+  /** Once the simulated process is dead, creates the error that every call throws. */
+  death: (() => StateError) | null = null;
   readonly #hooks: StateHooks;
+  readonly #timers = new Set<Timer>();
+  readonly #warnings: TokenBucket;
 
-  constructor(base: StateBase, hooks: StateHooks) {
-    const { localName, options, counters, clock } = base;
+  constructor(
+    ports: EnginePorts,
+    membership: Membership,
+    options: TablesOptions,
+    hooks: StateHooks,
+  ) {
+    const { clock } = ports;
+    const { localName } = membership;
     this.localName = localName;
     this.options = options;
-    this.counters = counters;
+    this.clock = clock;
+    this.random = ports.random;
+    this.logger = ports.logger ?? silentLogger;
+    this.onListenerThrow = ports.onListenerThrow;
+    this.membership = membership;
+    this.slices = new Slices(clock);
+    this.waiters = new Waiters(clock);
+    this.pacer = new TablePacing(clock, options.maxBytesPerSecond, (peer) =>
+      this.nodes.isForeign(peer),
+    );
+    this.#warnings = new TokenBucket(clock, WARNINGS);
     const start = startOfClocks(clock);
     this.networkClock = new LamportClock(start);
     this.tableClock = new LamportClock(start);
     this.#hooks = hooks;
-    this.limits = new LimitWarnings(clock, options.limits, hooks.limitReached);
+    this.limits = new LimitWarnings(clock, options.limits, (message, fields) => {
+      membership.warn('WARN_LIMIT', message, fields);
+    });
     this.watches = new WatchHub({
       localName,
       clock,
       store: this.store,
       nodes: this.nodes,
       inSlices: (steps) => {
-        hooks.inSlices(steps);
+        this.slices.start(steps, () => undefined);
       },
     });
+  }
+
+  /** Schedules a task that never runs after closing. */
+  after(delayMs: number, run: () => void): Timer {
+    const timer = this.clock.schedule(delayMs, () => {
+      this.#timers.delete(timer);
+      run();
+    });
+    if (this.isClosed) timer.cancel();
+    else this.#timers.add(timer);
+    const cancel = (): void => {
+      if (this.#timers.delete(timer)) timer.cancel();
+    };
+    return { cancel };
+  }
+
+  /** Ends all timers, sliced jobs, waits and watches. */
+  close(): void {
+    this.isClosed = true;
+    for (const timer of this.#timers) timer.cancel();
+    this.#timers.clear();
+    this.slices.stop();
+    this.waiters.failAll(closedError());
+    this.watches.end();
+  }
+
+  /** @throws StateError `ERR_CLOSED` */
+  assertOpen(): void {
+    if (this.death !== null) throw this.death();
+    if (this.isClosed) throw closedError();
+  }
+
+  /** A write after leaving would reach no peer. @throws StateError `ERR_LEFT`, `ERR_CLOSED` */
+  assertWritable(): void {
+    this.assertOpen();
+    if (this.hasLeft) throw new StateError('ERR_LEFT', 'this node has left its cluster');
+  }
+
+  /** Counts a dropped event or message. */
+  drop(reason: DropReason): void {
+    this.counters.add(`tables.dropped.${reason}`);
+  }
+
+  /** Warns the operator, at a limited rate. */
+  warn(code: WarningCode, message: string, fields: LogFields): void {
+    if (this.#warnings.tryTake()) this.membership.warn(code, message, fields);
   }
 
   /**
@@ -135,13 +250,6 @@ export class TableState {
     // Network-owned entries never count as local.
     const reported = isLasting(network) ? 'remote' : origin;
     this.watches.notifyWrite(previous, isVisible(entry) ? entry : undefined, reported);
-  }
-
-  /** Reaper time at which a tombstone created now expires. @param time - its Lamport time */
-  tombstoneExpiry(network: string, time: number): number {
-    return isLasting(network)
-      ? lastingExpiry(time)
-      : this.countdown.after(this.options.reapEntryMs);
   }
 
   /** Restores a saved entry unless a newer one exists. It stays hidden until we join its network. */
@@ -235,12 +343,17 @@ export class TableState {
       this.attachments.removeParticipant(network, name);
       this.attachments.dropPeer(name, network);
     }
-    this.forgetEntries(name);
+    for (const group of this.store.groupsOfOwner(name)) this.#retire(group);
   }
 
-  /** Drops all entries of a node. */
-  forgetEntries(name: string): void {
+  /** Drops the entries of a restarted node's previous process. */
+  restart(name: string): void {
+    const tables = this.store.groupsOfOwner(name).flatMap((group) => this.store.snapshot(group));
     for (const group of this.store.groupsOfOwner(name)) this.#retire(group);
+    if (tables.length === 0) return;
+    this.formerEntries.get(name)?.expiry.cancel();
+    const expiry = this.after(FORMER_ENTRIES_MS, () => this.formerEntries.delete(name));
+    this.formerEntries.set(name, { tables, expiry });
   }
 
   /** A peer has joined a network, or its attachment there is newer than we knew. */
@@ -278,10 +391,7 @@ export class TableState {
   joinNetwork(network: string): void {
     this.addParticipant(network, this.localName);
     for (const group of this.store.groupsOf(spaceOf(network, 'network'))) this.#show(group);
-  }
-
-  /** Warns if this node is on more networks than its peers will accept. */
-  checkOwnNetworks(): void {
+    // Warn if this node is on more networks than its peers will accept.
     const networks = this.attachments.joinedCount;
     if (networks <= this.options.limits.maxNetworksPerNode) return;
     this.limits.reached('maxNetworksPerNode', { node: this.localName, networks });

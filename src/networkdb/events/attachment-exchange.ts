@@ -13,7 +13,7 @@ import type { Attachment } from '../store/attachments.ts';
 import { bucketOf, SUM_BUCKETS } from '../store/attachments.ts';
 import { addSum, encodeSum, noSum } from '../store/entries/sums.ts';
 import type { HandlerParts } from './handlers.ts';
-import { drop, handleNetworkEvent, handleNodeEvent } from './handlers.ts';
+import { handleNetworkEvent, handleNodeEvent } from './handlers.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
@@ -112,7 +112,7 @@ export function* mergePushPull(parts: HandlerParts, bytes: Uint8Array): Generato
   const { state } = parts;
   const { type, data } = decodeGossip(bytes);
   if (type !== GOSSIP_TYPE.pushPull) {
-    drop(state, 'type');
+    state.drop('type');
     return;
   }
   const changed = new Set<string>();

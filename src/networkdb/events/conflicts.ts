@@ -1,6 +1,5 @@
 import type { EntryAddress, EntryVersion } from '../store/entries/entry.ts';
-import { placeKey, tupleKey } from '../gossip/broadcasts.ts';
-import { networkOf } from '../store/names.ts';
+import { networkOf, placeKey, tupleKey } from '../store/names.ts';
 
 /*
  * Two nodes can write the same key at the same Lamport time. All nodes pick the same winner. The other

@@ -1,12 +1,14 @@
-import type { NetworkEvent, NodeEvent, TableEventReader } from '../../codec/index.ts';
-import { encodeNetworkEvent } from '../../codec/index.ts';
+import type { NetworkEvent, NodeEvent } from '../../codec/index.ts';
+import { decodeNetworkEvent, encodeNetworkEvent, TableEventReader } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { Collisions } from '../go/equal-times.ts';
 import type { Conflicts } from './conflicts.ts';
 import type { EarlyEvent, EarlyEvents } from './pending-events.ts';
-import type { EntryAddress, EntryVersion, StoredEntry } from '../store/entries/entry.ts';
+import type { EntryVersion, StoredEntry } from '../store/entries/entry.ts';
 import { compareVersions } from '../store/entries/entry.ts';
-import type { EventPath, Publisher } from '../gossip/publisher.ts';
+import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
+import type { EventPath, TableGossip } from '../gossip/gossip.ts';
+import type { Writer } from './writer.ts';
 import type { StaleStateRefuter } from './refutations.ts';
 import type { LamportClock } from '../store/lamport.ts';
 import { isLasting, isValidName, lastingExpiry, networkOf } from '../store/names.ts';
@@ -15,50 +17,46 @@ import type { OwnerNotices } from '../go/owner-notices.ts';
 import type { Reassertions } from '../go/reassertions.ts';
 import { handleUnknownOwner } from './unknown-owners.ts';
 import type { TableComparison } from '../sync/comparison.ts';
-import type { TableState } from '../engine/table-state.ts';
+import type { DropReason, TableState } from '../engine/table-state.ts';
 
 /*
  * Synchronous handlers for cluster events. Events may be reordered, duplicated, late or forged.
  * Handlers never throw: they drop stale or invalid events and count them by reason.
  */
 
-/** Why an inbound event or message was dropped. */
-export type DropReason =
-  | 'malformed'
-  | 'type'
-  | 'kind'
-  | 'name'
-  | 'value'
-  | 'time'
-  | 'nodeUnknown'
-  | 'notAttached'
-  | 'ownerUnknown'
-  | 'ownerLeaving'
-  | 'stale'
-  | 'limit'
-  | 'waiting'
-  | 'depth';
-
-/** Dependencies of the handlers. */
+/** The parts of the engine that the handlers use. */
 export interface HandlerParts {
   readonly state: TableState;
-  readonly publisher: Publisher;
+  readonly gossip: TableGossip;
+  readonly clusterGossip: ClusterGossip;
+  readonly writer: Writer;
   readonly early: EarlyEvents;
   readonly refuter: StaleStateRefuter;
   readonly conflicts: Conflicts;
   readonly collisions: Collisions;
   readonly rewrites: Reassertions;
   readonly notices: OwnerNotices;
-  readonly comparison: Pick<TableComparison, 'standsAbove'>;
-  /** Replays buffered events in order, as gossip. */
-  readonly replay: (events: readonly EarlyEvent[]) => void;
-  /** Reports a problem to the operator. */
-  readonly warn: (reason: 'lamport-jump', fields: Readonly<Record<string, unknown>>) => void;
+  readonly comparison: TableComparison;
 }
 
-/** Counts a dropped event or message. */
-export function drop(state: TableState, reason: DropReason): void {
-  state.counters.add(`tables.dropped.${reason}`);
+/** How an event arrived. */
+export interface Source {
+  readonly path: EventPath;
+  /** The sender's address, for a packet. */
+  readonly from?: Address | undefined;
+  /** The sender's name, for a bulk sync. */
+  readonly sender?: string;
+}
+
+type Write = TableEventReader & EntryVersion;
+
+/** Handles buffered events in order, as gossip. */
+export function replay(parts: HandlerParts, events: readonly EarlyEvent[]): void {
+  const path = 'gossip';
+  for (const { kind, inner } of events) {
+    if (kind === 'network') handleNetworkEvent(parts, decodeNetworkEvent(inner), inner, path);
+    else handleTableEvent(parts, new TableEventReader().read(inner, 0, inner.length), { path });
+  }
 }
 
 /**
@@ -67,17 +65,19 @@ export function drop(state: TableState, reason: DropReason): void {
  * @remarks networkdb: node event. A join only advances clocks, since the membership layer tracks liveness.
  */
 export function handleNodeEvent(parts: HandlerParts, event: NodeEvent, inner: Uint8Array): void {
-  const { state, publisher } = parts;
-  if (event.kind === 'invalid') return drop(state, 'kind');
-  const time = witnessed(parts, state.networkClock, event.time, event.node);
-  if (time === null || event.node === state.localName) return;
-  const record = state.nodes.get(event.node);
-  if (record === undefined) return drop(state, 'nodeUnknown');
-  if (record.time >= time) return drop(state, 'stale');
+  const { state, clusterGossip } = parts;
+  if (event.kind === 'invalid') return state.drop('kind');
+  const { node, time } = event;
+  if (!isPlausible(state, state.networkClock, time, node)) return;
+  state.networkClock.witness(time);
+  if (node === state.localName) return;
+  const record = state.nodes.get(node);
+  if (record === undefined) return state.drop('nodeUnknown');
+  if (record.time >= time) return state.drop('stale');
   record.time = time;
   if (record.state !== 'active' || event.kind === 'join') return;
   state.depart(record);
-  publisher.relayNodeEvent(inner);
+  clusterGossip.relayNodeEvent(inner);
 }
 
 /**
@@ -91,30 +91,30 @@ export function handleNetworkEvent(
   inner: Uint8Array,
   path: EventPath,
 ): void {
-  const { state, early, publisher } = parts;
-  const { node, network, kind } = event;
-  if (kind === 'invalid') return drop(state, 'kind');
-  if (!isValidName('network', network)) return drop(state, 'name');
-  const time = witnessed(parts, state.networkClock, event.time, node);
-  if (time === null) return;
+  const { state, early, clusterGossip } = parts;
+  const { node, network, kind, time } = event;
+  if (kind === 'invalid') return state.drop('kind');
+  if (!isValidName('network', network)) return state.drop('name');
+  if (!isPlausible(state, state.networkClock, time, node)) return;
+  state.networkClock.witness(time);
   if (node === state.localName) return parts.refuter.refuteAttachment(event, time);
   const known = state.attachments.peer(node, network);
-  if (known !== undefined && known.time >= time) return drop(state, 'stale');
+  if (known !== undefined && known.time >= time) return state.drop('stale');
   if (known === undefined) {
-    if (kind === 'leave') return drop(state, 'notAttached');
+    if (kind === 'leave') return state.drop('notAttached');
     if (!state.nodes.isActive(node)) {
       // A push/pull encodes attachments differently.
       const bytes = path === 'push-pull' ? encodeNetworkEvent(event) : inner;
       early.keep({ kind: 'network', node, network, inner: bytes });
-      return drop(state, 'nodeUnknown');
+      return state.drop('nodeUnknown');
     }
   }
   const isNew = kind === 'join' && known?.isLeaving !== false;
-  if (isNew && !hasRoomForAttachment(state, node, network)) return drop(state, 'limit');
+  if (isNew && !hasRoomForAttachment(state, node, network)) return state.drop('limit');
   if (kind === 'join') state.attach(node, network, time);
   else state.detach(node, network, time);
-  if (path === 'gossip' || path === 'stream') publisher.relayNetworkEvent(network, node, inner);
-  if (kind === 'join') parts.replay(early.takeWrites(node, network));
+  if (path === 'gossip' || path === 'stream') clusterGossip.relayNetworkEvent(network, node, inner);
+  if (kind === 'join') replay(parts, early.takeWrites(node, network));
 }
 
 /**
@@ -129,142 +129,149 @@ export function handleNetworkEvent(
 export function handleTableEvent(
   parts: HandlerParts,
   event: TableEventReader,
-  path: EventPath,
-  from?: Address,
+  source: Source,
 ): void {
-  const { state, early, publisher } = parts;
+  const { state } = parts;
   const { network, table, key, owner } = event;
+  // The event serves as its own version. Nothing stores it before the clock has accepted its time.
+  const write = event as Write;
+  if (owner !== source.sender && isFromFormerProcess(state, write)) return state.drop('stale');
   const problem = problemOf(event, state.options.limits.maxValueBytes);
-  if (problem === 'value') state.limits.reached('maxValueBytes', { node: owner });
-  if (problem === 'value') state.forgotten.drop(network);
-  if (problem !== null) return drop(state, problem);
-  if (isLasting(network)) return handleLastingEvent(parts, event, path, from);
-  if (owner === state.localName) {
-    const claimedTime = judged(parts, state.tableClock, event.time, owner);
-    if (claimedTime === null) return;
-    const own = state.store.get(network, table, key);
-    if (from !== undefined && isSame(event, claimedTime, own)) publisher.acknowledge(event, from);
-    else parts.refuter.refuteWrite(event.toEvent(), claimedTime);
+  if (problem === 'value') {
+    state.limits.reached('maxValueBytes', { node: owner });
+    state.forgotten.drop(network);
+  }
+  if (problem !== null) return state.drop(problem);
+  if (!isPlausible(state, state.tableClock, event.time, owner)) return;
+  const lasts = isLasting(network);
+  if (owner === state.localName && !lasts) {
+    const held = state.store.get(network, table, key);
+    const isEcho = held !== undefined && compareVersions(write, held) === 0;
+    if (isEcho && source.from !== undefined) acknowledge(parts, write, source);
+    else parts.refuter.refuteWrite(event.toEvent(), write.time);
     return;
   }
-  const time = witnessed(parts, state.tableClock, event.time, owner);
-  if (time === null) return;
-  if (state.attachments.joined(network) === undefined) return drop(state, 'notAttached');
-  // The time has been validated as a number, so the event can serve as a version.
-  const version = event as TableEventReader & EntryVersion;
+  state.tableClock.witness(write.time);
+  const own = state.attachments.joined(networkOf(network));
+  if (own === undefined) return state.drop('notAttached');
+  const isNews = lasts ? mergeLasting(parts, write, source) : mergeOwned(parts, write, source);
+  // Peers already have the initial sync's entries. Still relay gossip, which may have reached only us.
+  const { path, from } = source;
+  if (isNews && (own.isSynced || path === 'gossip')) parts.gossip.relay(event, path, from);
+}
+
+/** Merges a write that belongs to a peer. @returns whether to relay it */
+function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean {
+  const { state } = parts;
+  const { network, table, key, owner, time, isDeleted } = write;
   const attachment = state.attachments.peer(owner, network);
   if (attachment === undefined) {
-    early.keep({ kind: 'table', node: owner, network, inner: event.encoded() });
-    handleUnknownOwner(state, parts.rewrites, version);
-    return drop(state, 'ownerUnknown');
+    parts.early.keep({ kind: 'table', node: owner, network, inner: write.encoded() });
+    handleUnknownOwner(state, parts.rewrites, write);
+    return refuse(state, 'ownerUnknown');
   }
-  if (attachment.isLeaving) return drop(state, 'ownerLeaving');
+  if (attachment.isLeaving) return refuse(state, 'ownerLeaving');
   const held = state.store.get(network, table, key);
-  const { isDeleted } = event;
-  if (!wins(parts, event, version, held)) {
-    if (from !== undefined && isSame(event, time, held)) publisher.acknowledge(event, from);
-    else if (held !== undefined && !isDeleted) parts.notices.writeLost(owner, held);
-    if (path === 'repair' && held !== undefined) parts.comparison.standsAbove(held);
-    return drop(state, 'stale');
+  const order = rank(parts, write, write, held);
+  if (held !== undefined && order <= 0) {
+    if (order === 0) acknowledge(parts, write, source);
+    else if (!isDeleted) parts.notices.writeLost(owner, held);
+    if (source.path === 'repair') parts.comparison.standsAbove(held);
+    return refuse(state, 'stale');
   }
-  const residualMs = residualOf(state, event);
+  const residualMs = residualOf(state, write);
   // An entry that expires within one reaper tick was already reaped here, or would change nothing.
   if (held === undefined && residualMs > 0 && residualMs <= state.options.reapPeriodMs) {
-    return drop(state, 'stale');
+    return refuse(state, 'stale');
   }
   const expiresAt = residualMs === 0 ? 0 : state.countdown.after(residualMs);
+  if (!hasRoomForEntry(state, held, isDeleted, expiresAt)) return refuse(state, 'limit');
   // Only values from a bulk sync share pages: see `kept-pages.ts`.
-  const written = path === 'bulk-sync' ? version : { time, owner, isDeleted, value: event.value };
-  if (!store(parts, event, written, expiresAt, held)) return;
-  if (path === 'repair') state.counters.add('tables.comparisons.fetched');
-  // Peers already have the initial sync's entries. Still relay gossip, which may have reached only us.
-  const isSynced = state.attachments.joined(network)?.isSynced === true;
-  if (!isSynced && path !== 'gossip') return;
+  const version =
+    source.path === 'bulk-sync' ? write : { time, owner, isDeleted, value: write.value };
+  state.write(write, version, expiresAt, 'remote', held ?? null);
+  countAccepted(state, source);
   // Relay an unknown delete only while it is young: it may have overtaken a create that peers hold (Go
   // waits for the next sync). An old one was already reaped here and would circulate forever.
   const isUnknownDelete = held === undefined && isDeleted;
-  if (isUnknownDelete && residualMs <= state.options.reapEntryMs / 6) return;
-  publisher.relayWrite(event, event.encoded(), path, from);
+  return !isUnknownDelete || residualMs > state.options.reapEntryMs / 6;
 }
 
-/** Handles a write to a network-owned entry. The writer may be any node, even a departed one or this one. */
-function handleLastingEvent(
-  parts: HandlerParts,
-  event: TableEventReader,
-  path: EventPath,
-  from?: Address,
-): void {
-  const { state, publisher } = parts;
-  const { network, table, key, owner, isDeleted } = event;
-  const time = witnessed(parts, state.tableClock, event.time, owner);
-  if (time === null) return;
-  const own = state.attachments.joined(networkOf(network));
-  if (own === undefined) return drop(state, 'notAttached');
-  const version = { time, owner, isDeleted, value: isDeleted ? '' : event.value };
+/** Like `mergeOwned` for a network-owned entry. The writer may be any node, even a departed one or this one. */
+function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolean {
+  const { state } = parts;
+  const { network, table, key, owner, time, isDeleted } = write;
+  const version = { time, owner, isDeleted, value: isDeleted ? '' : write.value };
   const held = state.store.get(network, table, key);
-  if (!wins(parts, event, version, held)) {
-    const isKnown = held !== undefined && compareVersions(version, held) === 0;
-    if (from !== undefined && isKnown) publisher.acknowledge(event, from);
-    return drop(state, 'stale');
-  }
+  const order = rank(parts, write, version, held);
+  if (order === 0) acknowledge(parts, write, source);
+  if (order <= 0) return refuse(state, 'stale');
   if (held === undefined && state.forgotten.isForgotten(network, time)) {
-    if (isDeleted) return drop(state, 'stale');
+    if (isDeleted) return refuse(state, 'stale');
     // The sender was offline when the entry was deleted.
     if (time <= state.forgotten.recordOf(network)) {
-      publisher.rewrite({ network, table, key }, { isDeleted: true, value: '' });
-      return drop(state, 'stale');
+      parts.writer.rewrite({ network, table, key }, { isDeleted: true, value: '' });
+      return refuse(state, 'stale');
     }
   }
-  if (!store(parts, event, version, isDeleted ? lastingExpiry(time) : 0, held)) {
+  const expiresAt = isDeleted ? lastingExpiry(time) : 0;
+  if (!hasRoomForEntry(state, held, isDeleted, expiresAt)) {
     state.forgotten.drop(network);
-    return;
+    return refuse(state, 'limit');
   }
-  if (path === 'repair') state.counters.add('tables.comparisons.fetched');
-  if (own.isSynced || path === 'gossip') publisher.relayWrite(event, event.encoded(), path, from);
-}
-
-/** Stores a winning write. @returns false if a limit prevented it */
-function store(
-  { state }: HandlerParts,
-  address: EntryAddress,
-  version: EntryVersion,
-  expiresAt: number,
-  held: StoredEntry | undefined,
-): boolean {
-  if (!hasRoomForEntry(state, held, version.isDeleted, expiresAt)) {
-    drop(state, 'limit');
-    return false;
-  }
-  state.write(address, version, expiresAt, 'remote', held ?? null);
-  state.counters.add('tables.accepted');
+  state.write(write, version, expiresAt, 'remote', held ?? null);
+  countAccepted(state, source);
   return true;
 }
 
-function wins(
-  parts: HandlerParts,
-  event: TableEventReader,
-  version: EntryVersion,
-  held: StoredEntry | undefined,
-): boolean {
-  if (held === undefined) return true;
-  const order = compareVersions(version, held);
-  const isNewer = order > 0;
-  if (version.time === held.time && order !== 0) {
-    const [winner, loser] = isNewer ? [version, held] : [held, version];
-    const isOneOwner = winner.owner === loser.owner;
-    if (!isOneOwner) parts.conflicts.note(event, winner, loser);
-    // A tombstone with the same time and owner as a live entry is forged. The owner would not respond to it.
-    if (!isOneOwner || winner.isDeleted === loser.isDeleted) {
-      parts.collisions.met({ address: event, winner, loser });
-    }
-  }
-  return isNewer;
+function refuse(state: TableState, reason: DropReason): false {
+  state.drop(reason);
+  return false;
 }
 
-function isSame(event: TableEventReader, time: number, held: StoredEntry | undefined): boolean {
-  const { owner, value } = event;
-  const version = { time, owner, isDeleted: event.kind === 'delete', value };
-  return held !== undefined && compareVersions(version, held) === 0;
+function countAccepted({ counters }: TableState, { path }: Source): void {
+  counters.add('tables.accepted');
+  if (path === 'repair') counters.add('tables.comparisons.fetched');
+}
+
+/** A packet with a write that we hold shows that its sender needs no retransmission. */
+function acknowledge({ gossip }: HandlerParts, write: Write, { from }: Source): void {
+  if (from !== undefined) gossip.queues.get(write.network)?.acknowledge(write, from);
+}
+
+/** Returns more than 0 if the version wins, and 0 if we hold it already. Reports writes with equal times. */
+function rank(
+  parts: HandlerParts,
+  address: Write,
+  version: EntryVersion,
+  held?: StoredEntry,
+): number {
+  if (held === undefined) return 1;
+  const order = compareVersions(version, held);
+  if (version.time === held.time && order !== 0) {
+    const [winner, loser] = order > 0 ? [version, held] : [held, version];
+    const isOneOwner = winner.owner === loser.owner;
+    if (!isOneOwner) parts.conflicts.note(address, winner, loser);
+    // A tombstone with the same time and owner as a live entry is forged. The owner would not respond to it.
+    if (!isOneOwner || winner.isDeleted === loser.isDeleted) {
+      parts.collisions.met({ address, winner, loser });
+    }
+  }
+  return order;
+}
+
+/**
+ * Whether a write is one of those that its owner's restart dropped. Gossip repeats them for a second or two,
+ * and peers that missed the restart include them in bulk syncs. Only the new process may send them again,
+ * because its own writes may have arrived before the news of the restart.
+ */
+function isFromFormerProcess({ formerEntries }: TableState, write: Write): boolean {
+  const former = formerEntries.get(write.owner)?.tables;
+  const frozen = former?.find(
+    ({ network, table }) => network === write.network && table === write.table,
+  );
+  const dropped = frozen?.entries.get(write.key);
+  return dropped?.time === write.time && compareVersions(write, dropped) === 0;
 }
 
 function problemOf(event: TableEventReader, maxValueBytes: number): DropReason | null {
@@ -315,27 +322,17 @@ function hasRoomForEntry(
   return false;
 }
 
-/** Returns the time as a number, or null if the clock rejects it. */
-function judged(
-  parts: HandlerParts,
+/** Whether a clock accepts a node's time. If not, counts the drop. */
+export function isPlausible(
+  state: TableState,
   clock: LamportClock,
   time: number | bigint,
   node: string,
-): number | null {
+): time is number {
   const verdict = clock.judge(time);
-  if (verdict === 'ok') return Number(time);
-  drop(parts.state, 'time');
-  if (verdict === 'jump') parts.warn('lamport-jump', { node, time, clock: clock.time });
-  return null;
-}
-
-function witnessed(
-  parts: HandlerParts,
-  clock: LamportClock,
-  time: number | bigint,
-  node: string,
-): number | null {
-  const usable = judged(parts, clock, time, node);
-  if (usable !== null) clock.witness(usable);
-  return usable;
+  if (verdict === 'jump') {
+    const message = "tables: lamport-jump, a time far ahead of the cluster's was refused";
+    state.warn('WARN_HOSTILE_TIME', message, { node, time, clock: clock.time });
+  }
+  return verdict === 'ok' || refuse(state, 'time');
 }

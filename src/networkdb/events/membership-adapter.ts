@@ -2,14 +2,16 @@ import type {
   Member,
   Memberlist,
   MemberlistDelegates,
+  MemberSender,
   StandingDialler,
   WarningCode,
 } from '../../memberlist/index.ts';
-import type { Address, Clock, Logger } from '../../runtime/index.ts';
+import type { Address, Clock, LogFields } from '../../runtime/index.ts';
 import { sharedAddress, StateError } from '../../runtime/index.ts';
 import { sharedBytes } from '../../codec/index.ts';
 import { announces, encodeCapabilities, FEATURE, LOCAL_FEATURES } from '../store/capabilities.ts';
-import type { ClusterNode, Membership, MembershipEvents } from '../config/ports.ts';
+import type { ClusterNode, Membership } from '../config/ports.ts';
+import type { MembershipHandler } from './membership-events.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -21,35 +23,23 @@ const NO_BYTES = new Uint8Array(0);
  */
 export class MembershipAdapter implements Membership {
   readonly localName: string;
+  sender: MemberSender = { packetRoomBytes: 0, sendToMembers: () => undefined };
   readonly #clock: Clock;
-  readonly #logger: Logger;
   #memberlist: Memberlist | null = null;
 
-  constructor(o: { readonly localName: string; readonly clock: Clock; readonly logger: Logger }) {
-    this.localName = o.localName;
-    this.#clock = o.clock;
-    this.#logger = o.logger;
+  constructor(localName: string, clock: Clock) {
+    this.localName = localName;
+    this.#clock = clock;
   }
 
   /** Forwards all later calls to the running memberlist. */
   attach(memberlist: Memberlist): void {
     this.#memberlist = memberlist;
+    this.sender = memberlist.sender;
   }
 
   isSuspect(node: string): boolean {
     return this.#memberlist?.member(node)?.state === 'suspect';
-  }
-
-  packetRoomBytes(): number {
-    return this.#memberlist?.sender.packetRoomBytes ?? 0;
-  }
-
-  sendPackets(nodes: readonly string[], message: Uint8Array): void {
-    try {
-      this.#memberlist?.sender.sendToMembers(nodes, message);
-    } catch (error) {
-      this.#logger.debug({ nodes, error }, 'a packet was not sent');
-    }
   }
 
   sendStream(
@@ -92,8 +82,7 @@ export class MembershipAdapter implements Membership {
     this.#memberlist?.nudge();
   }
 
-  /** Reports a table warning through the memberlist, which counts, logs and emits it. */
-  warn(code: WarningCode, message: string, fields: Readonly<Record<string, unknown>>): void {
+  warn(code: WarningCode, message: string, fields: LogFields): void {
     this.#memberlist?.warn(code, message, fields);
   }
 
@@ -108,12 +97,15 @@ export class MembershipAdapter implements Membership {
  *
  * @param goLevel - the Go NetworkDB level to announce in our metadata, or null if no Go node reads it
  */
-export function delegatesOf(events: MembershipEvents, goLevel: number | null): MemberlistDelegates {
+export function delegatesOf(
+  events: MembershipHandler,
+  goLevel: number | null,
+): MemberlistDelegates {
   return {
     user: {
       localMetadata: () => encodeCapabilities(LOCAL_FEATURES, NO_BYTES, goLevel),
       followsKeyRotation: (metadata) => announces(metadata, FEATURE.keyRotation),
-      onUserMessage: events.message.bind(events),
+      onUserMessage: events.message,
       getBroadcasts: events.getBroadcasts.bind(events),
       hasBroadcasts: events.hasBroadcasts.bind(events),
       stateSum: events.stateSum.bind(events),

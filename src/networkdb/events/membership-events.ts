@@ -1,55 +1,39 @@
-import type { Address, Logger } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
-import type { Broadcasts } from '../gossip/broadcasts.ts';
-import type { BulkSync } from '../sync/bulk-sync.ts';
-import type { TableComparison } from '../sync/comparison.ts';
-import type { EarlyEvents } from './pending-events.ts';
-import type { RestartFilter } from './restart-filter.ts';
-import type { HandlerParts } from './handlers.ts';
-import { drop } from './handlers.ts';
-import type { Inbound } from './inbound.ts';
+import { replay } from './handlers.ts';
+import type { Inbound, InboundParts } from './inbound.ts';
 import type { StandingAcceptor } from '../../memberlist/index.ts';
 import type { Channels } from '../channels/channels.ts';
-import type { ClusterNode, MembershipEvents } from '../config/ports.ts';
+import type { ClusterNode } from '../config/ports.ts';
 import { attachmentSum, localPushPull } from './attachment-exchange.ts';
 import type { NodeRecord } from '../store/nodes.ts';
 import { compareBytes } from '../store/order.ts';
-import type { StreamSpread } from '../gossip/stream-gossip.ts';
 import type { SyncRounds } from '../sync/sync-rounds.ts';
-import type { TableState } from '../engine/table-state.ts';
 
 /*
  * Handles calls from the membership layer: node changes, incoming messages and piggybacked data.
  */
 
-/** Collaborators of {@link MembershipHandler}. */
-export interface MembershipHandlerParts {
-  readonly state: TableState;
-  readonly handlers: HandlerParts;
-  readonly broadcasts: Broadcasts;
-  readonly early: EarlyEvents;
-  readonly restartFilter: RestartFilter;
+/** The parts of the engine that the membership layer reaches. */
+export interface EngineParts extends InboundParts {
   readonly inbound: Inbound;
-  readonly bulkSync: BulkSync;
-  readonly comparison: TableComparison;
-  readonly streams: StreamSpread;
   readonly channels: Channels;
   readonly rounds: SyncRounds;
-  readonly logger: Logger;
 }
 
 const NO_BYTES = new Uint8Array(0);
 
 /** The engine's entry point for the membership layer. */
-export class MembershipHandler implements MembershipEvents {
-  readonly #parts: MembershipHandlerParts;
+export class MembershipHandler {
+  message: Inbound['message'];
+  readonly #parts: EngineParts;
 
-  constructor(parts: MembershipHandlerParts) {
+  constructor(parts: EngineParts) {
     this.#parts = parts;
+    this.message = parts.inbound.message.bind(parts.inbound);
   }
 
   nodeJoined(node: ClusterNode): void {
-    const { state, early, handlers, rounds } = this.#parts;
+    const { state, early, rounds } = this.#parts;
     if (state.isClosed) return;
     this.#forgetFailedAt(node);
     const known = state.nodes.get(node.name);
@@ -58,20 +42,20 @@ export class MembershipHandler implements MembershipEvents {
       state.renew(known, node);
       known.isMember = true;
       if (known.state === 'active') return;
-      if (isRestart) this.#parts.restartFilter.dropEntries(node.name);
+      if (isRestart) state.restart(node.name);
       state.activate(known);
-      this.#parts.logger.info({ node: node.name }, 'tables: node is back');
+      state.logger.info({ node: node.name }, 'tables: node is back');
       if (isRestart) rounds.nodeRestarted(node.name);
       else rounds.nodeReturned(node.name);
     } else {
       if (state.nodes.size >= state.options.limits.maxNodes) {
-        drop(state, 'limit');
+        state.drop('limit');
         state.limits.reached('maxNodes', { node: node.name });
         return;
       }
       state.admit(node);
     }
-    handlers.replay(early.takeAttachments(node.name));
+    replay(this.#parts, early.takeAttachments(node.name));
     this.#parts.bulkSync.nodeJoined(node.name);
     this.#parts.channels.memberBack(node.name);
   }
@@ -85,10 +69,10 @@ export class MembershipHandler implements MembershipEvents {
     const isReplaced = state.nodes.atAddress(record.address, record.name)?.state === 'active';
     if ((node.hasLeft || isReplaced) && record.state !== 'left') state.depart(record);
     else if (record.state === 'active') state.fail(record);
-    this.#parts.logger.info({ node: node.name, state: record.state }, 'tables: node is gone');
+    state.logger.info({ node: node.name, state: record.state }, 'tables: node is gone');
     bulkSync.peerGone(node.name);
     this.#parts.comparison.peerGone(node.name);
-    this.#parts.streams.peerGone(node.name);
+    this.#parts.gossip.streams.peerGone(node.name);
     this.#parts.channels.memberGone(node.name);
   }
 
@@ -98,6 +82,7 @@ export class MembershipHandler implements MembershipEvents {
     if (record !== undefined) state.renew(record, node);
   }
 
+  /** Returns the payload for our ack to a node's probe. */
   probedBy(node: string): Uint8Array {
     return this.#parts.state.isClosed ? NO_BYTES : this.#parts.comparison.sumFor(node);
   }
@@ -109,19 +94,16 @@ export class MembershipHandler implements MembershipEvents {
   readonly streamOffered: StandingAcceptor = (greeting, stream) =>
     this.#parts.channels.accept(greeting, stream);
 
-  message(bytes: Uint8Array, from?: Address): void {
-    if (!this.#parts.state.isClosed) this.#parts.inbound.message(bytes, from);
-  }
-
   getBroadcasts(overheadBytes: number, limitBytes: number, freshOnly: boolean): Uint8Array[] {
     if (this.#parts.state.isClosed) return [];
-    return this.#parts.broadcasts.drainCluster(overheadBytes, limitBytes, freshOnly);
+    return this.#parts.clusterGossip.take(overheadBytes, limitBytes, freshOnly);
   }
 
   hasBroadcasts(): boolean {
-    return !this.#parts.state.isClosed && this.#parts.broadcasts.hasClusterNews;
+    return !this.#parts.state.isClosed && this.#parts.clusterGossip.length > 0;
   }
 
+  /** Peers with equal sums need not exchange `localState`. */
   stateSum(): Uint8Array {
     return attachmentSum(this.#parts.state);
   }

@@ -1,5 +1,5 @@
-import type { Clock, Counters, Timer } from '../../runtime/index.ts';
-import type { TableLimits } from '../config/config.ts';
+import type { Timer } from '../../runtime/index.ts';
+import type { TableState } from '../engine/table-state.ts';
 import { copyOf } from '../store/order.ts';
 
 /*
@@ -24,30 +24,16 @@ export interface EarlyEvent {
   readonly inner: Uint8Array;
 }
 
-type FullListener = (limit: 'maxEarlyEvents' | 'maxEarlyEventsPerOwner', node: string) => void;
-
 /** The buffered events, oldest first. */
 export class EarlyEvents {
-  readonly #clock: Clock;
-  readonly #limits: TableLimits;
-  readonly #counters: Counters;
-  readonly #onFull: FullListener;
+  readonly #state: TableState;
   readonly #byNode = new Map<string, Set<EarlyEvent>>();
   readonly #due = new Map<EarlyEvent, number>();
   #bytes = 0;
   #timer: Timer | null = null;
 
-  /** @param onFull - called whenever a limit causes an eviction */
-  constructor(
-    clock: Clock,
-    limits: TableLimits,
-    counters: Counters,
-    onFull: FullListener = () => undefined,
-  ) {
-    this.#clock = clock;
-    this.#limits = limits;
-    this.#counters = counters;
-    this.#onFull = onFull;
+  constructor(state: TableState) {
+    this.#state = state;
   }
 
   get size(): number {
@@ -63,28 +49,26 @@ export class EarlyEvents {
 
   /** Buffers an event. At a limit, evicts the oldest. */
   keep(event: EarlyEvent): void {
+    const { clock, counters, limits, options } = this.#state;
     const bytes = bytesOf(event);
-    if (bytes > MAX_BYTES) {
-      this.#counters.add('tables.early.dropped');
-      return;
-    }
+    if (bytes > MAX_BYTES) return counters.add('tables.early.dropped');
     const held = this.#byNode.get(event.node) ?? new Set<EarlyEvent>();
     const [oldestOfNode] = held;
-    if (oldestOfNode !== undefined && held.size >= this.#limits.maxEarlyEventsPerOwner) {
+    if (oldestOfNode !== undefined && held.size >= options.limits.maxEarlyEventsPerOwner) {
       this.#drop(oldestOfNode);
-      this.#onFull('maxEarlyEventsPerOwner', event.node);
+      limits.reached('maxEarlyEventsPerOwner', { node: event.node });
     }
     for (const oldest of this.#due.keys()) {
       const hasRoom = this.#bytes + bytes <= MAX_BYTES;
-      if (hasRoom && this.#due.size < this.#limits.maxEarlyEvents) break;
+      if (hasRoom && this.#due.size < options.limits.maxEarlyEvents) break;
       this.#drop(oldest);
-      this.#onFull('maxEarlyEvents', event.node);
+      limits.reached('maxEarlyEvents', { node: event.node });
     }
     const copy = { ...event, inner: copyOf(event.inner) };
     this.#byNode.set(event.node, held.add(copy));
-    this.#due.set(copy, this.#clock.now() + EARLY_EVENT_MS);
+    this.#due.set(copy, clock.now() + EARLY_EVENT_MS);
     this.#bytes += bytes;
-    this.#counters.add('tables.early.kept');
+    counters.add('tables.early.kept');
     this.#arm();
   }
 
@@ -99,23 +83,20 @@ export class EarlyEvents {
   }
 
   stop(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
     this.#byNode.clear();
     this.#due.clear();
-    this.#bytes = 0;
   }
 
   #take(node: string, matches: (event: EarlyEvent) => boolean): readonly EarlyEvent[] {
     const taken = [...(this.#byNode.get(node) ?? [])].filter(matches);
     for (const event of taken) this.#remove(event);
-    this.#counters.add('tables.early.replayed', taken.length);
+    this.#state.counters.add('tables.early.replayed', taken.length);
     return taken;
   }
 
   #drop(event: EarlyEvent): void {
     this.#remove(event);
-    this.#counters.add('tables.early.dropped');
+    this.#state.counters.add('tables.early.dropped');
   }
 
   #remove(event: EarlyEvent): void {
@@ -130,9 +111,9 @@ export class EarlyEvents {
     if (this.#timer !== null) return;
     const [first] = this.#due.values();
     if (first === undefined) return;
-    this.#timer = this.#clock.schedule(Math.max(0, first - this.#clock.now()), () => {
+    this.#timer = this.#state.after(Math.max(0, first - this.#state.clock.now()), () => {
       this.#timer = null;
-      const now = this.#clock.now();
+      const now = this.#state.clock.now();
       for (const [event, dueAt] of this.#due) {
         if (dueAt > now) break;
         this.#drop(event);

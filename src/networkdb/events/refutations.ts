@@ -1,10 +1,10 @@
 import type { NetworkEvent, ReadTableEvent } from '../../codec/index.ts';
-import type { Clock, Timer } from '../../runtime/index.ts';
+import type { Timer } from '../../runtime/index.ts';
 import type { EntryVersion } from '../store/entries/entry.ts';
 import { compareVersions } from '../store/entries/entry.ts';
-import type { Publisher } from '../gossip/publisher.ts';
+import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
 import { TokenBucket } from '../../runtime/index.ts';
-import type { Slices } from '../store/slices.ts';
+import type { Writer } from './writer.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
@@ -29,55 +29,45 @@ const MAX_HELD_BYTES = 8_388_608;
 /** Slice budget charged per answer. */
 const ANSWER_BYTES = 1_024;
 
-/** Collaborators of {@link StaleStateRefuter}. */
-export interface RefuterParts {
-  readonly clock: Clock;
-  readonly state: TableState;
-  readonly publisher: Publisher;
-  readonly slices: Slices;
-}
-
 /** Answers events about ourselves. */
 export class StaleStateRefuter {
-  readonly #parts: RefuterParts;
+  readonly #state: TableState;
+  readonly #writer: Writer;
+  readonly #clusterGossip: ClusterGossip;
   readonly #limit: TokenBucket;
-  #isSuspended = false;
+  #suspendedUntil = -Infinity;
   #held: (() => void)[] | null = null;
   #heldBytes = 0;
   #holdTimer: Timer | null = null;
 
-  constructor(parts: RefuterParts) {
-    this.#parts = parts;
-    this.#limit = new TokenBucket(parts.clock, ANSWERS);
+  constructor(state: TableState, writer: Writer, clusterGossip: ClusterGossip) {
+    this.#state = state;
+    this.#writer = writer;
+    this.#clusterGossip = clusterGossip;
+    this.#limit = new TokenBucket(state.clock, ANSWERS);
   }
 
-  /** Suspends answers while another process uses our name. */
-  setSuspended(isSuspended: boolean): void {
-    this.#isSuspended = isSuspended;
+  /** Answers nothing for `durationMs`, because another process uses our name. */
+  suspend(durationMs: number): void {
+    this.#suspendedUntil = this.#state.clock.now() + durationMs;
   }
 
   /** Defers answers for `durationMs`, then sends them unless another process uses our name. */
   hold(durationMs: number): void {
     this.#holdTimer?.cancel();
     this.#held ??= [];
-    this.#holdTimer = this.#parts.clock.schedule(durationMs, () => {
+    this.#holdTimer = this.#state.after(durationMs, () => {
       const held = this.#held ?? [];
       this.#held = null;
       this.#heldBytes = 0;
-      this.#parts.slices.start(stepsOf(held), () => undefined);
+      this.#state.slices.start(stepsOf(held), () => undefined);
     });
-  }
-
-  /** Discards deferred answers. */
-  stop(): void {
-    this.#holdTimer?.cancel();
-    this.#held = null;
   }
 
   /** Answers a write attributed to this node. `time` must already be validated. */
   refuteWrite(event: ReadTableEvent, time: number): void {
     if (this.#isHeld(event.value.length, () => this.refuteWrite(event, time))) return;
-    const { state } = this.#parts;
+    const state = this.#state;
     const { network, table, key, owner, value } = event;
     if (state.attachments.joined(network) === undefined) return;
     const claimed: EntryVersion = { time, owner, isDeleted: event.kind === 'delete', value };
@@ -92,14 +82,14 @@ export class StaleStateRefuter {
     if (claimed.isDeleted && !isOurs) return;
     if (!this.#mayAnswer()) return;
     const isDeleted = !isOurs || held.isDeleted;
-    this.#parts.publisher.rewrite(event, { isDeleted, value: isOurs ? held.value : value });
+    this.#writer.rewrite(event, { isDeleted, value: isOurs ? held.value : value });
     state.counters.add('tables.ghosts.entries');
   }
 
   /** Answers a join or leave attributed to this node. `time` must already be validated and witnessed. */
   refuteAttachment(event: NetworkEvent, time: number): void {
     if (this.#isHeld(0, () => this.refuteAttachment(event, time))) return;
-    const { state, publisher } = this.#parts;
+    const state = this.#state;
     const own = state.attachments.own(event.network);
     const isJoined = own?.isLeaving === false;
     if (own === undefined ? event.kind === 'leave' : time <= own.time) return;
@@ -110,7 +100,7 @@ export class StaleStateRefuter {
       const never = { time: answerTime, isLeaving: true };
       state.attachments.watcher?.announced(event.network, never);
     }
-    publisher.networkEvent(isJoined ? 'join' : 'leave', event.network, answerTime);
+    this.#clusterGossip.announceNetwork(isJoined ? 'join' : 'leave', event.network, answerTime);
     state.counters.add('tables.ghosts.attachments');
   }
 
@@ -120,13 +110,13 @@ export class StaleStateRefuter {
     if (hasRoom) {
       this.#heldBytes += bytes;
       this.#held.push(answer);
-    } else this.#parts.state.counters.add('tables.ghosts.unanswered');
+    } else this.#state.counters.add('tables.ghosts.unanswered');
     return true;
   }
 
   #mayAnswer(): boolean {
-    if (!this.#isSuspended && this.#limit.tryTake()) return true;
-    this.#parts.state.counters.add('tables.ghosts.unanswered');
+    if (this.#state.clock.now() >= this.#suspendedUntil && this.#limit.tryTake()) return true;
+    this.#state.counters.add('tables.ghosts.unanswered');
     return false;
   }
 }

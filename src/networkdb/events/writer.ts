@@ -1,10 +1,10 @@
-import type { KeptBytes } from '../../codec/index.ts';
-import { compareKept, keepBytes } from '../../codec/index.ts';
+import { compareKept, encodeTableEventMessage, keepBytes } from '../../codec/index.ts';
+import type { ErrorCode } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import type { EntryAddress, EntryVersion, StoredEntry } from '../store/entries/entry.ts';
 import { isVisible } from '../store/entries/entry.ts';
-import { checkName, isLasting, networkOf } from '../store/names.ts';
-import type { Publisher } from '../gossip/publisher.ts';
+import { checkName, isLasting, lastingExpiry, networkOf } from '../store/names.ts';
+import type { TableGossip } from '../gossip/gossip.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
@@ -15,152 +15,131 @@ import type { TableState } from '../engine/table-state.ts';
 /** Which nodes may change an existing key: any node, or only its owner. */
 export type WritersPolicy = 'any' | 'owner';
 
-/** Collaborators of {@link Writer}. */
-export interface WriterParts {
-  readonly state: TableState;
-  readonly publisher: Publisher;
-}
+type WriteKind = 'create' | 'update' | 'delete';
 
-/** Local writes. */
+/** Maximum size of an event's retention field. */
+const RESIDUAL_BYTES = 6;
+
+/** Makes local writes. `Table` documents the errors, which leave the table unchanged. */
 export class Writer {
-  readonly #parts: WriterParts;
+  readonly #state: TableState;
+  readonly #gossip: TableGossip;
   /** The most recently validated names. */
   #lastNetwork: string | null = null;
   #lastTable: string | null = null;
 
-  constructor(parts: WriterParts) {
-    this.#parts = parts;
+  constructor(state: TableState, gossip: TableGossip) {
+    this.#state = state;
+    this.#gossip = gossip;
   }
 
-  /**
-   * Writes a key that has no visible entry.
-   *
-   * @throws StateError `ERR_ENTRY_EXISTS`, and what {@link Writer.set} throws
-   */
+  /** Writes a key that has no visible entry. */
   create(address: EntryAddress, value: Uint8Array): void {
-    const held = this.#visible(address, 'any');
-    if (held !== undefined) {
-      throw new StateError('ERR_ENTRY_EXISTS', `the key ${quoted(address)} exists`, {
-        ...fieldsOf(address),
-        owner: held.owner,
-      });
-    }
-    this.#put(address, 'create', value);
+    const held = this.#lookUp(address, 'any');
+    if (isVisible(held))
+      throw refusal('ERR_ENTRY_EXISTS', address, 'exists', { owner: held.owner });
+    this.#put(address, value, held);
   }
 
-  /**
-   * Writes a key that has a visible entry. Does nothing if we already own it with this value.
-   *
-   * @throws StateError `ERR_ENTRY_NOT_FOUND`, and what {@link Writer.set} throws
-   */
-  update(address: EntryAddress, value: Uint8Array, writers: WritersPolicy): void {
+  /** Writes a key that has a visible entry. */
+  update(address: EntryAddress, value: Uint8Array, writers: WritersPolicy = 'any'): void {
+    this.#put(address, value, this.#existing(address, writers));
+  }
+
+  /** Writes a key, whether or not it exists. */
+  set(address: EntryAddress, value: Uint8Array, writers: WritersPolicy = 'any'): void {
+    this.#put(address, value, this.#lookUp(address, writers));
+  }
+
+  /** Replaces a visible entry with a tombstone, which keeps the value unless it is permanent. */
+  delete(address: EntryAddress, writers: WritersPolicy = 'any'): void {
     const held = this.#existing(address, writers);
-    if (this.#isOurs(held, value)) return;
-    this.#put(address, 'update', value);
+    const value = isLasting(address.network) ? '' : held.value;
+    this.rewrite(address, { isDeleted: true, value }, held);
   }
 
-  /**
-   * Writes a key, whether or not it exists. Does nothing if we already own it with this value.
-   *
-   * @throws StateError `ERR_NAME_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_ENTRY_NOT_OWNED`,
-   * `ERR_VALUE_TOO_LARGE`; the table is left unchanged
-   */
-  set(address: EntryAddress, value: Uint8Array, writers: WritersPolicy): void {
-    const held = this.#visible(address, writers);
-    if (this.#isOurs(held, value)) return;
-    this.#put(address, held === undefined ? 'create' : 'update', value);
+  /** Stores and publishes an entry or tombstone as ours, with a new Lamport time and without checks. */
+  rewrite(
+    address: EntryAddress,
+    { isDeleted, value }: Pick<EntryVersion, 'isDeleted' | 'value'>,
+    held?: StoredEntry,
+  ): void {
+    const { countdown, localName, options, tableClock } = this.#state;
+    const time = tableClock.increment();
+    const version = { time, owner: localName, isDeleted, value };
+    const expiry = isLasting(address.network)
+      ? lastingExpiry(time)
+      : countdown.after(options.reapEntryMs);
+    this.#state.write(address, version, isDeleted ? expiry : 0, 'local', held);
+    this.#gossip.publish(address, this.encode(isDeleted ? 'delete' : 'update', address, version));
   }
 
-  /**
-   * Deletes a visible entry. Stores and gossips a tombstone with its last value.
-   *
-   * @throws StateError `ERR_ENTRY_NOT_FOUND`, `ERR_NAME_INVALID`, `ERR_NETWORK_NOT_JOINED`,
-   * `ERR_ENTRY_NOT_OWNED`
-   */
-  delete(address: EntryAddress, writers: WritersPolicy): void {
-    const { value } = this.#existing(address, writers);
-    this.#put(address, 'delete', value);
-  }
-
-  /** Whether we already own the entry with this value. */
-  #isOurs(held: StoredEntry | undefined, value: Uint8Array): boolean {
-    if (held?.owner !== this.#parts.state.localName) return false;
-    return compareKept(held.value, value) === 0;
+  /** Encodes a new write. A tombstone gets the full retention time. */
+  encode(kind: WriteKind, address: EntryAddress, { time, owner, value }: EntryVersion): Uint8Array {
+    const { network, table, key } = address;
+    const residualReapSeconds =
+      kind === 'delete' ? Math.max(1, Math.floor(this.#state.options.reapEntryMs / 1000)) : 0;
+    const event = { kind, time, owner, network, table, key, value, residualReapSeconds };
+    return encodeTableEventMessage(event);
   }
 
   #existing(address: EntryAddress, writers: WritersPolicy): StoredEntry {
-    const held = this.#visible(address, writers);
-    if (held !== undefined) return held;
-    throw new StateError('ERR_ENTRY_NOT_FOUND', `the key ${quoted(address)} does not exist`, {
-      ...fieldsOf(address),
-    });
+    const held = this.#lookUp(address, writers);
+    if (isVisible(held)) return held;
+    throw refusal('ERR_ENTRY_NOT_FOUND', address, 'does not exist');
   }
 
-  #visible(address: EntryAddress, writers: WritersPolicy): StoredEntry | undefined {
+  /** Checks that we may write a key. Returns its entry, which may be hidden or a tombstone. */
+  #lookUp(address: EntryAddress, writers: WritersPolicy): StoredEntry | undefined {
+    this.#state.assertWritable();
+    const { attachments, localName, options, store } = this.#state;
     const { table, key } = address;
     const network = networkOf(address.network);
-    const { state } = this.#parts;
-    const { allowSlash } = state.options;
     // Most writes use the same network and table as the previous one.
-    if (network !== this.#lastNetwork) checkName('network', network, allowSlash);
+    if (network !== this.#lastNetwork) checkName('network', network, options.allowSlash);
     this.#lastNetwork = network;
-    if (table !== this.#lastTable) checkName('table', table, allowSlash);
+    if (table !== this.#lastTable) checkName('table', table, options.allowSlash);
     this.#lastTable = table;
-    checkName('key', key, allowSlash);
-    state.attachments.requireJoined(network);
-    const held = state.store.get(address.network, table, key);
-    if (!isVisible(held)) return undefined;
-    if (writers === 'owner' && held.owner !== state.localName) {
-      throw new StateError(
-        'ERR_ENTRY_NOT_OWNED',
-        `the key ${quoted(address)} belongs to ${held.owner}`,
-        { ...fieldsOf(address), owner: held.owner },
-      );
-    }
-    return held;
+    checkName('key', key, options.allowSlash);
+    attachments.requireJoined(network);
+    const held = store.get(address.network, table, key);
+    if (writers === 'any' || !isVisible(held) || held.owner === localName) return held;
+    const { owner } = held;
+    throw refusal('ERR_ENTRY_NOT_OWNED', address, `belongs to ${owner}`, { owner });
   }
 
-  #put(address: EntryAddress, kind: 'create' | 'update' | 'delete', value: KeptBytes): void {
-    const { state, publisher } = this.#parts;
-    const { limits, oversize } = state.options;
-    const isDeleted = kind === 'delete';
-    if (!isDeleted) checkSize(address, value.length, limits.maxValueBytes);
-    const time = state.tableClock.increment();
-    const lasts = isLasting(address.network);
-    const kept = isDeleted || typeof value === 'string' ? value : keepBytes(value);
-    const version: EntryVersion = {
-      ...{ time, owner: state.localName, isDeleted },
-      // A permanent tombstone keeps no value.
-      value: isDeleted && lasts ? '' : kept,
-    };
-    const message = publisher.encodeWrite(kind, address, version);
-    if (oversize === 'reject' && !isDeleted) {
-      const roomBytes = publisher.packetRoomBytes();
+  /** Stores and publishes a value, unless we already own the entry with this value. */
+  #put(address: EntryAddress, value: Uint8Array, held: StoredEntry | undefined): void {
+    const { localName: owner, options, tableClock } = this.#state;
+    const exists = isVisible(held);
+    if (exists && held.owner === owner && compareKept(held.value, value) === 0) return;
+    checkSize(address, value.length, options.limits.maxValueBytes);
+    const time = tableClock.increment();
+    const version = { time, owner, isDeleted: false, value: keepBytes(value) };
+    const message = this.encode(exists ? 'update' : 'create', address, version);
+    if (options.oversize === 'reject') {
       // A later delete must fit too, and it adds the retention time.
-      checkSize(address, message.length + RESIDUAL_BYTES, roomBytes);
+      checkSize(address, message.length + RESIDUAL_BYTES, this.#gossip.eventRoomBytes);
     }
-    const expiresAt = isDeleted ? state.tombstoneExpiry(address.network, time) : 0;
-    state.write(address, version, expiresAt, 'local');
-    publisher.write(address, message);
+    this.#state.write(address, version, 0, 'local', held ?? null);
+    this.#gossip.publish(address, message);
   }
 }
 
-/** Maximum size of an event's retention field. */
-const RESIDUAL_BYTES = 6;
+function refusal(code: ErrorCode, address: EntryAddress, problem: string, fields = {}): StateError {
+  const text = `the key ${JSON.stringify(address.key)} ${problem}`;
+  return new StateError(code, text, { ...fieldsOf(address), ...fields });
+}
 
 function checkSize(address: EntryAddress, sizeBytes: number, limitBytes: number): void {
   if (sizeBytes <= limitBytes) return;
   throw new StateError(
     'ERR_VALUE_TOO_LARGE',
-    `the value of ${quoted(address)} is too large: ${sizeBytes} bytes of ${limitBytes}`,
+    `the value of ${JSON.stringify(address.key)} is too large: ${sizeBytes} bytes of ${limitBytes}`,
     { ...fieldsOf(address), sizeBytes, limitBytes },
   );
 }
 
 function fieldsOf({ network, table, key }: EntryAddress): EntryAddress {
   return { network: networkOf(network), table, key };
-}
-
-function quoted({ key }: EntryAddress): string {
-  return JSON.stringify(key);
 }

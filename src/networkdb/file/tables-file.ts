@@ -1,6 +1,6 @@
 import type { Clock, FileStore, GossipError, Timer } from '../../runtime/index.ts';
 import { TransportError, utf8Length } from '../../runtime/index.ts';
-import { placeKey } from '../gossip/broadcasts.ts';
+import { placeKey } from '../store/names.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import type { ForgottenDeletes } from '../store/entries/forgotten-deletes.ts';
 import { isLasting } from '../store/names.ts';

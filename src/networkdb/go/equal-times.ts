@@ -1,7 +1,7 @@
 import type { Random } from '../../runtime/index.ts';
 import { randomFraction } from '../../runtime/index.ts';
-import { placeKey, tupleKey } from '../gossip/broadcasts.ts';
-import type { Publisher } from '../gossip/publisher.ts';
+import { placeKey, tupleKey } from '../store/names.ts';
+import type { Writer } from '../events/writer.ts';
 import type { EntryAddress, EntryVersion } from '../store/entries/entry.ts';
 import type { OwnerNotices } from './owner-notices.ts';
 import type { Reassertions } from './reassertions.ts';
@@ -27,7 +27,7 @@ const DELAY_SPAN_MS = 1_000;
 export interface CollisionsParts {
   readonly random: Random;
   readonly state: TableState;
-  readonly publisher: Publisher;
+  readonly writer: Writer;
   readonly rewrites: Reassertions;
   readonly notices: OwnerNotices;
 }
@@ -75,9 +75,9 @@ export class Collisions {
     const owners = tupleKey(winner.owner, loser.owner);
     const id = tupleKey(placeKey(address), tupleKey(`${winner.time}`, owners));
     const news = isForeignWinner ? winner : loser;
-    const { notices, publisher } = this.#parts;
+    const { notices, writer } = this.#parts;
     const kind = news.isDeleted ? 'delete' : 'create';
-    notices.send(actor, id, () => publisher.encodeWrite(kind, address, news));
+    notices.send(actor, id, () => writer.encode(kind, address, news));
   }
 
   #plan(address: EntryAddress, mine: EntryVersion): void {

@@ -1,9 +1,9 @@
 import { encodeTableEventMessage } from '../../codec/index.ts';
 import type { Clock } from '../../runtime/index.ts';
 import type { Membership } from '../config/ports.ts';
-import type { Publisher } from '../gossip/publisher.ts';
+import type { TableGossip } from '../gossip/gossip.ts';
 import { TokenBucket } from '../../runtime/index.ts';
-import { placeKey, tupleKey } from '../gossip/broadcasts.ts';
+import { placeKey, tupleKey } from '../store/names.ts';
 import { FEATURE } from '../store/capabilities.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import { eventOf } from '../sync/sync-content.ts';
@@ -24,7 +24,7 @@ export interface OwnerNoticesParts {
   readonly clock: Clock;
   readonly state: TableState;
   readonly membership: Membership;
-  readonly publisher: Publisher;
+  readonly gossip: TableGossip;
   readonly pacer: TablePacing;
 }
 
@@ -57,7 +57,7 @@ export class OwnerNotices {
    * @param id - identifies the notice for the cooldown
    */
   send(owner: string, id: string, encode: () => Uint8Array): void {
-    const { clock, membership, pacer, publisher, state } = this.#parts;
+    const { clock, membership, pacer, gossip, state } = this.#parts;
     if (!state.nodes.isActive(owner) || state.nodes.isForeign(owner)) return;
     const now = clock.now();
     if (now < this.#sent.freeAt(id)) return;
@@ -66,7 +66,7 @@ export class OwnerNotices {
       return;
     }
     const message = encode();
-    if (message.length <= publisher.packetRoomBytes()) membership.sendPackets([owner], message);
+    if (message.length <= gossip.eventRoomBytes) membership.sender.sendToMembers([owner], message);
     else if (pacer.hasCredit()) {
       pacer.spend(message.length);
       membership.sendStream(owner, message, () => undefined);

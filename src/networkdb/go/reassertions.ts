@@ -1,7 +1,7 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
-import { placeKey } from '../gossip/broadcasts.ts';
+import { placeKey } from '../store/names.ts';
 import type { EntryAddress, EntryVersion, StoredEntry } from '../store/entries/entry.ts';
-import type { Publisher } from '../gossip/publisher.ts';
+import type { Writer } from '../events/writer.ts';
 import { MAX_RECENT, Cooldown } from './cooldown.ts';
 import type { TableState } from '../engine/table-state.ts';
 
@@ -21,7 +21,7 @@ const MAX_WAITING_BYTES = 8_388_608;
 export interface ReassertionsParts {
   readonly clock: Clock;
   readonly state: TableState;
-  readonly publisher: Publisher;
+  readonly writer: Writer;
 }
 
 /** A planned rewrite of a local entry. */
@@ -112,7 +112,7 @@ export class Reassertions {
       this.#waitingBytes -= waiting.mine.value.length;
       if (!this.#isNeeded(waiting)) continue;
       this.#done.add(place, now);
-      this.#parts.publisher.rewrite(waiting.address, waiting.mine);
+      this.#parts.writer.rewrite(waiting.address, waiting.mine);
       this.#parts.state.counters.add('tables.rewrites.written');
     }
     return soonest;

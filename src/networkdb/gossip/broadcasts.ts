@@ -1,18 +1,15 @@
 import { encodeCompoundMessage } from '../../codec/index.ts';
-import type { Broadcast } from '../../memberlist/index.ts';
-import { BroadcastQueue, retransmitLimit } from '../../memberlist/index.ts';
-import type { Ticker } from '../../runtime/index.ts';
-import type { EntryAddress } from '../store/entries/entry.ts';
-import type { TakeBudget, WaitingEvent } from './event-list.ts';
-import { EventList } from './event-list.ts';
-import type { Neighbours, Side } from './ring.ts';
-import { SIDES } from './ring.ts';
-import { networkOf, spacesOf } from '../store/names.ts';
+import { retransmitLimit } from '../../memberlist/index.ts';
+import type { Address } from '../../runtime/index.ts';
+import { sameAddress } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
+import type { EntryAddress } from '../store/entries/entry.ts';
+import { networkOf, tupleKey } from '../store/names.ts';
+import type { Ring, Side } from './ring.ts';
+import { buildRing, SIDES } from './ring.ts';
 
 /*
- * The gossip queues. Node and network events go to the whole cluster in membership packets. Table
- * events go only to the members of their network, through these lists:
+ * The table events that wait to be gossiped to the members of one space. There are five lists:
  *
  *   own              local writes: sent to both neighbours and random members, then always
  *                    retransmitted to random members up to the limit
@@ -44,366 +41,280 @@ export const EVENT_OVERHEAD_BYTES: number = PART_OVERHEAD_BYTES + COMPOUND_OVERH
 /** Minimum sends to a silent neighbour. At 25% loss, 1 event in 65,000 is missed. */
 const NEIGHBOUR_SENDS = 8;
 
+/** How many events may be skipped because they do not fit in the rest of a packet. */
+const LOOKAHEAD = 16;
+
 /** Lists of unsent events: local writes, and peers' writes by how they arrived. */
 export type NewsList = 'own' | 'relay' | 'streamed';
 
 /** Lists of events to retransmit. */
 export type RepeatList = 'own' | Side;
 
-/** Events that were drained together, and the message that carries them. */
-export interface Drained {
+/** A queued event. */
+export interface WaitingEvent {
+  readonly key: string;
+  /** The encoded event, including its envelope. */
   readonly message: Uint8Array;
-  readonly events: readonly WaitingEvent[];
+  readonly sends: number;
+  /** Time of the last send. Meaningless while `sends` is 0. */
+  readonly sentAt: number;
+  /** The neighbours that sent it to us before our first send. */
+  ackedBy: Side | 'both' | null;
 }
 
-interface TableNews {
-  readonly own: EventList;
-  readonly relay: EventList;
-  readonly streamed: EventList;
-  readonly next: EventList;
-  readonly previous: EventList;
+/** Returns the message that carries these events. A single event needs no compound. */
+export function messageOf(events: readonly WaitingEvent[]): Uint8Array {
+  const messages = events.map(({ message }) => message);
+  return messages.length === 1 ? (messages[0] as Uint8Array) : encodeCompoundMessage(messages);
 }
 
-/** All gossip queues of a node. */
+/** The gossip queue of one space. */
 export class Broadcasts {
-  /** Woken whenever a table event is queued for retransmission. */
-  ticker: Ticker | null = null;
+  readonly space: string;
+  readonly lists: Readonly<Record<NewsList | Side, EventList>>;
+  readonly #all: readonly EventList[];
   readonly #state: TableState;
-  readonly #networkEvents: BroadcastQueue;
-  readonly #nodeEvents: BroadcastQueue;
-  readonly #tables = new Map<string, TableNews>();
-  /** Networks with queued events. Emptied ones are removed lazily. */
-  readonly #busy = new Set<string>();
+  #ring: Ring | null = null;
 
-  constructor(state: TableState) {
+  constructor(state: TableState, space: string) {
     this.#state = state;
-    this.#networkEvents = this.#newQueue();
-    this.#nodeEvents = this.#newQueue();
+    this.space = space;
+    const onFull = (): void => state.limits.reached('maxQueuedEvents', { network: space });
+    const list = (): EventList => new EventList(state.options.limits.maxQueuedEvents, onFull);
+    this.lists = { own: list(), relay: list(), streamed: list(), next: list(), previous: list() };
+    this.#all = Object.values(this.lists);
   }
 
-  /** Queues a network event, replacing any older one for the same node and network. */
-  queueNetworkEvent(network: string, node: string, message: Uint8Array): void {
-    this.#queueCluster(this.#networkEvents, { message, key: tupleKey(network, node) });
+  /** The recipients. The ring is rebuilt only when the members change. */
+  get ring(): Ring {
+    const participants = this.#state.attachments.participants(networkOf(this.space));
+    if (this.#ring?.participants === participants) return this.#ring;
+    this.#ring = buildRing(this.#state, this.space, participants);
+    return this.#ring;
   }
 
-  /** Queues a node event. `finished` is called after its last transmission. */
-  queueNodeEvent(message: Uint8Array, finished?: () => void): void {
-    const broadcast = { message, key: null, ...(finished === undefined ? {} : { finished }) };
-    this.#queueCluster(this.#nodeEvents, broadcast);
+  /** Length of the longest list. */
+  get longest(): number {
+    return this.#all.reduce((most, { length }) => Math.max(most, length), 0);
   }
 
-  /** Creates a network's lists unless they exist. */
-  openNetwork(network: string): void {
-    for (const space of spacesOf(network)) this.#open(space);
+  /** Events that wait to be relayed. An event queued for both neighbours counts once. */
+  get relayLength(): number {
+    const { relay, streamed, next, previous } = this.lists;
+    return relay.length + streamed.length + Math.max(next.length, previous.length);
   }
 
-  #open(network: string): void {
-    if (this.#tables.has(network)) return;
-    const { maxQueuedEvents } = this.#state.options.limits;
-    const onFull = (): void => {
-      this.#state.limits.reached('maxQueuedEvents', { network });
-    };
-    const newList = (): EventList => new EventList(maxQueuedEvents, onFull);
-    this.#tables.set(network, {
-      own: newList(),
-      relay: newList(),
-      streamed: newList(),
-      next: newList(),
-      previous: newList(),
-    });
-  }
-
-  /** Drops the lists of a network. */
-  closeNetwork(network: string): void {
-    for (const space of spacesOf(network)) this.#tables.delete(space);
-  }
-
-  /**
-   * Queues a table event, replacing older ones for its key.
-   *
-   * @param ackedBy - the neighbour that it came from, which does not need it
-   */
-  queueTableEvent(
-    list: NewsList,
-    address: EntryAddress,
-    message: Uint8Array,
-    ackedBy: Side | null = null,
-  ): void {
-    const news = this.#tables.get(address.network);
-    if (news === undefined) return;
-    const key = tupleKey(address.table, address.key);
-    for (const each of allLists(news)) each.delete(key);
-    const event: WaitingEvent = { key, message, sends: 0, sentAt: 0, ackedBy: null };
-    if (ackedBy !== null) noteAck(event, ackedBy);
-    news[list].put(event);
-    this.#busy.add(address.network);
-  }
-
-  /** Returns the networks with queued table events, without scanning idle ones. */
-  busyNetworks(): readonly string[] {
-    for (const network of this.#busy) {
-      const news = this.#tables.get(network);
-      const isBusy = news !== undefined && allLists(news).some(({ length }) => length > 0);
-      if (!isBusy) this.#busy.delete(network);
-    }
-    return [...this.#busy];
-  }
-
-  /** Records that a neighbour has an event, because it sent us a copy. */
-  acknowledge(address: EntryAddress, from: Side): void {
-    const news = this.#tables.get(address.network);
-    if (news === undefined) return;
-    const key = tupleKey(address.table, address.key);
-    const unsent = news.relay.get(key);
-    if (unsent !== undefined) noteAck(unsent, from);
-    else if (news[from].delete(key)) this.#state.counters.add('tables.relay.confirmed');
-  }
-
-  /**
-   * Merges the `previous` list into `next` when only one neighbour remains. Events already in `next`
-   * take precedence.
-   */
-  joinSides(network: string): void {
-    const news = this.#tables.get(network);
-    if (news === undefined || news.previous.length === 0) return;
-    const all = {
-      overheadBytes: 0,
-      limitBytes: Number.MAX_SAFE_INTEGER,
-      which: { sentUntil: Infinity },
-    };
-    for (const event of news.previous.take(all)) {
-      if (news.next.get(event.key) === undefined) news.next.put(event);
-    }
-  }
-
-  /** Moves streamed events to the packet list, when there are too few to justify a stream. */
-  demoteStreamed(network: string): void {
-    const news = this.#tables.get(network);
-    if (news === undefined) return;
-    const all = { overheadBytes: 0, limitBytes: Number.MAX_SAFE_INTEGER, which: 'fresh' } as const;
-    for (const event of news.streamed.take(all)) news.relay.put(event);
-  }
-
-  /** Counts a network's queued events. An event queued for both neighbours counts once. */
-  tableLength(network: string, kind: 'own' | 'relay'): number {
-    const news = this.#tables.get(network);
-    if (news === undefined) return 0;
-    if (kind === 'own') return news.own.length;
-    const repeats = Math.max(news.next.length, news.previous.length);
-    return news.relay.length + news.streamed.length + repeats;
-  }
-
-  /** Size of the unsent events in a list. */
-  freshBytes(network: string, list: NewsList): number {
-    return this.#tables.get(network)?.[list].freshBytes ?? 0;
-  }
-
-  /** Size of the events awaiting retransmission. */
-  repeatBytes(network: string, list: RepeatList): number {
-    const events = this.#tables.get(network)?.[list];
-    return events === undefined ? 0 : events.bytes - events.freshBytes;
-  }
-
-  /** Whether any table events await retransmission. */
+  /** Whether any events await retransmission. */
   get hasRepeats(): boolean {
-    return this.busyNetworks().some((network) => {
-      const { own, next, previous } = this.#tables.get(network) as TableNews;
-      return own.bytes > own.freshBytes || next.length > 0 || previous.length > 0;
-    });
+    const { own, next, previous } = this.lists;
+    return own.repeatBytes > 0 || next.length > 0 || previous.length > 0;
   }
 
-  /** Whether any node or network events are queued. */
-  get hasClusterNews(): boolean {
-    return this.#networkEvents.length > 0 || this.#nodeEvents.length > 0;
+  /** Queues an event, replacing older ones for its key. @param from - the source of its packet */
+  add(list: NewsList, address: EntryAddress, message: Uint8Array, from?: Address): void {
+    const key = tupleKey(address.table, address.key);
+    for (const each of this.#all) each.delete(key);
+    const ackedBy = from === undefined ? null : this.#sideOf(from);
+    this.lists[list].put({ key, message, sends: 0, sentAt: 0, ackedBy });
   }
 
-  /** Takes events for a membership packet: network events first, then node events. */
-  drainCluster(overheadBytes: number, limitBytes: number, freshOnly: boolean): Uint8Array[] {
-    const taken: Uint8Array[] = [];
-    let left = limitBytes;
-    for (const queue of [this.#networkEvents, this.#nodeEvents]) {
-      if (left <= overheadBytes) break;
-      const messages = freshOnly
-        ? queue.takeFresh(overheadBytes, left)
-        : queue.getBroadcasts(overheadBytes, left);
-      for (const message of messages) left -= message.length + overheadBytes;
-      taken.push(...messages);
+  /** Stops retransmitting an event to a neighbour that has sent us a copy. */
+  acknowledge(address: EntryAddress, from: Address): void {
+    const side = this.#sideOf(from);
+    if (side === null) return;
+    const key = tupleKey(address.table, address.key);
+    const unsent = this.lists.relay.get(key);
+    if (unsent !== undefined) unsent.ackedBy = (unsent.ackedBy ?? side) === side ? side : 'both';
+    else if (this.lists[side].delete(key)) this.#state.counters.add('tables.relay.confirmed');
+  }
+
+  /** Merges `previous` into `next` when only one neighbour remains. */
+  joinSides(): void {
+    const { next, previous } = this.lists;
+    for (const event of previous.take({ sentUntil: Infinity })) {
+      if (next.get(event.key) === undefined) next.put(event);
+    }
+  }
+
+  /** Takes one packet of unsent events, local ones first, and queues their retransmissions. */
+  takeNews(): WaitingEvent[] {
+    const budget = this.#packetBudget();
+    const own = this.lists.own.take(budget);
+    for (const { message } of own) budget.limitBytes -= message.length + PART_OVERHEAD_BYTES;
+    const events = own.concat(this.lists.relay.take(budget));
+    this.#retransmit('own', own);
+    for (const side of SIDES) {
+      if (this.ring[side] === undefined) continue;
+      const unacked = events.filter(({ ackedBy }) => ackedBy !== side && ackedBy !== 'both');
+      this.#retransmit(side, unacked, NEIGHBOUR_SENDS);
+    }
+    return events;
+  }
+
+  /** Takes one packet of events that were last sent at or before `sentUntil`. */
+  takeRepeats(list: RepeatList, sentUntil: number): WaitingEvent[] {
+    const events = this.lists[list].take(this.#packetBudget(sentUntil));
+    this.#retransmit(list, events, list === 'own' ? 0 : NEIGHBOUR_SENDS);
+    return events;
+  }
+
+  /** Takes unsent events for a stream, which needs no retransmissions. */
+  takeBatch(list: NewsList, limitBytes: number): WaitingEvent[] {
+    return this.lists[list].take({ overheadBytes: LARGE_PART_OVERHEAD_BYTES, limitBytes });
+  }
+
+  /** Queues an event of an undeliverable stream for packets, unless a newer one is queued. */
+  requeue(list: NewsList, event: WaitingEvent): void {
+    if (this.#all.some((each) => each.get(event.key) !== undefined)) return;
+    for (const target of list === 'own' ? [list] : SIDES) this.#retransmit(target, [event]);
+  }
+
+  /** Counts a send of each event, and queues those that have sends left. */
+  #retransmit(list: RepeatList, events: readonly WaitingEvent[], minSends = 0): void {
+    if (events.length === 0) return;
+    const { attachments, clock, options } = this.#state;
+    const members = attachments.participantCount(networkOf(this.space));
+    const limit = Math.max(minSends, retransmitLimit(options.retransmitMult, members));
+    const sentAt = clock.now();
+    for (const event of events) {
+      const sends = event.sends + 1;
+      if (sends < limit) this.lists[list].put({ ...event, sends, sentAt });
+    }
+  }
+
+  #packetBudget(sentUntil?: number): Required<TakeBudget> {
+    const limitBytes = this.#state.membership.sender.packetRoomBytes - COMPOUND_OVERHEAD_BYTES;
+    const maxEventBytes = limitBytes - PART_OVERHEAD_BYTES;
+    return { overheadBytes: PART_OVERHEAD_BYTES, limitBytes, maxEventBytes, sentUntil };
+  }
+
+  #sideOf(from: Address): Side | null {
+    const { ring } = this;
+    for (const side of SIDES) {
+      const name = ring[side];
+      const record = name === undefined ? undefined : this.#state.nodes.get(name);
+      if (record !== undefined && sameAddress(record.address, from)) return side;
+    }
+    return null;
+  }
+}
+
+/** Limits for one `take`. By default it takes all events that were never sent. */
+export interface TakeBudget {
+  /** Overhead per event. */
+  overheadBytes?: number;
+  /** Cap on the total size, including overhead. */
+  limitBytes?: number;
+  /** Takes the events that were last sent at this time or before, instead of unsent ones. */
+  sentUntil?: number | undefined;
+  /** Drops larger events, which no longer fit because packet space has shrunk. */
+  maxEventBytes?: number;
+}
+
+/** A link of a circular list. Only the head has no event. */
+class Link {
+  readonly event: WaitingEvent | null;
+  older: Link = this;
+  newer: Link = this;
+
+  constructor(event: WaitingEvent | null) {
+    this.event = event;
+  }
+}
+
+/**
+ * One event per key, ordered by send count and then by age. Each send count has a linked list, so nothing
+ * is searched or sorted, and an operation costs the same with ten events or 100,000.
+ */
+export class EventList {
+  /** Size of the events that were never sent. */
+  freshBytes = 0;
+  /** Size of the others. */
+  repeatBytes = 0;
+  /** Events added or visited so far. Tests check this instead of elapsed time. */
+  work = 0;
+  readonly #maxEvents: number;
+  readonly #onFull: () => void;
+  /** By send count. */
+  readonly #heads: Link[] = [];
+  readonly #byKey = new Map<string, Link>();
+
+  /** Above `maxEvents`, the list evicts the oldest of the most often sent events and calls `onFull`. */
+  constructor(maxEvents: number, onFull: () => void) {
+    this.#maxEvents = maxEvents;
+    this.#onFull = onFull;
+  }
+
+  get length(): number {
+    return this.#byKey.size;
+  }
+
+  get(key: string): WaitingEvent | undefined {
+    return this.#byKey.get(key)?.event ?? undefined;
+  }
+
+  /** Adds an event, replacing any with the same key. */
+  put(event: WaitingEvent): void {
+    this.delete(event.key);
+    while (this.#heads.length <= event.sends) this.#heads.push(new Link(null));
+    const head = this.#heads[event.sends] as Link;
+    const link = new Link(event);
+    link.older = head.older;
+    link.newer = head;
+    head.older.newer = link;
+    head.older = link;
+    this.#byKey.set(event.key, link);
+    this.#count(event, 1);
+    this.work += 1;
+    if (this.#byKey.size > this.#maxEvents) this.#dropOne();
+  }
+
+  /** @returns whether the key had an event */
+  delete(key: string): boolean {
+    const link = this.#byKey.get(key);
+    if (link === undefined) return false;
+    this.#byKey.delete(key);
+    link.older.newer = link.newer;
+    link.newer.older = link.older;
+    this.#count(link.event as WaitingEvent, -1);
+    return true;
+  }
+
+  /** Removes and returns events: least often sent first, then oldest first. */
+  take(budget: TakeBudget = {}): WaitingEvent[] {
+    const {
+      overheadBytes = 0,
+      limitBytes = Infinity,
+      maxEventBytes = Infinity,
+      sentUntil,
+    } = budget;
+    const taken: WaitingEvent[] = [];
+    let left = limitBytes - overheadBytes;
+    let skips = LOOKAHEAD;
+    for (const head of sentUntil === undefined ? this.#heads.slice(0, 1) : this.#heads.slice(1)) {
+      for (let link = head.newer; link.event !== null && left > 0 && skips > 0; link = link.newer) {
+        const { event } = link;
+        this.work += 1;
+        if (sentUntil !== undefined && event.sentAt > sentUntil) break;
+        if (event.message.length <= left) {
+          left -= event.message.length + overheadBytes;
+          taken.push(event);
+          this.delete(event.key);
+        } else if (event.message.length > maxEventBytes) this.delete(event.key);
+        else skips -= 1;
+      }
     }
     return taken;
   }
 
-  /**
-   * Takes one packet of unsent events, local ones first. Returns null if there are none.
-   *
-   * @param neighbours - the peers to retransmit to until they send the event back
-   */
-  drainNews(
-    network: string,
-    roomBytes: number,
-    neighbours: Neighbours,
-    now: number,
-  ): Drained | null {
-    const news = this.#tables.get(network);
-    if (news === undefined) return null;
-    const budget = packetBudget(roomBytes, 'fresh');
-    const own = news.own.take(budget);
-    const usedBytes = own.reduce((sum, { message }) => sum + message.length, 0);
-    const limitBytes = budget.limitBytes - usedBytes - own.length * PART_OVERHEAD_BYTES;
-    const relayed = news.relay.take({ ...budget, limitBytes });
-    const limit = this.#sendLimit(network);
-    for (const event of own) this.#putBack(news.own, event, now, limit);
-    const all = [...own, ...relayed];
-    for (const event of all) {
-      for (const side of SIDES) {
-        if (event.ackedBy?.[side] === true || neighbours[side] === null) continue;
-        this.#putBack(news[side], event, now, Math.max(limit, NEIGHBOUR_SENDS));
-      }
-    }
-    return asDrained(all);
+  #dropOne(): void {
+    const oldest = this.#heads.findLast((head) => head.newer !== head)?.newer.event as WaitingEvent;
+    this.delete(oldest.key);
+    this.#onFull();
   }
 
-  /** Takes one packet of events last sent at or before `sentUntil`, or returns null. */
-  drainRepeats(
-    network: string,
-    list: RepeatList,
-    roomBytes: number,
-    times: { readonly now: number; readonly sentUntil: number },
-  ): Drained | null {
-    const news = this.#tables.get(network);
-    if (news === undefined) return null;
-    const events = news[list].take(packetBudget(roomBytes, { sentUntil: times.sentUntil }));
-    const limit = this.#sendLimit(network);
-    const sends = list === 'own' ? limit : Math.max(limit, NEIGHBOUR_SENDS);
-    for (const event of events) this.#putBack(news[list], event, times.now, sends);
-    return asDrained(events);
+  #count({ message, sends }: WaitingEvent, sign: 1 | -1): void {
+    if (sends === 0) this.freshBytes += sign * message.length;
+    else this.repeatBytes += sign * message.length;
   }
-
-  /** Takes one stream of unsent events, or returns null. Only `requeue` requeues them. */
-  drainStream(network: string, list: NewsList, limitBytes: number): Drained | null {
-    const overheadBytes = LARGE_PART_OVERHEAD_BYTES;
-    const news = this.#tables.get(network);
-    if (news === undefined) return null;
-    const events = news[list].take({ overheadBytes, limitBytes, which: 'fresh' });
-    return asDrained(events);
-  }
-
-  /**
-   * Requeues the events of an undeliverable stream for packets, unless newer ones are queued.
-   *
-   * @param now - returns the current time, which advances between steps
-   * @returns a generator that requeues one event per step and yields its size
-   */
-  *requeue(
-    network: string,
-    list: NewsList,
-    events: readonly WaitingEvent[],
-    now: () => number,
-  ): Generator<number, void> {
-    for (const event of events) {
-      const news = this.#tables.get(network);
-      if (news === undefined) return;
-      if (allLists(news).every((each) => each.get(event.key) === undefined)) {
-        const targets = list === 'own' ? [news.own] : [news.next, news.previous];
-        const limit = this.#sendLimit(network);
-        for (const target of targets) this.#putBack(target, event, now(), limit);
-        this.#busy.add(network);
-      }
-      yield event.message.length;
-    }
-  }
-
-  /** Length of the longest queue. */
-  longest(): number {
-    let longest = Math.max(this.#networkEvents.length, this.#nodeEvents.length);
-    for (const network of this.#busy) {
-      const news = this.#tables.get(network);
-      if (news === undefined) continue;
-      for (const { length } of allLists(news)) longest = Math.max(longest, length);
-    }
-    return longest;
-  }
-
-  /** Lengths of all lists together. */
-  lengths(): { own: number; relay: number; cluster: number } {
-    let own = 0;
-    let relay = 0;
-    for (const network of this.#tables.keys()) {
-      own += this.tableLength(network, 'own');
-      relay += this.tableLength(network, 'relay');
-    }
-    return { own, relay, cluster: this.#networkEvents.length + this.#nodeEvents.length };
-  }
-
-  /** Events visited or moved in a network's lists. Tests check this instead of elapsed time. */
-  work(network: string): number {
-    const news = this.#tables.get(network);
-    return news === undefined ? 0 : allLists(news).reduce((sum, { work }) => sum + work, 0);
-  }
-
-  /** Drops all table queues when the engine stops. */
-  clear(): void {
-    this.#tables.clear();
-    this.#busy.clear();
-  }
-
-  #putBack(list: EventList, event: WaitingEvent, now: number, limit: number): void {
-    const sends = event.sends + 1;
-    if (sends >= limit) return;
-    list.put({ ...event, sends, sentAt: now });
-    this.ticker?.wake();
-  }
-
-  #sendLimit(network: string): number {
-    const { attachments, options } = this.#state;
-    return retransmitLimit(
-      options.retransmitMult,
-      attachments.participantCount(networkOf(network)),
-    );
-  }
-
-  #queueCluster(queue: BroadcastQueue, broadcast: Broadcast): void {
-    const { droppedCount } = queue;
-    queue.queue(broadcast);
-    if (queue.droppedCount > droppedCount) this.#state.limits.reached('maxQueuedEvents');
-  }
-
-  #newQueue(): BroadcastQueue {
-    const { retransmitMult, limits } = this.#state.options;
-    const nodeCount = (): number => this.#state.nodes.activeCount;
-    return new BroadcastQueue({ nodeCount, retransmitMult, maxQueued: limits.maxQueuedEvents });
-  }
-}
-
-function allLists({ own, relay, streamed, next, previous }: TableNews): readonly EventList[] {
-  return [own, relay, streamed, next, previous];
-}
-
-function noteAck(event: WaitingEvent, from: Side): void {
-  event.ackedBy ??= { next: false, previous: false };
-  event.ackedBy[from] = true;
-}
-
-function packetBudget(roomBytes: number, which: TakeBudget['which']): TakeBudget {
-  const limitBytes = roomBytes - COMPOUND_OVERHEAD_BYTES;
-  const maxEventBytes = limitBytes - PART_OVERHEAD_BYTES;
-  return { overheadBytes: PART_OVERHEAD_BYTES, limitBytes, which, maxEventBytes };
-}
-
-function asDrained(events: readonly WaitingEvent[]): Drained | null {
-  const [only] = events;
-  if (only === undefined) return null;
-  // A single event does not need the compound envelope.
-  const message =
-    events.length === 1 ? only.message : encodeCompoundMessage(events.map((e) => e.message));
-  return { message, events };
-}
-
-/** Combines network, table and key into one map key. */
-export function placeKey({ network, table, key }: EntryAddress): string {
-  return tupleKey(network, tupleKey(table, key));
-}
-
-/** Combines two strings into a collision-free map key. */
-export function tupleKey(first: string, second: string): string {
-  return `${first.length}:${first}${second}`;
 }

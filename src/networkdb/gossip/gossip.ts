@@ -1,14 +1,17 @@
-import type { Clock, Random, Timer } from '../../runtime/index.ts';
-import { Ticker } from '../../runtime/index.ts';
-import type { Broadcasts, Drained, NewsList, RepeatList } from './broadcasts.ts';
-import type { Membership } from '../config/ports.ts';
-import type { TablePacing } from './table-pacing.ts';
-import { PACKET_WINDOW_MS } from './table-pacing.ts';
-import type { Ring } from './ring.ts';
-import { SIDES } from './ring.ts';
-import type { StreamSpread } from './stream-gossip.ts';
-import { BATCH_BYTES } from './stream-gossip.ts';
+import type { TableEventReader } from '../../codec/index.ts';
+import { GOSSIP_TYPE, wrapGossip } from '../../codec/index.ts';
+import type { Address, Timer } from '../../runtime/index.ts';
+import { randomBelow, Ticker } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
+import type { EntryAddress } from '../store/entries/entry.ts';
+import { spacesOf } from '../store/names.ts';
+import type { NewsList, RepeatList, WaitingEvent } from './broadcasts.ts';
+import { Broadcasts, EVENT_OVERHEAD_BYTES, messageOf } from './broadcasts.ts';
+import type { LargeEventSender } from './large-events.ts';
+import { SIDES } from './ring.ts';
+import type { Batch } from './stream-gossip.ts';
+import { BATCH_BYTES, StreamSpread } from './stream-gossip.ts';
+import { PACKET_WINDOW_MS } from './table-pacing.ts';
 
 /*
  * Sends table events to members of their network.
@@ -36,216 +39,270 @@ const MIN_STREAM_BYTES = 16_384;
 /** Yield to the event loop after this many packets, since there may be thousands of networks. */
 const TRIES_PER_TURN = 128;
 
-/** Collaborators of {@link TableGossip}. */
-export interface GossipParts {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly membership: Membership;
-  readonly state: TableState;
-  readonly broadcasts: Broadcasts;
-  readonly pacer: TablePacing;
-  readonly ring: Ring;
-  readonly streams: StreamSpread;
-  /** Whether a stream message is still being applied. */
-  readonly isApplyingStream: () => boolean;
-}
+/** Above this relay queue length, bulk-synced events are not relayed. Later syncs spread them. */
+const MAX_RELAYED_ON_SYNC = 16_384;
+
+/**
+ * How an event arrived: gossip by packet or stream, a bulk sync, a repair after a table comparison, or
+ * a push/pull. Gossip and bulk-synced table events are relayed. Repairs are relayed only if some member
+ * cannot compare tables.
+ */
+export type EventPath = 'gossip' | 'stream' | 'bulk-sync' | 'repair' | 'push-pull';
 
 /** The sending side of table gossip. */
 export class TableGossip {
-  readonly #parts: GossipParts;
+  /** The queue of each space, from its first event on. */
+  readonly queues: Map<string, Broadcasts> = new Map();
+  readonly streams: StreamSpread;
+  /** Received stream messages that are still being applied. */
+  incomingStreams = 0;
+  readonly #state: TableState;
+  readonly #largeEvents: LargeEventSender;
+  /** The queues with events, so that idle ones are never scanned. Emptied ones are removed lazily. */
+  readonly #busy = new Set<Broadcasts>();
   readonly #ticker: Ticker;
   #prompt: Timer | null = null;
   /** Continues the retransmission round that the last tick started. */
   #restOfRound: Timer | null = null;
   /** The round retransmits events last sent at or before this time. */
   #sentUntil = 0;
-  /** Networks remaining in the round, and the index of the last one handled. */
-  #networksLeft = 0;
-  #repeatAt = -1;
+  #queuesLeftInRound = 0;
+  /** Queues take turns at being first, so that a busy one does not use up all credit. */
+  #newsTurn = 0;
+  #repeatTurn = -1;
   /** Packets attempted in this event loop turn. */
   #tries = 0;
   #isStarted = false;
-  #turn = 0;
 
-  constructor(parts: GossipParts) {
-    this.#parts = parts;
-    this.#ticker = new Ticker(parts, {
-      intervalMs: () => parts.state.options.gossipIntervalMs,
+  constructor(state: TableState, largeEvents: LargeEventSender) {
+    this.#state = state;
+    this.#largeEvents = largeEvents;
+    this.streams = new StreamSpread(state, (batch) => {
+      state.slices.run(this.#requeue(batch), () => undefined);
+    });
+    this.#ticker = new Ticker(state, {
+      intervalMs: () => state.options.gossipIntervalMs,
       onTick: () => {
         // Skip recent sends, which may still be confirmed. This also limits each event to one send per round.
-        this.#sentUntil = parts.clock.now() - parts.state.options.gossipIntervalMs / 2;
-        this.#networksLeft = Infinity;
+        this.#sentUntil = state.clock.now() - state.options.gossipIntervalMs / 2;
+        this.#queuesLeftInRound = Infinity;
         if (this.#restOfRound === null) this.#repeat();
       },
-      isIdle: () => !parts.broadcasts.hasRepeats,
+      isIdle: () => !this.#busyQueues().some((queue) => queue.hasRepeats),
     });
-    parts.broadcasts.ticker = this.#ticker;
   }
 
   start(): void {
     this.#isStarted = true;
     this.#ticker.start();
-    this.newsQueued();
+    this.sendSoon();
   }
 
   stop(): void {
-    this.#isStarted = false;
     this.#ticker.stop();
-    this.#prompt?.cancel();
-    this.#prompt = null;
-    this.#restOfRound?.cancel();
-    this.#restOfRound = null;
-    this.#parts.streams.stop();
+    this.streams.stop();
+    this.queues.clear();
+    this.#busy.clear();
+  }
+
+  /** Drops the queues of a network. */
+  closeNetwork(network: string): void {
+    for (const space of spacesOf(network)) this.queues.delete(space);
+  }
+
+  /** Size of the largest table event that fits in a packet. */
+  get eventRoomBytes(): number {
+    return this.#state.membership.sender.packetRoomBytes - EVENT_OVERHEAD_BYTES;
+  }
+
+  /** Publishes a local write. */
+  publish(address: EntryAddress, message: Uint8Array): void {
+    const { counters, options } = this.#state;
+    const queue = this.#queueOf(address.network);
+    if (message.length <= this.eventRoomBytes) {
+      queue.add('own', address, message);
+      this.#busy.add(queue);
+      this.sendSoon();
+    } else if (options.oversize === 'reliable') {
+      this.#largeEvents.send(address, message, queue.ring);
+    } else counters.add('tables.oversize.bulkOnly');
+  }
+
+  /**
+   * Relays a peer's write the way it arrived, by packet or by stream. It keeps its original bytes, so that
+   * unknown fields survive. For large events, see `large-events.ts`.
+   *
+   * @param from - the packet's source address
+   */
+  relay(event: TableEventReader, path: EventPath, from?: Address): void {
+    const { counters, nodes, options } = this.#state;
+    const queue = this.#queueOf(event.network);
+    if (path === 'repair' && queue.ring.allCompare) return;
+    const isSynced = path === 'bulk-sync';
+    if (isSynced && queue.relayLength > MAX_RELAYED_ON_SYNC) {
+      counters.add('tables.relay.skipped');
+      return;
+    }
+    const message = wrapGossip(GOSSIP_TYPE.tableEvent, event.encoded());
+    if (message.length <= this.eventRoomBytes) {
+      queue.add(path === 'gossip' ? 'relay' : 'streamed', event, message, from);
+      counters.add('tables.relayed');
+      this.#busy.add(queue);
+      this.sendSoon();
+    } else if (isSynced && nodes.isForeign(event.owner) && options.oversize === 'reliable') {
+      this.#largeEvents.send(event, message, queue.ring, event.owner);
+    }
   }
 
   /** Schedules a send, after a new event was queued or a new peer appeared. */
-  newsQueued(): void {
-    this.#promptIn(PROMPT_DELAY_MS);
+  sendSoon(delayMs: number = PROMPT_DELAY_MS): void {
+    if (this.#prompt !== null || !this.#isStarted) return;
+    this.#prompt = this.#state.after(delayMs, () => this.#sendNews());
   }
 
-  #promptIn(delayMs: number): void {
-    if (this.#prompt !== null || !this.#isStarted) return;
-    this.#prompt = this.#parts.clock.schedule(delayMs, () => {
-      this.#prompt = null;
-      this.#sendNews();
-    });
+  #queueOf(space: string): Broadcasts {
+    let queue = this.queues.get(space);
+    if (queue === undefined) {
+      queue = new Broadcasts(this.#state, space);
+      this.queues.set(space, queue);
+    }
+    return queue;
+  }
+
+  #busyQueues(): readonly Broadcasts[] {
+    for (const queue of this.#busy) {
+      const isClosed = this.queues.get(queue.space) !== queue;
+      if (isClosed || queue.longest === 0) this.#busy.delete(queue);
+    }
+    return [...this.#busy];
   }
 
   #sendNews(): void {
-    const { broadcasts, pacer } = this.#parts;
-    const networks = broadcasts.busyNetworks();
-    let isMore = false;
+    this.#prompt = null;
     this.#tries = 0;
-    for (let left = networks.length; left > 0; left -= 1) {
-      if (this.#tries >= TRIES_PER_TURN) {
-        isMore = true;
-        break;
-      }
-      // Networks take turns at being first, so that a busy one does not use up all credit.
-      this.#turn = (this.#turn + 1) % networks.length;
-      isMore = this.#sendNewsOf(networks[this.#turn] as string) || isMore;
+    const queues = this.#busyQueues();
+    let left = queues.length;
+    let isMore = false;
+    for (; left > 0 && this.#tries < TRIES_PER_TURN; left -= 1) {
+      this.#newsTurn = (this.#newsTurn + 1) % queues.length;
+      isMore = this.#sendNewsOf(queues[this.#newsTurn] as Broadcasts) || isMore;
     }
-    if (isMore) this.#promptIn(Math.max(PACKET_WINDOW_MS, pacer.msUntilCredit()));
+    if (!isMore && left === 0) return;
+    this.sendSoon(Math.max(PACKET_WINDOW_MS, this.#state.pacer.msUntilCredit()));
   }
 
   /** @returns whether any events were deferred */
-  #sendNewsOf(network: string): boolean {
-    const { broadcasts, ring, pacer } = this.#parts;
-    if (ring.peerCount(network) === 0) return false;
-    const isOut = (): boolean => !pacer.hasCredit();
+  #sendNewsOf(queue: Broadcasts): boolean {
+    if (queue.ring.peers.length === 0) return false;
+    const { own, relay, streamed } = queue.lists;
     // Local writes always go first.
-    this.#spread(network, 'own', STREAM_ABOVE_BYTES);
-    while (broadcasts.freshBytes(network, 'own') > 0) {
-      if (isOut() || !this.#sendNewsPacket(network)) return true;
+    this.#spread(queue, 'own', STREAM_ABOVE_BYTES);
+    while (own.freshBytes > 0) if (!this.#sendNewsPacket(queue)) return true;
+    this.#spread(queue, 'relay', STREAM_ABOVE_BYTES);
+    const isComplete = this.incomingStreams === 0;
+    this.#spread(queue, 'streamed', isComplete ? MIN_STREAM_BYTES : BATCH_BYTES);
+    // A remainder that does not justify a stream goes by packet.
+    if (isComplete && streamed.freshBytes <= MIN_STREAM_BYTES) {
+      for (const event of streamed.take()) relay.put(event);
     }
-    this.#spread(network, 'relay', STREAM_ABOVE_BYTES);
-    this.#spreadStreamed(network);
-    while (broadcasts.freshBytes(network, 'relay') > 0) {
-      if (isOut() || !this.#sendNewsPacket(network)) return true;
-    }
-    return isOut() && broadcasts.freshBytes(network, 'streamed') > 0;
+    while (relay.freshBytes > 0) if (!this.#sendNewsPacket(queue)) return true;
+    return !this.#state.pacer.hasCredit() && streamed.freshBytes > 0;
   }
 
-  #spreadStreamed(network: string): void {
-    const { broadcasts, isApplyingStream } = this.#parts;
-    if (isApplyingStream()) {
-      this.#spread(network, 'streamed', BATCH_BYTES);
-      return;
-    }
-    this.#spread(network, 'streamed', MIN_STREAM_BYTES);
-    const leftBytes = broadcasts.freshBytes(network, 'streamed');
-    if (leftBytes > 0 && leftBytes <= MIN_STREAM_BYTES) broadcasts.demoteStreamed(network);
-  }
-
-  /** Sends batches while there is more than `aboveBytes` and the pace allows. */
-  #spread(network: string, list: NewsList, aboveBytes: number): void {
-    const { broadcasts, pacer, streams } = this.#parts;
-    while (broadcasts.freshBytes(network, list) > aboveBytes && pacer.hasCredit()) {
-      if (!streams.spread(network, list)) return;
+  /** Sends batches by stream while there is more than `aboveBytes` and the pace allows. */
+  #spread(queue: Broadcasts, list: NewsList, aboveBytes: number): void {
+    while (queue.lists[list].freshBytes > aboveBytes && this.#state.pacer.hasCredit()) {
+      const events = queue.takeBatch(list, BATCH_BYTES);
+      if (events.length === 0) return;
+      this.streams.spread({ queue, list, events, message: messageOf(events) });
     }
   }
 
-  /** @returns false if a recipient is at its packet limit or nothing could be drained */
-  #sendNewsPacket(network: string): boolean {
-    const { broadcasts, clock, membership, pacer, random, ring, state } = this.#parts;
+  /** Falls back to packets, one event per step: a member that is gone leaves many large batches. */
+  *#requeue({ queue, list, events }: Batch): Generator<number, void> {
+    for (const event of events) {
+      queue.requeue(list, event);
+      this.#busy.add(queue);
+      this.#ticker.wake();
+      yield event.message.length;
+    }
+  }
+
+  /** @returns false if the pace allows no packet or no event fits */
+  #sendNewsPacket(queue: Broadcasts): boolean {
+    const { pacer } = this.#state;
+    if (!pacer.hasCredit()) return false;
     this.#tries += 1;
-    const neighbours = ring.neighbours(network);
-    const served = SIDES.filter((side) => neighbours[side] !== null).length;
-    const others = ring.random(
-      random,
-      network,
-      Math.max(0, state.options.gossipNodes - served),
-      'neighbours',
-    );
-    const all = [...SIDES.flatMap((side) => neighbours[side] ?? []), ...others];
-    if (!pacer.hasRoomFor(all)) return false;
-    const room = membership.packetRoomBytes();
-    const drained = broadcasts.drainNews(network, room, neighbours, clock.now());
-    if (drained === null) return false;
-    // Also send to a neighbour that has the event. That acts as our acknowledgement.
-    this.#send(all, drained);
+    const { next, previous, peers } = queue.ring;
+    // A neighbour that has the event gets it too. That acts as our acknowledgement.
+    const neighbours = [next, previous].filter((name) => name !== undefined);
+    const recipients = this.#choose(peers, neighbours);
+    if (!pacer.hasRoomFor(recipients) || !this.#send(recipients, queue.takeNews())) return false;
+    if (queue.hasRepeats) this.#ticker.wake();
     return true;
   }
 
   /** Retransmits queued events, least often sent first, over several event loop turns if needed. */
   #repeat(): void {
-    const { broadcasts, clock } = this.#parts;
     this.#restOfRound = null;
     this.#tries = 0;
-    const networks = broadcasts.busyNetworks();
-    let left = Math.min(this.#networksLeft, networks.length);
+    const queues = this.#busyQueues();
+    let left = Math.min(this.#queuesLeftInRound, queues.length);
     let isMore = false;
     for (; left > 0 && this.#tries < TRIES_PER_TURN; left -= 1) {
-      this.#repeatAt = (this.#repeatAt + 1) % networks.length;
-      isMore = this.#repeatOf(networks[this.#repeatAt] as string) || isMore;
+      this.#repeatTurn = (this.#repeatTurn + 1) % queues.length;
+      const queue = queues[this.#repeatTurn] as Broadcasts;
+      const { ring } = queue;
+      if (ring.next !== undefined && ring.previous === undefined) queue.joinSides();
+      // Neighbours go first, because the ring guarantees that every member is reached.
+      for (const side of SIDES) {
+        if (ring[side] !== undefined) isMore = this.#repeatList(queue, side, ring[side]) || isMore;
+      }
+      isMore = this.#repeatList(queue, 'own') || isMore;
     }
-    this.#networksLeft = isMore ? networks.length : left;
-    if (this.#networksLeft === 0) return;
-    this.#restOfRound = clock.schedule(PACKET_WINDOW_MS, () => {
-      this.#repeat();
-    });
+    this.#queuesLeftInRound = isMore ? queues.length : left;
+    if (this.#queuesLeftInRound === 0) return;
+    this.#restOfRound = this.#state.after(PACKET_WINDOW_MS, () => this.#repeat());
   }
 
-  /** @returns whether any events were deferred */
-  #repeatOf(network: string): boolean {
-    const { broadcasts, random, ring, state } = this.#parts;
-    const neighbours = ring.neighbours(network);
-    if (neighbours.next !== null && neighbours.previous === null) broadcasts.joinSides(network);
-    let isMore = false;
-    // Neighbours go first, because the ring guarantees that every member is reached.
-    for (const side of SIDES) {
-      const name = neighbours[side];
-      if (name !== null) isMore = this.#repeatList(network, side, () => [name]) || isMore;
-    }
-    const randomPeers = (): readonly string[] =>
-      ring.random(random, network, state.options.gossipNodes, 'all');
-    return this.#repeatList(network, 'own', randomPeers) || isMore;
-  }
-
-  /** @returns whether any events were deferred */
-  #repeatList(network: string, list: RepeatList, choosePeers: () => readonly string[]): boolean {
-    const { broadcasts, clock, membership, pacer } = this.#parts;
-    const room = Math.max(1, membership.packetRoomBytes());
-    while (broadcasts.repeatBytes(network, list) > 0) {
+  /** Retransmits to a neighbour, or else to random members. @returns whether any events were deferred */
+  #repeatList(queue: Broadcasts, list: RepeatList, neighbour?: string): boolean {
+    const { pacer } = this.#state;
+    while (queue.lists[list].repeatBytes > 0) {
       this.#tries += 1;
-      const peers = choosePeers();
-      if (peers.length === 0) return false;
-      if (!pacer.hasSpareCredit() || !pacer.hasRoomFor(peers)) return true;
-      const times = { now: clock.now(), sentUntil: this.#sentUntil };
-      const drained = broadcasts.drainRepeats(network, list, room, times);
-      if (drained === null) return false;
-      this.#send(peers, drained);
+      const recipients = neighbour === undefined ? this.#choose(queue.ring.peers, []) : [neighbour];
+      if (recipients.length === 0) return false;
+      if (!pacer.hasSpareCredit() || !pacer.hasRoomFor(recipients)) return true;
+      if (!this.#send(recipients, queue.takeRepeats(list, this.#sentUntil))) return false;
     }
     return false;
   }
 
-  #send(peers: readonly string[], { message, events }: Drained): void {
-    const { membership, pacer, state } = this.#parts;
-    membership.sendPackets(peers, message);
+  /** Returns the neighbours, which are the ends of `peers`, and random others up to `gossipNodes`. */
+  #choose(peers: readonly string[], neighbours: readonly string[]): string[] {
+    const { options, random } = this.#state;
+    const chosen = [...neighbours];
+    const first = Math.min(1, neighbours.length);
+    const others = peers.length - neighbours.length;
+    // Floyd's sampling algorithm: one draw per result, whatever the size of the ring.
+    for (let last = Math.max(0, peers.length - options.gossipNodes); last < others; last += 1) {
+      const drawn = peers[first + randomBelow(random, last + 1)] as string;
+      chosen.push(chosen.includes(drawn) ? (peers[first + last] as string) : drawn);
+    }
+    return chosen;
+  }
+
+  /** @returns false if there are no events */
+  #send(peers: readonly string[], events: readonly WaitingEvent[]): boolean {
+    if (events.length === 0) return false;
+    const { counters, membership, pacer } = this.#state;
+    const message = messageOf(events);
+    membership.sender.sendToMembers(peers, message);
     for (const peer of peers) pacer.notePacket(peer);
     pacer.spend(message.length * peers.length);
-    state.counters.add('tables.sent.packets', peers.length);
-    state.counters.add('tables.sent.events', events.length * peers.length);
-    state.counters.add('tables.sent.bytes', message.length * peers.length);
+    counters.add('tables.sent.packets', peers.length);
+    counters.add('tables.sent.events', events.length * peers.length);
+    counters.add('tables.sent.bytes', message.length * peers.length);
+    return true;
   }
 }

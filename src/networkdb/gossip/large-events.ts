@@ -1,11 +1,10 @@
-import type { Clock, Timer } from '../../runtime/index.ts';
-import { placeKey, tupleKey } from './broadcasts.ts';
+import type { Timer } from '../../runtime/index.ts';
+import type { TableState } from '../engine/table-state.ts';
 import { FEATURE } from '../store/capabilities.ts';
 import type { EntryAddress } from '../store/entries/entry.ts';
-import type { Membership } from '../config/ports.ts';
+import { placeKey, tupleKey } from '../store/names.ts';
+import type { BulkSync } from '../sync/bulk-sync.ts';
 import type { Ring } from './ring.ts';
-import type { TablePacing } from './table-pacing.ts';
-import type { TableState } from '../engine/table-state.ts';
 
 /*
  * Sends events too large for a packet. In Go they stay queued forever and spread only by bulk sync.
@@ -32,30 +31,21 @@ interface Delivery {
   readonly peers: string[];
 }
 
-/** Collaborators of {@link LargeEventSender}. */
-export interface LargeEventParts {
-  readonly clock: Clock;
-  readonly membership: Membership;
-  readonly state: TableState;
-  readonly pacer: TablePacing;
-  readonly ring: Ring;
-  readonly sendOwnEntries: (peer: string, network: string) => void;
-}
-
 /** Sends large events by stream. */
 export class LargeEventSender {
-  readonly #parts: LargeEventParts;
+  readonly #state: TableState;
+  readonly #bulkSync: BulkSync;
   readonly #queue = new Map<string, Delivery>();
   /** By network and peer. */
-  readonly #lateJoiners = new Map<string, Timer>();
+  readonly #lateJoiners = new Set<string>();
   #lastWriteAt = -Infinity;
   #bytes = 0;
   #inFlight = 0;
   #timer: Timer | null = null;
-  #isStopped = false;
 
-  constructor(parts: LargeEventParts) {
-    this.#parts = parts;
+  constructor(state: TableState, bulkSync: BulkSync) {
+    this.#state = state;
+    this.#bulkSync = bulkSync;
   }
 
   /** Number of queued events. */
@@ -68,57 +58,52 @@ export class LargeEventSender {
    *
    * @param owner - the writer, which is skipped
    */
-  send(address: EntryAddress, message: Uint8Array, owner?: string): void {
-    const { clock, ring, state } = this.#parts;
+  send(address: EntryAddress, message: Uint8Array, ring: Ring, owner?: string): void {
+    const { clock, counters, limits, options } = this.#state;
     if (owner === undefined) this.#lastWriteAt = clock.now();
-    const { maxQueuedEvents, maxWaitingBytes } = state.options.limits;
-    const peers = ring
-      .members(address.network)
-      .filter((name) => name !== state.localName && name !== owner);
+    const { maxQueuedEvents, maxWaitingBytes } = options.limits;
+    const peers = ring.peers.filter((name) => name !== owner);
     if (peers.length === 0) return;
     const key = placeKey(address);
     this.#remove(key);
     for (const oldest of this.#queue.keys()) {
       const isFull = this.#queue.size >= maxQueuedEvents;
       if (!isFull && this.#bytes + message.length <= maxWaitingBytes) break;
-      state.counters.add('tables.oversize.dropped');
-      state.limits.reached(isFull ? 'maxQueuedEvents' : 'maxWaitingBytes');
+      counters.add('tables.oversize.dropped');
+      limits.reached(isFull ? 'maxQueuedEvents' : 'maxWaitingBytes');
       this.#remove(oldest);
     }
     this.#queue.set(key, { message, peers });
     this.#bytes += message.length;
-    state.counters.add('tables.oversize.events');
+    counters.add('tables.oversize.events');
     this.#pump();
   }
 
   /** Sends our entries to a new peer that may have missed a large write and cannot compare tables. */
   participantAdded(network: string, peer: string): void {
-    const { clock, sendOwnEntries, state } = this.#parts;
-    if (clock.now() - this.#lastWriteAt > RECENT_MS || peer === state.localName) return;
+    const { attachments, clock, localName, nodes } = this.#state;
+    if (clock.now() - this.#lastWriteAt > RECENT_MS || peer === localName) return;
     const id = tupleKey(network, peer);
-    if (state.nodes.announces(peer, FEATURE.comparison) || this.#lateJoiners.has(id)) return;
-    const timer = clock.schedule(SETTLE_MS, () => {
+    if (nodes.announces(peer, FEATURE.comparison) || this.#lateJoiners.has(id)) return;
+    this.#lateJoiners.add(id);
+    this.#state.after(SETTLE_MS, () => {
       this.#lateJoiners.delete(id);
-      if (state.attachments.joined(network) !== undefined) sendOwnEntries(peer, network);
+      if (attachments.joined(network) === undefined) return;
+      this.#bulkSync.tell({ peer, networks: [network], owners: [localName] }, () => undefined);
     });
-    this.#lateJoiners.set(id, timer);
   }
 
   stop(): void {
-    for (const timer of this.#lateJoiners.values()) timer.cancel();
-    this.#isStopped = true;
-    this.#timer?.cancel();
-    this.#timer = null;
     this.#queue.clear();
   }
 
   #pump(): void {
-    const { clock, pacer } = this.#parts;
-    while (this.#inFlight < MAX_STREAMS && !this.#isStopped) {
+    const { pacer } = this.#state;
+    while (this.#inFlight < MAX_STREAMS) {
       const [next] = this.#queue;
       if (next === undefined || this.#timer !== null) return;
       if (!pacer.hasCredit()) {
-        this.#timer = clock.schedule(pacer.msUntilCredit(), () => {
+        this.#timer = this.#state.after(pacer.msUntilCredit(), () => {
           this.#timer = null;
           this.#pump();
         });
@@ -132,13 +117,13 @@ export class LargeEventSender {
   }
 
   #sendTo(peer: string, message: Uint8Array): void {
-    const { membership, pacer, state } = this.#parts;
+    const { counters, membership, pacer } = this.#state;
     this.#inFlight += 1;
     pacer.spend(message.length);
-    state.counters.add('tables.sent.bytes', message.length);
+    counters.add('tables.sent.bytes', message.length);
     membership.sendStream(peer, message, (error) => {
       this.#inFlight -= 1;
-      if (error !== null) state.counters.add('tables.oversize.failed');
+      if (error !== null) counters.add('tables.oversize.failed');
       this.#pump();
     });
   }

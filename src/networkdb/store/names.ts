@@ -105,3 +105,13 @@ export function networkOf(space: string): string {
 export function lastingExpiry(time: number): number {
   return NEVER + Math.floor(time / EVENTS_PER_STEP);
 }
+
+/** Combines network, table and key into one map key. */
+export function placeKey(place: Readonly<Record<'network' | 'table' | 'key', string>>): string {
+  return tupleKey(place.network, tupleKey(place.table, place.key));
+}
+
+/** Combines two strings into a collision-free map key. */
+export function tupleKey(first: string, second: string): string {
+  return `${first.length}:${first}${second}`;
+}

@@ -406,8 +406,8 @@ export class TableComparison {
     const inner = encodeComparison({ ...message, node: state.localName });
     const bytes = wrapGossip(GOSSIP_TYPE.comparison, inner);
     state.counters.add('tables.comparisons.bytes', bytes.length);
-    if (route === 'packets' && bytes.length <= membership.packetRoomBytes()) {
-      membership.sendPackets([peer], bytes);
+    if (route === 'packets' && bytes.length <= membership.sender.packetRoomBytes) {
+      membership.sender.sendToMembers([peer], bytes);
     } else membership.sendStream(peer, bytes, () => undefined);
   }
 

@@ -1,6 +1,6 @@
 import type { Clock, Random } from '../../runtime/index.ts';
 import { Ticker } from '../../runtime/index.ts';
-import type { Broadcasts } from '../gossip/broadcasts.ts';
+import type { TableGossip } from '../gossip/gossip.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import { expiryOf } from '../store/entries/entry.ts';
 import type { Slices } from '../store/slices.ts';
@@ -28,7 +28,7 @@ export interface ReaperParts {
   readonly clock: Clock;
   readonly random: Random;
   readonly state: TableState;
-  readonly broadcasts: Broadcasts;
+  readonly gossip: TableGossip;
   readonly slices: Slices;
   readonly reinstatement: Reinstatement;
 }
@@ -128,12 +128,12 @@ export class Reaper {
 
   /** Removes our expired attachments to networks that we left. */
   #reapOwn(): void {
-    const { state, broadcasts } = this.#parts;
+    const { state, gossip } = this.#parts;
     const { attachments, countdown } = state;
     for (const own of attachments.ownList()) {
       if (!own.isLeaving || countdown.leftMs(own.expiresAt) > 0) continue;
       attachments.dropOwn(own.network);
-      broadcasts.closeNetwork(own.network);
+      gossip.closeNetwork(own.network);
       for (const group of state.store.groupsOf(own.network)) state.store.retire(group);
       this.sweep();
     }

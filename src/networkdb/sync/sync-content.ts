@@ -1,6 +1,6 @@
 import type { BulkSyncWriter, ComparedSpace, KeptTableEvent } from '../../codec/index.ts';
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../codec/index.ts';
-import { tupleKey } from '../gossip/broadcasts.ts';
+import { tupleKey } from '../store/names.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import { expiryOf } from '../store/entries/entry.ts';
 import { isLasting, spaceOf } from '../store/names.ts';

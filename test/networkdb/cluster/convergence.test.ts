@@ -38,8 +38,8 @@ function write(world: World, node: FakeNode): void {
     key: `k${randomBelow(world.random, 12)}`,
   };
   const isThere = node.engine.get(at) !== undefined;
-  if (isThere && randomBelow(world.random, 3) === 0) node.engine.delete(at);
-  else node.engine.set(at, encode(`${node.localName} ${world.random.uint32()}`));
+  if (isThere && randomBelow(world.random, 3) === 0) node.engine.writer.delete(at);
+  else node.engine.writer.set(at, encode(`${node.localName} ${world.random.uint32()}`));
 }
 
 function step(world: World): string {

@@ -19,13 +19,13 @@ test('a write reaches the other member within a few milliseconds', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
-  a.engine.create(at('k'), encode('one'));
+  a.engine.writer.create(at('k'), encode('one'));
   cluster.clock.runFor(8);
   assert.deepEqual(view(b), { k: 'one' });
-  a.engine.update(at('k'), encode('two'));
+  a.engine.writer.update(at('k'), encode('two'));
   cluster.clock.runFor(8);
   assert.deepEqual(view(b), { k: 'two' });
-  a.engine.delete(at('k'));
+  a.engine.writer.delete(at('k'));
   cluster.clock.runFor(8);
   assert.deepEqual(view(b), {});
 });
@@ -38,7 +38,7 @@ test('a node that is not on the network never sees its entries', () => {
   b.engine.joinNetwork('prod');
   c.engine.joinNetwork('other');
   cluster.clock.runFor(1_000);
-  a.engine.create(at('k'), encode('v'));
+  a.engine.writer.create(at('k'), encode('v'));
   cluster.clock.runFor(60_000);
   assert.deepEqual(view(b), { k: 'v' });
   assert.deepEqual(view(c), {});
@@ -50,7 +50,7 @@ test('a write right after joining is not lost, even if it overtakes the join', (
   const late = cluster.start('late');
   cluster.join(late);
   late.engine.joinNetwork('prod');
-  late.engine.create(at('k'), encode('early bird'));
+  late.engine.writer.create(at('k'), encode('early bird'));
   cluster.clock.runFor(1_000);
   for (const node of nodes) assert.deepEqual(view(node), { k: 'early bird' });
 });
@@ -76,7 +76,7 @@ test('an event is buffered until its attachment is known, then applied', () => {
     });
   };
   a.engine.joinNetwork('prod');
-  a.engine.create(at('k'), encode('v'));
+  a.engine.writer.create(at('k'), encode('v'));
   cluster.clock.runFor(100);
   assert.deepEqual(view(b), {});
   assert.equal(b.engine.stats().earlyEvents, 1);
@@ -94,11 +94,11 @@ test('writes with equal Lamport times converge and raise one conflict', () => {
   assert.ok(a && b);
   const gap = b.engine.stats().clocks.table - a.engine.stats().clocks.table;
   for (let i = 0; i < Math.abs(gap); i += 1) {
-    (gap > 0 ? a : b).engine.set(at('filler'), encode(`${i}`));
+    (gap > 0 ? a : b).engine.writer.set(at('filler'), encode(`${i}`));
   }
   assert.equal(a.engine.stats().clocks.table, b.engine.stats().clocks.table);
-  a.engine.create(at('k'), encode('from a'));
-  b.engine.create(at('k'), encode('from b'));
+  a.engine.writer.create(at('k'), encode('from a'));
+  b.engine.writer.create(at('k'), encode('from b'));
   cluster.clock.runFor(5_000);
   for (const node of nodes) assert.equal(view(node)['k'], 'from b');
   assert.equal(a.conflicts.length, 1);
@@ -114,8 +114,8 @@ test('networks whose names share a prefix stay separate', () => {
     node.engine.joinNetwork('n10');
   }
   cluster.clock.runFor(500);
-  a.engine.create(at('k', 'n1'), encode('one'));
-  a.engine.create(at('k', 'n10'), encode('ten'));
+  a.engine.writer.create(at('k', 'n1'), encode('one'));
+  a.engine.writer.create(at('k', 'n10'), encode('ten'));
   cluster.clock.runFor(500);
   a.engine.leaveNetwork('n1');
   cluster.clock.runFor(500);
@@ -129,7 +129,7 @@ test('the entries of a failed node are hidden and come back with it', () => {
   const cluster = new FakeCluster();
   const [a, b, c] = cluster.startOn('prod', ['a', 'b', 'c']);
   assert.ok(a && b && c);
-  a.engine.create(at('k'), encode('v'));
+  a.engine.writer.create(at('k'), encode('v'));
   cluster.clock.runFor(500);
   cluster.partition(['a']);
   cluster.clock.runFor(3_000);
@@ -148,13 +148,13 @@ test('changes made during a partition reach every member after it heals', () => 
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
   const [a, b, c] = nodes;
   assert.ok(a && b && c);
-  a.engine.create(at('gone'), encode('v'));
+  a.engine.writer.create(at('gone'), encode('v'));
   cluster.clock.runFor(500);
   cluster.partition(['a', 'b']);
   cluster.clock.runFor(3_000);
-  a.engine.delete(at('gone'));
-  b.engine.create(at('left'), encode('l'));
-  c.engine.create(at('right'), encode('r'));
+  a.engine.writer.delete(at('gone'));
+  b.engine.writer.create(at('left'), encode('l'));
+  c.engine.writer.create(at('right'), encode('r'));
   cluster.clock.runFor(10_000);
   cluster.heal();
   cluster.clock.runFor(45_000);
@@ -165,7 +165,7 @@ test('a graceful leave removes the entries of that node everywhere', () => {
   const cluster = new FakeCluster();
   const [a, b, c] = cluster.startOn('prod', ['a', 'b', 'c']);
   assert.ok(a && b && c);
-  a.engine.create(at('k'), encode('v'));
+  a.engine.writer.create(at('k'), encode('v'));
   cluster.clock.runFor(500);
   cluster.leave(a);
   cluster.clock.runFor(6_000);
@@ -181,8 +181,8 @@ test('a restart under the same name leaves no ghosts and its first writes win', 
   const cluster = new FakeCluster();
   const [a, b, c] = cluster.startOn('prod', ['a', 'b', 'c']);
   assert.ok(a && b && c);
-  for (let i = 0; i < 50; i += 1) a.engine.set(at('kept'), encode(`old ${i}`));
-  a.engine.create(at('ghost'), encode('boo'));
+  for (let i = 0; i < 50; i += 1) a.engine.writer.set(at('kept'), encode(`old ${i}`));
+  a.engine.writer.create(at('ghost'), encode('boo'));
   a.engine.joinNetwork('old');
   cluster.clock.runFor(500);
   cluster.crash(a);
@@ -190,7 +190,7 @@ test('a restart under the same name leaves no ghosts and its first writes win', 
   const again = cluster.start('a', a.address);
   cluster.join(again);
   again.engine.joinNetwork('prod');
-  again.engine.set(at('kept'), encode('new'));
+  again.engine.writer.set(at('kept'), encode('new'));
   cluster.clock.runFor(40_000);
   for (const node of [again, b, c]) {
     assert.deepEqual(view(node), { kept: 'new' });
@@ -203,7 +203,7 @@ test('a new name at the address of a failed node replaces that node', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
-  a.engine.create(at('k'), encode('v'));
+  a.engine.writer.create(at('k'), encode('v'));
   cluster.clock.runFor(500);
   cluster.crash(a);
   cluster.clock.runFor(3_000);
@@ -220,12 +220,12 @@ test('leaving and rejoining a network immediately keeps only the later writes', 
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const [a] = nodes;
   assert.ok(a);
-  a.engine.create(at('k'), encode('first'));
-  a.engine.create(at('dropped'), encode('x'));
+  a.engine.writer.create(at('k'), encode('first'));
+  a.engine.writer.create(at('dropped'), encode('x'));
   cluster.clock.runFor(500);
   a.engine.leaveNetwork('prod');
   a.engine.joinNetwork('prod');
-  a.engine.create(at('k'), encode('second'));
+  a.engine.writer.create(at('k'), encode('second'));
   cluster.clock.runFor(40_000);
   for (const node of nodes) assert.deepEqual(view(node), { k: 'second' });
 });
@@ -235,7 +235,7 @@ test('five nodes converge at 10 % packet loss', () => {
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   for (const node of nodes) {
     for (let i = 0; i < 40; i += 1) {
-      node.engine.create(at(`${node.localName}-${i}`), encode(`${i}`));
+      node.engine.writer.create(at(`${node.localName}-${i}`), encode(`${i}`));
     }
   }
   cluster.clock.runFor(5_000);
@@ -248,7 +248,7 @@ test('a burst of 2,500 entries reaches five nodes within about a second', () => 
   const [a] = nodes;
   assert.ok(a);
   const value = new Uint8Array(200);
-  for (let i = 0; i < 2_500; i += 1) a.engine.create(at(`key-${i}`), value);
+  for (let i = 0; i < 2_500; i += 1) a.engine.writer.create(at(`key-${i}`), value);
   const counts = (): number[] => nodes.map((node) => node.engine.stats().entries);
   const isDone = cluster.clock.runUntil(() => counts().every((count) => count === 2_500), 1_200);
   assert.ok(isDone, `entries after 1.2 s: ${counts().join(' ')}`);
@@ -259,7 +259,7 @@ test('a late joiner gets 5,000 entries in slices of at most 128', () => {
   const cluster = new FakeCluster();
   const [a] = cluster.startOn('prod', ['a']);
   assert.ok(a);
-  for (let i = 0; i < 5_000; i += 1) a.engine.create(at(`key-${i}`), encode(`value ${i}`));
+  for (let i = 0; i < 5_000; i += 1) a.engine.writer.create(at(`key-${i}`), encode(`value ${i}`));
   cluster.clock.runFor(3_000);
   const late = cluster.start('late');
   cluster.join(late);
@@ -287,7 +287,7 @@ test('a multi-chunk sync arrives completely before the join finishes', () => {
   const a = cluster.start('a');
   a.engine.joinNetwork('prod');
   for (let i = 0; i < 12; i += 1) {
-    a.engine.create(at(`key-${i}`), new Uint8Array(1_000_000).fill(i));
+    a.engine.writer.create(at(`key-${i}`), new Uint8Array(1_000_000).fill(i));
   }
   const late = cluster.start('late');
   cluster.join(late);
@@ -308,7 +308,7 @@ test('no packet exceeds the size limit', () => {
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
   for (let size = 0; size < 1_400; size += 7) {
-    a.engine.create(at(`s${size}`), new Uint8Array(size));
+    a.engine.writer.create(at(`s${size}`), new Uint8Array(size));
     if (size % 70 === 0) cluster.clock.runFor(20);
   }
   cluster.clock.runFor(2_000);
@@ -320,7 +320,7 @@ test('events stay queued while there is no peer', () => {
   const cluster = new FakeCluster();
   const a = cluster.start('a');
   a.engine.joinNetwork('prod');
-  a.engine.create(at('k'), encode('v'));
+  a.engine.writer.create(at('k'), encode('v'));
   cluster.clock.runFor(20_000);
   assert.equal(a.engine.stats().queued.own, 1);
   const b = cluster.start('b');
@@ -335,7 +335,7 @@ test('nodes that joined a network alone catch up when they meet', () => {
   const [a, b] = ['a', 'b'].map((name) => {
     const node = cluster.start(name);
     node.engine.joinNetwork('prod');
-    node.engine.create(at(name), encode(name));
+    node.engine.writer.create(at(name), encode(name));
     return node;
   });
   assert.ok(a && b);
@@ -394,10 +394,10 @@ test('tombstones and hidden entries are reaped after reapEntryMs', () => {
   const cluster = new FakeCluster({ tables: { reapEntryMs: 30_000 } });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
-  a.engine.create(at('k'), encode('v'));
-  a.engine.create(at('hidden'), encode('v'));
+  a.engine.writer.create(at('k'), encode('v'));
+  a.engine.writer.create(at('hidden'), encode('v'));
   cluster.clock.runFor(100);
-  a.engine.delete(at('k'));
+  a.engine.writer.delete(at('k'));
   cluster.clock.runFor(1_000);
   assert.equal(b.engine.stats().tombstones, 1);
   cluster.clock.runFor(40_000);
@@ -416,10 +416,10 @@ test('frequent syncs do not keep reaped entries alive', () => {
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   const [a, b] = nodes;
   assert.ok(a && b);
-  a.engine.create(at('hidden'), encode('v'));
-  b.engine.create(at('k'), encode('v'));
+  a.engine.writer.create(at('hidden'), encode('v'));
+  b.engine.writer.create(at('k'), encode('v'));
   cluster.clock.runFor(100);
-  b.engine.delete(at('k'));
+  b.engine.writer.delete(at('k'));
   cluster.crash(a);
   cluster.clock.runFor(10_000);
   for (const node of nodes.slice(1)) {
@@ -453,13 +453,13 @@ test('stop cancels all timers, and later calls are rejected', () => {
   const cluster = new FakeCluster();
   const node = cluster.start('a');
   node.engine.joinNetwork('prod');
-  node.engine.create(at('k'), encode('v'));
+  node.engine.writer.create(at('k'), encode('v'));
   node.kill();
   cluster.clock.runFor(1_000);
   assert.equal(cluster.clock.pendingCount, 0);
   assert.throws(
     () => {
-      node.engine.set(at('k'), encode('w'));
+      node.engine.writer.set(at('k'), encode('w'));
     },
     { code: 'ERR_CLOSED' },
   );
@@ -470,7 +470,7 @@ test('the same seed gives the same run', () => {
   const run = (): string => {
     const cluster = new FakeCluster({ seed: 99, loss: 0.2 });
     const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
-    for (const node of nodes) node.engine.create(at(node.localName), encode('x'));
+    for (const node of nodes) node.engine.writer.create(at(node.localName), encode('x'));
     cluster.clock.runFor(30_000);
     return JSON.stringify(nodes.map((node) => [node.sent, node.engine.stats()]));
   };
@@ -481,7 +481,7 @@ test('leaving a network with many own entries is done in slices, and a quick ret
   const cluster = new FakeCluster();
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a !== undefined && b !== undefined);
-  for (let i = 0; i < 2_000; i += 1) a.engine.create(at(`k${i}`), encode('v'));
+  for (let i = 0; i < 2_000; i += 1) a.engine.writer.create(at(`k${i}`), encode('v'));
   cluster.clock.runFor(5_000);
   assert.equal(Object.keys(view(b)).length, 2_000);
   a.engine.leaveNetwork('prod');
@@ -490,11 +490,11 @@ test('leaving a network with many own entries is done in slices, and a quick ret
   assert.equal(a.engine.stats().tombstones, 2_000);
   a.engine.joinNetwork('prod');
   cluster.clock.runFor(2_000);
-  for (let i = 0; i < 2_000; i += 1) a.engine.create(at(`k${i}`), encode('w'));
+  for (let i = 0; i < 2_000; i += 1) a.engine.writer.create(at(`k${i}`), encode('w'));
   a.engine.leaveNetwork('prod');
   a.engine.joinNetwork('prod');
   assert.deepEqual(view(a), {});
-  a.engine.create(at('k1'), encode('x'));
+  a.engine.writer.create(at('k1'), encode('x'));
   cluster.clock.runFor(65_000);
   assert.deepEqual(view(a), { k1: 'x' });
   assert.deepEqual(view(b), { k1: 'x' });

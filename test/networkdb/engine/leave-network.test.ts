@@ -18,7 +18,7 @@ slow('all members see a leave and drop its entries within 5 ms', () => {
   const names = Array.from({ length: 40 }, (_, at) => `node${at}`);
   const nodes = cluster.startOn('prod', names);
   const leaver = nodes[7];
-  leaver?.engine.create(ADDRESS, encode('v'));
+  leaver?.engine.writer.create(ADDRESS, encode('v'));
   cluster.clock.runFor(2_000);
   const others = nodes.filter((node) => node !== leaver);
   assert.ok(others.every(({ engine }) => engine.get(ADDRESS) !== undefined));

@@ -8,7 +8,7 @@ import {
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../src/codec/index.ts';
-import type { TableLimits, TableStats, TableWarning } from '../../../src/networkdb/index.ts';
+import type { TableLimits, TableStats } from '../../../src/networkdb/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../src/networkdb/index.ts';
 import type { FakeNode } from '../../support/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../support/peers/fake-membership.ts';
@@ -29,8 +29,8 @@ function clusterWith(limits: Partial<TableLimits>): FakeCluster {
 
 /** Returns the sorted option names from a node's limit warnings. */
 function warnedOf(node: FakeNode): string[] {
-  const options = (node.warnings as TableWarning[]).map(({ reason, message, fields }) => {
-    assert.equal(reason, 'limit');
+  const options = node.warnings.map(({ code, message, fields }) => {
+    assert.equal(code, 'WARN_LIMIT');
     assert.ok(message.startsWith(`${String(fields['option'])}: the limit of `), message);
     return String(fields['option']);
   });
@@ -44,8 +44,8 @@ test('tombstones have their own limit and do not count as live entries', () => {
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
   for (let i = 0; i < 300; i += 1) {
-    a.engine.create(at(`job${i}`), encode('running'));
-    if (i >= 10) a.engine.delete(at(`job${i - 10}`));
+    a.engine.writer.create(at(`job${i}`), encode('running'));
+    if (i >= 10) a.engine.writer.delete(at(`job${i - 10}`));
     cluster.clock.runFor(10);
     if (i === 50) assert.deepEqual([...warnedOf(a), ...warnedOf(b)], []);
   }
@@ -74,14 +74,14 @@ test('at the tombstone limit, the one closest to expiry is evicted', () => {
   assert.ok(a);
   const isRemembered = (key: string): boolean => {
     const held = a.engine.stats().entries;
-    a.engine.create(at(key), encode('v'));
+    a.engine.writer.create(at(key), encode('v'));
     const isNew = a.engine.stats().entries > held;
-    a.engine.delete(at(key));
+    a.engine.writer.delete(at(key));
     return !isNew;
   };
   for (const key of ['first', 'second', 'third']) {
-    a.engine.create(at(key), encode('v'));
-    a.engine.delete(at(key));
+    a.engine.writer.create(at(key), encode('v'));
+    a.engine.writer.delete(at(key));
     cluster.clock.runFor(10_000);
   }
   assert.equal(isRemembered('third'), true);
@@ -94,9 +94,9 @@ test('a delete applies even if its tombstone cannot be kept', () => {
   const cluster = clusterWith({ maxTombstones: 1 });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
-  for (const key of ['x', 'y', 'z']) a.engine.create(at(key), encode('v'));
+  for (const key of ['x', 'y', 'z']) a.engine.writer.create(at(key), encode('v'));
   cluster.clock.runFor(100);
-  for (const key of ['x', 'y', 'z']) a.engine.delete(at(key));
+  for (const key of ['x', 'y', 'z']) a.engine.writer.delete(at(key));
   cluster.clock.runFor(100);
   assert.deepEqual(view(b), {});
   a.kill();
@@ -107,14 +107,14 @@ test('peers reject entries above the limit, and both sides warn', () => {
   const cluster = clusterWith({ maxEntries: 5 });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
-  for (let i = 0; i < 8; i += 1) a.engine.create(at(`k${i}`), encode('v'));
+  for (let i = 0; i < 8; i += 1) a.engine.writer.create(at(`k${i}`), encode('v'));
   cluster.clock.runFor(100);
   assert.equal(a.engine.tableSize('prod', 't'), 8);
   assert.equal(b.engine.tableSize('prod', 't'), 5);
   assert.deepEqual([warnedOf(a), warnedOf(b)], [['limits.maxEntries'], ['limits.maxEntries']]);
   // A delete frees exactly one slot.
-  a.engine.delete(at('k0'));
-  a.engine.create(at('late'), encode('v'));
+  a.engine.writer.delete(at('k0'));
+  a.engine.writer.create(at('late'), encode('v'));
   cluster.clock.runFor(100);
   assert.equal(b.engine.tableSize('prod', 't'), 5);
   a.kill();
@@ -178,8 +178,8 @@ const WAYS: Readonly<Record<keyof TableLimits, (self: FakeNode, cluster: FakeClu
   maxEntries: (self) => writes('peer', 3).forEach((event) => self.engine.events.message(event)),
   maxTombstones: (self) => {
     for (const key of ['1', '2', '3']) {
-      self.engine.create(at(key), encode('v'));
-      self.engine.delete(at(key));
+      self.engine.writer.create(at(key), encode('v'));
+      self.engine.writer.delete(at(key));
     }
   },
   maxNetworks: (self) => {
@@ -191,7 +191,7 @@ const WAYS: Readonly<Record<keyof TableLimits, (self: FakeNode, cluster: FakeClu
   maxNodes: (_self, cluster) => void cluster.startAll(['third']),
   maxValueBytes: (self) => writes('peer', 1).forEach((event) => self.engine.events.message(event)),
   maxQueuedEvents: (self) => {
-    for (const key of ['1', '2', '3']) self.engine.create(at(key), encode('v'));
+    for (const key of ['1', '2', '3']) self.engine.writer.create(at(key), encode('v'));
   },
   maxEarlyEventsPerOwner: (self) =>
     writes('unknown', 3).forEach((event) => self.engine.events.message(event)),

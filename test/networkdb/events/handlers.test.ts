@@ -341,17 +341,17 @@ test('a hidden key can be created again, but not updated or deleted', () => {
   const at = { network: 'prod', table: 't', key: 'k' };
   assert.throws(
     () => {
-      self.engine.update(at, encode('x'));
+      self.engine.writer.update(at, encode('x'));
     },
     { code: 'ERR_ENTRY_NOT_FOUND' },
   );
   assert.throws(
     () => {
-      self.engine.delete(at);
+      self.engine.writer.delete(at);
     },
     { code: 'ERR_ENTRY_NOT_FOUND' },
   );
-  self.engine.create(at, encode('mine'));
+  self.engine.writer.create(at, encode('mine'));
   joined(self, 'peer', 2);
   self.engine.events.message(tableEvent({ time: 10 }));
   assert.equal(self.engine.get(at)?.owner, 'self');
@@ -453,12 +453,12 @@ test('a push/pull lists all attachments, restamps local ones on a join, and is n
     { network: 'prod', time: 9, node: 'peer', isLeaving: true },
   ];
   const inner = encodeNetworkPushPull({ time: 50, node: 'other', networks });
-  self.engine.events.mergeRemoteState(wrapGossip(GOSSIP_TYPE.pushPull, inner), false);
+  self.engine.events.mergeRemoteState(wrapGossip(GOSSIP_TYPE.pushPull, inner));
   assert.deepEqual(self.engine.peers('prod'), ['other', 'self']);
   assert.equal(self.engine.stats().queued.cluster, before);
   assert.equal(self.engine.stats().clocks.network, 51);
   for (const junk of [new Uint8Array(0), new Uint8Array([0xff]), tableEvent({})]) {
-    self.engine.events.mergeRemoteState(junk, false);
+    self.engine.events.mergeRemoteState(junk);
   }
   assert.deepEqual(self.engine.peers('prod'), ['other', 'self']);
   self.kill();
@@ -468,7 +468,7 @@ test('a push/pull may carry an attachment before its node is known', () => {
   const { self } = bench();
   const networks = [{ network: 'prod', time: 8, node: 'late', isLeaving: false }];
   const inner = encodeNetworkPushPull({ time: 50, node: 'other', networks });
-  self.engine.events.mergeRemoteState(wrapGossip(GOSSIP_TYPE.pushPull, inner), false);
+  self.engine.events.mergeRemoteState(wrapGossip(GOSSIP_TYPE.pushPull, inner));
   assert.ok(!self.engine.peers('prod').includes('late'));
   joined(self, 'late', 4);
   assert.ok(self.engine.peers('prod').includes('late'));
@@ -477,7 +477,7 @@ test('a push/pull may carry an attachment before its node is known', () => {
 
 test('wrong events in the name of the local node are corrected', () => {
   const { self } = bench();
-  self.engine.create({ network: 'prod', table: 't', key: 'mine' }, encode('now'));
+  self.engine.writer.create({ network: 'prod', table: 't', key: 'mine' }, encode('now'));
   self.engine.events.message(tableEvent({ owner: 'self', key: 'mine', time: 70 }));
   assert.equal(view(self)['mine'], 'now');
   assert.equal(self.engine.get({ network: 'prod', table: 't', key: 'mine' })?.time, 72);
@@ -489,7 +489,7 @@ test('wrong events in the name of the local node are corrected', () => {
     tableEvent({ owner: 'self', key: 'mine', time: 72, value: encode('now') }),
   );
   assert.equal(self.engine.stats().clocks.table, 82);
-  self.engine.setNameConflict(true);
+  self.engine.refuter.suspend(Infinity);
   self.engine.events.message(tableEvent({ owner: 'self', key: 'ghost2', time: 90 }));
   assert.equal(self.engine.stats().tombstones, 1);
   self.kill();
@@ -497,7 +497,7 @@ test('wrong events in the name of the local node are corrected', () => {
 
 test('corrections are deferred during a join, up to 8 MiB of values, and sent afterwards', () => {
   const { cluster, self } = bench();
-  self.engine.holdCorrections(1_000);
+  self.engine.refuter.hold(1_000);
   const value = new Uint8Array(1_048_576);
   for (let i = 0; i < 10; i += 1) {
     self.engine.events.message(tableEvent({ owner: 'self', key: `k${i}`, time: 80 + i, value }));
@@ -513,9 +513,9 @@ test('corrections are deferred during a join, up to 8 MiB of values, and sent af
 
 test('deferred corrections are dropped during a name conflict', () => {
   const { cluster, self } = bench();
-  self.engine.holdCorrections(1_000);
+  self.engine.refuter.hold(1_000);
   self.engine.events.message(tableEvent({ owner: 'self', key: 'twin', time: 80 }));
-  self.engine.setNameConflict(true);
+  self.engine.refuter.suspend(Infinity);
   cluster.clock.runFor(2_000);
   assert.equal(self.engine.stats().tombstones, 0);
   self.kill();
@@ -523,7 +523,7 @@ test('deferred corrections are dropped during a name conflict', () => {
 
 test('two wrong local entries in one sync are corrected separately', () => {
   const { cluster, self } = bench();
-  self.engine.holdCorrections(1_000);
+  self.engine.refuter.hold(1_000);
   const events = ['a', 'b'].map((key) => tableEvent({ owner: 'self', key, time: 80 }));
   self.engine.events.message(bulk(events));
   cluster.clock.runFor(2_000);

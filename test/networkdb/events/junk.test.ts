@@ -66,14 +66,14 @@ slow('20,000 corrupt messages throw nothing and the node keeps working', () => {
   const cluster = new FakeCluster({ seed });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
-  a.engine.create({ network: 'prod', table: 't', key: 'own' }, encode('v'));
+  a.engine.writer.create({ network: 'prod', table: 't', key: 'own' }, encode('v'));
   const originals = samples();
   for (let i = 0; i < 20_000; i += 1) {
     const original = originals[randomBelow(random, originals.length)] as Uint8Array;
     const bytes = mutated(random, original);
     try {
       a.engine.events.message(bytes);
-      a.engine.events.mergeRemoteState(bytes, false);
+      a.engine.events.mergeRemoteState(bytes);
       if (i % 50 === 0) cluster.clock.runFor(20);
     } catch (error) {
       const hex = Buffer.from(bytes).toString('hex');
@@ -86,7 +86,7 @@ slow('20,000 corrupt messages throw nothing and the node keeps working', () => {
     assert.ok((counters[`tables.dropped.${reason}`] ?? 0) > 0, reason);
   }
   assert.ok(earlyEvents <= 1_000 && queued.cluster < 100_000);
-  a.engine.set({ network: 'prod', table: 't', key: 'after' }, encode('v'));
+  a.engine.writer.set({ network: 'prod', table: 't', key: 'after' }, encode('v'));
   assert.ok(a.engine.get({ network: 'prod', table: 't', key: 'after' }) !== undefined);
 });
 
@@ -105,7 +105,7 @@ test('writes still replicate after the largest accepted time was witnessed', () 
   a.engine.joinNetwork('prod');
   b.engine.joinNetwork('prod');
   cluster.clock.runFor(1_000);
-  a.engine.create({ network: 'prod', table: 't', key: 'k' }, encode('v'));
+  a.engine.writer.create({ network: 'prod', table: 't', key: 'k' }, encode('v'));
   cluster.clock.runFor(100);
   assert.ok(b.engine.get({ network: 'prod', table: 't', key: 'k' }) !== undefined);
 });

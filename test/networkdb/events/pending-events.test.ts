@@ -2,23 +2,22 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { EARLY_EVENT_MS, EarlyEvents } from '../../../src/networkdb/events/pending-events.ts';
-import { DEFAULT_TABLES_OPTIONS } from '../../../src/networkdb/index.ts';
-import { Counters } from '../../../src/runtime/index.ts';
+import { EARLY_EVENT_MS } from '../../../src/networkdb/events/pending-events.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
+import { idleEngine } from '../../support/peers/fake-membership.ts';
 
 const MB = 1_000_000;
 
 function bench() {
   const clock = new VirtualClock();
-  const counters = new Counters();
-  const events = new EarlyEvents(clock, DEFAULT_TABLES_OPTIONS.limits, counters);
+  const engine = idleEngine(clock);
+  const events = engine.early;
   const keep = (node: string, bytes: number): void => {
     events.keep({ kind: 'table', node, network: 'prod', inner: new Uint8Array(bytes) });
   };
   const state = (): object => ({
     kept: events.size,
-    dropped: counters.get('tables.early.dropped'),
+    dropped: engine.state.counters.get('tables.early.dropped'),
   });
   return { clock, events, keep, state };
 }

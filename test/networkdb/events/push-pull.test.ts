@@ -49,12 +49,12 @@ test('thousands of attachments are merged in slices, and a join waits for them',
   const [self, seed] = cluster.startAll(['self', 'seed']);
   assert.ok(self !== undefined && seed !== undefined);
   seed.engine.joinNetwork('n3');
-  seed.engine.create({ network: 'n3', table: 't', key: 'k' }, encode('v'));
+  seed.engine.writer.create({ network: 'n3', table: 't', key: 'k' }, encode('v'));
   const names = [...introduceMany(self, 1_000), 'seed'];
   const entries = names.flatMap((node) =>
     ['n1', 'n2', 'n3'].map((network) => ({ network, time: 5, node, isLeaving: false })),
   );
-  self.engine.events.mergeRemoteState(stateOf(entries), true);
+  self.engine.events.mergeRemoteState(stateOf(entries));
   let isJoined = false;
   self.engine.joinNetwork('n3', {
     done: (reason) => {
@@ -76,10 +76,10 @@ test('the push/pull state reflects every attachment change', () => {
   const self = cluster.start('self');
   introduceMany(self, 2);
   const entry = { network: 'prod', time: 5, node: 'node 1', isLeaving: false };
-  self.engine.events.mergeRemoteState(stateOf([entry]), false);
+  self.engine.events.mergeRemoteState(stateOf([entry]));
   assert.deepEqual(told(self), [entry]);
   const later = { ...entry, time: 6, isLeaving: true };
-  self.engine.events.mergeRemoteState(stateOf([later]), false);
+  self.engine.events.mergeRemoteState(stateOf([later]));
   assert.deepEqual(told(self), [later]);
   const address = { host: '10.9.0.1', port: 7946 };
   const left = { name: 'node 1', address, metadata: NO_BYTES, hasLeft: true };
@@ -94,7 +94,7 @@ slow('long names cannot make a push/pull larger than peers accept', () => {
   for (const [i, node] of names.entries()) {
     const networks = Array.from({ length: 1_000 }, (_, j) => `${j}`.padEnd(250, 'x'));
     const entries = networks.map((network) => ({ network, time: 5 + i, node, isLeaving: false }));
-    self.engine.events.mergeRemoteState(stateOf(entries), false);
+    self.engine.events.mergeRemoteState(stateOf(entries));
     cluster.clock.runFor(100);
   }
   const state = self.engine.events.localState(false);
@@ -110,7 +110,7 @@ test('state above the buffer limit is dropped and counted, and does not delay a 
   const self = cluster.start('self');
   const names = introduceMany(self, 300);
   const entries = names.map((node) => ({ network: 'prod', time: 5, node, isLeaving: false }));
-  self.engine.events.mergeRemoteState(stateOf(entries), false);
+  self.engine.events.mergeRemoteState(stateOf(entries));
   assert.equal(self.engine.stats().counters['tables.dropped.waiting'], 1);
   let isJoined = false;
   self.engine.joinNetwork('prod', { done: () => (isJoined = true) });
@@ -125,7 +125,7 @@ test('truncated state is merged up to the cut, and does not block a join', () =>
   const state = stateOf(entries);
   const { data } = decodeGossip(state);
   const cut = wrapGossip(GOSSIP_TYPE.pushPull, data.subarray(0, data.length - 40));
-  self.engine.events.mergeRemoteState(cut, false);
+  self.engine.events.mergeRemoteState(cut);
   let isJoined = false;
   self.engine.joinNetwork('x', { done: () => (isJoined = true) });
   cluster.clock.runFor(10);
@@ -180,13 +180,13 @@ test('of many attachments, only those in buckets with different sums are sent', 
     for (const events of [ours, theirs])
       events.nodeJoined({ name, address, metadata: a.metadata, hasLeft: false });
   }
-  ours.mergeRemoteState(stateOf(entries), false);
-  theirs.mergeRemoteState(stateOf(entries.slice(1)), false);
+  ours.mergeRemoteState(stateOf(entries));
+  theirs.mergeRemoteState(stateOf(entries.slice(1)));
   cluster.clock.runFor(1);
   assert.notDeepEqual(ours.stateSum(), theirs.stateSum());
   const [whole, part] = [ours.localState(false), ours.localState(false, theirs.stateSum())];
   assert.ok(part.length < whole.length / 8, `${part.length} of ${whole.length} bytes`);
   assert.deepEqual(ours.localState(false, new Uint8Array(3)), whole);
-  theirs.mergeRemoteState(part, false);
+  theirs.mergeRemoteState(part);
   assert.deepEqual(ours.stateSum(), theirs.stateSum());
 });

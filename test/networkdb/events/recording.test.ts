@@ -97,7 +97,7 @@ test('each write beats those its writer has seen, even if wall clocks are years 
   const at = { network: 'prod', table: 't', key: 'k' };
   for (let round = 0; round < 2; round += 1) {
     for (const writer of nodes) {
-      writer.engine.set(at, encode(`${round} of ${writer.localName}`));
+      writer.engine.writer.set(at, encode(`${round} of ${writer.localName}`));
       cluster.clock.runFor(1_000);
       for (const node of nodes) {
         assert.deepEqual(view(node), { k: `${round} of ${writer.localName}` });

@@ -37,7 +37,7 @@ function scene(deed: Deed, keys: readonly string[] = ['k'], options: SceneOption
   const cluster = new FakeCluster({ tables, features });
   const newcomer = cluster.start('new');
   newcomer.engine.joinNetwork('prod');
-  for (const key of keys) newcomer.engine.set(at(key), encode(`new ${key}`));
+  for (const key of keys) newcomer.engine.writer.set(at(key), encode(`new ${key}`));
   const names = ['failed', 'w1', 'w2', 'w3'];
   const [failed, ...witnesses] = names.map((name) => cluster.start(name));
   assert.ok(failed);
@@ -48,10 +48,10 @@ function scene(deed: Deed, keys: readonly string[] = ['k'], options: SceneOption
   for (const node of [failed, ...witnesses]) node.engine.joinNetwork('prod');
   cluster.clock.runFor(5_000);
   while (timeOf(failed) <= timeOf(newcomer))
-    failed.engine.set(at('pace'), encode(`${timeOf(failed)}`));
+    failed.engine.writer.set(at('pace'), encode(`${timeOf(failed)}`));
   for (const key of keys) {
-    failed.engine.set(at(key), large);
-    if (deed === 'deletes') failed.engine.delete(at(key));
+    failed.engine.writer.set(at(key), large);
+    if (deed === 'deletes') failed.engine.writer.delete(at(key));
   }
   cluster.clock.runFor(5_000);
   cluster.crash(failed);
@@ -111,14 +111,14 @@ test('a later write from an unknown node wins once that node is known', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
-  a.engine.set(at('k'), encode('of a'));
+  a.engine.writer.set(at('k'), encode('of a'));
   cluster.clock.runFor(2_000);
   const late = cluster.start('late');
   cluster.introduce(late, b);
   cluster.pushPull(late, b, true);
   late.engine.joinNetwork('prod');
   cluster.clock.runFor(3_000);
-  late.engine.set(at('k'), encode('of late'));
+  late.engine.writer.set(at('k'), encode('of late'));
   cluster.clock.runFor(25_000);
   assert.equal(view(a).k, 'of a');
   assert.equal(view(b).k, 'of late');
@@ -132,11 +132,11 @@ slow('an entry overwritten by a failed node is not restored if its owner knew th
   const cluster = new FakeCluster();
   const [a, b, c] = cluster.startOn('prod', ['a', 'b', 'c']);
   assert.ok(a && b && c);
-  a.engine.set(at('k'), encode('of a'));
+  a.engine.writer.set(at('k'), encode('of a'));
   cluster.clock.runFor(2_000);
   cluster.partition(['a']);
   cluster.clock.runFor(5_000);
-  c.engine.set(at('k'), encode('of c'));
+  c.engine.writer.set(at('k'), encode('of c'));
   cluster.clock.runFor(1_000);
   cluster.crash(c);
   cluster.clock.runFor(5_000);
@@ -151,8 +151,8 @@ test('an entry that its owner has since replaced or deleted is not rewritten', (
     const { cluster, witnesses, newcomer } = scene('sets');
     cluster.join(newcomer);
     cluster.clock.runFor(10_000);
-    if (isDeleted) newcomer.engine.delete(at('k'));
-    else newcomer.engine.set(at('k'), encode('newer'));
+    if (isDeleted) newcomer.engine.writer.delete(at('k'));
+    else newcomer.engine.writer.set(at('k'), encode('newer'));
     cluster.clock.runFor(60_000);
     const expected = isDeleted ? {} : { k: 'newer' };
     assert.deepEqual(views([newcomer, ...witnesses]), new Array(4).fill(expected));
@@ -184,9 +184,9 @@ test('two nodes that reject each other do not keep rewriting through a third', (
   }
   for (const node of [a, between, z]) node.engine.joinNetwork('prod');
   cluster.clock.runFor(3_000);
-  a.engine.set(at('k'), encode('of a'));
+  a.engine.writer.set(at('k'), encode('of a'));
   cluster.clock.runFor(2_000);
-  z.engine.set(at('k'), encode('of z'));
+  z.engine.writer.set(at('k'), encode('of z'));
   cluster.clock.runFor(300_000);
   assert.deepEqual(views([a, between, z]), [{ k: 'of a' }, { k: 'of z' }, { k: 'of z' }]);
   assert.equal(count(a, 'tables.rewrites.written') + count(z, 'tables.rewrites.written'), 0);
@@ -218,7 +218,7 @@ function strangers(deed: Deed): { cluster: FakeCluster; failed: FakeNode; nodes:
   const nodes = cluster.startOn('prod', ['a', 'b', 'e']);
   const [a, b] = nodes;
   assert.ok(a && b);
-  a.engine.set(at('k'), encode('of a'));
+  a.engine.writer.set(at('k'), encode('of a'));
   cluster.clock.runFor(2_000);
   cluster.partition(['e']);
   cluster.clock.runFor(5_000);
@@ -228,8 +228,8 @@ function strangers(deed: Deed): { cluster: FakeCluster; failed: FakeNode; nodes:
   failed.engine.joinNetwork('prod');
   cluster.clock.runFor(5_000);
   assert.equal(view(failed).k, 'of a');
-  if (deed === 'sets') failed.engine.set(at('k'), encode('of the failed'));
-  else failed.engine.delete(at('k'));
+  if (deed === 'sets') failed.engine.writer.set(at('k'), encode('of the failed'));
+  else failed.engine.writer.delete(at('k'));
   cluster.clock.runFor(5_000);
   cluster.crash(failed);
   cluster.clock.runFor(5_000);
@@ -250,7 +250,7 @@ test('an overwrite by a failed node hides the key until it returns, even where i
   assert.deepEqual(views(nodes), [{}, {}, {}]);
   const again = cluster.start('failed', failed.address);
   again.engine.joinNetwork('prod');
-  again.engine.set(at('k'), encode('again'));
+  again.engine.writer.set(at('k'), encode('again'));
   cluster.join(again);
   cluster.clock.runFor(90_000);
   assert.deepEqual(views([again, ...nodes]), new Array(4).fill({ k: 'again' }));
@@ -260,7 +260,7 @@ test('an event with a huge forged owner name is not retained', () => {
   const cluster = new FakeCluster();
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
-  a.engine.set(at('k'), encode('of a'));
+  a.engine.writer.set(at('k'), encode('of a'));
   for (const [length, waiting] of [
     [100_000, 0],
     [1_000, 1],
@@ -280,7 +280,7 @@ test('an unknown owner does not hide a write from Go, because Go cannot rewrite 
   assert.ok(a && b);
   cluster.clock.runFor(40_000);
   go.write('of go', 'v', ['a', 'b']);
-  b.engine.set(at('of b'), encode('v'));
+  b.engine.writer.set(at('of b'), encode('v'));
   cluster.clock.runFor(2_000);
   assert.deepEqual(view(a), { 'of go': 'v', 'of b': 'v' });
   for (const key of ['of go', 'of b']) {

@@ -44,7 +44,7 @@ function alignClocks({ nodes, go }: Mixed): void {
   const time = Math.max(...nodes.map(clockOf), ...go.map((node) => node.tableClock)) + 10;
   for (const node of nodes) {
     while (clockOf(node) < time) {
-      node.engine.set(at(`of ${node.localName}`), encode(`${clockOf(node)}`));
+      node.engine.writer.set(at(`of ${node.localName}`), encode(`${clockOf(node)}`));
     }
   }
   for (const node of go) node.tableClock = time;
@@ -57,7 +57,7 @@ function collide(m: Mixed, key = 'k'): void {
   assert.ok(node && go);
   alignClocks(m);
   go.write(key, 'of go', []);
-  node.engine.set(at(key), encode('of ours'));
+  node.engine.writer.set(at(key), encode('of ours'));
 }
 
 for (const [name, rank] of [
@@ -96,8 +96,8 @@ slow(
       alignClocks(m);
       // The Go node receives only the losing write.
       m.go[0].isDeaf = (event) => event.owner === 'b';
-      a.engine.set(at('k'), encode('of a'));
-      b.engine.set(at('k'), encode('of b'));
+      a.engine.writer.set(at('k'), encode('of a'));
+      b.engine.writer.set(at('k'), encode('of b'));
       m.cluster.clock.runFor(500);
       m.go[0].isDeaf = null;
       m.cluster.clock.runFor(HOUR_MS);
@@ -118,7 +118,7 @@ slow('many colliding writers in a mixed cluster converge after a few rewrites', 
     const m = mixed(['a', 'h', 'p', 'z'], ['go1', 'go2', 'go3'], metadata);
     alignClocks(m);
     for (const node of m.go) node.write('k', `of ${node.name}`);
-    for (const node of m.nodes) node.engine.set(at('k'), encode(`of ${node.localName}`));
+    for (const node of m.nodes) node.engine.writer.set(at('k'), encode(`of ${node.localName}`));
     m.cluster.clock.runFor(HOUR_MS);
     return m;
   };
@@ -154,7 +154,7 @@ test('a newer write cancels a pending rewrite', () => {
   go.sync('zulu');
   m.cluster.clock.runFor(500);
   assert.equal(zulu.conflicts.length, 1);
-  zulu.engine.set(at('k'), encode('later'));
+  zulu.engine.writer.set(at('k'), encode('later'));
   m.cluster.clock.runFor(60_000);
   assert.deepEqual(new Set(m.values()), new Set(['later']));
   assert.equal(written(m.nodes), 0);
@@ -197,11 +197,11 @@ test('a delete that wins a collision is rewritten as a delete', () => {
   const m = mixed(['zulu', 'other'], ['go', 'go2']);
   const [zulu] = m.nodes;
   assert.ok(zulu);
-  zulu.engine.set(at('k'), encode('v'));
+  zulu.engine.writer.set(at('k'), encode('v'));
   m.cluster.clock.runFor(2_000);
   alignClocks(m);
   m.go[0]?.write('k', 'of go', ['go2']);
-  zulu.engine.delete(at('k'));
+  zulu.engine.writer.delete(at('k'));
   m.cluster.clock.runFor(120_000);
   assert.deepEqual(new Set(m.values()), new Set([undefined]));
   assert.equal(written(m.nodes), 1);
@@ -210,7 +210,7 @@ test('a delete that wins a collision is rewritten as a delete', () => {
 test('nothing is rewritten or forwarded on a network without Go nodes', () => {
   const m = mixed(['a', 'b', 'c'], []);
   alignClocks(m);
-  for (const node of m.nodes) node.engine.set(at('k'), encode(`of ${node.localName}`));
+  for (const node of m.nodes) node.engine.writer.set(at('k'), encode(`of ${node.localName}`));
   m.cluster.clock.runFor(60_000);
   assert.deepEqual(m.values(), ['of c', 'of c', 'of c']);
   assert.equal(written(m.nodes), 0);
@@ -225,7 +225,7 @@ slow('thousands of simultaneous collisions use bounded memory and all converge',
   alignClocks(m);
   const keys = Array.from({ length: 6_000 }, (_, i) => `k${i}`);
   for (const key of keys) go.write(key, 'of go', []);
-  for (const key of keys) zulu.engine.set(at(key), encode('of ours'));
+  for (const key of keys) zulu.engine.writer.set(at(key), encode('of ours'));
   go.sync('zulu');
   m.cluster.clock.runFor(900);
   assert.equal(zulu.engine.stats().waitingRewrites, 4_096);
@@ -245,7 +245,7 @@ for (const [old, relation] of [
     const [a] = m.nodes;
     assert.ok(a);
     for (const node of m.go) node.isDeaf = () => true;
-    a.engine.set(at('k'), encode('new'));
+    a.engine.writer.set(at('k'), encode('new'));
     const { table: time } = a.engine.stats().clocks;
     for (const node of m.go) {
       node.entries.set('k', { time, owner: 'a', isDeleted: false, value: old });
@@ -264,7 +264,7 @@ test('a node that sees colliding writes from two runs of an owner forwards them 
   const [go] = m.go;
   assert.ok(a && b && go);
   go.isDeaf = () => true;
-  a.engine.set(at('k'), encode('new'));
+  a.engine.writer.set(at('k'), encode('new'));
   m.cluster.clock.runFor(1_000);
   const { table: time } = a.engine.stats().clocks;
   go.entries.set('k', { time, owner: 'a', isDeleted: false, value: 'before' });

@@ -25,7 +25,7 @@ function syncsTo(metadata: Uint8Array): readonly (readonly GossipMessage[])[] {
   const nodes = cluster.startOn('prod', ['a', 'b']);
   const peer = cluster.startGo('peer', Uint8Array.from(metadata));
   for (const { engine, localName } of nodes) {
-    engine.set({ network: 'prod', table: 't', key: localName }, encode(localName));
+    engine.writer.set({ network: 'prod', table: 't', key: localName }, encode(localName));
   }
   cluster.clock.runFor(2_000);
   cluster.toGo.length = 0;

@@ -38,7 +38,7 @@ function scene(
   const cluster = new MixedCluster({ tables: { bulkSyncIntervalMs }, ...announced });
   const ours = cluster.startOn('prod', names);
   const theirs = goNames.map((name) => cluster.startGo(name, metadata));
-  for (const { engine, localName } of ours) engine.set(at(localName), encode('x'));
+  for (const { engine, localName } of ours) engine.writer.set(at(localName), encode('x'));
   for (const go of theirs) go.write(go.name, 'x');
   cluster.clock.runFor(3_000);
   const keys = [...names, ...goNames].sort();
@@ -183,7 +183,7 @@ test('packets to a Go node are limited to its queue size, and the rest goes by s
   const [a] = all.ours as [FakeNode];
   const perBurst = 500;
   for (let i = 0; i < 10_000; i += 1) {
-    a.engine.set(at(`k${i}`), encode('v'.repeat(40)));
+    a.engine.writer.set(at(`k${i}`), encode('v'.repeat(40)));
     if (i % perBurst === perBurst - 1) all.cluster.clock.runFor(20);
   }
   const packets = (): number =>
@@ -202,7 +202,7 @@ test('each write in a long sequence reaches a Go node within 20 ms', () => {
   const all = scene(['a'], ['g1']);
   const [a] = all.ours as [FakeNode];
   for (let i = 0; i < 1_000; i += 1) {
-    a.engine.set(at(`k${i}`), encode('v'));
+    a.engine.writer.set(at(`k${i}`), encode('v'));
     all.cluster.clock.runFor(5);
     const view = all.theirs[0]?.view() ?? {};
     if (i >= 4) assert.equal(view[`k${i - 4}`], 'v', `write ${i - 4}`);

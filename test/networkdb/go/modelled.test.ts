@@ -53,7 +53,7 @@ test('a write right after a join reaches all of our nodes', () => {
   const late = cluster.start('late');
   cluster.join(late);
   late.engine.joinNetwork('prod');
-  late.engine.create(at('k'), encode('v'));
+  late.engine.writer.create(at('k'), encode('v'));
   cluster.clock.runFor(500);
   for (const node of nodes) assert.deepEqual(view(node), { k: 'v' });
 });
@@ -67,7 +67,7 @@ test('a healed partition needs at most one sync per node instead of one per pair
   const nodes = cluster.startOn('prod', names);
   cluster.partition(names.slice(5));
   cluster.clock.runFor(60_000);
-  for (const node of nodes) node.engine.set(at(node.localName), encode('during'));
+  for (const node of nodes) node.engine.writer.set(at(node.localName), encode('during'));
   cluster.clock.runFor(60_000);
   assert.equal(Object.keys(view(nodes[0] as (typeof nodes)[0])).length, 5);
   let requests = 0;
@@ -124,7 +124,7 @@ test('a burst that takes Go half a minute reaches every node within a second', (
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const [writer] = nodes;
   assert.ok(writer);
-  for (let i = 0; i < count; i += 1) writer.engine.create(at(`k${i}`), value);
+  for (let i = 0; i < count; i += 1) writer.engine.writer.create(at(`k${i}`), value);
   const isThere = (): boolean => nodes.every(({ engine }) => engine.stats().entries === count);
   assert.ok(cluster.clock.runUntil(isThere, 1_000));
 });
@@ -160,12 +160,14 @@ test('a name with a slash is truncated by Go, rejected in a mixed cluster and in
   go.sync('late', false);
   cluster.clock.runFor(100);
   assert.deepEqual(late.view(), { dir: 'v' }, 'the exchange has cut the name');
-  assert.throws(() => a.engine.create(at('dir/one'), encode('v')), { code: 'ERR_NAME_INVALID' });
+  assert.throws(() => a.engine.writer.create(at('dir/one'), encode('v')), {
+    code: 'ERR_NAME_INVALID',
+  });
   assert.deepEqual(a.engine.stats().networks['prod']?.own, 0);
 
   const own = new FakeCluster();
   const [first] = own.startOn('prod', ['a']);
-  first?.engine.create(at('dir/one'), encode('v'));
+  first?.engine.writer.create(at('dir/one'), encode('v'));
   own.clock.runFor(60_000);
   const joiner = own.start('joiner');
   own.join(joiner);
@@ -190,6 +192,6 @@ test('a peer can add unlimited entries in Go, but only up to the cap here', () =
   assert.equal(go.entries.size, 1_000);
   assert.equal(a.engine.stats().entries, 100);
   assert.ok((a.engine.stats().counters['tables.dropped.limit'] ?? 0) >= 900);
-  a.engine.set(at('mine'), encode('v'));
+  a.engine.writer.set(at('mine'), encode('v'));
   assert.equal(view(a)['mine'], 'v', 'what is ours has room still');
 });

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { TakeBudget } from '../../../src/networkdb/gossip/event-list.ts';
-import { EventList } from '../../../src/networkdb/gossip/event-list.ts';
+import type { TakeBudget } from '../../../src/networkdb/gossip/broadcasts.ts';
+import { EventList } from '../../../src/networkdb/gossip/broadcasts.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 
 /* Event queues: ordering, packet budgets, caps, and the cost per operation at any length. */
@@ -21,73 +21,72 @@ const put = (
   });
 };
 
-const fresh = (limitBytes: number): TakeBudget => ({
-  overheadBytes: 0,
-  limitBytes,
-  which: 'fresh',
-});
+const ignore = (): void => undefined;
+const bytesOf = (list: EventList): number => list.freshBytes + list.repeatBytes;
+const fresh = (limitBytes: number): TakeBudget => ({ limitBytes });
 const keysOf = (list: EventList, budget: TakeBudget): string[] =>
   list.take(budget).map(({ key }) => key);
 
 test('fresh events are taken oldest first, skipping any that do not fit', () => {
-  const list = new EventList(100);
+  const list = new EventList(100, ignore);
   put(list, 'a', { size: 40 });
   put(list, 'large', { size: 90 });
   put(list, 'b', { size: 50 });
   assert.deepEqual(keysOf(list, fresh(100)), ['a', 'b']);
   assert.deepEqual(keysOf(list, fresh(100)), ['large']);
   assert.deepEqual(keysOf(list, fresh(100)), []);
-  assert.equal(list.bytes, 0);
+  assert.equal(bytesOf(list), 0);
 });
 
 test('events that no longer fit in a packet are dropped and do not block others', () => {
-  const list = new EventList(100);
+  const list = new EventList(100, ignore);
   for (let i = 0; i < 40; i += 1) put(list, `large ${i}`, { size: 90 });
   put(list, 'again', { size: 90, sends: 1 });
   put(list, 'small', { size: 10 });
   assert.deepEqual(keysOf(list, { ...fresh(80), maxEventBytes: 80 }), ['small']);
-  const repeats = { ...fresh(80), maxEventBytes: 80, which: { sentUntil: 0 } };
+  const repeats = { ...fresh(80), maxEventBytes: 80, sentUntil: 0 };
   assert.deepEqual(keysOf(list, repeats), []);
-  assert.deepEqual([list.length, list.bytes, list.droppedCount], [0, 0, 41]);
+  assert.deepEqual([list.length, bytesOf(list)], [0, 0]);
 });
 
 test('retransmits are taken least-sent first, and only when due', () => {
-  const list = new EventList(100);
+  const list = new EventList(100, ignore);
   put(list, 'new');
   put(list, 'twice', { sends: 2, at: 5 });
   put(list, 'once', { sends: 1, at: 10 });
   put(list, 'just now', { sends: 1, at: 90 });
-  const budget = { overheadBytes: 0, limitBytes: 1_000, which: { sentUntil: 50 } };
+  const budget = { overheadBytes: 0, limitBytes: 1_000, sentUntil: 50 };
   assert.deepEqual(keysOf(list, budget), ['once', 'twice']);
   assert.equal(list.length, 2);
   assert.equal(list.freshBytes, 10);
 });
 
 test('only the latest event per key is kept', () => {
-  const list = new EventList(100);
+  const list = new EventList(100, ignore);
   put(list, 'k', { size: 10 });
   put(list, 'k', { size: 20, sends: 1 });
   assert.equal(list.length, 1);
-  assert.deepEqual([list.bytes, list.freshBytes], [20, 0]);
+  assert.deepEqual([bytesOf(list), list.freshBytes], [20, 0]);
   assert.ok(list.delete('k'));
   assert.ok(!list.delete('k'));
-  assert.equal(list.bytes, 0);
+  assert.equal(bytesOf(list), 0);
 });
 
 test('a full list drops the most-sent event, oldest first', () => {
-  const list = new EventList(3);
+  let dropped = 0;
+  const list = new EventList(3, () => (dropped += 1));
   put(list, 'often', { sends: 3 });
   put(list, 'a');
   put(list, 'b');
   put(list, 'c');
   put(list, 'd');
-  assert.equal(list.droppedCount, 2);
+  assert.equal(dropped, 2);
   assert.deepEqual(keysOf(list, fresh(1_000)), ['b', 'c', 'd']);
 });
 
 test('an operation costs the same whether 100 or 100,000 events are queued', () => {
   const costOf = (count: number): { put: number; take: number } => {
-    const list = new EventList(200_000);
+    const list = new EventList(200_000, ignore);
     for (let i = 0; i < count; i += 1) put(list, `k${i}`, { size: 250 });
     const before = list.work;
     for (let i = 0; i < 100; i += 1) put(list, `more${i}`, { size: 250 });
@@ -103,7 +102,7 @@ test('an operation costs the same whether 100 or 100,000 events are queued', () 
 });
 
 test('draining a long list costs a few steps per event, even after many deletes', () => {
-  const list = new EventList(200_000);
+  const list = new EventList(200_000, ignore);
   const count = 20_000;
   for (let i = 0; i < count; i += 1) put(list, `k${i}`, { size: 250 });
   for (let i = 0; i < count; i += 2) list.delete(`k${i}`);
@@ -113,7 +112,7 @@ test('draining a long list costs a few steps per event, even after many deletes'
 
 test('length and byte count stay correct under random operations', () => {
   const random = new SeededRandom(5);
-  const list = new EventList(50);
+  const list = new EventList(50, ignore);
   const model = new Map<string, number>();
   for (let i = 0; i < 5_000; i += 1) {
     const key = `k${randomBelow(random, 40)}`;
@@ -125,13 +124,13 @@ test('length and byte count stay correct under random operations', () => {
     } else if (action < 8) assert.equal(list.delete(key), model.delete(key));
     else {
       const limitBytes = randomBelow(random, 800);
-      const taken = list.take({ overheadBytes: 3, limitBytes, which: 'fresh' });
+      const taken = list.take({ overheadBytes: 3, limitBytes });
       const used = taken.reduce((sum, { message }) => sum + message.length + 3, 0);
       assert.ok(used <= limitBytes);
       for (const event of taken) assert.equal(event.message.length, model.get(event.key));
       for (const event of taken) model.delete(event.key);
     }
     const bytes = [...model.values()].reduce((sum, size) => sum + size, 0);
-    assert.deepEqual([list.length, list.bytes], [model.size, bytes]);
+    assert.deepEqual([list.length, bytesOf(list)], [model.size, bytes]);
   }
 });

@@ -32,7 +32,7 @@ test('without loss each member sends a write to three peers, and only its owner 
   const nodes = cluster.startOn('prod', NAMES);
   const [a, ...others] = nodes;
   assert.ok(a);
-  a.engine.create(at('k'), encode('v'));
+  a.engine.writer.create(at('k'), encode('v'));
   cluster.clock.runFor(5_000);
   assert.deepEqual(
     nodes.map(entries),
@@ -49,7 +49,7 @@ test('at 25 % packet loss every member gets every write, at under ten copies eac
     const cluster = new FakeCluster({ seed, loss: 0.25, tables: OFF });
     const nodes = cluster.startOn('prod', NAMES);
     for (let i = 0; i < 50; i += 1) {
-      nodes[i % nodes.length]?.engine.create(at(`k${i}`), encode('v'));
+      nodes[i % nodes.length]?.engine.writer.create(at(`k${i}`), encode('v'));
       cluster.clock.runFor(30);
     }
     cluster.clock.runFor(5_000);
@@ -76,7 +76,7 @@ test('a member that only its neighbour can reach still gets the write', () => {
     const isLost = to === 'b' && (from !== a || ++lost % 3 !== 0);
     if (!isLost) real(from, to, bytes);
   };
-  nodes[4]?.engine.create(at('k'), encode('v'));
+  nodes[4]?.engine.writer.create(at('k'), encode('v'));
   cluster.clock.runFor(3_000);
   assert.equal(entries(b), 1);
   assert.ok(lost > 0);
@@ -88,9 +88,9 @@ test('a newer write replaces one that is still queued', () => {
   const nodes = cluster.startOn('prod', NAMES);
   const [a, b] = nodes;
   assert.ok(a && b);
-  a.engine.create(at('k'), encode('one'));
+  a.engine.writer.create(at('k'), encode('one'));
   cluster.clock.runFor(6);
-  b.engine.update(at('k'), encode('two'));
+  b.engine.writer.update(at('k'), encode('two'));
   cluster.clock.runFor(3_000);
   for (const { engine } of nodes) {
     assert.deepEqual(engine.get(at('k'))?.value, encode('two'));
@@ -113,7 +113,7 @@ test('a backlog received by stream is relayed by stream to two peers', () => {
     streams.set(from.localName, (streams.get(from.localName) ?? 0) + count);
     real(from, to, bytes, done);
   };
-  for (let i = 0; i < 500; i += 1) a.engine.create(at(`k${i}`), new Uint8Array(200));
+  for (let i = 0; i < 500; i += 1) a.engine.writer.create(at(`k${i}`), new Uint8Array(200));
   cluster.clock.runFor(2_000);
   assert.deepEqual(
     nodes.map(entries),
@@ -149,7 +149,7 @@ test('entries received by bulk sync are relayed by stream', () => {
   };
   const packets = others.map((node) => node.sent.packets);
   // 37 KiB, which is below the threshold for streaming a backlog.
-  for (let i = 0; i < 150; i += 1) a.engine.create(at(`k${i}`), new Uint8Array(200));
+  for (let i = 0; i < 150; i += 1) a.engine.writer.create(at(`k${i}`), new Uint8Array(200));
   assert.ok(cluster.clock.runUntil(() => nodes.every((node) => entries(node) === 150), 20_000));
   assert.ok(passedOn >= others.length - 1, `${passedOn} streams`);
   cluster.clock.runFor(1_000);
@@ -178,7 +178,7 @@ test('streams skip unreachable members', () => {
       done(new StateError('ERR_DIAL_FAILED', 'nobody answers'));
     });
   };
-  for (let i = 0; i < 500; i += 1) a.engine.create(at(`k${i}`), new Uint8Array(200));
+  for (let i = 0; i < 500; i += 1) a.engine.writer.create(at(`k${i}`), new Uint8Array(200));
   cluster.clock.runFor(2_000);
   for (const node of nodes) {
     const isReachable = !['b', 'f'].includes(node.localName);
@@ -199,7 +199,7 @@ test('a queued relay is delivered and cleared when a network shrinks from three 
     // At first `a` receives nothing, neither from `c` nor relayed by `b`.
     if (!(isCut && to === 'a')) real(from, to, bytes);
   };
-  c.engine.create(at('k'), encode('v'));
+  c.engine.writer.create(at('k'), encode('v'));
   cluster.clock.runFor(20);
   assert.equal(b.engine.stats().queued.relay, 1);
   assert.equal(entries(a), 0);
@@ -219,7 +219,7 @@ slow('a backlog still reaches every member when a relay crashes', () => {
     const [a] = nodes;
     const victim = nodes[1 + (seed % 8)];
     assert.ok(a && victim);
-    for (let i = 0; i < 500; i += 1) a.engine.create(at(`k${i}`), new Uint8Array(200));
+    for (let i = 0; i < 500; i += 1) a.engine.writer.create(at(`k${i}`), new Uint8Array(200));
     cluster.clock.runFor(5 + (seed % 4));
     cluster.crash(victim);
     cluster.clock.runFor(5_000);
@@ -235,7 +235,7 @@ test('events streamed to the only peer are requeued in slices when it fails', ()
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
   const count = 5_000;
-  for (let i = 0; i < count; i += 1) a.engine.create(at(`k${i}`), encode('v'));
+  for (let i = 0; i < count; i += 1) a.engine.writer.create(at(`k${i}`), encode('v'));
   cluster.clock.runFor(1_000);
   assert.equal(entries(b), count);
   const { slices, queued } = a.engine.stats();
@@ -269,7 +269,7 @@ test('a backlog stuck on a hung stream is rerouted when the receiver fails', () 
       });
     } else real(from, to, bytes, done);
   };
-  for (let i = 0; i < 500; i += 1) a.engine.create(at(`k${i}`), new Uint8Array(200));
+  for (let i = 0; i < 500; i += 1) a.engine.writer.create(at(`k${i}`), new Uint8Array(200));
   cluster.clock.runFor(1_000);
   assert.equal(entries(c), 0);
   cluster.crash(b);
@@ -288,7 +288,7 @@ test('a backlog falls back to packets when all streams fail', () => {
       done(new StateError('ERR_DIAL_FAILED', 'nobody answers'));
     });
   };
-  for (let i = 0; i < 400; i += 1) a.engine.create(at(`k${i}`), new Uint8Array(200));
+  for (let i = 0; i < 400; i += 1) a.engine.writer.create(at(`k${i}`), new Uint8Array(200));
   cluster.clock.runFor(20_000);
   assert.deepEqual(nodes.map(entries), [400, 400, 400]);
   assert.equal(a.engine.stats().queued.own, 0);
@@ -306,9 +306,9 @@ test('local writes are sent before a backlog of relayed ones', () => {
     if (from === b && to === 'c') order.push(new TextDecoder().decode(bytes));
     real(from, to, bytes);
   };
-  for (let i = 0; i < 200; i += 1) a.engine.create(at(`relayed${i}`), new Uint8Array(100));
+  for (let i = 0; i < 200; i += 1) a.engine.writer.create(at(`relayed${i}`), new Uint8Array(100));
   cluster.clock.runFor(6);
-  b.engine.create(at('mine'), encode('v'));
+  b.engine.writer.create(at('mine'), encode('v'));
   cluster.clock.runFor(4_000);
   const mine = order.findIndex((text) => text.includes('mine'));
   const last = order.findLastIndex((text) => text.includes('relayed'));
@@ -324,7 +324,7 @@ test('each oversize policy behaves as documented', () => {
     const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
     const [a] = nodes;
     assert.ok(a);
-    return { cluster, nodes, a, create: () => a.engine.create(at('large'), large) };
+    return { cluster, nodes, a, create: () => a.engine.writer.create(at('large'), large) };
   };
 
   const reliable = write('reliable');
@@ -346,7 +346,7 @@ test('each oversize policy behaves as documented', () => {
   const reject = write('reject');
   assert.throws(reject.create, { code: 'ERR_VALUE_TOO_LARGE' });
   assert.equal(entries(reject.a), 0);
-  reject.a.engine.create(at('small'), encode('v'));
+  reject.a.engine.writer.create(at('small'), encode('v'));
   reject.cluster.clock.runFor(100);
   assert.deepEqual(reject.nodes.map(entries), [1, 1, 1]);
   killAll(reject.nodes);
@@ -367,8 +367,8 @@ slow('the queue stays bounded at any event rate that the link can carry', () => 
     for (let tenth = 0; tenth < 100; tenth += 1) {
       const written = perSecond / 20;
       for (let i = 0; i < written; i += 1) {
-        a.engine.create(at(`${tenth} ${i}`), value);
-        if (tenth > 0) a.engine.delete(at(`${tenth - 1} ${i}`));
+        a.engine.writer.create(at(`${tenth} ${i}`), value);
+        if (tenth > 0) a.engine.writer.delete(at(`${tenth - 1} ${i}`));
       }
       cluster.clock.runFor(100);
       lengths.push(a.engine.stats().queued.own);

@@ -11,8 +11,8 @@ test('a value too large for a packet reaches every member by stream', () => {
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e', 'f']);
   const [a] = nodes;
   assert.ok(a);
-  a.engine.create(at('big'), new Uint8Array(100_000).fill(7));
-  a.engine.create(at('small'), encode('s'));
+  a.engine.writer.create(at('big'), new Uint8Array(100_000).fill(7));
+  a.engine.writer.create(at('small'), encode('s'));
   cluster.clock.runFor(500);
   for (const node of nodes) {
     assert.equal(node.engine.get(at('big'))?.value.length, 100_000);
@@ -29,9 +29,9 @@ test('members that join a network simultaneously receive large values from each 
   assert.ok(a);
   cluster.clock.runFor(1_000);
   for (const node of nodes) node.engine.joinNetwork('prod');
-  a.engine.create(at('big'), new Uint8Array(10_000).fill(7));
-  a.engine.create(at('gone'), new Uint8Array(10_000).fill(7));
-  a.engine.set(at('gone'), encode('small'));
+  a.engine.writer.create(at('big'), new Uint8Array(10_000).fill(7));
+  a.engine.writer.create(at('gone'), new Uint8Array(10_000).fill(7));
+  a.engine.writer.set(at('gone'), encode('small'));
   cluster.clock.runFor(2_000);
   for (const node of nodes) {
     assert.equal(node.engine.get(at('big'))?.value.length, 10_000, node.localName);
@@ -43,7 +43,8 @@ test('large values that a joiner got by bulk sync are not sent again', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
-  for (let i = 0; i < 5; i += 1) a.engine.create(at(`big${i}`), new Uint8Array(10_000).fill(i));
+  for (let i = 0; i < 5; i += 1)
+    a.engine.writer.create(at(`big${i}`), new Uint8Array(10_000).fill(i));
   cluster.clock.runFor(1_000);
   const before = a.engine.stats().counters;
   const late = cluster.start('late');
@@ -61,7 +62,7 @@ test('a large value is not sent to later members after its writer has left', () 
   assert.ok(a && b);
   b.engine.leaveNetwork('prod');
   cluster.clock.runFor(1_000);
-  a.engine.create(at('big'), new Uint8Array(10_000).fill(7));
+  a.engine.writer.create(at('big'), new Uint8Array(10_000).fill(7));
   a.engine.leaveNetwork('prod');
   cluster.clock.runFor(1_000);
   a.engine.joinNetwork('prod');
@@ -94,7 +95,7 @@ test('a large value written right after rejoining a network reaches all members'
     });
   };
   a.engine.joinNetwork('prod');
-  a.engine.create(at('big'), new Uint8Array(10_000).fill(7));
+  a.engine.writer.create(at('big'), new Uint8Array(10_000).fill(7));
   cluster.clock.runFor(2_000);
   for (const node of nodes) {
     assert.equal(node.engine.get(at('big'))?.value.length, 10_000, node.localName);

@@ -105,7 +105,7 @@ test('node events precede the entry changes they cause, and report address chang
   const cluster = new FakeCluster();
   const [a, b] = cluster.startOn('n', ['a', 'b']);
   assert.ok(a && b);
-  a.engine.set({ network: 'n', table: 't', key: 'k' }, encode('v'));
+  a.engine.writer.set({ network: 'n', table: 't', key: 'k' }, encode('v'));
   cluster.clock.runFor(500);
   const changes: ClusterChange[] = [];
   const watch = b.engine.watchAs({ hasNodes: true }, {}, (notice) => {

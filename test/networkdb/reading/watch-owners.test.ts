@@ -17,7 +17,7 @@ function withEntries(count: number): { cluster: FakeCluster; a: FakeNode; b: Fak
   const cluster = new FakeCluster();
   const [a, b] = cluster.startOn('n', ['a', 'b']);
   assert.ok(a && b);
-  for (let i = 0; i < count; i += 1) a.engine.set(at(i), encode('v'));
+  for (let i = 0; i < count; i += 1) a.engine.writer.set(at(i), encode('v'));
   cluster.clock.runUntil(() => b.engine.tableSize('n', 't') === count, 30_000);
   assert.equal(b.engine.tableSize('n', 't'), count);
   return { cluster, a, b };
@@ -79,7 +79,7 @@ test('changes made while a failure is being reported are delivered after it', as
   lose({ a, b });
   // The key already reads as free and can be created, although the watch has not seen its delete.
   const last = at(COUNT - 1);
-  b.engine.create(last, encode('mine'));
+  b.engine.writer.create(last, encode('mine'));
   const late = b.engine.watch({}, { local: true });
   cluster.clock.runFor(0);
   b.engine.stop();
@@ -125,7 +125,7 @@ test('entry retention restarts at each failure of the owner', () => {
   const cluster = new FakeCluster({ tables: { reapEntryMs: 60_000 } });
   const [a, b] = cluster.startOn('n', ['a', 'b']);
   assert.ok(a && b);
-  a.engine.set(at(1), encode('v'));
+  a.engine.writer.set(at(1), encode('v'));
   cluster.clock.runFor(500);
   a.kill();
   lose({ a, b });

@@ -47,13 +47,13 @@ function pair(): { cluster: FakeCluster; a: FakeNode; b: FakeNode } {
 
 test('a watch yields the existing entries, then every visible change', async () => {
   const { cluster, a, b } = pair();
-  a.engine.create(at('k1'), encode('1'));
-  a.engine.create(at('k2'), encode('2'));
+  a.engine.writer.create(at('k1'), encode('1'));
+  a.engine.writer.create(at('k2'), encode('2'));
   cluster.clock.runFor(100);
   const watch = b.engine.watch();
-  a.engine.update(at('k1'), encode('1b'));
-  a.engine.delete(at('k2'));
-  a.engine.create(at('k3'), encode(''));
+  a.engine.writer.update(at('k1'), encode('1b'));
+  a.engine.writer.delete(at('k2'));
+  a.engine.writer.create(at('k3'), encode(''));
   cluster.clock.runFor(100);
   assert.deepEqual(await take(watch, 2), ['create k1=1 by a', 'create k2=2 by a']);
   const rest = await take(watch, 3);
@@ -67,8 +67,8 @@ test('a watch yields the existing entries, then every visible change', async () 
 
 test('the initial entries are a snapshot from when the watch was created', async () => {
   const { cluster, a, b } = pair();
-  a.engine.create(at('k1'), encode('1'));
-  a.engine.create(at('k2'), encode('2'));
+  a.engine.writer.create(at('k1'), encode('1'));
+  a.engine.writer.create(at('k2'), encode('2'));
   cluster.clock.runFor(100);
   const watch = b.engine.watch();
   cluster.crash(a);
@@ -79,12 +79,12 @@ test('the initial entries are a snapshot from when the watch was created', async
 
 test('local entries and writes are reported only with the local option', async () => {
   const { a, b } = pair();
-  a.engine.create(at('before'), encode('1'));
+  a.engine.writer.create(at('before'), encode('1'));
   const remote = a.engine.watch();
   const local = a.engine.watch({}, { local: true });
-  a.engine.create(at('after'), encode('2'));
-  a.engine.set(at('after'), encode('3'));
-  a.engine.delete(at('before'));
+  a.engine.writer.create(at('after'), encode('2'));
+  a.engine.writer.set(at('after'), encode('3'));
+  a.engine.writer.delete(at('before'));
   assert.deepEqual(await take(local, 4), [
     'create before=1 by a',
     'create after=2 by a',
@@ -105,8 +105,8 @@ test('filters match whole names and key prefixes', async () => {
   cluster.clock.runFor(500);
   for (const network of ['prod', 'prod2']) {
     for (const table of ['t', 't2']) {
-      a.engine.create(at('x/1', table, network), encode('1'));
-      a.engine.create(at('y/1', table, network), encode('1'));
+      a.engine.writer.create(at('x/1', table, network), encode('1'));
+      a.engine.writer.create(at('y/1', table, network), encode('1'));
     }
   }
   cluster.clock.runFor(500);
@@ -122,8 +122,8 @@ test('filters match whole names and key prefixes', async () => {
   const watches = cases.map(([filter]) => b.engine.watch(filter));
   for (const network of ['prod', 'prod2']) {
     for (const table of ['t', 't2']) {
-      a.engine.update(at('x/1', table, network), encode('2'));
-      a.engine.update(at('y/1', table, network), encode('2'));
+      a.engine.writer.update(at('x/1', table, network), encode('2'));
+      a.engine.writer.update(at('y/1', table, network), encode('2'));
     }
   }
   cluster.clock.runFor(500);
@@ -145,7 +145,7 @@ test('filters match whole names and key prefixes', async () => {
 test('a slow reader gets an overflow error', async () => {
   const { cluster, a, b } = pair();
   const watch = b.engine.watch({}, { buffer: 3 });
-  for (let i = 0; i < 4; i += 1) a.engine.create(at(`k${i}`), encode('v'));
+  for (let i = 0; i < 4; i += 1) a.engine.writer.create(at(`k${i}`), encode('v'));
   cluster.clock.runFor(100);
   await assert.rejects(watch.next(), { code: 'ERR_WATCH_OVERFLOW' });
   assert.deepEqual(await take(watch, 1), ['end']);
@@ -156,7 +156,7 @@ test('in resync mode, a slow reader gets a resync and then the current entries',
   const { cluster, a, b } = pair();
   const watch = b.engine.watch({}, { buffer: 3, overflow: 'resync' });
   for (let i = 0; i < 5; i += 1) {
-    a.engine.create(at(`k${i}`), encode('v'));
+    a.engine.writer.create(at(`k${i}`), encode('v'));
     cluster.clock.runFor(50);
   }
   assert.deepEqual(await take(watch, 6), [
@@ -172,12 +172,12 @@ test('in resync mode, a slow reader gets a resync and then the current entries',
 test('each resync delivers every entry, however fast the entries change', async () => {
   const { cluster, a, b } = pair();
   const keys = Array.from({ length: 20 }, (_, i) => `k${i}`);
-  for (const key of keys) a.engine.create(at(key), encode('0'));
+  for (const key of keys) a.engine.writer.create(at(key), encode('0'));
   cluster.clock.runFor(200);
   const watch = b.engine.watch({}, { buffer: 3, overflow: 'resync' });
   const seen: string[] = [];
   for (let turn = 1; turn <= 50; turn += 1) {
-    for (const key of keys) a.engine.update(at(key), encode(String(turn)));
+    for (const key of keys) a.engine.writer.update(at(key), encode(String(turn)));
     cluster.clock.runFor(100);
     seen.push(...(await take(watch, 1)));
   }
@@ -191,7 +191,7 @@ test('each resync delivers every entry, however fast the entries change', async 
 
 test('a resync during a failure contains no entries of the failed node', async () => {
   const { cluster, a, b } = pair();
-  for (let i = 0; i < 10; i += 1) a.engine.create(at(`k${i}`), encode('v'));
+  for (let i = 0; i < 10; i += 1) a.engine.writer.create(at(`k${i}`), encode('v'));
   cluster.clock.runFor(200);
   const watch = b.engine.watch({}, { buffer: 4, overflow: 'resync' });
   cluster.crash(a);
@@ -217,7 +217,7 @@ test('an abort rejects the pending read with its reason and removes the watcher'
 
 test('breaking out of the loop ends the watch', async () => {
   const { cluster, a, b } = pair();
-  a.engine.create(at('k'), encode('v'));
+  a.engine.writer.create(at('k'), encode('v'));
   cluster.clock.runFor(100);
   for await (const change of b.engine.watch()) {
     assert.equal(change.kind, 'create');
@@ -230,7 +230,7 @@ test('mutating written or returned bytes does not affect stored values', async (
   const { cluster, a, b } = pair();
   // A Buffer, whose slices share its memory.
   const mine = Buffer.from('v');
-  a.engine.create(at('k'), mine);
+  a.engine.writer.create(at('k'), mine);
   mine.fill(0);
   cluster.clock.runFor(100);
   const { value } = (await b.engine.watch().next()) as { value: Change };

@@ -3,12 +3,10 @@ import { test } from 'node:test';
 
 import {
   decodeCapabilities,
-  DEFAULT_TABLES_OPTIONS,
   encodeCapabilities,
   MAX_NAME_BYTES,
 } from '../../../src/networkdb/index.ts';
 import { Countdown } from '../../../src/networkdb/store/countdown.ts';
-import { EarlyEvents } from '../../../src/networkdb/events/pending-events.ts';
 import type { EntryVersion } from '../../../src/networkdb/store/entries/entry.ts';
 import { compareVersions } from '../../../src/networkdb/store/entries/entry.ts';
 import {
@@ -25,10 +23,11 @@ import {
   PACKETS_PER_WINDOW,
   TablePacing,
 } from '../../../src/networkdb/gossip/table-pacing.ts';
-import { Counters, utf8Length } from '../../../src/runtime/index.ts';
+import { utf8Length } from '../../../src/runtime/index.ts';
 import { Slices } from '../../../src/networkdb/store/slices.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { encode } from '../../support/peers/fake-membership.ts';
+import { idleEngine } from '../../support/peers/fake-membership.ts';
 
 /*
  * The small pure pieces: clocks, order, names, budgets.
@@ -183,8 +182,7 @@ test('decoded metadata is a copy, even of a Buffer', () => {
 });
 
 test('an early event survives reuse of its Buffer', () => {
-  const { limits } = DEFAULT_TABLES_OPTIONS;
-  const early = new EarlyEvents(new VirtualClock(), limits, new Counters());
+  const { early } = idleEngine();
   const inner = Buffer.from('as it came');
   early.keep({ kind: 'table', node: 'n', network: 'prod', inner });
   inner.fill(0);

@@ -59,14 +59,15 @@ test('a member fetches only the entries it lacks', () => {
     const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
     const [a, b, c] = nodes as [FakeNode, FakeNode, FakeNode];
     for (let i = 0; i < 900; i += 1) {
-      (nodes[i % 3] as FakeNode).engine.set(at(`old ${i}`), encode('x'));
+      (nodes[i % 3] as FakeNode).engine.writer.set(at(`old ${i}`), encode('x'));
     }
     cluster.clock.runFor(20_000);
     assert.ok(agree(nodes));
     const exchanges = counter(nodes, 'tables.sync.ok');
     deaf(cluster, [c], () => {
-      for (let i = 0; i < count; i += 1) (i % 2 ? a : b).engine.set(at(`new ${i}`), encode('y'));
-      a.engine.delete(at('old 0'));
+      for (let i = 0; i < count; i += 1)
+        (i % 2 ? a : b).engine.writer.set(at(`new ${i}`), encode('y'));
+      a.engine.writer.delete(at('old 0'));
     });
     assert.ok(!agree(nodes));
     const streams = c.sent.streams;
@@ -84,12 +85,12 @@ test('writes on both sides of a partition reach every member', () => {
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   const [a, , , d] = nodes;
   assert.ok(a && d);
-  for (let i = 0; i < 400; i += 1) a.engine.set(at(`k${i}`), encode('x'));
+  for (let i = 0; i < 400; i += 1) a.engine.writer.set(at(`k${i}`), encode('x'));
   cluster.clock.runFor(10_000);
   cluster.partition(['d', 'e']);
   cluster.clock.runFor(10_000);
-  for (let i = 0; i < 400; i += 1) a.engine.set(at(`k${i}`), encode('y'));
-  for (let i = 0; i < 50; i += 1) d.engine.set(at(`d${i}`), encode('z'));
+  for (let i = 0; i < 400; i += 1) a.engine.writer.set(at(`k${i}`), encode('y'));
+  for (let i = 0; i < 50; i += 1) d.engine.writer.set(at(`d${i}`), encode('z'));
   cluster.clock.runFor(10_000);
   cluster.heal();
   assert.ok(agreeWithin(cluster, nodes, 60_000));
@@ -102,11 +103,11 @@ test('expiring tombstones cause no traffic', () => {
   const cluster = new FakeCluster({ tables: { reapEntryMs: 120_000 } });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e', 'f']);
   for (const { engine, localName } of nodes) {
-    for (let i = 0; i < 40; i += 1) engine.set(at(`${localName}${i}`), encode('x'));
+    for (let i = 0; i < 40; i += 1) engine.writer.set(at(`${localName}${i}`), encode('x'));
   }
   cluster.clock.runFor(5_000);
   for (const { engine, localName } of nodes) {
-    for (let i = 0; i < 20; i += 1) engine.delete(at(`${localName}${i}`));
+    for (let i = 0; i < 20; i += 1) engine.writer.delete(at(`${localName}${i}`));
   }
   cluster.clock.runFor(5_000);
   const before = counter(nodes, 'tables.comparisons.sent');
@@ -120,10 +121,10 @@ test('a missed delete is repaired even after its tombstone has left the checksum
   const cluster = new FakeCluster({ tables: { reapEntryMs: 120_000 } });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const [a, , c] = nodes as [FakeNode, FakeNode, FakeNode];
-  a.engine.set(at('k'), encode('x'));
+  a.engine.writer.set(at('k'), encode('x'));
   cluster.clock.runFor(5_000);
   deaf(cluster, [c], () => {
-    a.engine.delete(at('k'));
+    a.engine.writer.delete(at('k'));
     cluster.clock.runFor(85_000);
   });
   assert.equal(view(c)['k'], 'x');
@@ -136,7 +137,7 @@ test('entries that a member rejects are offered less and less often', () => {
   const limited = new FakeCluster({ tables: { limits: { ...limits, maxEntries: 10 } } });
   const [c, d] = limited.startOn('prod', ['c', 'd']) as [FakeNode, FakeNode];
   // The limit applies only to remote writes.
-  for (let i = 0; i < 30; i += 1) c.engine.set(at(`c${i}`), encode('x'));
+  for (let i = 0; i < 30; i += 1) c.engine.writer.set(at(`c${i}`), encode('x'));
   limited.clock.runFor(300_000);
   const begun = counter([c, d], 'tables.comparisons.begun');
   limited.clock.runFor(300_000);
@@ -154,7 +155,7 @@ test('constant writes do not trigger constant comparisons', () => {
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const write = (seconds: number): void => {
     for (let i = 0; i < seconds * 100; i += 1) {
-      (nodes[i % 3] as FakeNode).engine.set(at(`k${i % 500}`), encode(`${i}`));
+      (nodes[i % 3] as FakeNode).engine.writer.set(at(`k${i % 500}`), encode(`${i}`));
       cluster.clock.runFor(10);
     }
   };
@@ -175,7 +176,7 @@ test('entries fetched by a comparison are gossiped to members on the first relea
   for (const { engine } of nodes) engine.events.nodeUpdated(old.asClusterNode());
   for (const { engine } of nodes) engine.joinNetwork('prod');
   cluster.clock.runFor(2_000);
-  deaf(cluster, [b, old], () => a.engine.set(at('k'), encode('x')));
+  deaf(cluster, [b, old], () => a.engine.writer.set(at('k'), encode('x')));
   assert.ok(cluster.clock.runUntil(() => view(old)['k'] === 'x', 30_000));
   assert.equal(old.engine.stats().counters['tables.comparisons.begun'], undefined);
   killAll(nodes);
@@ -186,7 +187,7 @@ test('checksums are compared over streams when probes do not carry them', () => 
   const nodes = cluster.startOn('prod', ['a', 'b']);
   const [a, b] = nodes as [FakeNode, FakeNode];
   for (const { engine } of nodes) engine.events.probedBy = () => new Uint8Array(0);
-  deaf(cluster, [b], () => a.engine.set(at('k'), encode('x')));
+  deaf(cluster, [b], () => a.engine.writer.set(at('k'), encode('x')));
   cluster.packet = () => undefined;
   assert.ok(cluster.clock.runUntil(() => view(b)['k'] === 'x', 65_000));
   killAll(nodes);
@@ -220,7 +221,7 @@ test('unordered ranges, unknown senders and unsolicited answers change nothing',
 test('fetched entries are not gossiped if all members compare', () => {
   const cluster = new FakeCluster();
   const [a, , c] = cluster.startOn('prod', ['a', 'b', 'c']) as [FakeNode, FakeNode, FakeNode];
-  deaf(cluster, [c], () => a.engine.set(at('k'), encode('x')));
+  deaf(cluster, [c], () => a.engine.writer.set(at('k'), encode('x')));
   assert.ok(cluster.clock.runUntil(() => view(c)['k'] === 'x', 60_000));
   const sent = { ...c.sent };
   assert.equal(c.engine.stats().queued.relay, 0);
@@ -232,7 +233,7 @@ test('false checksums cost one comparison at a time and change no entry', () => 
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c']);
   const [a] = nodes as [FakeNode];
-  a.engine.set(at('k'), encode('x'));
+  a.engine.writer.set(at('k'), encode('x'));
   cluster.clock.runFor(5_000);
   for (const peer of ['b', 'c', 'b']) a.engine.events.probeAnswered(peer, new Uint8Array(8));
   cluster.clock.runFor(499);
@@ -248,13 +249,14 @@ test('a joiner receives one copy of the tables, plus the ranges that the copy la
     const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
     const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd']);
     for (const { engine, localName } of nodes) {
-      for (let i = 0; i < 200; i += 1) engine.set(at(`${localName}${i}`), encode('x'));
-      engine.set({ ...at(localName), network: 'prod\0' }, encode('lasting'));
+      for (let i = 0; i < 200; i += 1) engine.writer.set(at(`${localName}${i}`), encode('x'));
+      engine.writer.set({ ...at(localName), network: 'prod\0' }, encode('lasting'));
     }
     cluster.clock.runFor(5_000);
     deaf(cluster, nodes, () => {
       if (!hasUnspreadWrites) return;
-      for (const { engine, localName } of nodes) engine.set(at(`${localName}7`), encode('y'));
+      for (const { engine, localName } of nodes)
+        engine.writer.set(at(`${localName}7`), encode('y'));
     });
     const late = cluster.start('late');
     cluster.join(late);
@@ -273,7 +275,7 @@ test('a joiner receives one copy of the tables, plus the ranges that the copy la
 test('a joiner asks the other members when the full copy stalls', () => {
   const cluster = new FakeCluster();
   for (const { engine, localName } of cluster.startOn('prod', ['a', 'b', 'c']))
-    engine.set(at(localName), encode('x'));
+    engine.writer.set(at(localName), encode('x'));
   cluster.clock.runFor(20_000);
   const late = cluster.start('late');
   cluster.join(late);

@@ -48,7 +48,7 @@ test('converged waits for an unreachable member until it fails, and comes again 
   const [a] = cluster.startOn('prod', ['a', 'b', 'c']) as [FakeNode];
   cluster.clock.runFor(10_000);
   cluster.partition(['c']);
-  a.engine.set(at('k'), encode('x'));
+  a.engine.writer.set(at('k'), encode('x'));
   const events = listen(a);
   cluster.clock.runFor(9_000);
   assert.equal(events.length, 0);
@@ -95,7 +95,7 @@ test('a member that keeps lacking entries has a growing lag and prevents converg
   const limits = { ...DEFAULT_TABLES_OPTIONS.limits, maxEntries: 100 };
   const cluster = new FakeCluster({ tables: { limits } });
   const [a, b] = cluster.startOn('prod', ['a', 'b']) as [FakeNode, FakeNode];
-  for (let i = 0; i < 120; i += 1) a.engine.set(at(`k${i}`), encode('x'));
+  for (let i = 0; i < 120; i += 1) a.engine.writer.set(at(`k${i}`), encode('x'));
   const events = listen(a);
   cluster.clock.runFor(100_000);
   const lag = a.engine.stats().lag['b'];
@@ -103,7 +103,7 @@ test('a member that keeps lacking entries has a growing lag and prevents converg
   assert.ok(lag.behindMs > 60_000);
   assert.equal(b.engine.stats().lag['a']?.missingEntries, 0);
   assert.equal(events.length, 0);
-  for (let i = 0; i < 20; i += 1) a.engine.delete(at(`k${i}`));
+  for (let i = 0; i < 20; i += 1) a.engine.writer.delete(at(`k${i}`));
   cluster.clock.runFor(40_000);
   const { missingEntries, behindMs } = a.engine.stats().lag['b'] ?? {};
   assert.deepEqual([missingEntries, behindMs, events.length], [0, 0, 1]);
@@ -113,7 +113,7 @@ test('writes in flight are not lag', () => {
   const cluster = new FakeCluster({ delayMs: 50 });
   const [a] = cluster.startOn('prod', ['a', 'b']) as [FakeNode];
   for (let i = 0; i < 1_000; i += 1) {
-    a.engine.set(at(`k${i % 100}`), encode(`${i}`));
+    a.engine.writer.set(at(`k${i % 100}`), encode(`${i}`));
     cluster.clock.runFor(20);
     assert.equal(a.engine.stats().lag['b']?.missingEntries, 0);
   }

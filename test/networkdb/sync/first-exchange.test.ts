@@ -56,7 +56,8 @@ test('a joiner fetches a full table from one peer and only their own writes from
   const cluster = new FakeCluster({ tables: OFF, features: FIRST_FEATURES });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   for (const node of nodes) {
-    for (let i = 0; i < 200; i += 1) node.engine.create(at(`${node.localName}${i}`), encode('v'));
+    for (let i = 0; i < 200; i += 1)
+      node.engine.writer.create(at(`${node.localName}${i}`), encode('v'));
   }
   cluster.clock.runFor(5_000);
   const late = cluster.start('late');
@@ -74,7 +75,7 @@ test('a joiner receives entries that only their writer has', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e']);
   cluster.packet = () => undefined;
-  for (const node of nodes) node.engine.create(at(node.localName), encode('v'));
+  for (const node of nodes) node.engine.writer.create(at(node.localName), encode('v'));
   cluster.clock.runFor(100);
   const late = cluster.start('late');
   cluster.join(late);
@@ -87,7 +88,7 @@ test('a failed full sync is retried with another member', () => {
   for (const failing of [0, 1, 2, 3]) {
     const cluster = new FakeCluster({ tables: OFF });
     const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'far']);
-    nodes[4]?.engine.create(at('of the far'), encode('v'));
+    nodes[4]?.engine.writer.create(at('of the far'), encode('v'));
     cluster.clock.runFor(5_000);
     const late = cluster.start('late');
     cluster.join(late);
@@ -120,7 +121,7 @@ test('a joiner receives every write of live members despite crashes and packet l
     const random = new SeededRandom(seed);
     const nodes = cluster.startOn('prod', ['a', 'b', 'c', 'd', 'e', 'f', 'g']);
     for (let i = 0; i < 100; i += 1) {
-      nodes[randomBelow(random, nodes.length)]?.engine.set(at(`k${i}`), encode(`${i}`));
+      nodes[randomBelow(random, nodes.length)]?.engine.writer.set(at(`k${i}`), encode(`${i}`));
     }
     cluster.clock.runFor(randomBelow(random, 20));
     const late = cluster.start('late');
@@ -311,7 +312,8 @@ test('a periodic sync skips a peer that is still receiving a reply', () => {
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: 2_000 } });
   const [holder] = cluster.startOn('prod', ['holder']);
   assert.ok(holder);
-  for (let i = 0; i < 3_000; i += 1) holder.engine.create(at(`k${i}`), new Uint8Array(1_000));
+  for (let i = 0; i < 3_000; i += 1)
+    holder.engine.writer.create(at(`k${i}`), new Uint8Array(1_000));
   cluster.clock.runFor(1_000);
   const real = cluster.stream.bind(cluster);
   const asked: string[] = [];
@@ -374,7 +376,8 @@ test('a repeated request during a reply is served by that same reply', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const [holder] = cluster.startOn('prod', ['holder']);
   assert.ok(holder);
-  for (let i = 0; i < 2_000; i += 1) holder.engine.create(at(`k${i}`), new Uint8Array(1_000));
+  for (let i = 0; i < 2_000; i += 1)
+    holder.engine.writer.create(at(`k${i}`), new Uint8Array(1_000));
   const asker = cluster.start('asker');
   cluster.join(asker);
   const ends: number[] = [];
@@ -432,7 +435,7 @@ test('a lone node with many entries waits for the newcomer to request the sync',
   const cluster = new FakeCluster({ tables: OFF });
   const [holder] = cluster.startOn('prod', ['holder']);
   assert.ok(holder);
-  for (let i = 0; i < count; i += 1) holder.engine.create(at(`k${i}`), encode('v'));
+  for (let i = 0; i < count; i += 1) holder.engine.writer.create(at(`k${i}`), encode('v'));
   const real = cluster.stream.bind(cluster);
   const carried = { holder: 0, late: 0 };
   cluster.stream = (from, to, bytes, done) => {
@@ -465,7 +468,7 @@ slow('tables of 100,000 entries on either side are exchanged in slices', () => {
   for (const node of [a, b]) {
     node.engine.joinNetwork('prod');
     for (let i = 0; i < count; i += 1) {
-      node.engine.create(at(`${node.localName}${i}`), encode('v'));
+      node.engine.writer.create(at(`${node.localName}${i}`), encode('v'));
     }
   }
   // Drop streamed gossip, since only bulk syncs matter here.
@@ -494,15 +497,15 @@ slow('leaving with 100,000 entries hides them immediately and deletes them in sl
   const cluster = new FakeCluster({ tables: OFF });
   const [a] = cluster.startOn('prod', ['a']);
   assert.ok(a);
-  for (let i = 0; i < count; i += 1) a.engine.create(at(`k${i}`), encode('v'));
-  a.engine.delete(at('k7'));
+  for (let i = 0; i < count; i += 1) a.engine.writer.create(at(`k${i}`), encode('v'));
+  a.engine.writer.delete(at('k7'));
   const before = a.engine.stats();
   a.engine.leaveNetwork('prod');
   assert.equal([...a.engine.entries('prod', 't')].length, 0);
   assert.ok(a.engine.stats().tombstones <= 128);
   // Rejoin before the leave has finished. New writes must survive.
   a.engine.joinNetwork('prod');
-  a.engine.create(at('k99999'), encode('again'));
+  a.engine.writer.create(at('k99999'), encode('again'));
   cluster.clock.runFor(100);
   const after = a.engine.stats();
   assert.equal(after.entries, count);
@@ -529,7 +532,7 @@ test('many push/pull attachments are merged in slices, and a join waits for them
   }
   const networks = peers.map((node) => ({ network: 'prod', time: 5, node, isLeaving: false }));
   const view = encodeNetworkPushPull({ time: 9, node: 'peer0', networks });
-  self.engine.events.mergeRemoteState(wrapGossip(GOSSIP_TYPE.pushPull, view), true);
+  self.engine.events.mergeRemoteState(wrapGossip(GOSSIP_TYPE.pushPull, view));
   assert.ok(self.engine.peers('prod').length <= 128);
   joinWhole(cluster, self);
   assert.equal(self.engine.stats().counters['tables.sync.failed'], 300);

@@ -13,7 +13,7 @@ const at = (key: string) => ({ network: 'prod', table: 't', key });
 test('entries pushed after a large write do not count as the answer to a joiner', () => {
   const cluster = new FakeCluster({ tables, features: FIRST_FEATURES });
   const [a] = cluster.startOn('prod', ['a']) as [FakeNode];
-  a.engine.set(at('large'), new Uint8Array(5_000));
+  a.engine.writer.set(at('large'), new Uint8Array(5_000));
   const late = cluster.start('late');
   cluster.join(late);
   // The real answer stalls.
@@ -30,7 +30,7 @@ test('entries pushed after a large write do not count as the answer to a joiner'
 test('an answer that is repeated for a restarted joiner ignores the sums of the old process', () => {
   const cluster = new FakeCluster({ tables });
   for (const { engine, localName } of cluster.startOn('prod', ['a', 'b']))
-    engine.set(at(localName), encode(`written by ${localName}`));
+    engine.writer.set(at(localName), encode(`written by ${localName}`));
   cluster.clock.runFor(20_000);
   const late = cluster.start('late');
   cluster.join(late);

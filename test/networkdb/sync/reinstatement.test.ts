@@ -10,7 +10,7 @@ test('gossip about a crashed process does not affect the node that now has its a
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: 10_000 } });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
-  b.engine.create(at('k'), encode('v'));
+  b.engine.writer.create(at('k'), encode('v'));
   cluster.clock.runFor(500);
   const crashed = { ...b.asClusterNode(), name: 'earlier' };
   a.engine.events.nodeJoined(crashed);
@@ -26,7 +26,7 @@ test('a late leave event from an earlier process is undone if the member is stil
   const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: 10_000 } });
   const [a, b] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a && b);
-  b.engine.create(at('k'), encode('v'));
+  b.engine.writer.create(at('k'), encode('v'));
   cluster.clock.runFor(500);
   const inner = encodeNodeEvent({ kind: 'leave', time: 1_000, node: 'b' });
   a.engine.events.message(wrapGossip(GOSSIP_TYPE.nodeEvent, inner));

@@ -1,14 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Broadcasts } from '../../../src/networkdb/gossip/broadcasts.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../src/networkdb/index.ts';
-import { Reaper } from '../../../src/networkdb/sync/reaper.ts';
-import { Slices } from '../../../src/networkdb/store/slices.ts';
-import { Reinstatement } from '../../../src/networkdb/sync/reinstatement.ts';
-import { TableState } from '../../../src/networkdb/engine/table-state.ts';
-import { Counters, SeededRandom } from '../../../src/runtime/index.ts';
+import type { TableState } from '../../../src/networkdb/engine/table-state.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
+import { idleEngine } from '../../support/peers/fake-membership.ts';
 
 /*
  * Retention of departed nodes and networks, measured in reaper ticks.
@@ -18,24 +14,11 @@ const TICK_MS = DEFAULT_TABLES_OPTIONS.reapPeriodMs;
 
 function setUp(): { state: TableState; tickFor: (ms: number) => void } {
   const clock = new VirtualClock();
-  const slices = new Slices(clock);
-  const base = { localName: 'self', options: DEFAULT_TABLES_OPTIONS, counters: new Counters() };
-  const ignore = (): void => undefined;
-  const hooks = {
-    participantAdded: ignore,
-    retired: ignore,
-    inSlices: ignore,
-    limitReached: ignore,
-  };
-  const state = new TableState({ ...base, clock }, hooks);
+  const { state, reaper } = idleEngine(clock);
   for (const [i, name] of ['self', 'a'].entries()) {
     const address = { host: `10.0.0.${i}`, port: 7946 };
     state.admit({ name, address, metadata: new Uint8Array(0) });
   }
-  const broadcasts = new Broadcasts(state);
-  const reinstatement = new Reinstatement({ state, returned: () => {} });
-  const random = new SeededRandom(1);
-  const reaper = new Reaper({ clock, random, state, broadcasts, slices, reinstatement });
   const tickFor = (ms: number): void => {
     for (let passed = 0; passed < ms; passed += TICK_MS) reaper.tick();
     clock.runFor(0);

@@ -1,17 +1,12 @@
-import type {
-  ClusterNode,
-  EngineHooks,
-  Membership,
-  TablesOptions,
-} from '../../../src/networkdb/index.ts';
+import type { ClusterNode, Membership, TablesOptions } from '../../../src/networkdb/index.ts';
 import {
   DEFAULT_TABLES_OPTIONS,
   encodeCapabilities,
   TableEngine,
 } from '../../../src/networkdb/index.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../../src/networkdb/store/capabilities.ts';
-import type { StandingDialler } from '../../../src/memberlist/index.ts';
-import type { Address, Clock } from '../../../src/runtime/index.ts';
+import type { MemberSender, StandingDialler, WarningCode } from '../../../src/memberlist/index.ts';
+import type { Address, Clock, LogFields } from '../../../src/runtime/index.ts';
 import {
   randomFraction,
   sample,
@@ -54,7 +49,11 @@ export class FakeNode implements Membership {
   readonly address: Address;
   readonly engine: TableEngine;
   readonly conflicts: unknown[] = [];
-  readonly warnings: unknown[] = [];
+  readonly warnings: { code: WarningCode; message: string; fields: LogFields }[] = [];
+  readonly sender: MemberSender = {
+    packetRoomBytes: PACKET_ROOM_BYTES,
+    sendToMembers: (names, message) => this.sendPackets(names, message),
+  };
   readonly sent = { packets: 0, streams: 0, largestPacket: 0 };
   /** Names that this node believes alive. */
   readonly known = new Set<string>();
@@ -71,13 +70,10 @@ export class FakeNode implements Membership {
     this.localName = name;
     this.address = address;
     this.metadata = encodeCapabilities(cluster.features, new Uint8Array(0));
-    const hooks: EngineHooks = {
-      writeConflict: (conflict) => this.conflicts.push(conflict),
-      warning: (warning) => this.warnings.push(warning),
-    };
     const { random } = cluster;
     const clock = cluster.clockOf(name);
-    this.engine = new TableEngine({ clock, random }, this, cluster.tables, hooks);
+    this.engine = new TableEngine({ clock, random }, this, cluster.tables);
+    this.engine.listeners.on('writeConflict', (conflict) => this.conflicts.push(conflict));
     this.engine.events.nodeJoined(this.asClusterNode());
     this.known.add(name);
     this.#tickers = [
@@ -125,8 +121,8 @@ export class FakeNode implements Membership {
     return false;
   }
 
-  packetRoomBytes(): number {
-    return PACKET_ROOM_BYTES;
+  warn(code: WarningCode, message: string, fields: LogFields): void {
+    this.warnings.push({ code, message, fields });
   }
 
   sendPackets(nodes: readonly string[], message: Uint8Array): void {
@@ -276,8 +272,8 @@ export class FakeCluster {
     if (!this.canReach(from, to)) return;
     const request = from.engine.events.localState(join).slice();
     const answer = to.engine.events.localState(join).slice();
-    to.engine.events.mergeRemoteState(request, join);
-    from.engine.events.mergeRemoteState(answer, join);
+    to.engine.events.mergeRemoteState(request);
+    from.engine.events.mergeRemoteState(answer);
   }
 
   /** A node dies; the others notice after a while. */
@@ -359,6 +355,16 @@ export class FakeCluster {
       self.engine.events.nodeGone(lost.asClusterNode());
     }
   }
+}
+
+/** An engine named `self` that is not started and knows no nodes, for tests of single parts. */
+export function idleEngine(clock: Clock = new VirtualClock()): TableEngine {
+  const membership = new FakeCluster().start('self');
+  return new TableEngine(
+    { clock, random: new SeededRandom(1) },
+    membership,
+    DEFAULT_TABLES_OPTIONS,
+  );
 }
 
 export const encode = (text: string): Uint8Array => new TextEncoder().encode(text);

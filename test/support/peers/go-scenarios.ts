@@ -83,12 +83,12 @@ export function applyStep(self: FakeNode, step: Step): boolean {
   try {
     if (step.op === 'joinNetwork') engine.joinNetwork(network);
     else if (step.op === 'leaveNetwork') engine.leaveNetwork(network);
-    else if (step.op === 'create') engine.create(at, encode(step.value ?? ''));
-    else if (step.op === 'update') engine.update(at, encode(step.value ?? ''));
-    else if (step.op === 'delete') engine.delete(at);
+    else if (step.op === 'create') engine.writer.create(at, encode(step.value ?? ''));
+    else if (step.op === 'update') engine.writer.update(at, encode(step.value ?? ''));
+    else if (step.op === 'delete') engine.writer.delete(at);
     else if (step.op === 'memberJoin') engine.events.nodeJoined(node);
     else if (step.op === 'memberLeave') engine.events.nodeGone(node);
-    else if (step.op === 'mergeRemoteState') engine.events.mergeRemoteState(bytes, false);
+    else if (step.op === 'mergeRemoteState') engine.events.mergeRemoteState(bytes);
     else if (step.op === 'message')
       engine.events.message(step.bulkSync === true ? asSync(bytes) : bytes);
     else assert.fail(`unknown step ${step.op}`);
