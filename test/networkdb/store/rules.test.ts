@@ -26,8 +26,7 @@ import {
 import { utf8Length } from '../../../src/runtime/index.ts';
 import { Slices } from '../../../src/networkdb/store/slices.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
-import { encode } from '../../support/peers/fake-membership.ts';
-import { idleEngine } from '../../support/peers/fake-membership.ts';
+import { encode, idleEngine } from '../../support/peers/fake-membership.ts';
 
 /*
  * The small pure pieces: clocks, order, names, budgets.
