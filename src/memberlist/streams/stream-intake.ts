@@ -2,12 +2,10 @@ import type { StreamOpener, StreamReader } from '../../codec/index.ts';
 import { hasStreamEnded, MESSAGE_TYPE, NO_BYTES } from '../../codec/index.ts';
 import type { Clock, GossipError, Timer } from '../../runtime/index.ts';
 
-/** The decoders and callbacks of a {@link StreamIntake}. */
-export interface StreamIntakeInit {
-  readonly opener: StreamOpener;
-  readonly reader: StreamReader;
+/** What a {@link StreamIntake} reports. */
+export interface IntakeEvents {
   /** Called with the size of each plaintext chunk. If it throws, the error goes to `onFailed`. */
-  readonly onRead: (bytes: number) => void;
+  readonly onRead?: (bytes: number) => void;
   /** Called once when the stream is complete. Check the reader to see whether the message is complete too. */
   readonly onWhole: () => void;
   /** The stream ended or broke before it was complete. No further calls follow. */
@@ -15,6 +13,11 @@ export interface StreamIntakeInit {
   /** The stream could not be decoded. No further calls follow. */
   readonly onFailed: (error: GossipError) => void;
 }
+
+type StreamIntakeInit = IntakeEvents & {
+  readonly opener: StreamOpener;
+  readonly reader: StreamReader;
+};
 
 /**
  * Reads a stream, one bounded chunk per turn of the event loop.
@@ -43,7 +46,10 @@ export class StreamIntake {
     this.#o = o;
   }
 
-  /** Adds received bytes. */
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
   push(bytes: Uint8Array): void {
     if (this.#isOver) return;
     this.#arrived.push(bytes);
@@ -73,8 +79,8 @@ export class StreamIntake {
         this.#read();
       } while (this.#hasRoomForMore());
     } catch (error) {
-      this.#fail(error as GossipError);
-      return;
+      this.stop();
+      return this.#o.onFailed(error as GossipError);
     }
     this.#next();
   }
@@ -87,20 +93,15 @@ export class StreamIntake {
 
   #openNext(): void {
     const { opener } = this.#o;
-    if (opener.hasMore === true) return this.#open(NO_BYTES);
-    const next = this.#arrived.shift();
-    if (next !== undefined) this.#open(next);
-  }
-
-  #open(bytes: Uint8Array): void {
-    const { opener } = this.#o;
+    const bytes = opener.hasMore === true ? NO_BYTES : this.#arrived.shift();
+    if (bytes === undefined) return;
     this.#doneBytes += bytes.length;
     for (const plaintext of opener.push(bytes)) {
       if (this.#pieceBytes === 0) {
         const holdsRecords = plaintext[0] === MESSAGE_TYPE.pushPull;
         this.#pieceBytes = holdsRecords ? RECORDS_PIECE_BYTES : RAW_PIECE_BYTES;
       }
-      this.#o.onRead(plaintext.length);
+      this.#o.onRead?.(plaintext.length);
       this.#waiting.push(plaintext);
     }
   }
@@ -138,11 +139,6 @@ export class StreamIntake {
       this.stop();
       this.#o.onCut();
     }
-  }
-
-  #fail(error: GossipError): void {
-    this.stop();
-    this.#o.onFailed(error);
   }
 }
 

@@ -1,7 +1,7 @@
-import type { StreamMessage } from '../../codec/index.ts';
+import type { RefusalReason, StreamMessage } from '../../codec/index.ts';
 import { Refusal } from '../../codec/index.ts';
 import type {
-  Address,
+  ErrorCode,
   GossipError,
   StreamConnection,
   StreamHandlers,
@@ -9,10 +9,7 @@ import type {
 import { CodecError, CryptoError, StateError } from '../../runtime/index.ts';
 import type { ClusterKeys } from '../keys/rotation/cluster-keys.ts';
 import type { MemberContext } from '../member-context.ts';
-import { StreamDeadline } from './stream-deadline.ts';
-import { maxPushPullNodes, refusalReasonOf } from './stream-client.ts';
-import { StreamIntake } from './stream-intake.ts';
-import { StreamPump } from './stream-pump.ts';
+import { MessageStream } from './message-stream.ts';
 import { StreamAdmission } from './stream-admission.ts';
 
 /** The stream that a request came over. */
@@ -59,127 +56,75 @@ export class StreamServer {
   /** Handles a new inbound stream. */
   accept(connection: StreamConnection): StreamHandlers {
     if (!this.#isOpen) return reject(connection);
-    const { wire, ports, config, counters } = this.#context;
+    const { config, counters, ports, reachability, replays, wire } = this.#context;
     counters.add('streams.accepted');
     ports.logger.debug({ ...connection.remote }, 'a stream was opened');
     const codec = wire.streams.accept();
-    const reader = wire.createStreamReader({
-      maxUserMessageBytes: config.limits.maxStreamMessageBytes,
-      maxNodes: maxPushPullNodes(config.limits.maxMembers),
-    });
-    const deadline = new StreamDeadline(ports.clock, config.limits.streamTimeoutMs, () => {
-      counters.add('streams.rejected.slow');
-      connection.destroy();
-    });
-    let pump: StreamPump | null = null;
-    let isServed = false;
-    let standing: StreamHandlers | null = null;
-    let isNonceChecked = false;
-    let arrivedBytes = 0;
     const closers: (() => void)[] = [];
-    const stream: ServedStream = {
-      destroy: () => {
-        connection.destroy();
-      },
-      whenClosed: (run) => closers.push(run),
-      connection,
-      get isSealed() {
-        return codec.request.keyFingerprint !== null;
-      },
-      keepOpen: (handlers) => {
-        standing = handlers;
-        deadline.cancel();
-      },
+    const release = (): void => {
+      this.#open.delete(connection);
+      this.#admission.leave(connection);
+      stream.stop();
+      for (const run of closers.splice(0)) run();
     };
     const refuse = (error: GossipError): void => {
-      isServed = true;
-      this.#refuse(connection, error, (reason, text) =>
-        codec.refuse({ type: 'error', reason, text }),
-      );
+      const { code } = error;
+      stream.stopReading();
+      counters.add(`streams.rejected.${code}`);
+      this.#keys.refused('streams', connection.remote, new Refusal(code, () => error));
+      const reply = { type: 'error', reason: REASONS[code] ?? 'malformed', text: code } as const;
+      for (const chunk of codec.refuse(reply)) connection.write(chunk);
+      connection.end();
     };
-    const intake = new StreamIntake(ports.clock, {
-      opener: codec.request,
-      reader,
+    const serve = (request: StreamMessage): void => {
+      reachability.reached('streams');
+      const reply = this.#handle(request, {
+        connection,
+        isSealed: codec.request.keyFingerprint !== null,
+        destroy: () => connection.destroy(),
+        whenClosed: (run) => closers.push(run),
+        keepOpen: (handlers) => stream.keepOpen(handlers),
+      });
+      if (reply === null) return connection.end();
+      stream.write(connection, codec.reply, reply, (error) => {
+        if (error !== null) {
+          counters.add('streams.replyFailed');
+          ports.logger.error({ error }, 'a reply could not be written');
+          connection.destroy();
+        } else if (!stream.isKeptOpen) connection.end();
+      });
+    };
+    let isNonceChecked = false;
+    const stream = new MessageStream(this.#context, codec.request, config.limits.streamTimeoutMs, {
+      onArrived: (totalBytes) => {
+        if (this.#admission.hold(connection, totalBytes)) return;
+        counters.add('streams.rejected.memory');
+        refuse(new StateError('ERR_STREAM_LIMIT', 'inbound streams exceed the memory limit'));
+      },
       onRead: (bytes) => {
-        if (!isNonceChecked) this.#requireFresh(codec.request.nonce, connection.remote);
+        const { nonce } = codec.request;
+        if (!isNonceChecked && nonce !== null && !replays.admits(nonce, connection.remote)) {
+          throw new CryptoError('ERR_REPLAYED', 'the request is a duplicate or is minutes old');
+        }
         isNonceChecked = true;
         this.#admission.proved(connection);
         this.#admission.read(connection, bytes);
       },
       onWhole: () => {
-        counters.add('pushPulls.droppedRecords', reader.droppedRecords);
-        if (reader.message === null) {
-          return refuse(new CodecError('ERR_CODEC_TRUNCATED', 'the request ends too early'));
-        }
-        isServed = true;
-        this.#context.reachability.reached('streams');
-        const reply = this.#handle(reader.message, stream);
-        if (reply === null) return connection.end();
-        pump = new StreamPump(ports.clock, {
-          wire,
-          connection,
-          sealer: codec.reply,
-          message: reply,
-          onMoved: (sent) => {
-            deadline.moved(sent);
-            counters.add('streams.sentBytes', sent);
-          },
-          onWritten: () => {
-            if (standing === null) connection.end();
-          },
-          onFailed: (error) => {
-            counters.add('streams.replyFailed');
-            ports.logger.error({ error }, 'a reply could not be written');
-            connection.destroy();
-          },
-        });
-        pump.run();
-      },
-      onCut: () => {
-        counters.add('streams.rejected.ERR_CODEC_TRUNCATED');
-        connection.destroy();
+        const { droppedRecords, message } = stream.reader;
+        counters.add('pushPulls.droppedRecords', droppedRecords);
+        if (message !== null) serve(message);
+        else refuse(new CodecError('ERR_CODEC_TRUNCATED', 'the request ends too early'));
       },
       onFailed: refuse,
+      onCut: () => this.#drop(connection, 'ERR_CODEC_TRUNCATED'),
+      onTimeout: () => this.#drop(connection, 'slow'),
+      onClose: release,
     });
-    const release = (): void => {
-      this.#open.delete(connection);
-      this.#admission.leave(connection);
-      deadline.cancel();
-      intake.stop();
-      pump?.stop();
-      for (const run of closers.splice(0)) run();
-    };
     this.#open.set(connection, release);
-    this.#makeRoom(connection);
-    return {
-      onData: (bytes) => {
-        if (standing !== null) return standing.onData(bytes);
-        if (isServed) return;
-        deadline.moved(bytes.length);
-        counters.add('streams.receivedBytes', bytes.length);
-        arrivedBytes += bytes.length;
-        if (!this.#admission.hold(connection, arrivedBytes)) {
-          intake.stop();
-          counters.add('streams.rejected.memory');
-          return refuse(
-            new StateError('ERR_STREAM_LIMIT', 'inbound streams exceed the memory limit'),
-          );
-        }
-        intake.push(bytes);
-      },
-      onDrain: () => {
-        pump?.onDrain();
-        standing?.onDrain?.();
-      },
-      onEnd: () => {
-        if (!isServed) intake.end();
-        standing?.onEnd?.();
-      },
-      onClose: (error) => {
-        release();
-        standing?.onClose(error);
-      },
-    };
+    const evicted = this.#admission.enter(connection);
+    if (evicted !== null) this.#drop(evicted, 'crowded');
+    return stream.handlers;
   }
 
   /** Streams that peers hold open. */
@@ -196,32 +141,21 @@ export class StreamServer {
     }
   }
 
-  /** Near the stream limit, evicts the oldest stream that has not sent a valid frame. */
-  #makeRoom(connection: StreamConnection): void {
-    const crowded = this.#admission.enter(connection);
-    if (crowded === null) return;
-    this.#context.counters.add('streams.rejected.crowded');
-    crowded.destroy();
-  }
-
-  /** @throws CryptoError `ERR_REPLAYED` for a replayed request */
-  #requireFresh(nonce: Uint8Array | null, from: Address): void {
-    if (nonce === null || this.#context.replays.admits(nonce, from)) return;
-    throw new CryptoError('ERR_REPLAYED', 'the request is a duplicate or is minutes old');
-  }
-
-  #refuse(
-    connection: StreamConnection,
-    error: GossipError,
-    encode: (reason: ReturnType<typeof refusalReasonOf>, text: string) => readonly Uint8Array[],
-  ): void {
-    this.#context.counters.add(`streams.rejected.${error.code}`);
-    const refusal = new Refusal(error.code, () => error);
-    this.#keys.refused('streams', connection.remote, refusal);
-    for (const chunk of encode(refusalReasonOf(error.code), error.code)) connection.write(chunk);
-    connection.end();
+  #drop(connection: StreamConnection, why: string): void {
+    this.#context.counters.add(`streams.rejected.${why}`);
+    connection.destroy();
   }
 }
+
+/** The reason that the peer gets for each error. Any other error is `malformed`. */
+const REASONS: { readonly [Code in ErrorCode]?: RefusalReason } = {
+  ERR_LABEL_MISMATCH: 'label',
+  ERR_KEY_MISMATCH: 'key',
+  ERR_NOT_SEALED: 'key',
+  ERR_SEALED: 'key',
+  ERR_STREAM_LIMIT: 'busy',
+  ERR_REPLAYED: 'refused',
+};
 
 /** One slot in this many is kept free for new streams, by evicting unauthenticated ones. */
 const SPARE_SHARE = 16;
