@@ -234,9 +234,9 @@ test('a forecast reports crash detection time, write latency and traffic', async
   const { tables } = forecastReport([{ input, outcome }]);
   const cells = new Map(tables[0]?.rows.map(([what, cell]) => [what, cell]));
   // A ping and an ack each second, and the writes.
-  const packets = Number(cells.get('packets a second and node'));
+  const packets = Number(cells.get('UDP packets/s per node'));
   assert.ok(packets > 2 && packets < 12, `${packets}`);
-  for (const what of ['running members taken for dead', 'the same, counted at every node']) {
+  for (const what of ['live members declared dead', 'false fail events on all nodes']) {
     assert.match(String(cells.get(`${what}, per hour`)), /^< \d+$/);
   }
   assert.match(tables[0]?.title ?? '', /links of 1 ms$/);
@@ -277,9 +277,9 @@ test('at a write rate of 0, a forecast has no write traffic but still times writ
   assert.deepEqual([outcome.writeMs.length, outcome.lacking, outcome.nodeSeconds], [12, 0, 18]);
   const { tables } = forecastReport([{ input, outcome }]);
   const cells = new Map(tables[0]?.rows.map(([what, cell]) => [what, cell]));
-  assert.deepEqual([cells.get('of these for writes'), cells.get('crashes')], [0, 1]);
-  assert.ok(Number(cells.get('of these for probes')) > 0);
-  assert.match(tables[0]?.notes?.at(-1) ?? '', /when the traffic had been counted/);
+  assert.deepEqual([cells.get('UDP bytes/s for writes'), cells.get('crashes')], [0, 1]);
+  assert.ok(Number(cells.get('UDP bytes/s for probes')) > 0);
+  assert.match(tables[0]?.notes?.at(-1) ?? '', /traffic figures exclude them/);
 });
 
 test('if the cluster cannot form, the error says why', async () => {

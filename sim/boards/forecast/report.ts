@@ -42,39 +42,42 @@ const ROWS: readonly {
 }[] = [
   { what: 'crashes', read: (f) => crashes(f) },
   {
-    what: 'a crash is known to the first node, s: median',
+    what: 'first node detects a crash, median (s)',
     read: (f) => seconds(f, 'firstMs', 0.5),
   },
-  { what: 'slowest of those crashes', read: (f) => seconds(f, 'firstMs', 1) },
-  { what: 'a crash is known to all nodes, s: median', read: (f) => seconds(f, 'allMs', 0.5) },
-  { what: 'slowest of those crashes', read: (f) => seconds(f, 'allMs', 1) },
-  { what: 'a crash is known to a node, s: p99', read: (f) => seconds(f, 'knownMs', 0.99) },
+  { what: 'first node detects a crash, max (s)', read: (f) => seconds(f, 'firstMs', 1) },
+  { what: 'all nodes detect a crash, median (s)', read: (f) => seconds(f, 'allMs', 0.5) },
+  { what: 'all nodes detect a crash, max (s)', read: (f) => seconds(f, 'allMs', 1) },
+  { what: 'detection time per node, p99 (s)', read: (f) => seconds(f, 'knownMs', 0.99) },
   { what: 'crashes that some node missed for 20 min', read: (f) => sum(f, (o) => o.undetected) },
   {
-    what: 'running members taken for dead, per hour',
+    what: 'live members declared dead, per hour',
     read: (f) => perHour(f, (o) => o.falseVictims),
   },
   {
-    what: 'the same, counted at every node, per hour',
+    what: 'false fail events on all nodes, per hour',
     read: (f) => perHour(f, (o) => o.falseEvents),
   },
-  { what: 'a write is everywhere, ms: median', read: (f) => of(f, 'writeMs', 0.5) },
-  { what: 'a write is everywhere, ms: p99', read: (f) => of(f, 'writeMs', 0.99) },
+  { what: 'write reaches all nodes, median (ms)', read: (f) => of(f, 'writeMs', 0.5) },
+  { what: 'write reaches all nodes, p99 (ms)', read: (f) => of(f, 'writeMs', 0.99) },
   { what: 'writes that some node lacked a minute later', read: (f) => sum(f, (o) => o.lacking) },
-  { what: 'packets a second and node', read: (f) => rate(f, (o) => total(o.traffic.packets)) },
-  { what: 'bytes a second and node, in packets', read: (f) => packetRate(f) },
-  { what: 'of these for probes', read: (f) => rate(f, (o) => o.traffic.packetBytes.probe) },
+  { what: 'UDP packets/s per node', read: (f) => rate(f, (o) => total(o.traffic.packets)) },
+  { what: 'UDP bytes/s per node', read: (f) => packetRate(f) },
+  { what: 'UDP bytes/s for probes', read: (f) => rate(f, (o) => o.traffic.packetBytes.probe) },
   {
-    what: 'of these for members and networks',
+    what: 'UDP bytes/s for membership',
     read: (f) => rate(f, ({ traffic: { packetBytes: b } }) => b.members + b.networks + b.other),
   },
-  { what: 'of these for writes', read: (f) => rate(f, (o) => o.traffic.packetBytes.tables) },
+  { what: 'UDP bytes/s for writes', read: (f) => rate(f, (o) => o.traffic.packetBytes.tables) },
   {
-    what: 'bytes a second and node, in streams',
+    what: 'TCP bytes/s per node',
     read: (f) => rate(f, (o) => STREAM_KINDS.reduce((all, k) => all + o.traffic.streamBytes[k], 0)),
   },
-  { what: 'of these for push/pulls', read: (f) => rate(f, (o) => o.traffic.streamBytes.exchange) },
-  { what: 'of these for tables', read: (f) => rate(f, (o) => o.traffic.streamBytes.tables) },
+  {
+    what: 'TCP bytes/s for member lists',
+    read: (f) => rate(f, (o) => o.traffic.streamBytes.exchange),
+  },
+  { what: 'TCP bytes/s for tables', read: (f) => rate(f, (o) => o.traffic.streamBytes.tables) },
 ];
 
 function tableOfFigures(forecasts: readonly Forecast[]): readonly ReportTable[] {
@@ -84,15 +87,15 @@ function tableOfFigures(forecasts: readonly Forecast[]): readonly ReportTable[] 
   const hours = sum(first, (outcome) => outcome.hours);
   return [
     {
-      title: `${nodes} nodes, ${lossPercent} % lost, links of ${jitterMs > 0 ? `${latencyMs} to ${latencyMs + jitterMs}` : latencyMs} ms`,
+      title: `${nodes} nodes, ${lossPercent} % packet loss, links of ${jitterMs > 0 ? `${latencyMs} to ${latencyMs + jitterMs}` : latencyMs} ms`,
       columns: ['', ...forecasts.map(({ input }) => input.name)],
       rows: ROWS.map(({ what, read }) => [what, ...forecasts.map(read)]),
       notes: [
-        `${entries} entries, writes a second in all: ${writesPerSecond}; simulated clusters: ${first.outcomes.length}. Virtual time: no`,
-        `processor is ever busy. "< n" means none in ${hours.toPrecision(2)} hours, so with 95 % confidence the rate is below n. Bytes are`,
-        'UDP and TCP payload, counted when sent.',
+        `Entries: ${entries}. Writes per second in the whole cluster: ${writesPerSecond}. Runs: ${first.outcomes.length}.`,
+        `"< n" means none in ${hours.toPrecision(2)} hours, so with 95 % confidence the rate is below n.`,
+        'Bytes are the payload that each node sends. CPU load is not simulated.',
         ...(writesPerSecond === 0
-          ? ['Writes were made to be timed alone, when the traffic had been counted.']
+          ? ['A few writes were made to measure their delay. The traffic figures exclude them.']
           : []),
       ],
     },
@@ -120,14 +123,14 @@ function plotsOf(forecasts: readonly Forecast[]): readonly Plot[] {
   return [
     {
       name: 'detection',
-      title: 'A crash becomes known',
+      title: 'Time to detect a crash',
       x: { label: 'seconds' },
       y: { label: 'share of nodes that know' },
       curves: curves((outcome) => outcome.knownMs, 1000),
     },
     {
       name: 'writes',
-      title: 'A write is everywhere',
+      title: 'Time for a write to reach all nodes',
       x: { label: 'milliseconds', isLog: true },
       y: { label: 'share of writes' },
       curves: curves((outcome) => outcome.writeMs, 1),
