@@ -198,23 +198,19 @@ function ambientName(node: ts.Node): string | null {
   return isUse ? node.text : null;
 }
 
-const PARTS = ['When', 'State', 'Retry'];
+const COLUMNS = ['when', 'state', 'retry'];
 
 /** Finds undocumented error codes, and unknown, duplicate or incomplete entries. */
 export function checkErrorDocs(codes: readonly string[], doc: SourceFile): string[] {
-  const sections = doc.text.split(/^## /m).slice(1);
-  const entries = new Map(
-    sections.map((section) => [section.split('\n', 1)[0]?.trim() ?? '', section]),
-  );
+  const rows = [...doc.text.matchAll(/^\| `(ERR_\w+)` +\|(.*)$/gm)];
+  const entries = new Map(rows.map(([, code = '', cells = '']) => [code, cells.split('|')]));
   const missing = codes.filter((code) => !entries.has(code)).map((code) => `${code} has no entry`);
-  const findings = [...entries].flatMap(([heading, section]) => {
-    if (!heading.startsWith('ERR_')) return [];
-    if (!codes.includes(heading)) return [`${heading} is not an error code`];
-    return PARTS.filter(
-      (part) => !new RegExp(`^- \\*\\*${part}:\\*\\* \\S`, 'm').test(section),
-    ).map((part) => `${heading} does not say ${part}`);
+  const findings = [...entries].flatMap(([code, cells]) => {
+    if (!codes.includes(code)) return [`${code} is not an error code`];
+    const empty = COLUMNS.filter((_, at) => (cells[at] ?? '').trim() === '');
+    return empty.map((column) => `${code} has nothing in the column "${column}"`);
   });
-  const listed = sections.length === entries.size ? [] : ['an entry appears twice'];
+  const listed = rows.length === entries.size ? [] : ['an entry appears twice'];
   return [...missing, ...findings, ...listed].map((problem) => `${doc.path}: ${problem}`);
 }
 
