@@ -234,8 +234,8 @@ export class NetworkDB implements AsyncDisposable {
    * Replaces the cluster's key without losing a member or a write. Every member adds the new key, then uses
    * it, then removes the old one. Each step waits for all members. If this node dies, another one finishes.
    *
-   * The new key is sent encrypted with the old one. After a leak, distribute it by file instead: see "Keys"
-   * in `docs/operations.md`.
+   * The new key is sent encrypted with the old one. After a leak, distribute it by file instead: see
+   * `docs/operations/keys.md`.
    *
    * @param options - the default timeout is 60 s
    * @returns once all members have switched, or on timeout if the new key is in use; lists any members that

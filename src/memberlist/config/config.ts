@@ -266,7 +266,7 @@ export interface EncryptionOptions {
   /**
    * File that stores the cluster's keys, one per line, primary key first. It is created at startup if missing
    * and rewritten after each change. Once it exists, it takes precedence over `keys`.
-   * It is polled every 2 s for external changes: see "Keys" in `docs/operations.md`. `null` for none.
+   * It is polled every 2 s for external changes: see `docs/operations/keys.md`. `null` for none.
    *
    * @defaultValue null
    */
