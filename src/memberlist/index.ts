@@ -4,7 +4,7 @@
 
 export * from './public.ts';
 
-export type { Ports } from './member-context.ts';
+export type { Ports } from './wiring/ports.ts';
 export { resolvePorts } from './wiring/ports.ts';
 export { readMemberlistOptions, resolveMemberlistConfig } from './config/config.ts';
 export { Listeners } from './events/events.ts';

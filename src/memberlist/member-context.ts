@@ -1,59 +1,40 @@
-import type { AliveMessage, Keyring, MessageSource, Wire } from '../codec/index.ts';
-import type {
-  Clock,
-  Counters,
-  Entropy,
-  FileStore,
-  Logger,
-  Random,
-  Resolver,
-  Transport,
-  WarningThrottle,
-} from '../runtime/index.ts';
-import { StateError } from '../runtime/index.ts';
-import type { AllowedNetworks } from './config/allowed-networks.ts';
-import type { Awareness } from './probe/awareness.ts';
-import type { BroadcastQueue } from './gossip/broadcast-queue.ts';
+import type { Wire } from '../codec/index.ts';
+import { createWire, Keyring, NO_BYTES, wireKeyLengths } from '../codec/index.ts';
+import { Counters, quietLogger, StateError, WarningThrottle } from '../runtime/index.ts';
+import { AllowedNetworks } from './config/allowed-networks.ts';
+import { Awareness } from './probe/awareness.ts';
+import { BroadcastQueue, retransmitLimit } from './gossip/broadcast-queue.ts';
+import { localVersions } from './config/compatibility.ts';
 import type { MemberlistDelegates } from './events/delegates.ts';
-import type { MemberEvents } from './events/events.ts';
-import type { LoopHealth } from './probe/loop-health.ts';
-import type { MemberRecord } from './members/member.ts';
-import type { MemberTable } from './members/member-table.ts';
-import type { Neighbours } from './members/neighbours.ts';
-import type { Newcomers } from './gossip/newcomers.ts';
+import { MemberEvents } from './events/events.ts';
+import { watchReachability } from './events/reachability.ts';
+import { Warnings } from './events/warnings.ts';
+import { KeyWear } from './keys/key-wear.ts';
+import { ReplayGuard, RingTime } from './keys/replay-guard.ts';
+import { LoopHealth, observedClock } from './probe/loop-health.ts';
+import type { MemberFacts } from './members/member.ts';
+import { MemberRecord } from './members/member.ts';
+import { MemberTable } from './members/member-table.ts';
+import { Newcomers } from './gossip/newcomers.ts';
 import type { MemberlistConfig } from './config/config.ts';
+import { randomNodeName } from './config/node-name.ts';
 import type { Reachability } from './events/reachability.ts';
-import type { Warnings } from './events/warnings.ts';
-import type { ReplayGuard } from './keys/replay-guard.ts';
-
-/** The runtime ports of one instance, with defaults filled in. */
-export interface Ports {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly entropy: Entropy;
-  readonly transport: Transport;
-  readonly resolver: Resolver;
-  readonly files: FileStore;
-  readonly logger: Logger;
-  /** Receives errors thrown by listeners. */
-  readonly onListenerThrow?: ((error: unknown) => void) | undefined;
-}
+import { probeIntervalMs } from './members/formulas.ts';
+import type { Ports } from './wiring/ports.ts';
 
 /**
- * State shared by the components of one member, built once by `wiring/assemble.ts`. A component gets
- * anything else that it needs through its constructor.
+ * State shared by the components of one member. `wiring/assemble.ts` extends it with the components themselves,
+ * and each component declares which of them it needs.
  */
-export interface MemberContext {
+export class MemberContext {
   readonly ports: Ports;
   readonly config: MemberlistConfig;
   readonly wire: Wire;
   readonly keyring: Keyring;
-  readonly counters: Counters;
+  readonly counters: Counters = new Counters();
   readonly table: MemberTable;
   /** Membership claims queued for gossip. */
   readonly queue: BroadcastQueue;
-  /** Our neighbours in the ring of names. */
-  readonly neighbours: Neighbours;
   /** Newcomer announcements queued to go around the ring. */
   readonly newcomers: Newcomers;
   /** User broadcasts queued for gossip. */
@@ -73,39 +54,125 @@ export interface MemberContext {
   readonly allowedNetworks: AllowedNetworks;
   /** The local record; also in the table once the node has announced itself. */
   readonly local: MemberRecord;
+  #stallBlamedAt = -Infinity;
+
+  /** @param keys - the initial keyring, primary first */
+  constructor(
+    config: MemberlistConfig,
+    ports: Ports,
+    delegates: MemberlistDelegates,
+    keys: readonly Uint8Array[],
+  ) {
+    const { clock } = ports;
+    const logger = quietLogger(ports.logger, clock);
+    this.config = config;
+    this.delegates = delegates;
+    this.awareness = new Awareness(config.awareness.maxMult);
+    this.loopHealth = new LoopHealth((stallMs, now) => this.#onStall(stallMs, now));
+    const watched = config.awareness.loopHealth ? observedClock(clock, this.loopHealth) : clock;
+    this.ports = { ...ports, logger, clock: watched };
+    this.events = new MemberEvents({
+      observer: delegates.observer ?? {},
+      counters: this.counters,
+      logger,
+      warnings: ports.logger,
+      onThrow: ports.onListenerThrow,
+    });
+    this.warn = new Warnings(clock, (...warning) => this.events.warn(...warning));
+    this.throttle = new WarningThrottle(clock);
+
+    this.table = new MemberTable(ports.random);
+    this.local = localRecord(config, ports);
+    this.allowedNetworks = new AllowedNetworks(config.allowedNetworks);
+    this.reachability = watchReachability(this);
+    this.queue = this.#newQueue();
+    this.userQueue = this.#newQueue();
+    this.newcomers = new Newcomers(
+      () => this.table.neighbours(),
+      () => retransmitLimit(config.gossip.retransmitMult, this.table.size),
+    );
+
+    const wear = new KeyWear({
+      memberCount: () => this.table.memberCount(),
+      onWorn: (key, { sealedMessages, members }) =>
+        this.warn.keyWorn(key.fingerprint, sealedMessages, members),
+    });
+    const onSealed = config.wire === 'memberlist' ? wear.sealed.bind(wear) : null;
+    this.keyring = new Keyring(keys, wireKeyLengths(config.wire), onSealed);
+    const time = new RingTime(clock, (from, aheadMs) => this.warn.clockBehind(from, aheadMs));
+    this.replays = new ReplayGuard(clock, time);
+    this.wire = createWire(config.wire, {
+      keyring: this.keyring,
+      label: config.label,
+      skipInboundLabelCheck: config.skipInboundLabelCheck,
+      entropy: time.dated(ports.entropy),
+      verifyIncoming: config.encryption.verifyIncoming,
+      verifyOutgoing: config.encryption.verifyOutgoing,
+      compression: config.compression,
+      protocolVersion: config.protocolVersion,
+    });
+  }
+
+  #newQueue(): BroadcastQueue {
+    return new BroadcastQueue({
+      nodeCount: () => this.table.size,
+      retransmitMult: this.config.gossip.retransmitMult,
+      maxQueued: this.config.limits.maxQueuedBroadcasts,
+      onError: (error) => {
+        this.counters.add('hooks.failed');
+        this.ports.logger.error({ error }, 'a broadcast callback threw');
+      },
+    });
+  }
+
+  /** A stall of at least one probe timeout worsens local health, at most once per probe interval. */
+  #onStall(stallMs: number, now: number): void {
+    this.counters.add('loop.stalls');
+    this.ports.logger.warn({ stallMs }, 'the event loop stalled');
+    if (stallMs < this.config.probe.timeoutMs) return;
+    if (now - this.#stallBlamedAt < probeIntervalMs(this.config)) return;
+    this.#stallBlamedAt = now;
+    this.awareness.apply(1);
+  }
 }
 
-/** Returns the maximum duration of a probe in milliseconds, before scaling by local health. */
-export function probeIntervalMs(config: MemberlistConfig): number {
-  return config.probe.intervalMs === false ? DEFAULT_PROBE_INTERVAL_MS : config.probe.intervalMs;
+function localRecord(config: MemberlistConfig, ports: Ports): MemberRecord {
+  // The memberlist wire has no field for a start id.
+  const startId = new Uint8Array(config.wire === 'memberlist' ? 0 : START_ID_BYTES);
+  ports.entropy.fill(startId);
+  const facts: MemberFacts = {
+    name: config.nodeName ?? randomNodeName(ports.entropy),
+    isLocal: true,
+    addressBytes: NO_BYTES,
+    address: { host: '0.0.0.0', port: 0 },
+    metadata: NO_BYTES,
+    versions: localVersions(config),
+    startId,
+    retiredStartId: NO_BYTES,
+  };
+  return new MemberRecord(facts, config.initialIncarnation, 'alive', ports.clock.now());
 }
 
 /**
  * Returns the port to use for a peer, given the port in a message. Go nodes send 0 for the cluster's
  * common port, and before protocol version 2 the common port is always assumed.
  */
-export function peerPort({ config, local }: MemberContext, port: number): number {
-  if (config.wire !== 'memberlist' || (config.protocolVersion > 1 && port !== 0)) return port;
+export function peerPort(context: MemberContext, port: number): number {
+  const { wire, protocolVersion } = context.config;
+  return wire !== 'memberlist' || (protocolVersion > 1 && port !== 0) ? port : commonPort(context);
+}
+
+/** Returns the port to assume for a peer that names none. */
+export function commonPort({ config, local }: MemberContext): number {
   return config.bindPort === 0 ? local.address.port : config.bindPort;
 }
 
-/** Returns the fields that tell the recipient of a ping where to send its ack. */
-export function pingSource({ addressBytes, address, name }: MemberRecord): MessageSource {
-  return { sourceAddress: addressBytes, sourcePort: address.port, sourceNode: name };
-}
-
-/** Builds the alive claim for a record. */
-export function aliveClaim(record: MemberRecord): AliveMessage {
-  return {
-    type: 'alive',
-    incarnation: record.incarnation,
-    node: record.name,
-    address: record.addressBytes,
-    port: record.address.port,
-    metadata: record.metadata,
-    versions: record.versions,
-    startId: record.startId,
-  };
+/**
+ * Whether newcomer announcements go around the ring. They use random gossip instead on the Go wire,
+ * and when gossip rounds or prompt sends are off.
+ */
+export function usesRingRelay({ wire, gossip }: MemberlistConfig): boolean {
+  return wire !== 'memberlist' && gossip.intervalMs !== false && gossip.prompt;
 }
 
 /** Calls a hook. If it throws, counts and logs the error and returns `fallback`. */
@@ -113,10 +180,14 @@ export function callHook<T>(context: MemberContext, name: string, hook: () => T,
   try {
     return hook();
   } catch (error) {
-    context.counters.add('hooks.failed');
-    context.ports.logger.error({ hook: name, error }, 'a hook threw');
+    hookFailed(context, name, error);
     return fallback;
   }
+}
+
+export function hookFailed({ counters, ports }: MemberContext, hook: string, error: unknown): void {
+  counters.add('hooks.failed');
+  ports.logger.error({ hook, error }, 'a hook threw');
 }
 
 /**
@@ -131,5 +202,8 @@ export function requireBytes(value: unknown, what: string): Uint8Array {
   });
 }
 
-/** The base of the suspicion formula when probing is off. */
-const DEFAULT_PROBE_INTERVAL_MS = 1000;
+/**
+ * A start id is compared only with the name's current and previous ids, so 32 bits collide once in two
+ * billion restarts. A node that moved is then treated as a name conflict until its old record is reaped.
+ */
+const START_ID_BYTES = 4;

@@ -1,4 +1,4 @@
-import type { Address, GossipError, Timer, WaitOptions } from '../runtime/index.ts';
+import type { Address, GossipError, WaitOptions } from '../runtime/index.ts';
 import {
   checkWait,
   closedError,
@@ -7,8 +7,7 @@ import {
   TimeoutError,
   Waiters,
 } from '../runtime/index.ts';
-import type { Parts } from './wiring/assemble.ts';
-import { assemble, listen, localMetadata, startParts, stopParts } from './wiring/assemble.ts';
+import { Parts } from './wiring/assemble.ts';
 import { resolvePorts } from './wiring/ports.ts';
 import { resolveMemberlistConfig } from './config/config.ts';
 import type { MemberlistDelegates } from './events/delegates.ts';
@@ -54,7 +53,6 @@ export class Memberlist implements AsyncDisposable {
   readonly #config: MemberlistConfig;
   readonly #waiters: Waiters;
   #phase: Phase = 'open';
-  #warnings: Timer | null = null;
   #joins = 0;
   #leaving: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
@@ -100,7 +98,7 @@ export class Memberlist implements AsyncDisposable {
   ): Promise<Memberlist> {
     const ports = resolvePorts(options.runtime, config.dns);
     const saved = config.encryption.keyFile === null ? null : await openKeyFile(config, ports);
-    const parts = assemble(config, ports, delegates, saved);
+    const parts = new Parts(config, ports, delegates, saved);
     const memberlist = new Memberlist(parts, config);
     try {
       await memberlist.#open();
@@ -203,7 +201,7 @@ export class Memberlist implements AsyncDisposable {
       throw new StateError('ERR_JOIN_RUNNING', 'a join from before the leave is still running');
     }
     const { rejoin, claims } = this.#parts;
-    const metadata = localMetadata(this.#parts);
+    const metadata = this.#parts.localMetadata();
     return this.#join(targets === undefined ? rejoin.lastKnown() : targets, wait, () => {
       this.#phase = 'open';
       this.#leaving = null;
@@ -269,7 +267,7 @@ export class Memberlist implements AsyncDisposable {
   async updateNode(wait: WaitOptions = {}): Promise<void> {
     this.#assertActive();
     const { claims } = this.#parts;
-    const metadata = localMetadata(this.#parts);
+    const metadata = this.#parts.localMetadata();
     const enqueue = (done: () => void): void => {
       claims.announce(metadata, done);
     };
@@ -294,12 +292,17 @@ export class Memberlist implements AsyncDisposable {
       cancel?.(),
     );
     if (!waiter.isOpen) return waiter.promise;
-    cancel = this.#parts.prober.ping(node, timeoutMs, (roundTripMs) => {
-      const name = node.name || formatAddress(node.endpoint);
-      const text = `${name} did not answer within ${timeoutMs} ms`;
-      if (roundTripMs !== null) waiter.resolve(roundTripMs);
-      else waiter.reject(new TimeoutError('ERR_NO_PING_RESPONSE', text, { node: name, timeoutMs }));
-    });
+    cancel = this.#parts.pinger.ping(
+      { name: node.name, address: node.endpoint },
+      timeoutMs,
+      (roundTripMs) => {
+        const name = node.name || formatAddress(node.endpoint);
+        const text = `${name} did not answer within ${timeoutMs} ms`;
+        if (roundTripMs !== null) waiter.resolve(roundTripMs);
+        else
+          waiter.reject(new TimeoutError('ERR_NO_PING_RESPONSE', text, { node: name, timeoutMs }));
+      },
+    );
     return waiter.promise;
   }
 
@@ -521,18 +524,18 @@ export class Memberlist implements AsyncDisposable {
 
   async #open(): Promise<void> {
     const waiter = this.#waiters.create<Address>('binding');
-    listen(this.#parts, (error, bound) => {
+    this.#parts.listen((error, bound) => {
       if (error === null) waiter.resolve(bound);
       else waiter.reject(error);
     });
-    this.#warnings = startParts(this.#parts, await waiter.promise);
+    this.#parts.start(await waiter.promise);
   }
 
   /** @param begin - runs after all validation and before any target is contacted */
   #join(targets: readonly JoinTarget[], wait: WaitOptions, begin: () => void): Promise<number> {
-    const { context, ownAddress, pushPull } = this.#parts;
+    const { ownAddress } = this.#parts;
     checkWait(wait);
-    const joiner = createJoin(context, pushPull, targets, (error, contacted) => {
+    const joiner = createJoin(this.#parts, targets, (error, contacted) => {
       if (error === null) waiter.resolve(contacted);
       else waiter.reject(error);
     });
@@ -561,9 +564,8 @@ export class Memberlist implements AsyncDisposable {
     await this.#leaving?.catch(() => undefined);
     if (this.#death !== null) return;
     this.#phase = 'closed';
-    this.#warnings?.cancel();
     this.#waiters.failAll(closedError());
-    await stopParts(this.#parts);
+    await this.#parts.stop();
   }
 
   #sorted(wanted: (record: MemberRecord) => boolean): readonly Member[] {

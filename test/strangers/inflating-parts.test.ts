@@ -5,9 +5,8 @@ import { test } from 'node:test';
 
 import { encodeCompound, MAX_INFLATED_PACKET_BYTES, MESSAGE_TYPE } from '../../src/codec/index.ts';
 import { compressMessage } from '../../src/codec/memberlist-wire/compressed-message.ts';
-import { assemble } from '../../src/memberlist/wiring/assemble.ts';
+import { Parts } from '../../src/memberlist/wiring/assemble.ts';
 import { resolvePorts } from '../../src/memberlist/wiring/ports.ts';
-import { Inbound } from '../../src/memberlist/gossip/inbound.ts';
 import { resolveMemberlistConfig } from '../../src/memberlist/index.ts';
 import { SeededRandom } from '../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simulator/index.ts';
@@ -22,19 +21,13 @@ function countingInbound() {
   const runtime = createMemoryRuntime({ network, host: '10.0.0.1', seed: 1 });
   const user = { onUserMessage: (payload: Uint8Array) => handed.push(payload.length) };
   const config = resolveMemberlistConfig({ wire: 'memberlist' });
-  const { context } = assemble(config, resolvePorts(runtime), { user });
+  const context = new Parts(config, resolvePorts(runtime), { user });
   const { wire } = context;
   const inflateMessage = (bytes: Uint8Array, maxBytes: number): Uint8Array => {
     allowedBytes.push(maxBytes);
     return wire.inflateMessage(bytes, maxBytes);
   };
-  const handlers = {
-    onMessage: () => undefined,
-    onKeyUsed: () => undefined,
-    onKeyMessage: () => undefined,
-    onRefused: () => undefined,
-  };
-  const inbound = new Inbound({ ...context, wire: { ...wire, inflateMessage } }, handlers);
+  const { inbound } = Object.assign(context, { wire: { ...wire, inflateMessage } });
   return { inbound, allowedBytes, handed, counters: context.counters };
 }
 

@@ -1,11 +1,10 @@
 import type { AliveMessage, DeadMessage, SuspectMessage } from '../../src/codec/index.ts';
-import type { Parts } from '../../src/memberlist/wiring/assemble.ts';
-import { assemble } from '../../src/memberlist/wiring/assemble.ts';
+import { Parts } from '../../src/memberlist/wiring/assemble.ts';
 import { resolvePorts } from '../../src/memberlist/wiring/ports.ts';
 import type { MemberlistDelegates, MemberlistOptions } from '../../src/memberlist/index.ts';
 import { resolveMemberlistConfig } from '../../src/memberlist/index.ts';
 import type { MemberRecord } from '../../src/memberlist/members/member.ts';
-import { ClaimHandler } from '../../src/memberlist/claims/claims.ts';
+import type { ClaimHandler } from '../../src/memberlist/claims/claims.ts';
 import type { Address } from '../../src/runtime/index.ts';
 import { hostToBytes, SeededRandom } from '../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simulator/index.ts';
@@ -43,31 +42,29 @@ export class ClaimsBench {
     const network = new MemoryNetwork({ clock: this.clock, random: new SeededRandom(1) });
     const runtime = createMemoryRuntime({ network, host: '10.0.0.1', seed: 1 });
     const config = resolveMemberlistConfig({ nodeName: 'me', ...options });
-    this.parts = assemble(config, resolvePorts(runtime), delegates);
+    this.parts = new Parts(config, resolvePorts(runtime), delegates);
     const { context } = this.parts;
-    this.claims = new ClaimHandler(
-      { ...context, sender: this.parts.sender },
-      {
-        verifyEndpoint: (node, answer) => this.asked.push({ ...node, answer }),
-        isRefusing: ({ name }) => this.refusing.has(name),
-        pingSuspect: ({ name }, answer) => {
-          const probe = { name, answer, isOver: false };
-          this.finalProbes.push(probe);
-          return () => {
-            probe.isOver = true;
-          };
-        },
-        sendDirect: ({ type, node, incarnation }, { host }) => {
-          this.shown.push(`${type} ${node} ${incarnation} to ${host}`);
-        },
-        nudge: () => {
-          this.nudges += 1;
-        },
-        nudgeNewcomers: () => {
-          this.nudges += 1;
-        },
-      },
-    );
+    const { claims, gossip, pinger, prober, sender } = this.parts;
+    this.claims = claims;
+    pinger.ping = ({ name, address }, _timeoutMs, done) => {
+      this.asked.push({ name, endpoint: address, answer: (isThere) => done(isThere ? 1 : null) });
+      return () => {};
+    };
+    pinger.pingSuspect = ({ name }, answer) => {
+      const probe = { name, answer, isOver: false };
+      this.finalProbes.push(probe);
+      return () => {
+        probe.isOver = true;
+      };
+    };
+    prober.isRefusing = ({ name }) => this.refusing.has(name);
+    sender.sendTogether = ({ host }, [claim]) => {
+      if (claim?.type !== 'alive') return;
+      this.shown.push(`alive ${claim.node} ${claim.incarnation} to ${host}`);
+    };
+    gossip.nudge = gossip.nudgeNewcomers = () => {
+      this.nudges += 1;
+    };
     for (const name of ['join', 'suspect', 'fail', 'leave', 'update'] as const) {
       context.events.listeners.on(name, (member) => this.events.push(`${name} ${member.name}`));
     }

@@ -1,94 +1,122 @@
 import type { AliveMessage, PacketMessage } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { aliveClaim } from '../member-context.ts';
+import { usesRingRelay } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
-import { usesRingRelay } from '../members/neighbours.ts';
+import { aliveClaim } from '../members/member.ts';
+import type { Gossip } from '../gossip/gossip.ts';
 import type { PacketSender } from '../gossip/packet-sender.ts';
 
-export type SpreadContext = MemberContext & { readonly sender: PacketSender };
+export interface GossipContext extends MemberContext {
+  readonly sender: PacketSender;
+  readonly gossip: Gossip;
+}
+
+type Claim = PacketMessage & { readonly node: string };
 
 /**
- * Queues a claim about a node for gossip; it replaces any older one about the same node.
- *
- * A claim too large for a packet would stay queued forever, so it is left to push/pull.
+ * The origin of a claim received by push/pull, which decides how a newcomer is announced:
+ * - `exchange`: a peer that may be the only one to know the newcomer
+ * - `newcomer`: the newcomer itself
+ * - `known`: a peer whose neighbours already have the claim, so we do not relay it
  */
-export function spreadClaim(
-  context: SpreadContext,
-  claim: PacketMessage & { node: string },
-  finished?: () => void,
-): void {
-  const message = encodeClaim(context, claim);
-  context.newcomers.drop(claim.node);
-  if (message === null) {
-    context.queue.drop(claim.node);
-    finished?.();
-    return;
+type ExchangePath = 'exchange' | 'newcomer' | 'known';
+
+/** Returns the origin of the push/pull record with the given name. */
+export type PathOf = (name: string) => ExchangePath;
+
+/** The default, for an exchange with a peer that we know nothing about. */
+export const asExchange: PathOf = () => 'exchange';
+
+/** The origin of any claim. For a packet, this is the sender's address. */
+export type ClaimPath = Address | ExchangePath;
+
+/** Queues claims for random gossip or for the ring of names. A claim replaces any older one about the same node. */
+export class ClaimBroadcaster {
+  /** Clock time at which the last claim about the local node was queued. */
+  announcedAt: number = -Infinity;
+  readonly #context: GossipContext;
+
+  constructor(context: GossipContext) {
+    this.#context = context;
   }
-  const { queue } = context;
-  const droppedBefore = queue.droppedCount;
-  queue.queue({ message, key: claim.node, ...(finished === undefined ? {} : { finished }) });
-  noteDropped(context, queue.droppedCount - droppedBefore);
-  keepWithinCap(context);
-}
 
-/**
- * Queues a newcomer announcement to be passed around the ring, replacing any older claim about that node.
- * Our own announcement also stays in the gossip queue, because a newcomer's member list is the least reliable.
- */
-export function spreadNewcomer(context: SpreadContext, claim: AliveMessage): void {
-  const message = encodeClaim(context, claim);
-  if (claim.node !== context.local.name) context.queue.drop(claim.node);
-  if (message === null) return context.newcomers.drop(claim.node);
-  context.newcomers.add(claim.node, message);
-  keepWithinCap(context);
-}
+  /** Queues a claim for random gossip. */
+  spread(claim: Claim, finished?: () => void): void {
+    const { gossip, local, newcomers, ports, queue } = this.#context;
+    if (claim.node === local.name) this.announcedAt = ports.clock.now();
+    const message = this.#encode(claim);
+    newcomers.drop(claim.node);
+    if (message === null) {
+      queue.drop(claim.node);
+      finished?.();
+    } else {
+      const droppedBefore = queue.droppedCount;
+      queue.queue({ message, key: claim.node, ...(finished === undefined ? {} : { finished }) });
+      this.#keepWithinCap(queue.droppedCount - droppedBefore);
+    }
+    gossip.nudge();
+  }
 
-/**
- * Echoes a duplicate claim to its sender, once, if it could be a newcomer announcement. The sender
- * repeats an announcement until it receives the same one from us.
- *
- * @returns whether an echo was queued
- */
-export function echoNewcomer(context: SpreadContext, record: MemberRecord, from: Address): boolean {
-  const { config, newcomers, ports } = context;
-  const { intervalMs } = config.gossip;
-  if (intervalMs === false || !usesRingRelay(config) || record.state !== 'alive') return false;
-  const now = ports.clock.now();
-  if (now - record.stateChangedAt > ANSWERED_INTERVALS * intervalMs) return false;
-  const hasAnswer = newcomers.echo(record.name, from, now, () =>
-    encodeClaim(context, aliveClaim(record)),
-  );
-  if (hasAnswer) keepWithinCap(context);
-  return hasAnswer;
-}
+  /** Announces a newcomer. Only a claim from gossip or from the newcomer itself goes around the ring. */
+  spreadNewcomer(claim: AliveMessage, path: ClaimPath): void {
+    const { config, gossip, local, newcomers, ports, queue } = this.#context;
+    const { node } = claim;
+    if (!usesRingRelay(config)) {
+      if (path !== 'known') this.spread(claim);
+      return;
+    }
+    if (path === 'known' || path === 'exchange') {
+      newcomers.markUnrelayed(node, ports.clock.now());
+      return path === 'known' ? gossip.nudgeNewcomers() : this.spread(claim);
+    }
+    const message = this.#encode(claim);
+    // Our own announcement also stays in the gossip queue, because a newcomer's member list is the least reliable.
+    if (node !== local.name) queue.drop(node);
+    if (message === null) newcomers.drop(node);
+    else newcomers.add(node, message);
+    this.#keepWithinCap();
+    if (path !== 'newcomer') newcomers.received(node, path);
+    gossip.nudgeNewcomers();
+  }
 
-/** Encodes a claim. Returns null if it does not fit in a packet. */
-function encodeClaim(
-  context: SpreadContext,
-  claim: PacketMessage & { node: string },
-): Uint8Array | null {
-  const message = context.wire.encodePacketMessage(claim);
-  const limitBytes = context.sender.maxBroadcastBytes;
-  if (message.length <= limitBytes) return message;
-  context.counters.add('claims.notGossiped');
-  context.warn.oversizeRecord(claim.node, message.length, limitBytes);
-  return null;
-}
+  /**
+   * Handles a duplicate of our current claim. The sender no longer needs it from us, but others may. A neighbour
+   * repeats a newcomer announcement until it receives the same one from us, so we echo a recent one once.
+   */
+  onDuplicate(record: MemberRecord, claim: AliveMessage, from: ClaimPath): void {
+    const { config, gossip, newcomers, ports } = this.#context;
+    if (typeof from === 'string' || claim.incarnation !== record.incarnation) return;
+    const { name, state } = record;
+    if (state === 'alive' && newcomers.isUnrelayed(name)) return this.spreadNewcomer(claim, from);
+    if (newcomers.received(name, from) || state !== 'alive' || !usesRingRelay(config)) return;
+    const now = ports.clock.now();
+    if (now - record.stateChangedAt > ANSWERED_INTERVALS * (config.gossip.intervalMs || 0)) return;
+    if (!newcomers.echo(name, from, now, () => this.#encode(aliveClaim(record)))) return;
+    this.#keepWithinCap();
+    gossip.nudgeNewcomers();
+  }
 
-/** Both queues share one cap. Newcomer announcements are dropped first, since other nodes relay them too. */
-function keepWithinCap(context: SpreadContext): void {
-  const { config, newcomers, queue } = context;
-  const excess = newcomers.length + queue.length - config.limits.maxQueuedBroadcasts;
-  if (excess <= 0) return;
-  newcomers.dropSome(excess);
-  noteDropped(context, excess);
-}
+  /** Returns null if the claim does not fit in a packet. It would stay queued forever, so it is left to push/pull. */
+  #encode(claim: Claim): Uint8Array | null {
+    const context = this.#context;
+    const message = context.wire.encodePacketMessage(claim);
+    const limitBytes = context.sender.maxBroadcastBytes;
+    if (message.length <= limitBytes) return message;
+    context.counters.add('claims.notGossiped');
+    context.warn.oversizeRecord(claim.node, message.length, limitBytes);
+    return null;
+  }
 
-function noteDropped(context: SpreadContext, dropped: number): void {
-  if (dropped === 0) return;
-  context.counters.add('claims.dropped', dropped);
-  context.warn.claimsDropped();
+  /** Both queues share one cap. Newcomer announcements are dropped first, since other nodes relay them too. */
+  #keepWithinCap(alreadyDropped = 0): void {
+    const { config, counters, newcomers, queue } = this.#context;
+    const excess = Math.max(0, newcomers.length + queue.length - config.limits.maxQueuedBroadcasts);
+    if (excess + alreadyDropped === 0) return;
+    newcomers.dropSome(excess);
+    counters.add('claims.dropped', excess + alreadyDropped);
+    this.#context.warn.claimsDropped();
+  }
 }
 
 /** Number of gossip intervals after a join during which a peer may still repeat the announcement. */

@@ -2,11 +2,17 @@ import type { AliveMessage, DeadMessage, PushPullNode, SuspectMessage } from '..
 import type { Address } from '../../runtime/index.ts';
 import { isReachableHost, sameAddress } from '../../runtime/index.ts';
 import { isSaneVersionVector } from '../config/compatibility.ts';
-import { aliveClaim, callHook, peerPort, probeIntervalMs } from '../member-context.ts';
-import { expectedConfirmations, suspicionMinMs } from '../members/formulas.ts';
-import type { Member, MemberFacts } from '../members/member.ts';
-import { claimedFacts, isGone, MemberRecord, sameBytes, toMember } from '../members/member.ts';
-import { usesRingRelay } from '../members/neighbours.ts';
+import { callHook, peerPort } from '../member-context.ts';
+import { expectedConfirmations, probeIntervalMs, suspicionMinMs } from '../members/formulas.ts';
+import type { MemberFacts } from '../members/member.ts';
+import {
+  aliveClaim,
+  claimedFacts,
+  isGone,
+  MemberRecord,
+  sameBytes,
+  toMember,
+} from '../members/member.ts';
 import {
   HIGH_INCARNATION,
   judgeAlive,
@@ -14,48 +20,14 @@ import {
   matchesRecord,
 } from '../members/precedence.ts';
 import { FalsePositiveGuard } from './false-positives.ts';
-import { echoNewcomer, spreadClaim, spreadNewcomer } from './broadcast-claim.ts';
+import { asExchange, ClaimBroadcaster } from './broadcast-claim.ts';
 import { Suspicion } from './suspicion.ts';
-import type { SpreadContext } from './broadcast-claim.ts';
+import type { ClaimPath, GossipContext, PathOf } from './broadcast-claim.ts';
+import type { PingContext } from '../probe/pinger.ts';
 
-/** Callbacks from the claim handler to other components. */
-export interface ClaimHooks {
-  /** Pings an endpoint directly and tells `done` whether it answered under that name. */
-  readonly verifyEndpoint: (
-    node: { readonly name: string; readonly endpoint: Address },
-    done: (answers: boolean) => void,
-  ) => void;
-  /**
-   * Sends a suspect the suspicion and a ping. Calls `answered` if the ack arrives in time.
-   * The returned function cancels the wait.
-   */
-  readonly pingSuspect: (record: MemberRecord, answered: () => void) => () => void;
-  /** Whether a member that is not answering a probe also refuses our connections. */
-  readonly isRefusing: (record: MemberRecord) => boolean;
-  /** Sends a claim directly to the process that it contradicts. */
-  readonly sendDirect: (claim: AliveMessage, to: Address) => void;
-  /** Signals that a new claim is queued for gossip. */
-  readonly nudge: () => void;
-  /** Signals that a newcomer announcement is queued. */
-  readonly nudgeNewcomers: () => void;
+interface Context extends PingContext, GossipContext {
+  readonly prober: { isRefusing(record: MemberRecord): boolean };
 }
-
-/**
- * The origin of a claim received by push/pull, which decides how a newcomer is announced:
- * - `exchange`: a peer that may be the only one to know the newcomer
- * - `newcomer`: the newcomer itself
- * - `known`: a peer whose neighbours already have the claim, so we do not relay it
- */
-export type ExchangePath = 'exchange' | 'newcomer' | 'known';
-
-/** Returns the origin of the push/pull record with the given name. */
-export type PathOf = (name: string) => ExchangePath;
-
-/** The default, for an exchange with a peer that we know nothing about. */
-export const asExchange: PathOf = () => 'exchange';
-
-/** The origin of any claim. For a packet, this is the sender's address. */
-type ClaimPath = Address | ExchangePath;
 
 /**
  * Applies claims about nodes to the table.
@@ -66,23 +38,18 @@ type ClaimPath = Address | ExchangePath;
  * @remarks SWIM section 4.2 (suspicion and incarnations); memberlist aliveNode, suspectNode, deadNode
  */
 export class ClaimHandler {
-  readonly #context: SpreadContext;
-  readonly #hooks: ClaimHooks;
+  readonly #context: Context;
+  readonly #broadcasts: ClaimBroadcaster;
   readonly #suspicions = new Map<string, Suspicion>();
   /** Names whose old endpoint is being pinged. Bounded by the table's size. */
   readonly #verifying = new Set<string>();
   readonly #falsePositives: FalsePositiveGuard;
   #isLeaving = false;
 
-  constructor(context: SpreadContext, hooks: ClaimHooks) {
+  constructor(context: Context) {
     this.#context = context;
-    this.#hooks = hooks;
+    this.#broadcasts = new ClaimBroadcaster(context);
     this.#falsePositives = new FalsePositiveGuard(context);
-  }
-
-  /** Whether the local node has announced that it is leaving. */
-  get isLeaving(): boolean {
-    return this.#isLeaving;
   }
 
   /**
@@ -102,8 +69,8 @@ export class ClaimHandler {
       table.insert(local);
     }
     table.changed(local);
-    this.#spread(aliveClaim(local), finished);
-    if (isFirst) this.#spreadNewcomer(aliveClaim(local), 'newcomer');
+    this.#broadcasts.spread(aliveClaim(local), finished);
+    if (isFirst) this.#broadcasts.spreadNewcomer(aliveClaim(local), 'newcomer');
     if (isFirst) events.joined(local);
     else if (hasChanged) events.updated(local);
   }
@@ -115,38 +82,35 @@ export class ClaimHandler {
    */
   alive(incoming: AliveMessage, path: ClaimPath = 'exchange'): void {
     const { table, config, counters, local } = this.#context;
-    const known = table.get(incoming.node);
-    if (known !== undefined && this.#isStale(known, incoming)) {
-      if (typeof path === 'object') this.#onDuplicate(known, incoming, path);
-      return;
+    const record = table.get(incoming.node);
+    if (record !== undefined && this.#isStale(record, incoming)) {
+      return this.#broadcasts.onDuplicate(record, incoming, path);
     }
     const port = peerPort(this.#context, incoming.port);
     const claim = port === incoming.port ? incoming : { ...incoming, port };
     const facts = claimedFacts(claim, port);
-    const endpoint = facts?.address ?? null;
     const isUsable =
       facts !== null &&
-      endpoint !== null &&
-      isReachableHost(endpoint.host) &&
+      isReachableHost(facts.address.host) &&
       isSaneVersionVector(claim.versions) &&
       claim.metadata.length <= config.limits.maxMetadataBytes;
     if (!isUsable) {
       counters.add('claims.refused.malformed');
-      return this.#logIgnored(claim, endpoint, 'malformed');
+      return this.#logIgnored(claim, facts?.address, 'malformed');
     }
+    const endpoint = facts.address;
     if (claim.incarnation > HIGH_INCARNATION) counters.add('claims.highIncarnation');
-    if (!this.#isAdmitted(claim, endpoint)) {
+    if (!this.#isAdmitted(facts, claim.incarnation)) {
       counters.add('claims.refused.admission');
       return this.#logIgnored(claim, endpoint, 'not admitted');
     }
-    const record = table.get(claim.node);
     if (record === undefined) return this.#aliveUnknown(claim, facts, path);
     if (record === local) return this.#aliveOurselves(claim, endpoint, path);
     switch (judgeAlive(record, claim, endpoint, this.#isReclaimable(record))) {
       case 'stale':
-        // A duplicate that #isOldNews missed, because of large metadata or an admission hook.
-        if (typeof path === 'object' && matchesRecord(record, claim, endpoint))
-          this.#onDuplicate(record, incoming, path);
+        // A duplicate that #isStale missed, because of large metadata or an admission hook.
+        if (matchesRecord(record, claim, endpoint))
+          this.#broadcasts.onDuplicate(record, incoming, path);
         return this.#keepNewestAddressForm(record, claim, endpoint);
       case 'accept':
       case 'replace':
@@ -165,13 +129,13 @@ export class ClaimHandler {
 
   /** Applies a suspicion. */
   suspect(claim: SuspectMessage): void {
-    const { table, local, config, counters, events, ports } = this.#context;
+    const { table, local, counters, events, ports } = this.#context;
     const record = table.get(claim.node);
     if (record === undefined) return;
     if (claim.incarnation < record.incarnation) return this.#oldAccusation(record, claim.from);
     const known = this.#suspicions.get(claim.node);
     if (known !== undefined) {
-      if (known.confirm(claim.from)) this.#spread(claim);
+      if (known.confirm(claim.from)) this.#broadcasts.spread(claim);
       return this.#addRefusal(record, claim);
     }
     if (record.state !== 'alive') return;
@@ -179,54 +143,44 @@ export class ClaimHandler {
     record.incarnation = claim.incarnation;
     record.enter('suspect', ports.clock.now());
     table.changed(record);
-    const memberCount = table.size;
-    const { mult, maxTimeoutMult } = config.suspicion;
-    const baseMs = suspicionMinMs({ mult, memberCount, probeIntervalMs: probeIntervalMs(config) });
-    const minMs = baseMs * this.#falsePositives.timeoutMultiplier(record);
-    const maxMs = minMs * maxTimeoutMult;
-    const reminderMs =
-      claim.from === local.name ? this.#falsePositives.reminderMs({ minMs, maxMs }) : null;
-    const finalProbeMs = this.#falsePositives.finalProbeMs();
-    const expected = expectedConfirmations(mult, memberCount);
-    this.#suspicions.set(
-      claim.node,
-      new Suspicion(ports.clock, {
-        from: claim.from,
-        expected,
-        minMs,
-        maxMs,
-        lostMs: () => this.#context.loopHealth.lostMs,
-        ...(reminderMs === null || expected === 0
-          ? {}
-          : { reminder: { everyMs: reminderMs, run: () => this.#spread(claim) } }),
-        ...(finalProbeMs === null
-          ? {}
-          : {
-              finalProbe: {
-                aheadMs: finalProbeMs,
-                ask: (answered) => this.#hooks.pingSuspect(record, answered),
-              },
-            }),
-        refusal: {
-          leftMs:
-            REFUTATION_SHARE *
-            config.probe.timeoutMs *
-            this.#falsePositives.timeoutMultiplier(record),
-          needsWitness: table.memberCount() > 2,
-        },
-        onExpire: (confirmations) => {
-          if (confirmations < expected) counters.add('suspicions.unconfirmed');
-          ports.logger.info({ node: claim.node, confirmations }, 'suspect did not refute');
-          const { incarnation } = record;
-          this.dead({ type: 'dead', incarnation, node: claim.node, from: local.name });
-        },
-      }),
-    );
+    this.#suspicions.set(claim.node, this.#startSuspicion(record, claim));
     counters.add('claims.suspect');
     ports.logger.info({ node: claim.node, from: claim.from }, 'member is suspect');
-    this.#spread(claim);
+    this.#broadcasts.spread(claim);
     events.suspected(record);
     this.#addRefusal(record, claim);
+  }
+
+  #startSuspicion(record: MemberRecord, claim: SuspectMessage): Suspicion {
+    const { config, counters, local, loopHealth, pinger, ports, table } = this.#context;
+    const { mult, maxTimeoutMult, secondChance } = config.suspicion;
+    const memberCount = table.size;
+    const multiplier = this.#falsePositives.timeoutMultiplier(record);
+    const baseMs = suspicionMinMs({ mult, memberCount, probeIntervalMs: probeIntervalMs(config) });
+    const minMs = baseMs * multiplier;
+    const expected = expectedConfirmations(mult, memberCount);
+    const repeats = secondChance && claim.from === local.name && maxTimeoutMult > 1 && expected > 0;
+    const aheadMs = this.#falsePositives.finalProbeMs();
+    const ask = (answered: () => void) => pinger.pingSuspect(record, answered);
+    return new Suspicion(ports.clock, {
+      from: claim.from,
+      expected,
+      minMs,
+      maxMs: minMs * maxTimeoutMult,
+      lostMs: () => loopHealth.lostMs,
+      reminder: repeats ? () => this.#broadcasts.spread(claim) : undefined,
+      finalProbe: aheadMs === null ? undefined : { aheadMs, ask },
+      refusal: {
+        leftMs: REFUTATION_SHARE * config.probe.timeoutMs * multiplier,
+        needsWitness: table.memberCount() > 2,
+      },
+      onExpire: (confirmations) => {
+        if (confirmations < expected) counters.add('suspicions.unconfirmed');
+        ports.logger.info({ node: claim.node, confirmations }, 'suspect did not refute');
+        const { incarnation } = record;
+        this.dead({ type: 'dead', incarnation, node: claim.node, from: local.name });
+      },
+    });
   }
 
   /** Records that a member answered a direct or indirect probe. */
@@ -236,11 +190,11 @@ export class ClaimHandler {
 
   /** If the suspect refuses our connections, adds this node as an accuser and shortens the suspicion. */
   #addRefusal(record: MemberRecord, { incarnation, from }: SuspectMessage): void {
-    if (!this.#hooks.isRefusing(record)) return;
+    if (!this.#context.prober.isRefusing(record)) return;
     const { name } = this.#context.local;
     const suspicion = this.#suspicions.get(record.name);
     if (from !== name && suspicion?.confirm(name) === true) {
-      this.#spread({ type: 'suspect', incarnation, node: record.name, from: name });
+      this.#broadcasts.spread({ type: 'suspect', incarnation, node: record.name, from: name });
     }
     suspicion?.refused();
   }
@@ -262,7 +216,7 @@ export class ClaimHandler {
     record.enter(claim.from === claim.node ? 'left' : 'dead', ports.clock.now());
     table.changed(record);
     counters.add('claims.dead');
-    this.#spread(claim, finished);
+    this.#broadcasts.spread(claim, finished);
     events.gone(record);
   }
 
@@ -321,7 +275,7 @@ export class ClaimHandler {
   /** Gossips our record of a member, if it is alive. */
   spreadKnown(name: string): void {
     const record = this.#context.table.get(name);
-    if (record?.state === 'alive') this.#spread(aliveClaim(record));
+    if (record?.state === 'alive') this.#broadcasts.spread(aliveClaim(record));
   }
 
   /** Stops every timer. */
@@ -340,7 +294,7 @@ export class ClaimHandler {
   #isStale(
     record: MemberRecord | undefined,
     incoming: Omit<AliveMessage, 'type' | 'node'>,
-    isSame: (a: Uint8Array, b: Uint8Array) => boolean = isSameArray,
+    isSame: (a: Uint8Array, b: Uint8Array) => boolean = Object.is,
   ): boolean {
     return (
       record !== undefined &&
@@ -356,29 +310,18 @@ export class ClaimHandler {
   }
 
   /** Claims about the local node always pass. Others must pass `allowedNetworks` and the admission hook. */
-  #isAdmitted(claim: AliveMessage, endpoint: Address): boolean {
+  #isAdmitted(facts: MemberFacts, incarnation: number): boolean {
     const { delegates, allowedNetworks, local } = this.#context;
-    if (claim.node === local.name) return true;
-    if (!allowedNetworks.allows(endpoint.host)) return false;
+    if (facts.name === local.name) return true;
+    if (!allowedNetworks.allows(facts.address.host)) return false;
     const { admission } = delegates;
     if (admission?.admitMember === undefined) return true;
-    const member: Member = Object.freeze({
-      name: claim.node,
-      ...endpoint,
-      state: 'alive',
-      incarnation: claim.incarnation,
-      metadata: claim.metadata.slice(),
-      isLocal: false,
-    });
-    return callHook(
-      this.#context,
-      'admitMember',
-      () => admission.admitMember?.(member) ?? true,
-      false,
-    );
+    const member = toMember({ ...facts, state: 'alive', incarnation });
+    const admits = (): boolean => admission.admitMember?.(member) ?? true;
+    return callHook(this.#context, 'admitMember', admits, false);
   }
 
-  #logIgnored({ node }: AliveMessage, endpoint: Address | null, reason: string): void {
+  #logIgnored({ node }: AliveMessage, endpoint: Address | undefined, reason: string): void {
     this.#context.ports.logger.warn({ node, ...endpoint, reason }, 'a claim was ignored');
   }
 
@@ -408,7 +351,7 @@ export class ClaimHandler {
       return;
     }
     // Either another process uses our name or the claim is from our previous run. Only a live process answers.
-    this.#whenNotVerifying(local.name, endpoint, (answers) => {
+    this.#pingHolder(local.name, endpoint, (answers) => {
       if (answers) this.#reportConflict(local, claim, endpoint);
     });
   }
@@ -432,8 +375,8 @@ export class ClaimHandler {
     if (record.state !== 'alive') record.enter('alive', ports.clock.now());
     table.changed(record);
     counters.add('claims.alive');
-    if (isNewcomer) this.#spreadNewcomer(claim, path);
-    else this.#spread(claim);
+    if (isNewcomer) this.#broadcasts.spreadNewcomer(claim, path);
+    else this.#broadcasts.spread(claim);
     if (wasGone) events.joined(record);
     else if (hasChanged) events.updated(record);
   }
@@ -451,42 +394,36 @@ export class ClaimHandler {
     if (!sameAddress(record.address, endpoint)) return;
     const isOther = !sameBytes(record.addressBytes, claim.address);
     record.amend({ addressBytes: claim.address });
-    if (isOther) this.#context.table.reencoded(record);
+    if (isOther) this.#context.table.changed(record, 'reencoded');
   }
 
+  /** Moves a name to a new process, unless the old one still answers. */
   #verify(record: MemberRecord, claim: AliveMessage, facts: MemberFacts, path: ClaimPath): void {
-    const stored = record.startId;
-    this.#whenNotVerifying(record.name, record.address, (answers) => {
-      const isKnown = this.#context.table.get(record.name) === record;
-      if (!isKnown || !sameBytes(record.startId, stored)) return;
-      if (answers) this.#reportConflict(record, claim, facts.address);
-      else this.#replaceProcess(record, claim, facts, path);
+    const { events, ports, table } = this.#context;
+    const { name, address, startId } = record;
+    this.#pingHolder(name, address, (answers) => {
+      if (table.get(name) !== record || !sameBytes(record.startId, startId)) return;
+      if (answers) return this.#reportConflict(record, claim, facts.address);
+      // The old process vanished without leaving. Report it gone first, so that its state is cleaned up.
+      if (!isGone(record)) {
+        this.#endSuspicion(name);
+        record.enter('dead', ports.clock.now());
+        table.changed(record);
+        events.gone(record);
+      }
+      this.#accept(record, claim, facts, path);
     });
   }
 
-  #whenNotVerifying(name: string, endpoint: Address, done: (answers: boolean) => void): void {
+  /** Checks whether an address answers to a name. Does nothing while the name is being checked. */
+  #pingHolder(name: string, address: Address, done: (answers: boolean) => void): void {
+    const { config, pinger } = this.#context;
     if (this.#verifying.has(name)) return;
     this.#verifying.add(name);
-    this.#hooks.verifyEndpoint({ name, endpoint }, (answers) => {
+    pinger.ping({ name, address }, config.probe.timeoutMs, (roundTripMs) => {
       this.#verifying.delete(name);
-      done(answers);
+      done(roundTripMs !== null);
     });
-  }
-
-  /** The old process vanished without leaving. Report it gone first, so that its state is cleaned up. */
-  #replaceProcess(
-    record: MemberRecord,
-    claim: AliveMessage,
-    facts: MemberFacts,
-    path: ClaimPath,
-  ): void {
-    if (!isGone(record)) {
-      this.#endSuspicion(record.name);
-      record.enter('dead', this.#context.ports.clock.now());
-      this.#context.table.changed(record);
-      this.#context.events.gone(record);
-    }
-    this.#accept(record, claim, facts, path);
   }
 
   /** Conflicting claims are not gossiped, so we notify the current holder of the name directly. */
@@ -494,7 +431,7 @@ export class ClaimHandler {
     const { counters, events, throttle } = this.#context;
     counters.add('claims.refused.conflict');
     if (!throttle.isDue('conflict', record.name)) return;
-    if (!record.isLocal) this.#hooks.sendDirect(claim, record.address);
+    if (!record.isLocal) this.#context.sender.sendTogether(record.address, [claim]);
     events.nameConflict({ existing: toMember(record), claimed: { ...claimed } });
   }
 
@@ -507,80 +444,32 @@ export class ClaimHandler {
     table.changed(local);
     counters.add('refutations');
     ports.logger.warn({ accused, incarnation: next }, 'refuting a claim about this node');
-    this.#spread(aliveClaim(local));
+    this.#broadcasts.spread(aliveClaim(local));
   }
 
   /** Handles an accusation that we already refuted. The accuser missed the refutation, so we resend it. */
   #oldAccusation(record: MemberRecord, accuser: string): void {
-    if (!record.isLocal || this.#isLeaving) return;
-    const from = this.#context.table.get(accuser);
+    const { config, counters, ports, sender, table } = this.#context;
+    if (!record.isLocal || this.#isLeaving || !config.suspicion.secondChance) return;
+    const from = table.get(accuser);
     if (from?.state === 'alive' && !from.isLocal && this.#falsePositives.mayRefuteDirectly()) {
-      this.#hooks.sendDirect(aliveClaim(record), from.address);
+      sender.sendTogether(from.address, [aliveClaim(record)]);
     }
-    if (!this.#falsePositives.mayRepeat) return;
-    this.#context.counters.add('refutations.repeated');
-    this.#spread(aliveClaim(record));
+    if (ports.clock.now() - this.#broadcasts.announcedAt < probeIntervalMs(config)) return;
+    counters.add('refutations.repeated');
+    this.#broadcasts.spread(aliveClaim(record));
   }
 
   #endSuspicion(name: string): void {
     this.#suspicions.get(name)?.cancel();
     this.#suspicions.delete(name);
   }
-
-  #spread(claim: AliveMessage | SuspectMessage | DeadMessage, finished?: () => void): void {
-    if (claim.node === this.#context.local.name) this.#falsePositives.announced();
-    spreadClaim(this.#context, claim, finished);
-    this.#hooks.nudge();
-  }
-
-  /** Passes a claim from gossip or from the newcomer around the ring. The Go wire uses random gossip only. */
-  #spreadNewcomer(claim: AliveMessage, path: ClaimPath): void {
-    const { config, newcomers, ports } = this.#context;
-    // If gossip rounds are off, the claim is piggybacked on probes.
-    if (!usesRingRelay(config)) {
-      if (path !== 'known') this.#spread(claim);
-      return;
-    }
-    if (path === 'known' || path === 'exchange')
-      newcomers.markUnrelayed(claim.node, ports.clock.now());
-    if (path === 'known') return this.#hooks.nudgeNewcomers();
-    if (path === 'exchange') return this.#spread(claim);
-    spreadNewcomer(this.#context, claim);
-    if (path !== 'newcomer') newcomers.received(claim.node, path);
-    this.#hooks.nudgeNewcomers();
-  }
-
-  /** Handles a duplicate of our current claim. The sender no longer needs it from us, but others may. */
-  #onDuplicate(record: MemberRecord, incoming: AliveMessage, from: Address): void {
-    const { newcomers } = this.#context;
-    if (incoming.incarnation !== record.incarnation) return;
-    if (record.state === 'alive' && newcomers.isUnrelayed(record.name)) {
-      this.#spreadNewcomer(incoming, from);
-    } else if (
-      !newcomers.received(record.name, from) &&
-      echoNewcomer(this.#context, record, from)
-    ) {
-      this.#hooks.nudgeNewcomers();
-    }
-  }
-}
-
-function isSameArray(a: Uint8Array, b: Uint8Array): boolean {
-  return a === b;
 }
 
 /** Converts the push/pull record of a live member to an alive claim. */
 function asClaim(node: PushPullNode): AliveMessage {
-  return {
-    type: 'alive',
-    incarnation: node.incarnation,
-    node: node.name,
-    address: node.address,
-    port: node.port,
-    metadata: node.metadata,
-    versions: node.versions,
-    startId: node.startId,
-  };
+  const { incarnation, name, address, port, metadata, versions, startId } = node;
+  return { type: 'alive', incarnation, node: name, address, port, metadata, versions, startId };
 }
 
 /** Fraction of the probe timeout in which a suspect that refuses connections can still refute. */

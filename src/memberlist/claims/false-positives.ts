@@ -1,10 +1,11 @@
 import { randomFraction } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { probeIntervalMs } from '../member-context.ts';
+import { probeIntervalMs } from '../members/formulas.ts';
 import type { MemberRecord } from '../members/member.ts';
 
 /**
- * Keeps a live member on a bad link from being removed again and again.
+ * Keeps a live member on a bad link from being removed again and again. `claims.ts` applies these rules if
+ * `suspicion.secondChance` is on:
  *
  * - A node accused at an incarnation that it already refuted repeats the refutation, to the accuser and
  *   by gossip, because the accuser missed it. Go ignores such an accusation as stale.
@@ -17,7 +18,7 @@ import type { MemberRecord } from '../members/member.ts';
  *   for {@link FORGET_MS}. This applies only to the same process, identified by its start id. The
  *   memberlist wire cannot tell a refutation from a restart, so it always uses the normal timeout.
  *
- * Invariant: this class never declares a member dead or alive. It only repeats claims and extends
+ * Invariant: these rules never declare a member dead or alive. They only repeat claims and extend
  * timeouts. Counts are freed along with their member records.
  *
  * @remarks Specific to this library. The Rapid paper shows memberlist endlessly removing and re-adding a member
@@ -26,30 +27,11 @@ import type { MemberRecord } from '../members/member.ts';
 export class FalsePositiveGuard {
   readonly #context: MemberContext;
   readonly #falseDeaths = new WeakMap<MemberRecord, { count: number; at: number }>();
-  #announcedAt = -Infinity;
   #refutingSince = -Infinity;
   #directRefutations = 0;
 
   constructor(context: MemberContext) {
     this.#context = context;
-  }
-
-  /** Records that a claim about the local node was gossiped. */
-  announced(): void {
-    this.#announcedAt = this.#context.ports.clock.now();
-  }
-
-  /** Whether our own claim may be gossiped again. The limit is once per probe interval. */
-  get mayRepeat(): boolean {
-    const { config, ports } = this.#context;
-    if (!config.suspicion.secondChance) return false;
-    return ports.clock.now() - this.#announcedAt >= probeIntervalMs(config);
-  }
-
-  /** Milliseconds between repeats of our unconfirmed accusation, or null if it is not repeated. */
-  reminderMs(timeout: { readonly minMs: number; readonly maxMs: number }): number | null {
-    const isLong = timeout.maxMs > timeout.minMs;
-    return this.#context.config.suspicion.secondChance && isLong ? timeout.minMs : null;
   }
 
   /**
@@ -58,7 +40,6 @@ export class FalsePositiveGuard {
    */
   mayRefuteDirectly(): boolean {
     const { config, ports } = this.#context;
-    if (!config.suspicion.secondChance) return false;
     const now = ports.clock.now();
     if (now - this.#refutingSince >= probeIntervalMs(config)) {
       this.#refutingSince = now;

@@ -13,14 +13,14 @@ export interface SuspicionInit {
   readonly onExpire: (confirmations: number) => void;
   /** Total milliseconds this process has lost to stalls. A stall during the suspicion extends it. */
   readonly lostMs?: () => number;
-  /** Runs periodically until the suspicion is confirmed. */
-  readonly reminder?: { readonly everyMs: number; readonly run: () => void };
-  readonly finalProbe?: FinalProbe;
+  /** Runs every `minMs` until the suspicion is confirmed. */
+  readonly reminder?: (() => void) | undefined;
+  readonly finalProbe?: FinalProbe | undefined;
   readonly refusal: Refusal;
 }
 
 /** The shorter timeout for a suspect that refuses our connections. */
-export interface Refusal {
+interface Refusal {
   /** Milliseconds left to refute. The suspect may be alive behind a firewall that rejects connections. */
   readonly leftMs: number;
   /** Whether a second accuser is required. False if there is no third member. */
@@ -28,7 +28,7 @@ export interface Refusal {
 }
 
 /** A direct ping to the suspect, sent `aheadMs` before the suspicion can expire. */
-export interface FinalProbe {
+interface FinalProbe {
   readonly aheadMs: number;
   /** Sends the ping and calls `answered` on an ack. The returned function cancels the wait. */
   readonly ask: (answered: () => void) => () => void;
@@ -134,11 +134,11 @@ export class Suspicion {
   }
 
   #remind(): void {
-    const { reminder } = this.#init;
+    const { reminder, minMs } = this.#init;
     if (reminder === undefined) return;
-    this.#reminder = this.#clock.schedule(reminder.everyMs, () => {
+    this.#reminder = this.#clock.schedule(minMs, () => {
       if (this.confirmations > 0) return;
-      reminder.run();
+      reminder();
       this.#remind();
     });
   }

@@ -1,8 +1,18 @@
 import type { Clock } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
-import { probeIntervalMs } from '../member-context.ts';
-import { pushPullScaleMs } from '../members/formulas.ts';
+import { probeIntervalMs, pushPullScaleMs } from '../members/formulas.ts';
 import { isMember } from '../members/member.ts';
+import type { MemberlistConfig } from '../config/config.ts';
+import type { MemberRecord } from '../members/member.ts';
+import type { Ports } from '../wiring/ports.ts';
+import type { Warnings } from './warnings.ts';
+
+interface Context {
+  readonly config: MemberlistConfig;
+  readonly ports: Ports;
+  readonly local: MemberRecord;
+  readonly table: { readonly size: number };
+  readonly warn: Warnings;
+}
 
 /** A channel over which peers reach us. */
 export type Channel = 'packets' | 'streams';
@@ -81,22 +91,19 @@ export class Reachability {
 const CHANNELS: readonly Channel[] = ['packets', 'streams'];
 
 /** Warns the operator when peers cannot reach this member. */
-export function watchReachability(
-  context: () => MemberContext,
-  o: Pick<MemberContext, 'config' | 'ports'>,
-): Reachability {
+export function watchReachability(context: Context): Reachability {
   return new Reachability({
-    clock: o.ports.clock,
-    creditMs: CREDIT_INTERVALS * probeIntervalMs(o.config),
-    maxSilenceMs: (way) => maxSilenceMs(context(), way),
+    clock: context.ports.clock,
+    creditMs: CREDIT_INTERVALS * probeIntervalMs(context.config),
+    maxSilenceMs: (way) => maxSilenceMs(context, way),
     onSilent: (way, silentMs) => {
-      context().warn.unreached(way, silentMs, context().local.address, o.ports.transport);
+      context.warn.unreached(way, silentMs, context.local.address, context.ports.transport);
     },
   });
 }
 
 /** How long a channel may stay silent, or null if no traffic is expected on it. */
-function maxSilenceMs({ config, local, table }: MemberContext, way: Channel): number | null {
+function maxSilenceMs({ config, local, table }: Context, way: Channel): number | null {
   if (!isMember(local) || table.size < 2) return null;
   const { intervalMs } = config.pushPull;
   const exchangeMs = intervalMs === false ? null : pushPullScaleMs(intervalMs, table.size);

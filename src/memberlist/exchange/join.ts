@@ -9,6 +9,7 @@ import {
   TimeoutError,
 } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
+import { commonPort } from '../member-context.ts';
 import type { JoinTarget } from './join-targets.ts';
 import {
   joinTargetName,
@@ -29,7 +30,7 @@ export interface JoinAttempt {
 }
 
 /** The callbacks that a {@link Joiner} uses. */
-export interface JoinerHooks {
+interface JoinerHooks {
   /** Runs a full push/pull with an address. @returns a function that cancels it without calling `done` */
   readonly exchange: (to: Address, done: PushPullCallback) => () => void;
   /** Selects which of a target's addresses to contact. The default is all of them. */
@@ -39,7 +40,7 @@ export interface JoinerHooks {
 }
 
 /** An address that did not answer, or a host name that did not resolve. */
-export interface JoinFailure {
+interface JoinFailure {
   /** The target as the caller wrote it. */
   readonly target: string;
   readonly error: GossipError;
@@ -99,7 +100,7 @@ export class Joiner {
   }
 
   #resolve(target: JoinTarget): Task {
-    const endpoint = parseJoinTarget(target, defaultPort(this.#context));
+    const endpoint = parseJoinTarget(target, commonPort(this.#context));
     return (ended) => {
       resolveJoinTarget(this.#context.ports.resolver, endpoint, (error, endpoints) => {
         if (this.#isOver) return;
@@ -156,7 +157,7 @@ export class Joiner {
   }
 
   #failed(to: JoinTarget, address: Address | null, error: GossipError): void {
-    const target = shownTarget(to, defaultPort(this.#context));
+    const target = shownTarget(to, commonPort(this.#context));
     this.#context.ports.logger.debug(
       { target, code: error.code },
       'a join target was not contacted',
@@ -185,16 +186,15 @@ export class Joiner {
  * lacks a required name
  */
 export function createJoin(
-  context: MemberContext,
-  pushPull: PushPull,
+  context: MemberContext & { readonly pushPull: PushPull },
   targets: readonly JoinTarget[],
   done: (error: GossipError | null, contacted: number) => void,
 ): Joiner {
   checkJoinTargets(context, targets);
   return new Joiner(context, targets, {
-    exchange: (to, answered) => pushPull.exchange(to, true, answered),
+    exchange: (to, answered) => context.pushPull.exchange(to, true, answered),
     done: (contacted, failures) => {
-      if (contacted > 0) pushPull.followUp();
+      if (contacted > 0) context.pushPull.followUp();
       done(joinError(context, contacted, failures), contacted);
     },
   });
@@ -207,7 +207,7 @@ function checkJoinTargets(context: MemberContext, targets: readonly JoinTarget[]
     throw new StateError('ERR_ARGUMENT_INVALID', text, { targets: given });
   }
   for (const target of targets) {
-    parseJoinTarget(target, defaultPort(context));
+    parseJoinTarget(target, commonPort(context));
     if (!context.config.requireNodeNames || joinTargetName(target) !== null) continue;
     const text = 'a join target must include the node name: name/host:port';
     throw new StateError('ERR_NODE_NAME_REQUIRED', text, { target });
@@ -249,11 +249,6 @@ function isOwnAddress({ local, ports }: MemberContext, address: Address | null):
     .interfaceAddresses()
     .some((each) => each.host === address.host);
   return isOwnInterface || isLocalScope(address.host);
-}
-
-/** The port to use for a target without one. */
-function defaultPort({ config, local }: MemberContext): number {
-  return config.bindPort === 0 ? local.address.port : config.bindPort;
 }
 
 /**

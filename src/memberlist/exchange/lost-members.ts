@@ -1,13 +1,8 @@
-import type { Address, Random } from '../../runtime/index.ts';
+import type { Random } from '../../runtime/index.ts';
 import { randomFraction } from '../../runtime/index.ts';
+import type { Peer } from '../probe/pinger.ts';
 
-/** A failed member and its last address. */
-export interface LostMember {
-  readonly name: string;
-  readonly endpoint: Address;
-}
-
-interface Entry extends LostMember {
+interface Entry extends Peer {
   /** Clock time of its failure. */
   readonly since: number;
   pingedAt: number;
@@ -45,12 +40,12 @@ export class LostMembers {
   }
 
   /** @param since - clock time of the failure */
-  add({ name, endpoint }: LostMember, since: number): void {
+  add({ name, address }: Peer, since: number): void {
     if (this.#byName.size === 0) this.#due = randomFraction(this.#random);
     // When many fail at once, the jitter makes each member start with a different target.
     const pingedAt = since - randomFraction(this.#random) * this.#tickMs;
     this.#byName.delete(name);
-    this.#byName.set(name, { name, endpoint, since, pingedAt });
+    this.#byName.set(name, { name, address, since, pingedAt });
     const [oldest] = this.#byName.keys();
     if (oldest !== undefined && this.#byName.size > MAX_LOST) this.#byName.delete(oldest);
   }
@@ -59,17 +54,13 @@ export class LostMembers {
     this.#byName.delete(name);
   }
 
-  clear(): void {
-    this.#byName.clear();
-  }
-
   /**
    * Returns the member to contact in this tick, or null for none.
    *
    * @param memberCount - members on our side, including this node
    * @param now - clock time
    */
-  next(memberCount: number, now: number): LostMember | null {
+  next(memberCount: number, now: number): Peer | null {
     let pingsPerTick = 0;
     let first: Entry | null = null;
     let mostOverdue = -1;

@@ -5,10 +5,10 @@ import type {
   StreamMessage,
 } from '../../codec/index.ts';
 import { NO_BYTES } from '../../codec/index.ts';
-import type { Address, GossipError, Timer } from '../../runtime/index.ts';
+import type { Address, Timer } from '../../runtime/index.ts';
 import {
   formatAddress,
-  GossipError as GossipErrorClass,
+  GossipError,
   hostFromBytes,
   randomFraction,
   StateError,
@@ -16,30 +16,24 @@ import {
 } from '../../runtime/index.ts';
 import { findIncompatible } from '../config/compatibility.ts';
 import type { MemberContext } from '../member-context.ts';
-import { callHook, requireBytes } from '../member-context.ts';
+import { callHook, requireBytes, usesRingRelay } from '../member-context.ts';
 import { pushPullScaleMs } from '../members/formulas.ts';
-import type { Member, MemberFacts } from '../members/member.ts';
-import { sameBytes } from '../members/member.ts';
+import type { MemberFacts } from '../members/member.ts';
+import { sameBytes, toMember } from '../members/member.ts';
 import { LocalRecords } from './local-records.ts';
 import { bucketCountFor } from './record-sums.ts';
-import type { PathOf } from '../claims/claims.ts';
-import { asExchange } from '../claims/claims.ts';
+import type { PathOf } from '../claims/broadcast-claim.ts';
+import { asExchange } from '../claims/broadcast-claim.ts';
 import { FirstContacts } from './first-contacts.ts';
-import { usesRingRelay } from '../members/neighbours.ts';
 import { watchStateSize } from './state-size.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
 import type { ServedStream } from '../streams/stream-server.ts';
+import type { ClaimHandler } from '../claims/claims.ts';
 
 /** Called with the result of an exchange. */
 export type PushPullCallback = (error: GossipError | null) => void;
 
-/** Callbacks from push/pull to other components. */
-export interface PushPullHooks {
-  /** Merges records in order. */
-  readonly merge: (nodes: readonly PushPullNode[], pathOf: PathOf) => void;
-  /** Gossips our record of a member. */
-  readonly spread: (name: string) => void;
-}
+type Context = MemberContext & { readonly client: StreamClient; readonly claims: ClaimHandler };
 
 /**
  * Exchanges member records and the delegate's state with a peer. Nodes use it to join and to recover
@@ -63,39 +57,31 @@ export interface PushPullHooks {
  * @remarks memberlist pushPullNode; SWIM leaves anti-entropy out
  */
 export class PushPull {
-  readonly #context: MemberContext;
-  readonly #client: StreamClient;
-  readonly #hooks: PushPullHooks;
-  readonly #ticker: Ticker | null;
+  readonly #context: Context;
+  #ticker: Ticker | null = null;
   readonly #turns = new Set<Timer>();
   #followUp: Timer | null = null;
-  readonly #firstContacts: FirstContacts;
+  readonly #firstContacts = new FirstContacts();
   #isBusy = false;
   #serving = 0;
   readonly #records: LocalRecords;
   /** Members that replied without sums. A restart replaces a member's facts, so we notice an upgrade. */
   readonly #legacyPeers = new WeakSet<MemberFacts>();
 
-  constructor(context: MemberContext, client: StreamClient, hooks: PushPullHooks) {
+  constructor(context: Context) {
     this.#context = context;
-    this.#client = client;
-    this.#hooks = hooks;
-    this.#firstContacts = new FirstContacts(context, hooks.spread);
     this.#records = new LocalRecords(context.table);
-    const { intervalMs } = context.config.pushPull;
-    this.#ticker =
-      intervalMs === false
-        ? null
-        : new Ticker(context.ports, {
-            intervalMs: () => pushPullScaleMs(intervalMs, context.table.size),
-            onTick: () => {
-              this.#round();
-            },
-          });
   }
 
   start(): void {
-    this.#ticker?.start();
+    const { config, ports, table } = this.#context;
+    const { intervalMs } = config.pushPull;
+    if (intervalMs === false) return;
+    this.#ticker = new Ticker(ports, {
+      intervalMs: () => pushPullScaleMs(intervalMs, table.size),
+      onTick: () => this.#round(),
+    });
+    this.#ticker.start();
   }
 
   stop(): void {
@@ -115,17 +101,21 @@ export class PushPull {
   exchange(to: Address, isJoin: boolean, done: PushPullCallback): () => void {
     this.#countStart(to, isJoin);
     let isWanted = true;
-    const contact = isJoin ? this.#firstContacts.begin() : null;
+    const { claims, config, table } = this.#context;
+    const request = this.#fullState(isJoin);
+    const isFirstContact = isJoin && usesRingRelay(config) && table.size <= 1;
+    if (isFirstContact) this.#firstContacts.begin(request);
     const finish: PushPullCallback = (error) => {
-      contact?.end();
+      this.#firstContacts.end(request);
       if (isWanted) done(error);
     };
-    const cancel = this.#send(to, this.#fullState(isJoin), finish, (reply) => {
-      this.#merge(reply, isJoin, contact?.pathsOf(reply.nodes) ?? asExchange, finish);
+    const cancel = this.#send(to, request, finish, (reply) => {
+      const pathOf = isFirstContact ? this.#firstContacts.pathsOf(reply.nodes, claims) : asExchange;
+      this.#merge(reply, isJoin, pathOf, finish);
     });
     return () => {
       isWanted = false;
-      contact?.end();
+      this.#firstContacts.end(request);
       cancel();
     };
   }
@@ -272,11 +262,11 @@ export class PushPull {
   ): () => void {
     watchStateSize(this.#context, 'sent', request);
     const options = { wantsReply: true, timeoutMs: this.#context.config.limits.streamTimeoutMs };
-    return this.#client.exchange(to, request, options, (error, reply) => {
+    return this.#context.client.exchange(to, request, options, (error, reply) => {
       if (error !== null) return onError(error);
       if (reply?.type === 'pushPull') return onReply(reply);
       const text = `${formatAddress(to)} answered a push/pull with an unexpected message`;
-      onError(new GossipErrorClass('ERR_REMOTE', text, { reply: reply?.type }));
+      onError(new GossipError('ERR_REMOTE', text, { reply: reply?.type }));
     });
   }
 
@@ -303,40 +293,33 @@ export class PushPull {
     watchStateSize(this.#context, 'received', message);
     const error = this.#incompatibility(nodes) ?? this.#refusal(nodes, isJoin);
     if (error !== null) return done(error);
-    this.#mergeSlice(nodes, pathOf, 0, () => {
-      this.#mergeUserState(userState, isJoin);
-      done(null);
-    });
-  }
-
-  #mergeUserState(userState: Uint8Array, isJoin: boolean): void {
-    if (userState.length === 0) return;
-    const { user } = this.#context.delegates;
-    const merge = (): void => user?.mergeRemoteState?.(userState, isJoin);
-    callHook(this.#context, 'mergeRemoteState', merge, undefined);
-  }
-
-  #mergeSlice(
-    nodes: readonly PushPullNode[],
-    pathOf: PathOf,
-    start: number,
-    done: () => void,
-  ): void {
-    const end = start + MERGE_SLICE;
-    this.#hooks.merge(nodes.slice(start, end), pathOf);
-    this.#context.counters.add('pushPulls.slices');
-    if (end >= nodes.length) return done();
-    const turn = this.#context.ports.clock.afterPendingInput(() => {
-      this.#turns.delete(turn);
-      this.#mergeSlice(nodes, pathOf, end, done);
-    });
-    this.#turns.add(turn);
+    const { claims, counters, delegates, ports } = this.#context;
+    const mergeState = (): void => delegates.user?.mergeRemoteState?.(userState, isJoin);
+    const mergeFrom = (start: number): void => {
+      const end = start + MERGE_SLICE;
+      claims.merge(nodes.slice(start, end), pathOf);
+      counters.add('pushPulls.slices');
+      if (end >= nodes.length) {
+        if (userState.length > 0)
+          callHook(this.#context, 'mergeRemoteState', mergeState, undefined);
+        return done(null);
+      }
+      const turn = ports.clock.afterPendingInput(() => {
+        this.#turns.delete(turn);
+        mergeFrom(end);
+      });
+      this.#turns.add(turn);
+    };
+    mergeFrom(0);
   }
 
   #refusal(nodes: readonly PushPullNode[], isJoin: boolean): GossipError | null {
     const { admission } = this.#context.delegates;
     if (!isJoin || admission?.admitMerge === undefined) return null;
-    const members = nodes.map((node) => remoteMember(node, this.#context.local.name));
+    const members = nodes.map((node) => {
+      const address = { host: hostFromBytes(node.address) ?? '', port: node.port };
+      return toMember({ ...node, address, isLocal: node.name === this.#context.local.name });
+    });
     if (callHook(this.#context, 'admitMerge', () => admission.admitMerge?.(members) ?? true, false))
       return null;
     this.#context.counters.add('pushPulls.mergeRefused');
@@ -351,7 +334,7 @@ export class PushPull {
     if (outsider === null) return null;
     const { name: node, versions } = outsider;
     const text = `${node || 'a member'} uses a protocol version that not all members support`;
-    return new GossipErrorClass('ERR_REMOTE', text, { node, versions: [...versions] });
+    return new GossipError('ERR_REMOTE', text, { node, versions: [...versions] });
   }
 }
 
@@ -365,20 +348,6 @@ function partial(
 }
 
 const asNewcomer: PathOf = () => 'newcomer';
-
-function remoteMember(node: PushPullNode, localName: string): Member {
-  const { name, state, incarnation, metadata, port } = node;
-  const host = hostFromBytes(node.address) ?? '';
-  return Object.freeze({
-    name,
-    host,
-    port,
-    state,
-    incarnation,
-    metadata: metadata.slice(),
-    isLocal: name === localName,
-  });
-}
 
 /** Minimum delay before the exchange that follows a join. The maximum is twice that. */
 const FOLLOW_UP_MS = 500;

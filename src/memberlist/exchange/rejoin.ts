@@ -1,26 +1,18 @@
-import type { Address, GossipError, Timer } from '../../runtime/index.ts';
-import type { TickerOptions } from '../../runtime/index.ts';
+import type { Address, TickerOptions, Timer } from '../../runtime/index.ts';
 import { sample, StateError, Ticker } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
 import { withoutMembers } from '../members/endpoint-index.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import { Joiner } from './join.ts';
 import type { JoinTarget } from './join-targets.ts';
 import { parseJoinTarget } from './join-targets.ts';
-import type { LostMember } from './lost-members.ts';
 import { LostMembers } from './lost-members.ts';
 import { PeersFile } from './peers-file.ts';
+import type { PushPull, PushPullCallback } from './push-pull.ts';
+import type { OwnAddress } from '../config/own-address.ts';
+import type { PingContext } from '../probe/pinger.ts';
 
-/** Callbacks from {@link Rejoin} to other components. */
-export interface RejoinHooks {
-  /** Maps a member's last known endpoint to its current one. */
-  readonly currentAddress: (endpoint: Address) => Address;
-  /** Runs a joining push/pull with one endpoint. @returns a function that cancels it */
-  readonly exchange: (to: Address, done: (error: GossipError | null) => void) => () => void;
-  /** Checks over a stream that the named member is at its endpoint. */
-  readonly ping: (member: LostMember, done: (isReachable: boolean) => void) => void;
-}
+type Context = PingContext & { readonly ownAddress: OwnAddress; readonly pushPull: PushPull };
 
 /**
  * Reconnects to lost members. It needs no configuration.
@@ -38,11 +30,9 @@ export interface RejoinHooks {
  * two sides forget each other (Serf adds its own reconnect).
  */
 export class Rejoin {
-  readonly #context: MemberContext;
-  readonly #hooks: RejoinHooks;
+  readonly #context: Context;
   readonly #lost: LostMembers;
   readonly #tickers: Ticker[] = [];
-  readonly #reconnect: Ticker | null;
   readonly #peersFile: PeersFile | null;
   #targets: readonly JoinTarget[] = [];
   #saved: readonly Address[] = [];
@@ -51,23 +41,11 @@ export class Rejoin {
   #isOpen = false;
   #first: Timer | null = null;
 
-  constructor(context: MemberContext, hooks: RejoinHooks) {
+  constructor(context: Context) {
     this.#context = context;
-    this.#hooks = hooks;
-    const { reconnectIntervalMs, bootstrapIntervalMs, peersFile } = context.config.rejoin;
+    const { reconnectIntervalMs, peersFile } = context.config.rejoin;
     this.#peersFile = peersFile === null ? null : new PeersFile(context, peersFile);
     this.#lost = new LostMembers(context.ports.random, reconnectIntervalMs || 0);
-    this.#reconnect = this.#addTicker(reconnectIntervalMs, {
-      onTick: () => {
-        this.#pingLost();
-      },
-      isIdle: () => this.#lost.size === 0,
-    });
-    this.#addTicker(bootstrapIntervalMs, {
-      onTick: () => {
-        this.#findMissing();
-      },
-    });
   }
 
   /**
@@ -89,18 +67,21 @@ export class Rejoin {
   start(): void {
     this.#isOpen = true;
     const { listeners } = this.#context.events;
+    const { reconnectIntervalMs, bootstrapIntervalMs } = this.#context.config.rejoin;
+    const reconnect = this.#startTicker(reconnectIntervalMs, {
+      onTick: () => this.#pingLost(),
+      isIdle: () => this.#lost.size === 0,
+    });
+    this.#startTicker(bootstrapIntervalMs, { onTick: () => this.#findMissing() });
     listeners.on('fail', ({ name, host, port }) => {
-      this.#lost.add({ name, endpoint: { host, port } }, this.#context.ports.clock.now());
-      this.#reconnect?.wake();
+      this.#lost.add({ name, address: { host, port } }, this.#context.ports.clock.now());
+      reconnect?.wake();
     });
     listeners.on('join', ({ name }) => this.#lost.delete(name));
     listeners.on('leave', ({ name }) => this.#lost.delete(name));
-    for (const ticker of this.#tickers) ticker.start();
     this.#peersFile?.start((peers) => {
       this.#saved = peers;
-      this.#first = this.#context.ports.clock.schedule(0, () => {
-        this.#findMissing();
-      });
+      this.#findMissingSoon();
     });
   }
 
@@ -110,9 +91,6 @@ export class Rejoin {
     this.#first?.cancel();
     this.#search?.abandon();
     this.#peersFile?.stop();
-    this.#lost.clear();
-    this.#targets = [];
-    this.#saved = [];
   }
 
   /** Replaces the seeds. */
@@ -130,36 +108,39 @@ export class Rejoin {
     if (!Array.isArray(given)) {
       throw new StateError('ERR_ARGUMENT_INVALID', 'seeds must be an array', { targets });
     }
-    const { config, local, ports } = this.#context;
+    const { config, local } = this.#context;
     for (const target of targets) parseJoinTarget(target, local.address.port);
     this.remember(targets);
-    if (config.rejoin.bootstrapIntervalMs === false) return;
-    this.#first?.cancel();
-    this.#first = ports.clock.schedule(0, () => {
-      this.#findMissing();
-    });
+    if (config.rejoin.bootstrapIntervalMs !== false) this.#findMissingSoon();
   }
 
-  #addTicker(intervalMs: number | false, o: Omit<TickerOptions, 'intervalMs'>): Ticker | null {
+  #findMissingSoon(): void {
+    this.#first?.cancel();
+    this.#first = this.#context.ports.clock.schedule(0, () => this.#findMissing());
+  }
+
+  #startTicker(intervalMs: number | false, o: Omit<TickerOptions, 'intervalMs'>): Ticker | null {
     if (intervalMs === false) return null;
     const ticker = new Ticker(this.#context.ports, { intervalMs: () => intervalMs, ...o });
     this.#tickers.push(ticker);
+    ticker.start();
     return ticker;
   }
 
   #pingLost(): void {
-    const { counters, ports, table } = this.#context;
+    const { config, counters, ownAddress, pinger, ports, table } = this.#context;
     if (this.#isPinging) return;
     const lost = this.#lost.next(table.memberCount(), ports.clock.now());
     if (lost === null) return;
-    const endpoint = this.#hooks.currentAddress(lost.endpoint);
+    const address = ownAddress.currentAddress(lost.address);
     // Skip the address if another member now uses it.
-    if (withoutMembers(table, [endpoint]).length === 0) return;
+    if (withoutMembers(table, [address]).length === 0) return;
     counters.add('rejoin.attempts');
     this.#isPinging = true;
-    this.#hooks.ping({ name: lost.name, endpoint }, (isReachable) => {
+    pinger.streamPing({ name: lost.name, address }, 2 * config.probe.timeoutMs, (outcome) => {
       this.#isPinging = false;
-      if (isReachable && this.#isOpen) this.#hooks.exchange(endpoint, this.#countContact);
+      if (outcome !== 'answered') ownAddress.review();
+      else if (this.#isOpen) this.#exchange(address);
     });
   }
 
@@ -174,10 +155,7 @@ export class Rejoin {
       choose: (endpoints) => withoutMembers(table, endpoints),
       exchange: (to, done) => {
         counters.add('rejoin.attempts');
-        return this.#hooks.exchange(to, (error) => {
-          this.#countContact(error);
-          done(error);
-        });
+        return this.#exchange(to, done);
       },
       done: () => {
         this.#search = null;
@@ -186,9 +164,12 @@ export class Rejoin {
     this.#search.run();
   }
 
-  readonly #countContact = (error: GossipError | null): void => {
-    if (error === null) this.#context.counters.add('rejoin.contacts');
-  };
+  #exchange(to: Address, done?: PushPullCallback): () => void {
+    return this.#context.pushPull.exchange(to, true, (error) => {
+      if (error === null) this.#context.counters.add('rejoin.contacts');
+      done?.(error);
+    });
+  }
 }
 
 /** Maximum members to contact when rejoining. One answer is enough. */

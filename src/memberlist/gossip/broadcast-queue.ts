@@ -44,7 +44,7 @@ interface Entry {
   transmits: number;
   readonly length: number;
   readonly id: number;
-  readonly broadcast: Broadcast | null;
+  readonly broadcast: Broadcast;
 }
 
 const DEFAULT_MAX_QUEUED = 131_072;
@@ -123,8 +123,7 @@ export class BroadcastQueue {
     }
     const entry: Entry = { transmits: 0, length: message.length, id: this.#nextId, broadcast };
     this.#nextId += 1;
-    this.#ordered.insert(entry);
-    this.#remember(entry);
+    this.#add(entry);
     if (this.#ordered.length > this.#maxQueued) {
       this.#droppedCount += this.#ordered.length - this.#maxQueued;
       this.#dropLast(this.#maxQueued, gone);
@@ -179,9 +178,7 @@ export class BroadcastQueue {
 
   /** Drops everything. */
   clear(): void {
-    const gone = this.#ordered.drain();
-    for (const entry of gone) this.#forget(entry);
-    this.#finish(gone);
+    this.dropLongerThan(-1);
   }
 
   #take(overheadBytes: number, limitBytes: number, lastTier: number): Uint8Array[] {
@@ -202,7 +199,7 @@ export class BroadcastQueue {
       entry = this.#ordered.at(cursor);
     }
     if (taken.length > 0) this.#settle(taken, transmitsMax);
-    return taken.map((sent) => (sent.broadcast as Broadcast).message);
+    return taken.map((sent) => sent.broadcast.message);
   }
 
   /** Counts a transmit for each entry, then requeues or finishes it. */
@@ -214,8 +211,7 @@ export class BroadcastQueue {
       if (entry.transmits >= transmitsMax) {
         gone.push(entry);
       } else {
-        this.#ordered.insert(entry);
-        this.#remember(entry);
+        this.#add(entry);
       }
     }
     this.#finish(gone);
@@ -229,14 +225,15 @@ export class BroadcastQueue {
     }
   }
 
-  #remember(entry: Entry): void {
-    const key = entry.broadcast?.key ?? null;
+  #add(entry: Entry): void {
+    this.#ordered.insert(entry);
+    const { key } = entry.broadcast;
     if (key !== null) this.#byKey.set(key, entry);
     this.#count(entry, 1);
   }
 
   #forget(entry: Entry): void {
-    const key = entry.broadcast?.key ?? null;
+    const { key } = entry.broadcast;
     if (key !== null) this.#byKey.delete(key);
     this.#count(entry, -1);
   }
@@ -251,7 +248,7 @@ export class BroadcastQueue {
   #finish(gone: readonly Entry[]): void {
     for (const entry of gone) {
       try {
-        entry.broadcast?.finished?.();
+        entry.broadcast.finished?.();
       } catch (error) {
         this.#options.onError?.(error);
       }
@@ -265,5 +262,7 @@ function compareEntries(a: Entry, b: Entry): number {
 
 /** Returns a search key that sorts before the tier's entries of at most `room` bytes. */
 function longestWithin(transmits: number, room: number): Entry {
-  return { transmits, length: room, id: Number.MAX_SAFE_INTEGER, broadcast: null };
+  return { transmits, length: room, id: Number.MAX_SAFE_INTEGER, broadcast: NO_BROADCAST };
 }
+
+const NO_BROADCAST: Broadcast = { message: new Uint8Array(0), key: null };

@@ -2,86 +2,92 @@ import type { Timer } from '../../runtime/index.ts';
 import { Ticker, TokenBucket } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
-import { NewcomerGossip } from './newcomer-gossip.ts';
 import type { PacketSender } from './packet-sender.ts';
+import { isMember } from '../members/member.ts';
+
+type Context = MemberContext & { readonly sender: PacketSender };
 
 /**
- * Gossips updates to random members.
+ * Decides when gossip is sent, and to whom.
  *
- * New updates are batched for {@link PROMPT_MS}, so that a burst shares packets. The ticker then repeats
- * them up to the retransmit limit. Sending is rate-limited: excess updates wait for the next slot or
- * round and are never dropped here.
+ * New updates are batched for {@link PROMPT_MS}, so that a burst shares packets, and go to random members.
+ * The ticker then repeats them up to the retransmit limit. Newcomer announcements go to our neighbours first
+ * (`newcomers.ts` has the rules and the measured savings). Both share one rate limit: excess updates wait for
+ * the next slot or round and are never dropped here.
  *
  * @remarks memberlist gossip, plus an immediate first send (Go waits for the next tick)
  */
 export class Gossip {
-  readonly #context: MemberContext;
-  readonly #sender: PacketSender;
-  readonly #ticker: Ticker | null;
+  readonly #context: Context;
   readonly #budget: TokenBucket;
-  readonly #newcomers: NewcomerGossip;
+  #ticker: Ticker | null = null;
   #prompt: Timer | null = null;
+  #newcomerPrompt: Timer | null = null;
   #isOpen = false;
-  #slotStartedAt = Number.NEGATIVE_INFINITY;
+  #slotStartedAt = -Infinity;
   #slotPackets = 0;
+  #newcomersSentAt = -Infinity;
 
-  constructor(context: MemberContext, sender: PacketSender) {
+  constructor(context: Context) {
     this.#context = context;
-    this.#sender = sender;
-    const { intervalMs, maxBytesPerSecond } = context.config.gossip;
-    this.#budget = new TokenBucket(context.ports.clock, { perSecond: maxBytesPerSecond });
-    this.#newcomers = new NewcomerGossip(context, sender, this.#budget);
-    this.#ticker =
-      intervalMs === false
-        ? null
-        : new Ticker(context.ports, {
-            intervalMs: () => intervalMs,
-            onTick: () => {
-              this.round();
-              this.#newcomers.repeat(intervalMs);
-            },
-            // Stall detection also relies mostly on this ticker.
-            isIdle: () =>
-              !context.loopHealth.needsTimers &&
-              !sender.mayHaveBroadcasts() &&
-              !context.newcomers.needsRounds,
-          });
+    const perSecond = context.config.gossip.maxBytesPerSecond;
+    this.#budget = new TokenBucket(context.ports.clock, { perSecond });
   }
 
   start(): void {
+    const { config, loopHealth, newcomers, ports, sender } = this.#context;
+    const { intervalMs } = config.gossip;
     this.#isOpen = true;
-    this.#ticker?.start();
-    this.#newcomers.start();
+    if (intervalMs === false) return;
+    this.#ticker = new Ticker(ports, {
+      intervalMs: () => intervalMs,
+      onTick: () => {
+        this.#round();
+        this.#repeatNewcomers(intervalMs);
+      },
+      // Stall detection also relies mostly on this ticker.
+      isIdle: () =>
+        !loopHealth.needsTimers && !sender.mayHaveBroadcasts() && !newcomers.needsRounds,
+    });
+    this.#ticker.start();
+    this.nudgeNewcomers();
   }
 
   stop(): void {
     this.#isOpen = false;
     this.#ticker?.stop();
     this.#prompt?.cancel();
-    this.#prompt = null;
-    this.#newcomers.stop();
+    this.#newcomerPrompt?.cancel();
   }
 
   /** Schedules a send. Call it after queuing an update. */
   nudge(): void {
-    this.#sender.broadcastQueued();
+    this.#context.sender.broadcastQueued();
     this.#ticker?.wake();
     if (!this.#isOpen || this.#prompt !== null || !this.#context.config.gossip.prompt) return;
     this.#schedulePrompt(PROMPT_MS);
   }
 
-  /** Like `nudge`, for newcomer announcements, which are sent separately. */
+  /** Like `nudge`, for a newcomer announcement or a new peer. */
   nudgeNewcomers(): void {
+    const { newcomers, ports, table } = this.#context;
     this.#ticker?.wake();
-    this.#newcomers.nudge();
+    if (!this.#isOpen || this.#newcomerPrompt !== null || !newcomers.hasFresh) return;
+    if (table.neighbours().length === 0) return;
+    const pauseMs = NEWCOMER_PAUSE_MS - (ports.clock.now() - this.#newcomersSentAt);
+    this.#newcomerPrompt = ports.clock.schedule(Math.max(PROMPT_MS, pauseMs), () => {
+      this.#newcomerPrompt = null;
+      this.#sendNewcomers();
+    });
   }
 
-  /** Runs one round, sending a separate packet to each of a few random members. */
-  round(): void {
-    if (!this.#sender.mayHaveBroadcasts()) return;
+  /** Sends a separate packet to each of a few random members. */
+  #round(): void {
+    const { sender } = this.#context;
+    if (!sender.mayHaveBroadcasts()) return;
     for (const target of this.#targets()) {
       if (!this.#budget.hasCredit()) return;
-      const parts = this.#sender.takeBroadcasts(this.#limitBytes(), false);
+      const parts = sender.takeBroadcasts(sender.gossipRoomBytes, false);
       if (parts.length === 0) return;
       this.#send([target], parts);
     }
@@ -96,7 +102,7 @@ export class Gossip {
     let timer: Timer | null = null;
     const next = (): void => {
       timer = this.#context.ports.clock.schedule(HURRIED_ROUND_MS, () => {
-        this.round();
+        this.#round();
         if (timer !== null) next();
       });
     };
@@ -116,7 +122,8 @@ export class Gossip {
 
   /** Sends new updates to several members, within the slot's packet limit and the byte budget. */
   #sendFresh(): void {
-    const now = this.#context.ports.clock.now();
+    const { ports, sender } = this.#context;
+    const now = ports.clock.now();
     if (now - this.#slotStartedAt >= PROMPT_SLOT_MS) {
       this.#slotStartedAt = now;
       this.#slotPackets = 0;
@@ -124,7 +131,7 @@ export class Gossip {
     while (this.#slotPackets < MAX_PROMPT_PACKETS && this.#budget.hasCredit()) {
       const targets = this.#targets();
       if (targets.length === 0) return;
-      const parts = this.#sender.takeBroadcasts(this.#limitBytes(), true);
+      const parts = sender.takeBroadcasts(sender.gossipRoomBytes, true);
       if (parts.length === 0) return;
       this.#slotPackets += 1;
       this.#send(targets, parts);
@@ -132,17 +139,47 @@ export class Gossip {
     this.#schedulePrompt(this.#slotStartedAt + PROMPT_SLOT_MS - now);
   }
 
-  #send(targets: readonly MemberRecord[], parts: readonly Uint8Array[]): void {
-    this.#budget.spend(
-      this.#sender.sendParts(
-        targets.map(({ address }) => address),
-        parts,
-      ),
-    );
+  #sendNewcomers(): void {
+    const { config, newcomers, ports, sender, table } = this.#context;
+    const neighbours = table.neighbours();
+    if (neighbours.length === 0) return;
+    for (let packet = 0; packet < MAX_PROMPT_PACKETS && this.#budget.hasCredit(); packet += 1) {
+      const messages = newcomers.takeFresh(sender.gossipRoomBytes, ports.clock.now());
+      if (messages.length === 0) break;
+      this.#newcomersSentAt = ports.clock.now();
+      const others = this.#others(config.gossip.nodes - neighbours.length);
+      this.#send([...neighbours, ...others], messages);
+    }
+    this.nudgeNewcomers();
   }
 
-  #limitBytes(): number {
-    return this.#sender.gossipRoomBytes;
+  /** Resends announcements that were not echoed back. */
+  #repeatNewcomers(intervalMs: number): void {
+    const { newcomers, ports, sender } = this.#context;
+    const now = ports.clock.now();
+    newcomers.expireUnrelayed(now - UNRELAYED_INTERVALS * intervalMs);
+    if (newcomers.length === 0) return;
+    this.nudgeNewcomers();
+    for (let packet = 0; packet < MAX_REPEATED_PACKETS && this.#budget.hasCredit(); packet += 1) {
+      const repeat = newcomers.takeRepeat(sender.gossipRoomBytes, now, intervalMs / 2);
+      if (repeat === null) return;
+      this.#send([...repeat.to, ...this.#others(repeat.awaitsEcho ? 1 : 0)], repeat.messages);
+    }
+  }
+
+  #send(to: readonly MemberRecord[], messages: readonly Uint8Array[]): void {
+    const addresses = to.map(({ address }) => address);
+    this.#budget.spend(this.#context.sender.sendParts(addresses, messages));
+  }
+
+  /** Picks random members. Excludes the neighbours, which would take a duplicate to mean their echo was lost. */
+  #others(count: number): MemberRecord[] {
+    if (count <= 0) return [];
+    const { table } = this.#context;
+    const beside = table.neighbours();
+    return table.pick(count, (record) => {
+      return !record.isLocal && isMember(record) && !beside.includes(record);
+    });
   }
 
   #targets(): MemberRecord[] {
@@ -162,3 +199,9 @@ const PROMPT_MS = 2;
 /** Maximum packets of new updates per recipient per slot, and the slot's length in milliseconds. */
 const MAX_PROMPT_PACKETS = 32;
 const PROMPT_SLOT_MS = 10;
+/** Minimum time between announcements, so that a mass start does not cost every member one packet per newcomer. */
+const NEWCOMER_PAUSE_MS = 50;
+/** Gossip intervals after which announcements in flight when we joined have reached every member. */
+const UNRELAYED_INTERVALS = 8;
+/** Maximum packets of repeated announcements per round. */
+const MAX_REPEATED_PACKETS = 8;

@@ -13,16 +13,23 @@ import {
 import type { Address, Timer } from '../../runtime/index.ts';
 import { CryptoError, GossipError } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { callHook } from '../member-context.ts';
+import { hookFailed } from '../member-context.ts';
+import type { ClaimHandler } from '../claims/claims.ts';
+import type { KeyUse } from '../keys/key-use.ts';
+import type { ClusterKeys } from '../keys/rotation/cluster-keys.ts';
+import { PADDING_SEQ } from '../probe/acks.ts';
+import type { PingContext } from '../probe/pinger.ts';
+import type { Prober } from '../probe/probe.ts';
+import type { ProbeAnswers } from '../probe/probe-answers.ts';
+import type { PathSize } from './path-size.ts';
 
-/** The handlers for each kind of inbound message. */
-export interface InboundHandlers {
-  readonly onMessage: (message: PacketMessage, from: Address) => void;
-  /** Handles a datagram that carries the cluster's keys. */
-  readonly onKeyMessage: (datagram: Uint8Array, from: Address) => void;
-  readonly onRefused: (from: Address, refusal: Refusal) => void;
-  /** Reports the key that decrypted a packet. @param message - its first protocol message, if any */
-  readonly onKeyUsed: (from: Address, fingerprint: string, message: PacketMessage | null) => void;
+interface Context extends PingContext {
+  readonly answers: ProbeAnswers;
+  readonly claims: ClaimHandler;
+  readonly clusterKeys: ClusterKeys;
+  readonly keyUse: KeyUse;
+  readonly pathSize: PathSize;
+  readonly prober: Prober;
 }
 
 /**
@@ -32,18 +39,19 @@ export interface InboundHandlers {
  * wrong label, key or wire is reported once a minute per source.
  */
 export class Inbound {
-  readonly #context: MemberContext;
-  readonly #handlers: InboundHandlers;
+  readonly #context: Context;
   readonly #inbox: UserInbox;
+  readonly #isVisitor: boolean;
   #isOpen = true;
   #partsLeft = 0;
   #inflatedBytesLeft = 0;
-  /** The current packet's key fingerprint, until it is passed to `onKeyUsed`. */
+  /** The current packet's key fingerprint, until its first membership message reports it. */
   #unreportedKey: string | null = null;
 
-  constructor(context: MemberContext, handlers: InboundHandlers) {
+  /** @param role - a visitor is not a member, so it handles only acks and keys */
+  constructor(context: Context, role: 'member' | 'visitor' = 'member') {
     this.#context = context;
-    this.#handlers = handlers;
+    this.#isVisitor = role === 'visitor';
     this.#inbox = new UserInbox(context);
   }
 
@@ -64,7 +72,7 @@ export class Inbound {
     const { wire, counters, replays } = this.#context;
     counters.add('packets.received');
     counters.add('packets.receivedBytes', datagram.length);
-    if (isKeyMessage(datagram)) return this.#handlers.onKeyMessage(datagram, from);
+    if (isKeyMessage(datagram)) return this.#context.clusterKeys.receive(datagram, from);
     const opened = wire.packets.read(datagram);
     if (opened instanceof Refusal) return this.#refuse(opened, from);
     if (opened.nonce !== null && !replays.admits(opened.nonce, from)) {
@@ -74,13 +82,6 @@ export class Inbound {
     this.#partsLeft = MAX_PARTS_PER_PACKET;
     this.#inflatedBytesLeft = MAX_INFLATED_PACKET_BYTES;
     this.#dispatchPart(opened.message, from, 0);
-    this.#reportKey(from, null);
-  }
-
-  #reportKey(from: Address, message: PacketMessage | null): void {
-    const key = this.#unreportedKey;
-    this.#unreportedKey = null;
-    if (key !== null) this.#handlers.onKeyUsed(from, key, message);
   }
 
   #dispatch(message: Uint8Array, from: Address, depth: number): void {
@@ -90,14 +91,47 @@ export class Inbound {
     else if (message[0] === MESSAGE_TYPE.user) this.#inbox.push(message.slice(1), from);
     else if (message.length > 0 && !isPacketType(message[0] as number)) {
       this.#refuse(refuseType(message[0] as number), from);
-    } else {
-      const decoded = wire.decodePacketMessage(message);
-      this.#reportKey(from, decoded);
-      if (decoded.type === 'ping' || decoded.type === 'indirectPing') {
-        this.#partsLeft = Math.max(0, this.#partsLeft - PING_COST);
-      }
-      this.#handlers.onMessage(decoded, from);
+    } else this.#handle(wire.decodePacketMessage(message), from);
+  }
+
+  #handle(message: PacketMessage, from: Address): void {
+    const { allowedNetworks, answers, claims, counters, pathSize, pinger, ports } = this.#context;
+    if (this.#isVisitor && message.type !== 'ack') return;
+    this.#reportKey(message, from);
+    switch (message.type) {
+      case 'ping':
+        this.#partsLeft -= PING_COST;
+        return answers.onPing(message, from);
+      case 'indirectPing':
+        this.#partsLeft -= PING_COST;
+        return answers.onIndirectPing(message, from);
+      case 'ack':
+        if (message.seq === PADDING_SEQ) return pathSize.onPadding(message.payload.length, from);
+        if (pinger.acks.ack(message.seq, message.payload)) this.#context.reachability.answered();
+        return;
+      case 'nack':
+        pinger.acks.nack(message.seq);
+        return;
+      case 'alive':
+        if (allowedNetworks.allows(from.host)) return claims.alive(message, from);
+        ports.logger.debug({ host: from.host }, 'a claim came from outside the allowed networks');
+        return counters.add('claims.refused.admission');
+      case 'suspect':
+        return claims.suspect(message);
+      case 'dead':
+        return claims.dead(message);
     }
+  }
+
+  #reportKey(message: PacketMessage, from: Address): void {
+    const { keyUse, prober, table } = this.#context;
+    const key = this.#unreportedKey;
+    if (key === null) return;
+    this.#unreportedKey = null;
+    // Most packets are pings and acks, whose handlers look up the sender's record anyway.
+    if (message.type === 'ping') keyUse.received(from, key, table.get(message.sourceNode));
+    else if (message.type === 'ack') keyUse.received(from, key, prober.targetOf(message.seq));
+    else keyUse.received(from, key);
   }
 
   #dispatchParts(compound: Uint8Array, from: Address, depth: number): void {
@@ -109,7 +143,7 @@ export class Inbound {
       ports.logger.warn({ ...from, lostParts }, 'a packet was truncated');
     }
     for (const part of parts) {
-      if (this.#partsLeft === 0) return counters.add('packets.dropped.ERR_CODEC_LIMIT');
+      if (this.#partsLeft <= 0) return counters.add('packets.dropped.ERR_CODEC_LIMIT');
       this.#partsLeft -= 1;
       this.#dispatchPart(part, from, depth + 1);
     }
@@ -133,7 +167,7 @@ export class Inbound {
     try {
       this.#dispatch(part, from, depth);
     } catch (error) {
-      this.#partsLeft = Math.max(0, this.#partsLeft - DAMAGED_PART_COST);
+      this.#partsLeft -= DAMAGED_PART_COST;
       if (error instanceof GossipError && error.code !== 'ERR_INTERNAL') {
         return this.#refuse(new Refusal(error.code, () => error), from);
       }
@@ -144,7 +178,7 @@ export class Inbound {
 
   #refuse(refusal: Refusal, from: Address): void {
     this.#context.counters.add(`packets.dropped.${refusal.code}`);
-    this.#handlers.onRefused(from, refusal);
+    if (!this.#isVisitor) this.#context.clusterKeys.refused('packets', from, refusal);
   }
 }
 
@@ -234,8 +268,11 @@ export class UserInbox {
 
   #deliver({ payload, from }: Waiting): void {
     this.#delivered += 1;
-    const { user } = this.#context.delegates;
-    callHook(this.#context, 'onUserMessage', () => user?.onUserMessage?.(payload, from), undefined);
+    try {
+      this.#context.delegates.user?.onUserMessage?.(payload, from);
+    } catch (error) {
+      hookFailed(this.#context, 'onUserMessage', error);
+    }
   }
 
   #enqueue(message: Waiting): void {

@@ -1,9 +1,10 @@
 import type { Address } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import type { MemberRecord } from '../members/member.ts';
+import { COMPOUND_PART_BYTES } from '../../codec/index.ts';
 
 /*
- * Newcomer announcements travel around the ring of names (`neighbours.ts`) instead of by random gossip.
+ * Newcomer announcements travel around the ring of names (`MemberTable.neighbours`) instead of by random gossip.
  *
  * Random gossip needs about 16 copies per member to miss only one member in a million. This needs three:
  * one to each neighbour, and one to a random member so that the announcement also jumps across the ring.
@@ -44,12 +45,6 @@ interface Announcement {
   hasEchoed: boolean;
 }
 
-/** The space available in a packet. */
-export interface PacketRoom {
-  readonly overheadBytes: number;
-  readonly limitBytes: number;
-}
-
 /** Announcements to resend to one or both neighbours. */
 export interface Repeat {
   readonly to: readonly MemberRecord[];
@@ -69,7 +64,7 @@ export class Newcomers {
   /** Needing no repeat but kept for a while, ordered by last send. */
   readonly #settled = new Map<string, Announcement>();
   /** Names learned by push/pull that we have not relayed around the ring. */
-  #unrelayed = new Set<string>();
+  readonly #unrelayed = new Set<string>();
   #unrelayedSince = 0;
 
   /**
@@ -142,7 +137,7 @@ export class Newcomers {
 
   /** Clears the unrelayed names if the oldest was added by `until`. Their announcements have spread by now. */
   expireUnrelayed(until: number): void {
-    if (this.#unrelayed.size > 0 && this.#unrelayedSince <= until) this.#unrelayed = new Set();
+    if (this.#unrelayed.size > 0 && this.#unrelayedSince <= until) this.#unrelayed.clear();
   }
 
   /**
@@ -151,10 +146,20 @@ export class Newcomers {
    * @returns false if no claim about the name is queued
    */
   received(name: string, from: Address): boolean {
-    const settled = this.#settled.get(name);
-    const entry = settled ?? this.#sent.get(name) ?? this.#fresh.get(name);
+    const entry = this.#settled.get(name) ?? this.#sent.get(name) ?? this.#fresh.get(name);
     if (entry === undefined) return false;
-    this.#noteReceived(name, entry, from, settled !== undefined);
+    const neighbour = this.#neighbours().find(({ address }) => sameAddress(address, from));
+    if (neighbour === undefined) return true;
+    if (!entry.receivedFrom.includes(neighbour)) {
+      const last = entry.receivedFrom.at(-1);
+      entry.receivedFrom = last === undefined ? [neighbour] : [last, neighbour];
+    } else if (neighbour.name !== name && !entry.hasEchoed) {
+      // A repeat means that this neighbour missed our echo, unless it is announcing itself.
+      entry.hasEchoed = true;
+      entry.sentTo = entry.sentTo.filter((each) => each !== neighbour);
+    }
+    if (!entry.sentTo.includes(neighbour) && this.#settled.delete(name))
+      this.#sent.set(name, entry);
     return true;
   }
 
@@ -179,27 +184,11 @@ export class Newcomers {
     return true;
   }
 
-  #noteReceived(name: string, entry: Announcement, from: Address, isSettled: boolean): void {
-    const neighbour = this.#neighbours().find(({ address }) => sameAddress(address, from));
-    if (neighbour === undefined) return;
-    if (!entry.receivedFrom.includes(neighbour)) {
-      const last = entry.receivedFrom.at(-1);
-      entry.receivedFrom = last === undefined ? [neighbour] : [last, neighbour];
-    } else if (neighbour.name !== name && !entry.hasEchoed) {
-      // A repeat means that this neighbour missed our echo, unless it is announcing itself.
-      entry.hasEchoed = true;
-      entry.sentTo = entry.sentTo.filter((each) => each !== neighbour);
-    }
-    if (!isSettled || entry.sentTo.includes(neighbour)) return;
-    this.#settled.delete(name);
-    this.#sent.set(name, entry);
-  }
-
   /** Takes one packet's worth of unsent claims and marks them as sent. */
-  takeFresh(room: PacketRoom, now: number): Uint8Array[] {
+  takeFresh(roomBytes: number, now: number): Uint8Array[] {
     const neighbours = this.#neighbours();
     const messages: Uint8Array[] = [];
-    let left = room.limitBytes - room.overheadBytes;
+    let left = roomBytes - COMPOUND_PART_BYTES;
     for (const [name, entry] of this.#fresh) {
       if (entry.message.length > left) {
         if (messages.length > 0) break;
@@ -207,7 +196,7 @@ export class Newcomers {
         this.#fresh.delete(name);
         continue;
       }
-      left -= entry.message.length + room.overheadBytes;
+      left -= entry.message.length + COMPOUND_PART_BYTES;
       messages.push(entry.message);
       this.#fresh.delete(name);
       this.#noteSent(name, entry, neighbours, now);
@@ -222,7 +211,7 @@ export class Newcomers {
    * @param pauseMs - skip claims sent more recently than this, since their echo may still arrive
    * @returns null if there is nothing to resend
    */
-  takeRepeat(room: PacketRoom, now: number, pauseMs: number): Repeat | null {
+  takeRepeat(roomBytes: number, now: number, pauseMs: number): Repeat | null {
     const neighbours = this.#neighbours();
     if (neighbours.length === 0) return null;
     this.#forgetSettled(now - KEPT_PAUSES * pauseMs);
@@ -230,7 +219,7 @@ export class Newcomers {
     const messages: Uint8Array[] = [];
     let to: readonly MemberRecord[] | null = null;
     let awaitsEcho = false;
-    const maxBytes = room.limitBytes - room.overheadBytes;
+    const maxBytes = roomBytes - COMPOUND_PART_BYTES;
     let left = maxBytes;
     let passes = LOOKAHEAD;
     for (const [name, entry] of this.#sent) {
@@ -250,7 +239,7 @@ export class Newcomers {
       }
       // All claims in a packet go to the same neighbours. The others wait for the next packet.
       if (entry.message.length > left || !isSame((to ??= lacking), lacking)) continue;
-      left -= entry.message.length + room.overheadBytes;
+      left -= entry.message.length + COMPOUND_PART_BYTES;
       messages.push(entry.message);
       awaitsEcho ||= lacking.some((each) => !entry.receivedFrom.includes(each));
       this.#noteSent(name, entry, lacking, now);

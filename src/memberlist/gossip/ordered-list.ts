@@ -38,15 +38,10 @@ export class OrderedList<T> {
     return this.#work;
   }
 
-  /** Adds an item that is not in the list. */
-  insert(item: T): void {
+  /** Adds an item that is not in the list. @param cursor - its position, if the caller has looked it up */
+  insert(item: T, cursor: Cursor = this.lowerBound(item)): void {
     this.#length += 1;
-    const last = this.#chunks.at(-1);
-    if (last === undefined) {
-      this.#chunks.push([item]);
-      return;
-    }
-    const cursor = this.lowerBound(item);
+    if (this.#chunks.length === 0) this.#chunks.push([]);
     const at = Math.min(cursor.chunk, this.#chunks.length - 1);
     const chunk = this.#chunks[at] as T[];
     const index = at === cursor.chunk ? cursor.index : chunk.length;
@@ -96,16 +91,16 @@ export class OrderedList<T> {
     return this.#chunks.flat();
   }
 
-  /** Returns the item after the cursor, wrapping around at the end. */
-  after({ chunk, index }: Cursor): T | undefined {
-    return this.#chunks[chunk]?.[index + 1] ?? this.#chunks[chunk + 1]?.[0] ?? this.#chunks[0]?.[0];
-  }
-
-  /** Returns the item before the cursor, wrapping around at the start. */
-  before({ chunk, index }: Cursor): T | undefined {
-    return (
-      this.#chunks[chunk]?.[index - 1] ?? (this.#chunks[chunk - 1] ?? this.#chunks.at(-1))?.at(-1)
-    );
+  /** Returns the distinct successor and predecessor of an item, wrapping around. The item need not be listed. */
+  around(item: T): T[] {
+    const chunks = this.#chunks;
+    const { chunk, index } = this.lowerBound(item);
+    const items = chunks[chunk] ?? [];
+    const nextAt = items[index] === item ? index + 1 : index;
+    const next = items[nextAt] ?? (chunks[chunk + 1] ?? chunks[0])?.[0];
+    const previous = items[index - 1] ?? chunks.at(chunk - 1)?.at(-1);
+    if (next === undefined || previous === undefined || next === item) return [];
+    return next === previous ? [next] : [next, previous];
   }
 
   /** Removes the item at the cursor and moves the cursor to the next item. */

@@ -4,15 +4,8 @@ import { minPacketBytes } from '../config/config.ts';
 import type { MemberContext } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import type { PacketSender } from './packet-sender.ts';
 import { USER_TYPE_BYTES } from './packet-sender.ts';
-
-/** Pings a member, padding to `packetBytes` unless it is null, and tells `done` whether it answered in time. */
-export type SizedPing = (
-  record: MemberRecord,
-  packetBytes: number | null,
-  done: (answered: boolean) => void,
-) => void;
+import type { PingContext } from '../probe/pinger.ts';
 
 /** A measurement of the path to one member. */
 interface Search {
@@ -49,9 +42,7 @@ interface Search {
  * older members do not measure their own outgoing paths.
  */
 export class PathSize {
-  readonly #context: MemberContext;
-  readonly #sender: PacketSender;
-  readonly #ping: SizedPing;
+  readonly #context: PingContext;
   readonly #sizes: readonly number[];
   /** Addresses due for measurement. Address objects are interned, so identity works as a key. */
   readonly #due = new WeakSet<Address>();
@@ -62,21 +53,19 @@ export class PathSize {
   #search: Search | null = null;
   #nextAt = 0;
 
-  constructor(context: MemberContext, sender: PacketSender, ping: SizedPing) {
+  constructor(context: PingContext) {
     this.#context = context;
-    this.#sender = sender;
-    this.#ping = ping;
     this.#sizes = packetSizes(context.config);
   }
 
   /** Called when a member acks a direct probe. Starts a measurement if one is due. */
   answered(record: MemberRecord): void {
     if (this.#search !== null || this.#sizes.length === 1) return;
-    const { ports } = this.#context;
+    const { ports, sender } = this.#context;
     const { address } = record;
     const now = ports.clock.now();
     const isDue = this.#due.delete(address) || now >= this.#nextAt;
-    const first = isDue ? 0 : this.#sizes.indexOf(this.#sender.packetBytes);
+    const first = isDue ? 0 : this.#sizes.indexOf(sender.packetBytes);
     if (!isDue && (first === 0 || this.#notified.has(address))) return;
     if (isDue) this.#nextAt = now + MEASURE_EVERY_MS;
     else this.#notified.add(address);
@@ -91,7 +80,7 @@ export class PathSize {
 
   /** Called when a peer measures its path to us with `paddingBytes` of padding. */
   onPadding(paddingBytes: number, { host, port }: Address): void {
-    if (paddingBytes + PING_BYTES < this.#sender.packetBytes) {
+    if (paddingBytes + PING_BYTES < this.#context.sender.packetBytes) {
       this.#due.add(sharedAddress(host, port));
     }
   }
@@ -113,6 +102,11 @@ export class PathSize {
     });
   }
 
+  #ping(record: MemberRecord, packetBytes: number | null, done: (answered: boolean) => void): void {
+    const { config, pinger } = this.#context;
+    pinger.ping(record, config.probe.timeoutMs, (ms) => done(ms !== null), packetBytes);
+  }
+
   #end(): void {
     this.#search = null;
   }
@@ -121,15 +115,15 @@ export class PathSize {
     this.#end();
     if (at === 0) this.#narrow.delete(record);
     else if (at > first) this.#narrow.set(record, size);
-    const { config, queue, userQueue } = this.#context;
+    const { config, queue, sender, userQueue } = this.#context;
     for (const known of this.#narrow.keys()) if (!isMember(known)) this.#narrow.delete(known);
-    const former = this.#sender.packetBytes;
-    this.#sender.resize(Math.min(config.maxPacketBytes, ...this.#narrow.values()));
-    if (this.#sender.packetBytes >= former) return;
-    const roomBytes = this.#sender.maxBroadcastBytes;
+    const former = sender.packetBytes;
+    sender.resize(Math.min(config.maxPacketBytes, ...this.#narrow.values()));
+    if (sender.packetBytes >= former) return;
+    const roomBytes = sender.maxBroadcastBytes;
     queue.dropLongerThan(roomBytes);
     userQueue.dropLongerThan(roomBytes - USER_TYPE_BYTES);
-    this.#context.warn.pathMtu(record, former, this.#sender.packetBytes);
+    this.#context.warn.pathMtu(record, former, sender.packetBytes);
   }
 }
 

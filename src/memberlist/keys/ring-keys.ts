@@ -8,7 +8,7 @@ export interface RingKeyInfo {
   readonly fingerprint: string;
   /** Whether this key encrypts outgoing traffic. */
   readonly isPrimary: boolean;
-  /** The number of members whose last packet used this key. */
+  /** The number of members whose last probe, ack or claim used this key. */
   readonly heardMembers: number;
   /**
    * Packets and streams that this member has encrypted with the key since it was added. On the memberlist

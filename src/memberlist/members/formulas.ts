@@ -60,3 +60,8 @@ export function pushPullScaleMs(intervalMs: number, memberCount: number): number
   if (memberCount <= 32) return intervalMs;
   return intervalMs * (Math.ceil(Math.log2(memberCount) - Math.log2(32)) + 1);
 }
+
+/** The probe interval in milliseconds, before scaling by local health. If probing is off, formulas assume a second. */
+export function probeIntervalMs(config: { probe: { intervalMs: number | false } }): number {
+  return config.probe.intervalMs || 1000;
+}

@@ -5,16 +5,14 @@ import type { MemberRecord } from './member.ts';
 import { OrderedList } from '../gossip/ordered-list.ts';
 import { isGone, isMember } from './member.ts';
 
-/** Like {@link RecordWatcher}, but also called when only a record's encoding changes. */
-type TableWatcher = (
+/** Called right after each change to a record, before any other reaction to it. Must not throw. */
+export type RecordWatcher<Change = 'changed' | 'forgotten'> = (
   record: Readonly<MemberRecord>,
-  what: 'changed' | 'reencoded' | 'forgotten',
+  what: Change,
 ) => void;
 
-/**
- * Called right after each change to a record, before any other reaction to it. Must not throw.
- */
-export type RecordWatcher = (record: Readonly<MemberRecord>, what: 'changed' | 'forgotten') => void;
+/** `reencoded` means that only the byte form of the address has changed. */
+type TableChange = 'changed' | 'reencoded' | 'forgotten';
 
 /**
  * The table of nodes, and the order in which they are probed.
@@ -27,13 +25,14 @@ export type RecordWatcher = (record: Readonly<MemberRecord>, what: 'changed' | '
  */
 export class MemberTable {
   readonly #random: Random;
-  readonly #watchers: TableWatcher[] = [];
+  readonly #watchers: RecordWatcher<TableChange>[] = [];
   readonly #members = new OrderedList<MemberRecord>(byName);
   readonly #byName = new Map<string, MemberRecord>();
   #order: MemberRecord[] = [];
   #nextProbe = 0;
-  /** The last result of {@link beside}, for as long as it holds. */
-  #beside: Beside | null = null;
+  #local: MemberRecord | null = null;
+  /** The last result of {@link neighbours}, for as long as it holds. */
+  #neighbours: readonly MemberRecord[] | null = null;
 
   constructor(random: Random) {
     this.#random = random;
@@ -45,19 +44,14 @@ export class MemberTable {
   }
 
   /** Must be called after modifying a record. */
-  changed(record: MemberRecord): void {
+  changed(record: MemberRecord, what: 'changed' | 'reencoded' = 'changed'): void {
     this.#place(record);
-    this.#notify(record, 'changed');
+    this.#notify(record, what);
   }
 
   /** Subscribes to all future record changes. */
-  watch(watcher: TableWatcher): void {
+  watch(watcher: RecordWatcher<TableChange>): void {
     this.#watchers.push(watcher);
-  }
-
-  /** Must be called when only a record's encoding has changed. A {@link RecordWatcher} does not see this. */
-  reencoded(record: MemberRecord): void {
-    this.#notify(record, 'reencoded');
   }
 
   get(name: string): MemberRecord | undefined {
@@ -79,18 +73,13 @@ export class MemberTable {
     return this.#members.length;
   }
 
-  /** Returns a record's successor and predecessor in the ring of members sorted by name. */
-  beside(record: MemberRecord): readonly MemberRecord[] {
-    if (this.#beside?.record === record) return this.#beside.neighbours;
-    const place = this.#members.lowerBound(record);
-    const isListed = this.#members.at(place) === record;
-    const next = isListed ? this.#members.after(place) : this.#members.at(place);
-    const both = new Set([next ?? this.#members.after(place), this.#members.before(place)]);
-    const neighbours = [...both].filter(
-      (each) => each !== undefined && each !== record,
-    ) as MemberRecord[];
-    this.#beside = { record, neighbours };
-    return neighbours;
+  /**
+   * Returns our successor and predecessor in the ring of members sorted by name, or fewer if there are fewer
+   * than two peers. Nodes with the same member list see the same ring. Only `newcomers.ts` needs it.
+   */
+  neighbours(): readonly MemberRecord[] {
+    if (this.#local === null) return [];
+    return (this.#neighbours ??= this.#members.around(this.#local));
   }
 
   /** Counts records by state. */
@@ -104,11 +93,9 @@ export class MemberTable {
   insert(record: MemberRecord): void {
     this.#byName.set(record.name, record);
     const at = this.#order.length === 0 ? 0 : randomBelow(this.#random, this.#order.length);
-    this.#order.push(record);
-    const last = this.#order.length - 1;
-    const displaced = this.#order[at] as MemberRecord;
+    this.#order.push(this.#order[at] ?? record);
     this.#order[at] = record;
-    this.#order[last] = displaced;
+    if (record.isLocal) this.#local = record;
     if (isMember(record)) this.#place(record);
   }
 
@@ -117,12 +104,13 @@ export class MemberTable {
     const place = this.#members.lowerBound(record);
     const isListed = this.#members.at(place) === record;
     if (isMember(record) === isListed) return;
-    if (this.#beside !== null && affects(record.name, this.#beside)) this.#beside = null;
+    if (this.#neighbours !== null && affects(record.name, this.#neighbours))
+      this.#neighbours = null;
     if (isListed) this.#members.removeAt(place);
-    else this.#members.insert(record);
+    else this.#members.insert(record, place);
   }
 
-  #notify(record: MemberRecord, what: 'changed' | 'reencoded' | 'forgotten'): void {
+  #notify(record: MemberRecord, what: TableChange): void {
     for (const watcher of this.#watchers) watcher(record, what);
   }
 
@@ -136,9 +124,8 @@ export class MemberTable {
    */
   nextProbeTarget(onRoundEnd: () => void): MemberRecord | null {
     for (let rounds = 0; rounds < 2; rounds += 1) {
-      for (;;) {
-        const record = this.#order[this.#nextProbe];
-        if (record === undefined) break;
+      while (this.#nextProbe < this.size) {
+        const record = this.#order[this.#nextProbe] as MemberRecord;
         this.#nextProbe += 1;
         if (!record.isLocal && isMember(record)) return record;
       }
@@ -215,13 +202,8 @@ const SMALL = 16;
 /** Maximum random draws per requested node. */
 const DRAWS = 32;
 
-interface Beside {
-  readonly record: MemberRecord;
-  readonly neighbours: readonly MemberRecord[];
-}
-
 /** Whether a name lies on the arc from the predecessor to the successor, both included. */
-function affects(name: string, { neighbours }: Beside): boolean {
+function affects(name: string, neighbours: readonly MemberRecord[]): boolean {
   const next = neighbours[0]?.name;
   const previous = neighbours[1]?.name;
   if (next === undefined || previous === undefined) return true;

@@ -1,4 +1,10 @@
-import type { AliveMessage, NodeState, VersionVector } from '../../codec/index.ts';
+import type {
+  AliveMessage,
+  NodeState,
+  PingMessage,
+  SuspectMessage,
+  VersionVector,
+} from '../../codec/index.ts';
 import { NO_BYTES } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { hostFromBytes, sharedAddress } from '../../runtime/index.ts';
@@ -85,10 +91,6 @@ export class MemberRecord {
     return this.facts.startId;
   }
 
-  get retiredStartId(): Uint8Array {
-    return this.facts.retiredStartId;
-  }
-
   /** Sets the state and records the time of the change. */
   enter(state: NodeState, now: number): void {
     this.state = state;
@@ -119,7 +121,7 @@ export function isGone(record: { readonly state: NodeState }): boolean {
 }
 
 /** A frozen copy for users. */
-export function toMember(record: MemberRecord): Member {
+export function toMember(record: Omit<Member, 'host' | 'port'> & { address: Address }): Member {
   return Object.freeze({
     name: record.name,
     host: record.address.host,
@@ -129,6 +131,33 @@ export function toMember(record: MemberRecord): Member {
     metadata: record.metadata.slice(),
     isLocal: record.isLocal,
   });
+}
+
+/** Builds the alive claim for a record. */
+export function aliveClaim(record: MemberRecord): AliveMessage {
+  return {
+    type: 'alive',
+    incarnation: record.incarnation,
+    node: record.name,
+    address: record.addressBytes,
+    port: record.address.port,
+    metadata: record.metadata,
+    versions: record.versions,
+    startId: record.startId,
+  };
+}
+
+export function suspectClaim(
+  { incarnation, name }: Pick<MemberRecord, 'incarnation' | 'name'>,
+  accuser: MemberRecord,
+): SuspectMessage {
+  return { type: 'suspect', incarnation, node: name, from: accuser.name };
+}
+
+/** Builds a ping that tells `node` to send its ack to `source`. */
+export function pingMessage(source: MemberRecord, seq: number, node: string): PingMessage {
+  const { addressBytes: sourceAddress, address, name: sourceNode } = source.facts;
+  return { type: 'ping', seq, node, sourceAddress, sourcePort: address.port, sourceNode };
 }
 
 /** Converts address bytes and a port to an endpoint. Returns null if either is invalid. */

@@ -47,7 +47,7 @@ export function judgeAlive(
   const isNewer = claim.incarnation > record.incarnation;
   if (sameAddress(record.address, endpoint)) return isNewer ? 'accept' : 'stale';
   const hasStartId = claim.startId.length > 0;
-  if (hasStartId && sameBytes(claim.startId, record.retiredStartId)) return 'stale';
+  if (hasStartId && sameBytes(claim.startId, record.facts.retiredStartId)) return 'stale';
   const isNewStart = hasStartId && !sameBytes(claim.startId, record.startId);
   if (record.state === 'left') return hasStartId && !isNewStart ? 'stale' : 'replace';
   if (record.state === 'dead') return isNewStart || isReclaimable ? 'replace' : 'conflict';

@@ -20,6 +20,14 @@ interface Pending {
 /** The sequence number reserved for acks that pad packets. */
 export const PADDING_SEQ = 0;
 
+/** Schedules a timeout that runs only after pending input, because the awaited answer may be among it. */
+export function scheduleDeadline(clock: Clock, delayMs: number, run: () => void): Timer {
+  let timer = clock.schedule(delayMs, () => {
+    timer = clock.afterPendingInput(run);
+  });
+  return { cancel: () => timer.cancel() };
+}
+
 /**
  * Pings that are waiting for an ack, by sequence number.
  *
@@ -57,25 +65,22 @@ export class AckTable {
     this.#lastSeq = seq;
     const { late } = waiter;
     const isLateFirst = late !== undefined && late.afterMs < timeoutMs;
-    const expire = (): Timer =>
-      this.#clock.afterPendingInput(() => {
+    const clock = this.#clock;
+    const expireIn = (delayMs: number): Timer =>
+      scheduleDeadline(clock, delayMs, () => {
         this.#pending.delete(seq);
         waiter.onExpire?.();
       });
-    const dueAt = isLateFirst ? this.#clock.now() + timeoutMs : 0;
+    const dueAt = clock.now() + timeoutMs;
     // Both deadlines share one timer, since every probe needs it and it is nearly always cancelled.
     const timer = isLateFirst
-      ? this.#clock.schedule(late.afterMs, () => {
-          pending.timer = this.#clock.schedule(dueAt - this.#clock.now(), () => {
-            pending.timer = expire();
-          });
-          this.#clock.afterPendingInput(() => {
+      ? clock.schedule(late.afterMs, () => {
+          pending.timer = expireIn(dueAt - clock.now());
+          clock.afterPendingInput(() => {
             if (this.#pending.get(seq) === pending) late.run();
           });
         })
-      : this.#clock.schedule(timeoutMs, () => {
-          pending.timer = expire();
-        });
+      : expireIn(timeoutMs);
     const pending: Pending = { waiter, timer };
     this.#pending.set(seq, pending);
     return seq;

@@ -15,42 +15,28 @@ import type { Clock } from '../../runtime/index.ts';
  * has no such measure; it relies on goroutines.
  */
 export class LoopHealth {
-  readonly #onStall: (stallMs: number, now: number) => void;
-  #lostMs = 0;
-  #stallCount = 0;
-  #longestMs = 0;
-  #countedUntil = 0;
+  /** Milliseconds lost in stalls since the start; only grows. */
+  lostMs = 0;
+  readonly stalls = { count: 0, longestMs: 0 };
+  /** Clock time at which the last stall ended; 0 if there was none. */
+  lastStallAt = 0;
   /** Whether timers must keep running for stalls to be detected. Set by {@link observedClock}. */
   needsTimers = false;
+  readonly #onStall: (stallMs: number, now: number) => void;
 
   /** @param onStall - called with each stall's length in milliseconds and the clock time of its end */
   constructor(onStall: (stallMs: number, now: number) => void) {
     this.#onStall = onStall;
   }
 
-  /** Milliseconds lost in stalls since the start; only grows. */
-  get lostMs(): number {
-    return this.#lostMs;
-  }
-
-  /** The number of stalls, and the longest in milliseconds. */
-  get stalls(): { readonly count: number; readonly longestMs: number } {
-    return { count: this.#stallCount, longestMs: this.#longestMs };
-  }
-
-  /** Clock time at which the last stall ended; 0 if there was none. */
-  get lastStallAt(): number {
-    return this.#countedUntil;
-  }
-
   /** Records when a timer was due and when it ran. */
   observe(dueAt: number, ranAt: number): void {
-    const stallMs = ranAt - Math.max(dueAt, this.#countedUntil);
+    const stallMs = ranAt - Math.max(dueAt, this.lastStallAt);
     if (stallMs < STALL_MS) return;
-    this.#countedUntil = ranAt;
-    this.#lostMs += stallMs;
-    this.#stallCount += 1;
-    this.#longestMs = Math.max(this.#longestMs, stallMs);
+    this.lastStallAt = ranAt;
+    this.lostMs += stallMs;
+    this.stalls.count += 1;
+    this.stalls.longestMs = Math.max(this.stalls.longestMs, stallMs);
     this.#onStall(stallMs, ranAt);
   }
 }
@@ -66,7 +52,7 @@ export function observedClock(clock: Clock, health: LoopHealth): Clock {
   }
   health.needsTimers = true;
   return {
-    now: () => clock.now(),
+    now: clock.now.bind(clock),
     schedule: (delayMs, run) => {
       const dueAt = clock.now() + delayMs;
       return clock.schedule(delayMs, () => {
@@ -74,10 +60,10 @@ export function observedClock(clock: Clock, health: LoopHealth): Clock {
         run();
       });
     },
-    afterPendingInput: (run) => clock.afterPendingInput(run),
-    ...(clock.wallTime === undefined ? {} : { wallTime: () => clock.wallTime?.() ?? NaN }),
+    afterPendingInput: clock.afterPendingInput.bind(clock),
+    ...(clock.wallTime === undefined ? {} : { wallTime: clock.wallTime.bind(clock) }),
   };
 }
 
 /** Minimum lateness that counts as a stall. Anything less is normal jitter in a busy process. */
-export const STALL_MS = 100;
+const STALL_MS = 100;

@@ -3,25 +3,16 @@ import type {
   MessageSource,
   PacketMessage,
   PingMessage,
-  SuspectMessage,
 } from '../../codec/index.ts';
 import { NO_BYTES } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import { isReachableHost, sameAddress } from '../../runtime/index.ts';
-import type { AckTable } from './acks.ts';
-import type { StreamPing } from './stream-ping.ts';
-import { wantsStreamPing } from './stream-ping.ts';
-import { STREAM_PING_SHARE } from './probe.ts';
-import type { MemberContext } from '../member-context.ts';
-import { callHook, peerPort, pingSource, requireBytes } from '../member-context.ts';
+import { scheduleDeadline } from './acks.ts';
+import type { PingContext } from './pinger.ts';
+import { STREAM_PING_SHARE } from './pinger.ts';
+import { callHook, peerPort, requireBytes } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
-import { endpointOf, isMember, sameBytes } from '../members/member.ts';
-import type { PacketSender } from '../gossip/packet-sender.ts';
-
-/** An indirect probe that we are running for a peer. */
-interface Relay {
-  nackTimer: Timer | null;
-}
+import { endpointOf, isMember, pingMessage, sameBytes, suspectClaim } from '../members/member.ts';
 
 /**
  * Answers pings and runs indirect probes for peers.
@@ -32,62 +23,44 @@ interface Relay {
  * @remarks SWIM section 4.1 (ping-req); Lifeguard section IV-A (nack)
  */
 export class ProbeAnswers {
-  readonly #context: MemberContext;
-  readonly #sender: PacketSender;
-  readonly #acks: AckTable;
-  readonly #streamPing: StreamPing;
-  readonly #relays = new Set<Relay>();
+  readonly #context: PingContext;
+  /** The indirect probes in progress, by sequence number, each with the timer of its nack. */
+  readonly #relays = new Map<number, Timer | null>();
 
-  constructor(
-    context: MemberContext,
-    sender: PacketSender,
-    acks: AckTable,
-    streamPing: StreamPing,
-  ) {
+  constructor(context: PingContext) {
     this.#context = context;
-    this.#streamPing = streamPing;
-    this.#sender = sender;
-    this.#acks = acks;
   }
 
   stop(): void {
-    for (const relay of this.#relays) relay.nackTimer?.cancel();
+    for (const nackTimer of this.#relays.values()) nackTimer?.cancel();
     this.#relays.clear();
   }
 
   /** Answers a ping with an ack. */
   onPing(ping: PingMessage, from: Address): void {
-    const { local, counters } = this.#context;
+    const { counters, local, ports, sender, table } = this.#context;
     if (ping.node !== '' && ping.node !== local.name) {
       counters.add('pings.wrongName');
-      const fields = { node: ping.node, ...from };
-      this.#context.ports.logger.warn(fields, 'a probe was meant for another name');
-      return;
+      return ports.logger.warn({ node: ping.node, ...from }, 'a probe was meant for another name');
     }
     if (this.#lacksName(ping.sourceNode)) return counters.add('pings.unnamed');
     counters.add('pings.answered');
     if (ping.sourceNode !== local.name) this.#context.reachability.reached('packets');
-    const { ping: delegate } = this.#context.delegates;
-    const payload =
-      delegate?.ackPayload === undefined
-        ? NO_BYTES
-        : callHook(
-            this.#context,
-            'ackPayload',
-            () => requireBytes(delegate.ackPayload?.(ping.sourceNode) ?? NO_BYTES, 'ackPayload'),
-            NO_BYTES,
-          );
-    const ack = {
-      type: 'ack',
-      seq: ping.seq,
-      payload: payload.length <= MAX_ACK_PAYLOAD_BYTES ? payload : NO_BYTES,
-    } as const;
+    const ack = { type: 'ack', seq: ping.seq, payload: this.#ackPayload(ping.sourceNode) } as const;
     // The sender's endpoint usually matches its record, which saves decoding the address.
-    const record = this.#context.table.get(ping.sourceNode);
+    const record = table.get(ping.sourceNode);
     const isKnownSource = record !== undefined && matchesSource(ping, record);
     if (isKnownSource && isReachableHost(record.address.host)) {
-      this.#sender.sendWithGossip(record.address, ack);
+      sender.sendWithGossip(record.address, ack);
     } else this.#send(ping.sourceNode, answerTo(ping, from), ack);
+  }
+
+  #ackPayload(asker: string): Uint8Array {
+    const { ping } = this.#context.delegates;
+    if (ping?.ackPayload === undefined) return NO_BYTES;
+    const read = (): Uint8Array => requireBytes(ping.ackPayload?.(asker) ?? NO_BYTES, 'ackPayload');
+    const payload = callHook(this.#context, 'ackPayload', read, NO_BYTES);
+    return payload.length <= MAX_ACK_PAYLOAD_BYTES ? payload : NO_BYTES;
   }
 
   /** The number of indirect probes in progress. */
@@ -97,7 +70,7 @@ export class ProbeAnswers {
 
   /** Pings the target on the requester's behalf. */
   onIndirectPing(request: IndirectPingMessage, from: Address): void {
-    const { config, counters, local, ports } = this.#context;
+    const { config, counters } = this.#context;
     if (this.#lacksName(request.sourceNode)) return counters.add('pings.unnamed');
     const target = endpointOf(request.target, peerPort(this.#context, request.port));
     if (target === null || !isReachableHost(target.host)) return counters.add('pings.badTarget');
@@ -107,22 +80,23 @@ export class ProbeAnswers {
       return this.#context.warn.relaysFull(maxRelayedProbes);
     }
     counters.add('pings.relayed');
-    const requester = answerTo(request, from);
+    this.#relay(request, target, answerTo(request, from));
+  }
+
+  #relay(request: IndirectPingMessage, target: Address, requester: Address): void {
+    const { config, local, pinger, ports } = this.#context;
     const { timeoutMs } = config.probe;
-    const relay: Relay = { nackTimer: null };
-    this.#relays.add(relay);
-    if (request.wantsNack) {
-      relay.nackTimer = ports.clock.schedule(timeoutMs * NACK_FRACTION, () => {
-        relay.nackTimer = ports.clock.afterPendingInput(() => {
-          this.#send(request.sourceNode, requester, { type: 'nack', seq: request.seq });
-        });
-      });
-    }
-    const finish = (): void => {
-      relay.nackTimer?.cancel();
-      this.#relays.delete(relay);
+    const reply = (message: PacketMessage): void => {
+      if (this.#relays.has(seq)) this.#send(request.sourceNode, requester, message);
     };
-    const seq = this.#acks.register(timeoutMs, {
+    const nack = (): void => reply({ type: 'nack', seq: request.seq });
+    const nackMs = timeoutMs * NACK_FRACTION;
+    const nackTimer = request.wantsNack ? scheduleDeadline(ports.clock, nackMs, nack) : null;
+    const finish = (): void => {
+      nackTimer?.cancel();
+      this.#relays.delete(seq);
+    };
+    const seq = pinger.acks.register(timeoutMs, {
       onAck: () => {
         finish();
         const ack = { type: 'ack', seq: request.seq, payload: NO_BYTES } as const;
@@ -131,39 +105,24 @@ export class ProbeAnswers {
       onExpire: finish,
       late: {
         afterMs: STREAM_PING_SHARE * timeoutMs,
-        run: () => {
-          this.#onAckOverdue(request.node, target, (accusation) => {
-            if (this.#relays.has(relay)) this.#send(request.sourceNode, requester, accusation);
-          });
-        },
+        run: () => this.#onAckOverdue(request.node, target, reply),
       },
     });
-    this.#send(request.node, target, {
-      type: 'ping',
-      seq,
-      node: request.node,
-      ...pingSource(local),
-    });
+    this.#relays.set(seq, nackTimer);
+    this.#send(request.node, target, pingMessage(local, seq, request.node));
   }
 
-  /**
-   * Handles a silent target. If it refuses our connection or we consider it dead, tells the requester at once.
-   */
-  #onAckOverdue(
-    name: string,
-    endpoint: Address,
-    accuse: (accusation: SuspectMessage) => void,
-  ): void {
-    const { config, local, table } = this.#context;
+  /** If a silent target refuses our connection or we consider it dead, tells the requester at once. */
+  #onAckOverdue(name: string, target: Address, reply: (message: PacketMessage) => void): void {
+    const { config, local, pinger, table } = this.#context;
     const record = table.get(name);
     // A peer must not be able to make us dial an arbitrary address.
-    if (record === undefined || !sameAddress(record.address, endpoint)) return;
-    const { incarnation } = record;
-    const accusation = { type: 'suspect', incarnation, node: name, from: local.name } as const;
-    if (record.state === 'dead') return accuse(accusation);
-    if (!isMember(record) || !wantsStreamPing(this.#context, record)) return;
-    this.#streamPing({ name, endpoint }, config.probe.timeoutMs, (outcome) => {
-      if (outcome === 'refused') accuse(accusation);
+    if (record === undefined || !sameAddress(record.address, target)) return;
+    const accusation = suspectClaim(record, local);
+    if (record.state === 'dead') return reply(accusation);
+    if (!isMember(record) || !pinger.wantsStreamPing(record)) return;
+    pinger.streamPing(record, config.probe.timeoutMs, (outcome) => {
+      if (outcome === 'refused') reply(accusation);
     });
   }
 
@@ -178,8 +137,8 @@ export class ProbeAnswers {
   #send(name: string, to: Address, message: PacketMessage): void {
     const record = this.#context.table.get(name);
     const isKnown = record !== undefined && sameAddress(record.address, to);
-    if (isKnown) this.#sender.sendWithGossip(to, message);
-    else this.#sender.sendTogether(to, [message]);
+    if (isKnown) this.#context.sender.sendWithGossip(to, message);
+    else this.#context.sender.sendTogether(to, [message]);
   }
 }
 

@@ -1,13 +1,6 @@
-import type { MemberContext } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-
-/** Pings a member and tells `done` whether it answered in time. */
-export type TimedPing = (
-  record: MemberRecord,
-  timeoutMs: number,
-  done: (answered: boolean) => void,
-) => void;
+import type { PingContext } from './pinger.ts';
 
 /**
  * Distinguishes a blocked UDP port from a busy machine.
@@ -16,18 +9,11 @@ export type TimedPing = (
  * pings, each with four times the usual timeout. If all fail and a final stream ping succeeds, UDP is blocked.
  */
 export class UdpBlocked {
-  readonly #context: MemberContext;
-  readonly #ping: TimedPing;
-  readonly #streamPing: TimedPing;
+  readonly #context: PingContext;
   #isChecking = false;
 
-  constructor(
-    context: MemberContext,
-    o: { readonly ping: TimedPing; readonly streamPing: TimedPing },
-  ) {
+  constructor(context: PingContext) {
     this.#context = context;
-    this.#ping = o.ping;
-    this.#streamPing = o.streamPing;
   }
 
   /** Starts a check after a member answered a probe over a stream but not over UDP. */
@@ -38,18 +24,19 @@ export class UdpBlocked {
   }
 
   #ask(record: MemberRecord, left: number): void {
-    const { config, loopHealth } = this.#context;
+    const { config, loopHealth, pinger } = this.#context;
     const { lostMs } = loopHealth;
     const timeoutMs = TIMEOUT_MULTIPLIER * config.probe.timeoutMs;
-    this.#ping(record, timeoutMs, (answered) => {
-      if (answered || loopHealth.lostMs > lostMs || !isMember(record)) {
+    pinger.ping(record, timeoutMs, (roundTripMs) => {
+      if (roundTripMs !== null || loopHealth.lostMs > lostMs || !isMember(record)) {
         this.#isChecking = false;
       } else if (left > 1) {
         this.#ask(record, left - 1);
       } else {
-        this.#streamPing(record, timeoutMs, (isThere) => {
+        pinger.streamPing(record, timeoutMs, (outcome) => {
           this.#isChecking = false;
-          if (isThere) this.#context.warn.udpBlocked(record, this.#context.local.address);
+          if (outcome === 'answered')
+            this.#context.warn.udpBlocked(record, this.#context.local.address);
         });
       }
     });

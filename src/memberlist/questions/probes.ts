@@ -1,15 +1,13 @@
 import type { MemberContext } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
 import type { MemberRecord } from '../members/member.ts';
-import type { Prober } from '../probe/probe.ts';
-import type { StreamOutcome, StreamPing } from '../probe/stream-ping.ts';
+import type { Pinger, StreamOutcome } from '../probe/pinger.ts';
 import type { AnswerLine } from './question.ts';
 import { packetSizes } from '../gossip/path-size.ts';
 
 /** The two ways to ping a member. */
 export interface Pings {
-  readonly prober: Pick<Prober, 'ping'>;
-  readonly streamPing: StreamPing;
+  readonly pinger: Pinger;
 }
 
 /**
@@ -39,18 +37,17 @@ async function probePath(
   record: MemberRecord,
 ): Promise<AnswerLine> {
   const { maxPacketBytes, probe } = context.config;
-  const node = { name: record.name, endpoint: record.address };
   const ping = async (packetBytes: number | null): Promise<number | null> => {
     for (let tries = 0; tries < TRIES; tries += 1) {
       const roundTripMs = await new Promise<number | null>((resolve) => {
-        pings.prober.ping(node, probe.timeoutMs, resolve, packetBytes);
+        pings.pinger.ping(record, probe.timeoutMs, resolve, packetBytes);
       });
       if (roundTripMs !== null) return roundTripMs;
     }
     return null;
   };
   const stream = new Promise<StreamOutcome>((resolve) => {
-    pings.streamPing(node, TRIES * probe.timeoutMs, resolve);
+    pings.pinger.streamPing(record, TRIES * probe.timeoutMs, resolve);
   });
   const udpMs = await ping(null);
   let packetBytes: number | null = null;

@@ -1,14 +1,12 @@
 import type { PushPullNode, StreamMessage } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import { formatAddress, GossipError, StateError } from '../../runtime/index.ts';
-import type { Parts } from '../wiring/assemble.ts';
-import { assemble } from '../wiring/assemble.ts';
+import { Parts } from '../wiring/assemble.ts';
 import { resolvePorts } from '../wiring/ports.ts';
 import { resolveMemberlistConfig } from '../config/config.ts';
 import type { MemberlistOptions } from '../config/config.ts';
 import { Inbound } from '../gossip/inbound.ts';
-import type { StreamOutcome } from '../probe/stream-ping.ts';
-import { createStreamPing } from '../probe/stream-ping.ts';
+import type { StreamOutcome } from '../probe/pinger.ts';
 import type { StandingStream } from '../streams/standing.ts';
 import type { AnswerLine, Question } from './question.ts';
 import { encodeQuestion, LineReader, readLine } from './question.ts';
@@ -41,7 +39,7 @@ export class Visitor {
    */
   static async open(options: MemberlistOptions): Promise<Visitor> {
     const config = resolveMemberlistConfig(options);
-    const visitor = new Visitor(assemble(config, resolvePorts(options.runtime, config.dns), {}));
+    const visitor = new Visitor(new Parts(config, resolvePorts(options.runtime, config.dns), {}));
     await visitor.#listen();
     return visitor;
   }
@@ -62,15 +60,14 @@ export class Visitor {
   /** Returns the UDP round-trip time in milliseconds, or null on timeout. */
   async ping({ name, endpoint }: VisitedNode, timeoutMs: number): Promise<number | null> {
     return new Promise((resolve) => {
-      this.#parts.prober.ping({ name, endpoint }, timeoutMs, resolve);
+      this.#parts.pinger.ping({ name, address: endpoint }, timeoutMs, resolve);
     });
   }
 
   /** Pings the member over a stream. */
   async streamPing({ name, endpoint }: VisitedNode, timeoutMs: number): Promise<StreamOutcome> {
-    const ping = createStreamPing(this.#parts.context, this.#parts.client);
     return new Promise((resolve) => {
-      ping({ name, endpoint }, timeoutMs, resolve);
+      this.#parts.pinger.streamPing({ name, address: endpoint }, timeoutMs, resolve);
     });
   }
 
@@ -134,11 +131,11 @@ export class Visitor {
 
   /** Closes its port and every stream. */
   async close(): Promise<void> {
-    const { acks, client, clusterKeys, context, standing } = this.#parts;
+    const { client, clusterKeys, context, pinger, standing } = this.#parts;
     client.stop();
     standing.stop();
     clusterKeys.stop(ignore);
-    acks.clear();
+    pinger.acks.clear();
     await new Promise<void>((resolve) => {
       context.ports.transport.close(resolve);
     });
@@ -155,18 +152,8 @@ export class Visitor {
   }
 
   async #listen(): Promise<void> {
-    const { acks, clusterKeys, context } = this.#parts;
-    const { config, ports } = context;
-    const inbound = new Inbound(context, {
-      onMessage: (message) => {
-        if (message.type === 'ack') acks.ack(message.seq, message.payload);
-      },
-      onKeyMessage: (datagram, from) => {
-        clusterKeys.receive(datagram, from);
-      },
-      onRefused: ignore,
-      onKeyUsed: ignore,
-    });
+    const { config, ports } = this.#parts;
+    const inbound = new Inbound(this.#parts, 'visitor');
     const { streamTimeoutMs, maxStreamMessageBytes } = config.limits;
     const limits = {
       maxInboundStreams: 0,

@@ -1,4 +1,12 @@
-import type { Resolver } from '../../runtime/index.ts';
+import type {
+  Clock,
+  Entropy,
+  FileStore,
+  Logger,
+  Random,
+  Resolver,
+  Transport,
+} from '../../runtime/index.ts';
 import { forgivingLogger, quietLogger, silentLogger } from '../../runtime/index.ts';
 import type { NodeResolverOptions } from '../../runtime/node/index.ts';
 import {
@@ -11,7 +19,19 @@ import {
 } from '../../runtime/node/index.ts';
 import type { RuntimeOptions } from '../config/config.ts';
 import type { DnsOptions } from '../config/tuning.ts';
-import type { Ports } from '../member-context.ts';
+
+/** The runtime ports of one instance, with defaults filled in. */
+export interface Ports {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly entropy: Entropy;
+  readonly transport: Transport;
+  readonly resolver: Resolver;
+  readonly files: FileStore;
+  readonly logger: Logger;
+  /** Receives errors thrown by listeners. */
+  readonly onListenerThrow?: ((error: unknown) => void) | undefined;
+}
 
 /**
  * Fills in the Node implementation of each port that was not supplied.

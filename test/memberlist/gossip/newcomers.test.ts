@@ -4,14 +4,13 @@ import { describe, test } from 'node:test';
 import type { MemberlistDelegates } from '../../../src/memberlist/index.ts';
 import { MemberRecord } from '../../../src/memberlist/members/member.ts';
 import { MemberTable } from '../../../src/memberlist/members/member-table.ts';
-import { Neighbours } from '../../../src/memberlist/members/neighbours.ts';
 import { Newcomers } from '../../../src/memberlist/gossip/newcomers.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { RawPeer } from '../../support/peers/raw-peer.ts';
 import { Ring } from '../../support/ring.ts';
 
 const QUIET = { probe: { intervalMs: false }, pushPull: { intervalMs: false } } as const;
-const ROOM = { overheadBytes: 2, limitBytes: 1000 };
+const ROOM = 1000;
 
 function record(name: string, state: MemberRecord['state'] = 'alive'): MemberRecord {
   const none = new Uint8Array(0);
@@ -24,43 +23,42 @@ function record(name: string, state: MemberRecord['state'] = 'alive'): MemberRec
 }
 
 describe('neighbours in the ring of names', () => {
-  const tableOf = (...names: string[]): [MemberTable, Neighbours, Map<string, MemberRecord>] => {
+  const tableOf = (...names: string[]): [MemberTable, Map<string, MemberRecord>] => {
     const table = new MemberTable(new SeededRandom(1));
-    const neighbours = new Neighbours(table, 'm');
     const records = new Map(names.map((name) => [name, record(name)]));
     for (const each of records.values()) table.insert(each);
-    return [table, neighbours, records];
+    return [table, records];
   };
-  const namesOf = (neighbours: Neighbours): string[] => neighbours.both().map(({ name }) => name);
+  const namesOf = (table: MemberTable): string[] => table.neighbours().map(({ name }) => name);
 
   test('are the adjacent members in name order, wrapping around', () => {
-    assert.deepEqual(namesOf(tableOf('m')[1]), []);
-    assert.deepEqual(namesOf(tableOf('m', 'a')[1]), ['a']);
-    assert.deepEqual(namesOf(tableOf('m', 'a', 'b')[1]), ['a', 'b']);
-    assert.deepEqual(namesOf(tableOf('a', 'p', 'm', 'z', 'n', 'k', 'b')[1]), ['n', 'k']);
-    assert.deepEqual(namesOf(tableOf('z', 'm', 'x')[1]), ['x', 'z']);
+    assert.deepEqual(namesOf(tableOf('m')[0]), []);
+    assert.deepEqual(namesOf(tableOf('m', 'a')[0]), ['a']);
+    assert.deepEqual(namesOf(tableOf('m', 'a', 'b')[0]), ['a', 'b']);
+    assert.deepEqual(namesOf(tableOf('a', 'p', 'm', 'z', 'n', 'k', 'b')[0]), ['n', 'k']);
+    assert.deepEqual(namesOf(tableOf('z', 'm', 'x')[0]), ['x', 'z']);
   });
 
   test('change when one dies or leaves, but not when it is suspected', () => {
-    const [table, neighbours, records] = tableOf('m', 'a', 'n', 'z');
-    assert.deepEqual(namesOf(neighbours), ['n', 'a']);
+    const [table, records] = tableOf('m', 'a', 'n', 'z');
+    assert.deepEqual(namesOf(table), ['n', 'a']);
     const enter = (name: string, state: MemberRecord['state']): void => {
       const changed = records.get(name)!;
       changed.enter(state, 0);
       table.changed(changed);
     };
     enter('n', 'suspect');
-    assert.deepEqual(namesOf(neighbours), ['n', 'a']);
+    assert.deepEqual(namesOf(table), ['n', 'a']);
     enter('n', 'dead');
-    assert.deepEqual(namesOf(neighbours), ['z', 'a']);
+    assert.deepEqual(namesOf(table), ['z', 'a']);
     enter('a', 'left');
-    assert.deepEqual(namesOf(neighbours), ['z']);
+    assert.deepEqual(namesOf(table), ['z']);
     table.reap(0, () => undefined);
-    assert.deepEqual(namesOf(neighbours), ['z']);
+    assert.deepEqual(namesOf(table), ['z']);
     enter('m', 'left');
-    assert.deepEqual(namesOf(neighbours), ['z'], 'one that has left still has neighbours');
+    assert.deepEqual(namesOf(table), ['z'], 'one that has left still has neighbours');
     enter('z', 'dead');
-    assert.deepEqual(namesOf(neighbours), []);
+    assert.deepEqual(namesOf(table), []);
   });
 });
 
@@ -194,7 +192,7 @@ describe('a newcomer announcement', () => {
     announcements.takeFresh(ROOM, 0);
     announcements.add('y', word('y'.repeat(900)));
     announcements.add('z', word('z'));
-    const less = { ...ROOM, limitBytes: 800 };
+    const less = 800;
     assert.deepEqual(texts(announcements.takeFresh(less, 0)), ['z']);
     assert.deepEqual(texts(announcements.takeRepeat(less, 100, 100)?.messages), ['z']);
     assert.equal(announcements.length, 1);

@@ -46,22 +46,20 @@ test('an ordered list agrees with a sorted array under any mix of insertions and
   );
 });
 
-test('before and after wrap around, and nth counts from the first item', () => {
+test('the neighbours of an item wrap around, and nth counts from the first item', () => {
   const list = new OrderedList<number>(ascending);
-  assert.equal(list.after({ chunk: 0, index: 0 }), undefined);
-  assert.equal(list.before({ chunk: 0, index: 0 }), undefined);
+  assert.deepEqual(list.around(0), []);
   const count = 2000;
   for (let at = 0; at < count; at += 1) list.insert(2 * ((at * 7) % count));
   assert.equal(list.all().length, count);
   for (let at = 0; at < count; at += 1) {
     const value = 2 * at;
     assert.equal(list.nth(at), value);
-    const place = list.lowerBound(value);
-    assert.equal(list.after(place), 2 * ((at + 1) % count));
-    assert.equal(list.before(place), 2 * ((at + count - 1) % count));
+    const next = 2 * ((at + 1) % count);
+    assert.deepEqual(list.around(value), [next, 2 * ((at + count - 1) % count)]);
+    assert.deepEqual(list.around(value + 1), [next, value], 'not listed');
   }
   assert.equal(list.nth(count), undefined);
-  assert.equal(list.before(list.lowerBound(2 * count)), 2 * (count - 1), 'past the end');
 });
 
 test('a walk with a cursor over several chunks removes every item in order', () => {

@@ -5,7 +5,6 @@ import type { NodeState } from '../../../src/codec/index.ts';
 import type { MemberFacts } from '../../../src/memberlist/members/member.ts';
 import { MemberRecord } from '../../../src/memberlist/members/member.ts';
 import { MemberTable } from '../../../src/memberlist/members/member-table.ts';
-import { Neighbours } from '../../../src/memberlist/members/neighbours.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 
 interface Fields extends Partial<MemberFacts> {
@@ -171,10 +170,9 @@ test('the death of a neighbour does not scan all members', () => {
   };
   const names = Array.from({ length: 5000 }, (_, i) => `n${String(i).padStart(4, '0')}`);
   const table = tableOf(names.map((name) => counted(name, name === 'n2500')));
-  const neighbours = new Neighbours(table, 'n2500');
   reads = 0;
   for (let i = 1; i <= 500; i += 1) {
-    const [next] = neighbours.both();
+    const [next] = table.neighbours();
     assert.equal(next?.name, `n${2500 + i}`);
     next.enter('dead', 0);
     table.changed(next);

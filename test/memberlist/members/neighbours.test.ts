@@ -11,7 +11,7 @@ test('the cached neighbours follow any sequence of joins and deaths', () => {
   fc.assert(
     fc.property(fc.array(step, { minLength: 20 }), (steps) => {
       const { claims, parts } = new ClaimsBench();
-      const { table, neighbours } = parts.context;
+      const { table } = parts.context;
       steps.forEach(([node, isJoin], at) => {
         if (isJoin) claims.alive(alive(node, at + 1));
         else claims.dead(dead(node, at + 1));
@@ -24,7 +24,7 @@ test('the cached neighbours follow any sequence of joins and deaths', () => {
         const others = [...names.slice(own + 1), ...names.slice(0, own)];
         const expected = new Set([...others.slice(0, 1), ...others.slice(-1)]);
         assert.deepEqual(
-          neighbours.both().map(({ name }) => name),
+          table.neighbours().map(({ name }) => name),
           [...expected],
         );
       });

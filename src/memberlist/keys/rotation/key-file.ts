@@ -1,7 +1,8 @@
 import { wireKeyLengths } from '../../../codec/index.ts';
 import { GossipError, Ticker } from '../../../runtime/index.ts';
 import type { MemberlistConfig } from '../../config/config.ts';
-import type { MemberContext, Ports } from '../../member-context.ts';
+import type { MemberContext } from '../../member-context.ts';
+import type { Ports } from '../../wiring/ports.ts';
 import type { RotationDriver } from './driver.ts';
 import type { KeyFileContent } from './key-file-text.ts';
 import { keyFileText, parseKeyFile } from './key-file-text.ts';

@@ -1,0 +1,119 @@
+import type { Address } from '../../runtime/index.ts';
+import type { PacketSender } from '../gossip/packet-sender.ts';
+import type { MemberContext } from '../member-context.ts';
+import { callHook } from '../member-context.ts';
+import type { MemberRecord } from '../members/member.ts';
+import { pingMessage, suspectClaim } from '../members/member.ts';
+import type { StreamClient } from '../streams/stream-client.ts';
+import { AckTable } from './acks.ts';
+
+type Context = MemberContext & { readonly sender: PacketSender; readonly client: StreamClient };
+
+/** The context of the components that ping. */
+export type PingContext = Context & { readonly pinger: Pinger };
+
+/** The target of a ping. Only the named node answers, or any node if the name is empty. */
+export interface Peer {
+  readonly name: string;
+  readonly address: Address;
+}
+
+/** Whether the expected node answered, did not answer, or its host refused the connection. */
+export type StreamOutcome = 'answered' | 'silent' | 'refused';
+
+/** Sends single pings by packet or stream. They have no effect on membership. */
+export class Pinger {
+  readonly acks: AckTable;
+  readonly #context: Context;
+  /** Sequence numbers of pending pings to suspects. */
+  readonly #finalProbes = new Set<number>();
+
+  constructor(context: Context) {
+    this.#context = context;
+    this.acks = new AckTable(context.ports);
+  }
+
+  /**
+   * @param done - called with the round-trip time in milliseconds, or null on timeout
+   * @param packetBytes - pads the packet to this size; null for no padding
+   * @returns a function that cancels the ping without calling `done`
+   */
+  ping(
+    { name, address }: Peer,
+    timeoutMs: number,
+    done: (roundTripMs: number | null) => void,
+    packetBytes: number | null = null,
+  ): () => void {
+    const { local, ports, sender } = this.#context;
+    const sentAt = ports.clock.now();
+    const seq = this.acks.register(timeoutMs, {
+      onAck: () => done(ports.clock.now() - sentAt),
+      onExpire: () => done(null),
+    });
+    const ping = pingMessage(local, seq, name);
+    if (packetBytes === null) sender.sendTogether(address, [ping]);
+    else sender.sendPadded(address, ping, packetBytes);
+    return () => this.acks.forget(seq);
+  }
+
+  /**
+   * Pings a suspect, and retries once after the probe timeout. The suspicion precedes the ping in the
+   * packet, so that the ack carries the refutation. Does nothing if too many such pings are pending.
+   *
+   * @param answered - called if an answer comes within two timeouts
+   * @returns a function that cancels the ping without calling `answered`
+   */
+  pingSuspect(record: MemberRecord, answered: () => void): () => void {
+    const { config, counters, local, sender } = this.#context;
+    if (this.#finalProbes.size >= MAX_FINAL_PROBES) {
+      counters.add('suspicions.askLimit');
+      return () => undefined;
+    }
+    counters.add('suspicions.asked');
+    const { timeoutMs } = config.probe;
+    const ask = (): void => {
+      const ping = pingMessage(local, seq, record.name);
+      sender.sendTogether(record.address, [suspectClaim(record, local), ping]);
+    };
+    const seq = this.acks.register(2 * timeoutMs, {
+      onAck: () => {
+        this.#finalProbes.delete(seq);
+        counters.add('suspicions.answered');
+        answered();
+      },
+      onExpire: () => {
+        this.#finalProbes.delete(seq);
+      },
+      late: { afterMs: timeoutMs, run: ask },
+    });
+    this.#finalProbes.add(seq);
+    ask();
+    return () => {
+      if (this.#finalProbes.delete(seq)) this.acks.forget(seq);
+    };
+  }
+
+  streamPing(peer: Peer, timeoutMs: number, done: (outcome: StreamOutcome) => void): void {
+    const { client, local, ports } = this.#context;
+    const ping = pingMessage(local, ports.random.uint32(), peer.name);
+    client.exchange(peer.address, ping, { wantsReply: true, timeoutMs }, (error, reply) => {
+      if (reply?.type === 'ack' && reply.seq === ping.seq) done('answered');
+      else done(error?.fields['reason'] === 'refused' ? 'refused' : 'silent');
+    });
+  }
+
+  /** Whether to fall back to a stream ping for this member. */
+  wantsStreamPing({ name, versions }: MemberRecord): boolean {
+    const { streamFallback } = this.#context.config.probe;
+    if ((versions[1] ?? 0) < STREAM_PING_VERSION) return false;
+    if (typeof streamFallback === 'boolean') return streamFallback;
+    return callHook(this.#context, 'streamFallback', () => streamFallback(name), true);
+  }
+}
+
+/** Fraction of the probe timeout to wait before trying a stream. */
+export const STREAM_PING_SHARE = 0.25;
+/** The first protocol version that supports stream pings. */
+const STREAM_PING_VERSION = 3;
+/** Maximum concurrent pings to suspects. If half of a large cluster fails, the suspicions expire together. */
+const MAX_FINAL_PROBES = 32;
