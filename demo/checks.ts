@@ -4,12 +4,11 @@ import type { Snapshot } from './processes/messages.ts';
 import { TABLES } from './processes/messages.ts';
 import type { Orchestra } from './processes/orchestra.ts';
 
-/*
- * What expectations look at: each check says null when every live member agrees, otherwise what the
- * first that does not agree sees.
+/**
+ * Checks for the demo's expectations. Each returns null if every live member passes, or describes the first failure.
  */
 
-/** A check of every live member's last snapshot, which must be there. */
+/** Checks the latest snapshot of every live member. A missing snapshot fails. */
 export function everyone(
   orchestra: Orchestra,
   look: (snapshot: Snapshot, name: string) => string | null,
@@ -18,14 +17,14 @@ export function everyone(
     const snapshots = orchestra.snapshots();
     for (const { name } of orchestra.live()) {
       const snapshot = snapshots.get(name);
-      const seen = snapshot === undefined ? 'has not said anything' : look(snapshot, name);
+      const seen = snapshot === undefined ? 'has not reported yet' : look(snapshot, name);
       if (seen !== null) return `${name} ${seen}`;
     }
     return null;
   };
 }
 
-/** Every live member sees exactly so many members, all alive. */
+/** Every live member sees exactly `count` members, all alive. */
 export function seesAlive(orchestra: Orchestra, count: number): Check {
   return everyone(orchestra, ({ members }) => {
     const alive = members.filter((member) => member.state === 'alive').length;
@@ -34,14 +33,14 @@ export function seesAlive(orchestra: Orchestra, count: number): Check {
   });
 }
 
-/** Every live member sees so many members on the network. */
+/** Every live member sees `count` members on the network. */
 export function seesPeers(orchestra: Orchestra, count: number): Check {
   return everyone(orchestra, ({ peers }) =>
     peers === count ? null : `sees ${peers} members on the network, not ${count}`,
   );
 }
 
-/** Every live member holds exactly what the ledger says, by hash. */
+/** Every live member's table hashes match the ledger. */
 export function holdsLedger(orchestra: Orchestra, ledger: Ledger): Check {
   return everyone(orchestra, ({ tables }) => {
     for (const table of TABLES) {
@@ -49,13 +48,13 @@ export function holdsLedger(orchestra: Orchestra, ledger: Ledger): Check {
       if (hash === ledger.hashOf(table)) continue;
       const expected = ledger.sizeOf(table);
       if (entries !== expected) return `has ${entries} of ${expected} entries of ${table}`;
-      return `has other entries of ${table} than were written`;
+      return `has entries in ${table} that differ from what was written`;
     }
     return null;
   });
 }
 
-/** Every live member holds the endpoint record of the process that runs now. */
+/** Every live member holds the endpoint record of the named member's current process. */
 export function holdsPidOf(orchestra: Orchestra, name: string): Check {
   const { pid } = orchestra.member(name);
   return everyone(orchestra, ({ pids }) => {
@@ -67,13 +66,13 @@ export function holdsPidOf(orchestra: Orchestra, name: string): Check {
   });
 }
 
-/** The endpoint records tell the truth about the processes that published them. */
+/** Every live member sees the correct pid and port for every live member. */
 export function tellsTruth(orchestra: Orchestra): Check {
   return everyone(orchestra, ({ members, pids }) => {
     for (const { name, pid, port } of orchestra.live()) {
-      if (pids[name] !== pid) return `takes process ${pids[name] ?? 'none'} for ${name}`;
+      if (pids[name] !== pid) return `has the wrong pid (${pids[name] ?? 'none'}) for ${name}`;
       const seen = members.find((member) => member.name === name)?.port;
-      if (seen !== port) return `takes port ${seen ?? 'none'} for ${name}`;
+      if (seen !== port) return `has the wrong port (${seen ?? 'none'}) for ${name}`;
     }
     return null;
   });
@@ -88,16 +87,16 @@ export function holdsKeys(orchestra: Orchestra, fingerprints: readonly string[])
   });
 }
 
-/** Every live member hears all the others under this key, and nobody under another. */
+/** Every live member sees all the others using this key. */
 export function hearsUnder(orchestra: Orchestra, fingerprint: string): Check {
   return everyone(orchestra, ({ keys }) => {
     const others = orchestra.live().length - 1;
     const heard = keys.find((key) => key.fingerprint === fingerprint)?.heardMembers ?? 0;
-    return heard === others ? null : `hears ${heard} of ${others} members under ${fingerprint}`;
+    return heard === others ? null : `sees ${heard} of ${others} members using key ${fingerprint}`;
   });
 }
 
-/** Nobody but these was taken for failed, and no name was claimed twice. */
+/** Only the named members were declared failed, and there was no name conflict. */
 export function onlyFailed(orchestra: Orchestra, names: readonly string[]): Check {
   return () => {
     const wrong = orchestra.sightings.find(
@@ -105,7 +104,7 @@ export function onlyFailed(orchestra: Orchestra, names: readonly string[]): Chec
         event === 'nameConflict' || (event === 'fail' && !names.includes(subject)),
     );
     if (wrong === undefined) return null;
-    const what = wrong.event === 'fail' ? 'took for failed' : 'saw two processes claim the name';
+    const what = wrong.event === 'fail' ? 'wrongly reported a failure' : 'reported a name conflict';
     return `${wrong.observer} ${what}: ${wrong.subject}`;
   };
 }

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 
-/** A record of the data set: what the registries know about a media type. */
+/** A record of the data set: registry data for one media type. */
 export interface MediaType {
   readonly source?: string;
   readonly charset?: string;
@@ -8,7 +8,7 @@ export interface MediaType {
   readonly extensions?: readonly string[];
 }
 
-/** The smallest number of records with which the demo shows anything. */
+/** The demo fails if the data set has fewer records. */
 export const DATASET_MIN_ENTRIES = 2000;
 
 /** The media types of the package `mime-db`, one record for each, by name. */

@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 
 import type { SeenEntry } from './processes/messages.ts';
 
-/*
- * How the demo compares tables: by a hash over what a reader of the table sees. It does not rest on the
- * order or on any hash of the library itself.
+/**
+ * The demo compares tables by hashing their visible entries. It relies on neither the library's ordering nor its
+ * checksums.
  */
 
 /** Digest of a value: the beginning of SHA-256 over its JSON text. */
@@ -13,8 +13,8 @@ export function digestOf(value: unknown): string {
 }
 
 /**
- * SHA-256 over the entries in the byte order of their keys: key, owner and value digest of each, every
- * part led by its length, so that no two tables read alike.
+ * SHA-256 over the entries in the byte order of their keys: key, owner and value digest of each. Each
+ * part has a length prefix, so different tables never produce the same input.
  *
  * @returns 64 hexadecimal digits
  */

@@ -1,18 +1,18 @@
 import { setTimeout as delay } from 'node:timers/promises';
 
-/*
- * Everything the demo claims is an expectation with a name and a deadline. The first that does not hold
- * ends the demo with what was seen instead.
+/**
+ * Each claim in the demo is an expectation with a name and a deadline. The first failure ends the demo and reports what
+ * was observed.
  */
 
-/** An expectation that held. */
+/** An expectation that passed. */
 export interface Met {
   readonly name: string;
-  /** Milliseconds from its start to when it held. */
+  /** Milliseconds it took to pass. */
   readonly ms: number;
 }
 
-/** An expectation did not hold. */
+/** Thrown when an expectation fails. */
 export class ExpectationFailed extends Error {
   readonly expectation: string;
   /** What was seen instead. */
@@ -28,12 +28,12 @@ export class ExpectationFailed extends Error {
   }
 }
 
-/** Says null when all is as it must be, otherwise what is seen. */
+/** Returns null on success, or a description of the mismatch. */
 export type Check = () => string | null;
 
 /** Collaborators of {@link Expectations}. */
 export interface ExpectationParts {
-  /** Brings what checks look at up to date. */
+  /** Refreshes the snapshots that checks read. */
   readonly refresh: () => Promise<void>;
   /** Says which members have not answered the last refresh. */
   readonly silent: () => string;
@@ -41,13 +41,13 @@ export interface ExpectationParts {
   readonly broken: Promise<never>;
   readonly onMet: (met: Met) => void;
   readonly onOpen: (name: string) => void;
-  /** Takes the place of every deadline; for tests of failing. */
+  /** Overrides every deadline, so that tests can force a failure. */
   readonly deadlineMs: number | undefined;
-  /** When the whole demo must be over, on the clock of `performance.now`. */
+  /** Deadline for the whole demo, as a `performance.now()` time. */
   readonly endsAt: number;
 }
 
-/** Milliseconds between two looks. */
+/** Polling interval. */
 const LOOK_EVERY_MS = 50;
 
 /** Waits for expectations and keeps those that were met. */
@@ -60,9 +60,9 @@ export class Expectations {
   }
 
   /**
-   * Waits until a check holds.
+   * Waits until a check passes.
    *
-   * @param since - when the wait began to count, on the clock of `performance.now`
+   * @param since - start of the wait, as a `performance.now()` time
    * @returns milliseconds since then
    * @throws ExpectationFailed after the deadline
    */
@@ -80,7 +80,8 @@ export class Expectations {
       const ms = performance.now() - since;
       const seen = isFresh ? o.check() : this.#parts.silent();
       if (seen === null && ms <= limitMs) return this.#keep(o.name, ms);
-      if (ms > limitMs) throw new ExpectationFailed(o.name, seen ?? 'it held too late', ms);
+      if (ms > limitMs)
+        throw new ExpectationFailed(o.name, seen ?? 'it passed after the deadline', ms);
       await delay(LOOK_EVERY_MS);
     }
   }
@@ -105,7 +106,7 @@ export class Expectations {
         }),
         this.#parts.broken,
         delay(limitMs, null, { signal: late.signal }).then(() => {
-          throw failed('it is not done');
+          throw failed('timed out');
         }),
       ]);
       this.#keep(name, performance.now() - since);
@@ -115,17 +116,14 @@ export class Expectations {
     }
   }
 
-  /** Holds now, or fails. */
+  /** Runs a check once and throws if it fails. */
   verify(name: string, check: Check): void {
     const seen = check();
     if (seen !== null) throw new ExpectationFailed(name, seen, 0);
     this.#keep(name, 0);
   }
 
-  /**
-   * @returns false when it takes longer than the time that is left: a member that hangs is as late as a
-   * check that does not hold
-   */
+  /** @returns false if the refresh times out, so that a hung member fails the expectation */
   async #refresh(leftMs: number): Promise<boolean> {
     const over = new AbortController();
     try {

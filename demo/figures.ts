@@ -4,44 +4,42 @@ import type { Met } from './expectations.ts';
 import type { TableName } from './processes/messages.ts';
 import type { Orchestra } from './processes/orchestra.ts';
 
-/*
- * The figures of a run: what `--json` prints, and what the summary is made of.
- */
+/** The results of a run, used for `--json` and the summary. */
 
-/** Measured times in milliseconds; null for what the demo did not come to. */
+/** Measured times in milliseconds; null for stages that were not reached. */
 export interface Times {
-  /** First process started, to all of them listening. */
+  /** From starting the first process until all are listening. */
   startedMs: number | null;
-  /** First join, to every member seeing all members alive. */
+  /** From the first join until every member sees all members alive. */
   formedMs: number | null;
-  /** Publishing the endpoint records, to every member holding all. */
+  /** From publishing the endpoint records until every member has them all. */
   endpointsConvergedMs: number | null;
-  /** Publishing the data set, to every member holding it. */
+  /** From publishing the data set until every member has it. */
   datasetConvergedMs: number | null;
-  /** Adding the new key, to the old one gone everywhere. */
+  /** From adding the new key until every member has removed the old one. */
   rotationMs: number | null;
-  /** SIGKILL, to the last member knowing. */
+  /** From SIGKILL until the last member detects the failure. */
   detectedMs: number | null;
-  /** SIGKILL, to the entries gone from every member. */
+  /** From SIGKILL until every member has dropped the victim's entries. */
   vanishedMs: number | null;
-  /** Starting the process again, to every member holding its new record and it holding everything. */
+  /** From the restart until all members, including the restarted one, have the same entries. */
   returnedMs: number | null;
-  /** Leaving, to every member knowing and its entries gone. */
+  /** From the leave until every member has seen it and dropped the member's entries. */
   leftMs: number | null;
   totalMs: number | null;
 }
 
-/** What a process used. */
+/** Resource usage of a process. */
 export interface ProcessUse {
   readonly pid: number;
   readonly rssBytes: number;
   readonly cpuMs: number;
 }
 
-/** The one JSON line. */
+/** The output of `--json`. */
 export interface Figures {
   readonly ok: boolean;
-  /** The expectation that did not hold. */
+  /** The expectation that failed. */
   readonly failed?: {
     readonly expectation: string;
     readonly seen: string;
@@ -53,13 +51,13 @@ export interface Figures {
   /** Entries that every member held at the end, by table. */
   readonly entries: Readonly<Record<TableName, number>>;
   readonly times: Readonly<Times>;
-  /** Acknowledged while the key was rotated. */
+  /** Writes acknowledged during the key rotation. */
   readonly writesUnderRotation: number;
   /** Times that a member was suspected, rightly or not. */
   readonly suspicions: number;
   /** Hash of each table at the end, equal on all members. */
   readonly hashes: Readonly<Record<TableName, string>>;
-  /** Entries times members held against what was written, over all comparisons. */
+  /** Entries checked against the ledger, summed over members and audits. */
   readonly compared: number;
   readonly lost: number;
   readonly ghosts: number;
@@ -67,14 +65,14 @@ export interface Figures {
   readonly processes: Readonly<Record<string, ProcessUse>>;
 }
 
-/** What is measured as the demo goes. */
+/** Measurements collected during the run. */
 export interface Measured {
   readonly times: Times;
   readonly audits: Audit[];
   writesUnderRotation: number;
 }
 
-/** Nothing measured yet. */
+/** Returns empty measurements. */
 export function nothingMeasured(): Measured {
   return {
     times: {

@@ -2,30 +2,30 @@ import type { Dump, SeenEntry, TableName, Written } from './processes/messages.t
 import { TABLES } from './processes/messages.ts';
 import { tableHash } from './digest.ts';
 
-/*
- * What must be there. The ledger holds the last acknowledged write of every key and knows whose entries
- * must be gone; an audit holds what a member really sees against it. So the demo does not only show that
- * members agree, but that they agree on what was written.
+/**
+ * The expected contents of the tables. The ledger keeps the last acknowledged write of every key and drops the entries
+ * of departed members. An audit compares each member's tables with it, which shows that the members agree on what was
+ * written and not just with each other.
  */
 
 /** What an audit of some members found. */
 export interface Audit {
-  /** Which moment of the demo. */
+  /** The stage in which the audit ran. */
   readonly stage: string;
   readonly members: number;
   /** Entries that each of them must see, by table. */
   readonly entries: Readonly<Record<TableName, number>>;
-  /** Hash of each table as the ledger has it. */
+  /** Expected hash of each table. */
   readonly hashes: Readonly<Record<TableName, string>>;
-  /** Entries times members held against the ledger. */
+  /** Entries checked against the ledger, summed over members. */
   readonly compared: number;
-  /** Acknowledged writes, times members, that are missing or differ. */
+  /** Acknowledged writes that are missing or differ, summed over members. */
   readonly lost: number;
-  /** Entries, times members, that must not be there. */
+  /** Unexpected entries, summed over members. */
   readonly ghosts: number;
-  /** Tables, times members, whose hash is another than the ledger's. */
+  /** Tables whose hash differs from the ledger's, summed over members. */
   readonly otherHashes: number;
-  /** Up to three of them, in words. */
+  /** Descriptions of up to three mismatches. */
   readonly examples: readonly string[];
 }
 
@@ -38,7 +38,7 @@ export class Ledger {
   };
   readonly #hashes = new Map<TableName, string>();
 
-  /** Takes down what a member has written, in order. */
+  /** Records a member's writes, in order. */
   record(owner: string, written: readonly Written[]): void {
     for (const { table, key, digest } of written) {
       this.#hashes.delete(table);
@@ -47,7 +47,7 @@ export class Ledger {
     }
   }
 
-  /** From now on nothing that this member has written may be seen. */
+  /** Removes a member's entries from the expected state. */
   forget(owner: string): void {
     this.#hashes.clear();
     for (const table of TABLES) {
@@ -62,7 +62,7 @@ export class Ledger {
     return this.#tables[table].size;
   }
 
-  /** Hash that each member must come to. */
+  /** The expected hash of a table. */
   hashOf(table: TableName): string {
     const known = this.#hashes.get(table);
     if (known !== undefined) return known;
@@ -71,7 +71,7 @@ export class Ledger {
     return hash;
   }
 
-  /** Holds what members see against what must be there, entry by entry. */
+  /** Compares each member's tables with the ledger, entry by entry. */
   audit(stage: string, dumps: ReadonlyMap<string, Dump>): Audit {
     const found = { compared: 0, lost: 0, ghosts: 0, otherHashes: 0 };
     const examples: string[] = [];

@@ -8,21 +8,21 @@ import { summarize } from './screen/summary.ts';
 import type { View } from './screen/view.ts';
 import { LiveView, plainView, silentView } from './screen/view.ts';
 
-/*
- * The demo: five processes, one encrypted cluster, and everything that happens to a cluster in a bad
- * week, in half a minute. Every claim is an expectation with a deadline; the first that does not hold
- * ends the demo with exit code 1. Whatever happens, no process is left behind.
+/**
+ * The demo: five processes form an encrypted cluster and go through a key rotation, a crash, a restart and a leave in
+ * about half a minute. Every claim is an expectation with a deadline, and the first failure exits with code 1. Child
+ * processes are always cleaned up.
  */
 
 const HELP = `Usage: npm run demo [-- --json]
 
-Starts five members as five processes on loopback, encrypted. They publish their endpoint records and
-a real data set, rotate the key under writes, lose one member to SIGKILL, get it back, and let one leave.
+Starts an encrypted cluster of five processes on loopback. The members publish their endpoints and a
+real data set, and rotate the key while writing. Then one is killed and restarted, and another leaves.
 
-  --json   print nothing but one line of JSON with the figures
-  --help   print this
+  --json   print only the results, as one line of JSON
+  --help   show this help
 
-Exit code 0 when all expectations hold, 1 when one does not, 2 when the options are wrong.
+Exit code: 0 if all checks pass, 1 if one fails, 2 for invalid options.
 `;
 
 const SIGNAL_EXIT_CODES = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 } as const;
@@ -61,20 +61,21 @@ function viewFor(json: boolean, orchestra: Orchestra, paint: Paint): View {
     : plainView(process.stdout, paint);
 }
 
-/** Undefined when the options are wrong, which has been said then. */
+/** Parses the options. If they are invalid, prints the error and returns undefined. */
 function readOptions() {
   try {
     const { values } = parseArgs({
       options: {
         json: { type: 'boolean', default: false },
         help: { type: 'boolean', default: false },
-        // For the test of failing; not in the help.
+        // Lets tests force a failure. Not listed in the help.
         'deadline-ms': { type: 'string' },
       },
     });
     const given = values['deadline-ms'];
     const deadlineMs = given === undefined ? undefined : Number(given);
-    if (deadlineMs !== undefined && !(deadlineMs > 0)) throw new Error('--deadline-ms is no time');
+    if (deadlineMs !== undefined && !(deadlineMs > 0))
+      throw new Error('--deadline-ms must be a positive number');
     return { json: values.json, help: values.help, deadlineMs };
   } catch (error) {
     process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n\n${HELP}`);

@@ -8,11 +8,9 @@ import type { Audit, Ledger } from './ledger.ts';
 import type { MemberProcess } from './processes/member-process.ts';
 import type { Orchestra } from './processes/orchestra.ts';
 
-/*
- * What the stages of the demo have in common: what they work with, and the steps that several take.
- */
+/** State and steps shared by the stages of the demo. */
 
-/** What the stages work with. */
+/** The state passed to each stage. */
 export interface Scene {
   readonly orchestra: Orchestra;
   readonly ledger: Ledger;
@@ -40,7 +38,7 @@ export async function close(member: MemberProcess): Promise<void> {
   if (code !== 0) throw new Error(`${member.name} ended with ${signal ?? `code ${code}`}`);
 }
 
-/** Has a member publish, and takes down what it wrote. */
+/** Tells a member to publish, and records its writes in the ledger. */
 export async function publish(
   scene: Scene,
   member: MemberProcess,
@@ -49,7 +47,7 @@ export async function publish(
   scene.ledger.record(member.name, await member.ask(what, null));
 }
 
-/** Waits until each writer has written some more, so that writes fall into every step. */
+/** Waits until each writer has written some more, so that every rotation step overlaps with writes. */
 export async function writesGoOn(
   { orchestra, expectations }: Scene,
   writers: readonly string[],
@@ -71,7 +69,7 @@ export async function writesGoOn(
   });
 }
 
-/** Waits until every live member holds what was written; says which entries differ if it does not come. */
+/** Waits until every live member matches the ledger. On timeout, reports which entries differ. */
 export async function agree(
   scene: Scene,
   o: { readonly name: string; readonly deadlineMs: number; readonly since?: number },
@@ -81,7 +79,7 @@ export async function agree(
     return await expectations.until({ ...o, check: holdsLedger(orchestra, ledger) });
   } catch (error) {
     if (!(error instanceof ExpectationFailed) || error.expectation !== o.name) throw error;
-    // A member that hangs must not hold up the failure that it has caused.
+    // A hung member must not delay the failure report.
     const found = await Promise.race([audit(scene, 'failed'), delay(AUDIT_LIMIT_MS, null)]);
     const seen = [error.seen, ...(found?.examples ?? [])].join('; ');
     throw new ExpectationFailed(o.name, seen, error.waitedMs);
@@ -91,9 +89,9 @@ export async function agree(
 /** Compares every entry of every live member with what was written. */
 export async function compare(scene: Scene, stage: string): Promise<void> {
   const { lost, ghosts, otherHashes, compared, examples } = await audit(scene, stage);
-  scene.expectations.verify(`${compared} entries compared, none lost, none too many`, () => {
+  scene.expectations.verify(`${compared} entries compared, none lost, none unexpected`, () => {
     if (lost + ghosts + otherHashes === 0) return null;
-    const counts = `${lost} lost, ${ghosts} too many, ${otherHashes} tables with another hash`;
+    const counts = `${lost} lost, ${ghosts} unexpected, ${otherHashes} tables with the wrong hash`;
     return [counts, ...examples].join('; ');
   });
 }
@@ -104,7 +102,7 @@ async function audit({ orchestra, ledger, measured }: Scene, stage: string): Pro
   return found;
 }
 
-/** The key that the first live member seals with, as members show it. */
+/** The fingerprint of the first live member's primary key. */
 export function fingerprintOf({ orchestra }: Scene): string {
   const keys = orchestra.live()[0]?.latest?.keys ?? [];
   return keys.find((key) => key.isPrimary)?.fingerprint ?? 'none';

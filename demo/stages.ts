@@ -15,22 +15,22 @@ import { seconds } from './screen/frame.ts';
 import type { Scene } from './scene.ts';
 import { agree, close, compare, fingerprintOf, publish, start, writesGoOn } from './scene.ts';
 
-/*
- * What happens in the demo, stage by stage. A stage acts, waits for what must follow, and ends with a
- * comparison of every entry on every live member with what was written.
+/**
+ * The stages of the demo. Each acts and waits for the expected result. Most then compare every entry on every live
+ * member with the ledger.
  */
 
 /** One part of the demo. */
 export interface Stage {
   readonly title: string;
-  /** @returns what came of it, for the reader */
+  /** @returns a one-line outcome to display */
   readonly run: (scene: Scene) => Promise<string>;
 }
 
 const NAMES = ['m1', 'm2', 'm3', 'm4', 'm5'] as const;
 const SEED = 'm1';
 const PUBLISHER = 'm2';
-/** One of them is the one that is killed, so that it leaves more behind than its endpoint record. */
+/** Includes the victim, so that it owns more than its endpoint record when it is killed. */
 const WRITERS = ['m3', 'm4'] as const;
 const VICTIM = 'm4';
 const LEAVER = 'm5';
@@ -38,13 +38,13 @@ const LEAVER = 'm5';
 /** The demo, in order. */
 export const STAGES: readonly Stage[] = [
   { title: `start ${NAMES.length} processes and form one encrypted cluster`, run: form },
-  { title: 'each publishes its own endpoint record', run: publishEndpoints },
+  { title: 'each member publishes its endpoint record', run: publishEndpoints },
   { title: `${PUBLISHER} publishes a data set of media types`, run: publishDataset },
   { title: `rotate the key while ${WRITERS.join(' and ')} write`, run: rotateKey },
   { title: `kill ${VICTIM} with SIGKILL`, run: killOne },
-  { title: `start ${VICTIM} again`, run: restartOne },
+  { title: `restart ${VICTIM}`, run: restartOne },
   { title: `${LEAVER} leaves`, run: leaveOne },
-  { title: 'close the rest', run: closeAll },
+  { title: 'shut down the remaining members', run: closeAll },
 ];
 
 async function form(scene: Scene): Promise<string> {
@@ -60,7 +60,7 @@ async function form(scene: Scene): Promise<string> {
   );
   await expectations.within('four of them join the first', 60_000, Promise.all(joins));
   measured.times.formedMs = await expectations.until({
-    // What gossip leaves out, the next push/pull brings: its interval is 15 s.
+    // If gossip misses a member, the next push/pull (every 15 s) repairs that.
     name: 'every member sees five alive',
     deadlineMs: 60_000,
     since: joinedAt,
@@ -73,12 +73,12 @@ async function form(scene: Scene): Promise<string> {
     check: seesPeers(orchestra, NAMES.length),
   });
   await expectations.until({
-    name: 'every member hears the four others under the one key',
+    name: 'every member sees the other four using the same key',
     deadlineMs: 60_000,
     check: hearsUnder(orchestra, fingerprintOf(scene)),
   });
   const processes = orchestra.all().map(({ name, pid }) => `${name} ${pid}`);
-  return `all see five alive after ${secondsOf(measured.times.formedMs)}; processes ${processes.join(', ')}`;
+  return `cluster formed in ${secondsOf(measured.times.formedMs)}; pids ${processes.join(', ')}`;
 }
 
 async function publishEndpoints(scene: Scene): Promise<string> {
@@ -86,12 +86,12 @@ async function publishEndpoints(scene: Scene): Promise<string> {
   const since = performance.now();
   await Promise.all(orchestra.live().map((member) => publish(scene, member, 'publishEndpoint')));
   measured.times.endpointsConvergedMs = await agree(scene, {
-    name: 'every member holds the five endpoint records',
+    name: 'every member has all five endpoint records',
     deadlineMs: 60_000,
     since,
   });
-  scene.expectations.verify('the endpoint records are true', tellsTruth(orchestra));
-  return `all hold the five records after ${secondsOf(measured.times.endpointsConvergedMs)}`;
+  scene.expectations.verify('the endpoint records are correct', tellsTruth(orchestra));
+  return `every member has all five records after ${secondsOf(measured.times.endpointsConvergedMs)}`;
 }
 
 async function publishDataset(scene: Scene): Promise<string> {
@@ -100,7 +100,7 @@ async function publishDataset(scene: Scene): Promise<string> {
   const published = publish(scene, orchestra.member(PUBLISHER), 'publishDataset');
   await expectations.within('the data set is written', 60_000, published);
   measured.times.datasetConvergedMs = await agree(scene, {
-    name: `every member holds the data set of ${ledger.sizeOf('dataset')} records`,
+    name: `every member has the data set of ${ledger.sizeOf('dataset')} records`,
     deadlineMs: 210_000,
     since,
   });
@@ -110,33 +110,33 @@ async function publishDataset(scene: Scene): Promise<string> {
   });
   await compare(scene, 'published');
   const records = `${ledger.sizeOf('dataset')} records`;
-  return `all hold the ${records} after ${secondsOf(measured.times.datasetConvergedMs)}`;
+  return `every member has all ${records} after ${secondsOf(measured.times.datasetConvergedMs)}`;
 }
 
 async function rotateKey(scene: Scene): Promise<string> {
   const { orchestra, expectations, measured } = scene;
   const writers = WRITERS.map((name) => orchestra.member(name));
   await Promise.all(writers.map((writer) => writer.ask('startWrites', null)));
-  await writesGoOn(scene, WRITERS, 'both write before the rotation');
+  await writesGoOn(scene, WRITERS, 'writes are running before the rotation');
   const next = new Uint8Array(randomBytes(32));
   const old = fingerprintOf(scene);
   const since = performance.now();
   await orchestra.askAll('key', { step: 'add', key: next });
   await expectations.until({
-    name: 'every member has the new key beside the old',
+    name: 'every member has both the old and the new key',
     deadlineMs: 60_000,
     check: everyone(orchestra, ({ keys }) =>
       keys.length === 2 ? null : `has ${keys.length} keys`,
     ),
   });
-  await writesGoOn(scene, WRITERS, 'both write on with both keys');
+  await writesGoOn(scene, WRITERS, 'writes continue with both keys installed');
   await orchestra.askAll('key', { step: 'use', key: next });
   await orchestra.refresh();
   const fresh = fingerprintOf(scene);
-  expectations.verify('every member seals with the new key', holdsKeys(orchestra, [fresh, old]));
-  await writesGoOn(scene, WRITERS, 'both write on under the new key');
+  expectations.verify('every member encrypts with the new key', holdsKeys(orchestra, [fresh, old]));
+  await writesGoOn(scene, WRITERS, 'writes continue with the new key');
   await expectations.until({
-    name: 'nobody is heard under the old key any more',
+    name: 'no member uses the old key any more',
     deadlineMs: 60_000,
     check: hearsUnder(orchestra, fresh),
   });
@@ -148,20 +148,20 @@ async function rotateKey(scene: Scene): Promise<string> {
     since,
     check: holdsKeys(orchestra, [fresh]),
   });
-  await writesGoOn(scene, WRITERS, 'both write on without the old key');
+  await writesGoOn(scene, WRITERS, 'writes continue without the old key');
   for (const writer of writers) {
     const written = await writer.ask('stopWrites', null);
     scene.ledger.record(writer.name, written);
     measured.writesUnderRotation += written.length;
   }
   await agree(scene, {
-    name: `every member holds what ${measured.writesUnderRotation} writes under rotation came to`,
+    name: `every member has the result of ${measured.writesUnderRotation} writes made during the rotation`,
     deadlineMs: 60_000,
   });
-  expectations.verify('nobody was taken for failed', onlyFailed(orchestra, []));
+  expectations.verify('no member was declared failed', onlyFailed(orchestra, []));
   await compare(scene, 'rotated');
-  const writes = `${measured.writesUnderRotation} writes meanwhile`;
-  return `the old key is gone everywhere after ${secondsOf(measured.times.rotationMs)}; ${writes}, none lost`;
+  const writes = `${measured.writesUnderRotation} concurrent writes`;
+  return `key rotated on every member in ${secondsOf(measured.times.rotationMs)}; ${writes}, none lost`;
 }
 
 async function killOne(scene: Scene): Promise<string> {
@@ -187,9 +187,9 @@ async function killOne(scene: Scene): Promise<string> {
     deadlineMs: 60_000,
     since: killedAt,
   });
-  expectations.verify(`nobody else was taken for failed`, onlyFailed(orchestra, [VICTIM]));
+  expectations.verify('no other member was declared failed', onlyFailed(orchestra, [VICTIM]));
   await compare(scene, 'killed');
-  return `the other four know after ${secondsOf(measured.times.detectedMs)}, and its entries are gone`;
+  return `the other four detected the failure in ${secondsOf(measured.times.detectedMs)} and dropped its entries`;
 }
 
 async function restartOne(scene: Scene): Promise<string> {
@@ -198,7 +198,7 @@ async function restartOne(scene: Scene): Promise<string> {
   const targets = orchestra.live().map((member) => `127.0.0.1:${member.port}`);
   const since = performance.now();
   const member = orchestra.launch(VICTIM);
-  // The port may have been given to somebody else meanwhile; then any other does.
+  // Another process may have taken the port. Fall back to any free one.
   const started = start(scene, member, port).catch(() => start(scene, member, 0));
   await expectations.within(`${VICTIM} listens again`, 60_000, started);
   const joined = member.ask('join', { targets });
@@ -213,20 +213,20 @@ async function restartOne(scene: Scene): Promise<string> {
   await expectations.within(`${VICTIM} joins the network again`, 60_000, entered);
   await publish(scene, member, 'publishEndpoint');
   await expectations.until({
-    name: `every member holds the record of the new ${VICTIM}, none the old one`,
+    name: `every member has the new endpoint record of ${VICTIM}`,
     deadlineMs: 60_000,
     since,
     check: holdsPidOf(orchestra, VICTIM),
   });
   measured.times.returnedMs = await agree(scene, {
-    name: `all five agree again, ${VICTIM} on every entry`,
+    name: `all five members, including ${VICTIM}, agree on every entry`,
     deadlineMs: 110_000,
     since,
   });
-  expectations.verify('the endpoint records are true again', tellsTruth(orchestra));
+  expectations.verify('the endpoint records are correct again', tellsTruth(orchestra));
   expectations.verify('the new key is the only one', holdsKeys(orchestra, [fingerprintOf(scene)]));
   await compare(scene, 'returned');
-  return `all five agree again after ${secondsOf(measured.times.returnedMs)}`;
+  return `all five members are in sync again after ${secondsOf(measured.times.returnedMs)}`;
 }
 
 async function leaveOne(scene: Scene): Promise<string> {
@@ -235,13 +235,17 @@ async function leaveOne(scene: Scene): Promise<string> {
   const since = performance.now();
   leaver.state = 'leaving';
   ledger.forget(LEAVER);
-  await expectations.within(`${LEAVER} says good-bye`, 60_000, leaver.ask('leave', null));
+  await expectations.within(
+    `${LEAVER} announces that it is leaving`,
+    60_000,
+    leaver.ask('leave', null),
+  );
   await expectations.until({
     name: `the other four know that ${LEAVER} has left`,
     deadlineMs: 60_000,
     since,
     check: everyone(orchestra, (_snapshot, name) =>
-      orchestra.firstSightings('leave', LEAVER, since).has(name) ? null : 'has not heard it',
+      orchestra.firstSightings('leave', LEAVER, since).has(name) ? null : 'has not seen the leave',
     ),
   });
   measured.times.leftMs = await agree(scene, {
@@ -249,23 +253,23 @@ async function leaveOne(scene: Scene): Promise<string> {
     deadlineMs: 60_000,
     since,
   });
-  await expectations.within(`the process of ${LEAVER} ends by itself`, 60_000, close(leaver));
+  await expectations.within(`the process of ${LEAVER} exits on its own`, 60_000, close(leaver));
   leaver.state = 'left';
   await expectations.until({
     name: 'every member sees four alive',
     deadlineMs: 60_000,
     check: seesAlive(orchestra, NAMES.length - 1),
   });
-  expectations.verify(`only ${VICTIM} was ever taken for failed`, onlyFailed(orchestra, [VICTIM]));
+  expectations.verify(`only ${VICTIM} was ever declared failed`, onlyFailed(orchestra, [VICTIM]));
   await compare(scene, 'left');
-  return `the other four know after ${secondsOf(measured.times.leftMs)}, and its entries are gone`;
+  return `the other four saw it leave and dropped its entries in ${secondsOf(measured.times.leftMs)}`;
 }
 
 async function closeAll(scene: Scene): Promise<string> {
   const { orchestra, expectations } = scene;
   const closed = Promise.all(orchestra.live().map((member) => close(member)));
-  await expectations.within('the other processes end by themselves', 60_000, closed);
-  return 'every process ended by itself';
+  await expectations.within('the other processes exit on their own', 60_000, closed);
+  return 'every process exited cleanly';
 }
 
 function secondsOf(ms: number | null): string {

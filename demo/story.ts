@@ -9,14 +9,14 @@ import type { Scene } from './scene.ts';
 import { STAGES } from './stages.ts';
 import type { View } from './screen/view.ts';
 
-/** The demo is over by then, or it has failed. It takes half a minute, and longer on a busy machine. */
+/** Time limit for the whole demo. It takes half a minute, and longer on a busy machine. */
 const TOTAL_LIMIT_MS = 300_000;
 
 /**
- * Tells the whole story: all stages up to the first expectation that does not hold.
+ * Runs all stages, stopping at the first failed expectation.
  *
- * @param deadlineMs - takes the place of every deadline; undefined for those of the stages
- * @returns the figures, those of a failure too
+ * @param deadlineMs - overrides every deadline; undefined keeps those of the stages
+ * @returns the results, even after a failure
  */
 export async function tell(
   orchestra: Orchestra,
@@ -42,7 +42,7 @@ export async function tell(
   const scene: Scene = { orchestra, ledger: new Ledger(), expectations, measured, key };
   const limit = setTimeout(() => {
     const name = 'the demo ends within 5 minutes';
-    orchestra.break(new ExpectationFailed(name, 'it goes on', TOTAL_LIMIT_MS));
+    orchestra.break(new ExpectationFailed(name, 'it is still running', TOTAL_LIMIT_MS));
   }, TOTAL_LIMIT_MS);
   let failed: Figures['failed'] | null = null;
   try {
@@ -63,12 +63,12 @@ async function runStages(scene: Scene, view: View): Promise<void> {
   }
 }
 
-/** A call that a member refuses is a failure like an expectation that does not hold. */
+/** Reports a failed call to a member in the same form as a failed expectation. */
 function failureOf(error: unknown): NonNullable<Figures['failed']> {
   if (error instanceof ExpectationFailed) {
     const { expectation, seen, waitedMs } = error;
     return { expectation, seen, waitedMs: Math.round(waitedMs) };
   }
   const seen = error instanceof Error ? error.message : String(error);
-  return { expectation: 'members do what they are asked', seen, waitedMs: 0 };
+  return { expectation: 'calls to members succeed', seen, waitedMs: 0 };
 }

@@ -8,22 +8,22 @@ import { Progress, reportLines, summaryLine } from './show.ts';
 import type { FuzzTarget } from './target.ts';
 import { allTargets } from './targets.ts';
 
-/*
- * Changed encodings against every decoder that reads what a peer sent. An input that fails is named by
- * target, seed and number, and can be replayed alone.
+/**
+ * Feeds mutated messages to every decoder of peer input. Target, seed and index identify a failing input, so it can be
+ * replayed alone.
  */
 
 const HELP = `Usage: npm run fuzz -- [options]
 
   --count N      inputs for each target (default 100000)
-  --seed N       other inputs (default 1); the same number gives the same inputs
-  --target NAME  only targets whose name contains this; may be given more than once
-  --at I         begin with input number I; with --count 1 a replay of one input
+  --seed N       random seed (default 1); the same seed gives the same inputs
+  --target NAME  run only targets whose name contains NAME; repeatable
+  --at I         start at input number I; add --count 1 to replay that input
   --list         print the names of the targets
   --json         print one line of JSON instead of text
-  --help         print this
+  --help         show this help
 
-Exit code 0 when every target passes, 1 when one does not, 2 when the options are wrong.
+Exit code: 0 if all targets pass, 1 if one fails, 2 for invalid options.
 `;
 
 interface Settings {
@@ -35,13 +35,13 @@ interface Settings {
   readonly isList: boolean;
 }
 
-/** Time of the processor that this process has used: that of a shared machine says nothing of a decoder. */
+/** CPU time of this process. Wall time is unreliable on a shared machine. */
 function processorMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1_000;
 }
 
-/** Undefined when there is nothing to run, which has been said then. */
+/** Parses the options. Returns undefined after printing the help or an error. */
 function readSettings(): Settings | undefined {
   try {
     const { values } = parseArgs({
@@ -63,7 +63,7 @@ function readSettings(): Settings | undefined {
     const targets = allTargets().filter(
       ({ name }) => wanted.length === 0 || wanted.some((word) => name.includes(word)),
     );
-    if (targets.length === 0) throw new Error(`no target is called ${wanted.join(' or ')}`);
+    if (targets.length === 0) throw new Error(`no target matches ${wanted.join(' or ')}`);
     return {
       count: integerOf('--count', values.count, 1, 2 ** 21),
       seed: integerOf('--seed', values.seed, 0, 2 ** 20 - 1),
@@ -82,10 +82,10 @@ function readSettings(): Settings | undefined {
 function integerOf(option: string, text: string, min: number, max: number): number {
   const value = Number(text);
   if (Number.isInteger(value) && value >= min && value <= max) return value;
-  throw new Error(`${option} must be an integer of ${min} to ${max}`);
+  throw new Error(`${option} must be an integer from ${min} to ${max}`);
 }
 
-/** The engine's own collector, which it shows only when asked to. */
+/** Exposes V8's garbage collector. */
 function garbageCollector(): () => void {
   setFlagsFromString('--expose-gc');
   return runInNewContext('gc') as () => void;
@@ -96,7 +96,7 @@ async function run(settings: Settings): Promise<void> {
   const progress = new Progress(process.stderr, targets.length * count);
   const reports: FuzzReport[] = [];
   const collect = garbageCollector();
-  // Most of a refusal's price is its stack trace; the replay of a single input shows it.
+  // Stack traces dominate the cost of rejecting an input, so capture them only when replaying one.
   if (count > 1) Error.stackTraceLimit = 0;
   for (const [at, target] of targets.entries()) {
     const report = await runTarget(target, {

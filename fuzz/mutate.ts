@@ -1,15 +1,14 @@
 import { randomBelow, SeededRandom } from '../src/runtime/index.ts';
 
-/*
- * Inputs that are nearly right. Each is made from one valid encoding by up to eight changes, and its
- * generator from the run's seed, the target's name and the input's number alone: every input can be made
- * again without those before it.
+/**
+ * Generates almost-valid inputs by applying up to eight mutations to a valid encoding. An input depends only on the
+ * run's seed, the target's name and its index, so it can be reproduced without the inputs before it.
  */
 
-/** Most changes that one input gets. */
+/** Maximum mutations per input. */
 const MAX_CHANGES = 8;
 
-/** Values that stand at an edge of some format: lengths, marks, tags and message types. */
+/** Boundary values of the formats: lengths, markers, tags and message types. */
 const EDGES: readonly number[] = [
   ...Array.from({ length: 17 }, (_, type) => type),
   ...[0x1a, 0x22, 0x2a, 0x32, 0x3a, 0x42, 0x4a, 0x7f, 0x80, 0x8f, 0xa0, 0xc0, 0xc4, 0xd9, 0xda],
@@ -22,7 +21,7 @@ const CLAIMS: readonly number[] = [
   ...[0x100_0000, 0x7fff_ffff, 0x8000_0000, 0xffff_ffff],
 ];
 
-/** A stable number for a text. */
+/** FNV-1a hash of a string. */
 function hashOf(text: string): number {
   let hash = 0x811c9dc5;
   for (let i = 0; i < text.length; i += 1) {
@@ -36,14 +35,14 @@ export class Mutator {
   readonly #seeds: readonly Uint8Array[];
   readonly #maxBytes: number;
   readonly #base: number;
-  /** The input in the making; twice as long as an input may be, so that a change needs no check. */
+  /** Work buffer. It is twice the maximum input size, so mutations need no bounds checks. */
   readonly #scratch: Uint8Array;
   #random = new SeededRandom(0);
   #length = 0;
 
   /**
-   * @param o.name - the target's, so that targets with equal seeds get different inputs
-   * @param o.seed - of the run, an integer of 0 to 2^20 - 1
+   * @param o.name - the target's name, so that targets with equal seeds get different inputs
+   * @param o.seed - the run's seed, an integer from 0 to 2^20 - 1
    */
   constructor(o: {
     readonly name: string;
@@ -63,7 +62,7 @@ export class Mutator {
     const origin = this.#seeds[this.#below(this.#seeds.length)] as Uint8Array;
     this.#length = Math.min(origin.length, this.#maxBytes);
     this.#scratch.set(origin.subarray(0, this.#length));
-    // Few changes reach deep into a format, many are for its outer layers; some inputs stay as they are.
+    // Light mutation reaches deep into a format, heavy mutation tests its outer layers. Some inputs stay unchanged.
     for (let left = this.#below(this.#below(MAX_CHANGES) + 2); left > 0; left -= 1) {
       this.#change();
       this.#length = Math.min(this.#length, this.#maxBytes);
@@ -125,7 +124,7 @@ export class Mutator {
     this.#length += count;
   }
 
-  /** The beginning of this and the end of another. */
+  /** Replaces the tail with the tail of a random seed. */
   #splice(at: number): void {
     const other = this.#seeds[this.#below(this.#seeds.length)] as Uint8Array;
     const tail = other.subarray(this.#below(other.length + 1), this.#maxBytes);
@@ -141,7 +140,7 @@ export class Mutator {
     this.#scratch.set(piece, at);
   }
 
-  /** A piece several times: fields and parts that stand there once too often. */
+  /** Repeats a slice, to produce duplicate fields and parts. */
   #repeat(at: number): void {
     const bytes = Math.min(this.#below(64) + 1, this.#length - at);
     const wanted = this.#below(8) === 0 ? this.#below(512) : this.#below(4) + 1;
@@ -159,7 +158,7 @@ export class Mutator {
     this.#length -= bytes;
   }
 
-  /** A varint of a large claim, over what stood there or before it; it may be longer than is sane. */
+  /** Writes or inserts a large varint, sometimes an overlong one. */
   #claimVarint(at: number): void {
     const claim = CLAIMS[this.#below(CLAIMS.length)] as number;
     const bytes: number[] = [];
@@ -175,7 +174,7 @@ export class Mutator {
     this.#length = Math.max(this.#length, at + bytes.length);
   }
 
-  /** Two or four bytes, big-endian, of a large claim. */
+  /** Writes a large big-endian number of two or four bytes. */
   #claimFixed(at: number): void {
     const claim = CLAIMS[this.#below(CLAIMS.length)] as number;
     const width = this.#below(2) === 0 ? 2 : 4;
@@ -183,7 +182,7 @@ export class Mutator {
     this.#length = Math.max(this.#length, at + width);
   }
 
-  /** Makes room for some bytes; what does not fit any more falls off the end. */
+  /** Opens a gap. Bytes pushed past the size limit are dropped. */
   #open(at: number, bytes: number): void {
     const kept = Math.min(this.#length, this.#maxBytes - bytes);
     if (kept > at) this.#scratch.copyWithin(at + bytes, at, kept);

@@ -7,19 +7,19 @@ import { sizeOf } from './sizes.ts';
 import type { FuzzTarget } from './target.ts';
 import { DEFAULT_BOUND, DEFAULT_MAX_INPUT_BYTES } from './target.ts';
 
-/*
- * One target against many inputs. An input passes when the decoder
+/**
+ * Runs one target on many inputs. An input passes if the decoder:
  *
- *  - returns, or throws an error of this package;
- *  - holds afterwards no more than the target's bound, measured by sizes.ts;
- *  - allocates no more than 64 times that bound and a MiB on the way, by the engine's accounts;
- *  - needs no more than 10 ms of the processor. An input slower than that, or than all before it, is replayed five times
- *    and the least counts, since on a shared machine a step may be slow for reasons of its own.
+ * - returns, or throws one of this package's errors;
+ * - retains no more than the target's bound, as measured by sizes.ts;
+ * - allocates no more than 64 times that bound plus 1 MiB, according to V8;
+ * - uses no more than 10 ms of CPU. An input over that limit, or slower than all before it, is replayed five times. The
+ *   fastest time counts, because a shared machine adds noise.
  *
- * At the end nothing may be left behind: once collected, the heap is as before, give or take 16 MiB.
+ * After the run and a garbage collection, the heap may have grown by at most 16 MiB.
  */
 
-/** Milliseconds of the processor that one input may take. */
+/** CPU time limit per input. */
 export const STEP_LIMIT_MS = 10;
 
 const REPLAYS = 5;
@@ -35,7 +35,7 @@ const FAILURES_KEPT = 5;
  */
 const INPUTS_PER_COLLECTION = 32_768;
 
-/** What went wrong, and how to see it again. */
+/** A failure and the data to reproduce it. */
 export interface FuzzFailure {
   readonly why: 'untyped' | 'output' | 'allocation' | 'slow' | 'retained';
   /** Number of the input; null when no single input is to blame. */
@@ -45,7 +45,7 @@ export interface FuzzFailure {
   readonly hex: string;
 }
 
-/** What became of the inputs of one target. */
+/** The results for one target. */
 export interface FuzzReport {
   readonly target: string;
   readonly inputs: number;
@@ -60,11 +60,11 @@ export interface FuzzReport {
   readonly maxOutputBytes: number;
   /** Most bytes allocated during one input, collected or not. */
   readonly maxStepGrowthBytes: number;
-  /** Heap and array buffers after the run beyond those before it, both collected. */
+  /** Growth of the heap and array buffers over the run, measured after garbage collection. */
   readonly retainedBytes: number;
   readonly elapsedMs: number;
   readonly failed: number;
-  /** The first few. */
+  /** The first few failures. */
   readonly failures: readonly FuzzFailure[];
 }
 
@@ -74,11 +74,11 @@ export interface RunOptions {
   readonly seed: number;
   /** The first input's number. Default 0. */
   readonly from?: number;
-  /** Clock in milliseconds; one of the processor is right on a busy machine too. */
+  /** Clock in milliseconds. A CPU clock stays accurate on a busy machine. */
   readonly now: () => number;
-  /** Collects garbage, where the engine lets us; without it nothing is said about what is retained. */
+  /** Runs the garbage collector. Without it, retained memory is not measured. */
   readonly collect?: () => void;
-  /** Hears now and then how many inputs are done. */
+  /** Called periodically with the number of finished inputs. */
   readonly onProgress?: (done: number) => void;
 }
 
@@ -129,7 +129,12 @@ class Run {
 
   report(retainedBytes: number): FuzzReport {
     if (retainedBytes > RETAINED_LIMIT_BYTES && this.#target.prepare === undefined) {
-      this.#fail('retained', null, `${retainedBytes} bytes are left behind`, new Uint8Array(0));
+      this.#fail(
+        'retained',
+        null,
+        `${retainedBytes} bytes retained after the run`,
+        new Uint8Array(0),
+      );
     }
     const rejected = [...this.#rejected].sort(([a], [b]) => (a < b ? -1 : 1));
     return {
@@ -172,17 +177,22 @@ class Run {
     this.#maxOutputBytes = Math.max(this.#maxOutputBytes, size);
     this.#maxStepGrowthBytes = Math.max(this.#maxStepGrowthBytes, is.growth);
     if (size > limit) {
-      this.#fail('output', index, `${size} bytes of ${bytes.length}, at most ${limit}`, bytes);
+      this.#fail(
+        'output',
+        index,
+        `${size} bytes from ${bytes.length} bytes of input, limit ${limit}`,
+        bytes,
+      );
     }
     const transient = limit * TRANSIENT_FACTOR + TRANSIENT_BASE_BYTES;
     if (is.growth > transient) {
-      this.#fail('allocation', index, `${is.growth} bytes, at most ${transient}`, bytes);
+      this.#fail('allocation', index, `${is.growth} bytes, limit ${transient}`, bytes);
     }
   }
 
   #judgeTime(index: number, bytes: Uint8Array, firstMs: number): void {
     let stepMs = firstMs;
-    // Replaying changes what later inputs meet where they share state; there only the first counts.
+    // A replay would change the state that later inputs see, so stateful targets are timed only once.
     const isReplayable = this.#target.prepare === undefined;
     const replayAboveMs = Math.min(Math.max(this.#worstStepMs, FAST_ENOUGH_MS), STEP_LIMIT_MS);
     const isReplayed = isReplayable && stepMs > replayAboveMs;
@@ -191,14 +201,14 @@ class Run {
       try {
         this.#target.run(bytes.slice());
       } catch {
-        // Judged the first time.
+        // The first run already checked the error.
       }
       stepMs = Math.min(stepMs, this.#options.now() - startedAt);
     }
     if (firstMs > STEP_LIMIT_MS && stepMs <= STEP_LIMIT_MS) this.#slowOnce += 1;
     this.#worstStepMs = Math.max(this.#worstStepMs, stepMs);
     if (stepMs <= STEP_LIMIT_MS || !isReplayable) return;
-    this.#fail('slow', index, `${stepMs.toFixed(1)} ms, at most ${STEP_LIMIT_MS}`, bytes);
+    this.#fail('slow', index, `${stepMs.toFixed(1)} ms, limit ${STEP_LIMIT_MS}`, bytes);
   }
 
   #fail(why: FuzzFailure['why'], index: number | null, detail: string, bytes: Uint8Array): void {
@@ -209,7 +219,7 @@ class Run {
   }
 }
 
-/** The heap once garbage is gone; what native objects held is freed in a later turn of the loop. */
+/** Heap size after garbage collection. Collects twice, because native memory is freed in a later turn. */
 async function collected(collect = (): void => undefined): Promise<number> {
   collect();
   await nextTurn();

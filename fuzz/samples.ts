@@ -6,17 +6,14 @@ import type {
   TableEvent,
 } from '../src/codec/index.ts';
 
-/*
- * Values to begin with: of each kind of message an ordinary one, one with every field at an edge, and
- * one that is nearly empty.
- */
+/** Seed values for each kind of message: a typical one, one with boundary values, and a nearly empty one. */
 
 /** UTF-8 bytes of a text. */
 export function utf8(text: string): Uint8Array {
   return new TextEncoder().encode(text);
 }
 
-/** All pieces in one array. */
+/** Concatenates byte arrays. */
 export function joined(pieces: Iterable<Uint8Array>): Uint8Array {
   return new Uint8Array(Buffer.concat([...pieces]));
 }
@@ -45,7 +42,7 @@ const edge = {
   startId: NONE,
 };
 
-/** Messages of packets, every kind. */
+/** Every kind of packet message. */
 export const PACKET_MESSAGES: readonly PacketMessage[] = [
   { type: 'ping', seq: 1, node: 'n1', ...from },
   { type: 'ping', seq: UINT32_MAX, node: '', ...fromNobody },
@@ -73,7 +70,7 @@ export const PUSH_PULL_NODES: readonly PushPullNode[] = [
   { name: 'n4', address: V4, incarnation: 2, state: 'left', ...edge, metadata: NONE },
 ];
 
-/** Messages of streams, every kind. */
+/** Every kind of stream message. */
 export const STREAM_MESSAGES: readonly StreamMessage[] = [
   { type: 'pushPull', join: true, nodes: PUSH_PULL_NODES, userState: utf8('state of the user') },
   { type: 'pushPull', join: false, nodes: [], userState: NONE },

@@ -2,7 +2,7 @@ import type { FuzzReport } from './run-target.ts';
 
 const SHOW_EVERY_MS = 1000;
 
-/** How far the run is and how long it will take, on a line of its own or, in a log, now and then. */
+/** Shows progress and remaining time: on one updating line in a terminal, or periodically in a log. */
 export class Progress {
   readonly #out: NodeJS.WriteStream;
   readonly #total: number;
@@ -27,14 +27,14 @@ export class Progress {
     this.#isShown = this.#out.isTTY;
   }
 
-  /** Makes room for other output. */
+  /** Clears the progress line. */
   clear(): void {
     if (this.#isShown) this.#out.write('\r\x1b[K');
     this.#isShown = false;
   }
 }
 
-/** What became of one target, in lines. */
+/** Formats the results for one target. */
 export function reportLines(report: FuzzReport, seed: number): string {
   const { target, inputs, accepted, rejected, worstStepMs, slowOnce } = report;
   const reasons = Object.entries(rejected).map(([code, count]) => `${code} ${count}`);
@@ -44,7 +44,7 @@ export function reportLines(report: FuzzReport, seed: number): string {
     `  refused: ${reasons.length === 0 ? 'none' : reasons.join(', ')}`,
     `  worst step ${worstStepMs.toFixed(2)} ms (${slowOnce} were slow once), ` +
       `largest output ${kib(report.maxOutputBytes)}, ` +
-      `peak growth of a step ${kib(report.maxStepGrowthBytes)}, left ${kib(report.retainedBytes)}`,
+      `peak growth of a step ${kib(report.maxStepGrowthBytes)}, retained ${kib(report.retainedBytes)}`,
     ...report.failures.flatMap(({ why, index, detail, hex }) => [
       `  ${why}: ${detail}`,
       `    ${hex}`,

@@ -1,13 +1,12 @@
-/*
- * What a decoded value keeps alive, counted by a plain rule and not by the engine's accounts, so that a
- * bound means the same on every machine: bytes as they are, text two bytes a character, 16 bytes for each
- * object and array and 8 for each field.
+/**
+ * Estimates the memory that a decoded value retains. A fixed rule makes the bounds the same on every machine: byte
+ * arrays count their length, strings 2 bytes per character, objects and arrays 16 bytes, and fields 8.
  */
 
 const OBJECT_BYTES = 16;
 const FIELD_BYTES = 8;
 
-/** Bytes that a value keeps, by the rule above; values that hold themselves are not for it. */
+/** Estimated size in bytes. The value must not be cyclic. */
 export function sizeOf(value: unknown): number {
   if (typeof value === 'string') return value.length * 2;
   if (typeof value !== 'object' || value === null) return FIELD_BYTES;

@@ -1,4 +1,4 @@
-/** How much a decoder may hold of what it read: `perByte * input + base` bytes. */
+/** Limit on the memory that a decoder retains: `perByte * input + base` bytes. */
 export interface OutputBound {
   readonly perByte: number;
   readonly base: number;
@@ -7,18 +7,18 @@ export interface OutputBound {
 /**
  * One decoder under test.
  *
- * A new one is a few lines in `targets.ts`: a name, some valid encodings to begin with, and a function
- * that reads bytes as the decoder's caller would.
+ * To add one, give `targets.ts` a name, some valid encodings, and a function that calls the decoder as
+ * production code does.
  */
 export interface FuzzTarget {
-  /** What is read, in words; also its name on the command line. */
+  /** Describes the input, and names the target on the command line. */
   readonly name: string;
-  /** Valid encodings, from which the inputs are made. At least one of each kind that is told apart. */
+  /** Valid encodings to mutate. Include at least one of each kind that the decoder distinguishes. */
   readonly seeds: readonly Uint8Array[];
   /**
    * Reads one input.
    *
-   * @returns all that the decoder holds afterwards; it is measured
+   * @returns everything the decoder retains, so that its size can be measured
    * @throws GossipError to refuse the input; anything else is a failure
    */
   run(bytes: Uint8Array): unknown;
@@ -30,16 +30,16 @@ export interface FuzzTarget {
    * @defaultValue 4096
    */
   readonly maxInputBytes?: number;
-  /** Sets up what the inputs of one run share; a target with it depends on the order of the inputs. */
+  /** Sets up state shared by a run's inputs. The results then depend on input order. */
   readonly prepare?: () => Promise<void>;
   /** Runs after every 16th input, outside of what is measured. */
   readonly rest?: () => void;
-  /** Ends what `prepare` began. */
+  /** Cleans up after `prepare`. */
   readonly finish?: () => Promise<void>;
 }
 
 /** Fits decoders that copy what they read, into records of a few fields. */
 export const DEFAULT_BOUND: OutputBound = { perByte: 40, base: 1024 };
 
-/** Of {@link FuzzTarget.maxInputBytes}. */
+/** Default for {@link FuzzTarget.maxInputBytes}. */
 export const DEFAULT_MAX_INPUT_BYTES = 4096;

@@ -10,8 +10,8 @@ import { tableTargets } from './targets/tables.ts';
 import type { FuzzTarget } from './target.ts';
 
 /**
- * Every decoder that reads what a peer sent, or a name server. A new one belongs here: `test/property/fuzz.test.ts` runs a
- * slice of each, `npm run fuzz` as many inputs as it is told.
+ * Every decoder of input from a peer or a server. Add new decoders here. `test/property/fuzz.test.ts` fuzzes each
+ * briefly, and `npm run fuzz` runs any number of inputs.
  */
 export function allTargets(): FuzzTarget[] {
   return [

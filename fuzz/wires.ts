@@ -4,7 +4,7 @@ import { SeededRandom } from '../src/runtime/index.ts';
 import { seededEntropy } from '../src/simulator/index.ts';
 import { utf8 } from './samples.ts';
 
-/** What a side of a wire is made of. */
+/** Codec settings for one end of a connection. */
 export interface WireSide {
   readonly wire?: WireName;
   readonly label?: string;
@@ -15,7 +15,7 @@ export interface WireSide {
   readonly entropy?: EntropySource;
 }
 
-/** A codec as one node of a ring has it, with entropy that repeats. */
+/** Creates a node's codec with deterministic entropy. */
 export function wireOf(side: WireSide = {}): Wire {
   const { wire = 'protobuf', label = '', keys = [], compression = true } = side;
   const bytes = keys.map((key) => new Uint8Array(32).fill(key));

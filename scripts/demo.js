@@ -1,4 +1,4 @@
-// Runs the demo. Compiling takes some seconds, so it says at once what comes; --json prints its line alone.
+// Runs the demo. Compiling takes a few seconds, so print a notice first, except with --json.
 import { execSync } from 'node:child_process';
 
 if (!process.argv.includes('--json')) {

@@ -1,5 +1,5 @@
-// Makes src/codec/generated/*.js and *.d.ts from src/codec/schema/*.proto with protobufjs's static target.
-// With --check nothing is written: exits with 1 when a checked-in file differs from what would be made.
+// Generates src/codec/generated/*.js and *.d.ts from src/codec/schema/*.proto with protobufjs's static target.
+// With --check, writes nothing and exits with 1 if a checked-in file is out of date.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -27,12 +27,12 @@ function generate(name, folder) {
   });
 }
 
-/** The comments repeat the types, which stand in the .d.ts; without them the file is a third as long. */
+/** The comments only repeat the types in the .d.ts. Removing them shrinks the file to a third. */
 function withoutDocComments(text) {
   return text.replace(/^[ \t]*\/\*\*[\s\S]*?\*\/\n/gm, '').replace(/\n{3,}/g, '\n\n');
 }
 
-/** Roots of protobufjs are shared by all that use it in the process, other versions of this package included. */
+/** Uses a private root. protobufjs shares its roots across the process, even with other versions of this package. */
 function withOwnRoot(text) {
   return text.replace(/^const \$root = .*$/m, 'const $root = {};');
 }

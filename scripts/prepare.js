@@ -1,4 +1,4 @@
-// npm runs this after an install in this folder, and before it packs the folder for somebody else, as for
+// npm runs this after an install in this folder, and before it packs the folder as a dependency, as for
 // `npm install git+…`. Only then is dist/ needed: the scripts of package.json compile what they use. Without the
 // compiler, as after `npm ci --omit=dev`, dist/ stays as it is.
 import { execSync } from 'node:child_process';

@@ -18,10 +18,10 @@ const PANES = [
   { name: 'b', port: 7947, startMs: 1_500 },
   { name: 'c', port: 7948, startMs: 3_000 },
 ];
-/** From the moment at which both others know the third process to its end. */
+/** How long the third process runs after the other two have seen it. */
 const TOGETHER_MS = 1_500;
 const GIVE_UP_MS = 40_000;
-/** The last picture stays for so long before the recording starts again. */
+/** How long the last frame stays before the animation loops. */
 const STILL_MS = 4_000;
 
 const WIDTH = 296;
@@ -63,7 +63,8 @@ async function record() {
     const bothShow = async (start) => {
       const shows = (pane) => lines[pane].some(({ text }) => text.startsWith(start));
       while (!shows(0) || !shows(1)) {
-        if (Date.now() - began > GIVE_UP_MS) throw new Error(`nobody printed "${start}"`);
+        if (Date.now() - began > GIVE_UP_MS)
+          throw new Error(`timed out waiting for a and b to print "${start}"`);
         await wait(20);
       }
     };
@@ -81,7 +82,7 @@ async function record() {
 
 const escape = (text) => text.replace(/&/g, '&amp;').replace(/</g, '&lt;').replace(/>/g, '&gt;');
 
-/** One line of text that appears at its time; where nothing moves, all of them are there. */
+/** Draws a line that appears at its recorded time. Viewers without animation show all lines. */
 function drawLine({ atMs, text }, row, left, totalMs) {
   const at = Math.max(atMs / totalMs, 0.001).toFixed(4);
   const kind = text.startsWith('$') ? 'typed' : /^(delete|Killed|.* died)/.test(text) ? 'gone' : '';

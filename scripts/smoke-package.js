@@ -1,6 +1,5 @@
-// Packs the package, installs it into an empty project and loads every subpath of its exports map, by
-// import and by require(), as users will. Subpaths that are for another package come last, once that is installed: nothing
-// else may need it.
+// Packs the package, installs it into an empty project and loads every exported subpath with import and require(). Peer
+// dependencies are installed last, which shows that only their own subpaths need them.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,7 +8,7 @@ import { join } from 'node:path';
 const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
 const { name, exports, version, peerDependencies } = manifest;
 const subpaths = Object.keys(exports).filter((path) => !path.endsWith('.json'));
-/** Subpaths for users of another package. */
+/** Subpaths that need a peer dependency. */
 const guests = ['./socket.io'];
 const folder = mkdtempSync(join(tmpdir(), 'package-smoke-'));
 
@@ -44,7 +43,7 @@ try {
   execFileSync('npm', ['install', '--no-audit', '--no-fund', `./${filename}`], inFolder);
   loadAll(subpaths.filter((path) => !guests.includes(path)));
   const said = execFileSync('npx', ['--no-install', name, '--version'], inFolder).trim();
-  if (said !== version) throw new Error(`the command ${name} says ${said}`);
+  if (said !== version) throw new Error(`${name} --version printed the wrong version: ${said}`);
   console.log(`npx ${name}: ${said}`);
   const peers = Object.entries(peerDependencies).map(([peer, range]) => `${peer}@${range}`);
   execFileSync('npm', ['install', '--no-audit', '--no-fund', ...peers], inFolder);

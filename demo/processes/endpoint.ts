@@ -3,7 +3,7 @@ import { hostname, networkInterfaces, totalmem } from 'node:os';
 import type { Endpoint } from './messages.ts';
 
 /**
- * The true record of this process.
+ * Builds the endpoint record of this process.
  *
  * @param bound - where the member listens
  */

@@ -10,10 +10,10 @@ export interface Exit {
   readonly signal: NodeJS.Signals | null;
 }
 
-/** Hears what a member process does unasked. */
+/** Receives the events of a member process. */
 export interface MemberListener {
   event(event: MemberEvent, subject: string): void;
-  /** The process ended, as it should or not. */
+  /** The process exited, expectedly or not. */
   exit(exit: Exit): void;
 }
 
@@ -22,16 +22,16 @@ interface Pending {
   readonly reject: (reason: Error) => void;
 }
 
-/** A member from outside: its process, and calls to it over the IPC channel. */
+/** A handle on a member's process, with calls over the IPC channel. */
 export class MemberProcess {
   readonly name: string;
-  /** When the process has ended. */
+  /** Resolves when the process has exited. */
   readonly exited: Promise<Exit>;
-  /** What the member said last; null until it has said something. */
+  /** The latest snapshot, or null before the first. */
   latest: Snapshot | null = null;
   /** Port it listens on; 0 until it does. */
   port = 0;
-  /** What becomes of it, for the view. */
+  /** Lifecycle state, shown in the view. */
   state: 'starting' | 'running' | 'killed' | 'leaving' | 'left' | 'closing' | 'ended' = 'starting';
   readonly #child: ChildProcess;
   readonly #pending = new Map<number, Pending>();
@@ -63,7 +63,7 @@ export class MemberProcess {
         this.#errors += String(error);
         if (this.#child.pid === undefined) end({ code: 1, signal: null });
       });
-      // Not 'exit': what the process said last may still stand in the channel then.
+      // At 'exit', the last messages may still be in the channel, so wait for 'close'.
       this.#child.once('close', (code, signal) => {
         end({ code, signal });
       });
@@ -86,7 +86,7 @@ export class MemberProcess {
     return this.#pending.size;
   }
 
-  /** The last that the process wrote to its error output. */
+  /** The tail of the process's stderr. */
   get errors(): string {
     return this.#errors.trim();
   }
@@ -94,7 +94,7 @@ export class MemberProcess {
   /**
    * Calls the member.
    *
-   * @throws Error with what the member said when it refused, or when its process ended first
+   * @throws Error if the call fails in the member, or the process exits before it replies
    */
   ask<Name extends CallName>(
     call: Name,
@@ -106,16 +106,16 @@ export class MemberProcess {
       this.#pending.set(id, { resolve, reject });
       this.#child.send({ id, call, input }, (error) => {
         if (error === null) return;
-        // The channel breaks before the end of the process is told, which is what happened.
+        // The channel breaks before the exit is reported. Wait for the exit, which is the real cause.
         void this.exited.then(() => {
           if (!this.#pending.delete(id)) return;
-          reject(new Error(`${this.name} cannot be asked: ${error.message}`));
+          reject(new Error(`cannot send to ${this.name}: ${error.message}`));
         });
       });
     });
   }
 
-  /** Ends the process at once, with a signal that it cannot handle. */
+  /** Sends SIGKILL. */
   kill(): void {
     if (this.isAlive) this.#child.kill('SIGKILL');
   }

@@ -8,9 +8,9 @@ import { byTable } from '../ledger.ts';
 import { NO_TABLES, Tables } from './tables.ts';
 import { WriteLoad } from './write-load.ts';
 
-/*
- * One member: a process with one NetworkDB that does what the main process asks. It ends by itself once
- * it has closed, because nothing of the library keeps it alive, and at once when the main process goes.
+/**
+ * A member process: one NetworkDB, controlled by the main process. It exits on its own after close, because the library
+ * leaves no open handles. It exits immediately if the main process dies.
  */
 
 type Handlers = {
@@ -63,7 +63,7 @@ const handlers: Handlers = {
   publishDataset: async () => {
     const records = loadDataset();
     if (records.length < DATASET_MIN_ENTRIES) {
-      throw new Error(`the data set has ${records.length} records`);
+      throw new Error(`the data set has only ${records.length} records`);
     }
     const written: Written[] = [];
     for (const [type, record] of records) {
@@ -165,9 +165,9 @@ function die(error: unknown): void {
 process.on('message', (request: Request) => {
   answer(request).catch(die);
 });
-// The channel closes when the main process ends, however it ends; our own close comes with `ending`.
+// The channel closes whenever the main process exits. If we closed it ourselves, `ending` is already aborted.
 process.on('disconnect', () => {
   if (!ending.signal.aborted) process.exit(1);
 });
-// Ctrl+C reaches the whole group; the main process decides what becomes of the members.
+// Ctrl+C reaches the whole group; the main process stops the members.
 process.on('SIGINT', () => {});

@@ -1,7 +1,6 @@
-/*
- * What the demo's main process and its members say to each other over Node's IPC channel. The channel
- * carries orders and observations only; everything the members know of each other travels through the
- * cluster itself. Keys go over the channel too, so that they stand on no command line.
+/**
+ * IPC messages between the demo's main process and its members. The channel carries only commands and observations:
+ * members learn about each other through the cluster. Keys are sent over IPC to keep them off the command line.
  */
 
 /** The network that all members join. */
@@ -10,7 +9,7 @@ export const NETWORK = 'demo';
 /** The tables of the demo. */
 export const TABLES = ['endpoints', 'dataset', 'writes'] as const;
 
-/** Name of one of them. */
+/** The name of a demo table. */
 export type TableName = (typeof TABLES)[number];
 
 /** What a member publishes about itself. */
@@ -70,14 +69,14 @@ export interface Snapshot {
   readonly pids: Readonly<Record<string, number>>;
   readonly keys: readonly KeyView[];
   readonly healthScore: number;
-  /** Writes of the load this member has made so far. */
+  /** Number of writes by this member's write load so far. */
   readonly writes: number;
   readonly rssBytes: number;
   /** Processor time used since the start, user and system together. */
   readonly cpuMs: number;
 }
 
-/** What the main process can ask of a member: what goes in and what comes back. */
+/** The calls that a member accepts, with their inputs and replies. */
 export interface Calls {
   /** Binds the sockets on loopback; the member is alone until it joins. */
   start: {
@@ -91,7 +90,7 @@ export interface Calls {
   publishEndpoint: { input: null; reply: readonly Written[] };
   publishDataset: { input: null; reply: readonly Written[] };
   startWrites: { input: null; reply: null };
-  /** Ends the load of writes; the reply is all it has done, in order. */
+  /** Stops the write load and returns all its writes, in order. */
   stopWrites: { input: null; reply: readonly Written[] };
   key: {
     input: { readonly step: 'add' | 'use' | 'remove'; readonly key: Uint8Array };
@@ -99,9 +98,9 @@ export interface Calls {
   };
   snapshot: { input: null; reply: Snapshot };
   dump: { input: null; reply: Dump };
-  /** Leaves the cluster; the process ends by itself afterwards. */
+  /** Leaves the cluster. The process keeps running until `close`. */
   leave: { input: null; reply: null };
-  /** Closes without a word to the cluster; the process ends by itself afterwards. */
+  /** Closes without notifying the cluster. The process then exits on its own. */
   close: { input: null; reply: null };
 }
 
@@ -117,10 +116,10 @@ export type Request = {
   };
 }[CallName];
 
-/** What a member says has happened to another. */
+/** A membership event that a member reports. */
 export type MemberEvent = 'join' | 'suspect' | 'fail' | 'leave' | 'nameConflict';
 
-/** What comes back from a member: answers, and events unasked. */
+/** A message from a member: a reply, an error or an event. */
 export type Report =
   | { readonly kind: 'reply'; readonly id: number; readonly reply: unknown }
   | { readonly kind: 'refusal'; readonly id: number; readonly reason: string }

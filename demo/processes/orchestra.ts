@@ -3,14 +3,13 @@ import { ExpectationFailed } from '../expectations.ts';
 import type { Exit } from './member-process.ts';
 import { MemberProcess } from './member-process.ts';
 
-/*
- * The member processes together. The orchestra ends only processes that it has started itself, by
- * their handles, and leaves none behind however the demo ends.
+/**
+ * Manages the member processes. It kills only processes that it started, and leaves none running when the demo ends.
  */
 
-/** One member has seen something happen to another. */
+/** A membership event that one member observed about another. */
 export interface Sighting {
-  /** On the main process's `performance.now` clock, when the news came in. */
+  /** Arrival time in the main process, from `performance.now()`. */
   readonly at: number;
   readonly observer: string;
   readonly event: MemberEvent;
@@ -19,9 +18,9 @@ export interface Sighting {
 
 /** All member processes. */
 export class Orchestra {
-  /** What members have seen, in the order of its coming in. */
+  /** Observed events, in order of arrival. */
   readonly sightings: Sighting[] = [];
-  /** Rejects when a process ends that should not, or when the demo cannot go on otherwise. */
+  /** Rejects when a process exits unexpectedly or the demo is aborted. */
   readonly broken: Promise<never>;
   readonly #members = new Map<string, MemberProcess>();
   readonly #retired = new Set<MemberProcess>();
@@ -34,12 +33,12 @@ export class Orchestra {
     this.broken.catch(() => {});
   }
 
-  /** The demo cannot go on. */
+  /** Aborts the demo. */
   break(reason: ExpectationFailed): void {
     this.#reject(reason);
   }
 
-  /** Starts the process of a member, in the place of an earlier one of the name. */
+  /** Starts a member's process, replacing any earlier one with that name. */
   launch(name: string): MemberProcess {
     const earlier = this.#members.get(name);
     if (earlier !== undefined) this.#retired.add(earlier);
@@ -55,7 +54,7 @@ export class Orchestra {
     return member;
   }
 
-  /** The present process of a member. */
+  /** The current process of a member. */
   member(name: string): MemberProcess {
     const member = this.#members.get(name);
     if (member === undefined) throw new Error(`there is no member ${name}`);
@@ -67,7 +66,7 @@ export class Orchestra {
     return [...this.#members.values()];
   }
 
-  /** Those that take part in the cluster now. */
+  /** The members that are currently running. */
   live(): readonly MemberProcess[] {
     return this.all().filter((member) => member.state === 'running');
   }
@@ -87,28 +86,28 @@ export class Orchestra {
     );
   }
 
-  /** Live members that owe an answer. */
+  /** Live members with unanswered calls. */
   silent(): readonly string[] {
     return this.live()
       .filter((member) => member.pendingCalls > 0)
       .map((member) => member.name);
   }
 
-  /** What each live member said last. */
+  /** The latest snapshot of each live member. */
   snapshots(): ReadonlyMap<string, Snapshot> {
     const said = new Map<string, Snapshot>();
     for (const { name, latest } of this.live()) if (latest !== null) said.set(name, latest);
     return said;
   }
 
-  /** Every entry of every live member, read anew. */
+  /** Fetches every entry from every live member. */
   async dumps(): Promise<ReadonlyMap<string, Dump>> {
     const live = this.live();
     const dumps = await Promise.all(live.map((member) => member.ask('dump', null)));
     return new Map(live.map((member, at) => [member.name, dumps[at] as Dump]));
   }
 
-  /** Sightings of an event, one for each observer: its first. */
+  /** The time at which each observer first saw an event. */
   firstSightings(event: MemberEvent, subject: string, since: number): ReadonlyMap<string, number> {
     const first = new Map<string, number>();
     for (const sighting of this.sightings) {
@@ -118,7 +117,7 @@ export class Orchestra {
     return first;
   }
 
-  /** Ends every process that still runs, at once. */
+  /** Kills all remaining processes. */
   killAll(): void {
     for (const member of [...this.#retired, ...this.all()]) {
       if (member.isAlive) member.state = 'ended';

@@ -8,8 +8,8 @@ import { NETWORK, TABLES } from './messages.ts';
 import type { LoadValue } from './write-load.ts';
 
 /**
- * A member's three tables. What the main process asks for many times a second is kept up to date by
- * watches; `dump` reads the tables themselves, so that the one is held against the other.
+ * A member's three tables. Watches maintain the views that the main process polls. `dump` reads the tables directly, so
+ * the demo checks both ways of reading.
  */
 export class Tables {
   readonly endpoints: Table<Endpoint>;
@@ -28,7 +28,7 @@ export class Tables {
    * Joins the network and opens its tables.
    *
    * @param signal - ends the watches
-   * @param onError - what went wrong with a watch
+   * @param onError - called when a watch fails
    */
   static async enter(
     db: NetworkDB,
@@ -45,7 +45,7 @@ export class Tables {
     return tables;
   }
 
-  /** Entries and hash of a table, from what its watch has told. */
+  /** Entry count and hash of a table, computed from its watch events. */
   view(name: TableName): TableView {
     let view = this.#views.get(name);
     if (view === undefined) {
@@ -56,7 +56,7 @@ export class Tables {
     return view;
   }
 
-  /** Every entry as the tables have it now. */
+  /** Reads every entry directly from the tables. */
   dump(): Dump {
     return byTable((name) => this.#read(name));
   }

@@ -1,7 +1,7 @@
 import { digestOf } from '../digest.ts';
 import type { Written } from './messages.ts';
 
-/** What the load needs of a table. */
+/** The table methods that the load uses. */
 export interface WritableTable {
   create(key: string, value: LoadValue): void;
   update(key: string, value: LoadValue): void;
@@ -21,7 +21,7 @@ const DELETE_EVERY_TURNS = 4;
 
 /**
  * A steady load of writes: each turn creates a key and updates an earlier one, and every fourth turn
- * deletes one. Remembers all it did, in order.
+ * deletes one. Records every write, in order.
  */
 export class WriteLoad {
   readonly #table: WritableTable;

@@ -1,6 +1,4 @@
-/*
- * Colours of the demo, put on lines that are laid out already: marks of what holds and what does not, and times.
- */
+/** Adds colour to formatted lines: pass and fail marks, titles and times. */
 
 const RESET = '\u001b[0m';
 const PAINTS: readonly (readonly [what: RegExp, code: string])[] = [
@@ -16,7 +14,7 @@ export type Paint = (line: string) => string;
 /**
  * Decides by `FORCE_COLOR`, then `NO_COLOR`, then what the output can show: a pipe gets plain text.
  *
- * @returns what colours a line, or leaves it as it is
+ * @returns a function that colours a line, or returns it unchanged
  */
 export function paintFor(
   output: { readonly isTTY?: boolean; hasColors?: () => boolean },

@@ -2,12 +2,12 @@ import type { Met } from '../expectations.ts';
 import type { Snapshot } from '../processes/messages.ts';
 import { TABLES } from '../processes/messages.ts';
 
-/*
- * One picture of the live view, as plain lines: the story so far, a row for each member, how far the members agree, and
- * what is waited for. A pure function of what the members said last.
+/**
+ * Renders one frame of the live view as plain lines: finished stages, the pending check, a row per member and an
+ * agreement bar. It is a pure function of the latest snapshots.
  */
 
-/** A member as the picture shows it. */
+/** A member's row in a frame. */
 export interface FrameMember {
   readonly name: string;
   readonly pid: number;
@@ -15,15 +15,15 @@ export interface FrameMember {
   readonly latest: Snapshot | null;
 }
 
-/** What a picture shows. */
+/** The contents of a frame. */
 export interface FrameModel {
   readonly elapsedMs: number;
-  /** Titles of the stages so far, each with what came of it below. */
+  /** Titles of the stages so far, each followed by its outcome. */
   readonly story: readonly string[];
   readonly members: readonly FrameMember[];
-  /** What holds in this stage. */
+  /** Expectations that have passed in this stage. */
   readonly met: readonly Met[];
-  /** The expectation that is waited for. */
+  /** The pending expectation. */
   readonly open: string | null;
 }
 
@@ -31,9 +31,9 @@ const BAR_CELLS = 30;
 const GONE = new Set(['killed', 'left', 'ended']);
 
 /**
- * Draws a picture.
+ * Renders a frame.
  *
- * @param size - columns and rows that are free; longer lines are cut, the oldest of the story left out
+ * @param size - available columns and rows; long lines are truncated and the oldest history is dropped
  */
 export function drawFrame(
   model: FrameModel,
@@ -58,7 +58,7 @@ function memberRows(members: readonly FrameMember[]): readonly string[] {
   return [row(titles), ...members.map(memberRow)];
 }
 
-/** An expectation that holds, with its time unless it held at once. */
+/** Formats a passed expectation, with its duration unless that is zero. */
 function metLine({ name, ms }: Met): string {
   return `    ✓ ${name}${ms === 0 ? '' : `  ${seconds(ms)}`}`;
 }
@@ -78,7 +78,7 @@ export function agreementOf(snapshots: readonly Snapshot[]): number {
   return agreeing / (snapshots.length * TABLES.length);
 }
 
-/** A length of time for people. */
+/** Formats a duration in seconds. */
 export function seconds(ms: number): string {
   return `${(ms / 1000).toFixed(2)} s`;
 }

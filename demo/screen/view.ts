@@ -3,15 +3,15 @@ import type { Met } from '../expectations.ts';
 import { drawFrame } from './frame.ts';
 import type { Orchestra } from '../processes/orchestra.ts';
 
-/** How the demo is followed while it runs. */
+/** Displays the demo's progress. */
 export interface View {
   /** A stage begins. */
   stage(title: string): void;
-  /** An expectation is waited for. */
+  /** The demo starts waiting for an expectation. */
   open(name: string): void;
-  /** An expectation holds. */
+  /** An expectation passed. */
   met(met: Met): void;
-  /** The stage is over: what came of it. */
+  /** A stage finished with this outcome. */
   outcome(text: string): void;
   /** Leaves the output ready for other text. */
   end(): void;
@@ -21,7 +21,7 @@ function noop(): void {
   // There is nothing to show.
 }
 
-/** For `--json`: nothing. */
+/** For `--json`: prints nothing. */
 export function silentView(): View {
   return { stage: noop, open: noop, met: noop, outcome: noop, end: noop };
 }
@@ -44,16 +44,13 @@ const REDRAW_MS = 100;
 const HIDE_CURSOR = '\u001b[?25l';
 const SHOW_CURSOR = '\u001b[?25h';
 
-/**
- * For terminals: a picture that is drawn again in its place, several times a second. In the end the lines of the plain
- * view take its place.
- */
+/** For terminals: redraws a frame in place several times a second. At the end, the plain view's lines replace it. */
 export class LiveView implements View {
   readonly #orchestra: Orchestra;
   readonly #output: NodeJS.WriteStream;
   readonly #paint: Paint;
   readonly #startedAt = performance.now();
-  /** The lines that stay. */
+  /** The lines left on screen at the end. */
   readonly #story: string[] = [];
   readonly #timer: NodeJS.Timeout;
   #met: Met[] = [];
@@ -102,7 +99,7 @@ export class LiveView implements View {
     this.#output.write(SHOW_CURSOR);
   }
 
-  /** Draws what the members say now, also while nothing is waited for. */
+  /** Refreshes the snapshots and redraws, even when no expectation is pending. */
   #redraw(): void {
     this.#orchestra.refresh().then(
       () => {

@@ -1,44 +1,44 @@
 import { readFileSync, statSync } from 'node:fs';
 
 /*
- * Gossip keys as Docker gives them away: lines of hex in the file that NETWORKDBKEYLOGFILE names (Docker 25
+ * Reads Docker's gossip keys: lines of hex in the file that NETWORKDBKEYLOGFILE names (Docker 25
  * and later), or lists of numbers in the debug log of an older daemon.
  */
 
 /**
- * A swarm keeps three: the oldest, the one in use and the next. A daemon writes them when it starts, the one in use first,
- * the next last; each new one is written below, the oldest goes, and the next is used. So the last line is always the newest
- * key, which every node has and will have longest; and the three in use are among the last four.
+ * A swarm keeps three keys: previous, primary and next. At startup a daemon writes the primary first and the next key
+ * last. Each rotation appends a key, drops the oldest and promotes the next. So the last line is always the newest key,
+ * which every node has and will keep longest, and the three current keys are among the last four lines.
  */
 const LAST_KEYS = 4;
-/** A log, which is far longer, is read once: new keys do not stand there. */
+/** A larger file is assumed to be a log and is read only once, because new keys are not logged. */
 const FOLLOWED_BYTES = 65_536;
 const HEX_LINE = /^[0-9a-f]{32}$/;
-/** What a daemon of up to 28 logs when it starts its member: `Keys:[[247 97 …] [137 59 …]]`. */
+/** What Docker 28 or older logs when it starts its member: `Keys:[[247 97 …] [137 59 …]]`. */
 const LOGGED_KEYS = /Keys:\[((?:\[[\d ]+\] ?)+)\]/g;
 
 /**
- * The keys to open and seal with; the first one seals.
+ * Reads the gossip keys. All of them decrypt, and the first encrypts.
  *
  * @param hexKeys - keys given one by one
  * @param file - path of a key file or of a log
- * @throws Error for a key that is none
+ * @throws Error if a key is malformed
  */
 export function readKeys(hexKeys: readonly string[], file?: string): Uint8Array[] {
   const given = hexKeys.map((text) => {
     if (!HEX_LINE.test(text.toLowerCase()))
-      throw new Error(`a key has 32 hex digits, not ${text.length} characters`);
+      throw new Error(`expected a key of 32 hex digits, got ${text.length} characters`);
     return new Uint8Array(Buffer.from(text, 'hex'));
   });
   return file === undefined ? given : [...given, ...keysOfText(readFileSync(file, 'utf8'))];
 }
 
 /**
- * Keys that are read again when their file has changed, as a daemon's key file does every 12 hours.
+ * Reloads the keys when their file changes. A daemon updates its key file every 12 hours.
  *
- * @param hexKeys - keys given one by one, ahead of those of the file
- * @returns a function that gives the keys if they are others than at its last call, else null; while the file
- * cannot be read or has no key, they stay as they are
+ * @param hexKeys - keys from the command line, placed before those from the file
+ * @returns a function that returns the keys if they changed since its last call. It returns null if they did not, if
+ *   the file is missing, or if there are no keys
  */
 export function followKeys(hexKeys: readonly string[], file: string): () => Uint8Array[] | null {
   let known = textOf(readKeys(hexKeys, file));
@@ -58,13 +58,13 @@ function textOf(keys: readonly Uint8Array[]): string {
   return keys.map((key) => Buffer.from(key).toString('hex')).join();
 }
 
-/** When a file was changed last, if it is there and as small as a key file. */
+/** The file's modification time, or null if it is missing or too large for a key file. */
 function changeOf(file: string): number | null {
   const found = statSync(file, { throwIfNoEntry: false });
   return found !== undefined && found.size <= FOLLOWED_BYTES ? found.mtimeMs : null;
 }
 
-/** The keys in the text of a key file, the newest first, or in that of a log, the one in use first. */
+/** Parses a key file (newest key first) or a log (primary key first). */
 export function keysOfText(text: string): Uint8Array[] {
   const logged = [...text.matchAll(LOGGED_KEYS)].at(-1)?.[1];
   if (logged !== undefined) {

@@ -6,22 +6,21 @@ import { followKeys, readKeys } from './keys.ts';
 import { networkText } from './table-text.ts';
 import { NetworkDB } from '../../src/index.ts';
 
-/*
- * Shows who is where on the overlay networks of a Docker Swarm, live, as a member of its gossip ring.
+/**
+ * Joins the gossip ring of a Docker Swarm and shows the containers on its overlay networks, live.
  *
- * It publishes nothing, but it is a member: it passes news on, answers when others ask for what it
- * holds, and says good-bye when it is stopped. The README beside it says where the key and the names of
- * networks are found, and what a key gives away.
+ * It publishes nothing, but it is a full member: it relays gossip, answers sync requests and leaves gracefully when
+ * stopped. The README explains where to find the key and the network ids, and what access a key grants.
  */
 
 const USAGE = `node main.js --manager <host[:port]> --key <hex> [--key <hex> ...]
-  --manager    address of a manager, or of any node of the swarm; port 7946 unless said
-  --key        a gossip key in hex, 32 digits; several for a rotation under way
-  --key-file   or a file of them, one a line, which is followed; or the debug log of a daemon
-  --network    full id of a network; may be given several times. Without it: all networks
-  --address    our address, which all nodes of the swarm can dial; found by itself unless said
-  --port       our port, 7946 unless said; 0 for any that is free
-  --json       changes as lines of JSON`;
+  --manager    address of a manager or any other swarm node (default port 7946)
+  --key        gossip key, 32 hex digits; repeat it during a key rotation
+  --key-file   file with one key per line, reloaded when it changes; or a daemon's debug log
+  --network    full id of a network to watch; repeatable (default: all networks)
+  --address    local address that all swarm nodes can reach (default: detected)
+  --port       local port (default 7946); 0 picks a free port
+  --json       print each change as a line of JSON`;
 const DOCKER_PORT = 7946;
 const JOIN_LIMIT_MS = 20_000;
 const LEAVE_LIMIT_MS = 5_000;
@@ -63,7 +62,7 @@ let isDrawn = true;
 const stopping = new AbortController();
 let looks: NodeJS.Timeout | null = null;
 
-/** The whole screen anew, once for all changes of a moment. */
+/** Redraws the screen, at most once per turn of the event loop. */
 function draw(): void {
   if (!isDrawn) return;
   isDrawn = false;
@@ -87,7 +86,7 @@ db.on('warning', ({ code, message }) => {
   console.error(`${code}: ${message}`);
 });
 
-/** Docker's port, where none is said. */
+/** Appends Docker's port if the target has none. */
 function withPort(target: string): string {
   return /^[^:]+$|\]$/.test(target) ? `${target}:${DOCKER_PORT}` : target;
 }
@@ -99,7 +98,7 @@ async function stop(): Promise<void> {
   try {
     await db.leave({ timeoutMs: LEAVE_LIMIT_MS });
   } catch (error) {
-    console.error('the good-bye may not have reached everyone:', error);
+    console.error('the leave message may not have reached every member:', error);
   }
   await db.close();
 }
@@ -108,7 +107,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => 
 const file = values['key-file'];
 const newKeys = file === undefined ? () => null : followKeys(values.key, file);
 
-/** Goes on with the keys that the swarm has changed to. */
+/** Installs the new keys after the swarm rotates them. */
 function lookForKeys(): void {
   const fresh = newKeys();
   const [primary] = fresh ?? [];
@@ -117,7 +116,7 @@ function lookForKeys(): void {
   say({ text: `keys changed, ${fresh.length} read`, json: { event: 'keys', count: fresh.length } });
 }
 
-/** Joins what is to be watched and is not yet: those that were named, or all that anybody is on. */
+/** Joins the networks that are not watched yet: those given with --network, or else all known ones. */
 function lookForNetworks(): void {
   const wanted = values.network.length > 0 ? values.network : db.knownNetworks();
   for (const network of wanted) {

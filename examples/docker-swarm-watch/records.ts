@@ -2,12 +2,11 @@ import type { TableCodec } from '../../src/index.ts';
 
 import protobuf from 'protobufjs/light.js';
 
-/*
- * What Docker stores in its tables, as table codecs: protobuf messages whose schema is Docker's own
- * (libnetwork's agent.proto and overlay.proto), written down as protobufjs reads it.
+/**
+ * Table codecs for Docker's records. The schemas are libnetwork's agent.proto and overlay.proto, in protobufjs's JSON
+ * form.
  *
- * A record without what makes it one is refused, as Docker itself passes it over; a table then leaves
- * the entry out and counts it.
+ * Like Docker, the codecs reject a record that lacks a required field. The table then skips the entry and counts it.
  */
 
 /** A port that a service publishes on every node of the swarm. */
@@ -37,12 +36,12 @@ export interface EndpointRecord {
   readonly isServiceDisabled: boolean;
 }
 
-/** An entry of `overlay_peer_table`: behind which machine a container's address is. */
+/** An entry of `overlay_peer_table`: the host on which a container's address lives. */
 export interface PeerRecord {
   /** Address in the overlay with its prefix: `10.0.1.3/24`. */
   readonly endpointIp: string;
   readonly endpointMac: string;
-  /** Address of the machine that the overlay's packets for it go to. */
+  /** Address of the host that receives the container's overlay packets. */
   readonly tunnelEndpointIp: string;
 }
 
@@ -103,7 +102,7 @@ const root = protobuf.Root.fromJSON(SCHEMA);
 const endpointType = root.lookupType('EndpointRecord');
 const peerType = root.lookupType('PeerRecord');
 const PROTOCOLS = ['tcp', 'udp', 'sctp'] as const;
-/** How Go writes an address that is none. */
+/** How Go formats a nil address. */
 const NO_ADDRESS = '<nil>';
 
 /** Values of `endpoint_table`. */
@@ -124,7 +123,8 @@ export const endpointRecords: TableCodec<EndpointRecord> = {
   decode: (bytes) => {
     const wire = decode(endpointType, bytes) as unknown as WireEndpoint;
     const { virtualIp, serviceDisabled, ingressPorts, ...same } = wire;
-    if (same.name === '' || same.endpointIp === '') throw new Error('an endpoint without a name');
+    if (same.name === '' || same.endpointIp === '')
+      throw new Error('endpoint record has no name or no address');
     return {
       ...same,
       virtualIp: virtualIp === '' || virtualIp === NO_ADDRESS ? null : virtualIp,
@@ -143,13 +143,13 @@ export const peerRecords: TableCodec<PeerRecord> = {
   decode: (bytes) => {
     const record = decode(peerType, bytes) as unknown as PeerRecord;
     if (record.endpointIp === '' || record.tunnelEndpointIp === '') {
-      throw new Error('a peer without an address');
+      throw new Error('peer record is missing an address');
     }
     return record;
   },
 };
 
-/** Leaves out what is empty, as Go does. */
+/** Omits empty fields, as Go does. */
 function encode(type: protobuf.Type, record: object): Uint8Array {
   const full = Object.entries(record).filter(([, value]) => value !== '' && value !== false);
   return type.encode(type.fromObject(Object.fromEntries(full))).finish();

@@ -1,11 +1,8 @@
 import type { EndpointRecord, PeerRecord } from './records.ts';
 
-/*
- * A network of the swarm as text: one line per container, put together from the two tables, which share
- * their keys.
- */
+/** Formats a swarm network as text, one line per container, by joining the two tables on their keys. */
 
-/** What the tables hold of one network. */
+/** The contents of one network's tables. */
 export interface NetworkView {
   readonly network: string;
   readonly endpoints: ReadonlyMap<string, EndpointRecord>;
@@ -15,7 +12,7 @@ export interface NetworkView {
 const HEAD = ['endpoint', 'name', 'service', 'address', 'virtual', 'behind', 'aliases'];
 const KEY_CHARS = 12;
 
-/** What somebody else wrote, without what would steer a terminal. */
+/** Replaces control characters, so that remote text cannot control the terminal. */
 function plain(text: string): string {
   return text.replace(/\p{C}/gu, '?');
 }
@@ -35,7 +32,7 @@ export function peerText({ endpointIp, endpointMac, tunnelEndpointIp }: PeerReco
   return plain(`${endpointIp} (${endpointMac}) behind ${tunnelEndpointIp}`);
 }
 
-/** The network as a table, sorted by name; balancers, which have no name, stand last. */
+/** The network as a table, sorted by name; balancers, which have no name, come last. */
 export function networkText(view: NetworkView): string {
   const keys = new Set([...view.endpoints.keys(), ...view.peers.keys()]);
   const rows = [...keys].map((key) => row(key, view.endpoints.get(key), view.peers.get(key)));

@@ -5,11 +5,9 @@ import { endpointText, peerText } from './table-text.ts';
 import type { Change, NetworkDB, Table } from '../../src/index.ts';
 import { GossipError } from '../../src/index.ts';
 
-/*
- * One network of the swarm: both of its tables are watched, and what they hold is kept for the screen.
- */
+/** Watches both tables of one swarm network and keeps their contents for display. */
 
-/** A change, for people and for programs. */
+/** A change, as text and as JSON. */
 export interface Shown {
   readonly text: string;
   readonly json: Readonly<Record<string, unknown>>;
@@ -22,7 +20,7 @@ export interface EntryWatch {
 
 type Say = (shown: Shown) => void;
 
-/** Joins a network and tells of everything in its tables from then on, until the node is closed. */
+/** Joins a network and reports every change in its tables until the node is closed. */
 export function watchNetwork(db: NetworkDB, network: string, say: Say): EntryWatch {
   const endpoints = new Map<string, EndpointRecord>();
   const peers = new Map<string, PeerRecord>();
@@ -54,7 +52,7 @@ async function follow<T>(
   }
 }
 
-/** Applies a change to what is held, and puts it into words. */
+/** Applies a change to the local copy and formats it. */
 function take<T>(
   change: Change<T>,
   held: Map<string, T>,

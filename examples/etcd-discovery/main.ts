@@ -12,9 +12,9 @@ import { fileURLToPath } from 'node:url';
 import type { NodeList } from '../../src/etcd/index.ts';
 import { etcd } from '../../src/etcd/index.ts';
 
-/*
- * Five processes that know nothing but the URL of an etcd. They find each other, go on while etcd is down, and are
- * registered again when it is back. The etcd is started here; `etcd` must be on the path.
+/**
+ * Five processes find each other with only the URL of an etcd server. They keep running while etcd is down and register
+ * again when it returns. This program starts the server, so `etcd` must be on the PATH.
  */
 
 const COUNT = 5;
@@ -31,7 +31,7 @@ async function freeUrl(): Promise<string> {
   return `http://127.0.0.1:${port}`;
 }
 
-/** A process that does not outlive this one. */
+/** Starts a child process that is killed when this one exits. */
 function start(command: string, args: readonly string[], seeds = ''): ChildProcess {
   const env = { ...process.env, NETWORKDB_SEEDS: seeds };
   const child = spawn(command, args, { env, stdio: ['ignore', 'pipe', 'ignore'] });
@@ -46,7 +46,7 @@ function startEtcd(): ChildProcess {
   return start('etcd', [...urls, ...peers, ...rest]);
 }
 
-/** A member, and how many it sees. */
+/** A member process and the number of members it sees. */
 class Member {
   readonly child: ChildProcess;
   seen = 0;
@@ -64,11 +64,12 @@ class Member {
   }
 }
 
-/** Waits for something, and tells how long that took. */
+/** Waits for a condition and prints how long it took. */
 async function until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
   const since = performance.now();
   while (!(await holds())) {
-    if (performance.now() - since > LIMIT_MS) throw new Error(`not within ${LIMIT_MS} ms: ${what}`);
+    if (performance.now() - since > LIMIT_MS)
+      throw new Error(`timed out after ${LIMIT_MS} ms waiting for: ${what}`);
     await delay(10);
   }
   console.log(`${what} after ${Math.round(performance.now() - since)} ms`);
@@ -93,8 +94,8 @@ try {
   server.kill('SIGKILL');
   await once(server, 'exit');
   await delay(5_000);
-  if (!isWhole()) throw new Error('the cluster suffered from the outage');
-  console.log('etcd was down for 5 s: the cluster is whole');
+  if (!isWhole()) throw new Error('the cluster lost members during the outage');
+  console.log('etcd was down for 5 s: the cluster is intact');
 
   server = startEtcd();
   await until('all are registered again', async () => (await registered()) !== null);

@@ -1,8 +1,8 @@
 import { NetworkDB } from '../../src/index.ts';
 
-/*
- * A service that says nothing of its cluster: NETWORKDB_SEEDS in its environment names an etcd, and `create()` does the
- * rest. It tells how many members it sees, whenever that changes.
+/**
+ * A service with no discovery code: NETWORKDB_SEEDS points to etcd, and `create()` does the rest. It prints the member
+ * count whenever that changes.
  */
 
 const [nodeName = ''] = process.argv.slice(2);

@@ -2,7 +2,7 @@ import express from 'express';
 import { rateLimit } from 'express-rate-limit';
 import { NetworkDB } from 'networkdb';
 
-/* Replicas that share one limit: each allows its part of 100 requests a minute. The parts follow the number of replicas. */
+/** Replicas share a limit of 100 requests a minute. Each allows an equal share, which follows the replica count. */
 
 const db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0, profile: 'local' });
 await db.join(process.argv.slice(2));

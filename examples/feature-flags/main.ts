@@ -7,9 +7,9 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
-/*
- * Three services follow a feature flag. A command sets it and ends, then all services are killed at once and started again:
- * the flag is still there, since each service has a file (`tables.file`).
+/**
+ * Three services watch a feature flag. A command sets it and exits, then all services are killed and restarted. The
+ * flag survives because each service saves its tables to a file (`tables.file`).
  */
 
 const NAMES = ['api-1', 'api-2', 'api-3'];
@@ -18,7 +18,7 @@ const LIMIT_MS = 30_000;
 const WRITTEN_MS = 1_500;
 const folder = mkdtempSync(join(tmpdir(), 'feature-flags-'));
 
-/** A process of `service.ts`, and what it has said. */
+/** A `service.ts` process and its output. */
 class Service {
   readonly child: ChildProcess;
   said = '';
@@ -31,14 +31,14 @@ class Service {
     process.once('exit', () => this.child.kill('SIGKILL'));
   }
 
-  /** Waits until it has said something. @returns what stands in the brackets of the pattern */
+  /** Waits until the output matches. @returns the pattern's first capture group */
   async says(pattern: RegExp): Promise<string> {
     const since = performance.now();
     for (;;) {
       const [match, group = ''] = pattern.exec(this.said) ?? [];
       if (match !== undefined) return group;
       const isOver = performance.now() - since > LIMIT_MS || this.child.exitCode !== null;
-      if (isOver) throw new Error(`it did not say ${String(pattern)}, but ${this.said}`);
+      if (isOver) throw new Error(`expected output matching ${String(pattern)}, got ${this.said}`);
       await delay(20);
     }
   }
@@ -62,7 +62,7 @@ try {
   const admin = new Service('admin', '--set', 'dark-mode', ...before.seed);
   await once(admin.child, 'exit');
   for (const service of before.services) await service.says(/dark-mode is true/);
-  console.log('a command has set the flag and ended: all services have it');
+  console.log('a command set the flag and exited: all services have it');
 
   await delay(WRITTEN_MS);
   for (const { child } of before.services) child.kill('SIGKILL');
@@ -71,7 +71,7 @@ try {
 
   const after = await startAll();
   for (const service of after.services) await service.says(/dark-mode is true/);
-  console.log('all services run again: the flag is still there');
+  console.log('all services restarted: the flag is still there');
   for (const { child } of after.services) child.kill('SIGKILL');
   await Promise.all(after.services.map(({ child }) => once(child, 'exit')));
 } finally {

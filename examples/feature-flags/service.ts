@@ -2,9 +2,9 @@ import { parseArgs } from 'node:util';
 
 import { json, NetworkDB } from '../../src/index.ts';
 
-/*
- * A service that follows the feature flags of its cluster. With `--set NAME` it switches a flag on and ends, as an
- * administrator's command does: the flag stays.
+/**
+ * A service that watches its cluster's feature flags. With `--set NAME` it acts as an admin command: it turns a flag on
+ * and exits, and the flag stays set.
  */
 
 const { values } = parseArgs({

@@ -5,7 +5,7 @@ import { buffer } from 'node:stream/consumers';
 
 import { json, NetworkDB } from '../../src/index.ts';
 
-/* An HTTP gateway to replicas that publish their URLs. Killing one of them fails no request that may be repeated. */
+/* An HTTP gateway to replicas that publish their URLs. Killing one of them fails no idempotent request. */
 const REPEATABLE = ['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE'];
 const db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0, profile: 'local' });
 await db.join(process.argv.slice(2));
@@ -23,13 +23,13 @@ async function forward(incoming: IncomingMessage, response: ServerResponse): Pro
     try {
       const options = { method, path, headers, agent: false };
       const outgoing = request(services.get(name)?.url ?? '', options).end(body);
-      outgoing.on('error', () => undefined); // what is awaited below rejects
+      outgoing.on('error', () => undefined); // the awaits below report the error
       const [answer] = (await once(outgoing, 'response')) as [IncomingMessage];
-      const content = await buffer(answer); // all of it, so that another replica can still be asked
+      const content = await buffer(answer); // buffer it all, so that a retry is still possible
       return void response.writeHead(answer.statusCode ?? 502, answer.headers).end(content);
     } catch (error) {
       const wasRefused = (error as NodeJS.ErrnoException).code === 'ECONNREFUSED';
-      if (!wasRefused && !REPEATABLE.includes(method)) break; // it may have been carried out
+      if (!wasRefused && !REPEATABLE.includes(method)) break; // the replica may have processed it
     }
   }
   response.writeHead(502).end('no replica answered\n');

@@ -10,8 +10,8 @@ import { json, NetworkDB } from '../../src/index.ts';
  *
  *   SIGTERM -> leave (at most 2 s) -> close -> close the HTTP server -> the process ends by itself
  *
- * The others stop sending requests once they have heard the good-bye, so the HTTP server closes last. Nothing of the
- * library keeps the process alive after close; the limit around it all is for requests that never end.
+ * The others stop sending requests once they have seen the leave, so the HTTP server closes last. The library
+ * leaves no open handles after close. The overall timeout covers requests that never finish.
  */
 
 const LEAVE_LIMIT_MS = 2_000;
@@ -41,17 +41,17 @@ await once(server.listen(0, '127.0.0.1'), 'listening');
 let isStopping = false;
 
 async function stop(signal: NodeJS.Signals): Promise<void> {
-  if (isStopping) process.exit(1); // told twice: somebody is in a hurry
+  if (isStopping) process.exit(1); // a second signal forces the exit
   isStopping = true;
   console.log(`stopping on ${signal}`);
   setTimeout(() => process.exit(1), STOP_LIMIT_MS).unref();
   try {
     await db.leave({ timeoutMs: LEAVE_LIMIT_MS });
   } catch (error) {
-    console.error('the good-bye may not have reached everyone:', error);
+    console.error('the leave message may not have reached every member:', error);
   }
   await db.close();
-  server.close(); // ends idle connections now, and others with their answer
+  server.close(); // closes idle connections now, and others after their response
   console.log('stopped');
 }
 

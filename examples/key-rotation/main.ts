@@ -10,9 +10,9 @@ import { fileURLToPath } from 'node:url';
 
 import type { Told } from './member.ts';
 
-/*
- * Three processes change the key of their cluster while they run. One of them is killed in the middle of it, a new one comes
- * with the old key, and in the end all are killed and start again with the keys in their files.
+/**
+ * Three running processes rotate their cluster's key. One is killed during a rotation, and a new one joins with the old
+ * key. Finally all are killed and restart from their key files.
  */
 
 const LIMIT_MS = 30_000;
@@ -20,7 +20,7 @@ const MEMBER = fileURLToPath(new URL('member.js', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'key-rotation-'));
 const configured = randomBytes(32).toString('hex');
 
-/** A process with a member in it, and what it told last. */
+/** A member process and its latest report. */
 class Member {
   readonly child: ChildProcess;
   told: Told = { port: 0, members: 0, keys: [], result: '' };
@@ -40,14 +40,15 @@ class Member {
 async function until(what: string, holds: () => boolean): Promise<void> {
   const since = performance.now();
   while (!holds()) {
-    if (performance.now() - since > LIMIT_MS) throw new Error(`not within ${LIMIT_MS} ms: ${what}`);
+    if (performance.now() - since > LIMIT_MS)
+      throw new Error(`timed out after ${LIMIT_MS} ms waiting for: ${what}`);
     await delay(10);
   }
   console.log(what);
 }
 
 let members: Member[] = [];
-/** Whether all have all as members, and one and the same key. */
+/** Whether all members see each other and share a single key. */
 function isWhole(): boolean {
   const [first] = members;
   return members.every(({ told: { keys, members: seen } }) => {
@@ -59,7 +60,7 @@ async function start(name: string, key?: string): Promise<Member> {
   const member = new Member(name, members[0], key);
   members.push(member);
   // A member that is killed before its keys are in its file starts again with the configured key.
-  await until(`${name} is there`, () => isWhole() && existsSync(join(folder, name)));
+  await until(`${name} has joined`, () => isWhole() && existsSync(join(folder, name)));
   return member;
 }
 
@@ -78,7 +79,7 @@ try {
   await until('b rotates the key', () => a.told.keys.length === 2 || a.told.keys[0] !== before);
   members = members.filter((each) => each !== b);
   await b.kill();
-  await until('b was killed, and the others went on', isRotated);
+  await until('b was killed, and the others finished the rotation', isRotated);
 
   await start('d');
   console.log('d had the configured key, and was given the current one');
@@ -96,7 +97,7 @@ try {
   members = [];
   console.log('all were killed');
   for (const name of names) await start(name);
-  if (members[0]?.told.keys[0] !== before) throw new Error('the key is another one');
+  if (members[0]?.told.keys[0] !== before) throw new Error('the key changed across the restart');
   console.log('all have the same key as before, from their files');
 } finally {
   for (const { child } of members) child.kill('SIGKILL');

@@ -2,15 +2,16 @@ import { NetworkDB } from '../../src/index.ts';
 import type { RotateKeyOptions } from '../../src/index.ts';
 
 /*
- * A member of the cluster: `member.js NAME KEY_FILE [SEED]`, with the configured key in CLUSTER_KEY. It rotates the key when
- * its parent process says so, and tells what it sees.
+ * A member of the cluster: `member.js NAME KEY_FILE [SEED]`, with the configured key in CLUSTER_KEY. It rotates the key
+ * when
+ * its parent process asks, and reports its state.
  */
 
-/** What a member tells its parent. */
+/** A member's report to its parent. */
 export interface Told {
   readonly port: number;
   readonly members: number;
-  /** Fingerprints of its keys, the one that encrypts first. */
+  /** Fingerprints of its keys, primary first. */
   readonly keys: readonly string[];
   /** How its last rotation ended. */
   readonly result: string;

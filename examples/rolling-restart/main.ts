@@ -7,9 +7,8 @@ import { json, NetworkDB } from '../../src/index.ts';
 /*
  * Members with fixed names restart one by one, each at a new address, as the pods of a StatefulSet do.
  *
- * What must hold all the while: no member sees a record of another member vanish that is not the one
- * restarting, and nobody is taken for failed who is not. At the end everyone knows everyone at the new
- * address, and holds the records of the new lives only.
+ * Only the restarting member may lose its record or be declared failed. At the end, every member must know
+ * all the new addresses and have only the records written after the restarts.
  */
 
 interface Service {
@@ -32,7 +31,7 @@ const members: Member[] = [];
 const losses: string[] = [];
 let restarting = '';
 
-/** A member of a fixed name at whatever port is free, known to the others when this returns. */
+/** Starts a member with a fixed name on a free port and joins it to the others. */
 async function start(name: string, life: number): Promise<Member> {
   const options: NetworkDBOptions = {
     nodeName: name,
@@ -44,7 +43,7 @@ async function start(name: string, life: number): Promise<Member> {
   const db = await NetworkDB.create(options);
   await db.join(members.map((other) => `127.0.0.1:${other.db.localMember.port}`));
   db.on('fail', (failed) => {
-    if (failed.name !== restarting) losses.push(`${name} took ${failed.name} for failed`);
+    if (failed.name !== restarting) losses.push(`${name} declared ${failed.name} failed`);
   });
   const services = (await db.joinNetwork('prod')).table('services', json<Service>());
   services.set(name, { port: db.localMember.port, life });
@@ -63,7 +62,7 @@ async function watch(name: string, services: Table<Service>): Promise<void> {
   }
 }
 
-/** Whether everyone knows everyone at the present address, with the present record and no other. */
+/** Whether every member has the current address and record of every member, and no stale records. */
 function isWhole(lives: ReadonlyMap<string, number>): boolean {
   return members.every(({ db, services }) => {
     const entries = [...services.entries()];
@@ -78,7 +77,7 @@ function isWhole(lives: ReadonlyMap<string, number>): boolean {
   });
 }
 
-/** @returns milliseconds until it held, or null when it did not in time */
+/** @returns milliseconds until the condition was true, or null on timeout */
 async function until(holds: () => boolean): Promise<number | null> {
   const since = performance.now();
   while (!holds()) {
@@ -94,7 +93,7 @@ for (let i = 0; i < COUNT; i += 1) {
   members.push(await start(`api-${i}`, 1));
 }
 let isSound = (await until(() => isWhole(lives))) !== null;
-console.log(`${COUNT} members, each with its record: ${isSound ? 'whole' : 'NOT whole'}`);
+console.log(`${COUNT} members, each with its record: ${isSound ? 'in sync' : 'NOT in sync'}`);
 
 for (let i = 0; i < COUNT && isSound; i += 1) {
   const [old] = members.splice(i, 1) as [Member];
@@ -107,7 +106,7 @@ for (let i = 0; i < COUNT && isSound; i += 1) {
   members.splice(i, 0, fresh);
   const tookMs = await until(() => isWhole(lives));
   const moved = `${name} from port ${port} to ${fresh.db.localMember.port}`;
-  console.log(`${moved}: ${tookMs === null ? 'NOT whole' : `whole after ${tookMs} ms`}`);
+  console.log(`${moved}: ${tookMs === null ? 'NOT in sync' : `in sync after ${tookMs} ms`}`);
   isSound = tookMs !== null;
   restarting = '';
 }

@@ -3,7 +3,7 @@ import { CodecError } from '../../src/runtime/errors.ts';
 import { utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';
 
-/** What agents say to a gateway. */
+/** Targets for messages from agents to a gateway. */
 export function agentTargets(): FuzzTarget[] {
   const hello = { token: 'secret', state: { page: '/' }, session: 's1', dial: 1 };
   const messages = [
@@ -18,7 +18,7 @@ export function agentTargets(): FuzzTarget[] {
       seeds: messages.map((message) => utf8(JSON.stringify(message))),
       run: (bytes) => {
         const message = readAgentMessage(new TextDecoder().decode(bytes));
-        if (message === null) throw new CodecError('ERR_CODEC_MALFORMED', 'no message');
+        if (message === null) throw new CodecError('ERR_CODEC_MALFORMED', 'invalid agent message');
         return message;
       },
     },

@@ -46,7 +46,7 @@ export function channelTargets(): FuzzTarget[] {
         const messages = batch.messages.open();
         return Array.from({ length: batch.messages.count }, () => messages.next());
       },
-      // A message of no bytes is one byte of the batch.
+      // An empty message takes only one byte in the batch.
       bound: { perByte: 200, base: 1024 },
     },
     {

@@ -8,10 +8,10 @@ import { wireOf } from '../wires.ts';
 
 /*
  * The memberlist wire: msgpack bodies, packets under AES-GCM and compression, and streams without lengths.
- * What is sealed cannot be read after a change, so one target each seals what was changed.
+ * Mutated ciphertext fails authentication, so the "key holder" targets mutate first and then encrypt.
  */
 
-/** A few bytes of LZW may stand for a hundred times as many. */
+/** A few bytes of LZW may expand to a hundred times as many. */
 const INFLATED: OutputBound = { perByte: 400, base: MAX_INFLATED_PACKET_BYTES };
 
 /** Reads a message, inflating it first where it is compressed. */
@@ -33,7 +33,7 @@ function readStream(wire: Wire, opener: StreamOpener, bytes: Uint8Array): unknow
   throw new CodecError('ERR_CODEC_TRUNCATED', 'the stream ends too early');
 }
 
-/** The targets about the bytes that Go speaks. */
+/** Targets for Go's wire format. */
 export function goTargets(): FuzzTarget[] {
   const side = { wire: 'memberlist', compression: false } as const;
   const plain = wireOf(side);

@@ -2,10 +2,7 @@ import { decodeAnswer, encodeQuestion } from '../../src/runtime/node/names/dns-m
 import { firstNameServer } from '../../src/runtime/node/names/resolv-conf.ts';
 import type { FuzzTarget } from '../target.ts';
 
-/*
- * What comes from neither peers nor users: the answers of a name server, and the file that says which one to
- * ask.
- */
+/** DNS input: name server responses and resolv.conf. */
 
 const NAME = [6, 115, 101, 114, 118, 101, 114, 0];
 
@@ -35,7 +32,7 @@ const FILES = [
   'nameserver fe80::1%eth0\n',
 ];
 
-/** The targets about name lookups. */
+/** Targets for name lookups. */
 export function lookupTargets(): FuzzTarget[] {
   const seeds = FILES.map((text) => new TextEncoder().encode(text));
   return [

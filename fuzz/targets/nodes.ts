@@ -23,10 +23,9 @@ import { GOSSIP_SEEDS } from './tables.ts';
 import type { FuzzTarget } from '../target.ts';
 import { wireOf } from '../wires.ts';
 
-/*
- * Whole nodes. What the decoders let through meets the rules behind them: a node in virtual time hears
- * every input as a packet, or as a stream, of a peer that shares its ring. Nothing may throw out of a
- * handler, which the transport would count, or be caught there as an error that is not the codec's.
+/**
+ * Fuzzes whole nodes, to reach the protocol logic behind the decoders. A node in virtual time receives each input as a
+ * packet or stream from a peer in its ring. A handler must not throw, and may log only this package's errors.
  */
 
 const PEER: Address = { host: '10.9.9.9', port: 7946 };
@@ -34,7 +33,7 @@ const PEER: Address = { host: '10.9.9.9', port: 7946 };
 const LIMITS = { maxMembers: 64, maxEntries: 256, maxNetworks: 16, maxNodes: 64 };
 const OPTIONS: MemberlistOptions = { nodeName: 'n1', bindAddress: '10.0.0.1', profile: 'local' };
 
-/** A node that hears what it is given. */
+/** The node that receives the inputs. */
 class Victim {
   readonly #clock = new VirtualClock();
   readonly #network = new MemoryNetwork({ clock: this.#clock, random: new SeededRandom(5) });
@@ -80,7 +79,7 @@ class Victim {
     this.#afterwards();
   }
 
-  /** Lets some time pass, so that tickers, timeouts and slices have their turn. */
+  /** Advances the clock, so that tickers, timeouts and sliced work run. */
   rest(): void {
     this.#clock.runFor(50);
   }
@@ -98,7 +97,7 @@ class Victim {
       info: () => undefined,
       warn: () => undefined,
       error: ({ error }, message) => {
-        // Errors of this package say what a peer did; any other is a fault of ours.
+        // A GossipError reports bad input from the peer. Any other error is our bug.
         if (!(error instanceof Error) || error instanceof GossipError) return;
         this.#failure = new TypeError(`${message}: ${error.stack ?? error.message}`);
       },

@@ -25,9 +25,9 @@ import { PACKET_MESSAGES, joined, utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';
 import { wireOf } from '../wires.ts';
 
-/*
- * Datagrams, from their outermost layer inwards. What is sealed cannot be read after a change, so the
- * last target seals what was changed: that is what a member with a key can send.
+/**
+ * Fuzzes each layer of a datagram. Mutated ciphertext fails authentication, so the "key holder" target mutates first
+ * and then encrypts, as a member with the key could.
  */
 
 const messages = PACKET_MESSAGES.map(encodePacketMessage);
@@ -40,10 +40,10 @@ const ring = [1, 2].map((byte) => ringKeyOf(new Uint8Array(32).fill(byte)));
 const told = { ring, admitting: ring, ageMs: 5, token: 7, wantsAnswer: true };
 const rotating = { ...NO_ROTATION, rotation: 3, step: 'used', newKey: '0badcafe' } as const;
 
-/** A view is held, whatever it is a view of. */
+/** The bound for decoders that return views of their input. */
 const VIEWS = { perByte: 12, base: 1024 };
 
-/** Reads a message as a dispatcher does: compounds to their depth, each part on its own. */
+/** Decodes a message as the dispatcher does: unpacks nested compounds and decodes each part separately. */
 export function dispatch(wire: Wire, message: Uint8Array): unknown[] {
   const read: unknown[] = [];
   const refusals: GossipError[] = [];
@@ -90,7 +90,7 @@ function openTargets(wireName: WireName): FuzzTarget[] {
   });
 }
 
-/** The body of every kind of message, behind a type byte that is right. */
+/** Targets for the body of each message kind, after a valid type byte. */
 function bodyTargets(): FuzzTarget[] {
   const kinds = new Set(PACKET_MESSAGES.map(({ type }) => type));
   return [...kinds].map((kind) => {
@@ -104,7 +104,7 @@ function bodyTargets(): FuzzTarget[] {
   });
 }
 
-/** The targets about packets. */
+/** Targets for packets. */
 export function packetTargets(): FuzzTarget[] {
   const sealed = wireOf({ keys: [1], label: 'ring' });
   const label = labelHeader(utf8('ring'));
@@ -118,7 +118,7 @@ export function packetTargets(): FuzzTarget[] {
         const body = new Uint8Array(KEY_BODY_BYTES);
         body.set(bytes.subarray(0, KEY_BODY_BYTES));
         const read = decodeKeys(body, [32]);
-        if (read === null) throw new CodecError('ERR_CODEC_MALFORMED', 'these are no keys');
+        if (read === null) throw new CodecError('ERR_CODEC_MALFORMED', 'invalid key message');
         return read;
       },
     },

@@ -2,14 +2,12 @@ import { CALLS } from '../../src/etcd/grpc/api.ts';
 import { decode, encode } from '../../src/etcd/grpc/protobuf.ts';
 import type { FuzzTarget } from '../target.ts';
 
-/*
- * What an etcd answers, or whatever stands at its address.
- */
+/** Responses from etcd, or from any other server at its address. */
 
 const KV = { key: Uint8Array.of(97), value: Uint8Array.of(49), modRevision: 2n ** 40n, lease: -5n };
 const header = { clusterId: -1n, revision: 7n };
 
-/** The targets about the store. */
+/** Targets for etcd responses. */
 export function storeTargets(): FuzzTarget[] {
   const [, , range] = CALLS.range;
   const [, , watch] = CALLS.watch;

@@ -12,9 +12,9 @@ import { joined, STREAM_MESSAGES, utf8 } from '../samples.ts';
 import type { FuzzTarget, OutputBound } from '../target.ts';
 import { wireOf } from '../wires.ts';
 
-/*
- * Streams: the frames, the messages in them, and both together. The bytes arrive in pieces whose size
- * follows from the input, so that every boundary falls everywhere.
+/**
+ * Fuzzes stream frames, the messages in them, and both together. The chunk size depends on the input's length, so chunk
+ * boundaries fall at many different positions.
  */
 
 const LZW_SEEDS: readonly Uint8Array[] = [
@@ -24,7 +24,7 @@ const LZW_SEEDS: readonly Uint8Array[] = [
   new Uint8Array(0),
 ].map((bytes) => compressLzw(bytes) ?? new Uint8Array(0));
 
-/** Input that was compressed may inflate, each frame to 64 KiB and a frame to every few bytes. */
+/** Compressed input can expand greatly: a small frame may inflate to 64 KiB. */
 const FRAMES: OutputBound = { perByte: 3000, base: 4096 };
 
 function sealAll(sealer: StreamSealer, plaintext: Uint8Array): Uint8Array {
@@ -46,7 +46,7 @@ function readStream(wire: Wire, opener: StreamOpener, bytes: Uint8Array): unknow
   return requireWhole(opener.isComplete ? reader.message : null);
 }
 
-/** A stream that ends too early is refused by whoever reads it. */
+/** Rejects a truncated stream, as the reader's caller would. */
 function requireWhole(message: StreamMessage | null): StreamMessage {
   if (message !== null) return message;
   throw new CodecError('ERR_CODEC_TRUNCATED', 'the stream ends too early');
@@ -56,7 +56,7 @@ function plaintexts(): Uint8Array[] {
   return STREAM_MESSAGES.map((message) => joined(encodeStreamMessage(message)));
 }
 
-/** The records of every kind of message, behind a type byte that is right. */
+/** Targets for the records of each message kind, after a valid type byte. */
 function readerTargets(): FuzzTarget[] {
   const kinds = new Set(STREAM_MESSAGES.map(({ type }) => type));
   return [...kinds].map((kind) => {
@@ -74,7 +74,7 @@ function readerTargets(): FuzzTarget[] {
   });
 }
 
-/** The targets about streams. */
+/** Targets for streams. */
 export function streamTargets(): FuzzTarget[] {
   const sides = {
     'not sealed': wireOf(),

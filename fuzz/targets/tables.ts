@@ -23,7 +23,7 @@ import { decodeCapabilities, encodeCapabilities } from '../../src/networkdb/inde
 import { NETWORK_PUSH_PULL, TABLE_EVENTS, utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';
 
-/* Messages of the tables, which are the same on every wire, and the small texts beside them. */
+/** Table messages, which are the same on both wires, plus capabilities and join targets. */
 
 const nodeEvents = [
   encodeNodeEvent({ kind: 'join', time: 1, node: 'n1' }),
@@ -91,7 +91,7 @@ const JOIN_TARGETS = [
   ...['n1/10.0.0.5:7946', 'n1/[fe80::1%eth0]:1', 'seed', '::ffff:10.0.0.5'],
 ];
 
-/** The targets about tables, capabilities and join targets. */
+/** Targets for tables, capabilities and join targets. */
 export function tableTargets(): FuzzTarget[] {
   return [
     { name: 'gossip envelope', seeds: GOSSIP_SEEDS, run: decodeGossip },

@@ -75,14 +75,14 @@ slow('on SIGTERM a service leaves its cluster and exits', async (t) => {
 slow('members that restart one by one lose nothing', async (t) => {
   const { code, said } = await new Program(t, 'rolling-restart').ended();
   assert.equal(code, 0, said);
-  assert.equal(said.match(/whole after \d+ ms/g)?.length, 5, said);
+  assert.equal(said.match(/in sync after \d+ ms/g)?.length, 5, said);
 });
 
 slow('processes rotate the cluster key without losing a member', async (t) => {
   const { code, said } = await new Program(t, 'key-rotation').ended();
   assert.equal(code, 0, said);
   assert.match(said, /^all use a new key$/m);
-  assert.match(said, /^b was killed, and the others went on$/m);
+  assert.match(said, /^b was killed, and the others finished the rotation$/m);
   assert.match(said, /^d had the configured key, and was given the current one$/m);
   assert.match(said, /^e could not join: .* shares no key with this node$/m);
   assert.match(said, /^all have the same key as before, from their files\n$/m);
@@ -114,6 +114,6 @@ slow(
   async (t) => {
     const { code, said } = await new Program(t, 'feature-flags').ended();
     assert.equal(code, 0, said);
-    assert.match(said, /all services run again: the flag is still there\n$/);
+    assert.match(said, /all services restarted: the flag is still there\n$/);
   },
 );

@@ -7,7 +7,7 @@ test('in the example, five processes find each other through etcd and survive it
   const script = '.test-dist/examples/etcd-discovery/main.js';
   const { stdout } = await promisify(execFile)(process.execPath, [script], { timeout: 120_000 });
   assert.match(stdout, /5 processes run and know each other/);
-  assert.match(stdout, /etcd was down for 5 s: the cluster is whole/);
+  assert.match(stdout, /etcd was down for 5 s: the cluster is intact/);
   assert.match(
     stdout,
     /\nNAME +STATUS +ROLE +LEADER OF +ADDRESS +SINCE\n(node-\d +up +member +127.*\n){5}$/,
