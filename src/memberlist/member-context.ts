@@ -7,9 +7,9 @@ import { BroadcastQueue, retransmitLimit } from './gossip/broadcast-queue.ts';
 import { localVersions } from './config/compatibility.ts';
 import type { MemberlistDelegates } from './events/delegates.ts';
 import { MemberEvents } from './events/events.ts';
-import { watchReachability } from './events/reachability.ts';
+import { Reachability } from './events/reachability.ts';
 import { Warnings } from './events/warnings.ts';
-import { KeyWear } from './keys/key-wear.ts';
+import { watchKeyWear } from './keys/key-wear.ts';
 import { ReplayGuard, RingTime } from './keys/replay-guard.ts';
 import { LoopHealth, observedClock } from './probe/loop-health.ts';
 import type { MemberFacts } from './members/member.ts';
@@ -18,7 +18,6 @@ import { MemberTable } from './members/member-table.ts';
 import { Newcomers } from './gossip/newcomers.ts';
 import type { MemberlistConfig } from './config/config.ts';
 import { randomNodeName } from './config/node-name.ts';
-import type { Reachability } from './events/reachability.ts';
 import { probeIntervalMs } from './members/formulas.ts';
 import type { Ports } from './wiring/ports.ts';
 
@@ -71,20 +70,14 @@ export class MemberContext {
     this.loopHealth = new LoopHealth((stallMs, now) => this.#onStall(stallMs, now));
     const watched = config.awareness.loopHealth ? observedClock(clock, this.loopHealth) : clock;
     this.ports = { ...ports, logger, clock: watched };
-    this.events = new MemberEvents({
-      observer: delegates.observer ?? {},
-      counters: this.counters,
-      logger,
-      warnings: ports.logger,
-      onThrow: ports.onListenerThrow,
-    });
+    this.events = new MemberEvents(this, ports.logger);
     this.warn = new Warnings(clock, (...warning) => this.events.warn(...warning));
     this.throttle = new WarningThrottle(clock);
 
     this.table = new MemberTable(ports.random);
     this.local = localRecord(config, ports);
     this.allowedNetworks = new AllowedNetworks(config.allowedNetworks);
-    this.reachability = watchReachability(this);
+    this.reachability = new Reachability(this);
     this.queue = this.#newQueue();
     this.userQueue = this.#newQueue();
     this.newcomers = new Newcomers(
@@ -92,12 +85,7 @@ export class MemberContext {
       () => retransmitLimit(config.gossip.retransmitMult, this.table.size),
     );
 
-    const wear = new KeyWear({
-      memberCount: () => this.table.memberCount(),
-      onWorn: (key, { sealedMessages, members }) =>
-        this.warn.keyWorn(key.fingerprint, sealedMessages, members),
-    });
-    const onSealed = config.wire === 'memberlist' ? wear.sealed.bind(wear) : null;
+    const onSealed = config.wire === 'memberlist' ? watchKeyWear(this.table, this.warn) : null;
     this.keyring = new Keyring(keys, wireKeyLengths(config.wire), onSealed);
     const time = new RingTime(clock, (from, aheadMs) => this.warn.clockBehind(from, aheadMs));
     this.replays = new ReplayGuard(clock, time);

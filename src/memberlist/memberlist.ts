@@ -67,8 +67,7 @@ export class Memberlist implements AsyncDisposable {
     const assertOpen = (): void => {
       this.#assertOpen();
     };
-    const { clusterKeys, keyring, keyUse } = parts;
-    this.keyring = new RingKeys(keyring, keyUse, assertOpen, clusterKeys.shared);
+    this.keyring = new RingKeys(parts, assertOpen);
     this.standing = parts.standing;
   }
 

@@ -364,7 +364,7 @@ export class ClaimHandler {
     const { name: node, address: former } = record;
     if (!sameAddress(former, facts.address)) {
       ports.logger.info({ node, ...facts.address, former }, 'member is at another address');
-      record.isHeard = false;
+      record.lastKey = null;
     }
     const hasChanged = !sameBytes(record.metadata, claim.metadata);
     if (!sameBytes(record.startId, claim.startId)) this.#falsePositives.forget(record);

@@ -1,7 +1,11 @@
-import type { Address, InterfaceAddress } from '../../runtime/index.ts';
+import type { Address, InterfaceAddress, Timer } from '../../runtime/index.ts';
 import { hostToBytes, isLinkLocalV6, isLocalScope, isPrivateHost } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
+
+interface Context extends MemberContext {
+  readonly claims: { announce(metadata: Uint8Array): unknown };
+}
 
 /**
  * The advertised address. It is chosen at startup, and again if the machine loses it.
@@ -17,28 +21,34 @@ import { isMember } from '../members/member.ts';
  * There is no warning if the machine never had the address, which means that traffic is forwarded from it.
  */
 export class OwnAddress {
-  readonly #context: MemberContext;
-  readonly #announce: () => void;
+  readonly #context: Context;
+  #warning: Timer | null = null;
   #bound: Address | null = null;
   /** The interface that has the advertised address, or null if none does. */
   #found: InterfaceAddress | null = null;
   /** Addresses that this node advertised earlier. */
   readonly #formerHosts = new Set<string>();
 
-  /** @param announce - gossips the local record */
-  constructor(context: MemberContext, announce: () => void) {
+  constructor(context: Context) {
     this.#context = context;
-    this.#announce = announce;
   }
 
   /** Makes the initial choice, right after the sockets are bound. */
-  choose(bound: Address): AdvertiseChoice {
+  choose(bound: Address): void {
     const { config, ports } = this.#context;
     const interfaces = ports.transport.interfaceAddresses();
     this.#bound = bound;
-    const choice = chooseAdvertiseHost(bound, config.advertiseAddress, interfaces);
-    this.#take(choice.host, interfaces);
-    return choice;
+    const { host, concern } = chooseAdvertiseHost(bound, config.advertiseAddress, interfaces);
+    this.#take(host, interfaces);
+    // These warnings wait until the caller can attach a listener.
+    this.#warning = ports.clock.afterPendingInput(() => {
+      if (concern === 'loopback' && !this.#isFixed) this.#context.warn.loopback(host);
+      this.#warnIfExposed();
+    });
+  }
+
+  stop(): void {
+    this.#warning?.cancel();
   }
 
   /** Checks that the machine still has the address. */
@@ -72,8 +82,26 @@ export class OwnAddress {
     local.amend({ startId });
     this.#formerHosts.add(former).delete(host);
     this.#take(host, interfaces);
-    this.#announce();
+    this.#context.claims.announce(local.metadata);
+    this.#warnIfExposed();
     this.#context.warn.addressChanged(former, host);
+  }
+
+  /**
+   * Warns every hour while the address is public and encryption is not enforced. `verifyIncoming` and
+   * `verifyOutgoing` are easily left off after a migration, and the keys then make the cluster look secure.
+   */
+  #warnIfExposed(): void {
+    this.stop();
+    const { config, keyring, local, ports, warn } = this.#context;
+    const { host } = local.address;
+    const off = (['verifyOutgoing', 'verifyIncoming'] as const).find(
+      (name) => !config.encryption[name],
+    );
+    const missing = keyring.isEnabled ? off : 'keys';
+    if (missing === undefined || concernOf(host) !== 'public') return;
+    this.#warning = ports.clock.schedule(HOUR_MS, () => this.#warnIfExposed());
+    warn.unencrypted(host, missing);
   }
 
   get #isFixed(): boolean {
@@ -144,7 +172,7 @@ export function chooseAdvertiseHost(
 }
 
 /** Whether a bind address stands for all interfaces. */
-export function isWildcard(host: string | undefined): boolean {
+function isWildcard(host: string | undefined): boolean {
   return host === '0.0.0.0' || host === '::';
 }
 
@@ -153,7 +181,9 @@ function isV6(host: string): boolean {
 }
 
 /** Returns the reason, if any, to warn about an advertised address. */
-export function concernOf(host: string): AdvertiseChoice['concern'] {
+function concernOf(host: string): AdvertiseChoice['concern'] {
   if (isLocalScope(host)) return 'loopback';
   return isPrivateHost(host) ? 'none' : 'public';
 }
+
+const HOUR_MS = 3_600_000;

@@ -1,7 +1,8 @@
-import type { Counters, Logger } from '../../runtime/index.ts';
+import type { Counters, LogFields, Logger } from '../../runtime/index.ts';
 import { printable } from '../../runtime/index.ts';
-import type { MemberObserver } from './delegates.ts';
+import type { MemberlistDelegates, MemberObserver } from './delegates.ts';
 import type { EventItem, EventTap } from './event-stream.ts';
+import type { Ports } from '../wiring/ports.ts';
 import type { Warning, WarningCode } from './warnings.ts';
 import type { Member, MemberRecord } from '../members/member.ts';
 import { toMember } from '../members/member.ts';
@@ -63,17 +64,14 @@ export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
   emit<Name extends keyof Events>(name: Name, ...args: Events[Name]): void {
     const listeners = this.#byName.get(name);
     // Iterate over a copy, so that a listener added during the emit does not get this event.
-    if (listeners !== undefined)
-      for (const listener of [...listeners]) this.#call(listener, name, args);
-    for (const tap of this.#taps) tap.push(name, args[0]);
-  }
-
-  #call<Name extends keyof Events>(listener: AnyListener, name: Name, args: Events[Name]): void {
-    try {
-      listener(...args);
-    } catch (error) {
-      this.#onThrow(name, error);
+    for (const listener of [...(listeners ?? [])]) {
+      try {
+        listener(...args);
+      } catch (error) {
+        this.#onThrow(name, error);
+      }
     }
+    for (const tap of this.#taps) tap.push(name, args[0]);
   }
 
   /** Whether an event has a listener. Taps do not count. */
@@ -103,42 +101,29 @@ export class Listeners<Events extends { [Name in keyof Events]: unknown[] }> {
   }
 }
 
-/**
- * Reports each change after it takes effect: first to the observer, then to listeners.
- */
+type MemberChange = 'join' | 'leave' | 'fail' | 'update';
+
+interface Context {
+  readonly counters: Counters;
+  readonly delegates: MemberlistDelegates;
+  readonly ports: Ports;
+}
+
+/** Reports each change after it takes effect: first to the observer, then to listeners. */
 export class MemberEvents {
   readonly listeners: Listeners<MemberEventMap>;
-  readonly #observer: MemberObserver;
-  readonly #counters: Counters;
-  readonly #logger: Logger;
+  readonly #context: Context;
   readonly #warnings: Logger;
-  readonly #onThrow: ((error: unknown) => void) | undefined;
 
-  /**
-   * @param o - `warnings` logs messages that the caller already rate-limits, and `logger` logs the rest;
-   * `onThrow` receives errors thrown by listeners
-   */
-  constructor(o: {
-    observer: MemberObserver;
-    counters: Counters;
-    logger: Logger;
-    warnings: Logger;
-    onThrow?: ((error: unknown) => void) | undefined;
-  }) {
-    this.#observer = o.observer;
-    this.#counters = o.counters;
-    this.#logger = o.logger;
-    this.#warnings = o.warnings;
-    this.#onThrow = o.onThrow;
-    this.listeners = new Listeners((event, error) => {
-      this.#failed(`on ${event}`, error);
-    });
+  /** @param warnings - a logger without a rate limit, for messages that their callers already limit */
+  constructor(context: Context, warnings: Logger) {
+    this.#context = context;
+    this.#warnings = warnings;
+    this.listeners = new Listeners((event, error) => this.#failed(`on ${event}`, error));
   }
 
   joined(record: MemberRecord): void {
-    const member = toMember(record);
-    this.#observe('onJoin', member, record);
-    this.listeners.emit('join', member);
+    this.#report(record, 'onJoin', 'join');
   }
 
   suspected(record: MemberRecord): void {
@@ -146,15 +131,11 @@ export class MemberEvents {
   }
 
   gone(record: MemberRecord): void {
-    const member = toMember(record);
-    this.#observe('onLeave', member, record);
-    this.listeners.emit(record.state === 'left' ? 'leave' : 'fail', member);
+    this.#report(record, 'onLeave', record.state === 'left' ? 'leave' : 'fail');
   }
 
   updated(record: MemberRecord): void {
-    const member = toMember(record);
-    this.#observe('onUpdate', member, record);
-    this.listeners.emit('update', member);
+    this.#report(record, 'onUpdate', 'update');
   }
 
   nameConflict(conflict: NameConflict): void {
@@ -162,24 +143,26 @@ export class MemberEvents {
     this.listeners.emit('nameConflict', Object.freeze(conflict));
   }
 
-  warn(code: WarningCode, text: string, fields: Readonly<Record<string, unknown>> = {}): void {
+  warn(code: WarningCode, text: string, fields: LogFields): void {
     const message = printable(text);
-    this.#counters.add(`warnings.${code}`);
+    this.#context.counters.add(`warnings.${code}`);
     this.#warnings.warn({ code, ...fields }, message);
     this.listeners.emit('warning', Object.freeze({ code, message, fields: Object.freeze(fields) }));
   }
 
-  #observe(hook: keyof MemberObserver, member: Member, { startId }: MemberRecord): void {
+  #report(record: MemberRecord, hook: keyof MemberObserver, event: MemberChange): void {
+    const member = toMember(record);
     try {
-      this.#observer[hook]?.(member, startId);
+      this.#context.delegates.observer?.[hook]?.(member, record.startId);
     } catch (error) {
       this.#failed(hook, error);
     }
+    this.listeners.emit(event, member);
   }
 
   #failed(hook: string, error: unknown): void {
-    this.#counters.add('hooks.failed');
-    this.#logger.error({ hook, error }, 'a listener threw');
-    this.#onThrow?.(error);
+    this.#context.counters.add('hooks.failed');
+    this.#context.ports.logger.error({ hook, error }, 'a listener threw');
+    this.#context.ports.onListenerThrow?.(error);
   }
 }

@@ -1,4 +1,3 @@
-import type { Clock } from '../../runtime/index.ts';
 import { probeIntervalMs, pushPullScaleMs } from '../members/formulas.ts';
 import { isMember } from '../members/member.ts';
 import type { MemberlistConfig } from '../config/config.ts';
@@ -15,21 +14,7 @@ interface Context {
 }
 
 /** A channel over which peers reach us. */
-export type Channel = 'packets' | 'streams';
-
-/** The settings and callback of {@link Reachability}. */
-export interface ReachabilityInit {
-  readonly clock: Clock;
-  /**
-   * Milliseconds that a channel may stay silent while peers answer us, or null if silence is expected.
-   * Called repeatedly, since the value grows with the cluster.
-   */
-  readonly maxSilenceMs: (way: Channel) => number | null;
-  /** Maximum credit for one reply, in milliseconds. */
-  readonly creditMs: number;
-  /** Called on each reply once a channel has been silent for too long, until traffic arrives on it. */
-  readonly onSilent: (way: Channel, silentMs: number) => void;
-}
+type Channel = 'packets' | 'streams';
 
 /**
  * Detects that we can reach peers but they cannot reach us, because of NAT, a firewall or a wrong
@@ -57,28 +42,27 @@ export interface ReachabilityInit {
  * same, which is why all members should use the same profile.
  */
 export class Reachability {
-  readonly #o: ReachabilityInit;
+  readonly #context: Context;
   readonly #creditMs: Record<Channel, number> = { packets: 0, streams: 0 };
   #answeredAt: number | null = null;
 
-  constructor(o: ReachabilityInit) {
-    this.#o = o;
+  constructor(context: Context) {
+    this.#context = context;
   }
 
   /** Records a reply from a peer. */
   answered(): void {
-    const now = this.#o.clock.now();
+    const { config, local, ports, warn } = this.#context;
+    const now = ports.clock.now();
     const passedMs = now - (this.#answeredAt ?? now);
+    const gainedMs = Math.min(passedMs, CREDIT_INTERVALS * probeIntervalMs(config));
     this.#answeredAt = now;
     for (const way of CHANNELS) {
-      const maxSilenceMs = this.#o.maxSilenceMs(way);
-      if (maxSilenceMs === null) {
-        this.#creditMs[way] = 0;
-        continue;
-      }
-      const creditMs = this.#creditMs[way] + Math.min(passedMs, this.#o.creditMs);
+      const limitMs = maxSilenceMs(this.#context, way);
+      const creditMs = limitMs === null ? 0 : this.#creditMs[way] + gainedMs;
       this.#creditMs[way] = creditMs;
-      if (creditMs >= maxSilenceMs) this.#o.onSilent(way, creditMs);
+      if (limitMs === null || creditMs < limitMs) continue;
+      warn.unreached(way, creditMs, local.address, ports.transport);
     }
   }
 
@@ -89,18 +73,6 @@ export class Reachability {
 }
 
 const CHANNELS: readonly Channel[] = ['packets', 'streams'];
-
-/** Warns the operator when peers cannot reach this member. */
-export function watchReachability(context: Context): Reachability {
-  return new Reachability({
-    clock: context.ports.clock,
-    creditMs: CREDIT_INTERVALS * probeIntervalMs(context.config),
-    maxSilenceMs: (way) => maxSilenceMs(context, way),
-    onSilent: (way, silentMs) => {
-      context.warn.unreached(way, silentMs, context.local.address, context.ports.transport);
-    },
-  });
-}
 
 /** How long a channel may stay silent, or null if no traffic is expected on it. */
 function maxSilenceMs({ config, local, table }: Context, way: Channel): number | null {

@@ -44,8 +44,7 @@ export interface LimitUse {
 }
 
 /** The components that contribute to the stats. */
-export interface StatsSources {
-  readonly context: MemberContext;
+export interface StatsContext extends MemberContext {
   readonly claims: { accusersOf(name: string): readonly string[] };
   readonly server: { readonly openCount: number };
   readonly pushPull: { readonly servedCount: number };
@@ -54,39 +53,33 @@ export interface StatsSources {
 }
 
 /** Returns the current sizes and counters. */
-export function collectStats(sources: StatsSources): MemberlistStats {
-  const { context } = sources;
+export function collectStats(context: StatsContext): MemberlistStats {
   const { awareness, loopHealth, newcomers, queue, table, userQueue } = context;
   return {
     members: table.memberCount(),
     knownNodes: table.size,
     states: table.countStates(),
-    suspects: suspectsOf(sources),
+    suspects: suspectsOf(context),
     healthScore: awareness.score,
     queuedBroadcasts: queue.length + newcomers.length,
     queuedUserBroadcasts: userQueue.length,
     stalledMs: loopHealth.lostMs,
     longestStallMs: loopHealth.stalls.longestMs,
-    limits: limitsOf(sources),
+    limits: limitsOf(context),
     counters: allCounters(context),
   };
 }
 
-function suspectsOf({ context, claims }: StatsSources): MemberlistStats['suspects'] {
-  if (context.table.countStates().suspect === 0) return {};
-  const suspects = context.table.all().filter(({ state }) => state === 'suspect');
+function suspectsOf({ claims, table }: StatsContext): MemberlistStats['suspects'] {
+  if (table.countStates().suspect === 0) return {};
+  const suspects = table.all().filter(({ state }) => state === 'suspect');
   return Object.fromEntries(suspects.map(({ name }) => [name, claims.accusersOf(name)]));
 }
 
 /** Returns the current usage of each limit. */
-export function limitsOf({
-  context,
-  server,
-  pushPull,
-  answers,
-  inbound,
-}: Omit<StatsSources, 'claims'>): MemberlistStats['limits'] {
-  const { config, newcomers, queue, table, userQueue } = context;
+export function limitsOf(context: StatsContext): MemberlistStats['limits'] {
+  const { answers, config, inbound, newcomers, pushPull, queue, server, table, userQueue } =
+    context;
   const use = (limit: keyof MemberlistLimits, used: number): LimitUse => {
     return { used, allowed: config.limits[limit] };
   };

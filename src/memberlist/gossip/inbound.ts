@@ -15,7 +15,6 @@ import { CryptoError, GossipError } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { hookFailed } from '../member-context.ts';
 import type { ClaimHandler } from '../claims/claims.ts';
-import type { KeyUse } from '../keys/key-use.ts';
 import type { ClusterKeys } from '../keys/rotation/cluster-keys.ts';
 import { PADDING_SEQ } from '../probe/acks.ts';
 import type { PingContext } from '../probe/pinger.ts';
@@ -27,7 +26,6 @@ interface Context extends PingContext {
   readonly answers: ProbeAnswers;
   readonly claims: ClaimHandler;
   readonly clusterKeys: ClusterKeys;
-  readonly keyUse: KeyUse;
   readonly pathSize: PathSize;
   readonly prober: Prober;
 }
@@ -124,14 +122,14 @@ export class Inbound {
   }
 
   #reportKey(message: PacketMessage, from: Address): void {
-    const { keyUse, prober, table } = this.#context;
+    const { clusterKeys, prober, table } = this.#context;
     const key = this.#unreportedKey;
     if (key === null) return;
     this.#unreportedKey = null;
     // Most packets are pings and acks, whose handlers look up the sender's record anyway.
-    if (message.type === 'ping') keyUse.received(from, key, table.get(message.sourceNode));
-    else if (message.type === 'ack') keyUse.received(from, key, prober.targetOf(message.seq));
-    else keyUse.received(from, key);
+    if (message.type === 'ping') clusterKeys.heard(from, key, table.get(message.sourceNode));
+    else if (message.type === 'ack') clusterKeys.heard(from, key, prober.targetOf(message.seq));
+    else clusterKeys.heard(from, key);
   }
 
   #dispatchParts(compound: Uint8Array, from: Address, depth: number): void {

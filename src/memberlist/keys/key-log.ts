@@ -1,3 +1,4 @@
+import type { RingKey } from '../../codec/index.ts';
 import { toHex } from '../../codec/index.ts';
 import type { MemberContext } from '../member-context.ts';
 
@@ -10,35 +11,31 @@ import type { MemberContext } from '../member-context.ts';
  */
 export class KeyLog {
   readonly #context: MemberContext;
-  readonly #path: string;
   #waiting = '';
   #isWriting = false;
 
-  /** @param path - the log file; if missing, it is created readable only by its owner */
-  constructor(context: MemberContext, path: string) {
+  constructor(context: MemberContext) {
     this.#context = context;
-    this.#path = path;
   }
 
-  /** Logs keys that were added to the keyring. */
-  note(keys: Iterable<Uint8Array>): void {
-    for (const key of keys) this.#waiting += `${toHex(key)}\n`;
-    this.#write();
+  /** Logs keys that were added to the keyring, if `encryption.keyLogFile` is set. */
+  note(keys: readonly RingKey[]): void {
+    const path = this.#context.config.encryption.keyLogFile;
+    if (path === null || keys.length === 0) return;
+    for (const { bytes } of keys) this.#waiting += `${toHex(bytes)}\n`;
+    this.#write(path);
   }
 
-  #write(): void {
+  #write(path: string): void {
     if (this.#isWriting || this.#waiting === '') return;
     const text = this.#waiting;
     this.#waiting = '';
     this.#isWriting = true;
-    this.#context.ports.files.append(this.#path, text, (error) => {
+    this.#context.ports.files.append(path, text, (error) => {
       this.#isWriting = false;
-      if (error === null) {
-        this.#write();
-        return;
-      }
+      if (error === null) return this.#write(path);
       this.#waiting = text + this.#waiting;
-      this.#context.warn.keyLog(this.#path, error);
+      this.#context.warn.keyLog(path, error);
     });
   }
 }

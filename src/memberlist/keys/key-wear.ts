@@ -1,19 +1,5 @@
 import type { RingKey } from '../../codec/index.ts';
-
-/** The settings and callback of {@link KeyWear}. */
-export interface KeyWearInit {
-  /** Members that seal with the same key, this one included. */
-  readonly memberCount: () => number;
-  /** Called once per key as it nears its usage limit, with the estimated usage. */
-  readonly onWorn: (key: RingKey, wear: KeyWearEstimate) => void;
-}
-
-/** The estimated usage of a key. */
-export interface KeyWearEstimate {
-  /** Messages that this member has sealed with the key since it was added. */
-  readonly sealedMessages: number;
-  readonly members: number;
-}
+import type { Warnings } from '../events/warnings.ts';
 
 /**
  * Detects when an AES-GCM key has encrypted so many messages that it should be replaced.
@@ -25,23 +11,20 @@ export interface KeyWearEstimate {
  * rotation is safer than waiting for the warning.
  *
  * Secretbox uses 24-byte nonces and has no such limit.
+ *
+ * @returns the function to call for each sealed message, with the key's running total. It warns once per key.
  */
-export class KeyWear {
-  readonly #o: KeyWearInit;
-  /** Keys already reported. */
-  readonly #reported = new WeakSet<RingKey>();
-
-  constructor(o: KeyWearInit) {
-    this.#o = o;
-  }
-
-  /** Called for each sealed message, with the key's running total. */
-  sealed(key: RingKey, sealedMessages: number): void {
-    const members = this.#o.memberCount();
-    if (sealedMessages * Math.max(1, members) < WORN_AT_MESSAGES || this.#reported.has(key)) return;
-    this.#reported.add(key);
-    this.#o.onWorn(key, { sealedMessages, members });
-  }
+export function watchKeyWear(
+  table: { memberCount(): number },
+  warn: Pick<Warnings, 'keyWorn'>,
+): (key: RingKey, sealedMessages: number) => void {
+  const reported = new WeakSet<RingKey>();
+  return (key, sealedMessages) => {
+    const members = table.memberCount();
+    if (sealedMessages * Math.max(1, members) < WORN_AT_MESSAGES || reported.has(key)) return;
+    reported.add(key);
+    warn.keyWorn(key.fingerprint, sealedMessages, members);
+  };
 }
 
 /** The cluster-wide message count at which a key should be replaced: half of 2^32. */

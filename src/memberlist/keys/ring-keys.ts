@@ -1,6 +1,6 @@
 import type { Keyring } from '../../codec/index.ts';
-import type { KeyUse } from './key-use.ts';
-import type { SharedKeys } from './rotation/shared-keys.ts';
+import { isMember } from '../members/member.ts';
+import type { KeysContext } from './rotation/cluster-keys.ts';
 
 /** Describes a key without exposing the key itself. */
 export interface RingKeyInfo {
@@ -8,7 +8,7 @@ export interface RingKeyInfo {
   readonly fingerprint: string;
   /** Whether this key encrypts outgoing traffic. */
   readonly isPrimary: boolean;
-  /** The number of members whose last probe, ack or claim used this key. */
+  /** The number of members last heard using this key, in a probe, an ack or, with several keys, a claim. */
   readonly heardMembers: number;
   /**
    * Packets and streams that this member has encrypted with the key since it was added. On the memberlist
@@ -28,17 +28,13 @@ export interface RingKeyInfo {
  * optional if only one encoding gives a key. An invalid key throws `ERR_KEY_INVALID`, which never includes it.
  */
 export class RingKeys {
-  readonly #keyring: Keyring;
-  readonly #keyUse: KeyUse;
+  readonly #context: KeysContext;
   readonly #assertOpen: () => void;
-  readonly #shared: SharedKeys;
 
   /** @param assertOpen - throws once the member is closed */
-  constructor(keyring: Keyring, keyUse: KeyUse, assertOpen: () => void, shared: SharedKeys) {
-    this.#keyring = keyring;
-    this.#keyUse = keyUse;
+  constructor(context: KeysContext, assertOpen: () => void) {
+    this.#context = context;
     this.#assertOpen = assertOpen;
-    this.#shared = shared;
   }
 
   /**
@@ -49,10 +45,7 @@ export class RingKeys {
    * @throws CryptoError with `ERR_KEY_INVALID`
    */
   add(key: Uint8Array | string): void {
-    this.#assertOpen();
-    this.#shared.changeManually((keyring) => {
-      keyring.add(key);
-    });
+    this.#change((keyring) => keyring.add(key));
   }
 
   /**
@@ -61,10 +54,7 @@ export class RingKeys {
    * @throws CryptoError with `ERR_KEY_UNKNOWN` when it was not added
    */
   use(key: Uint8Array | string): void {
-    this.#assertOpen();
-    this.#shared.changeManually((keyring) => {
-      keyring.use(key);
-    });
+    this.#change((keyring) => keyring.use(key));
   }
 
   /**
@@ -73,10 +63,7 @@ export class RingKeys {
    * @throws CryptoError with `ERR_KEY_PRIMARY` for the key in use
    */
   remove(key: Uint8Array | string): void {
-    this.#assertOpen();
-    this.#shared.changeManually((keyring) => {
-      keyring.remove(key);
-    });
+    this.#change((keyring) => keyring.remove(key));
   }
 
   /**
@@ -89,18 +76,22 @@ export class RingKeys {
    * primary key is not among the keys
    */
   replaceKeys(keys: readonly (Uint8Array | string)[], primary: Uint8Array | string): void {
-    this.#assertOpen();
-    this.#shared.changeManually((keyring) => {
-      keyring.replace(keys, primary);
-    });
+    this.#change((keyring) => keyring.replace(keys, primary));
   }
 
   /** Lists the keys, primary first. */
   list(): readonly RingKeyInfo[] {
     this.#assertOpen();
-    const heard = this.#keyUse.counts();
-    return this.#keyring.list().map((key) => {
-      return Object.freeze({ ...key, heardMembers: heard.get(key.fingerprint) ?? 0 });
+    const { keyring, table } = this.#context;
+    const peers = table.all().filter((record) => isMember(record) && !record.isLocal);
+    return keyring.list().map((key) => {
+      const heardMembers = peers.filter(({ lastKey }) => lastKey === key.fingerprint).length;
+      return Object.freeze({ ...key, heardMembers });
     });
+  }
+
+  #change(change: (keyring: Keyring) => void): void {
+    this.#assertOpen();
+    this.#context.clusterKeys.shared.changeManually(change);
   }
 }

@@ -52,8 +52,8 @@ export class MemberRecord {
   state: NodeState;
   /** Clock time of the last state change. Whole milliseconds, because V8 would box a fraction. */
   stateChangedAt: number;
-  /** Whether its address sent a packet under the only key seen so far. Used by `key-use.ts`. */
-  isHeard = false;
+  /** Fingerprint of the key that the member last used at this address. */
+  lastKey: string | null = null;
 
   /** @param now - clock time; may be fractional */
   constructor(facts: MemberFacts, incarnation: number, state: NodeState, now: number) {

@@ -1,14 +1,8 @@
-import type { MemberContext } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
 import type { MemberRecord } from '../members/member.ts';
-import type { Pinger, StreamOutcome } from '../probe/pinger.ts';
+import type { PingContext, StreamOutcome } from '../probe/pinger.ts';
 import type { AnswerLine } from './question.ts';
 import { packetSizes } from '../gossip/path-size.ts';
-
-/** The two ways to ping a member. */
-export interface Pings {
-  readonly pinger: Pinger;
-}
 
 /**
  * Tests the paths to peers with small packets, a stream and full-size packets. The results never cause a
@@ -17,8 +11,7 @@ export interface Pings {
  * @param names - the members to test; other names are skipped
  */
 export async function* probePaths(
-  context: MemberContext,
-  pings: Pings,
+  context: PingContext,
   names: readonly unknown[],
 ): AsyncGenerator<AnswerLine, void> {
   const records = names
@@ -27,27 +20,23 @@ export async function* probePaths(
     .filter((record) => record !== undefined && isMember(record) && !record.isLocal);
   for (let at = 0; at < records.length; at += CONCURRENCY) {
     const some = records.slice(at, at + CONCURRENCY) as MemberRecord[];
-    yield* await Promise.all(some.map((record) => probePath(context, pings, record)));
+    yield* await Promise.all(some.map((record) => probePath(context, record)));
   }
 }
 
-async function probePath(
-  context: MemberContext,
-  pings: Pings,
-  record: MemberRecord,
-): Promise<AnswerLine> {
+async function probePath(context: PingContext, record: MemberRecord): Promise<AnswerLine> {
   const { maxPacketBytes, probe } = context.config;
   const ping = async (packetBytes: number | null): Promise<number | null> => {
     for (let tries = 0; tries < TRIES; tries += 1) {
       const roundTripMs = await new Promise<number | null>((resolve) => {
-        pings.pinger.ping(record, probe.timeoutMs, resolve, packetBytes);
+        context.pinger.ping(record, probe.timeoutMs, resolve, packetBytes);
       });
       if (roundTripMs !== null) return roundTripMs;
     }
     return null;
   };
   const stream = new Promise<StreamOutcome>((resolve) => {
-    pings.pinger.streamPing(record, TRIES * probe.timeoutMs, resolve);
+    context.pinger.streamPing(record, TRIES * probe.timeoutMs, resolve);
   });
   const udpMs = await ping(null);
   let packetBytes: number | null = null;

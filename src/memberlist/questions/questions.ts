@@ -2,7 +2,7 @@ import type { Clock, Timer } from '../../runtime/index.ts';
 import { utf8 } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
-import type { StandingHandlers, StandingStream } from '../streams/standing.ts';
+import type { AcceptedStream, StandingHandlers, StandingStream } from '../streams/standing.ts';
 import type { Answer, Answerer, AnswerLine } from './question.ts';
 import { readQuestion } from './question.ts';
 
@@ -14,12 +14,6 @@ export interface Asker {
   readonly isSealed: boolean;
 }
 
-/** The initial reply to a query, and the handlers for the rest of the stream. */
-export interface AcceptedQuestion {
-  readonly answer: Uint8Array;
-  readonly handlers: StandingHandlers;
-}
-
 /**
  * Answers operator queries.
  *
@@ -28,32 +22,28 @@ export interface AcceptedQuestion {
  */
 export class Questions {
   readonly #context: MemberContext;
-  readonly #hasKeys: () => boolean;
   readonly #answer: Answerer;
   readonly #open = new Set<AnswerWriter>();
 
-  constructor(context: MemberContext, hasKeys: () => boolean, answer: Answerer) {
+  constructor(context: MemberContext, answer: Answerer) {
     this.#context = context;
-    this.#hasKeys = hasKeys;
     this.#answer = answer;
   }
 
   /** Accepts or rejects a query. */
-  accept(greeting: Uint8Array, stream: StandingStream, asker: Asker): AcceptedQuestion {
+  accept(greeting: Uint8Array, stream: StandingStream, asker: Asker): AcceptedStream {
     const { counters, ports } = this.#context;
-    const writer: AnswerWriter = new AnswerWriter(ports.clock, stream, () =>
-      this.#open.delete(writer),
-    );
+    const over = new AbortController();
     const refusal = this.#refusalOf(asker);
     const question = refusal === null ? readQuestion(greeting) : null;
     const answer =
       question === null
         ? null
-        : callHook(this.#context, 'answer', () => this.#answer(question, writer.signal), null);
+        : callHook(this.#context, 'answer', () => this.#answer(question, over.signal), null);
+    const writer = new AnswerWriter(ports.clock, stream, answer, over);
     this.#open.add(writer);
+    over.signal.addEventListener('abort', () => this.#open.delete(writer));
     counters.add(answer === null ? 'questions.refused' : 'questions.answered');
-    if (answer === null) writer.refuse();
-    else writer.answer = answer;
     const reply = answer === null ? { refused: refusal ?? UNKNOWN } : {};
     return { answer: utf8(JSON.stringify(reply)), handlers: writer };
   }
@@ -65,7 +55,7 @@ export class Questions {
 
   #refusalOf({ host, isSealed }: Asker): string | null {
     if (!isSealed) {
-      if (this.#hasKeys()) return 'only those with a key of the cluster may ask';
+      if (this.#context.keyring.isEnabled) return 'only those with a key of the cluster may ask';
       const isHere = host === '::1' || host.startsWith('127.');
       if (!isHere) return 'the cluster has no key, so only processes of the same machine may ask';
     }
@@ -78,30 +68,25 @@ export class Questions {
 class AnswerWriter implements StandingHandlers {
   readonly #clock: Clock;
   readonly #stream: StandingStream;
-  readonly #onOver: () => void;
-  readonly #over = new AbortController();
+  readonly #over: AbortController;
   /** The answer to send once the client acknowledges the initial reply. */
-  answer: Answer | Promise<Answer> | null = null;
-  /** Whether the query was rejected, so that the client gets only the reason. */
-  isRefused = false;
+  #answer: ReturnType<Answerer>;
+  /** Whether the query was rejected, so that the client gets only a short time to read the reason. */
+  readonly isRefused: boolean;
   #silence: Timer;
   #drained: (() => void) | null = null;
 
-  constructor(clock: Clock, stream: StandingStream, onOver: () => void) {
+  constructor(
+    clock: Clock,
+    stream: StandingStream,
+    answer: ReturnType<Answerer>,
+    over: AbortController,
+  ) {
     this.#clock = clock;
     this.#stream = stream;
-    this.#onOver = onOver;
-    this.#silence = this.#awaitKeepalive();
-  }
-
-  get signal(): AbortSignal {
-    return this.#over.signal;
-  }
-
-  /** Rejects the query and gives the client a short time to read the reason. */
-  refuse(): void {
-    this.isRefused = true;
-    this.#silence.cancel();
+    this.#over = over;
+    this.#answer = answer;
+    this.isRefused = answer === null;
     this.#silence = this.#awaitKeepalive();
   }
 
@@ -110,8 +95,8 @@ class AnswerWriter implements StandingHandlers {
     if (this.isRefused) return;
     this.#silence.cancel();
     this.#silence = this.#awaitKeepalive();
-    const { answer } = this;
-    this.answer = null;
+    const answer = this.#answer;
+    this.#answer = null;
     if (answer === null) return;
     this.#writeAll(answer).catch((error: unknown) => {
       const failed = error instanceof Error ? error.message : String(error);
@@ -127,7 +112,6 @@ class AnswerWriter implements StandingHandlers {
     this.#silence.cancel();
     this.#over.abort();
     this.#drained?.();
-    this.#onOver();
   }
 
   stop(): void {
@@ -140,7 +124,7 @@ class AnswerWriter implements StandingHandlers {
     const isReady = Symbol.iterator in answer;
     let text = '';
     for await (const line of answer) {
-      if (this.signal.aborted) return;
+      if (this.#over.signal.aborted) return;
       text += lineOf(line);
       if (isReady && text.length < PIECE_LENGTH) continue;
       await this.#write(text);
@@ -152,7 +136,7 @@ class AnswerWriter implements StandingHandlers {
   async #write(text: string): Promise<void> {
     const bytes = utf8(text);
     for (let at = 0; at < bytes.length; at += RECORD_BYTES) {
-      if (this.signal.aborted) return;
+      if (this.#over.signal.aborted) return;
       const hasRoom = this.#stream.write([bytes.subarray(at, at + RECORD_BYTES)]);
       await new Promise<void>((resolve) => {
         if (hasRoom) this.#clock.afterPendingInput(resolve);

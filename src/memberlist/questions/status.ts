@@ -1,18 +1,11 @@
 import type { Clock } from '../../runtime/index.ts';
 import { formatAddress, printable, VERSION } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
-import type { MemberlistStats } from '../events/stats.ts';
-import type { KeyInfo } from '../../codec/index.ts';
+import type { StatsContext } from '../events/stats.ts';
+import { limitsOf } from '../events/stats.ts';
+import type { PingContext } from '../probe/pinger.ts';
 import type { AnswerLine } from './question.ts';
 
-/** The data that a status report needs from other components. */
-export interface StatusParts {
-  readonly sender: { readonly packetBytes: number };
-  readonly keys: () => readonly KeyInfo[];
-  /** Returns the members that suspect the named member. */
-  readonly accusersOf: (name: string) => readonly string[];
-  readonly limits: () => MemberlistStats['limits'];
-}
+export type StatusContext = StatsContext & PingContext;
 
 interface RecentWarning {
   readonly at: number;
@@ -22,14 +15,12 @@ interface RecentWarning {
 
 /** Reports a member's health and recent warnings. */
 export class Status {
-  readonly #context: MemberContext;
-  readonly #parts: StatusParts;
+  readonly #context: StatusContext;
   readonly #startedAt: number;
   readonly #warnings: RecentWarning[] = [];
 
-  constructor(context: MemberContext, parts: StatusParts) {
+  constructor(context: StatusContext) {
     this.#context = context;
-    this.#parts = parts;
     this.#startedAt = context.ports.clock.now();
     const { listeners } = context.events;
     listeners.on('warning', ({ code, message }) => {
@@ -59,7 +50,7 @@ export class Status {
       stalls: { ...loopHealth.stalls, agoMs: Math.round(now - loopHealth.lastStallAt) },
       healthScore: awareness.score,
       members: table.memberCount(),
-      packetBytes: this.#parts.sender.packetBytes,
+      packetBytes: this.#context.sender.packetBytes,
       traffic: {
         packetsIn: counters.get('packets.received'),
         packetsOut: counters.get('packets.sent'),
@@ -72,16 +63,19 @@ export class Status {
         'gossip.intervalMs': gossip.intervalMs,
         'suspicion.mult': suspicion.mult,
       },
-      keys: this.#parts.keys().map(({ fingerprint, isPrimary }) => ({ fingerprint, isPrimary })),
+      keys: this.#context.keyring
+        .list()
+        .map(({ fingerprint, isPrimary }) => ({ fingerprint, isPrimary })),
     };
-    for (const [limit, use] of Object.entries(this.#parts.limits())) yield { limit, ...use };
+    for (const [limit, use] of Object.entries(limitsOf(this.#context))) yield { limit, ...use };
     for (const { at, code, message } of this.#warnings) {
       yield { warning: code, message, agoMs: Math.round(now - at) };
     }
     const suspects = table.all().filter(({ state }) => state === 'suspect');
     for (const { name } of suspects.slice(0, MAX_SUSPECTS)) {
-      yield { suspect: name, by: this.#parts.accusersOf(name) };
+      yield { suspect: name, by: this.#context.claims.accusersOf(name) };
     }
+    yield* this.#context.delegates.above?.status() ?? [];
   }
 
   #keep(code: string, message: string): void {

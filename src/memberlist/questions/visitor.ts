@@ -1,5 +1,5 @@
-import type { PushPullNode, StreamMessage } from '../../codec/index.ts';
-import type { Address, Timer } from '../../runtime/index.ts';
+import type { PushPullNode } from '../../codec/index.ts';
+import type { Address, Clock, Timer } from '../../runtime/index.ts';
 import { formatAddress, GossipError, StateError } from '../../runtime/index.ts';
 import { Parts } from '../wiring/assemble.ts';
 import { resolvePorts } from '../wiring/ports.ts';
@@ -7,7 +7,7 @@ import { resolveMemberlistConfig } from '../config/config.ts';
 import type { MemberlistOptions } from '../config/config.ts';
 import { Inbound } from '../gossip/inbound.ts';
 import type { StreamOutcome } from '../probe/pinger.ts';
-import type { StandingStream } from '../streams/standing.ts';
+import type { StandingDialler, StandingHandlers, StandingStream } from '../streams/standing.ts';
 import type { AnswerLine, Question } from './question.ts';
 import { encodeQuestion, LineReader, readLine } from './question.ts';
 
@@ -52,9 +52,14 @@ export class Visitor {
   async members(at: Address): Promise<readonly PushPullNode[]> {
     const none = new Uint8Array(0);
     const request = { type: 'pushPull', join: false, nodes: [], userState: none } as const;
-    const reply = await this.#exchange(at, request);
-    if (reply?.type === 'pushPull') return reply.nodes;
-    throw new GossipError('ERR_REMOTE', `${formatAddress(at)} sent an unexpected reply`);
+    const options = { wantsReply: true, timeoutMs: this.#parts.config.limits.streamTimeoutMs };
+    return new Promise((resolve, reject) => {
+      this.#parts.client.exchange(at, request, options, (error, reply) => {
+        if (reply?.type === 'pushPull') return resolve(reply.nodes);
+        const text = `${formatAddress(at)} sent an unexpected reply`;
+        reject(error ?? new GossipError('ERR_REMOTE', text));
+      });
+    });
   }
 
   /** Returns the UDP round-trip time in milliseconds, or null on timeout. */
@@ -83,35 +88,13 @@ export class Visitor {
     question: Question,
     timeoutMs: number | null = ANSWER_MS,
   ): AsyncGenerator<AnswerLine, void> {
-    const { clock } = this.#parts.context.ports;
-    const answer = new ArrivingAnswer(clock, formatAddress(at));
-    const limit =
-      timeoutMs === null
-        ? null
-        : clock.schedule(timeoutMs, () => {
-            answer.fail('did not answer in time');
-          });
-    const cancel = this.#parts.standing.dial(
-      { node: null, endpoint: at },
-      encodeQuestion(question),
-      {
-        onAnswer: (reply, stream) => {
-          answer.begin(reply, stream);
-          return answer;
-        },
-        onFailed: (error) => {
-          answer.onClose(error);
-        },
-      },
-    );
+    const { clock } = this.#parts.ports;
+    const answer = new ArrivingAnswer(clock, formatAddress(at), timeoutMs);
+    const greeting = encodeQuestion(question);
+    const cancel = this.#parts.standing.dial({ node: null, endpoint: at }, greeting, answer);
     try {
-      for (;;) {
-        const lines = await answer.next();
-        if (lines === null) return;
-        yield* lines;
-      }
+      yield* answer.lines();
     } finally {
-      limit?.cancel();
       cancel();
       answer.end();
     }
@@ -119,40 +102,23 @@ export class Visitor {
 
   /** Returns the visitor's clock time in milliseconds. */
   now(): number {
-    return this.#parts.context.ports.clock.now();
+    return this.#parts.ports.clock.now();
   }
 
   /** Sleeps on the visitor's clock. */
   async pause(ms: number): Promise<void> {
     return new Promise((resolve) => {
-      this.#parts.context.ports.clock.schedule(ms, resolve);
+      this.#parts.ports.clock.schedule(ms, resolve);
     });
   }
 
   /** Closes its port and every stream. */
   async close(): Promise<void> {
-    const { client, clusterKeys, context, pinger, standing } = this.#parts;
-    client.stop();
-    standing.stop();
-    clusterKeys.stop(ignore);
-    pinger.acks.clear();
-    await new Promise<void>((resolve) => {
-      context.ports.transport.close(resolve);
-    });
-  }
-
-  async #exchange(to: Address, request: StreamMessage): Promise<StreamMessage | null> {
-    const { streamTimeoutMs: timeoutMs } = this.#parts.context.config.limits;
-    return new Promise((resolve, reject) => {
-      this.#parts.client.exchange(to, request, { wantsReply: true, timeoutMs }, (error, reply) => {
-        if (error === null) resolve(reply);
-        else reject(error);
-      });
-    });
+    await this.#parts.stop();
   }
 
   async #listen(): Promise<void> {
-    const { config, ports } = this.#parts;
+    const { config, ports, server } = this.#parts;
     const inbound = new Inbound(this.#parts, 'visitor');
     const { streamTimeoutMs, maxStreamMessageBytes } = config.limits;
     const limits = {
@@ -161,92 +127,88 @@ export class Visitor {
       streamIdleMs: ANSWER_MS,
       dialTimeoutMs: streamTimeoutMs,
     };
+    // A stopped server rejects every stream.
+    server.stop();
+    const options = { bindAddress: config.bindAddress ?? '0.0.0.0', bindPort: 0, limits };
+    const onPacket = inbound.onPacket.bind(inbound);
+    const onStream = server.accept.bind(server);
     await new Promise<void>((resolve, reject) => {
-      ports.transport.listen(
-        { bindAddress: config.bindAddress ?? '0.0.0.0', bindPort: 0, limits },
-        {
-          onPacket: (bytes, from) => {
-            inbound.onPacket(bytes, from);
-          },
-          onStream: (connection) => {
-            connection.destroy();
-            return { onData: ignore, onClose: ignore };
-          },
-        },
-        (error) => {
-          if (error === null) resolve();
-          else reject(error);
-        },
-      );
+      ports.transport.listen(options, { onPacket, onStream }, (error) => {
+        if (error === null) resolve();
+        else reject(error);
+      });
     });
   }
 }
 
 /** Buffers the lines of an incoming answer. */
-class ArrivingAnswer {
-  readonly #clock: Parts['context']['ports']['clock'];
+class ArrivingAnswer implements StandingDialler, StandingHandlers {
+  readonly #clock: Clock;
   readonly #from: string;
   readonly #reader = new LineReader();
-  #lines: AnswerLine[] = [];
+  readonly #timeout: Timer | null = null;
+  readonly #lines: AnswerLine[] = [];
   #error: GossipError | null = null;
   #isOver = false;
   #stream: StandingStream | null = null;
   #keepalive: Timer | null = null;
   #wake: (() => void) | null = null;
 
-  constructor(clock: Parts['context']['ports']['clock'], from: string) {
+  constructor(clock: Clock, from: string, timeoutMs: number | null) {
     this.#clock = clock;
     this.#from = from;
+    if (timeoutMs === null) return;
+    this.#timeout = clock.schedule(timeoutMs, () => this.#fail('did not answer in time'));
   }
 
-  begin(reply: Uint8Array, stream: StandingStream): void {
+  onFailed(error: GossipError): void {
+    this.onClose(error);
+  }
+
+  onAnswer(reply: Uint8Array, stream: StandingStream): this {
     this.#stream = stream;
     const { refused } = readLine(new TextDecoder().decode(reply));
     if (refused === undefined) this.#sendKeepalive();
-    else this.fail(`refuses to answer: ${JSON.stringify(refused)}`);
+    else this.#fail(`refuses to answer: ${JSON.stringify(refused)}`);
+    return this;
   }
 
   onRecord(record: Uint8Array): void {
     for (const line of this.#reader.push(record)) {
       if (line['failed'] !== undefined)
-        this.fail(`failed to answer: ${JSON.stringify(line['failed'])}`);
+        this.#fail(`failed to answer: ${JSON.stringify(line['failed'])}`);
       else if (line['end'] === true) this.#isOver = true;
       else this.#lines.push(line);
     }
     if (this.#lines.length > MAX_WAITING_LINES)
-      this.fail('sends lines faster than they can be shown');
+      this.#fail('sends lines faster than they can be shown');
     else this.#wake?.();
   }
 
   onClose(error: GossipError | null): void {
     if (!this.#isOver && error !== null) this.#error ??= error;
-    else if (!this.#isOver) this.fail('closed the stream before its answer was complete');
+    else if (!this.#isOver) this.#fail('closed the stream before its answer was complete');
     this.#isOver = true;
     this.#keepalive?.cancel();
     this.#wake?.();
   }
 
-  /** Waits for new lines and returns them, or null at the end. */
-  async next(): Promise<readonly AnswerLine[] | null> {
-    while (this.#lines.length === 0 && !this.#isOver) {
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
+  /** Yields the lines that arrived, even if an error follows them. */
+  async *lines(): AsyncGenerator<AnswerLine, void> {
+    while (this.#lines.length > 0 || !this.#isOver) {
+      if (this.#lines.length > 0) yield* this.#lines.splice(0);
+      else await new Promise<void>((resolve) => (this.#wake = resolve));
     }
-    const lines = this.#lines;
-    this.#lines = [];
-    if (lines.length > 0) return lines;
     if (this.#error !== null) throw this.#error;
-    return null;
   }
 
   end(): void {
+    this.#timeout?.cancel();
     this.#keepalive?.cancel();
     this.#stream?.close();
   }
 
-  /** Ends the answer with an error. */
-  fail(what: string): void {
+  #fail(what: string): void {
     this.#error ??= new StateError('ERR_REMOTE', `${this.#from} ${what}`, { address: this.#from });
     this.#isOver = true;
     this.#wake?.();
@@ -259,10 +221,6 @@ class ArrivingAnswer {
       this.#sendKeepalive();
     });
   }
-}
-
-function ignore(): void {
-  // Nothing to do for a visitor.
 }
 
 const ANSWER_MS = 60_000;

@@ -33,31 +33,19 @@ import type { StreamClient } from './stream-client.ts';
  * reopens it under the current key.
  */
 
+interface Context extends MemberContext {
+  readonly client: StreamClient;
+  readonly questions: Questions;
+  readonly prober: { probeSoon(node: string): void };
+}
+
 /** Manages a member's long-lived streams. */
 export class StandingStreams {
-  readonly #context: MemberContext;
-  readonly #client: StreamClient;
-  /** Returns the key list, which is a new object after each change. */
-  readonly #ringKeys: () => object;
-  readonly #questions: () => Questions;
-  readonly #broke: (node: string) => void;
+  readonly #context: Context;
   readonly #open = new Set<SealedEnd>();
 
-  /** @param o - `broke` is called with a member's name when a stream to it closes unexpectedly */
-  constructor(
-    context: MemberContext,
-    client: StreamClient,
-    o: {
-      readonly ringKeys: () => object;
-      readonly questions: () => Questions;
-      readonly broke: (node: string) => void;
-    },
-  ) {
+  constructor(context: Context) {
     this.#context = context;
-    this.#client = client;
-    this.#ringKeys = o.ringKeys;
-    this.#questions = o.questions;
-    this.#broke = o.broke;
   }
 
   /** Maximum size of one message, across all of its records. */
@@ -81,22 +69,13 @@ export class StandingStreams {
       const [theirs, answer] = splitSecret(reply.payload);
       const keys = standingKeys(secret, theirs);
       const end = this.#enter(connection, keys.ofDialler, keys.ofAcceptor);
-      const handlers = dialler.onAnswer(answer, end);
-      return end.connectionHandlers({
-        onRecord: (record) => {
-          handlers.onRecord(record);
-        },
-        onDrain: () => {
-          handlers.onDrain?.();
-        },
-        onClose: (error) => {
-          if (node !== null) this.#broke(node);
-          handlers.onClose(error);
-        },
+      return end.connectionHandlers(dialler.onAnswer(answer, end), () => {
+        // A stream that closes unexpectedly is an early sign of a dead member.
+        if (node !== null) this.#context.prober.probeSoon(node);
       });
     };
     const options = { wantsReply: true, timeoutMs: DIAL_TIMEOUT_MS, keepOpen };
-    return this.#client.exchange(endpoint, request, options, (error) => {
+    return this.#context.client.exchange(endpoint, request, options, (error) => {
       if (error !== null) dialler.onFailed(error);
     });
   }
@@ -128,18 +107,11 @@ export class StandingStreams {
   #acceptorOf(greeting: Uint8Array, stream: ServedStream): StandingAcceptor | undefined {
     if (!isQuestion(greeting)) return this.#context.delegates.standing;
     const asker = { host: stream.connection.remote.host, isSealed: stream.isSealed };
-    return (question, end) => this.#questions().accept(question, end, asker);
+    return (question, end) => this.#context.questions.accept(question, end, asker);
   }
 
   #enter(connection: StreamConnection, sealKey: Uint8Array, openKey: Uint8Array): SealedEnd {
-    const ringKeys = this.#ringKeys();
-    const end = new SealedEnd(this.#context, connection, {
-      ...{ sealKey, openKey },
-      isCurrent: () => this.#ringKeys() === ringKeys,
-      onEnd: () => {
-        this.#open.delete(end);
-      },
-    });
+    const end = new SealedEnd(this.#context, connection, sealKey, openKey, this.#open);
     this.#open.add(end);
     return end;
   }
@@ -151,56 +123,53 @@ export class StandingStreams {
   }
 }
 
-interface SealedEndInit {
-  readonly sealKey: Uint8Array;
-  readonly openKey: Uint8Array;
-  /** Whether the keyring is unchanged since the stream was opened. */
-  readonly isCurrent: () => boolean;
-  readonly onEnd: () => void;
-}
-
 /** Sends and receives encrypted records over a connection. */
 class SealedEnd implements StandingStream {
   readonly #context: MemberContext;
   readonly #connection: StreamConnection;
   readonly #sealer: RecordSealer;
   readonly #opener: RecordOpener;
-  readonly #isCurrent: () => boolean;
-  readonly #onEnd: () => void;
-  #isOver = false;
+  /** The key list when the stream was opened. Each change makes a new list. */
+  readonly #ringKeys: object;
+  /** The stream is open while it is in this set. */
+  readonly #open: Set<SealedEnd>;
 
-  constructor(context: MemberContext, connection: StreamConnection, o: SealedEndInit) {
+  constructor(
+    context: MemberContext,
+    connection: StreamConnection,
+    sealKey: Uint8Array,
+    openKey: Uint8Array,
+    open: Set<SealedEnd>,
+  ) {
     this.#context = context;
     this.#connection = connection;
-    this.#sealer = new RecordSealer(o.sealKey);
-    this.#opener = new RecordOpener(o.openKey);
-    this.#isCurrent = o.isCurrent;
-    this.#onEnd = o.onEnd;
+    this.#sealer = new RecordSealer(sealKey);
+    this.#opener = new RecordOpener(openKey);
+    this.#ringKeys = context.keyring.entries();
+    this.#open = open;
   }
 
   write(record: readonly Uint8Array[]): boolean {
-    if (this.#isOver || this.#isOutdated()) return false;
+    if (!this.#mayCarry()) return false;
     const sealed = this.#sealer.seal(record);
     this.#context.counters.add('streams.sentBytes', sealed.length);
     return this.#connection.write(sealed);
   }
 
   close(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
-    this.#onEnd();
-    this.#connection.destroy();
+    if (this.#open.delete(this)) this.#connection.destroy();
   }
 
   /** If the keyring has changed, destroys the connection, which notifies the layer above. */
-  #isOutdated(): boolean {
-    if (this.#isCurrent()) return false;
+  #mayCarry(): boolean {
+    if (!this.#open.has(this)) return false;
+    if (this.#context.keyring.entries() === this.#ringKeys) return true;
     this.#connection.destroy();
-    return true;
+    return false;
   }
 
   /** Returns the connection handlers that feed `handlers`. */
-  connectionHandlers(handlers: StandingHandlers): StreamHandlers {
+  connectionHandlers(handlers: StandingHandlers, onBroken?: () => void): StreamHandlers {
     this.#connection.keepOpen?.();
     return {
       onData: (bytes) => {
@@ -208,25 +177,25 @@ class SealedEnd implements StandingStream {
         this.#take(bytes, handlers);
       },
       onDrain: () => {
-        if (!this.#isOver) handlers.onDrain?.();
+        if (this.#open.has(this)) handlers.onDrain?.();
       },
       onEnd: () => {
         this.#connection.end();
       },
       onClose: (error) => {
-        if (this.#isOver) return;
-        this.#isOver = true;
-        this.#onEnd();
+        if (!this.#open.delete(this)) return;
+        onBroken?.();
         handlers.onClose(error);
       },
     };
   }
 
   #take(bytes: Uint8Array, handlers: StandingHandlers): void {
-    if (this.#isOver || this.#isOutdated()) return;
+    if (!this.#mayCarry()) return;
     try {
       for (const record of this.#opener.push(bytes)) {
-        if (this.#isStopped()) return;
+        // The handler of the previous record may have closed the stream.
+        if (!this.#open.has(this)) return;
         handlers.onRecord(record);
       }
     } catch (error) {
@@ -237,11 +206,6 @@ class SealedEnd implements StandingStream {
       );
       this.#connection.destroy();
     }
-  }
-
-  /** Checked after each record, since its handler may have closed the stream. */
-  #isStopped(): boolean {
-    return this.#isOver;
   }
 }
 

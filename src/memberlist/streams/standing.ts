@@ -22,11 +22,17 @@ export interface StandingStream {
   close(): void;
 }
 
+/** The reply to a greeting, and the handlers for the rest of the stream. */
+export interface AcceptedStream {
+  readonly answer: Uint8Array;
+  readonly handlers: StandingHandlers;
+}
+
 /** Accepts a peer's long-lived stream, or returns null to reject it. */
 export type StandingAcceptor = (
   greeting: Uint8Array,
   stream: StandingStream,
-) => { readonly answer: Uint8Array; readonly handlers: StandingHandlers } | null;
+) => AcceptedStream | null;
 
 /** Callbacks for the result of a dial. */
 export interface StandingDialler {

@@ -9,7 +9,7 @@ import {
   TimeoutError,
   TransportError,
 } from '../../runtime/index.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { KeysContext } from '../keys/rotation/cluster-keys.ts';
 import { MessageStream } from './message-stream.ts';
 
 /** Called with an error or the reply. The reply is null if none was requested. */
@@ -24,19 +24,14 @@ export interface ExchangeOptions {
   readonly keepOpen?: (reply: StandingMessage, connection: StreamConnection) => StreamHandlers;
 }
 
-/** Requests a peer's keys and tells `done` whether it answered. @returns a function that cancels the request */
-export type AskKeys = (to: Address, done: (isAnswered: boolean) => void) => () => void;
-
 /** The client side of streams: one request, at most one reply, then the stream ends. */
 export class StreamClient {
-  readonly #context: MemberContext;
-  readonly #askKeys: AskKeys;
+  readonly #context: KeysContext;
   /** For each open stream, the function that abandons it. */
   readonly #open = new Set<() => void>();
 
-  constructor(context: MemberContext, askKeys: AskKeys) {
+  constructor(context: KeysContext) {
     this.#context = context;
-    this.#askKeys = askKeys;
   }
 
   /**
@@ -60,7 +55,7 @@ export class StreamClient {
       if (error?.code === 'ERR_REPLAYED') return retry();
       if (error === null || !isOtherKey(error)) return done(error, reply);
       // We may have missed a key rotation, so ask the peer for the current keys.
-      cancelKeyRequest = this.#askKeys(to, (isAnswered) => {
+      cancelKeyRequest = this.#context.clusterKeys.questions.ask(to, (isAnswered) => {
         if (isAnswered) retry();
         else done(error, null);
       });

@@ -7,8 +7,7 @@ import type {
   StreamHandlers,
 } from '../../runtime/index.ts';
 import { CodecError, CryptoError, StateError } from '../../runtime/index.ts';
-import type { ClusterKeys } from '../keys/rotation/cluster-keys.ts';
-import type { MemberContext } from '../member-context.ts';
+import type { KeysContext } from '../keys/rotation/cluster-keys.ts';
 import { MessageStream } from './message-stream.ts';
 import { StreamAdmission } from './stream-admission.ts';
 
@@ -35,16 +34,14 @@ export type RequestHandler = (request: StreamMessage, stream: ServedStream) => S
  * about a wrong key or label. They never cause a throw or change any state.
  */
 export class StreamServer {
-  readonly #context: MemberContext;
-  readonly #keys: ClusterKeys;
+  readonly #context: KeysContext;
   readonly #handle: RequestHandler;
   readonly #open = new Map<StreamConnection, () => void>();
   readonly #admission: StreamAdmission<StreamConnection>;
   #isOpen = true;
 
-  constructor(context: MemberContext, keys: ClusterKeys, handle: RequestHandler) {
+  constructor(context: KeysContext, handle: RequestHandler) {
     this.#context = context;
-    this.#keys = keys;
     this.#handle = handle;
     const { maxInboundStreams, maxStreamMessageBytes } = context.config.limits;
     this.#admission = new StreamAdmission({
@@ -71,7 +68,11 @@ export class StreamServer {
       const { code } = error;
       stream.stopReading();
       counters.add(`streams.rejected.${code}`);
-      this.#keys.refused('streams', connection.remote, new Refusal(code, () => error));
+      this.#context.clusterKeys.refused(
+        'streams',
+        connection.remote,
+        new Refusal(code, () => error),
+      );
       const reply = { type: 'error', reason: REASONS[code] ?? 'malformed', text: code } as const;
       for (const chunk of codec.refuse(reply)) connection.write(chunk);
       connection.end();

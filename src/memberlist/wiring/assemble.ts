@@ -1,23 +1,19 @@
 import type { StreamMessage } from '../../codec/index.ts';
 import { NO_BYTES, wireStreamLimits } from '../../codec/index.ts';
-import type { Address, GossipError, Timer } from '../../runtime/index.ts';
+import type { Address, GossipError } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import type { MemberlistDelegates } from '../events/delegates.ts';
 import { Gossip } from '../gossip/gossip.ts';
 import { Inbound } from '../gossip/inbound.ts';
 import { ClusterKeys } from '../keys/rotation/cluster-keys.ts';
 import type { SavedKeys } from '../keys/rotation/key-file.ts';
-import { KeyLog } from '../keys/key-log.ts';
-import { KeyUse } from '../keys/key-use.ts';
-import { EncryptionCheck } from '../keys/encryption-check.ts';
 import { aliveClaim } from '../members/member.ts';
 import { Messages } from '../gossip/user-messages.ts';
 import type { MemberlistConfig } from '../config/config.ts';
 import { MAX_INCARNATION } from '../members/precedence.ts';
-import { chooseBindHost, isWildcard, OwnAddress } from '../config/own-address.ts';
+import { chooseBindHost, OwnAddress } from '../config/own-address.ts';
 import { PacketSender } from '../gossip/packet-sender.ts';
 import { PathSize } from '../gossip/path-size.ts';
-import { limitsOf } from '../events/stats.ts';
 import { ProbeAnswers } from '../probe/probe-answers.ts';
 import { Prober } from '../probe/probe.ts';
 import { PushPull } from '../exchange/push-pull.ts';
@@ -56,26 +52,13 @@ export class Parts extends MemberContext {
   readonly pushPull: PushPull = new PushPull(this);
   readonly rejoin: Rejoin = new Rejoin(this);
   readonly inbound: Inbound = new Inbound(this);
-  readonly keyUse: KeyUse = new KeyUse(this.table);
-  readonly encryptionCheck: EncryptionCheck = new EncryptionCheck(this, this.keyring);
-  readonly ownAddress: OwnAddress = new OwnAddress(this, () => {
-    this.claims.announce(this.local.metadata);
-    this.encryptionCheck.run();
-  });
-  readonly client: StreamClient = new StreamClient(this, (to, done) =>
-    this.clusterKeys.ask(to, done),
-  );
+  readonly ownAddress: OwnAddress = new OwnAddress(this);
+  readonly client: StreamClient = new StreamClient(this);
   readonly messages: Messages = new Messages(this, this.sender, this.client);
-  readonly standing: StandingStreams = new StandingStreams(this, this.client, {
-    ringKeys: () => this.keyring.entries(),
-    questions: () => this.questions,
-    broke: (node) => this.prober.probeSoon(node),
-  });
-  readonly keyLog: KeyLog | null;
+  readonly standing: StandingStreams = new StandingStreams(this);
+  readonly server: StreamServer = new StreamServer(this, this.#serve.bind(this));
+  readonly questions: Questions = new Questions(this, createAnswerer(this));
   readonly clusterKeys: ClusterKeys;
-  readonly server: StreamServer;
-  readonly questions: Questions;
-  #startupWarnings: Timer | null = null;
 
   constructor(
     config: MemberlistConfig,
@@ -83,20 +66,9 @@ export class Parts extends MemberContext {
     delegates: MemberlistDelegates,
     savedKeys: SavedKeys | null = null,
   ) {
-    const { keys, keyLogFile } = config.encryption;
+    const { keys } = config.encryption;
     super(config, ports, delegates, savedKeys?.content.ring.map(({ bytes }) => bytes) ?? keys);
-    this.keyLog = keyLogFile === null ? null : new KeyLog(this, keyLogFile);
-    this.clusterKeys = new ClusterKeys(this, this.keyring, this.keyLog, savedKeys);
-    this.server = new StreamServer(this, this.clusterKeys, this.#serve.bind(this));
-    const answerer = createAnswerer(this, {
-      keys: () => this.keyring.list(),
-      clusterKeys: this.clusterKeys,
-      accusersOf: (name) => this.claims.accusersOf(name),
-      limits: () => limitsOf(this),
-      sender: this.sender,
-      pinger: this.pinger,
-    });
-    this.questions = new Questions(this, () => this.keyring.size > 0, answerer);
+    this.clusterKeys = new ClusterKeys(this, savedKeys);
   }
 
   /** Binds the sockets and starts receiving. @param done - called with the bound address */
@@ -119,27 +91,19 @@ export class Parts extends MemberContext {
 
   /** Chooses the advertised address, announces this member and starts all tickers. */
   start(bound: Address): void {
-    const { clusterKeys, config, gossip, local, ports, prober, pushPull, rejoin } = this;
-    const { host, concern } = this.ownAddress.choose(bound);
+    const { clusterKeys, gossip, local, ports, prober, pushPull, rejoin } = this;
+    this.ownAddress.choose(bound);
     ports.logger.debug({ bound, advertised: local.address }, 'listening');
     this.claims.announce(this.localMetadata());
     for (const part of [gossip, prober, pushPull, rejoin, clusterKeys]) part.start();
-    this.keyLog?.note(this.keyring.entries().map(({ bytes }) => bytes));
-    // These warnings wait until the caller can attach a listener.
-    this.#startupWarnings = ports.clock.afterPendingInput(() => {
-      const isChosen = isWildcard(bound.host) && config.advertiseAddress === null;
-      if (concern === 'loopback' && isChosen) this.warn.loopback(host);
-      this.encryptionCheck.run();
-    });
   }
 
   /** Stops all tickers, streams and timers. Resolves once the sockets are closed. */
   async stop(): Promise<void> {
     const { answers, gossip, inbound, prober, pushPull, rejoin, sender } = this;
-    this.#startupWarnings?.cancel();
+    this.ownAddress.stop();
     const keysSaved = new Promise<void>((resolve) => this.clusterKeys.stop(resolve));
     for (const part of [inbound, sender, gossip, prober, pushPull, rejoin, answers]) part.stop();
-    this.encryptionCheck.stop();
     for (const part of [this.client, this.questions, this.standing, this.server]) part.stop();
     this.claims.close();
     this.pinger.acks.clear();

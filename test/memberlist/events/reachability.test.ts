@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import type { MemberlistOptions, Warning } from '../../../src/memberlist/index.ts';
 import { Reachability } from '../../../src/memberlist/events/reachability.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
+import { ClaimsBench } from '../../support/claims-bench.ts';
 import { LIMITS } from '../../support/ports/transport-harness.ts';
 import type { RingNode } from '../../support/ring.ts';
 import { Ring } from '../../support/ring.ts';
@@ -181,32 +182,30 @@ test('partitions, crashes, leaves and pauses cause no reachability warning', asy
 test('silence accumulates only between answers, by a capped amount per answer', () => {
   const clock = new VirtualClock();
   const told: string[] = [];
-  let patience: number | null = 1000;
-  const reach = new Reachability({
-    clock,
-    creditMs: 100,
-    maxSilenceMs: (way) => (way === 'packets' ? patience : null),
-    onSilent: (way, silentMs) => told.push(`${way} ${silentMs}`),
-  });
+  const { config, local, ports, warn } = new ClaimsBench().parts;
+  const table = { size: 2 };
+  warn.unreached = (way, silentMs) => told.push(`${way} ${silentMs}`);
+  // An answer counts for at most 3 s, and the warning comes at 60 s.
+  const reach = new Reachability({ config, local, ports: { ...ports, clock }, table, warn });
   const answer = (afterMs: number): void => {
     clock.runFor(afterMs);
     reach.answered();
   };
   answer(5000);
-  for (let i = 0; i < 9; i += 1) answer(5000);
+  for (let i = 0; i < 19; i += 1) answer(5000);
   assert.deepEqual(told, []);
   answer(5000);
   answer(50);
-  assert.deepEqual(told, ['packets 1000', 'packets 1050']);
+  assert.deepEqual(told, ['packets 60000', 'packets 60050']);
   reach.reached('streams');
   answer(50);
   assert.equal(told.length, 3);
   reach.reached('packets');
-  for (let i = 0; i < 9; i += 1) answer(100);
+  for (let i = 0; i < 19; i += 1) answer(3000);
   assert.equal(told.length, 3);
-  patience = null;
-  answer(100);
-  patience = 1000;
-  for (let i = 0; i < 9; i += 1) answer(100);
+  table.size = 1;
+  answer(3000);
+  table.size = 2;
+  for (let i = 0; i < 19; i += 1) answer(3000);
   assert.equal(told.length, 3, 'silence resets while no inbound traffic is expected');
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Warning } from '../../../src/memberlist/index.ts';
-import { KeyWear } from '../../../src/memberlist/keys/key-wear.ts';
+import { watchKeyWear } from '../../../src/memberlist/keys/key-wear.ts';
 import { Ring } from '../../support/ring.ts';
 import { ClaimsBench } from '../../support/claims-bench.ts';
 
@@ -33,12 +33,12 @@ test('reaching half the AES-GCM usage limit warns once per key', () => {
 
 test('the usage limit of a key is divided among the members', () => {
   const worn: number[] = [];
-  const wear = new KeyWear({
-    memberCount: () => 1000,
-    onWorn: (_key, { sealedMessages }) => worn.push(sealedMessages),
-  });
+  const onSealed = watchKeyWear(
+    { memberCount: () => 1000 },
+    { keyWorn: (_key, sealed) => worn.push(sealed) },
+  );
   const key = { bytes: KEY, fingerprint: '0' };
-  for (let sealed = 1; sealed <= 3_000_000; sealed += 1) wear.sealed(key, sealed);
+  for (let sealed = 1; sealed <= 3_000_000; sealed += 1) onSealed(key, sealed);
   assert.deepEqual(worn, [Math.ceil(2 ** 31 / 1000)]);
 });
 

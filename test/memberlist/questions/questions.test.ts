@@ -66,12 +66,12 @@ test('at most sixteen questions are open at once, and silent clients are dropped
 
 test('rejected clients use no slot, and their streams close soon', () => {
   const clock = new VirtualClock();
-  const context = { counters: new Counters(), ports: { clock } } as unknown as MemberContext;
-  const questions = new Questions(
-    context,
-    () => false,
-    () => [],
-  );
+  const context = {
+    counters: new Counters(),
+    keyring: { isEnabled: false },
+    ports: { clock },
+  } as unknown as MemberContext;
+  const questions = new Questions(context, () => []);
   let open = 0;
   const ask = (host: string): string => {
     open += 1;

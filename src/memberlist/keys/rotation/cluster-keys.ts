@@ -1,18 +1,20 @@
-import type { Keyring, Refusal } from '../../../codec/index.ts';
+import type { Refusal } from '../../../codec/index.ts';
 import type { Address, Timer } from '../../../runtime/index.ts';
-import { Ticker } from '../../../runtime/index.ts';
+import { sameAddress, Ticker } from '../../../runtime/index.ts';
 import type { MemberContext } from '../../member-context.ts';
 import { EndpointIndex } from '../../members/endpoint-index.ts';
-import type { KeyLog } from '../key-log.ts';
-import type { OrderedRotation, RotationEnd } from './driver.ts';
+import type { MemberRecord } from '../../members/member.ts';
 import { RotationDriver } from './driver.ts';
 import type { SavedKeys } from './key-file.ts';
 import { KeyFile, keySetOf } from './key-file.ts';
 import { compareKeyStates } from './key-state.ts';
-import type { KeyAnswer } from './key-questions.ts';
 import { FIRST_QUESTION, KeyQuestions } from './key-questions.ts';
-import type { NewRotation } from './shared-keys.ts';
 import { SharedKeys } from './shared-keys.ts';
+
+/** The context of a component that needs the cluster's keys. */
+export interface KeysContext extends MemberContext {
+  readonly clusterKeys: ClusterKeys;
+}
 
 /**
  * Keeps keys in sync across the cluster. This is the entry point to the rotation code.
@@ -25,60 +27,50 @@ import { SharedKeys } from './shared-keys.ts';
  */
 export class ClusterKeys {
   readonly shared: SharedKeys;
+  readonly driver: RotationDriver;
+  readonly questions: KeyQuestions;
   readonly #context: MemberContext;
-  readonly #driver: RotationDriver;
-  readonly #questions: KeyQuestions;
-  readonly #file: KeyFile | null;
-  readonly #schedule: Ticker | null;
+  readonly #file: KeyFile | null = null;
+  readonly #schedule: Ticker | null = null;
   readonly #endpoints: EndpointIndex;
   /** Hosts whose traffic we could not decrypt, each with the timer for its warning. */
   readonly #pendingWarnings = new Map<string, Timer>();
 
-  constructor(
-    context: MemberContext,
-    keyring: Keyring,
-    keyLog: KeyLog | null,
-    saved: SavedKeys | null,
-  ) {
+  constructor(context: MemberContext, saved: SavedKeys | null) {
     this.#context = context;
     const { keyFile: path, rotateEveryMs } = context.config.encryption;
     const now = context.ports.clock.wallTime?.();
     const known =
       saved === null || saved.content.state === null ? null : keySetOf(saved.content, now);
-    this.shared = new SharedKeys(context, keyring, keyLog, known);
-    this.#driver = new RotationDriver(context, this.shared);
-    this.#questions = new KeyQuestions(context, this.shared);
-    this.#endpoints = new EndpointIndex(context.table);
-    this.#file =
-      path === null
-        ? null
-        : new KeyFile(context, { keys: this.shared, driver: this.#driver, path }, saved);
-    this.#schedule =
-      rotateEveryMs === false
-        ? null
-        : new Ticker(context.ports, {
-            intervalMs: () => Math.min(MAX_CHECK_MS, rotateEveryMs / 20),
-            onTick: () => {
-              this.#rotateIfDue(rotateEveryMs);
-            },
-          });
-    this.shared.onChange = () => {
-      this.#driver.changed();
+    this.shared = new SharedKeys(context, known, () => {
+      this.driver.changed();
       this.#file?.save();
-    };
+    });
+    this.driver = new RotationDriver(context, this.shared);
+    this.questions = new KeyQuestions(context, this.shared);
+    this.#endpoints = new EndpointIndex(context.table);
+    if (path !== null) {
+      this.#file = new KeyFile(context, { keys: this.shared, driver: this.driver, path }, saved);
+    }
+    if (rotateEveryMs === false) return;
+    this.#schedule = new Ticker(context.ports, {
+      intervalMs: () => Math.min(MAX_CHECK_MS, rotateEveryMs / 20),
+      onTick: () => this.#rotateIfDue(rotateEveryMs),
+    });
   }
 
   start(): void {
     this.#file?.start();
     this.#schedule?.start();
     // Resume a rotation that a restart interrupted.
-    if (this.shared.isRotating) this.#driver.changed();
+    if (this.shared.isRotating) this.driver.changed();
+    this.shared.log.note(this.shared.ring);
   }
 
   /** Cancels all timers. @param done - called once the last change is saved to the key file */
   stop(done: () => void): void {
-    this.#driver.stop();
-    this.#questions.stop();
+    this.driver.stop();
+    this.questions.stop();
     this.#schedule?.stop();
     for (const timer of this.#pendingWarnings.values()) timer.cancel();
     this.#pendingWarnings.clear();
@@ -93,25 +85,28 @@ export class ClusterKeys {
     const { message, key } = opened;
     this.#pendingWarnings.get(from.host)?.cancel();
     this.#pendingWarnings.delete(from.host);
-    if (this.shared.follow(message)) this.#driver.overtaken();
+    if (this.shared.follow(message)) this.driver.overtaken();
     if (message.wantsAnswer) {
       const answer = this.shared.seal(key, { token: message.token, wantsAnswer: false });
       this.#context.ports.transport.sendPacket(from, answer);
     }
     if (!message.wantsAnswer && message.token >= FIRST_QUESTION)
-      this.#questions.answered(message.token);
+      this.questions.answered(message.token);
     else if (compareKeyStates(message.state, this.shared.state) === 0)
-      this.#driver.onSameState(message);
+      this.driver.onSameState(message);
   }
 
-  /** Requests a peer's keys. @returns a function that cancels the request without calling `done` */
-  ask(to: Address, done: KeyAnswer): () => void {
-    return this.#questions.ask(to, done);
-  }
-
-  /** Rotates the key of the whole cluster. */
-  rotate(rotation: NewRotation, done: RotationEnd): OrderedRotation {
-    return this.#driver.order(rotation, done);
+  /**
+   * Records the key that a member last used, so that an operator knows when to remove the old one.
+   *
+   * With one key, the pings and acks that name their sender are enough. Only a rotation pays for an index of addresses.
+   */
+  heard(from: Address, fingerprint: string, named?: MemberRecord): void {
+    if (named !== undefined && sameAddress(named.address, from)) named.lastKey = fingerprint;
+    else if (this.shared.ring.length > 1) {
+      const record = this.#endpoints.find(from);
+      if (record !== undefined) record.lastKey = fingerprint;
+    }
   }
 
   /**
@@ -125,7 +120,7 @@ export class ClusterKeys {
     };
     if (refusal.code !== 'ERR_KEY_MISMATCH') return warn();
     const isMember = this.#endpoints.find(from) !== undefined;
-    if (isMember) this.#questions.ask(from, ignore);
+    if (isMember) this.questions.ask(from, () => undefined);
     else if (this.shared.state.rotation === 0) return warn();
     if (this.#pendingWarnings.has(from.host) || this.#pendingWarnings.size >= MAX_PENDING_WARNINGS)
       return;
@@ -139,17 +134,11 @@ export class ClusterKeys {
   #rotateIfDue(everyMs: number): void {
     const { ageMs, isRotating } = this.shared;
     if (isRotating || ageMs < everyMs) return;
-    const key = new Uint8Array(this.shared.ring[0]?.bytes.length ?? 0);
-    this.#context.ports.entropy.fill(key);
-    const rotation = { isGiven: false, isRevoking: false, isByFile: false, isAutomatic: true };
-    this.#driver.order({ key, ...rotation }, (error) => {
+    const key = this.shared.randomKey();
+    this.driver.order({ key, source: 'schedule', isRevoking: false }, (error) => {
       if (error !== null) this.#context.warn.rotationFailed(error);
     });
   }
-}
-
-function ignore(): void {
-  // Nothing to do: if the reply updated our keys, later packets will decrypt.
 }
 
 /** Delay before warning about an unknown key. A key request takes up to 1.6 s. */

@@ -107,7 +107,7 @@ export class RotationDriver {
     for (const order of [...this.#orders]) {
       const isGoingOn = this.#isOurs(order) && step !== 'stopped';
       if (isGoingOn) order.isUsed = step !== 'added';
-      else if (order.isUsed || order.isAutomatic) this.#finish(order);
+      else if (order.isUsed || order.source === 'schedule') this.#finish(order);
       else order.rotation = null;
     }
     this.#followed.clear();

@@ -158,8 +158,7 @@ export class KeyFile {
     if (first === undefined) return;
     const isUnderWay = keys.isRotating && first.fingerprint === keys.state.newKey;
     if (first.fingerprint !== keys.ring[0]?.fingerprint && !isUnderWay) {
-      const rotation = { isGiven: true, isRevoking: true, isByFile: true, isAutomatic: false };
-      this.#driver.order({ key: first.bytes, ...rotation }, (error) => {
+      this.#driver.order({ key: first.bytes, source: 'file', isRevoking: true }, (error) => {
         if (error === null) return;
         this.#context.warn.keyFile(this.#path, error.message);
         // Make the next poll retry.

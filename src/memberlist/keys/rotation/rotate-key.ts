@@ -7,9 +7,9 @@ import {
   StateError,
   TimeoutError,
 } from '../../../runtime/index.ts';
-import type { MemberContext } from '../../member-context.ts';
-import type { ClusterKeys } from './cluster-keys.ts';
+import type { KeysContext } from './cluster-keys.ts';
 import type { KeyRotationResult, OrderedRotation } from './driver.ts';
+import type { NewRotation } from './shared-keys.ts';
 import { listed } from '../../events/warnings.ts';
 
 /** Options for rotating the cluster's key. */
@@ -34,20 +34,14 @@ export interface RotateKeyOptions extends WaitOptions {
  * @throws the same errors as the member's `rotateKey`
  */
 export async function rotateKey(
-  { context, clusterKeys }: { readonly context: MemberContext; readonly clusterKeys: ClusterKeys },
+  context: KeysContext,
   waiters: Waiters,
   options: RotateKeyOptions,
 ): Promise<KeyRotationResult> {
   checkWait(options);
   checkFields('rotateKey', options, ['key', 'revoke', 'signal', 'timeoutMs']);
   const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
-  const rotation = {
-    key: newKey(context, clusterKeys, options),
-    isGiven: options.key !== undefined,
-    isRevoking: options.revoke ?? false,
-    isByFile: false,
-    isAutomatic: false,
-  };
+  const rotation = newRotation(context, options);
   let ordered: OrderedRotation | null = null;
   const waiter = waiters.create<KeyRotationResult>('a key rotation', { signal }, () => {
     timer.cancel();
@@ -66,21 +60,19 @@ export async function rotateKey(
     timer.cancel();
     return waiter.promise;
   }
-  ordered = clusterKeys.rotate(rotation, (error, result) => {
+  ordered = context.clusterKeys.driver.order(rotation, (error, result) => {
     if (result === null) waiter.reject(error);
     else waiter.resolve(result);
   });
   return waiter.promise;
 }
 
-/** Validates the options and returns the key to rotate to. @throws StateError, CryptoError */
-export function newKey(
-  { config, ports }: MemberContext,
-  { shared }: ClusterKeys,
+/** Validates the options and chooses the key. @throws StateError, CryptoError */
+export function newRotation(
+  { clusterKeys: { shared }, config }: KeysContext,
   { key, revoke = false }: RotateKeyOptions,
-): Uint8Array {
-  const [current] = shared.ring;
-  if (current === undefined || !config.encryption.verifyOutgoing) {
+): NewRotation {
+  if (shared.ring.length === 0 || !config.encryption.verifyOutgoing) {
     const text =
       'there is no key to rotate, since this member does not encrypt: see encryption.keys';
     throw new StateError('ERR_ROTATION_BLOCKED', text, { members: [] });
@@ -93,13 +85,9 @@ export function newKey(
     const text = 'rotateKey: revoke needs a key, or new members would have no key to join with';
     throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'key' });
   }
-  if (key === undefined) {
-    const random = new Uint8Array(current.bytes.length);
-    ports.entropy.fill(random);
-    return random;
-  }
+  if (key === undefined) return { key: shared.randomKey(), source: 'random', isRevoking: revoke };
   const { bytes, rule } = readKey(key, wireKeyLengths(config.wire));
-  if (bytes !== null) return bytes;
+  if (bytes !== null) return { key: bytes, source: 'user', isRevoking: revoke };
   throw new CryptoError('ERR_KEY_INVALID', `the key must be ${rule}`);
 }
 

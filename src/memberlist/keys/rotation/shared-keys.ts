@@ -1,7 +1,7 @@
 import type { Keyring, RingKey } from '../../../codec/index.ts';
 import { KeyMessageCodec, ringKeyOf, wireKeyLengths } from '../../../codec/index.ts';
 import type { MemberContext } from '../../member-context.ts';
-import type { KeyLog } from '../key-log.ts';
+import { KeyLog } from '../key-log.ts';
 import type { KeySet, KeyState, KeyMessage } from './key-state.ts';
 import {
   compareKeyStates,
@@ -15,12 +15,12 @@ import {
 /** The parameters of a new rotation. */
 export interface NewRotation {
   readonly key: Uint8Array;
-  /** Whether the user supplied the key, so that new members may join with it. */
-  readonly isGiven: boolean;
+  /**
+   * New members may join with a key from the `user` or the `file`, and a key from the file is never sent. The other
+   * keys are random. Any other rotation also satisfies a `schedule`.
+   */
+  readonly source: 'user' | 'file' | 'random' | 'schedule';
   readonly isRevoking: boolean;
-  readonly isByFile: boolean;
-  /** Whether this is a scheduled rotation, which any other rotation also satisfies. */
-  readonly isAutomatic: boolean;
 }
 
 /**
@@ -31,33 +31,25 @@ export interface NewRotation {
  */
 export class SharedKeys {
   readonly #context: MemberContext;
-  readonly #keyring: Keyring;
-  readonly #keyLog: KeyLog | null;
+  readonly log: KeyLog;
   readonly #codec: KeyMessageCodec;
   readonly #lengths: readonly number[];
   #state: KeyState;
   #admitting: readonly RingKey[];
   #usedSince: number;
-  /** Runs after every change to the keyring, the state or the admission keys. */
-  onChange: () => void = () => undefined;
+  readonly #onChange: () => void;
 
-  constructor(
-    context: MemberContext,
-    keyring: Keyring,
-    keyLog: KeyLog | null,
-    saved: KeySet | null = null,
-  ) {
+  /** @param onChange - runs after every change to the keyring, the state or the admission keys */
+  constructor(context: MemberContext, saved: KeySet | null, onChange: () => void) {
+    const { config, ports } = context;
     this.#context = context;
-    this.#keyring = keyring;
-    this.#keyLog = keyLog;
-    this.#codec = new KeyMessageCodec({
-      label: context.config.label,
-      entropy: context.ports.entropy,
-    });
-    this.#lengths = wireKeyLengths(context.config.wire);
+    this.#onChange = onChange;
+    this.log = new KeyLog(context);
+    this.#codec = new KeyMessageCodec({ label: config.label, entropy: ports.entropy });
+    this.#lengths = wireKeyLengths(config.wire);
     this.#state = saved?.state ?? NO_ROTATION;
     this.#admitting = withinCap(saved?.admitting.filter((key) => key !== null) ?? this.ring);
-    this.#usedSince = context.ports.clock.now() - (saved?.ageMs ?? 0);
+    this.#usedSince = ports.clock.now() - (saved?.ageMs ?? 0);
   }
 
   get state(): KeyState {
@@ -66,7 +58,7 @@ export class SharedKeys {
 
   /** The keyring, primary first. */
   get ring(): readonly RingKey[] {
-    return this.#keyring.entries();
+    return this.#context.keyring.entries();
   }
 
   get admitting(): readonly RingKey[] {
@@ -123,13 +115,21 @@ export class SharedKeys {
     return true;
   }
 
+  /** Returns a random key as long as the primary one. */
+  randomKey(): Uint8Array {
+    const key = new Uint8Array(this.ring[0]?.bytes.length ?? 0);
+    this.#context.ports.entropy.fill(key);
+    return key;
+  }
+
   /** Begins a rotation with its first step. */
-  begin({ key, isGiven, isRevoking, isByFile }: NewRotation): void {
+  begin({ key, source, isRevoking }: NewRotation): void {
+    const isByFile = source === 'file';
     const next = ringKeyOf(key);
     const [primary, ...others] = this.ring as [RingKey, ...RingKey[]];
     const rest = others.filter(({ fingerprint }) => fingerprint !== next.fingerprint);
     this.#replace([primary, next, ...rest.slice(0, MAX_RING_KEYS - 2)], primary);
-    if (isGiven) this.#admit([next]);
+    if (isByFile || source === 'user') this.#admit([next]);
     const rotation = this.#state.rotation + 1;
     this.#enter({ rotation, step: 'added', newKey: next.fingerprint, isByFile, isRevoking });
   }
@@ -144,7 +144,7 @@ export class SharedKeys {
       return this.#enter({ ...this.#state, step: step === 'added' ? 'stopped' : 'removed' });
     }
     if (step === 'added') {
-      this.#keyring.use(next.bytes);
+      this.#context.keyring.use(next.bytes);
       this.#usedSince = this.#context.ports.clock.now();
       this.#enter({ ...this.#state, step: 'used' });
       return;
@@ -171,35 +171,29 @@ export class SharedKeys {
   /** Applies a manual change to the local keyring. A removed key also stops admitting new members. */
   changeManually(change: (keyring: Keyring) => void): void {
     const before = this.ring;
-    change(this.#keyring);
-    this.#logNew(before);
+    change(this.#context.keyring);
+    const added = this.ring.filter((key) => !before.includes(key));
+    this.log.note(added);
     if (before.some((key) => !this.ring.includes(key))) {
-      this.#admitting = this.#admitting.filter((key) =>
-        this.ring.some((each) => isSame(each, key)),
-      );
+      this.#admitting = this.#admitting.filter((key) => this.#find(key.fingerprint) !== undefined);
     }
-    this.#admit(this.ring.filter((key) => !before.includes(key)));
+    this.#admit(added);
     if (this.ring[0] !== before[0]) this.#usedSince = this.#context.ports.clock.now();
-    this.onChange();
+    this.#onChange();
   }
 
   #enter(state: KeyState): void {
     this.#state = Object.freeze(state);
     const { rotation, step, newKey } = state;
     this.#context.ports.logger.info({ rotation, step, key: newKey }, 'the cluster keys changed');
-    this.onChange();
+    this.#onChange();
   }
 
   #replace(keys: readonly RingKey[], primary: RingKey): void {
     const before = this.ring;
     const bytes = keys.map((key) => key.bytes);
-    this.#keyring.replace(bytes, primary.bytes);
-    this.#logNew(before);
-  }
-
-  #logNew(before: readonly RingKey[]): void {
-    const added = this.ring.filter((key) => !before.includes(key));
-    if (added.length > 0) this.#keyLog?.note(added.map(({ bytes }) => bytes));
+    this.#context.keyring.replace(bytes, primary.bytes);
+    this.log.note(this.ring.filter((key) => !before.includes(key)));
   }
 
   #admit(keys: readonly RingKey[]): void {
