@@ -9,9 +9,7 @@ import { rotations } from './commands/rotations.ts';
 import { speed } from './commands/speed.ts';
 import { trace } from './commands/trace.ts';
 
-/*
- * What the simulator says of us: `npm run sim -- <command>`.
- */
+/** The entry point of `npm run sim -- <command>`. */
 
 const COMMANDS: readonly Command[] = [
   campaign,
@@ -29,8 +27,8 @@ function helpText(): string {
   return `Usage: npm run sim -- <command> [options]
 
 ${lines.join('')}
-\`npm run sim -- <command> --help\` prints the options of one. Exit code 0 when all went well, 1 when something
-that must hold does not, 2 when the options are wrong.
+\`npm run sim -- <command> --help\` prints a command's options.
+Exit code: 0 on success, 1 if a check fails, 2 for invalid options.
 `;
 }
 
@@ -45,7 +43,7 @@ async function main([name, ...args]: readonly string[]): Promise<number> {
     return name === undefined ? 2 : 0;
   }
   const command = COMMANDS.find((each) => each.name === name);
-  if (command === undefined) return refuse(`no command is called ${name}`, helpText());
+  if (command === undefined) return refuse(`unknown command ${name}`, helpText());
   try {
     const { help, ...values } = readValues(command, args);
     if (help !== true) return await command.run(values);

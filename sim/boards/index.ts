@@ -10,7 +10,7 @@ import { rapid } from './rapid/index.ts';
 import { repair } from './repair/index.ts';
 import { starved } from './starved/index.ts';
 
-/** Every board that there is, in the order of the scoreboard. */
+/** All boards, in scoreboard order. */
 export const BOARDS: readonly Board[] = [
   lifeguard,
   rapid,

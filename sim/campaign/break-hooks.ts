@@ -1,21 +1,21 @@
 import type { InitializeHook, LoadHook } from 'node:module';
 
-/*
- * Hooks of Node's module loader: one compiled file of `src/` is changed as it is read, so that a rule is missing.
- * They run in a thread of their own and share nothing with the program.
+/**
+ * Module loader hooks that disable a protocol rule by patching one compiled file of `src/` as it loads. They run in
+ * their own thread and share no state with the program.
  */
 
-/** One rule taken out. */
+/** A patch that disables one rule. */
 export interface Breakage {
   readonly name: string;
   /** Compiled file below `src`. */
   readonly file: string;
-  /** Found exactly once in the file, whatever its white space. */
+  /** Must occur exactly once in the file. Differences in whitespace are ignored. */
   readonly find: string;
   readonly replace: string;
   /**
-   * A seed whose run notices it, to be tried first; another may be needed when plans change. Where hardly any run does,
-   * the test that notices, below `test/`.
+   * A seed that detects the missing rule, tried first. It may need updating when plans change. If almost no seed
+   * detects it, this is the path of a test that does, relative to `test/`.
    */
   readonly noticedBy: number | string;
 }
@@ -32,7 +32,8 @@ export const load: LoadHook = async (url, context, nextLoad) => {
   const source = Buffer.from(loaded.source as Uint8Array).toString();
   const pattern = new RegExp(breakage.find.split(/\s+/).map(escaped).join('\\s+'), 'g');
   const count = source.match(pattern)?.length ?? 0;
-  if (count !== 1) throw new Error(`"${breakage.find}" stands ${count} times in ${breakage.file}`);
+  if (count !== 1)
+    throw new Error(`"${breakage.find}" occurs ${count} times in ${breakage.file}, expected once`);
   const { replace } = breakage;
   return { ...loaded, source: source.replace(pattern, () => replace) };
 };

@@ -1,9 +1,9 @@
 import { breakRule } from './breakages.ts';
 import type { Orders } from './orders.ts';
 
-/*
- * A process of its own for a campaign with a rule taken out, since the rule must be gone before anything of
- * `src/` is loaded: node break-main.js ORDERS, which are JSON. The exit code is 0 when somebody missed the rule.
+/**
+ * Runs a campaign with one rule disabled: `node break-main.js ORDERS`, with ORDERS as JSON. It needs its own process,
+ * because the patch must apply before `src/` loads. Exits with 0 if a run detects the missing rule.
  */
 
 const [text = '{}'] = process.argv.slice(2);

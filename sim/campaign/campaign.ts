@@ -11,7 +11,7 @@ export interface Failure {
   readonly seed: number;
   readonly isMixed: boolean;
   readonly outcome: Outcome;
-  /** The same with what it does not need left out; null when that was not asked for. */
+  /** The shrunk failure, or null if shrinking is off. */
   readonly smaller: { readonly plan: Plan; readonly outcome: Outcome } | null;
 }
 
@@ -19,7 +19,7 @@ export interface Failure {
 export interface Findings {
   readonly runs: number;
   readonly failures: readonly Failure[];
-  /** Sums over all runs of what was really exercised. */
+  /** Coverage counts, summed over all runs. */
   readonly counts: Readonly<Record<string, number>>;
   /** The longest that any run took to agree, in virtual milliseconds, and the largest share of its bound. */
   readonly longestCalmMs: number;
@@ -27,16 +27,16 @@ export interface Findings {
   readonly virtualMs: number;
 }
 
-/** How to look. */
+/** Options of a campaign. */
 export interface CampaignOptions {
   readonly seeds: readonly number[];
-  /** Ends after so many failures. Default 1. */
+  /** Stops after this many failures. Default 1. */
   readonly maxFailures?: number;
-  /** Runs that may be spent on making one failure smaller. Default none. */
+  /** Runs that may be spent on shrinking one failure. Default none. */
   readonly shrinkRuns?: number;
-  /** Processes that share the seeds; default 1, which is this one. */
+  /** Number of processes. The default, 1, runs the seeds in this process. */
   readonly jobs?: number;
-  /** The rule that these processes take out; this one has it out already. Default none. */
+  /** The rule that workers disable. This process must have disabled it already. Default none. */
   readonly broken?: string | null;
   /** Whether half the nodes run the first release. Default false. */
   readonly isMixed?: boolean;
@@ -73,7 +73,7 @@ export async function campaign(options: CampaignOptions): Promise<Findings> {
   return { runs, failures, counts, longestCalmMs, largestCalmShare, virtualMs };
 }
 
-/** Adds counts to others. */
+/** Adds `counts` to `sums`. */
 export function addCounts(
   sums: Record<string, number>,
   counts: Readonly<Record<string, number>>,
@@ -87,14 +87,14 @@ async function smallerOf(
   maxRuns: number,
 ): Promise<Failure['smaller']> {
   if (maxRuns === 0) return null;
-  // Another fault would be another finding.
+  // A failure with a different signature is a different bug.
   const fails = async (one: Plan): Promise<boolean> => (await run(one)).signature === signature;
   const { plan: begun, runs } = await withoutFaults(plan, { fails, maxRuns });
   const smaller = await shrink(begun, { fails, simpler, maxRuns: maxRuns - runs });
   return { plan: smaller, outcome: await run(smaller) };
 }
 
-/** The same without whole faults that it does not need, which takes fewer runs than to leave out their steps. */
+/** Removes unneeded kinds of fault, which takes fewer runs than removing their steps one by one. */
 export async function withoutFaults(
   plan: Plan,
   o: { readonly fails: (plan: Plan) => Promise<boolean>; readonly maxRuns: number },
@@ -110,7 +110,7 @@ export async function withoutFaults(
   return { plan: best, runs };
 }
 
-/** The same with one node less, or one fault less. */
+/** Variants of a plan with one node or one fault removed. */
 export function simpler(plan: Plan): readonly Plan[] {
   const { nodes } = plan.settings;
   return [

@@ -6,12 +6,12 @@ import { partOfPlan } from './orders.ts';
 import { failureText, findingsText, replayLine } from './report.ts';
 import { run } from './run/run.ts';
 
-/*
- * Does what is ordered and tells what came of it. With a rule taken out the verdict is the other way round: all is
- * well when the campaign notices.
+/**
+ * Runs a campaign and prints the result. With a rule disabled the verdict is inverted: the command succeeds if a run
+ * fails.
  */
 
-/** Carries the orders out, in a process that has the code they are about. @returns the exit code */
+/** Runs the campaign. A rule named in `orders` must already be disabled. @returns the exit code */
 export async function carryOut(orders: Orders): Promise<number> {
   return orders.part === null ? whole(orders) : replay(orders, orders.part);
 }
@@ -56,7 +56,7 @@ async function whole(orders: Orders): Promise<number> {
   }
   for (const failure of findings.failures) print(`${failureText(failure, broken)}\n`);
   print(findingsText(findings, elapsedMs));
-  for (const line of idle) print(`too seldom: ${line}`);
+  for (const line of idle) print(`not exercised enough: ${line}`);
   return isGood ? 0 : 1;
 }
 
@@ -72,7 +72,7 @@ async function replay({ seed, broken, isMixed, isJson }: Orders, part: Part): Pr
     if (broken !== null) print(`${hasFailed ? 'noticed' : 'NOT noticed'}: ${broken}`);
     if (hasFailed)
       print(failureText({ seed, isMixed, outcome, smaller: { plan, outcome } }, broken));
-    else print(`seed ${seed}: all well after ${outcome.virtualMs.toFixed(0)} ms`);
+    else print(`seed ${seed}: passed after ${outcome.virtualMs.toFixed(0)} ms`);
   }
   return hasFailed === (broken !== null) ? 0 : 1;
 }

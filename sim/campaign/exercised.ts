@@ -1,16 +1,13 @@
-/*
- * What a campaign must really have exercised, so that idle runs do not pass as good ones. A band of 300 good runs
- * misses one of these numbers with a chance of less than 1 in 10,000, as computed from the plans where they decide alone
- * (keys, runs that forget) and from the counts of some 600 runs: a lower one proves as much, and never cries wolf.
+/**
+ * Minimum coverage counts, so that a campaign cannot pass by doing nothing. A batch of 300 good runs misses one with a
+ * probability below 1 in 10,000. That estimate comes from the plans where they determine the count (keys, runs that
+ * reap tombstones), and from about 600 measured runs. The minimums are low on purpose, to avoid false alarms.
  */
 
-/** From so many runs on everything must have come up. */
+/** Coverage is checked in campaigns of at least this many runs. */
 export const ENOUGH_RUNS = 300;
 
-/**
- * How often each must have come up in {@link ENOUGH_RUNS} runs, at least; what is below 1 is asked of larger
- * campaigns alone.
- */
+/** Minimum counts per {@link ENOUGH_RUNS} runs. Values below 1 affect only larger campaigns. */
 const LEAST: Readonly<Record<string, number>> = {
   crashes: 20,
   'crashes while paused': 0.5,
@@ -74,11 +71,11 @@ const LEAST: Readonly<Record<string, number>> = {
   'checked: residue': 2_000,
 };
 
-/** What did not come up often enough in so many runs, a line each. */
+/** Returns one line for each count below its minimum. */
 export function idleOf(counts: Readonly<Record<string, number>>, runs: number): readonly string[] {
   return Object.entries(LEAST).flatMap(([what, least]) => {
     const wanted = Math.floor((least * runs) / ENOUGH_RUNS);
     const times = counts[what] ?? 0;
-    return times >= wanted ? [] : [`${what}: ${times} times, at least ${wanted}`];
+    return times >= wanted ? [] : [`${what}: ${times} times, expected at least ${wanted}`];
   });
 }

@@ -6,28 +6,28 @@ import type { Fault, Plan } from './run/plan.ts';
 import { FAULTS, planOf, reduced } from './run/plan.ts';
 import { rangesOf } from './report.ts';
 
-/*
- * What a command line asks of the campaign, as plain data: a campaign with a rule taken out gets its orders in a
- * process of its own. Whatever would be passed over in silence is refused here.
+/**
+ * Parses the campaign's options into plain data, which `--break` can pass to another process. Rejects options that
+ * would otherwise be silently ignored.
  */
 
-/** What is to be run, and how it is told. */
+/** What to run and how to report it. */
 export interface Orders {
   readonly seed: number;
   readonly seeds: number;
   readonly jobs: number;
   readonly maxFailures: number;
   readonly shrinkRuns: number;
-  /** What of the one seed's plan is run; null for whole plans. */
+  /** The part of a single seed's plan to run, or null for whole plans. */
   readonly part: Part | null;
-  /** The rule that is missing; null for the code as it is. */
+  /** The rule to disable, or null for none. */
   readonly broken: string | null;
   /** Whether half the nodes run the first release. */
   readonly isMixed: boolean;
   readonly isJson: boolean;
 }
 
-/** A part of a plan; what is null is left as it is. */
+/** A part of a plan. Null fields leave the plan unchanged. */
 export interface Part {
   readonly nodes: number | null;
   readonly keep: readonly number[] | null;
@@ -43,7 +43,7 @@ export function ordersOf(values: CommandValues): Orders {
     seed,
     seeds: numberOf(values, 'seeds', part === null ? 300 : 1, { min: 1, max: 1_000_000 }),
     jobs: numberOf(values, 'jobs', 1, { min: 1, max: 256 }),
-    // A missing rule is noticed or not: one failure says so.
+    // One failure is enough to show that a missing rule is detected.
     maxFailures: numberOf(values, 'failures', broken === null ? 3 : 1, { min: 1, max: 1_000 }),
     shrinkRuns: values['no-shrink'] === true ? 0 : SHRINK_RUNS,
     part,
@@ -83,9 +83,7 @@ function keepOf(text: CommandValues[string], seed: number): readonly number[] | 
   const { steps } = planOf(seed);
   const missing = [...keep].find((id) => id >= steps.length);
   if (missing === undefined) return [...keep];
-  throw new UsageError(
-    `--keep: seed ${seed} has the steps 0 to ${steps.length - 1}, there is no ${missing}`,
-  );
+  throw new UsageError(`--keep: seed ${seed} has steps 0 to ${steps.length - 1}, not ${missing}`);
 }
 
 function faultsOf(text: CommandValues[string]): readonly Fault[] {
@@ -93,7 +91,7 @@ function faultsOf(text: CommandValues[string]): readonly Fault[] {
   return text.split(',').map((word) => {
     const fault = FAULTS.find((each) => each === word.trim());
     if (fault === undefined) {
-      throw new UsageError(`--off knows ${FAULTS.join(', ')}, not '${word.trim()}'`);
+      throw new UsageError(`--off accepts ${FAULTS.join(', ')}, not '${word.trim()}'`);
     }
     return fault;
   });
@@ -102,14 +100,14 @@ function faultsOf(text: CommandValues[string]): readonly Fault[] {
 /** The one rule of that name, or the only one whose name contains it. */
 function breakageOf(name: CommandValues[string]): Breakage | null {
   if (typeof name !== 'string') return null;
-  if (name === '') throw new UsageError('--break takes a part of a name; see --list');
+  if (name === '') throw new UsageError('--break needs a rule name or part of one; see --list');
   const exact = BREAKAGES.find((each) => each.name === name);
   if (exact !== undefined) return exact;
   const [found, ...others] = BREAKAGES.filter((each) => each.name.includes(name));
-  if (found === undefined) throw new UsageError(`no rule is called '${name}'; see --list`);
+  if (found === undefined) throw new UsageError(`no rule matches '${name}'; see --list`);
   if (others.length === 0) return found;
   const names = [found, ...others].map((each) => `  ${each.name}`);
-  throw new UsageError(`--break '${name}' may be one of\n${names.join('\n')}`);
+  throw new UsageError(`--break '${name}' matches several rules:\n${names.join('\n')}`);
 }
 
 const SHRINK_RUNS = 200;

@@ -17,9 +17,9 @@ export async function* playHere(
 }
 
 /**
- * The same in several processes; outcomes come as they are ready.
+ * Runs seeds in several processes and yields outcomes as they finish.
  *
- * @param o - how many processes, one per seed at most; and the rule that they take out, null for none
+ * @param o - the number of processes (at most one per seed), and the rule to disable or null
  */
 export async function* playShared(
   seeds: readonly number[],
@@ -55,21 +55,21 @@ export async function* playShared(
   }
 }
 
-/** What the process answers next. @throws Error when it ends instead */
+/** Waits for the worker's next answer. @throws Error if it exits first */
 async function answerOf(child: ChildProcess, seed: number): Promise<Answer> {
   const over = new AbortController();
   const { signal } = over;
   try {
     const ended = once(child, 'exit', { signal }).then(() => {
-      throw new Error(`the process that ran seed ${seed} ended`);
+      throw new Error(`the worker exited while running seed ${seed}`);
     });
     const answered = once(child, 'message', { signal }).then(([answer]: unknown[]) => answer);
     return (await Promise.race([answered, ended])) as Answer;
   } finally {
-    // Or each seed would leave listeners behind.
+    // Otherwise each seed would leak listeners.
     over.abort();
   }
 }
 
-/** What a seed was answered with. */
+/** The result of one seed. */
 export type { Answer, Outcome };

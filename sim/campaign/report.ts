@@ -2,7 +2,7 @@ import type { Failure, Findings } from './campaign.ts';
 import type { Plan, Step } from './run/plan.ts';
 import { FAULTS, planOf, reduced } from './run/plan.ts';
 
-/** The line that runs a plan again, exactly; with a rule taken out when one was. */
+/** The command that reproduces a plan, including any disabled rule. */
 export function replayLine(plan: Plan, broken: string | null = null): string {
   const { settings, steps } = plan;
   const whole = planOf(settings.seed);
@@ -31,7 +31,7 @@ export function rangesText(numbers: readonly number[]): string {
   return ranges.map(([from, to]) => (from === to ? `${from}` : `${from}-${to}`)).join(',');
 }
 
-/** The numbers of `1-3,7`; null when it is none. */
+/** Parses a list like `1-3,7`. Returns null if it is invalid. */
 export function rangesOf(text: string): ReadonlySet<number> | null {
   if (text === 'none') return new Set();
   const numbers = new Set<number>();
@@ -46,7 +46,7 @@ export function rangesOf(text: string): ReadonlySet<number> | null {
   return numbers;
 }
 
-/** A failure as a reader wants it: what is wrong, how it came to it, how to see it again. */
+/** Formats a failure: the problem, the steps, the trace and the command to reproduce it. */
 export function failureText(
   { seed, isMixed, outcome, smaller }: Failure,
   broken: string | null = null,
@@ -55,12 +55,12 @@ export function failureText(
   const shown = smaller?.outcome ?? outcome;
   const { settings, steps } = plan;
   return [
-    `seed ${seed}: ${shown.problem ?? 'not seen again'}`,
+    `seed ${seed}: ${shown.problem ?? 'not reproduced'}`,
     `${settings.nodes} nodes, ${steps.length} of ${planOf(seed).steps.length} steps: ${JSON.stringify(settings)}`,
     ...steps.map(stepText),
-    'what happened last:',
+    'end of the trace:',
     shown.trace,
-    `again: ${replayLine(plan, broken)}`,
+    `reproduce: ${replayLine(plan, broken)}`,
   ].join('\n');
 }
 
@@ -78,7 +78,7 @@ export function findingsText(findings: Findings, elapsedMs: number): string {
   const share = (100 * largestCalmShare).toFixed(0);
   return [
     `${runs === 1 ? '1 run' : `${runs} runs`}, ${failures.length} failed; ${hours} virtual hours, ${(elapsedMs / runs).toFixed(0)} ms each`,
-    `longest calm ${longestCalmMs.toFixed(0)} ms; at most ${share} % of the bound was needed`,
+    `slowest convergence ${longestCalmMs.toFixed(0)} ms; at most ${share} % of the bound was needed`,
     exercised.join(', '),
   ].join('\n');
 }

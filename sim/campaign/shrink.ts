@@ -4,11 +4,11 @@ export interface Shrinkable<Step> {
 }
 
 /**
- * A plan that fails too, with less in it.
+ * Shrinks a failing plan to a smaller one that still fails.
  *
  * @param o - `fails` runs a plan and says whether it fails; `simpler` offers plans that are simpler in other ways
  * than by their steps, the best first; it is asked again after each that fails
- * @param o.maxRuns - runs at most
+ * @param o.maxRuns - the maximum number of runs
  * @remarks Halves, quarters and so on of the steps are left out as long as that keeps it failing (delta debugging,
  * Zeller and Hildebrandt 2002), then what `simpler` offers is tried, then single steps once more.
  */

@@ -1,12 +1,9 @@
 import { breakRule } from './breakages.ts';
 import type { Outcome } from './run/run.ts';
 
-/*
- * One of the processes that seeds are shared out to: node worker.js [RULE], the rule to be taken out first. It ends
- * with its parent.
- */
+/** A campaign worker: `node worker.js [RULE]`, where RULE is a rule to disable. It exits with its parent. */
 
-/** What it answers to a seed. */
+/** The worker's result for one seed. */
 export interface Answer {
   readonly seed: number;
   readonly outcome: Outcome;

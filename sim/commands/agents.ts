@@ -9,8 +9,8 @@ export const agents: Command = {
   summary: 'light clients while gateways are killed, paused, drained and cut off',
   help: `  --seeds N    random runs, default 20
   --from N     first seed, default 1
-  --agents N   agents of each run, default 100
-  --faults N   faults of each run, default 10
+  --agents N   agents per run, default 100
+  --faults N   faults per run, default 10
 `,
   options: {
     seeds: { type: 'string' },
@@ -38,7 +38,7 @@ export const agents: Command = {
     }
     progress.clear();
     const shown = Object.entries(counts).map(([fault, count]) => `${count} × ${fault}`);
-    const verdict = problems.length === 0 ? 'every rule held' : problems.join('\n');
+    const verdict = problems.length === 0 ? 'all checks passed' : problems.join('\n');
     process.stdout.write(`${seeds} runs: ${shown.join(', ')}\n${verdict}\n`);
     return problems.length === 0 ? 0 : 1;
   },

@@ -8,28 +8,26 @@ import type { Orders } from '../campaign/orders.ts';
 import type { Command, CommandValues } from '../framework/command.ts';
 import { UsageError } from '../framework/command.ts';
 
-/*
- * `npm run sim -- campaign`: clusters under faults drawn from seeds, under the eyes of all checkers.
- */
+/** `npm run sim -- campaign`: runs clusters with seeded random faults and all checkers on. */
 
 const HELP = `  --seeds N       seeds to run (default 300)
-  --seed S        the first of them (default 1); a seed always gives the same run
-  --jobs N        processes to share them out to, one per seed at most (default 1)
+  --seed S        first seed (default 1); a seed always gives the same run
+  --jobs N        worker processes, at most one per seed (default 1)
   --mixed         run half the nodes on the first release, built from the git history
-  --failures N    end after so many failures (default 3; with --break 1)
-  --no-shrink     show a failure as it came, not the smallest that can be found
-  --nodes N       run one seed with so many nodes
+  --failures N    stop after N failures (default 3, or 1 with --break)
+  --no-shrink     report a failure without shrinking it to a smaller case
+  --nodes N       run one seed with N nodes
   --keep LIST     run one seed with these steps only: 3,7-9, or none
   --off LIST      run one seed without these faults: loss,jitter
-  --break NAME    take the rule out whose name contains this: all is well when some seed notices; goes with all others
-  --list          print the names of the rules that can be taken out
-  --json          the report as JSON
+  --break NAME    disable the protocol rule whose name contains NAME; succeeds if a seed detects that
+  --list          list the rules that --break can disable
+  --json          print the report as JSON
 `;
 
 /** The command. */
 export const campaignCommand: Command = {
   name: 'campaign',
-  summary: 'random clusters under random faults: checkers watch, then all must agree',
+  summary: 'random clusters under random faults, checked for invariants and convergence',
   help: HELP,
   options: {
     seeds: { type: 'string' },
@@ -56,13 +54,14 @@ export const campaignCommand: Command = {
 
 function list(values: CommandValues): number {
   const other = Object.keys(values).find((name) => name !== 'list' && name !== 'json');
-  if (other !== undefined) throw new UsageError(`--list goes with --json alone, not --${other}`);
+  if (other !== undefined)
+    throw new UsageError(`--list can only be combined with --json, not --${other}`);
   const names = BREAKAGES.map(({ name }) => name);
   process.stdout.write(`${values['json'] === true ? JSON.stringify(names) : names.join('\n')}\n`);
   return 0;
 }
 
-/** Carries orders out in a process that has not loaded the rule yet that is to be missing. */
+/** Runs the campaign in a new process, where the rule can be disabled before it loads. */
 async function elsewhere(orders: Orders): Promise<number> {
   const main = fileURLToPath(new URL('../campaign/break-main.js', import.meta.url));
   const child = fork(main, [JSON.stringify(orders)]);

@@ -3,11 +3,11 @@ import type { Command } from '../framework/command.ts';
 import { numberOf } from '../framework/command.ts';
 import { campaignCommand } from './campaign.ts';
 
-/** The campaign as `npm run test:property` calls it: `--runs` are its seeds, and of several rules the first is taken. */
+/** The campaign for `npm run test:property`. `--runs` means `--seeds`, and `--break` takes the first matching rule. */
 export const propertyCommand: Command = {
   ...campaignCommand,
   name: 'property',
-  summary: 'the campaign, as `npm run test:property` calls it',
+  summary: 'alias of campaign, used by `npm run test:property`',
   help: `  --runs N        the same as --seeds\n${campaignCommand.help}`,
   options: { ...campaignCommand.options, runs: { type: 'string' } },
   async run({ runs, break: word, ...values }) {

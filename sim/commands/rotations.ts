@@ -4,16 +4,16 @@ import { Progress } from '../framework/progress.ts';
 import type { RotationOutcome } from '../rotations/play.ts';
 import { playRotations } from '../rotations/play.ts';
 
-/** Rotates the key of one cluster again and again, while members sleep, join and die. */
+/** Rotates one cluster's key repeatedly while members pause, join and crash. */
 export const rotations: Command = {
   name: 'rotations',
-  summary: 'key rotations while members sleep, join and die: nobody and no write is lost',
+  summary: 'checks that key rotation loses no member or write during pauses, joins and crashes',
   help: `  --members N     members of the cluster, default 100
-  --rotations N   rotations one after the other, default 1000
-  --loss RATE     share of packets that are lost, default 0.2
-  --seed N        decides everything that is random, default 1
+  --rotations N   consecutive rotations, default 1000
+  --loss RATE     fraction of packets lost, default 0.2
+  --seed N        random seed, default 1
 
-Ctrl-C ends it after the rotation under way, with the report.
+Ctrl-C stops after the current rotation and prints the report.
 `,
   options: {
     members: { type: 'string' },
@@ -48,9 +48,9 @@ function reportOf(outcome: RotationOutcome): string {
   };
   const lines = [
     `${outcome.rotations} rotations in ${(virtualMs / 3_600_000).toFixed(1)} virtual hours, ${writes} writes`,
-    `${crashes} driving members died, ${sleeps} members slept, ${joins} joined with the configured key`,
+    `${crashes} initiators crashed, ${sleeps} members paused, ${joins} joined with the configured key`,
     `a rotation took ${at(0.5)} s (median), ${at(0.95)} s (95 %)`,
-    `members taken for dead that were awake: ${wrongDeaths}`,
+    `running members wrongly declared dead: ${wrongDeaths}`,
     problems.length === 0 ? 'no member and no write was lost' : problems.join('\n'),
   ];
   return `${lines.join('\n')}\n`;

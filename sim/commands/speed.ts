@@ -12,18 +12,17 @@ import type { Tell } from '../framework/telling.ts';
 import { stage, untold } from '../framework/telling.ts';
 
 /*
- * How fast a simulated ring runs, and what it holds in memory: the speed of the real protocol code, since
- * every byte is sealed, sent, opened and read as in production.
+ * Measures the speed and memory of a simulated ring. This is the speed of the real protocol code, since every
+ * byte is encrypted, sent, decrypted and decoded as in production.
  *
- *   start-up    all nodes join one after the other, until all have all as members; then, until gossip of the
- *               joins has died down and each has had its first exchange of everything, which comes within half a
- *               minute of its start however large the ring is
- *   quiet       nothing happens but probes, and exchanges of everything at the interval of a ring of that size
+ *   start-up    nodes join one by one until all see each other; then until the join gossip ends and each node
+ *               has done its first push/pull, which happens within 30 s of its start at any ring size
+ *   quiet       only probes, and push/pulls at the interval for that ring size
  *
- * Real time is told as CPU of this process too, which a busy machine changes less.
+ * CPU time is reported beside wall time, because a busy machine affects it less.
  */
 
-/** What one measurement says. Times in seconds. */
+/** The result of one measurement. Times in seconds. */
 export interface SpeedReport {
   readonly nodes: number;
   readonly wire: WireName;
@@ -32,26 +31,26 @@ export interface SpeedReport {
   readonly untilQuiet: Pace;
   readonly quiet: Pace;
   readonly memory: {
-    /** Heap and external memory after a collection, less what was there before: when the ring is quiet. */
+    /** Growth of heap and external memory once the ring is quiet, after garbage collection. */
     readonly quietBytes: number;
     /** The same when it has been quiet for `seconds`. */
     readonly endBytes: number;
-    /** The most that the process had resident. */
+    /** Peak resident set size. */
     readonly peakResidentBytes: number;
   };
-  /** By virtual second of the quiet ring. */
+  /** Per virtual second of the quiet ring. */
   readonly packets: number;
   readonly pushPulls: number;
-  /** Of the quiet ring, by folder of the source; empty unless asked for. */
+  /** Share of time per source folder in the quiet phase. Empty without `--layers`. */
   readonly layers: readonly (readonly [layer: string, share: number])[];
 }
 
-/** How virtual time went against real time. */
+/** Virtual time compared with real time. */
 export interface Pace {
   readonly virtualSeconds: number;
   readonly cpuSeconds: number;
   readonly wallSeconds: number;
-  /** Virtual seconds in one of CPU time. */
+  /** Virtual seconds per CPU second. */
   readonly ratio: number;
   /** Bytes that all nodes sent. */
   readonly packetBytes: number;
@@ -68,7 +67,7 @@ export interface SpeedOptions {
   readonly isLayered: boolean;
 }
 
-/** Starts a ring, lets it come to rest, and watches it do nothing. @param tell - hears of each phase */
+/** Starts a ring, lets it settle, and measures it while idle. @param tell - receives progress */
 export async function measureSpeed(
   options: SpeedOptions,
   tell: Tell = untold,
@@ -82,7 +81,7 @@ export async function measureSpeed(
   const { value } = await simulate({ seed, config, trace: { maxLines: 1_000 } }, async (world) => {
     const start = paceOf(world);
     await world.spawnMany(nodes);
-    tell(joined, 'members meet');
+    tell(joined, 'discovering members');
     await world.until(() => world.hasOneView(), { withinMs: 600_000, what: 'one view' });
     const startUp = start();
     await comeToRest(world, stage(tell, met, rested));
@@ -110,12 +109,12 @@ export async function measureSpeed(
   return value;
 }
 
-/** Until the first exchanges are over, and a second passes with little more than the probes. */
+/** Waits for the first push/pulls, then for a second with little traffic beyond probes. */
 async function comeToRest(world: World, tell: Tell): Promise<void> {
   tell(0, 'first exchanges');
   await world.sleep(FIRST_EXCHANGES_MS);
   for (let second = 0; second < MAX_REST_SECONDS; second += 1) {
-    tell(0.5 + second / (2 * MAX_REST_SECONDS), 'word of newcomers dies down');
+    tell(0.5 + second / (2 * MAX_REST_SECONDS), 'waiting for join gossip to end');
     const before = world.trace.packetCount;
     await world.sleep(1000);
     if (world.trace.packetCount - before < 2.2 * world.nodes.length) return;
@@ -160,7 +159,7 @@ function heldBytes(): number {
   return heapUsed + external;
 }
 
-/** About so much of the real time is over when all have joined, have met, and are quiet. */
+/** Approximate progress when all nodes have joined, see each other, and are quiet. */
 const PHASES = [0.3, 0.35, 0.6] as const;
 const MAX_REST_SECONDS = 300;
 /** The default of `pushPull.intervalMs`: a member's first tick is drawn while it is alone. */
@@ -169,14 +168,13 @@ const FIRST_EXCHANGES_MS = 30_000;
 /** `npm run sim -- speed` */
 export const speed: Command = {
   name: 'speed',
-  summary: 'how fast a simulated ring starts and runs against real time, and its memory',
-  help: `  --nodes N       nodes of the ring, 2 to 10000 (default 300)
+  summary: 'simulation speed and memory use of a ring, at startup and when idle',
+  help: `  --nodes N       ring size, 2 to 10000 (default 300)
   --wire NAME     protobuf or memberlist (default protobuf)
-  --seconds S     virtual seconds of the quiet ring (default 150: with 300 nodes each exchanges everything once;
-                  with 500 too, with 1000 it takes 180)
-  --seed S        0 to 2147483648 (default 1)
-  --layers        where the time of the quiet ring goes, by folder
-  --json          as JSON
+  --seconds S     virtual seconds to run idle (default 150: one push/pull per node up to 500 nodes; 1000 need 180)
+  --seed S        random seed, 0 to 2147483648 (default 1)
+  --layers        profile the idle phase by source folder
+  --json          print the report as JSON
 `,
   options: {
     nodes: { type: 'string' },
@@ -205,7 +203,7 @@ export const speed: Command = {
   },
 };
 
-/** The wire of an option. @throws UsageError */
+/** Parses `--wire`. @throws UsageError */
 export function wireOf(value: unknown): WireName {
   if (value === undefined || value === 'protobuf') return 'protobuf';
   if (value === 'memberlist') return value;

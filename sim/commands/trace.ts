@@ -6,15 +6,15 @@ import { simulate } from '../../src/simulator/index.ts';
 import type { Command } from '../framework/command.ts';
 import { numberOf } from '../framework/command.ts';
 
-/*
- * A life that touches everything, told as one hash: equal for two runs of a seed, on every version of Node that
- * we run on. What differs between versions (the order of a sort, a new random number, an error's text) shows here.
+/**
+ * Hashes the trace of a run with many kinds of fault. A seed must give the same hash on every supported Node version,
+ * so this exposes differences in sort order, random numbers or error texts.
  */
 
 const WIRES: readonly WireName[] = ['protobuf', 'memberlist'];
 const KEYS = [1, 2, 3].map((fill) => new Uint8Array(32).fill(fill));
 
-/** What one life came to. */
+/** The result of one run. */
 export interface LifeTrace {
   readonly wire: WireName;
   /** Over every line and every byte of every packet. */
@@ -23,7 +23,7 @@ export interface LifeTrace {
   readonly virtualMs: number;
 }
 
-/** Lives a seed through on one wire. */
+/** Runs a seed on one wire. */
 export async function liveThrough(o: {
   readonly wire: WireName;
   readonly seed: number;
@@ -55,7 +55,7 @@ async function joinIn(db: NetworkDB): Promise<void> {
 }
 
 /**
- * Adds, uses and removes keys, everywhere at its time.
+ * Adds, uses and removes keys on all nodes, on a schedule.
  *
  * @returns the keys of a node that starts now
  */
@@ -81,7 +81,7 @@ function rotateKeys(world: World, seconds: number): () => Uint8Array[] {
   return () => keys;
 }
 
-/** One of the things that happen to clusters. */
+/** Injects a random fault, heals the network, or writes. */
 async function happening(world: World, keys: () => Uint8Array[]): Promise<void> {
   const { nodes, random } = world;
   const draw = (bound: number): number => random.uint32() % bound;
@@ -95,7 +95,7 @@ async function happening(world: World, keys: () => Uint8Array[]): Promise<void> 
         const back = await world.restart(node, { config: { encryption: { keys: keys() } } });
         await joinIn(back.db);
       } catch (error) {
-        world.note(`${node.name} is alone: ${(error as Error).message}`);
+        world.note(`${node.name} could not rejoin: ${(error as Error).message}`);
       }
       return;
     case 2: {
@@ -125,11 +125,11 @@ function write({ db }: SimNode, key: number, length: number): void {
 /** `npm run sim -- trace` */
 export const trace: Command = {
   name: 'trace',
-  summary: 'the hash of a life with every kind of trouble, to be compared between versions of Node',
-  help: `  --seed S        decides the whole life, 0 to 2147483648 (default 7)
-  --nodes N       3 to 1000 (default 20)
+  summary: 'trace hash of a run with many faults, for comparing Node versions',
+  help: `  --seed S        random seed, 0 to 2147483648 (default 7)
+  --nodes N       ring size, 3 to 1000 (default 20)
   --seconds S     virtual seconds, 1 to 86400 (default 60)
-  --json          as JSON
+  --json          print the result as JSON
 `,
   options: {
     seed: { type: 'string' },

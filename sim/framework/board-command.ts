@@ -9,14 +9,14 @@ import { Progress } from './progress.ts';
 import { reportText } from './report.ts';
 import { checkFolder, commitHere, saveReport } from './save.ts';
 
-const COMMON_HELP = `  --seed S        the first seed, 0 to 2147483648 (default 1); the same seeds give the same figures
-  --jobs N        processes to share the runs out to, one per run at most (default: one per core)
-  --json          the report as JSON instead of tables; \`npm run --silent sim\` prints nothing else
-  --save FOLDER   also write name.json, name.md and the drawings there
-  --keep FILE     write down each outcome at once, and take those that are there: to go on after a break
+const COMMON_HELP = `  --seed S        first seed, 0 to 2147483648 (default 1); the same seeds give the same results
+  --jobs N        worker processes, at most one per run (default: one per core)
+  --json          print the report as JSON; \`npm run --silent sim\` prints nothing else
+  --save FOLDER   also write name.json, name.md and the plots to FOLDER
+  --keep FILE     save each outcome to FILE and reuse those in it, to resume after an interruption
 `;
 
-/** The command that plays a board and shows what it says. */
+/** Creates the command that runs a board and prints its report. */
 export function boardCommand(board: Board): Command {
   return {
     name: board.name,
@@ -34,7 +34,7 @@ export function boardCommand(board: Board): Command {
       const seed = numberOf(values, 'seed', 1, { min: 0, max: 2 ** 31 });
       const jobs = numberOf(values, 'jobs', availableParallelism(), { min: 1, max: 256 });
       const tasks = tasksOf(board, values, seed);
-      // Now, since files may change while runs go on.
+      // Read the commit first, because files may change during the runs.
       const commit = commitHere();
       const { save: folder, keep } = values;
       if (typeof folder === 'string') checkFolder(folder, board.name);
@@ -57,9 +57,9 @@ export function boardCommand(board: Board): Command {
 }
 
 /**
- * The runs that the options ask for; what they ask for twice is one sample all the same.
+ * The runs that the options select, without duplicates.
  *
- * @throws UsageError when none is left
+ * @throws UsageError if there are none
  */
 export function tasksOf(board: Board, values: CommandValues, seed: number): readonly Task[] {
   const tasks = new Map<string, Task>();
@@ -68,7 +68,7 @@ export function tasksOf(board: Board, values: CommandValues, seed: number): read
     if (!tasks.has(input)) tasks.set(input, task);
   }
   if (tasks.size > 0) return [...tasks.values()];
-  throw new UsageError(`nothing is left to play: ${board.name} has no run that these options fit`);
+  throw new UsageError(`nothing to run: no ${board.name} run matches these options`);
 }
 
 function keptOutcomes(path: string, board: Board, commit: string): KeptOutcomes {
@@ -76,23 +76,21 @@ function keptOutcomes(path: string, board: Board, commit: string): KeptOutcomes 
   const kept = new KeptOutcomes({ path, board: board.name, commit, keptInput });
   if (!kept.isWriting) {
     const why =
-      commit === 'unknown'
-        ? 'there is no git, or no clone, to tell the commit'
-        : 'files differ from their commit';
+      commit === 'unknown' ? 'git cannot determine the commit' : 'there are uncommitted changes';
     process.stderr.write(
-      `all is played, no outcome in ${path} is used and none added: ${why}, so nobody could say of which code they are\n`,
+      `ignoring ${path} and running everything: ${why}, so outcomes cannot be tied to a code version\n`,
     );
   }
   return kept;
 }
 
-/** How much of a file of outcomes is there, and how to go on with it. */
+/** Says how many outcomes are saved and how to resume. */
 function keptText(path: string, kept: KeptOutcomes, tasks: readonly Task[]): string {
   const count = tasks.filter((task) => kept.find(task) !== undefined).length;
-  return `${count} of ${tasks.length} outcomes are in ${path}; the same command goes on with them\n`;
+  return `${count} of ${tasks.length} outcomes are in ${path}; the same command resumes from them\n`;
 }
 
-/** Plays what is not kept yet; the outcomes of all, in the order of the tasks. */
+/** Runs the tasks that have no saved outcome. Returns all outcomes in task order. */
 async function playRest(
   board: Board,
   tasks: readonly Task[],
@@ -127,7 +125,7 @@ async function playRest(
   return tasks.map((task) => (byTask.has(task) ? byTask.get(task) : kept?.find(task)) as Plain);
 }
 
-/** What makes the same report again: the options without where it goes. */
+/** The command that reproduces the report, without options that do not affect the results. */
 function commandLine(name: string, values: Readonly<Record<string, unknown>>): string {
   const words = Object.entries(values)
     .filter(

@@ -2,26 +2,26 @@ import type { CommandOptions, CommandValues } from './command.ts';
 import type { Report } from './report.ts';
 import type { Tell } from './telling.ts';
 
-/*
- * A board is one table of figures: a list of runs that know nothing of each other, how to play one, and what all
- * of them say. Because runs are plain data they can be played in any order, in several processes, and again.
+/**
+ * A board is one experiment of the scoreboard: a list of independent runs, a function that simulates one, and a report
+ * over all outcomes. Runs are plain data, so they can be reordered, repeated and spread over processes.
  */
 
-/** Anything that survives JSON. */
+/** A JSON value. */
 export type Plain =
   null | boolean | number | string | readonly Plain[] | { readonly [key: string]: Plain };
 
 /** One run of a board, as plain data. */
 export interface Task {
-  /** What is played, for people. */
+  /** Shown in progress and error messages. */
   readonly title: string;
   /** How long it takes compared with the others; default 1. */
   readonly cost?: number;
-  /** What `play` gets. */
+  /** The argument to `play`. */
   readonly input: Plain;
 }
 
-/** What a board is made of. */
+/** The definition of an experiment. */
 export interface Board {
   readonly name: string;
   readonly summary: string;
@@ -31,13 +31,13 @@ export interface Board {
   /** The runs that the options ask for. @throws UsageError */
   plan(values: CommandValues, seed: number): readonly Task[];
   /**
-   * Plays one run. The same input gives the same outcome.
+   * Simulates one run. The same input gives the same outcome.
    *
-   * @param tell - is told how far it is, from 0 to 1
+   * @param tell - receives progress, from 0 to 1
    */
   play(input: Plain, tell?: Tell): Promise<Plain>;
-  /** The input as it may be written down, without what is secret in it; as it is where nothing is. */
+  /** Removes secrets from an input before it is saved. By default the input is saved unchanged. */
   keptInput?(input: Plain): Plain;
-  /** What the outcomes say, in the order of the tasks. */
+  /** Builds the report. `outcomes` is in task order. */
   report(tasks: readonly Task[], outcomes: readonly Plain[]): Report;
 }

@@ -4,12 +4,12 @@ import { parseArgs } from 'node:util';
 /** Options of a command, as `node:util` parses them. */
 export type CommandOptions = NonNullable<ParseArgsConfig['options']>;
 
-/** What was given for them. */
+/** Parsed option values. */
 export type CommandValues = Readonly<
   Record<string, string | boolean | readonly (string | boolean)[] | undefined>
 >;
 
-/** One word after `npm run sim --`. */
+/** A subcommand of `npm run sim`. */
 export interface Command {
   readonly name: string;
   /** What it is for, in one line. */
@@ -18,27 +18,27 @@ export interface Command {
   readonly help: string;
   readonly options: CommandOptions;
   /**
-   * @returns exit code: 0 when all went well, 1 when something that must hold does not
-   * @throws UsageError when the options are wrong
+   * @returns exit code: 0 on success, 1 if a check fails
+   * @throws UsageError when the options are invalid
    */
   run(values: CommandValues): Promise<number>;
 }
 
-/** The command line asks for something that there is not. */
+/** The command line is invalid. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
 
-/** The options are read well, but what they stand for cannot be used: a file, a cluster that does not form. */
+/** The options are valid but unusable, such as an unwritable file or a cluster that does not form. */
 export class InputError extends UsageError {}
 
-/** Reads what stands behind the command's name. @throws UsageError */
+/** Parses the arguments after the command's name. @throws UsageError */
 export function readValues(command: Command, args: readonly string[]): CommandValues {
   try {
     const options = { ...command.options, help: { type: 'boolean', short: 'h' } } as const;
     return parseArgs({ args: [...args], options }).values;
   } catch (error) {
-    // What Node adds is advice on values that begin with a dash.
+    // Drop Node's advice about values that begin with a dash.
     const [first = ''] = (error as Error).message.split('. To specify');
     throw new UsageError(first);
   }
@@ -60,7 +60,7 @@ export function numberOf(
     return value;
   }
   throw new UsageError(
-    `--${option} must be ${isWhole ? 'an integer' : 'a number'} of ${min} to ${max}, not ${shown === '' ? 'empty' : shown}`,
+    `--${option} must be ${isWhole ? 'an integer' : 'a number'} from ${min} to ${max}, not ${shown === '' ? 'empty' : shown}`,
   );
 }
 

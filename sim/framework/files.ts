@@ -4,11 +4,11 @@ import { dirname } from 'node:path';
 import { InputError } from './command.ts';
 
 /**
- * Sees to it that a file can be written when hours of runs are over: its folder is created, and the file is opened.
+ * Checks that a file is writable before hours are spent on runs. Creates its folder if needed.
  *
- * @param option - which names it, for the message
- * @throws InputError when it cannot
- * @remarks A file that was not there is not there afterwards, either.
+ * @param option - the option's name, for the error message
+ * @throws InputError if the file cannot be written
+ * @remarks Leaves no new file behind.
  */
 export function mustBeWritable(option: string, path: string): void {
   try {

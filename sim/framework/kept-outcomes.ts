@@ -4,9 +4,9 @@ import type { Plain, Task } from './board.ts';
 import { InputError } from './command.ts';
 import { mustBeWritable } from './files.ts';
 
-/*
- * Outcomes of runs in a file, a line each, so that hours of runs can be broken off and gone on with. A run gives the
- * same outcome each time, but only of the same code: lines of another commit, or of files that differ from theirs, are passed over.
+/**
+ * Saves outcomes to a file, one per line, so that a long job can be resumed. An outcome is valid only for the code that
+ * produced it, so lines from other commits are ignored, and nothing is saved with uncommitted changes.
  */
 
 interface Line {
@@ -20,22 +20,22 @@ interface Line {
 export interface KeepingOptions {
   readonly path: string;
   readonly board: string;
-  /** As `commitHere` tells it. */
+  /** The result of `commitHere`. */
   readonly commit: string;
-  /** What of an input is written down; it must tell inputs apart. Default: all of it. */
+  /** The part of an input to save. It must identify the input. Default: all of it. */
   readonly keptInput?: (input: Plain) => Plain;
 }
 
 /** Outcomes of one board at one commit. */
 export class KeptOutcomes {
-  /** Whether outcomes are written down: of changed files nothing is kept, since nobody could say which. */
+  /** Whether outcomes are saved. False if the commit is unknown or there are uncommitted changes. */
   readonly isWriting: boolean;
   readonly path: string;
   readonly #options: KeepingOptions;
   readonly #outcomes = new Map<string, Plain>();
 
   /**
-   * Reads what is there; a last line that was cut short counts as none.
+   * Loads the file, ignoring a truncated last line.
    *
    * @throws InputError when the file cannot be written, or holds something else
    */
@@ -48,12 +48,12 @@ export class KeptOutcomes {
     if (existsSync(path)) this.#read(readFileSync(path, 'utf8'));
   }
 
-  /** What a run gave; undefined when it was not played yet. */
+  /** The saved outcome of a run, if any. */
   find(task: Task): Plain | undefined {
     return this.#outcomes.get(JSON.stringify(this.#inputOf(task)));
   }
 
-  /** Writes down what a run gave, at once. */
+  /** Saves an outcome immediately. */
   add(task: Task, outcome: Plain): void {
     const { path, board, commit } = this.#options;
     const input = this.#inputOf(task);
@@ -71,25 +71,23 @@ export class KeptOutcomes {
     const lines = text.split('\n');
     const last = lines.pop() ?? '';
     if (!last.startsWith(BEGINNING) && !BEGINNING.startsWith(last)) {
-      throw new InputError(`--keep: ${path} ends with something else than outcomes`);
+      throw new InputError(`--keep: ${path} ends with data that is not an outcome`);
     }
     for (const [at, each] of lines.entries()) {
       const line = lineOf(each);
       if (line === null) {
-        throw new InputError(
-          `--keep: ${path} holds something else than outcomes in line ${at + 1}`,
-        );
+        throw new InputError(`--keep: ${path} has an invalid outcome on line ${at + 1}`);
       }
       if (line.board !== board || line.commit !== commit) continue;
       this.#outcomes.set(JSON.stringify(line.input), line.outcome);
     }
-    // It would run into the next one.
+    // Remove a partial last line, or the next line would be appended to it.
     const wholeBytes = Buffer.byteLength(text) - Buffer.byteLength(last);
     if (last !== '' && this.isWriting) truncateSync(path, wholeBytes);
   }
 }
 
-/** With which every line begins. */
+/** The prefix of every line. */
 const BEGINNING = '{"board":"';
 
 function lineOf(text: string): Line | null {

@@ -1,10 +1,10 @@
 import { Session } from 'node:inspector/promises';
 
 /**
- * Samples where the time of this process goes, from now on.
+ * Starts the CPU profiler.
  *
- * @returns a function that ends it and tells the share of each folder of the source, the largest first; what is
- * of no file is Node's own: garbage collection, ciphers, hashes
+ * @returns a function that stops it and returns each source folder's share of the time, largest first. Entries with no
+ *   file are Node internals, such as garbage collection, ciphers and hashes
  */
 export function layerShares(): () => Promise<[layer: string, share: number][]> {
   const session = new Session();

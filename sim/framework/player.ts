@@ -4,12 +4,12 @@ import type { PlayAnswer, PlayOrder, PlayWord } from './players.ts';
 import { TOLD_EACH_MS } from './players.ts';
 import { nowAndThen } from './telling.ts';
 
-/* One of the processes that runs are shared out to. It ends with its parent. */
+/** A worker process for board runs. It exits with its parent. */
 
 async function play({ board, input }: PlayOrder): Promise<PlayAnswer> {
   try {
     const found = BOARDS.find(({ name }) => name === board);
-    if (found === undefined) throw new Error(`no board is called ${board}`);
+    if (found === undefined) throw new Error(`unknown board ${board}`);
     const tell = nowAndThen(TOLD_EACH_MS, (share, what) => {
       say({ share, what });
     });
@@ -20,7 +20,7 @@ async function play({ board, input }: PlayOrder): Promise<PlayAnswer> {
   }
 }
 
-/** While a run is under way this process does not see its parent end: it learns of it when it has something to say. */
+/** A busy worker cannot see the disconnect event, so it exits when a send to its parent fails. */
 function say(word: PlayAnswer | PlayWord): void {
   if (!process.connected) process.exit();
   process.send?.(word, undefined, undefined, (error) => {

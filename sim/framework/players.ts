@@ -6,45 +6,43 @@ import type { Board, Plain, Task } from './board.ts';
 import { InputError } from './command.ts';
 import { nowAndThen } from './telling.ts';
 
-/*
- * Plays the runs of a board, in this process or shared out to several.
- */
+/** Executes a board's runs, in this process or in worker processes. */
 
-/** What a player process is told, and what it answers. */
+/** A request to a worker. */
 export interface PlayOrder {
   readonly board: string;
   readonly input: Plain;
 }
 
-/** An outcome, or why there is none: by the user's doing or not. */
+/** A worker's reply: an outcome, an input error (`refusal`) or an internal error. */
 export type PlayAnswer =
   { readonly outcome: Plain } | { readonly refusal: string } | { readonly error: string };
 
-/** How far a player process is with its run. */
+/** A worker's progress update. */
 export interface PlayWord {
   readonly share: number;
   readonly what: string;
 }
 
-/** Who watches runs being played. */
+/** Callbacks for following the runs. */
 export interface Watcher {
-  /** Hears of each run, with what it gave. */
+  /** Called with the outcome of each run. */
   onDone(task: Task, outcome: Plain): void;
-  /** Hears now and then how far a run is, 0 to 1. */
+  /** Called periodically with a run's progress, 0 to 1. */
   onTold?(task: Task, share: number, what: string): void;
-  /** They are about to begin. */
+  /** Called before the first run. */
   onBegin?(): void;
-  /** A signal is about to end this process and the others. */
+  /** Called before a signal terminates this process. */
   onBroken?(): void;
 }
 
 /**
- * Plays all runs.
+ * Executes all runs.
  *
- * @param jobs - processes to share them out to; 1 plays them here
- * @returns their outcomes, in the order of the tasks
- * @throws Error that names the run that failed; those that have not begun are not played then
- * @throws InputError as it is when a run says so
+ * @param jobs - number of processes; 1 uses this process
+ * @returns the outcomes, in task order
+ * @throws Error naming the failed run; runs that have not started are skipped
+ * @throws InputError unchanged, if a run throws one
  */
 export async function playAll(
   board: Board,
@@ -81,7 +79,7 @@ export async function playAll(
         watcher.onDone(task, outcome);
       }
     } catch (error) {
-      // One failed run ends the others, too.
+      // After a failure, start no more runs.
       waiting.length = 0;
       throw error;
     } finally {
@@ -98,9 +96,9 @@ export async function playAll(
 }
 
 /**
- * Runs something before a signal ends this process, which it does all the same.
+ * On a termination signal, runs a callback and then raises the signal again.
  *
- * @returns a function that ends the watch
+ * @returns a function that removes the handlers
  */
 function onSignal(run: () => void): () => void {
   const end = (signal: NodeJS.Signals): void => {
@@ -138,7 +136,7 @@ async function ask(
   const { title } = task;
   return new Promise((resolve, reject) => {
     const onExit = (code: number | null): void => {
-      reject(new Error(`the player of '${title}' ended with ${code}`));
+      reject(new Error(`the worker for '${title}' exited with ${code}`));
     };
     const onMessage = (answer: PlayAnswer | PlayWord): void => {
       if ('share' in answer) {
@@ -158,5 +156,5 @@ async function ask(
 }
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-/** Real milliseconds between two words of a run. */
+/** Real milliseconds between progress updates. */
 export const TOLD_EACH_MS = 200;

@@ -1,16 +1,16 @@
-/** How far a long run is, on one line of a terminal or a line now and then elsewhere. */
+/** Shows progress: on one updating line in a terminal, or periodically in a log. */
 export class Progress {
   readonly #out: Pick<NodeJS.WriteStream, 'isTTY' | 'write'>;
   readonly #total: number;
   readonly #startedAt: number;
   readonly #now: () => number;
-  /** Work that is done of what is under way, by what that is. */
+  /** Work completed so far in each unfinished part. */
   readonly #partly = new Map<unknown, number>();
   #shownAt = -Infinity;
   #done = 0;
 
   /**
-   * @param total - work in all, in any unit that is about even in time
+   * @param total - total work, in any unit roughly proportional to time
    * @param now - real milliseconds
    */
   constructor(
@@ -24,25 +24,25 @@ export class Progress {
     this.#startedAt = now();
   }
 
-  /** Something begins, with this share of all work done: says so at once. */
+  /** Shows the overall progress immediately. */
   tell(share: number, what: string): void {
     this.#show(share, what);
   }
 
-  /** So much of something that is under way is done by now. */
+  /** Sets the work completed in an unfinished part. */
   reach(part: unknown, work: number, what: string): void {
     this.#partly.set(part, work);
     this.#mayShow(what);
   }
 
-  /** So much more is done; all of the part, if it is one. */
+  /** Adds completed work, and marks `part` as finished if given. */
   add(work: number, what: string, part: unknown = null): void {
     this.#partly.delete(part);
     this.#done += work;
     this.#mayShow(what);
   }
 
-  /** Takes the line away. */
+  /** Clears the progress line. */
   clear(): void {
     if (this.#out.isTTY) this.#out.write('\r\x1b[K');
   }
@@ -56,7 +56,7 @@ export class Progress {
   #show(share: number, what: string): void {
     this.#shownAt = this.#now();
     const passedMs = this.#shownAt - this.#startedAt;
-    // The first hundredth says nothing of the others.
+    // Early progress is too noisy for an estimate.
     const isSayable = share >= LEAST_SHARE && passedMs >= LEAST_MS && share < 1;
     const left = isSayable ? `, ${duration((passedMs * (1 - share)) / share)} left` : '';
     const text = `${Math.floor(share * 100)
@@ -66,7 +66,7 @@ export class Progress {
   }
 }
 
-/** Milliseconds as people say them. */
+/** Formats a duration in seconds, minutes or hours. */
 export function duration(ms: number): string {
   const seconds = Math.round(ms / 1000);
   if (seconds < 90) return `${seconds} s`;
@@ -74,6 +74,6 @@ export function duration(ms: number): string {
   return minutes < 90 ? `${minutes} min` : `${(minutes / 60).toFixed(1)} h`;
 }
 
-/** From when on it is said how much time is left. */
+/** Minimum progress and time before the remaining time is shown. */
 const LEAST_SHARE = 0.02;
 const LEAST_MS = 3_000;

@@ -1,9 +1,9 @@
-/*
- * What a board has found: tables whose rows put our figure beside the peer's and the aim, and curves. The
- * same object is printed, written as JSON and drawn.
+/**
+ * A board's report: plots, and tables that compare our results with the peer's and with the aim. The same object is
+ * rendered as text, JSON and SVG.
  */
 
-/** A figure, a text, or nothing. */
+/** A table cell. Null is empty. */
 export type Cell = string | number | null;
 
 /** Rows of figures. */
@@ -11,11 +11,11 @@ export interface ReportTable {
   readonly title: string;
   readonly columns: readonly string[];
   readonly rows: readonly (readonly Cell[])[];
-  /** What a reader must know to read it right. */
+  /** Notes printed below the table. */
   readonly notes?: readonly string[];
 }
 
-/** One thing that is aimed at. */
+/** A target and our result for it. */
 export interface Aim {
   readonly what: string;
   readonly ours: Cell;
@@ -25,7 +25,7 @@ export interface Aim {
   readonly isMet: boolean | null;
 }
 
-/** Whether an aim is met: what misses it misses it at any size, but only enough runs show that it is met. */
+/** Whether an aim is met. A miss counts at any sample size, but a pass needs enough runs and is null otherwise. */
 export function verdict(isGood: boolean, isEnough: boolean): boolean | null {
   if (!isGood) return false;
   return isEnough ? true : null;
@@ -40,13 +40,13 @@ export interface Plot {
   readonly y: { readonly label: string; readonly isLog?: boolean };
   readonly curves: readonly {
     readonly label: string;
-    /** Points as `[x, y]`, by rising x. */
+    /** Points as `[x, y]`, sorted by x. */
     readonly points: readonly (readonly [number, number])[];
     readonly isDashed?: boolean;
   }[];
 }
 
-/** All that one command found. */
+/** The results of one command. */
 export interface Report {
   readonly tables: readonly ReportTable[];
   readonly aims: readonly Aim[];
@@ -79,14 +79,14 @@ export function tableText({ title, columns, rows, notes = [] }: ReportTable): st
   return [`## ${title}`, '', line(head), rule, ...body.map(line), ...tail, ''].join('\n');
 }
 
-/** A figure with as many digits as mean something. */
+/** Formats a cell, rounding fractions to about three significant digits. */
 export function cellText(cell: Cell): string {
   if (cell === null) return '';
   if (typeof cell === 'string') return cell;
   if (!Number.isFinite(cell)) return '-';
   if (Number.isInteger(cell)) return String(cell);
   const size = Math.abs(cell);
-  // Shares and small ticks are told apart by their digits, not by their places.
+  // Small values need significant digits rather than fixed decimals.
   if (size < 1) return String(Number(cell.toPrecision(3)));
   const digits = size >= 100 ? 0 : size >= 10 ? 1 : 2;
   return cell.toFixed(digits);

@@ -16,7 +16,7 @@ export interface Origin {
   readonly node: string;
 }
 
-/** The commit that is checked out, with `+` when files differ from it. */
+/** The commit that is checked out, with `+` when there are uncommitted changes. */
 export function commitHere(): string {
   const git = (...args: string[]): string =>
     execFileSync('git', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim();
@@ -28,14 +28,14 @@ export function commitHere(): string {
   }
 }
 
-/** Sees to it that a report can be saved, before it is made. @throws InputError when it cannot */
+/** Checks in advance that the report can be saved. @throws InputError if it cannot */
 export function checkFolder(folder: string, name: string): void {
   if (folder === '') throw new InputError('--save takes a folder');
   for (const ending of ['json', 'md']) mustBeWritable('save', join(folder, `${name}.${ending}`));
 }
 
 /**
- * Writes a report into a folder: `name.json`, `name.md` and a drawing per plot.
+ * Writes a report into a folder: `name.json`, `name.md` and an SVG per plot.
  *
  * @returns the paths
  */
@@ -49,7 +49,7 @@ export function saveReport(folder: string, name: string, origin: Origin, report:
   };
   write(`${name}.json`, `${JSON.stringify({ ...origin, ...report }, null, 1)}\n`);
   const { command, seed, commit, node } = origin;
-  const head = `# ${name}\n\nSeed ${seed}, commit ${commit}, Node ${node}. Again with \`${command}\`.\n\n`;
+  const head = `# ${name}\n\nSeed ${seed}, commit ${commit}, Node ${node}. Reproduce with \`${command}\`.\n\n`;
   const drawings = report.plots.map((plot) => `![${plot.title}](${name}-${plot.name}.svg)\n`);
   write(`${name}.md`, [head + reportText(report), ...drawings].join('\n'));
   for (const plot of report.plots) write(`${name}-${plot.name}.svg`, plotSvg(plot));

@@ -1,4 +1,4 @@
-/** Figures of samples. All take them in any order and change nothing. */
+/** Sample statistics. The functions accept unsorted samples and do not modify them. */
 
 /** Value below which a share of the samples lies, interpolated; NaN without samples. @param share - 0 to 1 */
 export function quantile(samples: readonly number[], share: number): number {
@@ -15,12 +15,12 @@ export function median(samples: readonly number[]): number {
   return quantile(samples, 0.5);
 }
 
-/** Their mean; NaN without samples. */
+/** The mean; NaN without samples. */
 export function mean(samples: readonly number[]): number {
   return samples.reduce((sum, each) => sum + each, 0) / samples.length;
 }
 
-/** A share and the interval in which it lies with 95 %. */
+/** A proportion and its 95 % confidence interval. */
 export interface Share {
   readonly share: number;
   readonly low: number;
@@ -30,7 +30,7 @@ export interface Share {
 /**
  * A share of independent trials, with its 95 % interval.
  *
- * @remarks Wilson's score interval: it stays within 0 to 1 and says something when nothing was counted.
+ * @remarks Wilson's score interval: it stays within 0 to 1 and works with zero hits.
  */
 export function shareOf(hits: number, trials: number): Share {
   if (trials === 0) return { share: Number.NaN, low: 0, high: 1 };
@@ -46,8 +46,8 @@ export function shareOf(hits: number, trials: number): Share {
 /**
  * The ratio of two sums over the same trials (cells of a grid, seeds), with its 95 % interval.
  *
- * @param pairs - one per trial: the counted thing and what it is held against
- * @remarks Bootstrap over the trials with a fixed generator, so that a report repeats itself.
+ * @param pairs - one per trial: the count and its baseline
+ * @remarks Bootstrap over the trials with a fixed generator, so that a report is reproducible.
  */
 export function ratioOfSums(
   pairs: readonly { readonly ours: number; readonly base: number }[],

@@ -1,9 +1,7 @@
 import type { Plot } from './report.ts';
 import { cellText } from './report.ts';
 
-/*
- * Curves as a picture: no script, no font of its own, readable on a light page and on a dark one.
- */
+/** Renders plots as SVG, with no scripts or embedded fonts, readable on light and dark pages. */
 
 const WIDTH = 760;
 const HEIGHT = 400;
@@ -17,11 +15,11 @@ interface Axis {
   readonly min: number;
   readonly max: number;
   readonly ticks: readonly number[];
-  /** Place of a value between the ends, 0 to 1. */
+  /** The position of a value on the axis, 0 to 1. */
   place(value: number): number;
 }
 
-/** The drawing of a plot. Points that a logarithmic axis has no place for are left out. */
+/** Renders a plot. Omits non-positive values on a logarithmic axis. */
 export function plotSvg(plot: Plot): string {
   const points = plot.curves.flatMap(({ points }) => points).filter((point) => fits(plot, point));
   const x = axisOf(

@@ -1,18 +1,18 @@
 import type { VirtualClock } from '../../src/simulator/index.ts';
 
-/*
- * A run tells how far it is while it is played: a share of its work that never falls, and what goes on. Who plays
- * hears of it only now and then, so that a run may tell as often as it likes: what costs something to
- * find out is handed on as a function, which nobody calls who does not ask.
+/**
+ * Progress reporting. A run reports the fraction completed and its current activity. Updates are throttled, so it may
+ * report as often as it likes. If the fraction is expensive to compute, pass a function: it is called only for updates
+ * that are delivered.
  */
 
-/** Says how far a run is: a share of 0 to 1, or what finds it out; and what goes on, for people. */
+/** Reports progress: a fraction from 0 to 1 (or a function that returns it) and the current activity. */
 export type Tell = (share: number | (() => number), what: string) => void;
 
-/** For runs that nobody listens to. */
+/** Discards progress updates. */
 export const untold: Tell = () => undefined;
 
-/** What a stage of a run tells, as a part of all of it. @param from - share at its start @param to - at its end */
+/** Maps a stage's progress into the whole run's. @param from - fraction at its start @param to - at its end */
 export function stage(tell: Tell, from: number, to: number): Tell {
   return (share, what) => {
     tell(() => from + (to - from) * valueOf(share), what);
@@ -20,9 +20,9 @@ export function stage(tell: Tell, from: number, to: number): Tell {
 }
 
 /**
- * Passes on the first word, and then one in a while; shares that fall, or leave 0 to 1, are put right.
+ * Throttles updates, always passing the first. Keeps the fraction within 0 to 1 and never lets it decrease.
  *
- * @param pauseMs - real milliseconds between two words
+ * @param pauseMs - real milliseconds between updates
  */
 export function nowAndThen(
   pauseMs: number,
@@ -39,7 +39,7 @@ export function nowAndThen(
   };
 }
 
-/** Lets virtual time pass, and tells of it as it does. */
+/** Advances virtual time and reports progress. */
 export function passTelling(clock: VirtualClock, ms: number, tell: Tell, what: string): void {
   const startedAt = clock.now();
   clock.runUntil(() => {

@@ -2,32 +2,31 @@ import type { Clock, Transport } from '../../src/runtime/index.ts';
 import type { MemoryRuntime } from '../../src/simulator/index.ts';
 import { HeldInput } from './held-input.ts';
 
-/*
- * A process whose messages wait while its timers run, as the Lifeguard paper makes its members slow: every
- * routine that sends or receives is held at its next message, until the time is over.
+/**
+ * Slows a member as the Lifeguard paper does: every goroutine blocks at its next send or receive, while timers keep
+ * running.
  *
- * In Go each routine is held alone. The probe that is begun while its ping is held fails at the end, unanswered;
- * a suspicion that was begun before runs out all the same, for its timer is held by nobody. Here: timers that were
- * set before go off in time; what is set meanwhile goes off at the end at the earliest; sends leave at the end,
- * then come the late timers, then what arrived, in its order. A Node process cannot be slow like this, since its
- * loop holds messages and timers alike; the figures of the paper are about this.
+ * In Go, a probe whose ping is blocked fails when the block ends, and an earlier suspicion still expires on time. To
+ * model that, timers set before the block fire on time, and timers set during it fire no earlier than its end. At the
+ * end, held sends go first, then the late timers, then the queued input in order. A Node process cannot stall this way,
+ * because its event loop delays messages and timers alike, but the paper's figures assume it.
  */
 
-/** What such a process is made of. */
+/** Options of a blockable process. */
 export interface BlockedOptions {
   /** How long a packet takes to be read while others wait behind it. */
   readonly readMs: number;
 }
 
-/** The ports of one process, and the way to hold them. */
+/** The ports of one process, with a method to block them. */
 export interface BlockedRuntime {
   /** For the `runtime` option of the member. */
   readonly ports: Pick<MemoryRuntime, 'clock' | 'random' | 'entropy' | 'resolver' | 'files'> & {
     readonly transport: Transport;
   };
-  /** Holds messages for so many milliseconds. */
+  /** Holds all messages for `durationMs`. */
   block(durationMs: number): void;
-  /** Packets that found no room while the process did not read. */
+  /** Packets dropped because the receive buffer was full. */
   readonly overflowed: number;
 }
 
@@ -92,7 +91,7 @@ export function blockedRuntime(runtime: MemoryRuntime, options: BlockedOptions):
   };
 }
 
-/** Late timers run before what arrived is read. */
+/** Late timers run before queued input is read. */
 const INPUT_AFTER_MS = 0.01;
 /** What memberlist asks the kernel for (`UDPBufferSize`). */
 const BUFFER_BYTES = 2 * 1024 * 1024;

@@ -1,20 +1,18 @@
 import type { Clock, StreamHandlers } from '../../src/runtime/index.ts';
 
-/*
- * What waits at a member that does not read: packets in the order of their arrival, as many as a socket's buffer holds, and
- * what streams bring. When the member reads again streams are heard at once, each by a routine of its own; packets
- * one after the other, since one routine reads them all, and each takes its time. If the member stops again
- * before it is through, the rest goes on waiting.
+/**
+ * Queues the input of a stalled member: stream events, and packets up to the size of a socket buffer. When the member
+ * resumes, stream events are delivered at once, since Go has a goroutine per stream. Packets are delivered one at a
+ * time with a delay, since one goroutine reads them all. If the member stalls again, the rest stay queued.
  *
- * Invariant: packets are heard in the order in which they came; one that finds nobody before it, and the member reading, is
- * heard at once.
+ * Invariant: packets are delivered in arrival order, and immediately if the member is running and the queue is empty.
  */
 
 /** How a member reads. */
 export interface ReadingOptions {
-  /** How long one packet takes to be read and worked through, while more of them wait. */
+  /** Time to process one queued packet. */
   readonly readMs: number;
-  /** Bytes of packets that may wait; what comes on top is lost. */
+  /** Buffer size. Packets that do not fit are dropped. */
   readonly bufferBytes: number;
 }
 
@@ -23,7 +21,7 @@ interface Packet {
   readonly hear: () => void;
 }
 
-/** The input of one member, and the way to hold it. */
+/** One member's input queue. */
 export class HeldInput {
   readonly #clock: Clock;
   readonly #options: ReadingOptions;
@@ -34,14 +32,14 @@ export class HeldInput {
   #heldUntil = -Infinity;
   #isReading = false;
 
-  /** @param onLost - called for each packet that finds no room */
+  /** @param onLost - called for each dropped packet */
   constructor(clock: Clock, options: ReadingOptions, onLost: () => void) {
     this.#clock = clock;
     this.#options = options;
     this.#onLost = onLost;
   }
 
-  /** Nothing is heard for so long. */
+  /** Holds all input for `durationMs`. */
   hold(durationMs: number): void {
     this.#heldUntil = this.#clock.now() + durationMs;
     this.#clock.schedule(durationMs, () => {
@@ -66,7 +64,7 @@ export class HeldInput {
     this.#packets.push({ sizeBytes, hear });
   }
 
-  /** Handlers of a stream that hear everything when the member reads. */
+  /** Wraps a stream's handlers so that events wait while input is held. */
   stream(handlers: () => StreamHandlers): StreamHandlers {
     let real: StreamHandlers | null = null;
     const heard = (): StreamHandlers => (real ??= handlers());

@@ -1,8 +1,8 @@
 import type { MemoryNetwork } from '../../src/simulator/index.ts';
 
 /**
- * Makes it a loss of machines when processes crash: the machine of a killed process refuses calls, so the others
- * know within a second; a machine that is gone lets them wait.
+ * Makes a crash look like a lost machine. The host of a killed process refuses connections, so peers notice
+ * within a second. Dials to a lost machine time out instead.
  *
  * @param hosts - addresses of the machines that are gone, now or later
  */

@@ -7,26 +7,26 @@ import type { Tell } from '../framework/telling.ts';
 import { untold } from '../framework/telling.ts';
 import { settle } from './settle.ts';
 
-/*
- * A ring of bare memberlists in virtual time, and a record of all that its members were told of each other.
- * Members are known by their place in the ring; the record holds numbers, so that long runs stay small.
+/**
+ * A ring of plain memberlists in virtual time, with a log of all membership events. The log identifies members by index
+ * ("place") to stay small in long runs.
  */
 
 /**
- * Longest wait for a ring to be whole. By Go's rules word of one of 200 newcomers can miss a member, which then
- * waits for an exchange of its own or two; at this size there are two minutes between them.
+ * Timeout for forming a ring. Under Go's rules, gossip about one of 200 joiners can miss a member. That member then
+ * needs one or two push/pulls, which are two minutes apart at this size.
  */
 const WHOLE_WITHIN_MS = 600_000;
 
-/** What a member was told about another. */
+/** The kind of a membership event. */
 export type RingEventKind = 'join' | 'suspect' | 'fail' | 'leave';
 
-/** One thing that one member was told. */
+/** A membership event at one member. */
 export interface RingEvent {
   /** Virtual milliseconds. */
   readonly at: number;
   readonly kind: RingEventKind;
-  /** Place of the member that was told. */
+  /** Place of the member that emitted the event. */
   readonly observer: number;
   /** Place of the member that it is about. */
   readonly subject: number;
@@ -39,14 +39,14 @@ export interface RingNode {
   readonly host: string;
 }
 
-/** How a ring is made. */
+/** Options of a ring. */
 export interface MemberRingOptions {
-  /** Decides everything that is random. */
+  /** The random seed. */
   readonly seed: number;
   /** Options of every member. */
   readonly config?: MemberlistOptions;
   readonly links?: Partial<LinkSettings>;
-  /** The ports that a member is given, where they are not those of its process as they are. */
+  /** Overrides the ports that a member receives. */
   readonly portsOf?: (runtime: MemoryRuntime, place: number) => RuntimeOptions;
 }
 
@@ -55,7 +55,7 @@ export class MemberRing {
   readonly clock: VirtualClock = new VirtualClock();
   readonly network: MemoryNetwork;
   readonly nodes: RingNode[] = [];
-  /** Everything that any member was told, in order of time. */
+  /** The events of all members, in time order. */
   readonly events: RingEvent[] = [];
   readonly #options: MemberRingOptions;
   readonly #placeOf = new Map<string, number>();
@@ -71,7 +71,7 @@ export class MemberRing {
   }
 
   /**
-   * Starts a member in the next place, or anew in the place of one that is gone.
+   * Starts a member in the next place, or replaces one that is gone.
    *
    * @param o - `host` and `config` override the usual ones of the place
    */
@@ -100,7 +100,7 @@ export class MemberRing {
     return node;
   }
 
-  /** Starts so many members, joins them through the first, and lets the ring come to rest. */
+  /** Starts `count` members, joins them through the first, and waits until all see each other. */
   async startJoined(count: number, tell: Tell = untold): Promise<void> {
     while (this.nodes.length < count) await this.start();
     const [first, ...others] = this.nodes as [RingNode, ...RingNode[]];
@@ -110,10 +110,10 @@ export class MemberRing {
     }
     const isWhole = (): boolean => this.nodes.every(({ member }) => member.memberCount === count);
     if (!this.clock.runUntil(isWhole, WHOLE_WITHIN_MS))
-      throw new Error(`no ring of ${count} in ${WHOLE_WITHIN_MS / 1_000} s`);
+      throw new Error(`a ring of ${count} did not form within ${WHOLE_WITHIN_MS / 1_000} s`);
   }
 
-  /** Lets time run until the promise ends. */
+  /** Advances time until the promise settles. */
   async settle<T>(promise: Promise<T>): Promise<T> {
     return settle(this.clock, promise);
   }

@@ -6,19 +6,18 @@ import { stage, untold } from '../framework/telling.ts';
 import type { TableNode } from '../tables/cluster.ts';
 import { TableCluster } from '../tables/cluster.ts';
 
-/*
- * A cluster whose processes die and come back under their names, and the questions asked of it: do all hold each
- * other as members, do all read the same.
+/**
+ * A cluster whose nodes can crash and restart under the same names, with checks for membership and table convergence.
  */
 
-/** What a cluster is made with. */
+/** Options of a cluster. */
 export interface RevivingOptions {
   readonly seed: number;
   readonly nodes: number;
   readonly config: NetworkDBOptions;
 }
 
-/** Nodes with tables that can be killed and started anew. */
+/** Nodes with tables that can be killed and restarted. */
 export class RevivingCluster extends TableCluster {
   readonly #config: NetworkDBOptions;
   readonly #seedOfLives: number;
@@ -30,7 +29,7 @@ export class RevivingCluster extends TableCluster {
     this.#seedOfLives = seed * 7_919 + 1;
   }
 
-  /** A cluster in which all know all and are on one network. */
+  /** Starts a converged cluster with all nodes on one network. */
   static async start(options: RevivingOptions, tell: Tell = untold): Promise<RevivingCluster> {
     const cluster = new RevivingCluster(options);
     for (let i = 0; i < options.nodes; i += 1) await cluster.spawn(options.config);
@@ -40,9 +39,9 @@ export class RevivingCluster extends TableCluster {
   }
 
   /**
-   * A new process under the name of one that was killed, on the network, with nobody to talk to yet.
+   * Restarts a node under its name. It joins the network, but has no peers yet.
    *
-   * @param host - where it runs now; default where it ran
+   * @param host - its new address; defaults to the old one
    */
   async revive(place: number, host?: string): Promise<TableNode> {
     const former = this.nodes[place];
@@ -67,7 +66,7 @@ export class RevivingCluster extends TableCluster {
     return node;
   }
 
-  /** Share of the pairs in which one holds the other as a member at its present address, 0 to 1. */
+  /** The fraction of node pairs in which one lists the other at its current address. */
   seenShare(): number {
     const hostOf = new Map(this.nodes.map(({ name, host }) => [name, host]));
     let seen = 0;

@@ -1,6 +1,6 @@
 import type { VirtualClock } from '../../src/simulator/index.ts';
 
-/** Lets virtual time run until the promise ends; it must within a virtual hour. */
+/** Advances virtual time until the promise settles. Rejects after a virtual hour. */
 export async function settle<T>(clock: VirtualClock, promise: Promise<T>): Promise<T> {
   const wait = { isOver: false };
   const mark = (): void => {
@@ -11,7 +11,8 @@ export async function settle<T>(clock: VirtualClock, promise: Promise<T>): Promi
   for (;;) {
     await turn();
     if (wait.isOver) return promise;
-    if (clock.now() > limit || !clock.runNext()) throw new Error('nothing settles it');
+    if (clock.now() > limit || !clock.runNext())
+      throw new Error('the promise did not settle in virtual time');
   }
 }
 

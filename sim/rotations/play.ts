@@ -3,16 +3,15 @@ import { randomBelow, randomFraction } from '../../src/runtime/index.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 
-/*
- * One cluster rotates its key again and again while everything happens that may: packets are lost, members sleep for up
- * to minutes, new ones bring the configured key, and members die in the middle of a rotation that they drive, to come
- * back with the configured key. All write meanwhile.
+/**
+ * Rotates one cluster's key repeatedly during writes and faults. Packets are lost, members pause for minutes, and new
+ * members join with the configured key. Initiators crash mid-rotation and restart with the configured key.
  *
- * Afterwards, on the same lossy network, every running member must have every other one as a member, seal with the same
- * key, and hold the last write of each.
+ * Afterwards, on the same lossy network, all running members must see each other, encrypt with the same key, and have
+ * every member's last write.
  */
 
-/** What to play. */
+/** Parameters of a run. */
 export interface RotationPlay {
   readonly members: number;
   readonly rotations: number;
@@ -21,27 +20,27 @@ export interface RotationPlay {
   readonly seed: number;
 }
 
-/** How it went. */
+/** The outcome of a run. */
 export interface RotationOutcome {
   readonly rotations: number;
-  /** Rotations whose driving member died. */
+  /** Rotations whose initiator crashed. */
   readonly crashes: number;
   readonly sleeps: number;
   readonly joins: number;
   readonly writes: number;
-  /** Times at which a member was taken for dead that neither slept nor had died. */
+  /** How often a member was declared dead although it had neither paused nor crashed. */
   readonly wrongDeaths: number;
-  /** Virtual milliseconds that a rotation took whose driving member lived, sorted. */
+  /** Sorted durations of the rotations whose initiator survived, in virtual milliseconds. */
   readonly tookMs: readonly number[];
   readonly virtualMs: number;
-  /** What is wrong at the end; empty if nobody and nothing was lost. */
+  /** The final checks that failed. */
   readonly problems: readonly string[];
 }
 
 const CONFIGURED = new Uint8Array(32).fill(7);
 const NETWORK = 'settings';
 const TABLE = 'last';
-/** Shares of rotations with a crash of the driving member, a sleeper, and a member that is replaced by a new one. */
+/** Probability per rotation of an initiator crash, a pause and a member replacement. */
 const CRASH_SHARE = 0.1;
 const SLEEP_SHARE = 0.1;
 const JOIN_SHARE = 0.2;
@@ -50,7 +49,7 @@ const WRITE_SHARE = 0.05;
 const LONGEST_SLEEP_MS = 180_000;
 const SETTLE_MS = 600_000;
 
-/** Plays it. @param goesOn - hears of each rotation, and says whether there shall be more */
+/** Runs the scenario. @param goesOn - called after each rotation; returns false to stop */
 export async function playRotations(
   play: RotationPlay,
   goesOn: (rotation: number) => boolean = () => true,
@@ -76,7 +75,7 @@ class Cluster {
   readonly #play: RotationPlay;
   /** The last write of each member that runs, by name. */
   readonly #written = new Map<string, number>();
-  /** Until when each member may be taken for dead, by name. */
+  /** Until when each member may be declared dead, by name. */
   readonly #excused = new Map<string, number>();
   readonly #counts = { crashes: 0, sleeps: 0, joins: 0, writes: 0, wrongDeaths: 0 };
   readonly #tookMs: number[] = [];
@@ -189,11 +188,11 @@ class Cluster {
     const problems: string[] = [];
     const wait = async (what: string, holds: () => boolean): Promise<void> => {
       const options = { withinMs: SETTLE_MS, what };
-      await this.#world.until(holds, options).catch(() => problems.push(`not so: ${what}`));
+      await this.#world.until(holds, options).catch(() => problems.push(`check failed: ${what}`));
     };
-    await wait('all have all as members', () => this.#world.hasOneView());
-    await wait('all seal with one key', () => this.#keys().size === 1);
-    await wait('all hold the last write of each', () => this.#missingWrites() === 0);
+    await wait('all members see each other', () => this.#world.hasOneView());
+    await wait('all members encrypt with the same key', () => this.#keys().size === 1);
+    await wait("all members have every member's last write", () => this.#missingWrites() === 0);
     return problems;
   }
 

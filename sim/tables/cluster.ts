@@ -6,11 +6,9 @@ import { stage, untold } from '../framework/telling.ts';
 import type { HostsOptions } from './hosts.ts';
 import { Hosts, joinAll } from './hosts.ts';
 
-/*
- * NetworkDB nodes in virtual time, whole and real, on one network.
- */
+/** Complete NetworkDB nodes on one network, in virtual time. */
 
-/** Names as long as those of the engine that the tables come from. */
+/** These names are as long as Docker's. */
 export const NETWORK = 'k3x9q0v7m2p8r4t6w1z5y8b0c';
 export const TABLE = 'endpoint_table';
 
@@ -26,7 +24,7 @@ export interface TableNode {
   table: Table<Uint8Array> | null;
 }
 
-/** What a cluster is made with. */
+/** Options of a cluster. */
 export interface TableClusterOptions extends HostsOptions {
   readonly nodes: number;
   readonly config?: NetworkDBOptions;
@@ -36,7 +34,7 @@ export interface TableClusterOptions extends HostsOptions {
 export class TableCluster extends Hosts {
   readonly nodes: TableNode[] = [];
 
-  /** Starts a cluster in which all know all; nobody is on a network yet. */
+  /** Starts a converged cluster. No node is on a network yet. */
   static async form(
     { nodes, config = {}, ...made }: TableClusterOptions,
     tell: Tell = untold,
@@ -47,7 +45,7 @@ export class TableCluster extends Hosts {
     return cluster;
   }
 
-  /** Starts one node more; it is a cluster of one. */
+  /** Starts another node, without joining it to the cluster. */
   async spawn(config: NetworkDBOptions = {}): Promise<TableNode> {
     const { host, runtime, ports } = this.next();
     const name = `node${this.nodes.length}`;
@@ -58,7 +56,7 @@ export class TableCluster extends Hosts {
     return node;
   }
 
-  /** Joins all to the first, and waits until all know all. */
+  /** Joins all nodes through the first, and waits until all see each other. */
   async joinAll(tell: Tell = untold): Promise<void> {
     const joiners = this.nodes.map(({ host, db }) => {
       return { host, join: async (targets: readonly string[]) => db.join(targets) };
@@ -68,7 +66,10 @@ export class TableCluster extends Hosts {
     const isWhole = (): boolean =>
       this.nodes.every(({ db }) => db.members().length === this.nodes.length);
     this.mustReach(`a cluster of ${this.nodes.length}`, isWhole, 300_000, 100, () => {
-      meeting(() => this.#share(this.nodes, ({ db }) => db.members().length), 'members meet');
+      meeting(
+        () => this.#share(this.nodes, ({ db }) => db.members().length),
+        'discovering members',
+      );
     });
   }
 
@@ -78,7 +79,10 @@ export class TableCluster extends Hosts {
     const isWhole = (): boolean =>
       nodes.every(({ db }) => db.peers(NETWORK).length === nodes.length);
     this.mustReach(`a network of ${nodes.length}`, isWhole, 120_000, 10, () => {
-      tell(() => this.#share(nodes, ({ db }) => db.peers(NETWORK).length), 'members meet on it');
+      tell(
+        () => this.#share(nodes, ({ db }) => db.peers(NETWORK).length),
+        'discovering network peers',
+      );
     });
   }
 

@@ -10,7 +10,7 @@ import { NETWORK, TABLE, tableOf } from './cluster.ts';
 
 /* Entries to fill tables with. */
 
-/** Writes so many entries, by all nodes in turn, and waits until all have them and nobody has more to say. */
+/** Writes entries round-robin, then waits until all nodes have them and the queues are empty. */
 export function fill(cluster: TableCluster, entries: number, random: SeededRandom): void {
   const { nodes } = cluster;
   for (let at = 0; at < entries; at += 1) {
@@ -19,7 +19,7 @@ export function fill(cluster: TableCluster, entries: number, random: SeededRando
   }
   const hasAll = (): boolean => nodes.every((node) => tableOf(node).size >= entries);
   cluster.mustReach(`${entries} entries everywhere`, hasAll, FILL_LIMIT_MS, 100);
-  // News of a thousand writes takes a while to be repeated as often as it should.
+  // Retransmitting thousands of writes takes a while.
   cluster.mustReach('quiet', () => nodes.every(hasSaidAll), FILL_LIMIT_MS, 500);
 }
 

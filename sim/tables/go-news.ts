@@ -5,15 +5,14 @@ import { untold } from '../framework/telling.ts';
 import type { HostsOptions } from './hosts.ts';
 import { Hosts, joinAll } from './hosts.ts';
 
-/*
- * User broadcasts by memberlist's rules alone: a message waits in a transmit-limited queue for the next tick,
- * each of three members costs one transmit, and whoever hears it for the first time does the same. Prompt
- * first sends are off because the queue is a delegate's, which no write nudges; probing, push/pull and
- * rejoining are off in the configuration. What is left is the membership's own gossip code, so that its
- * figures can be held against a model of Go's.
+/**
+ * Spreads user broadcasts by memberlist's rules only. A message waits in a transmit-limited queue for the next tick,
+ * each of three recipients costs one transmit, and a member relays it on first receipt. The queue belongs to a
+ * delegate, so there are no immediate sends. Probing, push/pull and rejoining are off. That leaves only our membership
+ * gossip, whose results can be compared with a model of Go's.
  */
 
-/** What such a ring is made with. */
+/** Options of a {@link GoRing}. */
 export interface GoRingOptions extends HostsOptions {
   readonly nodes: number;
 }
@@ -23,7 +22,7 @@ const RETRANSMIT_MULT = 4;
 /** A ring of members that spread messages by Go's rules. */
 export class GoRing extends Hosts {
   readonly #members: GoMember[] = [];
-  /** Messages that wait anywhere to be sent once more. */
+  /** Messages still queued, over all members. */
   #waiting = 0;
 
   static async form({ nodes, ...made }: GoRingOptions, tell: Tell = untold): Promise<GoRing> {
@@ -32,7 +31,7 @@ export class GoRing extends Hosts {
     const members = ring.#members;
     await joinAll(ring, members, tell);
     const isWhole = (): boolean => members.every((each) => each.memberCount === nodes);
-    // Gossip alone, with nothing to repair it, leaves somebody out now and then: whoever it did asks again.
+    // Gossip without repair sometimes misses a member, so members with an incomplete view join again.
     for (
       let tries = 0;
       tries < MAX_JOINS && !ring.clock.runUntil(isWhole, FORMING_MS);
@@ -51,7 +50,7 @@ export class GoRing extends Hosts {
   }
 
   /**
-   * One member says something; lets time run until nobody passes it on any more.
+   * Broadcasts from one member and advances time until all relaying stops.
    *
    * @returns milliseconds until each member knew it, by member; null for those that never did
    */
@@ -128,10 +127,10 @@ interface GoMember {
   readonly join: (targets: readonly string[]) => Promise<number>;
 }
 
-/** Virtual milliseconds in which gossip tells all of a joiner, if it does. */
+/** Virtual milliseconds allowed for gossip to announce a joiner. */
 const FORMING_MS = 5_000;
 const MAX_JOINS = 10;
-/** Longer than any message goes round. */
+/** Longer than any message circulates. */
 const MAX_SPREAD_MS = 60_000;
-/** Longer than a packet is under way. */
+/** Longer than a packet is in flight. */
 const ARRIVAL_MS = 20;

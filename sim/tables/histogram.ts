@@ -2,16 +2,16 @@
  * Counts of whole numbers, which merge across runs without keeping every sample.
  */
 
-/** How often each number was counted, by number: plain data. */
+/** Counts, indexed by value. */
 export type Histogram = readonly number[];
 
-/** Counts one number more. */
+/** Records one value. */
 export function count(histogram: number[], value: number): void {
   while (histogram.length <= value) histogram.push(0);
   histogram[value] = (histogram[value] as number) + 1;
 }
 
-/** All counts together. */
+/** Merges histograms. */
 export function merged(histograms: readonly Histogram[]): Histogram {
   const sum: number[] = [];
   for (const each of histograms) {
@@ -23,7 +23,7 @@ export function merged(histograms: readonly Histogram[]): Histogram {
   return sum;
 }
 
-/** The least number that a share of the counted ones does not exceed; NaN when nothing was counted. */
+/** The smallest value at or below which `share` of the samples lie. NaN if the histogram is empty. */
 export function histogramQuantile(histogram: Histogram, share: number): number {
   const total = histogram.reduce((sum, times) => sum + times, 0);
   if (total === 0) return Number.NaN;
@@ -34,7 +34,7 @@ export function histogramQuantile(histogram: Histogram, share: number): number {
   });
 }
 
-/** Their mean; NaN when nothing was counted. */
+/** The mean; NaN when nothing was counted. */
 export function histogramMean(histogram: Histogram): number {
   const total = histogram.reduce((sum, times) => sum + times, 0);
   return histogram.reduce((sum, times, value) => sum + times * value, 0) / total;

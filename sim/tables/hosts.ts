@@ -8,17 +8,17 @@ import { untold } from '../framework/telling.ts';
 import type { PacketReaderOptions } from './packets.ts';
 import { TrafficMeter } from './traffic.ts';
 
-/*
- * A simulated network and the one clock that moves it, without a record of what passes: boards play
- * thousands of events, and a trace of them would cost more than the run.
+/**
+ * A simulated network and its clock, without tracing. Boards run thousands of events, and tracing them would cost more
+ * than the run.
  */
 
-/** What a virtual network is made with. */
+/** Options of a virtual network. */
 export interface HostsOptions {
-  /** Any integer; all that is random follows from it. */
+  /** The random seed, any integer. */
   readonly seed: number;
   readonly links?: Partial<LinkSettings>;
-  /** Counts all traffic, of a ring that is read like this. */
+  /** Turns on traffic metering, and says how to decode the packets. */
   readonly metered?: PacketReaderOptions;
 }
 
@@ -26,9 +26,9 @@ export interface HostsOptions {
 export class Hosts {
   readonly clock = new VirtualClock();
   readonly network: MemoryNetwork;
-  /** The board's own choices; apart from those of nodes and links. */
+  /** The board's own generator, separate from those of nodes and links. */
   readonly random: SeededRandom;
-  /** What passed so far, when it is counted. */
+  /** The traffic meter, or null if metering is off. */
   readonly meter: TrafficMeter | null;
   readonly #seed: number;
   readonly #runtimes: MemoryRuntime[] = [];
@@ -46,7 +46,7 @@ export class Hosts {
     };
   }
 
-  /** The ports of one process more, on a host of its own. */
+  /** Creates the ports for another process, on a new host. */
   next(): {
     readonly host: string;
     readonly runtime: MemoryRuntime;
@@ -62,7 +62,7 @@ export class Hosts {
     return { host, runtime, ports: { ...runtime, transport } };
   }
 
-  /** Lets time run until the promise ends; rejects if it does not within a virtual hour. */
+  /** Advances virtual time until the promise settles. Rejects after a virtual hour. */
   async settle<T>(promise: Promise<T>): Promise<T> {
     return settle(this.clock, promise);
   }
@@ -70,8 +70,8 @@ export class Hosts {
   /**
    * Runs until the condition holds.
    *
-   * @param stepMs - pause between two looks
-   * @param look - called with each look
+   * @param stepMs - polling interval
+   * @param look - called after each failed poll
    * @throws Error when it does not within `maxMs`
    */
   mustReach(
@@ -84,7 +84,8 @@ export class Hosts {
     const end = this.clock.now() + maxMs;
     while (!condition()) {
       look();
-      if (this.clock.now() >= end) throw new Error(`${what} did not happen within ${maxMs} ms`);
+      if (this.clock.now() >= end)
+        throw new Error(`timed out after ${maxMs} ms waiting for ${what}`);
       this.clock.runFor(stepMs);
     }
   }
@@ -95,10 +96,10 @@ export class Hosts {
   }
 }
 
-/** Starts in a row so many at once that no joiner is turned away. */
+/** Concurrent joins, few enough that the seed refuses none. */
 const JOINS_AT_ONCE = 32;
 
-/** Joins all to the first, some at a time. */
+/** Joins all nodes through the first, in batches. */
 export async function joinAll(
   hosts: Hosts,
   nodes: readonly { readonly host: string; join(targets: readonly string[]): Promise<number> }[],

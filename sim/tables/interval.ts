@@ -1,6 +1,6 @@
 import { quantile } from '../framework/statistics.ts';
 
-/** A quantile and the interval in which it lies with 95 %. */
+/** A quantile and its 95 % confidence interval. */
 export interface QuantileInterval {
   readonly value: number;
   readonly low: number;
@@ -24,7 +24,7 @@ export function quantileInterval(samples: readonly number[], share: number): Qua
   };
 }
 
-/** Points of the share of samples at or below each value, for a curve. */
+/** Points of the cumulative distribution, for a plot. */
 export function cumulative(
   samples: readonly number[],
   outOf: number = samples.length,
@@ -35,5 +35,5 @@ export function cumulative(
   return points.filter((_, at) => at % step === 0 || at === points.length - 1);
 }
 
-/** A drawing shows no more. */
+/** A plot cannot resolve more points. */
 const MAX_POINTS = 200;

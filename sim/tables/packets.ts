@@ -12,9 +12,9 @@ import {
   wireKeyLengths,
 } from '../../src/codec/index.ts';
 
-/*
- * What a packet is about, read from its bytes as a capture on the wire would be. Every byte of a packet
- * belongs to one kind: envelopes are shared out in proportion to what they envelop.
+/**
+ * Classifies the bytes of a captured packet by purpose. Envelope bytes are divided in proportion to the messages
+ * inside.
  */
 
 /** Purposes of bytes in packets. */
@@ -41,7 +41,7 @@ export interface SeenPacket {
   readonly writes: readonly SeenWrite[];
 }
 
-/** How packets of a ring are to be read. */
+/** Settings for decoding a ring's packets. */
 export interface PacketReaderOptions {
   readonly wire: WireName;
   readonly keys?: readonly Uint8Array[];
@@ -58,7 +58,7 @@ export class PacketReader {
     this.#wire = readingWire(options);
   }
 
-  /** What a packet holds. @throws CodecError or CryptoError for one of another ring */
+  /** Decodes a packet. @throws CodecError or CryptoError if it belongs to another ring */
   read(datagram: Uint8Array): SeenPacket {
     const sizes = emptyKinds();
     const writes: SeenWrite[] = [];
@@ -91,7 +91,7 @@ export class PacketReader {
   }
 }
 
-/** The codec of a ring for one who only listens. */
+/** A codec used only for decoding. */
 export function readingWire({ wire, keys = [], label = '' }: PacketReaderOptions): Wire {
   return createWire(wire, {
     keyring: new Keyring(keys, wireKeyLengths(wire), null),
@@ -105,12 +105,12 @@ export function readingWire({ wire, keys = [], label = '' }: PacketReaderOptions
   });
 }
 
-/** No bytes of any kind. */
+/** Zero counts for every kind. */
 export function emptyKinds(): Record<PacketKind, number> {
   return { probe: 0, members: 0, networks: 0, tables: 0, other: 0 };
 }
 
-/** Users of the membership alone may send anything. */
+/** Tries to decode table gossip. Users of a plain memberlist may send arbitrary bytes. */
 function isReadable(
   bytes: Uint8Array,
   sizes: Record<PacketKind, number>,

@@ -4,15 +4,15 @@ import type { StreamConnection, Transport } from '../../src/runtime/index.ts';
 import type { PacketKind, PacketReaderOptions } from './packets.ts';
 import { emptyKinds, PACKET_KINDS, PacketReader, readingWire } from './packets.ts';
 
-/*
- * Counts what nodes send, by what it is for. Packets are read one by one; a stream is what its first message
- * says, in both directions, and is counted where it is dialled. Payload of UDP and TCP, without their headers.
+/**
+ * Counts traffic by purpose. Each packet is decoded. A stream is classified by its first message, and both directions
+ * are counted at the dialler. The counts exclude UDP and TCP headers.
  */
 
 /** Purposes of streams. */
 export const STREAM_KINDS = ['exchange', 'tables', 'probe'] as const;
 
-/** `exchange`: push/pull of members. `tables`: bulk syncs, and news too large for packets. */
+/** `exchange`: push/pull of members. `tables`: bulk syncs, and events too large for packets. */
 export type StreamKind = (typeof STREAM_KINDS)[number];
 
 /** Sums since the start or the last {@link TrafficMeter.reset}. */
@@ -49,7 +49,7 @@ export class TrafficMeter {
     this.#packets[main] += 1;
   }
 
-  /** The same transport; streams that are dialled through it are counted. */
+  /** Wraps a transport to count the streams that it dials. */
   metered(transport: Transport): Transport {
     return {
       listen: (options, handlers, done) => {
@@ -84,7 +84,7 @@ export class TrafficMeter {
     };
   }
 
-  /** Counts from here on. */
+  /** Resets all counts. */
   reset(): void {
     this.#packetBytes = emptyKinds();
     this.#packets = emptyKinds();
@@ -92,7 +92,7 @@ export class TrafficMeter {
     this.#streams = emptyStreams();
   }
 
-  /** The sums, as copies. */
+  /** Returns a copy of the counts. */
   traffic(): Traffic {
     return {
       packetBytes: { ...this.#packetBytes },

@@ -127,7 +127,7 @@ test('rows can be selected, and the report omits the others', async () => {
       return `${way} ${wire}`;
     });
   assert.deepEqual(ways('default, go'), ['tables protobuf', 'go memberlist']);
-  assert.throws(() => ways('default,udp'), /there is no udp/);
+  assert.throws(() => ways('default,udp'), /, not udp/);
   const [task] = delivery.plan({ ...values, rows: 'default' }, 1);
   const input = task!.input as unknown as DeliveryInput;
   const report = deliveryReport([{ input, outcome: await playDelivery(input) }]);

@@ -145,6 +145,6 @@ test('meeting the startup aim takes several seeds, but one seed can miss it', ()
 test('at most half of a ring, rounded down, can be faulty', () => {
   assert.throws(() => rapid.plan({ nodes: '5', faulty: '50' }, 1), {
     name: 'UsageError',
-    message: '--faulty must be an integer of 1 to 2, not 50',
+    message: '--faulty must be an integer from 1 to 2, not 50',
   });
 });

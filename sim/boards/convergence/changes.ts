@@ -1,10 +1,10 @@
 import type { TableCluster, TableNode } from '../../tables/cluster.ts';
 import { NETWORK, tableOf } from '../../tables/cluster.ts';
 
-/*
- * The seven changes of upstream's own convergence test, by its names and with its meaning. A write has reached
- * a node that holds the key at its Lamport time or a later one, so that a later write cannot hide it. What
- * was deleted cannot be read any more, and nothing else hides it in a quiet cluster.
+/**
+ * The seven changes of upstream's convergence test, with the same names and meaning. A write has reached a node once
+ * the node has the key at that Lamport time or later, so a later write cannot mask it. A delete has reached a node once
+ * the key is unreadable, since nothing else hides a key in a quiet cluster.
  */
 
 /** Whether a node has caught up with a change. */
@@ -13,25 +13,25 @@ export type HasReached = (node: TableNode) => boolean;
 /** One kind of change. */
 export interface ChangeKind {
   readonly name: string;
-  /** In smaller clusters it means nothing. */
+  /** The smallest cluster in which the change makes sense. */
   readonly minNodes: number;
-  /** The key that is written, for telling how it arrived; null when nothing is. */
+  /** The key written, used to track how it arrived. Null if the change writes nothing. */
   readonly key: string | null;
   /** The last node joins the network as part of the change. */
   readonly holdsBackLast?: true;
-  /** Who has written the key `seed` before. */
+  /** The node that writes the key `seed` beforehand. */
   readonly seedOwner?: 'first' | 'last';
   /** Makes the change; no time passes. */
   apply(cluster: TableCluster): Promise<HasReached>;
 }
 
-/** Key of the entry that is there before. */
+/** Key of the entry written during setup. */
 export const SEED_KEY = 'seed';
 
 const VALUE = new TextEncoder().encode('v');
 const OTHER_VALUE = new TextEncoder().encode('v2');
 
-/** All of them, in upstream's order. */
+/** All changes, in upstream's order. */
 export const CHANGES: readonly ChangeKind[] = [
   {
     name: 'create-entry',

@@ -1,9 +1,9 @@
 import type { TableCluster, TableNode } from '../../tables/cluster.ts';
 import { tableOf } from '../../tables/cluster.ts';
 
-/*
- * Background traffic as in upstream's test: every 20 ms eight entries by the next of the nodes in the middle,
- * 2,000 in all, and every fifth time the last node leaves the network or comes back.
+/**
+ * Background traffic, as in upstream's test. Every 20 ms one of the middle nodes writes eight entries, up to 2,000 in
+ * total. On every fifth step the last node leaves or rejoins the network.
  */
 
 const STEP_MS = 20;
@@ -34,7 +34,7 @@ export class Churn {
     return this.#written;
   }
 
-  /** Does what is due; no time passes. */
+  /** Runs the next step if it is due, without advancing the clock. */
   async act(): Promise<void> {
     if (this.#cluster.clock.now() < this.#nextAt) return;
     this.#nextAt = this.#cluster.clock.now() + STEP_MS;

@@ -13,10 +13,10 @@ const NAMES: readonly string[] = [...CHANGES.map(({ name }) => name), ...CHURN_C
 /** Section 4 of the scoreboard. */
 export const convergence: Board = {
   name: 'convergence',
-  summary: 'one change of a table or network, until all nodes have it',
+  summary: 'time for one table or network change to reach every node',
   help: `  --nodes LIST    cluster sizes (default 2,3,5,10,25,100)
-  --changes LIST  which changes (default all: ${NAMES.join(', ')})
-  --seeds N       runs of each (default 10; 2 above 25 nodes, and the aims take 5)
+  --changes LIST  changes to measure (default all: ${NAMES.join(', ')})
+  --seeds N       runs per change and size (default 10, or 2 above 25 nodes; checking the aims needs 5)
 `,
   options: {
     nodes: { type: 'string' },
@@ -57,12 +57,12 @@ function chosen({ changes }: CommandValues): readonly string[] {
   const unknown = names.find((name) => !NAMES.includes(name));
   if (unknown !== undefined)
     throw new UsageError(
-      `no change is called '${unknown}': --changes takes some of ${NAMES.join(', ')}`,
+      `unknown change '${unknown}': --changes takes one or more of ${NAMES.join(', ')}`,
     );
   return names;
 }
 
-/** Churn needs a writer, one who stays and writes besides, and one who comes and goes. */
+/** Churn needs a measured writer, background writers, and a node that leaves and rejoins. */
 function minNodes(change: string): number {
   return CHANGES.find(({ name }) => name === change)?.minNodes ?? 5;
 }

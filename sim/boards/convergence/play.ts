@@ -5,9 +5,9 @@ import type { HasReached } from './changes.ts';
 import { CHANGES, hasWrite, SEED_KEY, timeOf } from './changes.ts';
 import { Churn } from './churn.ts';
 
-/*
- * One change in a cluster of its own: the cluster comes to rest, the clock starts, the change is made, and every
- * millisecond it is seen who has it.
+/**
+ * Measures one change in a fresh cluster: waits until the cluster is quiet, makes the change, and polls every node each
+ * millisecond.
  */
 
 /** Writes under background traffic, besides the names of {@link CHANGES}. */
@@ -22,16 +22,16 @@ export interface ConvergenceInput {
 
 /** How the change spread. */
 export interface ConvergenceOutcome {
-  /** Milliseconds until each of the nodes that were waited for had it, rising. */
+  /** Milliseconds until each tracked node had the change, in ascending order. */
   readonly reachedMs: readonly number[];
   /** Nodes that did not have it after three minutes. */
   readonly behind: number;
-  /** Nodes that a packet brought it to, and those that learnt of it by an exchange of tables. */
+  /** How many nodes got the change by gossip, and how many by table sync. */
   readonly byGossip: number;
   readonly bySync: number;
 }
 
-/** Plays one run. */
+/** Simulates one run. */
 export async function playConvergence(input: ConvergenceInput): Promise<ConvergenceOutcome> {
   const { change, nodes, seed } = input;
   const cluster = await TableCluster.form({ nodes, seed });
@@ -46,14 +46,14 @@ export async function playConvergence(input: ConvergenceInput): Promise<Converge
 
 async function measureChange(cluster: TableCluster, name: string): Promise<ConvergenceOutcome> {
   const kind = CHANGES.find((each) => each.name === name);
-  if (kind === undefined) throw new Error(`no change is called ${name}`);
+  if (kind === undefined) throw new Error(`unknown change ${name}`);
   const members = kind.holdsBackLast === true ? cluster.nodes.slice(0, -1) : cluster.nodes;
   await cluster.joinNetwork(members);
   const owner = { first: cluster.nodes[0], last: cluster.nodes.at(-1) }[kind.seedOwner ?? 'first'];
   if (kind.seedOwner !== undefined && owner !== undefined) {
     tableOf(owner).create(SEED_KEY, new TextEncoder().encode('v1'));
     const hasSeed = hasWrite(SEED_KEY, timeOf(owner, SEED_KEY));
-    cluster.mustReach('the seed', () => members.every(hasSeed), SETTLE_LIMIT_MS);
+    cluster.mustReach('delivery of the seed entry', () => members.every(hasSeed), SETTLE_LIMIT_MS);
   }
   rest(cluster, members);
   const carriers = new Carriers(cluster, kind.key);
@@ -80,7 +80,7 @@ async function measureInChurn(cluster: TableCluster, name: string): Promise<Conv
   return follow({ cluster, waitedFor, startedAt, hasReached, carriers, churn });
 }
 
-/** Every node, on the network or not, sees exactly its members; then what is queued goes quiet. */
+/** Waits until all nodes agree on the network's members, then lets the queues drain. */
 function rest(cluster: TableCluster, members: readonly TableNode[]): void {
   const names = members
     .map(({ name }) => name)
@@ -95,7 +95,7 @@ function rest(cluster: TableCluster, members: readonly TableNode[]): void {
   cluster.clock.runFor(REST_MS);
 }
 
-/** Looks every millisecond who has the change. */
+/** Polls the nodes every millisecond until all have the change. */
 async function follow(run: {
   readonly cluster: TableCluster;
   readonly waitedFor: readonly TableNode[];
@@ -123,8 +123,8 @@ async function follow(run: {
 }
 
 /**
- * Tells what brought a write to each node: nothing is lost here, so that a node to which a packet with the key
- * was sent has it from there, and any other from an exchange of tables.
+ * Tracks how a write reached each node. No packets are lost here, so a node that was sent a packet with the key got it
+ * by gossip. Any other node got it by table sync.
  */
 class Carriers {
   readonly #sentTo = new Set<string>();
@@ -151,7 +151,7 @@ class Carriers {
 /** Upstream's ceiling. */
 const CEILING_MS = 180_000;
 const SETTLE_LIMIT_MS = 90_000;
-/** What was queued on the way to agreement has been sent often enough by then. */
+/** Long enough for the retransmissions from setup to finish. */
 const REST_MS = 3_000;
-/** Churn before the write, for those who wait for it to bite. */
+/** How long churn runs before the write in `create-entry-in-lasting-churn`. */
 const LASTING_MS = 1_000;

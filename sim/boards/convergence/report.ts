@@ -6,7 +6,7 @@ import type { ConvergenceInput, ConvergenceOutcome } from './play.ts';
 import { CHURN_CHANGES } from './play.ts';
 import { aimFor, upstreamCell } from './upstream.ts';
 
-/** One run and how it went. */
+/** One run and its outcome. */
 export interface PlayedChange {
   readonly input: ConvergenceInput;
   readonly outcome: ConvergenceOutcome;
@@ -27,7 +27,7 @@ interface CellOfRuns {
   readonly bySync: number;
 }
 
-/** What the runs say. */
+/** Builds the report. */
 export function convergenceReport(played: readonly PlayedChange[]): Report {
   const cells = cellsOf(played);
   const quiet = cells.filter(({ change }) => !isChurn(change));
@@ -88,9 +88,11 @@ function tableOfCells(title: string, cells: readonly CellOfRuns[]): ReportTable 
       ...[cell.byGossip, cell.bySync, cell.behind],
     ]),
     notes: [
-      'Time until the last node had it, looked at every millisecond; links of 1 ms. Upstream: its own test of',
-      'v2.0.0-beta.24, run for this, whose links take no time at all: 0 there is no timer, here it is a round trip or two.',
-      'By gossip, by sync: what brought the write to a node, summed over runs.',
+      'Time until the last node has the change, polled every millisecond, with 1 ms links. Upstream: our run of ' +
+        'its test at',
+      'v2.0.0-beta.24. Its links have no latency, so a change that needs no timer takes 0 there and a round trip ' +
+        'or two here.',
+      'By gossip, by sync: how the write reached each node, summed over runs.',
     ],
   };
 }
@@ -156,7 +158,7 @@ function plotsOf(quiet: readonly CellOfRuns[]): readonly Plot[] {
   ];
 }
 
-/** Fewer runs say nothing of the slowest ones. */
+/** Fewer runs are too few to estimate the tail. */
 const LEAST_RUNS = 5;
-/** A run that did not end counts as this long. */
+/** The time recorded for a run that never converged. */
 const CEILING_MS = 180_000;

@@ -1,7 +1,7 @@
 /*
- * What upstream's own test says, run on one machine: `TestNetworkDBConvergenceLatency` and `…UnderChurn` of
- * github.com/moby/moby/v2 v2.0.0-beta.24, in virtual time, links without latency. The command stands in
- * docs/internals/scoreboard-tables.md. A change that costs no timer takes no time there.
+ * Results of upstream's tests, run on one machine: `TestNetworkDBConvergenceLatency` and `…UnderChurn` of
+ * github.com/moby/moby/v2 v2.0.0-beta.24, in virtual time, links without latency. The command is in
+ * docs/internals/scoreboard-tables.md. A change that needs no timer takes no time there.
  */
 
 /** Upstream's figures of one change at one size, in milliseconds. */
@@ -53,7 +53,7 @@ const CELLS: Readonly<Record<string, BySize>> = {
   'create-entry-under-churn': { 5: [20, 137, 586], 10: [20, 298, 1123], 25: [15, 630, 5899] },
 };
 
-/** What upstream's test said of a change at a size; null where it has no such cell. */
+/** Upstream's result for a change and size, or null if there is none. */
 export function upstreamCell(change: string, nodes: number): UpstreamCell | null {
   const found = CELLS[change]?.[nodes];
   if (found === undefined) return null;
@@ -61,7 +61,7 @@ export function upstreamCell(change: string, nodes: number): UpstreamCell | null
   return { runs, p50, p99 };
 }
 
-/** At most so many milliseconds are aimed at: a tenth of upstream's, and never less than 10. */
+/** The target in milliseconds: a tenth of upstream's time, but at least 10. */
 export function aimFor(theirsMs: number): number {
   return Math.max(10, theirsMs / 10);
 }

@@ -6,7 +6,7 @@ import type { DeliveryInput, DeliveryOutcome } from './play.ts';
 import { playDelivery } from './play.ts';
 import { deliveryReport } from './report.ts';
 
-/* Residue, sends and speed of one event: by Go's rules in our simulator, and as tables carry it. */
+/** Miss rate, send count and latency of one event, under Go's gossip rules and as a table write. */
 
 const CARRIERS = {
   go: { way: 'go', wire: 'memberlist' },
@@ -17,13 +17,13 @@ const CARRIERS = {
 /** Section 3 of the scoreboard. */
 export const delivery: Board = {
   name: 'delivery',
-  summary: 'one event: who never learns of it, how often it is sent, how fast it is',
+  summary: 'miss rate, send count and latency of a single event',
   help: `  --nodes LIST    ring sizes (default 5,9,25,99,128)
-  --loss LIST     percent of packets lost, 0 to 90: 5 is one of twenty (default 0,10,25)
-  --events N      events for each size and loss (default 1000; above 25 nodes fewer, on the memberlist wire a quarter)
-  --seeds N       rings that these are shared out to (default 4)
-  --rows A,B      of go (Go's rules), default and memberlist (tables on that wire); a ring of 1000 with tables takes
-                  some twenty minutes to form
+  --loss LIST     packet loss in percent, 0 to 90 (default 0,10,25)
+  --events N      events for each size and loss (default 1000; fewer above 25 nodes; a quarter for the memberlist row)
+  --seeds N       rings to divide the events among (default 4)
+  --rows A,B      any of go (Go's rules), default and memberlist (tables on that wire); a ring of 1000 with tables takes
+                  about twenty minutes to form
 `,
   options: {
     nodes: { type: 'string' },
@@ -65,7 +65,7 @@ export const delivery: Board = {
   },
 };
 
-/** What a coffee break has room for. */
+/** Default event count, scaled so that the run takes minutes. */
 function usualEvents(nodes: number): number {
   return nodes <= 25 ? 1000 : Math.max(20, 8000 / nodes);
 }
@@ -79,7 +79,7 @@ function carriersOf(values: CommandValues): readonly Carrier[] {
     const carrier = Object.entries(CARRIERS).find(([name]) => name === word.trim())?.[1];
     if (carrier !== undefined) return carrier;
     throw new UsageError(
-      `--rows takes some of ${Object.keys(CARRIERS).join(', ')}; there is no ${word}`,
+      `--rows takes one or more of ${Object.keys(CARRIERS).join(', ')}, not ${word}`,
     );
   });
 }

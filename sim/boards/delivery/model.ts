@@ -1,9 +1,9 @@
 /*
  * Figures of memberlist's rules as computed from Go's code: 200 ms ticks, three peers, a budget of
- * 4 x ceil(log10(N + 1)) sends that each recipient costs one of; no help from piggyback or push/pull.
+ * 4 x ceil(log10(N + 1)) sends (one per recipient); no help from piggyback or push/pull.
  */
 
-/** What the model says of a ring. */
+/** The model's predictions for one ring size. */
 export interface ModelRow {
   readonly nodes: number;
   /** Share of runs in which a live node never learns of the event, by percent of packets lost. */
@@ -32,12 +32,12 @@ export const MODEL: readonly ModelRow[] = [
   },
 ];
 
-/** The row of a ring of so many, if there is one. */
+/** The row for a ring size, if there is one. */
 export function modelOf(nodes: number): ModelRow | undefined {
   return MODEL.find((each) => each.nodes === nodes);
 }
 
-/** Sends of a table event that Go's NetworkDB makes per node: one budget for a tick of three sends. */
+/** Sends per node and table event in Go's NetworkDB. Each unit of its budget covers three sends. */
 export function goTableSends(nodes: number): number {
   return 12 * Math.ceil(Math.log10(nodes + 1));
 }

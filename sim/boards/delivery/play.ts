@@ -10,9 +10,7 @@ import { emptyKinds, PACKET_KINDS, PacketReader } from '../../tables/packets.ts'
 import type { Tell } from '../../framework/telling.ts';
 import { stage, untold } from '../../framework/telling.ts';
 
-/*
- * Events one after the other in one ring, each when the one before has gone quiet.
- */
+/** Sends events through one ring, each after the previous one has finished spreading. */
 
 /** How events travel: by Go's rules alone, or as writes to a table with everything on. */
 export type Way = 'go' | 'tables';
@@ -28,12 +26,12 @@ export interface DeliveryInput {
   readonly seed: number;
 }
 
-/** What became of them. */
+/** The outcome for one ring. */
 export interface DeliveryOutcome {
   readonly events: number;
-  /** Events that some live node lacked: for ever by Go's rules, after five seconds in a table. */
+  /** Events that a live node missed: permanently under Go's rules, or for five seconds in a table. */
   readonly missed: number;
-  /** Milliseconds until all had it, of the others. */
+  /** Milliseconds to reach all nodes, for each event that did. */
   readonly allMs: readonly number[];
   /** Copies of one event that one node sent, counted over events and nodes. */
   readonly copies: Histogram;
@@ -43,7 +41,7 @@ export interface DeliveryOutcome {
   readonly seconds: number;
 }
 
-/** Plays the events of one ring. */
+/** Simulates the events of one ring. */
 export async function playDelivery(
   input: DeliveryInput,
   tell: Tell = untold,
@@ -60,20 +58,20 @@ async function playGo(input: DeliveryInput, tell: Tell): Promise<DeliveryOutcome
   ring.network.setLoss(lossPercent / 100);
   const copies = new CopyCount(nodes);
   let message = 0;
-  // Nothing else is under way in such a ring.
+  // This ring sends no other packets.
   ring.network.onPacket = ({ host }) => {
     copies.add(String(message), host);
   };
   const allMs: number[] = [];
   for (; message < events; message += 1) {
     telling(message / events, `event ${message + 1} of ${events}`);
-    // Ticks have fixed phases in one ring: events must not.
+    // Gossip ticks have fixed phases, so start each event at a random offset.
     ring.clock.runFor(randomFraction(ring.random) * TICK_MS);
     copies.open(String(message));
     const heardMs = ring.tell(randomBelow(ring.random, nodes), message);
     if (heardMs.every((ms) => ms !== null)) allMs.push(Math.max(...heardMs));
   }
-  telling(1, 'all events');
+  telling(1, 'done');
   ring.crash();
   const missed = events - allMs.length;
   return { events, missed, allMs, copies: copies.close(), bytes: emptyKinds(), seconds: 0 };
@@ -81,7 +79,7 @@ async function playGo(input: DeliveryInput, tell: Tell): Promise<DeliveryOutcome
 
 async function playTables(input: DeliveryInput, tell: Tell): Promise<DeliveryOutcome> {
   const { wire, nodes, lossPercent, events, seed } = input;
-  // Of a large ring nearly all work is its start.
+  // In a large ring, startup is most of the work.
   const formedAt = nodes / (nodes + events / 4);
   const made = { nodes, seed, config: { wire } };
   const cluster = await TableCluster.form(made, stage(tell, 0, 0.3 * formedAt));
@@ -108,7 +106,7 @@ async function playTables(input: DeliveryInput, tell: Tell): Promise<DeliveryOut
   }
   cluster.clock.runFor(SETTLE_MS);
   const seconds = (cluster.clock.now() - startedAt) / 1000;
-  telling(1, 'all events');
+  telling(1, 'done');
   cluster.crash();
   return { events, missed: events - allMs.length, allMs, copies: copies.close(), bytes, seconds };
 }
@@ -148,7 +146,7 @@ export class CopyCount {
     this.#nodes = nodes;
   }
 
-  /** An event begins; what is sent of others is not counted. */
+  /** Starts counting an event. Events that were not opened are ignored. */
   open(event: string): void {
     this.#events.set(event, new Map());
   }
@@ -171,11 +169,11 @@ export class CopyCount {
 }
 
 const TICK_MS = 200;
-/** All that the start has queued has been sent by then. */
+/** Long enough to drain the broadcasts queued at startup. */
 const SETTLE_MS = 8_000;
 /** Pause after an event that all have; copies of it may still be sent, and are counted. */
 const PAUSE_MS = 250;
-/** Whoever lacks an event by then is counted. */
+/** An event counts as missed if a node still lacks it after this time. */
 const LIMIT_MS = 5_000;
 /** Few keys, so that tables stay small and every event but the first ones is an update. */
 const KEYS = 16;

@@ -8,7 +8,7 @@ import { PACKET_KINDS } from '../../tables/packets.ts';
 import { goTableSends, modelOf } from './model.ts';
 import type { DeliveryInput, DeliveryOutcome, Way } from './play.ts';
 
-/** One ring and what became of its events. */
+/** One ring and its outcome. */
 export interface PlayedRing {
   readonly input: DeliveryInput;
   readonly outcome: DeliveryOutcome;
@@ -24,12 +24,12 @@ interface CellOfRings {
   readonly missed: number;
   readonly allMs: readonly number[];
   readonly copies: readonly number[];
-  /** Bytes of table packets for one event and node; of all others per second and node. */
+  /** Table bytes per event and node, and all other bytes per second and node. */
   readonly tableBytes: number;
   readonly otherBytesPerSecond: number;
 }
 
-/** What the rings say. */
+/** Builds the report. */
 export function deliveryReport(rings: readonly PlayedRing[]): Report {
   const cells = cellsOf(rings);
   const of = (way: Way, wire: WireName): readonly CellOfRings[] =>
@@ -76,7 +76,7 @@ function cellsOf(rings: readonly PlayedRing[]): readonly CellOfRings[] {
 
 function modelTable(cells: readonly CellOfRings[]): ReportTable {
   return {
-    title: "Go's rules in our simulator, beside the model of them",
+    title: "Go's rules in our simulator, compared with the model",
     columns: [
       ...['nodes', 'loss %', 'events', 'missed %', '95 % interval', 'model %', 'agrees'],
       ...['all p50 ms', 'interval', 'model', 'p99 ms', 'interval', 'model', 'copies per node'],
@@ -101,12 +101,12 @@ function modelTable(cells: readonly CellOfRings[]): ReportTable {
       ];
     }),
     notes: [
-      'Missed: events of which a live node never learnt. The model gives times without loss only.',
+      'Missed: events that never reached some live node. The model predicts times only without loss.',
     ],
   };
 }
 
-/** A share as percent, without the dust of binary fractions. */
+/** Formats a fraction as a percentage, without floating-point noise. */
 function percent(share: number): string {
   return cellText(Number((100 * share).toPrecision(6)));
 }
@@ -143,8 +143,8 @@ function tableOfWrites(title: string, cells: readonly CellOfRings[]): ReportTabl
       ];
     }),
     notes: [
-      'Links of 1 ms; a value of 100 bytes. The times are looked at every millisecond.',
-      'Other bytes: probes, news of members and networks. There is no digest traffic.',
+      '1 ms links and 100-byte values. Nodes are polled every millisecond.',
+      'Other bytes: probes, and membership and network gossip. There is no digest traffic.',
     ],
   };
 }
@@ -188,12 +188,12 @@ function aimsOf(cells: readonly CellOfRings[]): readonly Aim[] {
   return [...residue, ...timed, sends];
 }
 
-/** Whether figures of single events may be judged. */
+/** Whether the cell has enough events for a verdict. */
 function isEnough(cell: CellOfRings | undefined): boolean {
   return cell !== undefined && cell.events >= LEAST_EVENTS;
 }
 
-/** Fewer events say nothing of the slowest ones. */
+/** Fewer events are too few to estimate the tail. */
 const LEAST_EVENTS = 50;
 
 function plotsOf(go: readonly CellOfRings[], ours: readonly CellOfRings[]): readonly Plot[] {
@@ -206,7 +206,7 @@ function plotsOf(go: readonly CellOfRings[], ours: readonly CellOfRings[]): read
   return [
     {
       name: 'speed',
-      title: 'One event until all nodes have it, nothing lost',
+      title: 'Time for one event to reach all nodes, without loss',
       x: { label: 'milliseconds', isLog: true },
       y: { label: 'share of events' },
       curves: [

@@ -6,14 +6,14 @@ import type { Tell } from '../../framework/telling.ts';
 import type { KeysInput, KeysOutcome } from './play.ts';
 import { playKeys, sleepMs } from './play.ts';
 
-/** Keys that change every minute while nodes sleep, packets get lost and writes go on. */
+/** Rotates the key every minute during pauses, packet loss and writes. */
 export const keys: Board = {
   name: 'keys',
-  summary: 'keys that change every minute under sleep, loss and writes',
+  summary: 'manual key rotation every minute, with paused nodes, packet loss and writes',
   help: `  --nodes N       members, each with tables (default 100)
-  --minutes M     rotations, one a minute (default 60; an hour of 100 members takes long)
-  --asleep S      share of the nodes that sleep at each step, 0 to 0.9: 0.1 is every tenth (default 0.1)
-  --loss R        share of the packets that are lost, 0 to 0.9: 0.05 is 5 percent (default 0.05)
+  --minutes M     rotations, one a minute (default 60; slow with 100 members)
+  --asleep S      fraction of nodes paused at each step, 0 to 0.9 (default 0.1)
+  --loss R        fraction of packets lost, 0 to 0.9 (default 0.05)
   --seeds N       seeds per row (default 1)
 `,
   options: {
@@ -49,7 +49,7 @@ function planKeys(values: CommandValues, seed: number): Task[] {
   return tasks;
 }
 
-/** What all runs say. */
+/** Builds the report. */
 function reportKeys(tasks: readonly Task[], outcomes: readonly Plain[]): Report {
   const runs = tasks.map(({ input }, at) => {
     return { input: input as KeysInput, outcome: outcomes[at] as KeysOutcome };
@@ -90,7 +90,7 @@ function reportKeys(tasks: readonly Task[], outcomes: readonly Plain[]): Report 
           outcome.unopened,
         ]),
         notes: [
-          `Add, use and remove are given to all nodes 20 s apart; who sleeps takes its step up to ${sleepMs(nodes) / 1000} s later.`,
+          `All nodes run add, use and remove, 20 s apart. A paused node runs its step up to ${sleepMs(nodes) / 1000} s later.`,
         ],
       },
     ],

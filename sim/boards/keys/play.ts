@@ -5,10 +5,9 @@ import { tableOf } from '../../tables/cluster.ts';
 import type { Tell } from '../../framework/telling.ts';
 import { stage, untold } from '../../framework/telling.ts';
 
-/*
- * The ring's key changes every minute, in three steps that an operator gives to every node: add the new one, use
- * it, remove the old one. At each step some nodes are asleep and take it when they wake; packets get
- * lost; and writes go on all the while.
+/**
+ * An operator rotates the key every minute, in three steps on every node: add the new key, use it, remove the old one.
+ * At each step some nodes are paused and apply it when they resume. Packet loss and writes continue throughout.
  */
 
 /** One run. */
@@ -23,7 +22,7 @@ export type KeysInput = {
   readonly seed: number;
 };
 
-/** What came of it. */
+/** The outcome of a run. */
 export type KeysOutcome = {
   readonly rotations: number;
   readonly writes: number;
@@ -33,13 +32,13 @@ export type KeysOutcome = {
   readonly lostPairs: number;
   /** Writes that some node lacks at the end, one for each node that lacks it. */
   readonly lostWrites: number;
-  /** Packets that no key opened. */
+  /** Packets that no key could decrypt. */
   readonly unopened: number;
-  /** Most milliseconds that a write took to all, of those that were looked at. */
+  /** The longest time for a timed write to reach all nodes. */
   readonly slowestMs: number;
 };
 
-/** Plays one run. */
+/** Simulates one run. */
 export async function playKeys(input: KeysInput, tell: Tell = untold): Promise<KeysOutcome> {
   const { wire, nodes, minutes, lossRate, seed } = input;
   const random = new SeededRandom(seed * 5 + 3);
@@ -74,14 +73,14 @@ export async function playKeys(input: KeysInput, tell: Tell = untold): Promise<K
     unopened: unopened(cluster),
     slowestMs,
   };
-  telling(1, 'all rotations');
+  telling(1, 'done');
   cluster.crash();
   return outcome;
 }
 
 type Keyring = RevivingCluster['nodes'][number]['db']['keyring'];
 
-/** Gives a step to all; who sleeps takes it when it wakes. Lasts a third of a minute. */
+/** Applies one step on all nodes and runs for 20 s. Paused nodes apply it when they resume. */
 async function step(
   cluster: RevivingCluster,
   random: SeededRandom,
@@ -116,7 +115,7 @@ function writeSome(
   }
 }
 
-/** One write, and how long it takes to all. */
+/** Measures how long one write takes to reach all nodes. */
 async function timeWrite(
   cluster: RevivingCluster,
   random: SeededRandom,
@@ -150,7 +149,7 @@ function lostWrites(cluster: RevivingCluster, expected: ReadonlyMap<string, stri
   return lost;
 }
 
-/** Half the shortest doubt: who sleeps for longer is rightly taken for dead, whatever the keys. */
+/** Half the minimum suspicion timeout. A much longer pause gets a node declared dead regardless of keys. */
 export function sleepMs(nodes: number): number {
   return 2_000 * Math.max(1, Math.log10(nodes));
 }

@@ -1,17 +1,17 @@
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 
-/*
- * The rows of the paper's table, all from one program by its options. One thing of ours has no option: input that waits is
- * read before anybody is blamed, which a member is out of reach of whose messages are held.
+/**
+ * The rows of the paper's table, as option sets for our implementation. One of our features has no option: a member
+ * reads pending input before it suspects anyone. It cannot help a member whose messages are held back.
  */
 
 /** A row: how the members are configured, and what the paper counted for it. */
 export interface Configuration {
   readonly name: string;
   readonly options: MemberlistOptions;
-  /** Only crashes are timed in it: what today's Go does, which the paper has no row of. */
+  /** Used only for crash timing. It matches current Go, which has no row in the paper. */
   readonly isForCrashes: boolean;
-  /** False alarms in the paper, of anybody and of healthy members alone; null where it has no such row. */
+  /** False alarms in the paper, raised by any member and by healthy members only; null where it has no such row. */
   readonly paper: { readonly all: number; readonly healthy: number } | null;
 }
 
@@ -23,11 +23,11 @@ interface Parts {
   readonly buddySystem: boolean;
   readonly loopHealth: boolean;
   readonly secondChance: boolean;
-  /** News leaves at once; otherwise it waits for the tick, as in Go. */
+  /** Gossip is sent immediately. Otherwise it waits for the next tick, as in Go. */
   readonly promptNews: boolean;
 }
 
-/** Everything of Lifeguard and more, at an alpha. */
+/** Lifeguard plus our additions, with the given alpha. */
 function ours(alpha: number): MemberlistOptions {
   const on = { healthAwareProbe: true, healthAwareSuspicion: true, buddySystem: true };
   return optionsOf({ alpha, ...on, loopHealth: true, secondChance: true, promptNews: true });
@@ -49,7 +49,7 @@ const LIFEGUARD: Parts = {
   buddySystem: true,
 };
 
-/** What the paper counted for SWIM, of which all else is a share. */
+/** The paper's counts for SWIM, the baseline for all percentages. */
 export const PAPER_SWIM = { all: 339_002, healthy: 1_326 } as const;
 
 /** Every row, in the paper's order, ours last. */
@@ -68,10 +68,10 @@ export const CONFIGURATIONS: readonly Configuration[] = [
   row('ours-2', ours(2), null),
 ];
 
-/** The row of a name. */
+/** Looks up a row by name. */
 export function configurationOf(name: string): Configuration {
   const found = CONFIGURATIONS.find((each) => each.name === name);
-  if (found === undefined) throw new Error(`no configuration is called ${name}`);
+  if (found === undefined) throw new Error(`unknown configuration ${name}`);
   return found;
 }
 

@@ -5,7 +5,7 @@ import type { QuantileInterval } from '../../tables/interval.ts';
 import { quantileInterval } from '../../tables/interval.ts';
 import type { CrashInput, CrashOutcome } from './crash.ts';
 
-/* What the runs say in which members die: how soon that is known, and what a shorter suspicion buys. */
+/** Reports on the crash runs: detection time, and the effect of a shorter suspicion timeout. */
 
 /** One run with crashes. */
 export interface CrashRun {
@@ -13,10 +13,10 @@ export interface CrashRun {
   readonly outcome: CrashOutcome;
 }
 
-/** How soon the first and the last member know. */
+/** Time until the first and the last member detect a crash. */
 export function crashTable(runs: readonly CrashRun[]): ReportTable {
   return {
-    title: 'A crashed member is known to the first and to all, s',
+    title: 'Time until the first member and all members detect a crash, s',
     columns: [
       'row',
       'N',
@@ -41,13 +41,13 @@ export function crashTable(runs: readonly CrashRun[]): ReportTable {
       ];
     }),
     notes: [
-      `${runs[0]?.outcome.fullMs.length ?? 0} crashes each. SWIM and ours: alpha 5. SWIM and Lifeguard-4 have Go's rules alone, as the model has.`,
+      `${runs[0]?.outcome.fullMs.length ?? 0} crashes each. SWIM and ours: alpha 5. SWIM and Lifeguard-4 use only Go's rules, like the model.`,
     ],
   };
 }
 
 /**
- * What a shorter suspicion buys and costs; the paper's pairs are read off a figure.
+ * The trade-off of a shorter suspicion timeout. The paper's values are read off a figure.
  *
  * @param alarmsOf - false alarms of a row, % of SWIM
  */
@@ -91,13 +91,13 @@ const ALPHA_4: Readonly<Record<number, readonly [number, number]>> = {
   2000: [14.9, 19],
 };
 
-/** How soon the last member of the largest ring knows. */
+/** Plots the time to full detection in the largest ring. */
 export function crashPlot(runs: readonly CrashRun[]): Plot {
   const largest = Math.max(...runs.map(({ input }) => input.nodes));
   const shown = runs.filter(({ input }) => input.nodes === largest);
   return {
     name: 'detection',
-    title: `All of ${largest} know of a crash`,
+    title: `Time until all ${largest} members detect a crash`,
     x: { label: 'seconds since the crash' },
     y: { label: '% of crashes' },
     curves: shown.map(({ input, outcome }) => {
@@ -110,7 +110,7 @@ export function crashPlot(runs: readonly CrashRun[]): Plot {
   };
 }
 
-/** What is aimed at. */
+/** The aim for crash detection. */
 export function crashAims(runs: readonly CrashRun[]): readonly Aim[] {
   const { largest, msOf } = medians(runs);
   const [swim, tuned] = [msOf('SWIM'), msOf('ours-4')];
@@ -143,5 +143,5 @@ function seconds(ms: number): number {
   return ms / 1000;
 }
 
-/** Fewer crashes say nothing of a median. */
+/** Fewer crashes are too few to estimate a median. */
 const LEAST_CRASHES = 20;

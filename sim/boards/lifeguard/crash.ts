@@ -5,9 +5,9 @@ import type { Tell } from '../../framework/telling.ts';
 import { stage, untold } from '../../framework/telling.ts';
 import { configurationOf } from './configurations.ts';
 
-/*
- * How long the others take to learn that a machine is gone. One after the other is lost, and comes back
- * when all know; the ring is at rest in between, so each is a sample of its own.
+/**
+ * Measures how long the ring takes to detect a lost host. Hosts fail one at a time and return once all members have
+ * noticed. The ring settles in between, so the samples are independent.
  */
 
 /** One run. */
@@ -22,7 +22,7 @@ export type CrashInput = {
 /** Milliseconds from each death until the first and until the last of the others reported it. */
 export type CrashOutcome = { readonly firstMs: number[]; readonly fullMs: number[] };
 
-/** Plays one run. */
+/** Simulates one run. */
 export async function playCrash(input: CrashInput, tell: Tell = untold): Promise<CrashOutcome> {
   const { nodes, crashes, seed } = input;
   const ring = new MemberRing({ seed, config: configurationOf(input.configuration).options });
@@ -53,19 +53,20 @@ export async function playCrash(input: CrashInput, tell: Tell = untold): Promise
       return reports >= nodes - 1;
     };
     const name = nameOfPlace(place);
-    if (!ring.clock.runUntil(isKnown, MAX_MS)) throw new Error(`${name} was not missed`);
+    if (!ring.clock.runUntil(isKnown, MAX_MS))
+      throw new Error(`not every member detected the crash of ${name}`);
     fullMs.push(ring.clock.now() - diedAt);
     loseHosts(ring.network, new Set());
     const { member } = await ring.start({ place });
     await ring.settle(member.join([seedHost]));
     const isWhole = (): boolean => ring.nodes.every((n) => n.member.memberCount === nodes);
-    if (!ring.clock.runUntil(isWhole, MAX_MS)) throw new Error(`${name} was not taken back`);
+    if (!ring.clock.runUntil(isWhole, MAX_MS)) throw new Error(`${name} did not rejoin`);
   }
-  telling(1, 'all crashes');
+  telling(1, 'done');
   return { firstMs, fullMs };
 }
 
-/** Share of the work of a run until its ring is whole. */
+/** The fraction of a run's work spent forming the ring. */
 const FORMED_SHARE = 0.1;
 const REST_MS = 3_000;
 const MAX_MS = 300_000;

@@ -8,12 +8,12 @@ import { stage, untold } from '../../framework/telling.ts';
 import { configurationOf } from './configurations.ts';
 
 /*
- * Some members are slow again and again: they stand still for a while, run for a moment, and stand still again.
- * Nobody dies. `messages` holds what they send and receive while their timers run, as the paper did; `loop`
+ * Some members repeatedly stall, run for a moment, and stall again.
+ * No member crashes. `messages` holds what they send and receive while their timers run, as the paper did; `loop`
  * freezes timers and input together, as a blocked event loop does.
  */
 
-/** How a slow member is slow. */
+/** The kind of stall. */
 export type Fault = 'messages' | 'loop';
 
 /** One run: a cell of the paper's grid, in one configuration. */
@@ -22,21 +22,21 @@ export type DistressInput = {
   readonly fault: Fault;
   readonly configuration: string;
   readonly nodes: number;
-  /** Members that stand still, all at the same time. */
+  /** Members that stall, all at the same time. */
   readonly distressed: number;
-  /** How long they stand still, and then run, in milliseconds. */
+  /** How long they stall, and then run, in milliseconds. */
   readonly stillMs: number;
   readonly runMs: number;
   /** How long a slow member takes to read a packet while others wait behind it, in milliseconds. */
   readonly readMs: number;
-  /** How long this goes on; whole cycles are run. */
+  /** Total duration, rounded up to whole cycles. */
   readonly forMs: number;
   readonly seed: number;
 };
 
-/** Reports of deaths where nobody died. */
+/** Failure reports about members that are running. */
 export type FalseAlarms = {
-  /** About anybody, by anybody: all of them run. */
+  /** All reports, about any member and by any member. */
   readonly all: number;
   /** About members that were never slow, by anybody: the paper's FP. */
   readonly aboutHealthy: number;
@@ -44,15 +44,15 @@ export type FalseAlarms = {
   readonly amongHealthy: number;
 };
 
-/** What came of a run. */
+/** The outcome of a run. */
 export type DistressOutcome = FalseAlarms & {
   readonly packets: number;
   readonly bytes: number;
-  /** Packets that a standing member had no room for. */
+  /** Packets dropped because a stalled member's buffer was full. */
   readonly overflowed: number;
 };
 
-/** Plays one run. */
+/** Simulates one run. */
 export async function playDistress(
   input: DistressInput,
   tell: Tell = untold,
@@ -81,7 +81,7 @@ export async function playDistress(
     }
     ring.clock.runFor(stillMs + runMs);
   }
-  telling(1, 'all seconds');
+  telling(1, 'done');
   const after = ring.network.counters();
   const grown = (name: string): number => (after[name] ?? 0) - (before[name] ?? 0);
   return {
@@ -107,7 +107,7 @@ export function countFalseAlarms(
   };
 }
 
-/** Share of the work of a run until its ring is whole. */
+/** The fraction of a run's work spent forming the ring. */
 const FORMED_SHARE = 0.1;
-/** The ring is at rest before anyone stands still. */
+/** Time for the ring to settle before the first stall. */
 const SETTLE_MS = 3_000;

@@ -10,20 +10,20 @@ import { reportLifeguard } from './report.ts';
 /** False alarms under slow members, and how fast a crash is seen: the Lifeguard paper's tables. */
 export const lifeguard: Board = {
   name: 'lifeguard',
-  summary: 'false alarms under slow members, and how soon a crash is known',
+  summary: 'false alarms caused by slow members, and crash detection time',
   help: `  --grid G        quick (4 cells, one seed), every (27, three seeds) or full; default every:
-                  about an hour and a half of one core, quick some minutes
+                  about 90 minutes on one core; quick takes a few minutes
   --nodes N       members (default 128)
   --seeds N       seeds per cell
-  --rows A,B      rows to play, of SWIM, LHA-Probe, LHA-Suspicion, Buddy, Lifeguard, Lifeguard-4
-                  (crashes alone), ours, ours-4, ours-2
-  --still A,B     milliseconds that slow members stand still, in place of the grid's
-  --run A,B       milliseconds that they run in between
-  --distressed A,B  members that are slow at a time
-  --seconds S     how long they are slow (default 120)
-  --read MS       how long a slow member takes for a packet while others wait behind it (default 0.1)
+  --rows A,B      any of SWIM, LHA-Probe, LHA-Suspicion, Buddy, Lifeguard, Lifeguard-4
+                  (crashes only), ours, ours-4, ours-2
+  --still A,B     stall lengths in ms, overriding the grid
+  --run A,B       time between stalls in ms
+  --distressed A,B  numbers of slow members
+  --seconds S     duration of each run with slow members (default 120)
+  --read MS       time a slow member needs per queued packet (default 0.1)
   --crashes N     crashes to time per row and size (default 100; 0 for none)
-  --sizes A,B     sizes of the rings with crashes (default 8,32 and --nodes)
+  --sizes A,B     ring sizes for the crash runs (default 8,32 and --nodes)
 `,
   options: {
     grid: { type: 'string' },

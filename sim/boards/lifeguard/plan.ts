@@ -24,7 +24,7 @@ const GRIDS: Readonly<Record<string, Grid>> = {
   },
 };
 
-/** Rows that are also played with a frozen loop, in the hardest cell. */
+/** Rows that also run with a frozen loop, in the hardest cell. */
 const LOOP_ROWS = ['SWIM', 'Lifeguard', 'ours'];
 /** Rows whose detection is timed. */
 const CRASH_ROWS = ['SWIM', 'Lifeguard-4', 'ours', 'ours-4', 'ours-2'];
@@ -85,7 +85,8 @@ function distressTask(input: DistressInput): Task {
 function gridOf(values: CommandValues): Grid {
   const name = values['grid'] ?? 'every';
   const grid = typeof name === 'string' ? GRIDS[name] : undefined;
-  if (grid === undefined) throw new UsageError(`--grid is one of ${Object.keys(GRIDS).join(', ')}`);
+  if (grid === undefined)
+    throw new UsageError(`--grid must be one of ${Object.keys(GRIDS).join(', ')}`);
   const ms = { min: 1, max: 3_600_000 };
   return {
     still: numbersOf(values, 'still', grid.still, ms),
@@ -102,5 +103,5 @@ function rowsOf(values: CommandValues): string[] {
   const rows = asked.split(',').map((each) => each.trim());
   const unknown = rows.find((each) => !known.includes(each));
   if (unknown === undefined) return rows;
-  throw new UsageError(`--rows takes some of ${known.join(', ')}; there is no ${unknown}`);
+  throw new UsageError(`--rows takes one or more of ${known.join(', ')}, not ${unknown}`);
 }

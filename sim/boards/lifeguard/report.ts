@@ -13,7 +13,7 @@ interface DistressRun {
   readonly outcome: DistressOutcome;
 }
 
-/** What all runs say. */
+/** Builds the report. */
 export function reportLifeguard(tasks: readonly Task[], outcomes: readonly Plain[]): Report {
   const distress: DistressRun[] = [];
   const crashes: CrashRun[] = [];
@@ -71,10 +71,10 @@ function alarmTable(runs: readonly DistressRun[]): ReportTable {
     ],
     rows,
     notes: [
-      'FP: reports of a death of a member that was never slow, by anybody; FP-: those by members that were never slow.',
-      'In brackets 95 % intervals over cells and seeds.',
-      `A slow member sends and hears nothing while it stands still, then reads one packet in ${first?.readMs ?? 0} ms; its timers run.`,
-      "In the paper's rows news leaves with the tick of 200 ms alone, in ours after 2 ms.",
+      'FP: failure reports about healthy (never slow) members, by any member. FP-: those made by healthy members.',
+      'Brackets show 95 % confidence intervals over cells and seeds.',
+      `A stalled member sends and receives nothing, then reads one packet every ${first?.readMs ?? 0} ms; its timers keep running.`,
+      "The paper's rows gossip only on the 200 ms tick. Ours gossip after 2 ms.",
     ],
   };
 }
@@ -82,7 +82,7 @@ function alarmTable(runs: readonly DistressRun[]): ReportTable {
 /** The other definition: slow members count as running, so that every report is a false alarm. */
 function everybodyTable(runs: readonly DistressRun[]): ReportTable {
   return {
-    title: 'The same, counted with the slow ones as members that run',
+    title: 'The same, including reports about slow members',
     columns: ['row', 'FP', '% of SWIM', 'paper'],
     rows: rowsIn(runs).map(({ name, paper }): Cell[] => [
       name,
@@ -91,8 +91,10 @@ function everybodyTable(runs: readonly DistressRun[]): ReportTable {
       paper && percentOf(paper.all, PAPER_SWIM.all),
     ]),
     notes: [
-      'FP: reports of a death of anybody, by anybody. Whoever is silent for longer than a suspicion is reported by everyone, in each row,',
-      'as a crashed one would be; so no detector that finds a crash in 12 s can bring this to the 1.53 % of the paper, which must have counted the other way.',
+      'FP: all failure reports. In every row, a member that is silent beyond the suspicion timeout is reported ' +
+        'as if it had crashed.',
+      "No detector that finds a crash in 12 s can reach the paper's 1.53 % by this count, so the paper must have " +
+        'excluded slow members.',
     ],
   };
 }
@@ -113,7 +115,7 @@ function loadTable(runs: readonly DistressRun[]): ReportTable {
         sum(runs, name, 'overflowed'),
       ];
     }),
-    notes: ['Overflowed: what a standing member had no room for, beyond 2 MiB.'],
+    notes: ["Overflowed: packets dropped because a stalled member's 2 MiB buffer was full."],
   };
 }
 
@@ -131,7 +133,7 @@ function loopTable(runs: readonly DistressRun[]): ReportTable {
       sum(runs, name, 'all'),
     ]),
     notes: [
-      'A Node process is slow in this way: its loop reads what waits before it blames anybody.',
+      'This is how a Node process stalls. It reads pending input before it suspects another member.',
     ],
   };
 }
@@ -145,7 +147,7 @@ function cellTable(runs: readonly DistressRun[]): ReportTable {
     cells.set(key, [...(cells.get(key) ?? []), run]);
   }
   return {
-    title: 'FP by cell: standing still D ms, running I ms, C members',
+    title: 'FP by cell: C members stall for D ms and run for I ms',
     columns: ['D', 'I', 'C', ...rows],
     rows: [...cells].map(([key, inCell]): Cell[] => [
       ...key.split(' ').map(Number),
@@ -177,9 +179,9 @@ function aimsOf(runs: readonly DistressRun[], crashes: readonly CrashRun[]): Aim
   return [...aims, ...crashAims(crashes)];
 }
 
-/** Fewer false alarms of SWIM than this say nothing about shares of them. */
+/** With fewer false alarms in the SWIM baseline, percentages of it are meaningless. */
 const LEAST_ALARMS = 20;
-/** Cells of the paper's full grid, for which alone the aim among healthy members holds. */
+/** Cells in the paper's full grid. The FP- aim applies only to the full grid. */
 const FULL_GRID_CELLS = 9 * 7 * 5;
 
 function isTooSmall(runs: readonly DistressRun[], field: keyof FalseAlarms, base: number): boolean {

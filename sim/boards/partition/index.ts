@@ -6,12 +6,12 @@ import type { PartitionInput, Trouble } from './play.ts';
 import { playPartition } from './play.ts';
 import { reportPartition } from './report.ts';
 
-/** How long it takes until all see the same again, with nothing configured. */
+/** Recovery time with the default configuration. */
 export const partition: Board = {
   name: 'partition',
-  summary: 'one view again after a split, a restart of all, and a node that moved',
+  summary: 'recovery time after a partition, a full restart or an address change',
   help: `  --nodes N       members, each with tables (default 100)
-  --apart A,B     lengths of the splits in seconds (default 10,300,3600; hours of 100 members take minutes)
+  --apart A,B     partition lengths in seconds (default 10,300,3600; long ones take minutes to simulate)
   --seeds N       seeds per row (default 1)
 `,
   options: {

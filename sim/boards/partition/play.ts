@@ -5,9 +5,9 @@ import { tableOf } from '../../tables/cluster.ts';
 import type { Tell } from '../../framework/telling.ts';
 import { passTelling, stage, untold } from '../../framework/telling.ts';
 
-/*
- * Three ways to lose sight of each other, and the time until all see the same again: a split, a restart of all
- * within ten seconds, and one node that comes back under its name at another address.
+/**
+ * Measures the time to converge after three disruptions: a partition, a restart of all nodes within ten seconds, and
+ * one node returning under its name at a new address.
  */
 
 /** What goes wrong. */
@@ -18,22 +18,22 @@ export type PartitionInput = {
   readonly trouble: Trouble;
   readonly wire: 'protobuf' | 'memberlist';
   readonly nodes: number;
-  /** How long a split lasts, in milliseconds; of no effect elsewhere. */
+  /** How long a split lasts, in milliseconds; ignored for other disruptions. */
   readonly apartMs: number;
-  /** Whether nodes look for those they have lost: Go's do not. */
+  /** Whether nodes try to reconnect to lost members. Go's do not. */
   readonly isHealing: boolean;
   readonly seed: number;
 };
 
-/** Milliseconds from the end of the trouble; null where it did not come within the limit. */
+/** Milliseconds from the end of the disruption to convergence, or null on timeout. */
 export type PartitionOutcome = {
   readonly membersMs: number | null;
   readonly tablesMs: number | null;
-  /** Share of the pairs that see each other, by milliseconds from the end of the trouble. */
+  /** Share of the pairs that see each other, by milliseconds from the end of the disruption. */
   readonly curve: [number, number][];
 };
 
-/** Plays one run. */
+/** Simulates one run. */
 export async function playPartition(
   input: PartitionInput,
   tell: Tell = untold,
@@ -50,7 +50,7 @@ export async function playPartition(
     expected.set(`${key}-${place}`, value);
   };
   for (let place = 0; place < nodes; place += 1) write(place, 'kept', 'before');
-  cluster.mustReach('the tables', () => cluster.allRead(expected), 120_000, 100);
+  cluster.mustReach('table convergence', () => cluster.allRead(expected), 120_000, 100);
   cluster.clock.runFor(REST_MS);
   switch (input.trouble) {
     case 'split':
@@ -72,7 +72,7 @@ interface Truth {
   readonly expected: Map<string, string>;
 }
 
-/** Halves that both go on writing; each change on its side replaces, adds and deletes. */
+/** Splits the cluster in half. Both halves update, create and delete entries while apart. */
 function split(
   cluster: RevivingCluster,
   { apartMs }: PartitionInput,
@@ -95,7 +95,7 @@ function split(
   cluster.network.heal();
 }
 
-/** Each is killed at a moment of its own within nine seconds, and is back one second later, knowing nothing. */
+/** Kills each node at a random time within nine seconds, and restarts it a second later with no state. */
 async function restartAll(
   cluster: RevivingCluster,
   random: SeededRandom,
@@ -124,7 +124,7 @@ async function restartAll(
   }
 }
 
-/** As a service does that finds none of its seeds: it asks again a second later. */
+/** Retries the join every second until a seed answers, as a service would. */
 function joinUntilDone(cluster: RevivingCluster, place: number, seeds: readonly string[]): void {
   const node = cluster.nodes[place];
   node?.db.join(seeds.filter((host) => host !== node.host)).catch(() => {
@@ -134,7 +134,7 @@ function joinUntilDone(cluster: RevivingCluster, place: number, seeds: readonly 
   });
 }
 
-/** One process dies; a second later another one has its name, elsewhere. */
+/** Kills one process and restarts it a second later at a new address. */
 async function move(cluster: RevivingCluster, truth: Truth): Promise<void> {
   const place = cluster.nodes.length - 1;
   cluster.nodes[place]?.runtime.crash();
@@ -158,8 +158,8 @@ async function watchOneView(
     const passedMs = cluster.clock.now() - endedAt;
     const share = cluster.seenShare();
     curve.push([passedMs, share]);
-    tell(share, 'until one view');
-    // A view that falls apart again was none.
+    tell(share, 'converging');
+    // Reset the time if the views diverge again.
     membersMs = share === 1 ? (membersMs ?? passedMs) : null;
     if (membersMs !== null) tablesMs = cluster.allRead(expected) ? (tablesMs ?? passedMs) : null;
     const hasBoth = membersMs !== null && tablesMs !== null;
@@ -167,7 +167,7 @@ async function watchOneView(
     cluster.clock.runFor(passedMs < 1_000 ? 50 : LOOK_MS);
     await turn();
   }
-  tell(1, 'until one view');
+  tell(1, 'converging');
   cluster.crash();
   return { membersMs, tablesMs, curve };
 }
@@ -179,5 +179,5 @@ const AWAY_MS = 1_000;
 const RETRY_MS = 1_000;
 const LOOK_MS = 250;
 const LIMIT_MS = 600_000;
-/** For those of whom nothing is expected: twice the aim beside Go nodes. */
+/** Timeout for runs that are not expected to recover: twice the aim for the memberlist wire. */
 const SHORT_LIMIT_MS = 300_000;

@@ -10,7 +10,7 @@ interface Row {
   readonly outcomes: readonly PartitionOutcome[];
 }
 
-/** What all runs say. */
+/** Builds the report. */
 export function reportPartition(tasks: readonly Task[], outcomes: readonly Plain[]): Report {
   const byTitle = new Map<string, { input: PartitionInput; outcomes: PartitionOutcome[] }>();
   for (const [at, { input }] of tasks.entries()) {
@@ -25,7 +25,7 @@ export function reportPartition(tasks: readonly Task[], outcomes: readonly Plain
   return {
     tables: [
       {
-        title: `From the end of the trouble to one view, ${nodes} members, nothing configured, s`,
+        title: `Recovery time, ${nodes} members, default configuration, s`,
         columns: ['trouble', 'wire', 'members p50', 'worst', 'tables p50', 'worst ', 'Go', 'aim'],
         rows: rows.map(({ input, outcomes: of }): Cell[] => [
           troubleOf(input),
@@ -36,9 +36,12 @@ export function reportPartition(tasks: readonly Task[], outcomes: readonly Plain
           input.isHealing ? limitOf(input) : null,
         ]),
         notes: [
-          'Members: all hold all, at their present addresses. Tables: all read what was written last, the deletions included.',
-          'Go: memberlist without help from outside, after a split longer than suspicion and 30 s. With rejoining off ours must be',
-          'as lost as Go: - is not within 5 min.',
+          'Members: every node lists every other at its current address. Tables: every node has the latest ' +
+            'writes and deletes.',
+          'Go: memberlist with no outside help, after a split longer than the suspicion timeout plus 30 s. With ' +
+            'rejoining off, ours',
+          'should stay split too. A dash means no recovery within the time limit (10 min, or 5 min with ' +
+            'rejoining off).',
         ],
       },
     ],
@@ -69,7 +72,7 @@ function aimsOf(rows: readonly Row[]): Aim[] {
 function plotOf(rows: readonly Row[]): Plot {
   return {
     name: 'views',
-    title: 'Views merged after the end of the trouble',
+    title: 'Membership recovery after the disruption',
     x: { label: 'seconds' },
     y: { label: '% of pairs that see each other' },
     curves: rows.map(({ input, outcomes }) => ({
@@ -110,7 +113,7 @@ function secondsOf(all: readonly (number | null)[]): Cell[] {
   return [median(values), Math.max(...values)];
 }
 
-/** What the aims are about: a hundred members, apart for up to an hour. */
+/** The aims apply to 100 members, partitioned for up to an hour. */
 const LEAST_NODES = 100;
 const LONGEST_APART_MS = 3_600_000;
 const LIMITS_S = { protobuf: 30, memberlist: 150 } as const;

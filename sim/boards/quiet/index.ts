@@ -9,16 +9,16 @@ import { quietReport } from './report.ts';
 
 /* What a cluster sends while nothing changes. */
 
-/** Entries held by all nodes together that a run of minutes has room for. */
+/** Limit on nodes x entries in the default plan, so that it finishes in minutes. */
 const USUAL_ENTRIES = 120_000;
 
 /** Section 6 of the scoreboard. */
 export const quiet: Board = {
   name: 'quiet',
-  summary: 'bytes and packets that a node sends while nothing changes, by what they are for',
+  summary: 'idle traffic per node, in bytes and packets, by purpose',
   help: `  --nodes LIST    cluster sizes (default 5,25,100)
-  --entries LIST  entries in the table (default 0,1000,10000, the last up to 12 nodes)
-  --seeds N       clusters of each (default 1)
+  --entries LIST  entries in the table (default 0,1000,10000, the last only up to 12 nodes)
+  --seeds N       clusters per combination (default 1)
 `,
   options: {
     nodes: { type: 'string' },
@@ -58,7 +58,7 @@ export const quiet: Board = {
   },
 };
 
-/** A node begins one push/pull in that time: 30 s, longer above 32 nodes, and in each 30 s of it one bulk sync. */
+/** The push/pull interval: 30 s, or longer above 32 nodes. A node also starts a bulk sync every 30 s. */
 function roundSeconds(nodes: number): number {
   return pushPullScaleMs(30_000, nodes) / 1000;
 }

@@ -6,9 +6,7 @@ import type { Traffic } from '../../tables/traffic.ts';
 import type { Tell } from '../../framework/telling.ts';
 import { passTelling, stage, untold } from '../../framework/telling.ts';
 
-/*
- * A cluster with some entries in its tables and nothing to say: what does it send all the same?
- */
+/** Measures the traffic of an idle cluster with populated tables. */
 
 /** One cluster. */
 export interface QuietInput {
@@ -27,7 +25,7 @@ export interface QuietOutcome {
   readonly syncBytes: number;
 }
 
-/** Plays one cluster. */
+/** Simulates one cluster. */
 export async function playQuiet(input: QuietInput, tell: Tell = untold): Promise<QuietOutcome> {
   const { wire, nodes, entries, seed, seconds } = input;
   const made = { nodes, seed, config: { wire }, metered: { wire } };
@@ -53,5 +51,5 @@ function syncBytes(cluster: TableCluster): number {
   );
 }
 
-/** Claims about members have been sent often enough by then. */
+/** Long enough for membership retransmissions to finish. */
 const REST_MS = 5_000;

@@ -10,7 +10,7 @@ export interface PlayedCluster {
   readonly outcome: QuietOutcome;
 }
 
-/** Figures of all clusters of a wire and size: per second and node, what is sent. */
+/** Send rates per second and node, over all clusters of one wire and size. */
 interface Rates {
   readonly wire: QuietInput['wire'];
   readonly nodes: number;
@@ -25,10 +25,10 @@ interface Rates {
   readonly syncBytes: number;
 }
 
-/** Go exchanges the table with one random member in every so many seconds, all of it in both directions. */
+/** At this interval, Go exchanges the whole table with one random member, in both directions. */
 const GO_SYNC_SECONDS = 30;
 
-/** What the clusters say. */
+/** Builds the report. */
 export function quietReport(played: readonly PlayedCluster[]): Report {
   const rates = ratesOf(played);
   const ours = rates.filter(({ wire }) => wire === 'protobuf');
@@ -77,14 +77,14 @@ function ratesOf(played: readonly PlayedCluster[]): readonly Rates[] {
   });
 }
 
-/** Table bytes that a node of Go's rules sends before they are compressed. */
+/** Uncompressed table bytes per second that a Go node sends. */
 function goRate({ entries }: Rates): number {
   return (entries * entryBytes('node0') * 2) / GO_SYNC_SECONDS;
 }
 
 function tableOfRates(title: string, rates: readonly Rates[]): ReportTable {
   return {
-    title: `${title}: sent without changes, per second and node`,
+    title: `${title}: idle traffic per second and node`,
     columns: [
       ...['nodes', 'entries', 'all bytes', 'packets', 'probe bytes', 'gossip bytes', 'streams'],
       ...[
@@ -107,8 +107,8 @@ function tableOfRates(title: string, rates: readonly Rates[]): ReportTable {
     }),
     notes: [
       `Payload of UDP and TCP; not encrypted. An entry takes ${entryBytes('node0')} bytes in a bulk sync.`,
-      'The sums by which members compare their tables are among the probe bytes.',
-      "Go's rule: entries x bytes x 2 / 30 s, each node sending the table in one exchange of its own and in one of",
+      'Probe bytes include the checksums that members use to compare tables.',
+      "Go's rule: entries x bytes x 2 / 30 s. Each node sends the table in one sync that it starts and in one started by",
       'another node.',
     ],
   };

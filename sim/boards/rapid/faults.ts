@@ -8,16 +8,16 @@ import { configurationOf } from '../lifeguard/configurations.ts';
 import type { TrafficSummary } from './traffic.ts';
 import { Traffic } from './traffic.ts';
 
-/*
- * Some members fail in one of the ways of the Rapid paper: they die, they hear nothing every other twenty seconds, or
- * they lose four packets of five on the way out or in.
+/**
+ * The faults of the Rapid paper: members crash, receive nothing for 20 s out of every 40, or lose 80 % of their
+ * outbound or inbound packets.
  *
- * Streams of the simulator lose nothing, as TCP does that has the time. A stream through such a host has not: its
- * first packets are sent again after one second, three and seven. So of the dials to and from a lossy host only
- * those succeed that get two packets in a row through.
+ * Simulated streams are lossless, like TCP given enough time. On such a host TCP would time out, because it resends its
+ * first packets only after 1, 3 and 7 s. So a dial to or from a lossy host succeeds only if two packets in a row get
+ * through.
  */
 
-/** What is wrong with the faulty ones. */
+/** The kind of fault. */
 export type FaultKind = 'crash' | 'deaf' | 'lossyOut' | 'lossyIn';
 
 /** One run. */
@@ -27,20 +27,20 @@ export type FaultInput = {
   readonly nodes: number;
   readonly faulty: number;
   readonly forMs: number;
-  /** Whether all of ours is on, or Go's rules alone. */
+  /** Whether our improvements are on, or only Go's rules apply. */
   readonly rules: 'ours' | 'go';
   readonly seed: number;
 };
 
 /** What the healthy members saw. */
 export type FaultOutcome = {
-  /** Reports of deaths of healthy members, by healthy ones; and by the faulty ones, who are not asked. */
+  /** Failure reports about healthy members: by healthy members, and by faulty ones (which the aims ignore). */
   readonly healthyRemoved: number;
   readonly healthyRemovedByFaulty: number;
-  /** Most reports of the death of one faulty member that one healthy member had; and their mean. */
+  /** How often one healthy member declared one faulty member dead: maximum and mean. */
   readonly flapsMost: number;
   readonly flapsMean: number;
-  /** Milliseconds until no healthy member held a crashed one; null where some did to the end. */
+  /** Milliseconds until all healthy members had removed the crashed ones, or null if they never did. */
   readonly goneMs: number | null;
   /** Smallest ring that a healthy member saw. */
   readonly leastSize: number;
@@ -49,7 +49,7 @@ export type FaultOutcome = {
   readonly traffic: TrafficSummary;
 };
 
-/** Plays one run. */
+/** Simulates one run. */
 export async function playFault(input: FaultInput, tell: Tell = untold): Promise<FaultOutcome> {
   const { nodes, forMs, seed, fault } = input;
   const go = { config: configurationOf('Lifeguard-4').options };
@@ -86,7 +86,7 @@ export async function playFault(input: FaultInput, tell: Tell = untold): Promise
     const isGone = fault === 'crash' && seen.every((size) => size === nodes - faulty.size);
     if (isGone) goneMs ??= passedMs;
   }
-  telling(1, 'all seconds');
+  telling(1, 'done');
   return {
     ...countRemovals(ring.events, faulty, nodes),
     goneMs,
@@ -96,7 +96,7 @@ export async function playFault(input: FaultInput, tell: Tell = untold): Promise
   };
 }
 
-/** Counts reports of deaths by whom they are about. */
+/** Counts failure reports about healthy and faulty members. */
 export function countRemovals(
   events: readonly RingEvent[],
   faulty: ReadonlySet<number>,
@@ -153,7 +153,7 @@ function makeLossy(
 
 const REST_MS = 3_000;
 const DEAF_S = 20;
-/** Share of the work of a run until its ring is whole. */
+/** The fraction of a run's work spent forming the ring. */
 const FORMED_SHARE = 0.1;
 const LOSS = 0.8;
 const PACKETS_OF_A_DIAL = 2;

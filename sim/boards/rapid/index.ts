@@ -8,18 +8,18 @@ import { reportRapid } from './report.ts';
 import type { StartupInput } from './startup.ts';
 import { playStartup } from './startup.ts';
 
-/** Start-up of many at once, and the three faults: the figures of the Rapid paper. */
+/** The Rapid paper's experiments: mass startup and three faults. */
 export const rapid: Board = {
   name: 'rapid',
-  summary: 'start-up of many at once, and members that crash, are deaf or lose most packets',
-  help: `  --nodes A,B     sizes of the rings that start (default 200)
-  --fault-nodes N  size of the ring with faults (default: the first of --nodes)
-  --faulty N      members that are deaf or lossy (default: one of a hundred); ten crash, or as many as fit
-  --faults A,B    of crash, deaf, lossyOut, lossyIn (default all; none for none)
+  summary: 'mass startup, and members that crash, stop receiving or lose most packets',
+  help: `  --nodes A,B     ring sizes for the startup runs (default 200)
+  --fault-nodes N  ring size for the fault runs (default: the first of --nodes)
+  --faulty N      members that are deaf or lossy (default: 1 %); crash runs kill ten, or at most a quarter
+  --faults A,B    any of crash, deaf, lossyOut, lossyIn (default all; none skips them)
   --rules A,B     ours, go (our improvements off), or ours,go (default)
-  --seconds S     how long the deaf and lossy ones are so (default 900)
+  --seconds S     duration of the deaf and lossy faults (default 900)
   --join-seeds N  members that the others join through (default 3)
-  --seeds N       seeds of the start-ups and the faults, by Go's rules the first alone (default 3)
+  --seeds N       random seeds per scenario; Go's rules use only the first (default 3)
 `,
   options: {
     nodes: { type: 'string' },
@@ -65,7 +65,7 @@ function planRapid(values: CommandValues, seed: number): Task[] {
     (name) => values[name] !== undefined,
   );
   if (faults.length === 0 && idle !== undefined) {
-    throw new UsageError(`--${idle} says nothing with --faults none`);
+    throw new UsageError(`--${idle} has no effect with --faults none`);
   }
   for (const fault of faults) {
     const isCrash = fault === 'crash';
@@ -104,7 +104,7 @@ function faultsOf(values: CommandValues): readonly FaultKind[] {
     const found = FAULTS.find((each) => each === word.trim());
     if (found === undefined) {
       throw new UsageError(
-        `--faults takes some of ${FAULTS.join(', ')}, or none, not '${word.trim()}'`,
+        `--faults takes one or more of ${FAULTS.join(', ')}, or none, not '${word.trim()}'`,
       );
     }
     return found;

@@ -15,7 +15,7 @@ interface Fault {
   readonly outcome: FaultOutcome;
 }
 
-/** What all runs say. */
+/** Builds the report. */
 export function reportRapid(tasks: readonly Task[], outcomes: readonly Plain[]): Report {
   const startups: Startup[] = [];
   const faults: Fault[] = [];
@@ -37,7 +37,7 @@ export function reportRapid(tasks: readonly Task[], outcomes: readonly Plain[]):
 
 function startupTable(runs: readonly Startup[]): ReportTable {
   return {
-    title: 'All start within a second: time until all report all',
+    title: 'Mass startup within one second: time until every member sees all',
     columns: ['N', 'seed', 's', 'memberlist', 'Rapid', 'sizes', 'memberlist ', 'Rapid '],
     rows: runs.map(({ input, outcome }): Cell[] => {
       const paper = STARTUP_PAPER[input.nodes];
@@ -51,8 +51,8 @@ function startupTable(runs: readonly Startup[]): ReportTable {
       ];
     }),
     notes: [
-      'Sizes: how many different ones were reported by any process, each asked once a second.',
-      'The papers ran on machines with a processor each to share; here work takes no time and links 1 ms.',
+      'Sizes: the number of distinct cluster sizes reported, sampling each process once a second.',
+      "The paper's processes shared real CPUs. Here computation takes no time and links take 1 ms.",
     ],
   };
 }
@@ -100,8 +100,8 @@ function faultTable(runs: readonly Fault[]): ReportTable {
       FAULT_PAPER[input.fault],
     ]),
     notes: [
-      'Healthy removed: reports of deaths of healthy members by healthy ones. Flaps: how often one healthy member removed one faulty one.',
-      "Go's rules: Lifeguard alone, alpha 4, news with the tick; what is ours beyond it is off, as in the model.",
+      'Healthy removed: failure reports about healthy members by healthy ones. Flaps: how often one healthy member removed one faulty one.',
+      "Go's rules: plain Lifeguard, alpha 4, gossip only on the tick. Our additions are off, as in the model.",
     ],
   };
 }
@@ -140,7 +140,7 @@ function trafficTable(startups: readonly Startup[], faults: readonly Fault[]): R
     }),
   ];
   return {
-    title: 'KB/s of each process, second by second',
+    title: 'KB/s per process, sampled every second',
     columns: ['run', 'N', 'received', 'p99', 'max', 'sent', 'p99 ', 'max '],
     rows: rows.length > 0 ? [...rows, ...peers] : [],
   };
@@ -162,7 +162,7 @@ function startupAims(runs: readonly Startup[]): Aim[] {
   ];
 }
 
-/** Of several seeds the worst counts. */
+/** Uses the worst result over all seeds. */
 function faultAims(runs: readonly Fault[]): Aim[] {
   const groups = new Map<string, Fault[]>();
   for (const run of runs) {
@@ -206,7 +206,7 @@ function aimsOfFault(name: string, runs: readonly Fault[]): Aim[] {
 function startupPlot(runs: readonly Startup[]): Plot {
   return {
     name: 'startup',
-    title: 'Start within a second: what is known of the ring',
+    title: 'Membership during a mass startup',
     x: { label: 'seconds since the first start' },
     y: { label: '% of the ring that a process knows, mean' },
     curves: runs.map(({ input, outcome }) => ({

@@ -9,8 +9,8 @@ import type { TrafficSummary } from './traffic.ts';
 import { Traffic } from './traffic.ts';
 
 /*
- * All processes of a ring start within a second and join through the same few of them, as after a power cut. A
- * process whose seeds are not there yet asks again, as a service does.
+ * All processes of a ring start within a second and join through the same few seeds, as after a power cut. A
+ * process whose seeds are not up yet retries, as a service would.
  */
 
 /** One run. */
@@ -22,18 +22,18 @@ export type StartupInput = {
   readonly seed: number;
 };
 
-/** What came of it. */
+/** The outcome of a run. */
 export type StartupOutcome = {
-  /** Milliseconds from the first start until all report all; null where they did not within the limit. */
+  /** Milliseconds from the first start until every member sees all, or null on timeout. */
   readonly wholeMs: number | null;
-  /** Different sizes that any process reported, asked once a second. */
+  /** The number of distinct cluster sizes reported, sampled once a second. */
   readonly distinctSizes: number;
   /** Mean share of the ring that is known, second by second. */
   readonly curve: [number, number][];
   readonly traffic: TrafficSummary;
 };
 
-/** Plays one run. */
+/** Simulates one run. */
 export async function playStartup(
   { nodes, seeds, seed }: StartupInput,
   tell: Tell = untold,
@@ -76,12 +76,12 @@ export async function playStartup(
   let wholeMs: number | null = null;
   let nextSampleAt = 1_000;
   while (wholeMs === null && clock.now() < LIMIT_MS) {
-    // Promises of the processes go on between any two steps of time.
+    // Run pending promise callbacks after each clock step.
     for (const end = clock.now() + LOOK_MS; clock.now() < end;) {
       if ((clock.nextTime() ?? Infinity) > end) clock.runFor(end - clock.now());
       else clock.runNext();
       await turn();
-      tell(knownShare, 'members meet');
+      tell(knownShare, 'discovering members');
     }
     if (isWhole()) wholeMs = clock.now();
     if (clock.now() < nextSampleAt && wholeMs === null) continue;
@@ -91,7 +91,7 @@ export async function playStartup(
     curve.push([clock.now(), known.reduce((sum, each) => sum + each, 0) / nodes ** 2]);
     traffic.sample();
   }
-  tell(1, 'members have met');
+  tell(1, 'ring formed');
   return { wholeMs, distinctSizes: sizes.size, curve, traffic: traffic.summary() };
 }
 

@@ -1,7 +1,7 @@
 import type { Memberlist } from '../../../src/memberlist/index.ts';
 import { mean, quantile } from '../../framework/statistics.ts';
 
-/** Kilobytes a second and process, packets and streams together. */
+/** Kilobytes per second and process, packets and streams together. */
 export type Rates = { readonly mean: number; readonly p99: number; readonly max: number };
 
 /** Both directions. */
@@ -14,13 +14,13 @@ export class Traffic {
   readonly #received: number[] = [];
   readonly #sent: number[] = [];
 
-  /** What those that are there have sent and received so far does not count. */
+  /** Ignores the members' earlier traffic. */
   constructor(members: readonly Memberlist[]) {
     this.#members = members;
     for (const member of members) this.#last.set(member, totalsOf(member));
   }
 
-  /** A second has passed. */
+  /** Takes a sample. Call it once a second. */
   sample(): void {
     for (const member of this.#members) {
       const now = totalsOf(member);
@@ -31,7 +31,7 @@ export class Traffic {
     }
   }
 
-  /** Of all seconds of all processes. */
+  /** Summarizes all samples of all processes. */
   summary(): TrafficSummary {
     return { received: ratesOf(this.#received), sent: ratesOf(this.#sent) };
   }

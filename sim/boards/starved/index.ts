@@ -7,15 +7,15 @@ import { entryBytes } from '../../tables/entries.ts';
 import type { StarvedInput, StarvedOutcome } from './play.ts';
 import { playStarved } from './play.ts';
 
-/* Restarts on a machine that has too little time for its members. */
+/** Restarts on a machine that is short of CPU. */
 
-/** Restarts from which on a median says something. */
+/** The fewest restarts that give a meaningful median. */
 const ENOUGH = 10;
 
-/** Members that wait for a processor, beside members that do not. */
+/** Compares CPU-starved members with idle ones. */
 export const starved: Board = {
   name: 'starved',
-  summary: 'restarts of members that share a small part of a processor: waits, and tables sent',
+  summary: 'restarts of CPU-starved members: sync time and table traffic',
   help: `  --nodes N       members (default 12)
   --entries N     entries in the table (default 4400, 1 MB)
   --restarts N    restarts in a cluster, one every 20 s (default 10)
@@ -48,7 +48,7 @@ export const starved: Board = {
   },
 };
 
-/** What the clusters say. */
+/** Builds the report. */
 export function starvedReport(
   inputs: readonly StarvedInput[],
   outcomes: readonly StarvedOutcome[],

@@ -5,12 +5,11 @@ import { entryBytes, fill } from '../../tables/entries.ts';
 import type { Tell } from '../../framework/telling.ts';
 import { stage, untold } from '../../framework/telling.ts';
 
-/*
- * Members that share a small part of a processor, one of which is killed every 20 s and starts again at another
- * address. How long does each wait for its tables, and what is sent for that?
+/**
+ * Members share a fraction of a CPU. Every 20 s one is killed and restarts at a new address. Measures how long it waits
+ * for its tables, and the traffic that this causes.
  *
- * A starved member stands still for most of each tenth of a second, and sends no more bytes than it has time to
- * handle.
+ * A starved member is paused for most of every 100 ms, and its bandwidth is limited to what it could process.
  */
 
 /** One cluster. */
@@ -22,7 +21,7 @@ export interface StarvedInput {
   readonly seed: number;
 }
 
-/** What its restarted members met. */
+/** Measurements of the restarts. */
 export interface StarvedOutcome {
   /** Milliseconds from the start of each process until it had its tables. */
   readonly joinMs: readonly number[];
@@ -32,7 +31,7 @@ export interface StarvedOutcome {
   readonly tablesPerRestart: number;
 }
 
-/** Plays one cluster. */
+/** Simulates one cluster. */
 export async function playStarved(
   input: StarvedInput,
   tell: Tell = untold,
@@ -107,5 +106,5 @@ const RESTART_MS = 20_000;
 const PERIOD_MS = 100;
 /** 12 members on 0.4 of a core. */
 const SHARE = 1 / 30;
-/** What a member handles in such a share: 3 MB a second on a whole core. */
+/** Throughput at that CPU share, given 3 MB/s on a whole core. */
 const BYTES_PER_SECOND = 100_000;

@@ -11,15 +11,15 @@ import { judgeDelete } from './prompt.ts';
 
 /** A network that a node is on, or about to be. */
 interface Joined {
-  /** When it was asked for, in virtual milliseconds. */
+  /** When the join was requested, in virtual milliseconds. */
   readonly sinceMs: number;
   /** Whether the node knew no other member of the network at that time. */
   readonly wasAlone: boolean;
-  /** Null until the handle is there. */
+  /** Null until the join resolves. */
   handle: Network | null;
 }
 
-/** A node of the run, with what its user does with it. */
+/** A node and the state of its simulated application. */
 export interface Vessel {
   readonly node: SimNode;
   /** Whether it runs the first release. */
@@ -37,14 +37,14 @@ export interface Vessel {
   writes: number;
 }
 
-/** Who ran and runs no more. */
+/** A node that has stopped. */
 export interface Former {
   readonly name: string;
   readonly host: string;
   readonly files: MemoryFiles;
 }
 
-/** One name begins another. */
+/** Some names are prefixes of others, on purpose. */
 const NETWORKS = ['prod', 'pro', 'prod2', 'p', 'x'];
 /** The name under which nodes look each other up. */
 const SEED_NAME = 'ring.sim';
@@ -58,7 +58,7 @@ export class Fleet {
   readonly former: Former[] = [];
   /** Names that a later process has taken over. */
   readonly returned = new Set<string>();
-  /** What was really exercised, by name. */
+  /** Coverage counts, by name. */
   readonly counts: Record<string, number> = {};
   /** All writes of users. */
   readonly model = new Model();
@@ -89,12 +89,12 @@ export class Fleet {
     return ['t0', 't1'].slice(0, this.settings.tables);
   }
 
-  /** Those whose code can run: a user can call them. */
+  /** Nodes that are not paused, and so can be called. */
   get awake(): readonly Vessel[] {
     return this.vessels.filter(({ pausedUntilMs }) => pausedUntilMs <= this.world.now);
   }
 
-  /** Good-byes that are not over. */
+  /** The number of leaves in progress. */
   get ending(): number {
     return this.#ending;
   }
@@ -166,7 +166,7 @@ export class Fleet {
     return vessel;
   }
 
-  /** Joins the cluster, again and again until it works or the process ends. */
+  /** Joins the cluster, retrying until it succeeds or the process ends. */
   join(vessel: Vessel): void {
     const { world, settings } = this;
     const attempt = (): void => {
@@ -179,7 +179,7 @@ export class Fleet {
         },
         () => {
           this.count('joins that failed');
-          // Whoever looks seeds up finds those that run now.
+          // A fresh seed lookup would return the nodes that are running now.
           vessel.seeds = this.someHosts(vessel, 0);
           void world.sleep(JOIN_AGAIN_MS).then(attempt);
         },
@@ -199,7 +199,7 @@ export class Fleet {
     return this.vessels.includes(vessel);
   }
 
-  /** Joins a network; then runs with the handle, at once or after the first exchange. */
+  /** Joins a network and calls `then`, either immediately or after the first sync. */
   enter(vessel: Vessel, network: string, waitForSync: boolean, then: () => void): void {
     if (vessel.networks.has(network)) return;
     const wasAlone = vessel.node.db.peers(network).length === 0;
@@ -207,7 +207,7 @@ export class Fleet {
     vessel.networks.set(network, joined);
     this.world.note(`${vessel.node.name} enters ${network}${waitForSync ? '' : ' at once'}`);
     void vessel.node.db.joinNetwork(network, { waitForSync }).then((handle) => {
-      // It may have ended meanwhile; a promise that fails then is nobody's business.
+      // The node may have stopped meanwhile. The resulting rejection is ignored too.
       if (!this.isUp(vessel)) return;
       joined.handle = handle;
       then();
@@ -229,7 +229,7 @@ export class Fleet {
     return vessel.networks.get(network)?.handle?.table(name, utf8()) ?? null;
   }
 
-  /** Keeps what a watch tells, beside the table itself. */
+  /** Opens a watch and rebuilds the table from its events. */
   watch(vessel: Vessel, network: string, name: string): void {
     const id = JSON.stringify([network, name]);
     const table = this.table(vessel, network, name);
@@ -250,7 +250,7 @@ export class Fleet {
     this.former.push(vessel.node);
   }
 
-  /** Says good-bye and ends; the name and address are free when that is done. */
+  /** Leaves and stops. The name and address can be reused afterwards. */
   leave(vessel: Vessel): void {
     this.#end(vessel);
     this.#ending += 1;
@@ -279,7 +279,7 @@ export class Fleet {
     };
   }
 
-  /** Adds up what a node counted itself. */
+  /** Adds a node's own counters to the coverage counts. */
   countNode({ node }: Vessel): void {
     const { membership, tables } = node.db.stats();
     for (const [what, names] of Object.entries(NODE_COUNTERS)) {
@@ -295,13 +295,13 @@ export class Fleet {
     this.model.ended(vessel.node);
   }
 
-  /** A process that is no more must hear nothing more. */
+  /** Fails the run if a stopped node emits an event. */
   #hearTheDead(node: SimNode): void {
     for (const event of ['join', 'update', 'suspect', 'fail', 'leave'] as const) {
       node.db.on(event, (member) => {
         if (node.isRunning) return;
         this.world.fail(
-          new Error(`${node.name} has ended, and is told '${event}' of ${member.name}`),
+          new Error(`${node.name} emitted '${event}' for ${member.name} after it stopped`),
         );
       });
     }
@@ -324,7 +324,7 @@ export class Fleet {
   }
 }
 
-/** Caps so low that they are met. */
+/** Limits low enough for runs to reach them. */
 const TIGHT = {
   maxQueuedBroadcasts: 64,
   maxQueuedEvents: 1,
@@ -333,7 +333,7 @@ const TIGHT = {
   maxInboundStreams: 3,
 } as const;
 
-/** Counters of nodes, by what a report calls them. */
+/** Node counters, by their label in the report. */
 const NODE_COUNTERS: Readonly<Record<string, readonly string[]>> = {
   suspicions: ['claims.suspect'],
   'claims of death': ['claims.dead'],
@@ -354,5 +354,5 @@ const NODE_COUNTERS: Readonly<Record<string, readonly string[]>> = {
 };
 
 function noop(): void {
-  // Nothing hangs on it.
+  // The result is not needed.
 }

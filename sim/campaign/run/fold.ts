@@ -1,6 +1,6 @@
 import type { Change, Table, Watch } from '../../../src/networkdb/index.ts';
 
-/** A table put together from what its watch tells, with what was told wrongly. */
+/** Rebuilds a table from its watch events and records inconsistent events. */
 export class Fold {
   readonly entries = new Map<string, string>();
   readonly faults: string[] = [];
@@ -8,7 +8,7 @@ export class Fold {
   readonly #deleted: (key: string, previous: string) => void;
 
   /**
-   * @param deleted - hears of every entry that vanishes
+   * @param deleted - called for every deleted entry
    * @param ended - called once when the watch has ended
    */
   constructor(
@@ -38,7 +38,8 @@ export class Fold {
     const { kind, key } = change;
     const held = this.entries.get(key);
     const isRight = kind === 'create' ? held === undefined : held === change.previous;
-    if (!isRight) this.faults.push(`${kind} of ${key} where ${held ?? 'nothing'} was`);
+    if (!isRight)
+      this.faults.push(`${kind} of ${key}, but the previous value was ${held ?? 'nothing'}`);
     if (kind !== 'delete') this.entries.set(key, change.value);
     else {
       this.entries.delete(key);

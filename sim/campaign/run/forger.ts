@@ -4,14 +4,14 @@ import type { EntryAddress } from '../../../src/networkdb/index.ts';
 import type { SimProcess } from '../../../src/simulator/index.ts';
 import type { Fleet } from './fleet.ts';
 
-/*
- * A member without tables that sends what Docker's engines up to 23 made when a node left a network: tombstones that
- * carry the true owner and the time of the live entry. They must never beat it.
+/**
+ * A member without tables that imitates Docker 23 and older. When a node left a network, those versions sent tombstones
+ * with the live entry's owner and time. Such a tombstone must never win over the live entry.
  */
 
 const NAME = 'old-peer';
 
-/** Starts the old peer; the fleet has it once it has joined. */
+/** Starts the old peer and sets `fleet.forger` once it has joined. */
 export function startForger(fleet: Fleet): void {
   const { world, vessels, keys } = fleet;
   const { wire, profile, label } = fleet.settings;

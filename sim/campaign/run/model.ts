@@ -1,8 +1,8 @@
 import type { EntryAddress } from '../../../src/networkdb/index.ts';
 
 /*
- * Which entries there must be, from the writes alone. The model hears of every write with its Lamport
- * time, of who leaves a network, and of who ends. It knows nothing of messages.
+ * Predicts table contents from the writes alone. The model records every write with its Lamport time, every
+ * network leave and every process exit. It knows nothing about messages.
  *
  * A write stands while its writer runs, has not left the network since and has not written the key again.
  *
@@ -10,8 +10,8 @@ import type { EntryAddress } from '../../../src/networkdb/index.ts';
  *   several names, nobody gone      exactly the greatest of all writes in the total order
  *   several names, somebody gone    nothing, or one of the standing writes, the same everywhere
  *
- * The last is looser for a reason: what a writer covered before it went is lost, and whoever leaves a
- * network deletes its entries at times that only it knows.
+ * The last case is looser because values overwritten by a departed writer are lost, and a node that leaves a
+ * network deletes its entries at Lamport times that the model does not see.
  */
 
 /** One process from its start to its end; a name may have several after one another. */
@@ -33,13 +33,13 @@ export interface Seen {
   readonly value: string;
 }
 
-/** What may be read: one of these, where null is nothing. */
+/** The values that a read may return. Null means no entry. */
 export type Allowed = readonly (Seen | null)[];
 
 interface Place {
   readonly address: EntryAddress;
   readonly writes: Write[];
-  /** The last write of each process that stands. */
+  /** Each process's standing write. */
   readonly standing: Map<Life, Write>;
   /** A process that wrote here has ended or left the network. */
   isTorn: boolean;
@@ -68,7 +68,7 @@ export class Model {
     }
   }
 
-  /** A process is no more. */
+  /** A process has stopped. */
   ended(life: Life): void {
     for (const place of this.#places.values()) {
       if (!hasWriter(place, life)) continue;
@@ -77,7 +77,7 @@ export class Model {
     }
   }
 
-  /** Every key of a table that was ever written, with what may stand there. */
+  /** Every key of a table that was ever written, with its allowed values. */
   *allowed(network: string, table: string): Generator<readonly [key: string, Allowed]> {
     for (const { address, ...place } of this.#places.values()) {
       if (address.network !== network || address.table !== table) continue;
@@ -85,7 +85,7 @@ export class Model {
     }
   }
 
-  /** The process whose value, written once only, stands in a key that one name writes; null where there is none. */
+  /** The process whose standing write is `value`. Null unless the key has one writer and the value was written once. */
   ownerOf(address: EntryAddress, value: string): Life | null {
     const place = this.#places.get(placeId(address));
     if (place === undefined || !isOneName(place.writes)) return null;
@@ -94,7 +94,7 @@ export class Model {
     return [...place.standing.values()].find(isIt)?.life ?? null;
   }
 
-  /** What a process wrote that stands: its own view of keys that only it writes. */
+  /** A process's standing writes to keys that no other name writes. */
   *standingOf(life: Life): Generator<readonly [EntryAddress, Write]> {
     for (const { address, standing, writes } of this.#places.values()) {
       const write = standing.get(life);
@@ -124,7 +124,7 @@ function allowedAt({ writes, standing, isTorn }: Omit<Place, 'address'>): Allowe
   return [greatest.isDeleted ? null : seenOf(greatest)];
 }
 
-/** The order of writes, told anew: time, owner's bytes, live over deleted, value's bytes. */
+/** Reimplements the order of writes: time, owner's bytes, live over deleted, value's bytes. */
 function compare(a: Write, b: Write): number {
   return (
     a.time - b.time ||

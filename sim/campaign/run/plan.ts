@@ -2,18 +2,18 @@ import type { Profile, WireName } from '../../../src/memberlist/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 
 /*
- * What a run does, as data: drawn from the seed before anything runs, so that parts of it can be left out and the
- * rest means the same. A step names nodes, networks and keys by number; whoever takes it takes the number
- * modulo what there is, and passes over a step that makes no sense by then.
+ * A run as data. The plan is generated from the seed in advance, so removing steps does not change the others.
+ * A step refers to nodes, networks and keys by number, modulo the number that exist when it runs. Steps that
+ * no longer apply are skipped.
  *
- * Each kind of fault is on in half of the runs: a run with every fault at once hides what a run with a single
- * one shows. In a prompt run nothing is lost, nobody fails, and no exchange of whole tables is due, so that gossip and
- * first exchanges alone must bring everything, within seconds.
+ * Most kinds of fault are on in half of the runs, because all faults at once can hide a bug that one would show.
+ * A "prompt" run has no loss, no failures and no periodic bulk sync, so gossip and first syncs must deliver
+ * everything within seconds.
  *
  * Source: TigerBeetle's simulator draws its faults like this; "swarm testing" (Groce and others, ISSTA 2012).
  */
 
-/** What can go wrong; each is on in half of the runs. */
+/** The kinds of fault. Each is drawn in half of the runs, unless `SELDOM` lists it. */
 export const FAULTS = [
   'loss',
   'jitter',
@@ -40,7 +40,7 @@ export const FAULTS = [
 /** One kind of fault. */
 export type Fault = (typeof FAULTS)[number];
 
-/** The fault that a kind of step is; the others are none. */
+/** The fault that each kind of step injects, if any. */
 const FAULT_OF: Partial<Record<StepKind, Fault>> = {
   cut: 'oneWay',
   split: 'split',
@@ -56,7 +56,7 @@ const FAULT_OF: Partial<Record<StepKind, Fault>> = {
   forge: 'forge',
 };
 
-/** Faults that lose nothing and let nobody seem dead: those of a prompt run. */
+/** Faults allowed in a prompt run: they lose nothing and make no node look dead. */
 const HARMLESS: readonly Fault[] = [
   ...['jitter', 'duplicates', 'reorder', 'leave', 'return', 'exit', 'large', 'rotate', 'forge'],
 ] as Fault[];
@@ -85,7 +85,7 @@ export type StepKind =
 
 /** One step; what a number means depends on the kind. */
 export interface Step {
-  /** Place in the whole plan, by which it is kept when others are left out. */
+  /** Index in the full plan. It stays the same when other steps are removed. */
   readonly id: number;
   readonly kind: StepKind;
   readonly node: number;
@@ -94,7 +94,7 @@ export interface Step {
   readonly ms: number;
 }
 
-/** What holds for a whole run. */
+/** Settings for a whole run. */
 export interface Settings {
   readonly seed: number;
   /** Whether every second process runs the first release. */
@@ -128,7 +128,7 @@ export interface Settings {
   readonly hasDisk: boolean;
   /** Whether all nodes are on all networks before the steps begin. */
   readonly isJoinedAtStart: boolean;
-  /** Whether what was deleted must be forgotten in the end. */
+  /** Whether the run checks that all tombstones are eventually reaped. */
   readonly isForgetting: boolean;
 }
 
@@ -147,7 +147,7 @@ const SIZES: readonly (readonly [percent: number, least: number, most: number])[
   [100, 10, 16],
 ];
 
-/** The same of prompt runs, which are short. */
+/** Sizes for prompt runs, which are short. */
 const PROMPT_SIZES: typeof SIZES = [
   [35, 2, 3],
   [75, 3, 5],
@@ -155,15 +155,15 @@ const PROMPT_SIZES: typeof SIZES = [
   [100, 8, 16],
 ];
 
-/** Faults that are on in fewer runs: one of so many. */
+/** Rarer faults, each drawn in one of N runs. */
 const SELDOM: Partial<Record<Fault, number>> = { tight: 8, rotate: 4, forge: 4 };
 
-/** What the low bits of `other` say in a write that is to delete. */
+/** These low bits of `other` turn a write into a delete. */
 const DELETE = 15;
 
 type Below = (n: number) => number;
 
-/** The run of a seed. */
+/** Generates the plan for a seed. */
 export function planOf(seed: number, isMixed = false): Plan {
   const random = new SeededRandom(seed);
   for (let i = 0; i < 4; i += 1) random.uint32();
@@ -186,7 +186,7 @@ export function planOf(seed: number, isMixed = false): Plan {
   while (steps.length < count) {
     const kind = pick(weights, below);
     if (kind === 'pause' && faults.includes('crash') && below(3) !== 0) {
-      // Killed while it stands still, and while a newcomer waits for it.
+      // Crash a paused node while a new node is waiting for it.
       add('pause', 4_000 + below(5_000));
       if (below(4) !== 0) add('start');
       add('sleep', 300 + below(1_700));
@@ -195,7 +195,7 @@ export function planOf(seed: number, isMixed = false): Plan {
       continue;
     }
     if (kind === 'dns') {
-      // Whoever comes while names fail has to ask for them.
+      // Start a node during the DNS fault, so that there is a lookup to fail.
       add('dns', 3_000 + below(9_000));
       if (below(4) !== 0) add('start');
       add('sleep', 500 + below(3_000));
@@ -204,11 +204,11 @@ export function planOf(seed: number, isMixed = false): Plan {
     const step = add(kind);
     if (kind === 'write' && faults.includes('forge') && below(2) === 0) add('forge');
     if (kind === 'write' && below(3) === 0) {
-      // Deleted so soon that write and delete may arrive the other way round.
+      // Delete so soon that the delete may overtake the write.
       add('sleep', 4 + below(20));
       steps.push({ ...step, id: steps.length, other: step.other | DELETE });
     }
-    // What a fault does shows only when there is time to notice it.
+    // Give the cluster time to notice the fault.
     const isFault = kind === 'crash' || kind === 'split' || kind === 'cut' || kind === 'pause';
     if (isFault && below(2) === 0) {
       add('write');
@@ -221,15 +221,15 @@ export function planOf(seed: number, isMixed = false): Plan {
   return { settings, steps };
 }
 
-/** The fault that a step is, null for what is none. */
+/** The fault that a step injects, or null. */
 export function faultOf({ kind }: Step): Fault | null {
   return FAULT_OF[kind] ?? null;
 }
 
 /**
- * The same plan with less in it.
+ * Returns a reduced copy of a plan.
  *
- * @param o - `keep`: the steps that stay; `nodes`: how many; `off`: faults that are not there, as settings or as steps
+ * @param o - `keep`: steps to keep; `nodes`: node count; `off`: faults to remove from the settings and the steps
  */
 export function reduced(
   { settings, steps }: Plan,
@@ -251,7 +251,7 @@ export function reduced(
   };
 }
 
-/** What the settings are when faults of the links are taken out. */
+/** The link settings with the given faults turned off. */
 function quietened(settings: Settings, off: readonly Fault[]): Partial<Settings> {
   return {
     lossRate: off.includes('loss') ? 0 : settings.lossRate,
@@ -303,7 +303,7 @@ function settingsOf(seed: number, below: Below): Omit<Settings, 'isMixed'> {
     bootstrapMs: isFast ? 4_000 + below(6_000) : 20_000,
     retransmitMult: [1, isPrompt ? 1 : 4, 2, 4][below(4)] as number,
     reapEntryMs: isForgetting ? 90_000 : 1_800_000,
-    // Where nobody asks for names their failures are none.
+    // DNS faults matter only if nodes use names.
     usesNames: below(has('dns') ? 8 : 2) !== 0,
     hasDisk: below(2) === 0,
     isJoinedAtStart: below(3) !== 0,
@@ -311,7 +311,7 @@ function settingsOf(seed: number, below: Below): Omit<Settings, 'isMixed'> {
   };
 }
 
-/** How often each kind of step comes; what a run does without has no weight. */
+/** The weight of each kind of step. Disabled faults have weight 0. */
 function weightsOf({ faults }: Settings, below: Below): readonly (readonly [StepKind, number])[] {
   const of = (fault: Fault, weight: number): number =>
     faults.includes(fault) ? 1 + below(weight) : 0;

@@ -1,18 +1,18 @@
 import type { EntryAddress } from '../../../src/networkdb/index.ts';
 import type { Fleet, Vessel } from './fleet.ts';
 
-/*
- * What holds in a prompt run alone, where nothing is lost and nobody fails: a first exchange brings all that members of
- * long standing publish, and what stands vanishes for nobody.
+/**
+ * Extra checks for prompt runs, which have no loss and no failures. A first sync must deliver all entries of
+ * established members, and no node may see a live entry disappear.
  */
 
 /** Milliseconds after which everybody knows of a join, in a run that loses nothing. */
 const KNOWN_MS = 1_000;
 
 /**
- * Notes what a member must have when its first exchange of a network is over.
+ * Records the entries that a member must have after its first sync of a network.
  *
- * @returns to be called then: it fails the run when something is missing
+ * @returns a function to call after the sync, which fails the run if an entry is missing
  */
 export function firstExchange(fleet: Fleet, vessel: Vessel, network: string): () => void {
   const { world, model, settings, vessels } = fleet;
@@ -36,15 +36,15 @@ export function firstExchange(fleet: Fleet, vessel: Vessel, network: string): ()
       );
       const held = fleet.table(vessel, network, address.table)?.get(address.key, { detail: true });
       if (!stands || held?.owner === owner.node.name) continue;
-      const text = `${network} and misses ${address.key} of ${owner.node.name}`;
+      const text = `${network} but lacks ${address.key} of ${owner.node.name}`;
       world.fail(new Error(`${vessel.node.name} has entered ${text}`));
     }
   };
 }
 
 /**
- * A watch has told that an entry is gone: it fails the run when it stands. Not where the owner's name had an earlier
- * process, whose good-bye may be heard late.
+ * Fails the run if a watch reports the deletion of a live entry. Skips owners that reuse a name, because the earlier
+ * process's leave may arrive late.
  */
 export function judgeDelete(
   fleet: Fleet,
@@ -56,5 +56,9 @@ export function judgeDelete(
   if (!settings.isPrompt || vessel.exited.has(address.network) || !fleet.isUp(vessel)) return;
   const owner = model.ownerOf(address, previous)?.name;
   if (owner === undefined || fleet.returned.has(owner)) return;
-  world.fail(new Error(`${address.key} vanished for ${vessel.node.name} though it stands`));
+  world.fail(
+    new Error(
+      `${address.key} vanished for ${vessel.node.name} although its owner still publishes it`,
+    ),
+  );
 }

@@ -2,14 +2,14 @@ import type { EntryAddress } from '../../../src/networkdb/index.ts';
 import type { Fleet, Vessel } from './fleet.ts';
 import type { Allowed, Seen } from './model.ts';
 
-/*
- * What users read, held against the model of their writes and against what the checkers saw go in: it must agree once the
- * cluster is calm. What a member wrote itself it must read at every moment, whatever is lost.
+/**
+ * Compares reads with the model and with the entries that the checkers saw stored. They must agree once the cluster has
+ * converged. A member must always read its own writes, regardless of faults.
  */
 
 type TableName = Pick<EntryAddress, 'network' | 'table'>;
 
-/** What is read wrongly, a line each; empty when all is well. */
+/** Returns one line for each incorrect read. */
 export function readProblems(fleet: Fleet): readonly string[] {
   const { vessels, networkNames, tableNames } = fleet;
   const problems = [...ownProblems(fleet)];
@@ -30,7 +30,7 @@ export function readProblems(fleet: Fleet): readonly string[] {
   return problems;
 }
 
-/** Members that do not read what they wrote themselves, a line each. */
+/** Returns one line for each write that its own writer cannot read. */
 export function ownProblems(fleet: Fleet): readonly string[] {
   return fleet.vessels.flatMap((vessel) =>
     [...fleet.model.standingOf(vessel.node)].flatMap(([{ network, table, key }, write]) => {
@@ -49,10 +49,11 @@ function tableProblems(
 ): readonly string[] {
   const { node, folds } = vessel;
   const entries = fleet.table(vessel, network, table)?.entries();
-  if (entries === undefined) return [`${node.name} waits for its first exchange of ${network}`];
+  if (entries === undefined)
+    return [`${node.name} is still waiting for its first sync of ${network}`];
   const read = new Map([...entries].map((entry) => [entry.key, entry]));
   const lines = [...read.values()].map(lineOf);
-  const where = `${node.name} reads of ${network}/${table}`;
+  const where = `${node.name} reads from ${network}/${table}`;
   fleet.count('tables read');
   const problems = [
     ...modelProblems(where, read, allowed),
@@ -63,7 +64,7 @@ function tableProblems(
   fleet.count('watches compared');
   const told = [...fold.entries].map(([key, value]) => `${key} ${value}`);
   const values = [...read.values()].map(({ key, value }) => `${key} ${value}`);
-  const watch = `a watch tells ${node.name} of ${network}/${table}`;
+  const watch = `the watch of ${node.name} on ${network}/${table} reports`;
   return [
     ...problems,
     ...fold.faults.map((fault) => `${watch} ${fault}`),
@@ -71,7 +72,7 @@ function tableProblems(
   ];
 }
 
-/** Where the model lets something else stand. */
+/** Reads that the model does not allow. */
 function modelProblems(
   where: string,
   read: ReadonlyMap<string, Seen>,
@@ -82,11 +83,11 @@ function modelProblems(
     const should = (allowed.get(key) ?? [null]).map(textOf);
     return should.includes(is)
       ? []
-      : [`${where} ${key} ${short(is)}, but by the writes it is ${should.map(short).join(' or ')}`];
+      : [`${where} ${key} ${short(is)}, but the model expects ${should.map(short).join(' or ')}`];
   });
 }
 
-/** What the checkers saw go in. */
+/** The entries that the checkers saw stored. */
 function storedLines(fleet: Fleet, { node }: Vessel, at: TableName): readonly string[] {
   const { checks } = fleet.world;
   const stored = checks?.tables.seenBy(checks.lifeOf(node.db), at.network).values() ?? [];
@@ -104,7 +105,7 @@ function differences(
   const [left, right] = [[...is].sort(), [...should].sort()];
   if (left.join('\n') === right.join('\n')) return [];
   const list = (lines: readonly string[]): string => lines.map(short).join(', ');
-  return [`${what} [${list(left)}], but there is [${list(right)}]`];
+  return [`${what} [${list(left)}], expected [${list(right)}]`];
 }
 
 function lineOf(entry: Seen & { readonly key: string }): string {

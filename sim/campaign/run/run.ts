@@ -9,18 +9,18 @@ import { ownProblems, readProblems } from './reads.ts';
 import { hasSkippedFirstSync, releasedFactory } from './released.ts';
 import { enter, take } from './steps.ts';
 
-/*
- * A run: a cluster forms, the steps are taken under the eyes of all checkers, then every fault ends and all must
- * agree within the bound that follows from the configuration, stay so, grow no more, and close without a trace.
+/**
+ * One run: forms a cluster, executes the steps with all checkers on, then ends every fault. The nodes must converge
+ * within the bound derived from the configuration, stay converged, stop growing, and close without leaks.
  */
 
-/** What became of a run. */
+/** The outcome of a run. */
 export interface Outcome {
-  /** What was wrong, in one text; null for a good run. */
+  /** A description of the failure, or null if the run passed. */
   readonly problem: string | null;
-  /** The first line of it, without what differs from run to run of one fault. */
+  /** Identifies the failure, without the details that vary between runs. */
   readonly signature: string;
-  /** The last lines of what happened. */
+  /** The last lines of the trace. */
   readonly trace: string;
   readonly hash: string;
   /** Virtual milliseconds of the whole run. */
@@ -65,7 +65,7 @@ export async function run(
       await form(fleet);
       for (const step of plan.steps) {
         await take(fleet, step);
-        requireNone('a member does not read what it wrote', ownProblems(fleet));
+        requireNone('a member cannot read its own write', ownProblems(fleet));
       }
       Object.assign(state, await calm(fleet));
       await quiet(fleet);
@@ -119,12 +119,12 @@ async function calm(fleet: Fleet): Promise<{ calmMs: number; calmShare: number }
     }
   }
   const pausedMs = Math.max(0, ...vessels.map(({ pausedUntilMs }) => pausedUntilMs - world.now));
-  // What a clog held back comes in its time, and is no calm.
+  // Start timing only after pauses end and clogged links deliver their backlog.
   await world.sleep(Math.max(pausedMs, world.network.heldMs));
   const start = world.now;
   const safeMs = world.checks?.boundMs ?? 0;
   const boundMs = settings.isPrompt ? promptMs(settings) : safeMs;
-  world.note(`calm; all must agree within ${boundMs.toFixed(0)} ms`);
+  world.note(`faults ended; nodes must converge within ${boundMs.toFixed(0)} ms`);
   while (world.now - start < boundMs) {
     introduce(fleet);
     const isOver = fleet.ending === 0 && vessels.every(isSettled);
@@ -136,20 +136,20 @@ async function calm(fleet: Fleet): Promise<{ calmMs: number; calmShare: number }
   const leftMs = (isExcused ? safeMs : boundMs) - (world.now - start);
   await world.converge({ withinMs: Math.max(0, leftMs) });
   const calmMs = world.now - start;
-  requireNone('all agree, but not with the writes', readProblems(fleet));
-  world.note(`all agree after ${calmMs.toFixed(0)} ms`);
+  requireNone('the nodes converged on a state that does not match the writes', readProblems(fleet));
+  world.note(`converged after ${calmMs.toFixed(0)} ms`);
   return { calmMs, calmShare: safeMs > 0 ? calmMs / safeMs : 0 };
 }
 
 /**
- * Virtual milliseconds in which all must agree where nothing is lost and nobody fails: some round trips and repeats, and
- * some exchanges of who is there, since news of that goes to random members and now and then misses one.
+ * The convergence bound for a prompt run, in virtual milliseconds. It allows a few round trips and retransmissions,
+ * plus a few push/pulls, because membership gossip goes to random members and sometimes misses one.
  */
 function promptMs({ pushPullMs }: Settings): number {
   return 6_000 + 4 * pushPullMs;
 }
 
-/** Whether nothing is open that its user waits for. */
+/** Whether all of the node's joins have finished. */
 function isSettled({ memberSinceMs, networks }: Vessel): boolean {
   return memberSinceMs !== null && [...networks.values()].every(({ handle }) => handle !== null);
 }
@@ -159,15 +159,15 @@ function requireNone(what: string, problems: readonly string[]): void {
   throw new Error(`${what}:\n  ${problems.slice(0, MAX_PROBLEMS).join('\n  ')}`);
 }
 
-/** Nothing happens any more: nothing grows, all stay as they are, and in the end tombstones are forgotten. */
+/** The idle phase: state must not grow or change, and tombstones must eventually be reaped. */
 async function quiet(fleet: Fleet): Promise<void> {
   const { world, settings } = fleet;
   world.checks?.calm(true);
   await world.sleep(settings.isForgetting ? settings.reapEntryMs + 20_000 : QUIET_MS);
-  requireNone('all agreed, and then not any more', world.checks?.disagreements() ?? []);
-  // An exchange may still have brought somebody a tombstone to pass on.
+  requireNone('the nodes diverged after converging', world.checks?.disagreements() ?? []);
+  // A sync may have delivered a tombstone that is still being relayed.
   await world.converge({ withinMs: SPREAD_MS });
-  requireNone('all agreed, and then read something else', readProblems(fleet));
+  requireNone('reads changed after convergence', readProblems(fleet));
   if (!settings.isForgetting) return;
   fleet.count('runs that forgot');
   for (const { node } of fleet.vessels) {
@@ -194,8 +194,8 @@ async function close(fleet: Fleet): Promise<void> {
 }
 
 /**
- * Brings together what cannot find together by itself: islands of which nobody knows anybody of the others, as
- * when a node has joined only members that crashed in the same moment.
+ * Joins groups of nodes that have no way to find each other. They arise, for example, when a node has joined only
+ * members that crashed at the same moment.
  */
 function introduce(fleet: Fleet): void {
   const left = new Set(fleet.vessels);
@@ -215,7 +215,7 @@ function introduce(fleet: Fleet): void {
   const [[to] = [], [from] = []] = islands;
   if (from === undefined || to === undefined) return;
   fleet.count('islands');
-  fleet.world.note(`${from.node.name} is told of ${to.node.name}`);
+  fleet.world.note(`${from.node.name} is introduced to ${to.node.name}`);
   void from.node.db.join([to.node.host]).catch(() => undefined);
 }
 

@@ -5,18 +5,18 @@ import { sendForged } from './forger.ts';
 import type { Step } from './plan.ts';
 import { firstExchange } from './prompt.ts';
 
-/*
- * What each step does. The numbers of a step choose among what there is by then; a step that makes no sense is
- * passed over. What really was done is counted.
+/**
+ * Executes steps. A step's numbers select among the nodes, networks and keys that exist at that time. Steps that do not
+ * apply are skipped, and only executed steps are counted.
  */
 
-/** At most so many processes more than a run began with. */
+/** How many nodes a run may have beyond its initial count. */
 const MORE_NODES = 2;
 const MODES: readonly CutMode[] = ['all', 'packets', 'streams'];
 /** Lengths of values; some fit no packet. */
 const LENGTHS = [0, 0, 0, 0, 40, 40, 300, 1_100];
 const LARGE_LENGTHS = [3_000, 9_000, 40_000, 150_000];
-/** A draw that sets a value of its own, too large for a packet where there are such. */
+/** A draw that sets a unique value. With the `large` fault, the value exceeds a packet. */
 const LARGE = 256;
 const RATES = [0.5, 0.8, 0.95, 1.05, 1.25, 2];
 
@@ -24,7 +24,7 @@ function nth<T>(items: readonly T[], at: number): T | undefined {
   return items[at % Math.max(1, items.length)];
 }
 
-/** Takes a step, or passes over it. */
+/** Executes a step, or skips it if it does not apply. */
 export async function take(fleet: Fleet, step: Step): Promise<void> {
   const { world } = fleet;
   if (step.kind === 'sleep') return world.sleep(step.ms);
@@ -45,7 +45,7 @@ export async function take(fleet: Fleet, step: Step): Promise<void> {
   if (vessel !== undefined) act(fleet, vessel, step);
 }
 
-/** Who may be killed: mostly one that stands still, where there is any. */
+/** Candidates for a crash. Prefers paused nodes. */
 function mortal({ vessels, awake }: Fleet, { key }: Step): readonly Vessel[] {
   const still = vessels.filter((vessel) => !awake.includes(vessel));
   return still.length > 0 && key % 4 !== 0 ? still : vessels;
@@ -133,7 +133,7 @@ function breakNames(fleet: Fleet, step: Step): void {
   names.setDelay(step.other % 2 === 0 ? step.ms : 0);
 }
 
-/** A new node, or one that comes back: under its name or another, at its address or another, with its disk or none. */
+/** Starts a new or returning node. A returning node may keep or change its name, address and disk. */
 async function begin(fleet: Fleet, step: Step): Promise<void> {
   const { settings, vessels, former } = fleet;
   if (vessels.length >= settings.nodes + MORE_NODES) return;
@@ -161,7 +161,7 @@ async function begin(fleet: Fleet, step: Step): Promise<void> {
   }
 }
 
-/** Joins a network, waiting for the first exchange or writing at once, as the number says. */
+/** Joins a network. `draw` decides whether to wait for the first sync or to write immediately. */
 export function enter(fleet: Fleet, vessel: Vessel, network: string, draw: number): void {
   const isPatient = draw % 2 === 0;
   const judge = isPatient ? firstExchange(fleet, vessel, network) : null;
@@ -190,8 +190,8 @@ function writeOne(fleet: Fleet, vessel: Vessel, step: Step): void {
 }
 
 /**
- * Whether several members write one key. Not where they go in a prompt run: what a leaver had covered at some only comes
- * back with an exchange of whole tables.
+ * Whether several members may write one key. Not in a prompt run with leaves: a value that the leaver overwrote on some
+ * nodes returns only with a bulk sync.
  */
 function sharesKeys({ settings: { isPrompt, faults } }: Fleet): boolean {
   return !isPrompt || !(faults.includes('exit') || faults.includes('leave'));
@@ -210,7 +210,7 @@ function race(fleet: Fleet, first: Vessel, step: Step): void {
   }
 }
 
-/** Writes a key as a user would, tells the model, and reads it back. */
+/** Writes a key as a user would, records it in the model, and reads it back. */
 function write(fleet: Fleet, vessel: Vessel, address: EntryAddress, draw: number): void {
   const table = fleet.table(vessel, address.network, address.table);
   if (table === null) return;
@@ -228,16 +228,17 @@ function write(fleet: Fleet, vessel: Vessel, address: EntryAddress, draw: number
   const time = tableClock(vessel);
   const isDeleted = how === 'delete';
   if (!isDeleted && before?.owner === node.name && before.value === value) {
-    if (time !== clockBefore) fail(fleet, `${node.name} wrote ${key} without a change`);
+    if (time !== clockBefore)
+      fail(fleet, `${node.name} advanced its clock for an unchanged value of ${key}`);
     return;
   }
   fleet.model.wrote(address, { life: node, time, isDeleted, value });
   const after = table.get(key, { detail: true });
   const isRead = isDeleted ? after === undefined : after?.value === value && after.time === time;
-  if (!isRead) fail(fleet, `${node.name} does not read what it wrote to ${key}`);
+  if (!isRead) fail(fleet, `${node.name} cannot read what it wrote to ${key}`);
 }
 
-/** Now and then a value that others write too, so that only time and owner tell writes apart. */
+/** Picks a value. Sometimes other nodes write the same one, so only time and owner distinguish the writes. */
 function valueOf(fleet: Fleet, vessel: Vessel, draw: number): string {
   const lengths = fleet.settings.faults.includes('large') ? LARGE_LENGTHS : LENGTHS;
   const isLarge = (draw >> 6) % 4 === 0;
@@ -262,7 +263,7 @@ function wayOf(draw: number, isThere: boolean): 'create' | 'update' | 'set' | 'd
   return isThere ? 'delete' : null;
 }
 
-/** The next of the steps by which the ring's key changes: all add, all use, all remove. */
+/** Performs the next step of a key rotation: add, use or remove. */
 function rotate(fleet: Fleet, step: Step): void {
   const { keys, vessels, settings, world } = fleet;
   const [first, second] = keys;
@@ -291,7 +292,7 @@ function rotate(fleet: Fleet, step: Step): void {
   }
 }
 
-/** The old peer tells a member that a key of another one is deleted. */
+/** The old peer sends a member a tombstone for another member's live key. */
 function forge(fleet: Fleet, victim: Vessel, step: Step): void {
   const { vessels, forger, model, world } = fleet;
   if (forger === null) return;

@@ -21,14 +21,17 @@ test('conflicting or invalid campaign options are rejected', () => {
       JSON.stringify(values),
     );
   };
-  refused({ seed: '3', keep: '9999' }, /seed 3 has the steps 0 to \d+, there is no 9999/);
+  refused({ seed: '3', keep: '9999' }, /seed 3 has steps 0 to \d+, not 9999/);
   refused({ seed: '3', keep: '3-1' }, /--keep must be like .*'3-1'/);
   refused({ keep: '1', seeds: '5' }, /--keep runs one seed, not --seeds 5/);
   refused({ nodes: '5', seeds: '100' }, /--nodes runs one seed, not --seeds 100/);
-  refused({ off: 'gravity' }, /--off knows loss.*'gravity'/);
+  refused({ off: 'gravity' }, /--off accepts loss.*'gravity'/);
   refused({ break: '' }, /see --list/);
-  refused({ break: 'gravity' }, /no rule is called 'gravity'; see --list/);
-  refused({ break: 'suspect' }, /may be one of\n {2}others raise .*\n {2}suspects are never/);
+  refused({ break: 'gravity' }, /no rule matches 'gravity'; see --list/);
+  refused(
+    { break: 'suspect' },
+    /matches several rules:\n {2}others raise .*\n {2}suspects are never/,
+  );
 });
 
 test('--break matches a rule by unique substring and combines with other options', () => {
@@ -67,13 +70,13 @@ slow('the command replays part of a seed as text or JSON, and rejects unknown va
     sim('campaign', '--off', 'gravity'),
     sim('campaign', '--list', '--json'),
   ]);
-  assert.deepEqual([text.code, /^seed 31: all well/.test(text.out)], [0, true]);
+  assert.deepEqual([text.code, /^seed 31: passed/.test(text.out)], [0, true]);
   const { seed, again, outcome } = JSON.parse(json.out) as Record<string, unknown>;
   const line = 'npm run sim -- campaign --seed 31 --seeds 1 --nodes 2 --off loss --keep none';
   assert.deepEqual([seed, again], [31, line]);
   assert.equal((outcome as Record<string, unknown>)['problem'], null);
   assert.equal(unknown.code, 2);
-  assert.match(unknown.err, /--off knows loss/);
+  assert.match(unknown.err, /--off accepts loss/);
   assert.deepEqual(
     JSON.parse(rules.out),
     BREAKAGES.map(({ name }) => name),
@@ -90,7 +93,7 @@ slow('a campaign with a broken rule prints a command that reproduces the failure
   assert.match(whole.out, /^noticed after 1 runs: a close leaves the tickers running\nseed 1: /);
   assert.match(
     whole.out,
-    /again: npm run sim -- campaign --seed 1 --seeds 1 --break 'a close leaves the tickers running'\n/,
+    /reproduce: npm run sim -- campaign --seed 1 --seeds 1 --break 'a close leaves the tickers running'\n/,
   );
   const { again, isNoticed } = JSON.parse(part.out) as Record<string, unknown>;
   assert.deepEqual([part.code, isNoticed], [0, true]);

@@ -79,10 +79,10 @@ slow(
 
 test('a campaign reports the events that it exercised too rarely', () => {
   const idle = idleOf({ crashes: 40 }, ENOUGH_RUNS);
-  assert.ok(idle.includes('leaves: 0 times, at least 20'));
+  assert.ok(idle.includes('leaves: 0 times, expected at least 20'));
   assert.ok(!idle.some((line) => line.startsWith('crashes:')));
   assert.ok(!idle.some((line) => line.startsWith('name conflicts')), 'too seldom for so few runs');
-  assert.ok(idleOf({}, 2 * ENOUGH_RUNS).includes('name conflicts: 0 times, at least 1'));
+  assert.ok(idleOf({}, 2 * ENOUGH_RUNS).includes('name conflicts: 0 times, expected at least 1'));
 });
 
 slow('a parallel campaign starts no more processes than it has seeds', async () => {

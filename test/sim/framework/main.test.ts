@@ -50,7 +50,7 @@ slow('an invalid option exits with 2 and points to the help of its command', asy
     sim('delivery', '--nodes', '1'),
     sim('delivery', '--gravity'),
   ]);
-  assert.match(value.err, /^--nodes must be an integer of 2 to \d+, not 1\n/);
+  assert.match(value.err, /^--nodes must be an integer from 2 to \d+, not 1\n/);
   assert.match(unknown.err, /^Unknown option '--gravity'\n/);
   for (const { code, err } of [value, unknown]) {
     assert.equal(code, 2);
@@ -80,13 +80,13 @@ test('the error for an invalid number quotes the input', () => {
     }
   };
   assert.equal(refusal(' 3 '), '3');
-  assert.equal(refusal('2.5'), '--nodes must be an integer of 1 to 9, not 2.5');
-  assert.equal(refusal('ten'), '--nodes must be an integer of 1 to 9, not ten');
-  assert.equal(refusal(' '), '--nodes must be an integer of 1 to 9, not empty');
+  assert.equal(refusal('2.5'), '--nodes must be an integer from 1 to 9, not 2.5');
+  assert.equal(refusal('ten'), '--nodes must be an integer from 1 to 9, not ten');
+  assert.equal(refusal(' '), '--nodes must be an integer from 1 to 9, not empty');
 });
 
 test('options that leave nothing to run are rejected', () => {
-  const refused = { name: 'UsageError', message: /nothing is left to play/ };
+  const refused = { name: 'UsageError', message: /nothing to run/ };
   const small = { nodes: '2', changes: 'join-network' };
   assert.throws(() => tasksOf(convergence, small, 1), refused);
   const slow = { crashes: '0', rows: 'Lifeguard-4' };
@@ -107,11 +107,11 @@ test('options that would be ignored are rejected', () => {
   );
   assert.equal(
     refused(rapid, { nodes: '6', 'join-seeds': '50' }),
-    '--join-seeds must be an integer of 1 to 6, not 50',
+    '--join-seeds must be an integer from 1 to 6, not 50',
   );
   assert.equal(
     refused(rapid, { 'fault-nodes': '10', faults: 'none' }),
-    '--fault-nodes says nothing with --faults none',
+    '--fault-nodes has no effect with --faults none',
   );
 });
 
@@ -231,7 +231,7 @@ slow('a signal stops a parallel run without worker output and says how to resume
     const [code, by] = (await once(child, 'close')) as [number | null, string | null];
     assert.deepEqual([code, by], [null, signal]);
     const words = err.split('\n').filter((line) => !/^ *0 %/.test(line) && line !== '');
-    const kept = '0 of 2 outcomes are in kept; the same command goes on with them';
+    const kept = '0 of 2 outcomes are in kept; the same command resumes from them';
     assert.deepEqual(words, [kept, kept]);
   }
 });
