@@ -15,7 +15,7 @@ import { manyCreates, oneCreate } from './rings/spread.bench.ts';
 import { largeValues, sync, syncCold, syncGoWire } from './rings/sync.bench.ts';
 import { besideSwim, besideSwimFast } from './swim/beside-swim.bench.ts';
 
-/** Bytes to messages and back. */
+/** Encoding and decoding. */
 export const CODEC_BENCHES: readonly AnyBench[] = [
   swimMemberlist,
   swimProtobuf,
@@ -27,10 +27,10 @@ export const CODEC_BENCHES: readonly AnyBench[] = [
   guards,
 ];
 
-/** Tables of one process. */
+/** Table operations in one process. */
 export const TABLE_BENCHES: readonly AnyBench[] = [creates, gossipEvents, bulkEvents, get, memory];
 
-/** Members that talk to each other. */
+/** Clusters on loopback. */
 export const RING_BENCHES: readonly AnyBench[] = [
   sync,
   syncCold,

@@ -1,6 +1,4 @@
-/*
- * What is reported: one row for each figure that somebody asks for, with the target of ours over Go's.
- */
+/** The rows of the report: one per figure, with a target for the ratio of ours to Go's. */
 
 /** One row of the report. */
 export interface Row {
@@ -10,15 +8,15 @@ export interface Row {
   readonly size: number;
   readonly figure: string;
   readonly unit: Unit;
-  /** Most that ours may be of Go's; null where both are only stated. */
+  /** The largest acceptable ratio of ours to the peer's, or null for no target. */
   readonly target: number | null;
-  /** Most that ours may be, where there is no peer to compare with. */
+  /** An absolute limit, for rows with no peer. */
   readonly limit?: number;
-  /** How often each side plays it when nobody says: more where it is short. */
+  /** Default number of runs per side. Short benchmarks get more. */
   readonly runs: number;
 }
 
-/** What figures are in. */
+/** The unit of a figure. */
 export type Unit =
   'ns' | 'ms' | 'ms cpu' | 'ms cpu/s' | 'bytes' | 'bytes/s' | '1/s' | 'members' | 'times';
 
@@ -206,5 +204,5 @@ const rings: readonly Row[] = [
   ]),
 ];
 
-/** All rows, in the order in which they are played. */
+/** All rows, in run order. */
 export const ROWS: readonly Row[] = [...codec, ...tables, ...rings];

@@ -19,23 +19,23 @@ import type { Row } from './rows.ts';
 import { ROWS } from './rows.ts';
 import { SWIM_ROWS } from './swim/rows.ts';
 
-/*
- * What things cost here, and beside Go or the npm package swim in the same run: `npm run bench`. Each side plays each benchmark in a
- * process of its own, in turns, so that whatever else the machine does hits both.
+/**
+ * `npm run bench`: measures this library, optionally against Go, the npm package swim, or Redis. Every benchmark runs
+ * in its own process. The two sides alternate, so that other load on the machine affects both.
  */
 
 const BENCH: Command = {
   name: 'bench',
-  summary: 'What things cost here, and beside Go in the same run.',
-  help: `  --against go    also play Go's memberlist and NetworkDB; builds benchmarks/go, needs Go
-  --against swim  play rings of processes instead, ours and of the npm package swim, which is fetched
-  --against redis play channels and servers of socket.io beside Redis; starts a redis-server on loopback
-  --rows WORDS    only rows whose name contains one of the words, or whose benchmark it is, alone or with its size
-                  (lzw, creates:10000); parted by commas
-  --runs N        how often each side plays each benchmark (default: 1 to 5, by how long it takes)
-  --budget MS     time for each figure of a small thing that is repeated (default 150)
+  summary: 'Measures time, memory and traffic, optionally against Go, swim or Redis.',
+  help: `  --against go    compare with Go's memberlist and NetworkDB; builds benchmarks/go, needs Go
+  --against swim  compare process clusters with the npm package swim, which it downloads
+  --against redis compare channels and the socket.io adapter with Redis; starts a redis-server on loopback
+  --rows WORDS    comma-separated rows to run: part of a row name, a benchmark (lzw),
+                  or a benchmark and size (creates:10000)
+  --runs N        runs per benchmark and side (default 1 to 5, fewer for slow benchmarks)
+  --budget MS     measuring time for each microbenchmark figure (default 150)
   --json          print one line of JSON instead of tables
-  --out FILE      also write the JSON there
+  --out FILE      also write the JSON to FILE
   --list          print the names of the rows
 `,
   options: {
@@ -56,7 +56,7 @@ const BENCH: Command = {
     if (typeof values['out'] === 'string') checkWritable(values['out']);
     const isLine = values['json'] === true;
     const jsonOf = (report: BenchReport): string => JSON.stringify(report, null, isLine ? 0 : 1);
-    // Written after every benchmark, so that a run that is ended keeps what it has.
+    // Write after every benchmark, so that an interrupted run keeps its results.
     const report = await measure(rows, values, (soFar) => {
       if (typeof values['out'] === 'string') writeFileSync(values['out'], `${jsonOf(soFar)}\n`);
     });
@@ -76,13 +76,13 @@ function chosenRows(values: CommandValues): readonly Row[] {
   const isMeant = ({ name, bench, size }: Row, word: string): boolean =>
     name.includes(word) || bench === word || `${bench}:${size}` === word;
   const unknown = words.filter((word) => !all.some((row) => isMeant(row, word)));
-  if (unknown.length > 0) throw new UsageError(`no row is called ${unknown.join(' or ')}`);
+  if (unknown.length > 0) throw new UsageError(`no row matches ${unknown.join(' or ')}`);
   return all.filter((row) => words.some((word) => isMeant(row, word)));
 }
 
 interface Peer {
   readonly rows: readonly Row[];
-  /** @throws Error when it cannot be had */
+  /** @throws Error if the peer is unavailable */
   readonly prepare: () => Promise<{ readonly side: Side; readonly version: string } | null>;
 }
 
@@ -96,10 +96,10 @@ const PEERS: ReadonlyMap<unknown, Peer> = new Map([
 function peerOf({ against }: CommandValues): Peer {
   const peer = against === undefined ? NO_PEER : PEERS.get(against);
   if (peer !== undefined) return peer;
-  throw new UsageError('--against knows only go, swim and redis');
+  throw new UsageError('--against must be go, swim or redis');
 }
 
-/** Tries a file before half an hour is spent. @throws UsageError when it cannot be written */
+/** Checks the output file before the long run starts. @throws UsageError if it cannot be written */
 function checkWritable(path: string): void {
   try {
     appendFileSync(path, '');
@@ -158,8 +158,8 @@ async function measure(
 }
 
 /**
- * One run of each side, the other one first every other time. A run that fails does not end the others, which may have
- * taken half an hour; it measures nothing.
+ * Runs each side once, in alternating order. A failed run is recorded and returns no figures, so that the remaining
+ * benchmarks still run.
  */
 async function playBoth(
   { bench, size }: Row,

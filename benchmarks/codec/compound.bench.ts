@@ -8,13 +8,13 @@ import { benchOf, check, checkSame } from '../framework/bench.ts';
 import { nanosPer } from '../framework/timing.ts';
 import { aliveOf } from '../framework/workload.ts';
 
-/** A compound of so many alive messages on the memberlist wire. */
+/** A compound of `count` alive messages on the memberlist wire. */
 export function compoundOf(count: number): Uint8Array {
   const messages = Array.from({ length: count }, (_, at) => encodeGoPacketMessage(aliveOf(at, 32)));
   return encodeCompound(messages);
 }
 
-/* A packet of many claims about members, taken apart and read. */
+/** Splits and decodes a compound of alive messages. */
 export const compound: AnyBench = benchOf({
   name: 'compound',
   subject: { split: splitCompound, decode: decodeGoPacketMessage },

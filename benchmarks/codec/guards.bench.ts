@@ -8,10 +8,7 @@ import type { AnyBench, Extent, Figures } from '../framework/bench.ts';
 import { benchOf, check, checkSame } from '../framework/bench.ts';
 import { nanosPer } from '../framework/timing.ts';
 
-/*
- * What it costs to keep strangers and recordings out: what is added to each packet that a member seals and opens, and
- * what a packet costs that is refused. Size is that of the refused packet.
- */
+/** The cost of replay protection per packet, and of rejecting a packet. `size` is the length of the rejected packet. */
 
 const FROM = { host: '10.0.0.2', port: 7946 };
 const NAME = 'shop-7f9c-web-12';
@@ -54,7 +51,7 @@ const subject = {
 function play({ date, admit, refuse, refuseAes, escape }: typeof subject, extent: Extent): Figures {
   const { budgetMs, size } = extent;
   const nonce = new Uint8Array(24);
-  // 10^12 in six bytes, the mark, and what entropy gave.
+  // 10^12 in six bytes, the marker, then the random bytes.
   const expected = [0, 0xe8, 0xd4, 0xa5, 0x10, 0, 0x74, 0x69, 0x6d, 0x65];
   checkSame(date(nonce), Uint8Array.from([...expected, ...Array<number>(14).fill(7)]), 'nonce');
   const fresh = new Uint8Array(24);
@@ -65,15 +62,15 @@ function play({ date, admit, refuse, refuseAes, escape }: typeof subject, extent
     counter.setUint32(0, Math.imul(made, 0x9e37_79b1));
     return fresh;
   };
-  check(admit(next()) && !admit(fresh), 'a nonce counts once');
-  // A shorter one is refused as cut, without a look at the keys.
+  check(admit(next()) && !admit(fresh), 'a nonce is accepted only once');
+  // A shorter packet is rejected as truncated before any key is tried.
   const sealed = new Uint8Array(Math.max(LEAST_SEALED_BYTES, size)).fill(0xe2);
   const envelope = new Uint8Array(sealed.length).fill(1);
   const plain = new Uint8Array(size).fill(3);
-  check(refuse(sealed) === 'ERR_KEY_MISMATCH', 'noise with the mark of a seal is refused');
+  check(refuse(sealed) === 'ERR_KEY_MISMATCH', 'noise with the encryption marker is refused');
   check(refuseAes(envelope) === 'ERR_KEY_MISMATCH', 'noise in an AES envelope is refused');
   check(refuse(plain) === 'ERR_NOT_SEALED', 'plain noise is refused');
-  check(escape(NAME) === NAME && escape('\n') === '\\u{a}', 'names are escaped where they must');
+  check(escape(NAME) === NAME && escape('\n') === '\\u{a}', 'names are escaped only where needed');
   return {
     date: nanosPer(budgetMs, () => date(nonce)),
     admit: nanosPer(budgetMs, () => admit(next())),

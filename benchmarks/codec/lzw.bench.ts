@@ -9,7 +9,7 @@ import { compoundOf } from './compound.bench.ts';
 
 const MAX_BYTES = 65_536;
 
-/* A compound of so many alive messages, compressed as the memberlist wire does, and expanded. */
+/** Compresses and expands a compound of `size` alive messages, as the memberlist wire does. */
 export const lzw: AnyBench = benchOf({
   name: 'lzw',
   subject: {

@@ -5,9 +5,9 @@ import type { AnyBench, Extent, Figures } from '../framework/bench.ts';
 import { benchOf, checkSame } from '../framework/bench.ts';
 import { nanosPer } from '../framework/timing.ts';
 
-/*
- * A packet sealed and opened with a fresh nonce each, on either wire: AES-256-GCM on memberlist's, secretbox on the
- * default one. Size is that of the message.
+/**
+ * Encrypts and decrypts a packet, with a fresh nonce for each encryption: AES-256-GCM on the memberlist wire, secretbox
+ * on the default wire. `size` is the message length.
  */
 
 interface Sealing {

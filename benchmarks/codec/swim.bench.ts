@@ -9,7 +9,7 @@ import { benchOf, checkSame } from '../framework/bench.ts';
 import { nanosPer } from '../framework/timing.ts';
 import { aliveOf } from '../framework/workload.ts';
 
-/* SWIM messages to bytes and back, on either wire. */
+/** Encodes and decodes SWIM messages on both wires. */
 
 const START_ID_BYTES = 4;
 const SOURCE = {

@@ -5,7 +5,7 @@ import { benchOf, check, checkSame } from '../framework/bench.ts';
 import { nanosPer } from '../framework/timing.ts';
 import { eventOf, nodeName } from '../framework/workload.ts';
 
-/* One table event with its header, to bytes and back. */
+/** Encodes and decodes one table event with its header. */
 export const tableEvent: AnyBench = benchOf({
   name: 'table-event',
   subject: {

@@ -1,18 +1,18 @@
 import { isDeepStrictEqual } from 'node:util';
 
-/*
- * A benchmark plays one hot path in a process of its own and says what it took, by figure. Before it takes the time it
- * checks what comes out; what it measures is handed to it as `subject`, so that a test can hand it a broken one.
+/**
+ * A benchmark measures one hot path in its own process and returns named figures. It also verifies the result. The code
+ * under test is passed in as `subject`, so that a test can substitute a broken version.
  */
 
-/** What was measured, by name. What never happened is left out. */
+/** Measurements by name. A figure is omitted if its event never happened. */
 export type Figures = Readonly<Record<string, number>>;
 
 /** How much to measure. */
 export interface Extent {
-  /** Entries, members or bytes, as the benchmark says. */
+  /** Entries, members or bytes, depending on the benchmark. */
   readonly size: number;
-  /** Milliseconds for each figure of a small thing that is repeated. */
+  /** Time budget for each microbenchmark figure. */
   readonly budgetMs: number;
 }
 
@@ -21,35 +21,35 @@ export type Subject = Readonly<Record<string, (...args: never[]) => unknown>>;
 
 /** One benchmark. */
 export interface Bench<S extends Subject = Subject> {
-  /** What rows and the Go program call it. */
+  /** The name used by rows and by the Go program. */
   readonly name: string;
   readonly subject: S;
   /** @throws Error when the result is wrong; nothing is measured then */
   play(subject: S, extent: Extent): Figures | Promise<Figures>;
 }
 
-/** Any benchmark, as a list of them holds it. */
+/** A benchmark with its subject type erased, for use in lists. */
 export type AnyBench = Omit<Bench, 'play'> & {
   play(subject: Subject, extent: Extent): Figures | Promise<Figures>;
 };
 
-/** A benchmark whose subject is known only to itself. */
+/** Erases a benchmark's subject type. */
 export function benchOf<S extends Subject>(bench: Bench<S>): AnyBench {
-  // Whoever plays it passes its own subject, or one with the same functions.
+  // Callers pass the benchmark's own subject, or one with the same functions.
   return { ...bench, play: (subject, extent) => bench.play(subject as unknown as S, extent) };
 }
 
-/** @throws Error unless what must hold does */
+/** @throws Error if the condition is false */
 export function check(holds: boolean, what: string): void {
   if (!holds) throw new Error(`wrong result: ${what}`);
 }
 
-/** @throws Error unless both hold the same, fields in whatever order */
+/** @throws Error unless the values are deeply equal, ignoring classes and field order */
 export function checkSame(actual: unknown, expected: unknown, what: string): void {
   check(isDeepStrictEqual(plainOf(actual), plainOf(expected)), what);
 }
 
-/** Bytes as numbers and objects without classes, so that only what they hold is compared. */
+/** Converts to plain arrays and objects, so that only contents are compared. */
 function plainOf(value: unknown): unknown {
   if (value instanceof Uint8Array) return [...value];
   if (typeof value !== 'object' || value === null) return value;

@@ -9,7 +9,7 @@ import type { RowResult } from './results.ts';
 export function compareText(paths: readonly string[]): string {
   const [old, fresh] = paths;
   if (old === undefined || fresh === undefined || paths.length > 2) {
-    throw new UsageError('compare takes two files that `--out` has written');
+    throw new UsageError('compare takes two files written by `--out`');
   }
   return compareReports(readReport(old), readReport(fresh));
 }
@@ -19,16 +19,16 @@ function readReport(path: string): BenchReport {
   try {
     report = JSON.parse(readFileSync(path, 'utf8')) as Partial<BenchReport> | null;
   } catch (error) {
-    throw new UsageError(`${path} is no report: ${(error as Error).message}`);
+    throw new UsageError(`${path} is not a report: ${(error as Error).message}`);
   }
   const isReport = typeof report?.commit === 'string' && Array.isArray(report.rows);
-  if (!isReport) throw new UsageError(`${path} is no report: it has no commit and rows`);
+  if (!isReport) throw new UsageError(`${path} is not a report: commit or rows is missing`);
   return report as BenchReport;
 }
 
 /**
- * Two reports side by side. What is to be believed is the change of the ratio, where both were taken beside Go: it
- * was taken within one run each.
+ * Compares two reports. If both ran against Go, trust the change in ratio over the absolute figures, because each ratio
+ * was measured within one run.
  */
 export function compareReports(old: BenchReport, fresh: BenchReport): string {
   const names = [...new Set([...old.rows, ...fresh.rows].map(({ name }) => name))];

@@ -8,13 +8,13 @@ const INSTALL = ['ci', '--ignore-scripts', '--omit=optional', '--no-audit', '--n
 const LIMIT_MS = 120_000;
 
 /**
- * Brings npm packages to stand beside ours into a temporary folder, exactly as a lockfile says, by integrity.
+ * Installs the packages to compare against into a temporary folder, as pinned by a lockfile.
  *
  * @param what - their name, for the error
  * @param from - the folder of the lockfile
  * @param npm - the program; a test passes one that fails
  * @returns the folder that holds `node_modules`, until this process exits
- * @throws Error when they cannot be had, with what npm said
+ * @throws Error with npm's output if the install fails
  */
 export async function installPackages(what: string, from: string, npm = 'npm'): Promise<string> {
   const folder = temporaryFolder('networkdb-bench-npm-');
@@ -23,7 +23,7 @@ export async function installPackages(what: string, from: string, npm = 'npm'): 
     await outputOf(npm, INSTALL, { cwd: folder, timeout: LIMIT_MS });
   } catch (cause) {
     const why = (cause as Error).message;
-    const text = `the npm package ${what} cannot be had, so there is no other side:\n${why}`;
+    const text = `cannot install the npm package ${what} to compare against:\n${why}`;
     throw new Error(text, { cause });
   }
   return folder;

@@ -7,9 +7,9 @@ import { promisify } from 'node:util';
 const OUTPUT_BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * Runs a program to its end.
+ * Runs a program to completion.
  *
- * @param options - where it runs, its environment, and when it is ended: milliseconds
+ * @param options - working directory, environment, and timeout in milliseconds
  * @returns its standard output
  * @throws Error with its error output when it cannot be started, fails or takes too long
  * @remarks Uses `execFile`: the time limit of `spawn` keeps this process alive when the program does not exist.

@@ -7,9 +7,9 @@ import { outputOf, temporaryFolder } from './output.ts';
 import { redisVersion } from '../redis/server.ts';
 import { installSwim } from '../swim/install.ts';
 
-/* Each side plays a benchmark in a process of its own, which prints one line. */
+/** Each side runs a benchmark in its own process, which prints one line of JSON. */
 
-/** What is started to play: a program and the arguments before name, size and budget. */
+/** The command for one side. The benchmark's name, size and budget are appended to `args`. */
 export interface Side {
   readonly name: string;
   readonly program: string;
@@ -28,8 +28,8 @@ export const OURS: Side = {
 /**
  * Builds the Go program.
  *
- * @returns it, and the version of Go
- * @throws Error when there is no Go or the packages are out of reach
+ * @returns its command and the Go version
+ * @throws Error if Go is missing or the modules cannot be fetched
  */
 export async function buildGo(): Promise<{ readonly side: Side; readonly version: string }> {
   const program = join(temporaryFolder('networkdb-bench-'), 'bench');
@@ -43,8 +43,8 @@ export async function buildGo(): Promise<{ readonly side: Side; readonly version
 /**
  * Fetches the npm package swim.
  *
- * @returns what plays with it, and its version
- * @throws Error when it cannot be had
+ * @returns the command that benchmarks it, and its version
+ * @throws Error if the install fails
  */
 export async function fetchSwim(): Promise<{ readonly side: Side; readonly version: string }> {
   const folder = await installSwim();
@@ -58,7 +58,7 @@ export async function fetchSwim(): Promise<{ readonly side: Side; readonly versi
 /**
  * Looks for a redis-server.
  *
- * @returns what plays with it, and its version
+ * @returns the command that benchmarks it, and its version
  * @throws Error that says how to install one
  */
 export async function findRedis(): Promise<{ readonly side: Side; readonly version: string }> {
@@ -67,7 +67,7 @@ export async function findRedis(): Promise<{ readonly side: Side; readonly versi
   return { side: { name: 'redis', program: process.execPath, args: [player] }, version };
 }
 
-/** Plays a benchmark on one side. @throws Error when its check failed */
+/** Runs a benchmark on one side. @throws Error when its check failed */
 export async function play(side: Side, bench: string, extent: Extent): Promise<Figures> {
   const { size, budgetMs } = extent;
   const args = [...side.args, bench, `${size}`, `${budgetMs}`];

@@ -2,24 +2,24 @@ import type { ReportTable } from '../../sim/framework/report.ts';
 import { cellText } from '../../sim/framework/report.ts';
 import type { Failure, Growth, RowResult } from './results.ts';
 
-/** What was measured, and on what. */
+/** The results and the environment in which they were measured. */
 export interface BenchReport {
   readonly command: string;
   readonly date: string;
   readonly commit: string;
   readonly node: string;
   readonly cpu: string;
-  /** How many processes wanted a processor when it began, and how many processors there are. */
+  /** The load average at the start, and the number of CPUs. */
   readonly load: readonly [loadAverage: number, processors: number];
-  /** The version of Go or of swim; null when nobody else played. */
+  /** The version of Go, swim or Redis. Null without `--against`. */
   readonly peer: string | null;
   readonly rows: readonly RowResult[];
   readonly growth: readonly Growth[];
-  /** Runs that measured nothing. */
+  /** Runs that failed. */
   readonly failures: readonly Failure[];
 }
 
-/** The rows as a table: ours, the other side's and what is aimed at. */
+/** The main table: our result, the peer's and the target. */
 export function rowsTable({ rows, peer }: BenchReport): ReportTable {
   return {
     title: 'Rows',
@@ -35,7 +35,7 @@ export function rowsTable({ rows, peer }: BenchReport): ReportTable {
       row.isMet === null ? '' : row.isMet ? 'yes' : 'NO',
     ]),
     notes: [
-      'Figures are medians over the runs; the ratio is the median of the ratios of runs side by side.',
+      'Figures are medians over all runs. The ratio is the median of the ratios of paired runs.',
     ],
   };
 }
@@ -43,7 +43,7 @@ export function rowsTable({ rows, peer }: BenchReport): ReportTable {
 const peerName = (peer: string | null): string =>
   ['swim', 'Redis'].find((name) => peer?.startsWith(name)) ?? 'Go';
 
-/** How figures grow with their size. */
+/** How figures scale with input size. */
 export function growthTable({ growth }: BenchReport): ReportTable {
   return {
     title: 'Growth',
@@ -54,7 +54,7 @@ export function growthTable({ growth }: BenchReport): ReportTable {
   };
 }
 
-/** What went wrong, a line for each run; nothing when all measured. */
+/** Lists the failed runs. Empty if there are none. */
 export function failuresText({ failures }: BenchReport): string {
   return failures
     .map(({ side, bench, size, reason }) => {

@@ -2,7 +2,7 @@ import { median } from '../../sim/framework/statistics.ts';
 import type { Figures } from './bench.ts';
 import type { Row, Unit } from '../rows.ts';
 
-/* What the runs of a row say together. The ratio is taken within each pair of runs that stood side by side. */
+/** Aggregates the runs of a row. Ratios are computed within each pair of consecutive runs. */
 
 /** One row of a result. */
 export interface RowResult {
@@ -13,20 +13,20 @@ export interface RowResult {
   readonly peer: number | null;
   /** Median of the ratios of the pairs; null without a peer. */
   readonly ratio: number | null;
-  /** Least and most of them. */
+  /** The smallest and largest ratio. */
   readonly ratioSpread: readonly [number, number] | null;
   readonly target: number | null;
   readonly limit: number | null;
-  /** Whether target or limit is met; false after a run of ours that failed; null where there is nothing to judge. */
+  /** Whether the target or limit is met. False if one of our runs failed, null if there is nothing to check. */
   readonly isMet: boolean | null;
   readonly runs: number;
-  /** Where it comes from. */
+  /** The source of the row. */
   readonly bench: string;
   readonly size: number;
   readonly figure: string;
 }
 
-/** A run that ended without figures: its check failed, or something never came. */
+/** A run that failed its check or timed out. */
 export interface Failure {
   readonly side: string;
   readonly bench: string;
@@ -34,13 +34,13 @@ export interface Failure {
   readonly reason: string;
 }
 
-/** What one run of both sides measured, nothing where it failed; `peer` is null when nobody else played. */
+/** The figures of one run per side, empty if it failed. `peer` is null without `--against`. */
 export interface PairOfRuns {
   readonly ours: Figures;
   readonly peer: Figures | null;
 }
 
-/** What the runs of a row's benchmark say of it. */
+/** Computes a row's result from its benchmark's runs. */
 export function resultOf(row: Row, pairs: readonly PairOfRuns[]): RowResult {
   const { name, unit, target, limit = null, bench, size, figure } = row;
   const ours = pairs.flatMap((pair) => pair.ours[figure] ?? []);
@@ -75,7 +75,7 @@ function isMet(value: number | null, most: number | null): boolean | null {
   return value === null || most === null ? null : value <= most;
 }
 
-/** How a figure grows with the size: it goes with size to the power of this. */
+/** How a figure scales, as the exponent k in size^k. */
 export interface Growth {
   readonly bench: string;
   readonly figure: string;
@@ -85,7 +85,7 @@ export interface Growth {
   readonly peer: number | null;
 }
 
-/** The growth of every figure that was measured at several sizes, from the least to the largest. */
+/** The growth of every figure that was measured at several sizes, from the smallest to the largest. */
 export function growthOf(results: readonly RowResult[]): Growth[] {
   const groups = new Map<string, RowResult[]>();
   for (const result of results) {

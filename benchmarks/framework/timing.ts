@@ -3,12 +3,12 @@ import { median } from '../../sim/framework/statistics.ts';
 const BATCH_MS = 5;
 const MAX_BATCH = 2 ** 24;
 
-/** Holds what was made last, so that no call is optimised away. */
+/** Keeps the last result, so that no call is optimised away. */
 let kept: unknown;
 
-/*
- * What a call costs is measured in processor time of the whole process, collector included, not by the clock: on a
- * machine that does other things too the clock says what they did. `go/timing.go` does the same.
+/**
+ * Calls are measured in process CPU time, including garbage collection. Wall time would also measure other load on the
+ * machine. `go/timing.go` does the same.
  */
 
 /** Processor time of this process so far, in milliseconds. */
@@ -18,8 +18,7 @@ export function cpuMs(): number {
 }
 
 /**
- * Nanoseconds that one call takes: the median over batches of some milliseconds, after a warm-up in which the
- * compiler gets as long as the measurement.
+ * Nanoseconds per call: the median over batches of a few milliseconds, after a JIT warm-up as long as the measurement.
  */
 export function nanosPer(budgetMs: number, call: () => unknown): number {
   let perBatch = 1;
@@ -29,7 +28,7 @@ export function nanosPer(budgetMs: number, call: () => unknown): number {
   return (median(took) / perBatch) * 1e6;
 }
 
-/** What was made last. */
+/** The last result. */
 export function lastMade(): unknown {
   return kept;
 }

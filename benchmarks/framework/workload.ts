@@ -1,13 +1,13 @@
 import type { AliveMessage, TableEvent } from '../../src/codec/index.ts';
 
-/*
- * What is measured with, the same in `go/codec.go`. Events are 241 bytes as they stand in a compound and look like
- * Docker's: keys of 64 hexadecimal digits, values that are half the same in all.
+/**
+ * The test data, identical to that in `go/codec.go`. Events take 241 bytes in a compound and resemble Docker's: keys of
+ * 64 hex digits, and values with a common prefix.
  */
 
 export const NETWORK = 'k2f9w7q1z8x5c3v6b4n0m1a2s';
 export const TABLE = 'endpoint_table';
-/** Another network, which warms up what is measured; of ours alone, since Go would exchange it again. */
+/** A separate network for JIT warm-up. Only our side uses it, because Go would sync it again. */
 export const WARM_UP_NETWORK = 'w0a1r2m3u4p5w6a7r8m9u0p1w';
 export const VALUE_BYTES = 100;
 
@@ -17,8 +17,7 @@ const text = new TextEncoder();
 
 function hexOf(seed: number, length: number): string {
   let state = (Math.imul(seed, 2_654_435_761) + 12_345) >>> 0;
-  // Not by adding letter to letter: such a text is a tree of 2 KB until somebody reads it, and then it would be the
-  // benchmark that pays for it.
+  // Concatenating characters would build a 2 KB rope string, and the benchmark would pay for flattening it.
   const out = Buffer.alloc(length);
   for (let i = 0; i < length; i += 1) {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
@@ -29,7 +28,7 @@ function hexOf(seed: number, length: number): string {
 
 export const keyOf = (at: number): string => hexOf(at, 64);
 
-/** Longer ones than this are noise, which does not become smaller when compressed. */
+/** Longer values are incompressible noise. */
 const LONGEST_TEXT = 1_000;
 
 /** @param length - bytes, 60 or more */
@@ -46,10 +45,10 @@ export function valueOf(at: number, length: number = VALUE_BYTES): Uint8Array {
   return bytes;
 }
 
-/** A name as long as those that nodes get by themselves. */
+/** A name as long as the default node names. */
 export const nodeName = (at: number): string => `${at}`.padStart(12, 'd');
 
-/** A table event of a node, as a create. */
+/** A create event. */
 export const eventOf = (at: number, owner: string): TableEvent => ({
   kind: 'create',
   time: at + 1000,
@@ -61,7 +60,7 @@ export const eventOf = (at: number, owner: string): TableEvent => ({
   residualReapSeconds: 0,
 });
 
-/** What is said of a member: 111 bytes in msgpack with 32 bytes of metadata. */
+/** An alive message: 111 bytes in msgpack with 32 bytes of metadata. */
 export const aliveOf = (at: number, metadataBytes: number, startIdBytes = 0): AliveMessage => ({
   type: 'alive',
   incarnation: 1000 + at,

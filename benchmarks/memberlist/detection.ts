@@ -2,8 +2,7 @@ import { isGone } from '../../src/memberlist/members/member.ts';
 import { Ring } from '../../test/support/ring.ts';
 
 /*
- * How long a crashed member goes unnoticed: until every other member holds it for dead, in virtual time on
- * links of 1 ms, over eight seeds.
+ * Measures the time until all members declare a crashed member dead. Virtual time, 1 ms links, eight seeds.
  *
  *   npm run --silent compile && node .test-dist/benchmarks/memberlist/detection.js
  */
@@ -41,7 +40,7 @@ for (const profile of ['lan', 'local', 'wan'] as const) {
     times.sort((a, b) => a - b);
     const seconds = times.map((ms) => (ms / 1000).toFixed(1));
     const median = seconds[SEEDS / 2] ?? '';
-    const line = `${profile.padEnd(6)}${String(members).padStart(3)} members: median ${median} s, most ${seconds.at(-1) ?? ''} s`;
+    const line = `${profile.padEnd(6)}${String(members).padStart(3)} members: median ${median} s, max ${seconds.at(-1) ?? ''} s`;
     process.stdout.write(`${line}\n`);
   }
 }

@@ -9,17 +9,16 @@ import { RawPeer } from '../../test/support/peers/raw-peer.ts';
 import { ThreadClock } from '../rings/loop-delay.ts';
 
 /*
- * How long each handler of the membership keeps the event loop from its next turn when a member does its worst: a
- * full table, and packets with as many messages as are read of one.
+ * Measures how long each membership handler blocks the event loop in the worst case: a full member table, and
+ * packets with the maximum number of messages.
  *
  *   npm run --silent compile && node .test-dist/benchmarks/memberlist/handlers.js [words] [runs]
  *
- * Real timers over a network in memory. A turn is timed from one immediate to the next, by the processor time of
- * the thread where the system tells it. Runs with a small table come first, so that the compiler has seen the code.
- * Of several runs the least counts, since neighbours only add to it.
+ * Uses real timers and an in-memory network. A turn is timed from one immediate to the next, in thread CPU time
+ * where available. Runs with a small table warm up the JIT. The fastest run counts, since other load only adds time.
  */
 
-/** As many records as a member takes, but for those that come in a packet. */
+/** The member limit, minus room for the records that arrive in a packet. */
 const RECORDS = 65_536 - 1_024;
 const WARM_UP_RECORDS = 2_048;
 const WARM_UPS = 3;
@@ -33,19 +32,19 @@ const HOST = '10.0.0.1';
 const PEER = '10.0.0.2';
 const NO_BYTES = new Uint8Array(0);
 
-/** A member with a full table, and a peer that does as it is told. */
+/** A member with a full table, and a scripted peer. */
 interface Stage {
   readonly peer: RawPeer;
-  /** What the table holds, but for the member itself. */
+  /** The table's records, excluding the member itself. */
   readonly records: readonly PushPullNode[];
 }
 
 interface Situation {
   readonly name: string;
   readonly options?: MemberlistOptions;
-  /** Comes first, and is not timed. */
+  /** Untimed setup. */
   readonly before?: (stage: Stage) => void;
-  /** Begins what is timed. */
+  /** Starts the timed work. */
   readonly act?: (stage: Stage) => void;
   readonly lastsMs?: number;
 }
@@ -93,12 +92,12 @@ function indirectPingOf(at: number): PacketMessage {
   return { ...strangerOf(at), ...target, type: 'indirectPing', seq: at, wantsNack: true };
 }
 
-/** A source that nobody knows. */
+/** An unknown sender. */
 function strangerOf(at: number): MessageSource {
   return { sourceAddress: addressOf(at + 100_000), sourcePort: 7946, sourceNode: `s${at}` };
 }
 
-/** Sends one packet with a message for each number from 0 on. */
+/** Sends one packet of `PARTS` messages. */
 function packet({ peer }: Stage, messageOf: (at: number) => PacketMessage): void {
   const parts = Array.from({ length: PARTS }, (_, at) =>
     peer.wire.encodePacketMessage(messageOf(at)),
@@ -106,11 +105,12 @@ function packet({ peer }: Stage, messageOf: (at: number) => PacketMessage): void
   const compounds: Uint8Array[] = [];
   while (parts.length > 0) compounds.push(encodeCompound(parts.splice(0, PARTS_PER_COMPOUND)));
   const sealed = peer.wire.packets.seal(encodeCompound(compounds));
-  if (sealed.length > MAX_DATAGRAM_BYTES) throw new Error(`${sealed.length} bytes are no packet`);
+  if (sealed.length > MAX_DATAGRAM_BYTES)
+    throw new Error(`${sealed.length} bytes do not fit in a packet`);
   peer.sendBytes({ host: HOST }, sealed);
 }
 
-/** Sends all records in one exchange, changed. */
+/** Sends all records in one push/pull, with `changes` applied. */
 function exchange({ peer, records }: Stage, changes: Partial<PushPullNode>): void {
   const changed = records.map((record) => ({ ...record, ...changes }));
   peer.tell({ host: HOST }, peer.pushPull(changed, false));
@@ -189,7 +189,7 @@ async function pause(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** The longest turn of the loop while something lasts, in milliseconds. */
+/** The longest event loop turn within `lastsMs`, in milliseconds. */
 async function longestTurn(begin: () => void, lastsMs: number): Promise<number> {
   const thread = ThreadClock.open();
   const now = (): number => thread?.ms() ?? performance.now();
@@ -229,7 +229,7 @@ async function play(situation: Situation, count: number): Promise<number> {
   const records = Array.from({ length: count }, (_, at) => recordOf(at));
   peer.tell({ host: HOST }, peer.pushPull(records));
   for (let waits = 0; member.memberCount <= count; waits += 1) {
-    if (waits === MAX_WAITS) throw new Error(`only ${member.memberCount} records were taken`);
+    if (waits === MAX_WAITS) throw new Error(`only ${member.memberCount} records were accepted`);
     await pause(WAIT_MS);
   }
   await pause(SETTLE_MS);

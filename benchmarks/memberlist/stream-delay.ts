@@ -2,9 +2,9 @@ import type { MemberlistOptions, WireName } from '../../src/memberlist/public.ts
 import { Memberlist } from '../../src/memberlist/public.ts';
 
 /*
- * How long a large message over a stream keeps the event loop from its next turn: two members of one
- * process on loopback, so that sealing and opening share the loop. A turn is timed from one immediate to the
- * next; the longest one is what a probe would have had to wait.
+ * Measures how long a large stream message blocks the event loop. Two members run in one process on loopback, so
+ * encryption and decryption share the loop. A turn is timed from one immediate to the next. The longest turn is
+ * the delay that a probe would see.
  *
  *   npm run --silent compile && node .test-dist/benchmarks/memberlist/stream-delay.js [MiB]
  */
@@ -12,7 +12,7 @@ import { Memberlist } from '../../src/memberlist/public.ts';
 const MIB = 1024 * 1024;
 const RUNS = 3;
 
-/** Text-like bytes: they become some two fifths of their size when compressed. */
+/** Text-like bytes that compress to about 40 %. */
 function recordsOf(length: number): Uint8Array {
   let seed = 1;
   const bytes = new Uint8Array(length);

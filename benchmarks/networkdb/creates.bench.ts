@@ -5,10 +5,10 @@ import { closeAll, startRing } from '../rings/ring.ts';
 import { cpuMs } from '../framework/timing.ts';
 import { keyOf, valueOf } from '../framework/workload.ts';
 
-/** Entries of another network before those that are timed, for the compiler. */
+/** Entries written to another network first, to warm up the JIT. */
 const WARM_UP = 5_000;
 
-/* So many creates in a row on a network with another member, until the last call has returned. */
+/** CPU time of `size` consecutive creates on a network with one other member. */
 export const creates: AnyBench = benchOf({
   name: 'creates',
   subject: {
@@ -19,7 +19,7 @@ export const creates: AnyBench = benchOf({
   async play({ create }, { size }) {
     const members = await startRing(2);
     const table = members[0]?.table;
-    if (!table) throw new Error('a member of a ring has its table');
+    if (!table) throw new Error('the first member has no table');
     const keys = Array.from({ length: size }, (_, at) => keyOf(at));
     const values = Array.from({ length: size }, (_, at) => valueOf(at));
     const other = await members[0]?.db.joinNetwork('another');

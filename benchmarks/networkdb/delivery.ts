@@ -2,8 +2,8 @@ import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
 import { encode, FakeCluster } from '../../test/support/peers/fake-membership.ts';
 
 /*
- * Who lacks what after gossip alone, bulk sync being off: single writes by random members, packets lost
- * at random, streams not. Virtual time; the counts are of all seeds together.
+ * Counts the entries that gossip misses with bulk sync off. Random members write single entries. Packets are lost
+ * at random, streams are not. Runs in virtual time and sums over all seeds.
  *
  *   npm run --silent compile && node .test-dist/benchmarks/networkdb/delivery.js [seeds]
  */

@@ -12,7 +12,7 @@ import { FakeCluster } from '../../test/support/peers/fake-membership.ts';
 import type { FakeNode } from '../../test/support/peers/fake-membership.ts';
 import { eventOf, NETWORK, nodeName } from '../framework/workload.ts';
 
-/* Two nodes on one network without sockets: what their tables cost, and nothing else. */
+/** Two nodes on one network without sockets, to measure only the table layer. */
 
 /** A cluster of two, and its first node. */
 export interface Pair {
@@ -24,11 +24,11 @@ export interface Pair {
 export function pairOnNetwork(): Pair {
   const cluster = new FakeCluster();
   const [node, other] = cluster.startOn(NETWORK, [nodeName(1), nodeName(2)]);
-  if (node === undefined || other === undefined) throw new Error('a pair has two nodes');
+  if (node === undefined || other === undefined) throw new Error('expected two nodes');
   return { cluster, node, other };
 }
 
-/** Events of a node, packed so many to a message. */
+/** A node's events, `perMessage` to a message. */
 export function* packedEvents(
   owner: string,
   size: number,
@@ -49,7 +49,7 @@ export function bulkSyncOf(node: string, payload: Uint8Array, isRequest = false)
   return wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(message));
 }
 
-/** Bytes that are in use on the heap and beside it, after all that can be freed has been. */
+/** Heap and external bytes in use after garbage collection. */
 export function usedBytes(): number {
   setFlagsFromString('--expose-gc');
   const collect = runInNewContext('gc') as () => void;

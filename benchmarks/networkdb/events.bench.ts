@@ -6,13 +6,13 @@ import { cpuMs } from '../framework/timing.ts';
 import { keyOf, NETWORK, nodeName, TABLE, valueOf } from '../framework/workload.ts';
 import { bulkSyncOf, packedEvents, pairOnNetwork } from './engine.ts';
 
-/*
- * So many events of another node, as they come in a bulk sync and as they come by gossip, when each is queued to be
- * passed on. Until all can be read.
+/**
+ * CPU time to apply `size` events from another node, received by bulk sync or by gossip. Gossiped events are also
+ * queued for relay.
  */
 
 const PER_PACKET = 5;
-/** Entries before those that are timed, for the compiler. */
+/** Untimed entries that warm up the JIT. */
 const WARM_UP = 5_000;
 const SLICES_MS = 60_000;
 
@@ -56,7 +56,7 @@ function takeGossip(take: Take, size: number): Figures {
   for (const message of messages) take(node, message, other.address);
   const ms = cpuMs() - before;
   checkEntries(node, size);
-  check(node.engine.stats().queued.relay === size, 'every event waits to be passed on');
+  check(node.engine.stats().queued.relay === size, 'every event is queued for relay');
   return { ms };
 }
 

@@ -5,7 +5,7 @@ import { nanosPer } from '../framework/timing.ts';
 import { keyOf, NETWORK, TABLE, valueOf } from '../framework/workload.ts';
 import { pairOnNetwork } from './engine.ts';
 
-/* One key looked up among so many. */
+/** Looks up one key among `size` entries. */
 export const get: AnyBench = benchOf({
   name: 'get',
   subject: {

@@ -17,9 +17,9 @@ import { eventOf, keyOf, NETWORK, TABLE, valueOf } from '../framework/workload.t
 import { bulkSyncOf, packedEvents } from './engine.ts';
 
 /*
- * How long each handler of the tables keeps the event loop at most, with as much in the tables as they allow or as a
- * large cluster has: what a peer can do with one message, and what happens by itself. Virtual time, real work: a turn is
- * one call of the clock, or the call that begins it all.
+ * Measures how long each table handler blocks the event loop, with tables at their limits or as large as in a big
+ * cluster. Covers single peer messages and background work. Time is virtual but the work is real: a turn is one
+ * clock callback, or the initial call.
  *
  *   npm run compile && node .test-dist/benchmarks/networkdb/longest-turn.js [WORD]
  */
@@ -35,11 +35,11 @@ interface Scene {
   readonly self: FakeNode;
 }
 
-/** What is done, after which preparation. */
+/** A scenario and its setup. */
 interface Case {
   readonly name: string;
   readonly prepare: (scene: Scene) => void;
-  /** What arrives; it is made before the clock runs. */
+  /** Builds the incoming message before timing starts. */
   readonly message?: () => Uint8Array;
   readonly run: (scene: Scene, message: Uint8Array) => void;
 }
@@ -59,7 +59,7 @@ const nodeEventOf = (event: NodeEvent): Uint8Array =>
 
 const settle = ({ cluster }: Scene): void => cluster.clock.runFor(20_000);
 
-/** So many members on the network. */
+/** Adds members to the network. */
 function fill({ self }: Scene, members: number): void {
   for (let at = 0; at < members; at += 1) {
     self.engine.events.nodeJoined(memberOf(at));
@@ -67,7 +67,7 @@ function fill({ self }: Scene, members: number): void {
   }
 }
 
-/** All entries of the first member. */
+/** Adds `ENTRIES` entries owned by the first member. */
 function fillEntries(scene: Scene, kind: 'create' | 'delete' = 'create'): void {
   const owner = 'member-0';
   for (let from = 0; from < ENTRIES; from += 1_000) {
@@ -94,7 +94,7 @@ function fillOwn(scene: Scene): void {
   settle(scene);
 }
 
-/** The first members are on many networks. */
+/** Attaches the first members to many networks. */
 function fillNetworks({ self }: Scene, members: number, networks: number): void {
   for (let at = 0; at < members; at += 1) {
     for (let n = 0; n < networks; n += 1) {
@@ -276,7 +276,7 @@ function longestTurn({ prepare, run, message }: Case): number {
   const time = (turn: () => void): void => {
     const before = { wall: performance.now(), cpu: cpuMs() };
     turn();
-    // What other processes took does not count, nor what the collector did beside the loop.
+    // The minimum excludes both other processes (wall time) and background GC threads (CPU time).
     const ms = Math.min(performance.now() - before.wall, cpuMs() - before.cpu);
     longest = Math.max(longest, ms);
   };
@@ -287,7 +287,7 @@ function longestTurn({ prepare, run, message }: Case): number {
 }
 
 const [word = ''] = process.argv.slice(2);
-console.log('The longest turn in milliseconds, the least of three plays:');
+console.log('Longest event loop turn in milliseconds, best of three runs:');
 for (const each of CASES.filter(({ name }) => name.includes(word))) {
   const turns = Array.from({ length: PLAYS }, () => longestTurn(each));
   console.log(

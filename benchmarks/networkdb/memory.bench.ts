@@ -7,7 +7,7 @@ import { bulkSyncOf, packedEvents, pairOnNetwork, usedBytes } from './engine.ts'
 const PER_MESSAGE = 1000;
 const SLICES_MS = 60_000;
 
-/* What an entry of another node costs in memory, on the heap and beside it, when it came by bulk sync. */
+/** Heap and external memory per remote entry received by bulk sync. */
 export const memory: AnyBench = benchOf({
   name: 'memory',
   subject: {

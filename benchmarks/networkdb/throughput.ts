@@ -26,7 +26,7 @@ interface Row {
   readonly members: number;
   readonly creates: number;
   readonly toAllMs: number;
-  /** Of the process, until all have all; not in virtual time. */
+  /** Process CPU time until all members have all entries. Absent in virtual runs. */
   readonly cpuMs?: number;
   readonly totals: ReturnType<typeof burstTotals>;
 }
@@ -43,7 +43,7 @@ async function virtualRun(members: number, creates: number): Promise<Row> {
   }
   cluster.runFor(5_000);
   const [first] = await burstTables(dbs, (promise) => cluster.settle(promise));
-  if (first === undefined) throw new Error('there is nobody to write');
+  if (first === undefined) throw new Error('the cluster has no member to write from');
   cluster.runFor(10_000);
   const startedAt = cluster.clock.now();
   createBurst(first, creates);
@@ -71,7 +71,7 @@ async function realRun(members: number, creates: number): Promise<Row> {
   }
   await Promise.all(dbs.map((db) => db.waitForMembers(members)));
   const [first] = await burstTables(dbs, (promise) => promise);
-  if (first === undefined) throw new Error('there is nobody to write');
+  if (first === undefined) throw new Error('the cluster has no member to write from');
   await pause(1_000);
   const startedAt = performance.now();
   const cpuBefore = process.cpuUsage();

@@ -17,15 +17,15 @@ import { createAdapter } from '../../src/socket.io/index.ts';
  * which the Redis adapter is installed. It ends with its parent.
  */
 
-/** Callers ask for all sockets, again and again, for so long. */
+/** Tells `callers` concurrent loops to call `fetchSockets()` for `durationMs`. */
 export interface ChatOrder {
   readonly callers: number;
   readonly durationMs: number;
 }
 
-/** What it tells. */
+/** A message to the parent. */
 export interface ChatTold {
-  /** It is ready; others of ours join this address. */
+  /** Signals readiness. Our other members join this address. */
   readonly address?: string;
   readonly asked?: {
     /** Sockets in each answer, in the order of the answers. */
@@ -37,7 +37,7 @@ export interface ChatTold {
 
 type MakeAdapter = (namespace: Namespace) => Adapter;
 
-/** As much of the packages as is used. */
+/** The parts of the packages' API that we use. */
 interface RedisAdapter {
   createAdapter(publisher: object, subscriber: object): MakeAdapter;
 }

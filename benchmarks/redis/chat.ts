@@ -4,16 +4,16 @@ import { pause } from '../rings/ring.ts';
 import type { ChatOrder, ChatTold } from './chat-member.ts';
 import { Process } from './process.ts';
 
-/*
- * Servers of socket.io with a client each. One is asked for all sockets without a break, and meanwhile the last server is
- * killed, or frozen. Before that every answer must have all sockets, or nothing counts.
+/**
+ * Runs socket.io servers with one client each. The first calls `fetchSockets()` in a loop while the last is killed or
+ * frozen. Before the fault, every answer must list all sockets, or the run fails.
  */
 
 const WARM_UP: ChatOrder = { callers: 10, durationMs: 1_500 };
 const ASKED: ChatOrder = { callers: 10, durationMs: 8_000 };
 const UNTIL_FAULT_MS = 1_000;
 
-/** Plays both faults. @param where - port of the redis-server, and where its adapter is installed; null for ours */
+/** Runs both faults. @param where - port of the redis-server, and where its adapter is installed; null for ours */
 export async function playChat(
   size: number,
   where: { readonly port: number; readonly folder: string } | null,
@@ -51,7 +51,10 @@ async function playFault(
     await pause(UNTIL_FAULT_MS);
     last.kill(signal);
     const { asked } = await asking;
-    check(asked?.counts.every((count) => count >= size - 1) === true, 'the sockets of the others');
+    check(
+      asked?.counts.every((count) => count >= size - 1) === true,
+      'the sockets of the surviving servers',
+    );
     return asked as NonNullable<typeof asked>;
   } finally {
     for (const server of servers) server.kill();

@@ -1,25 +1,25 @@
 import { NetworkDB } from '../../src/index.ts';
 import { RespClient } from './resp.ts';
 
-/*
- * A process that hears a channel, and publishes on it when it is told to: `member.js ours SEED` or `member.js redis PORT`. It
- * ends with its parent. Each message begins with its number and the time at which it was published.
+/**
+ * Subscribes to a channel and publishes on command: `member.js ours SEED` or `member.js redis PORT`. It exits with its
+ * parent. Each message starts with its number and its publish time.
  */
 
-/** What a process is told. */
+/** A command from the parent. */
 export type Order =
   | { readonly do: 'pace'; readonly count: number; readonly everyMs: number }
   | { readonly do: 'flood'; readonly durationMs: number }
   | { readonly do: 'peers' }
   | { readonly do: 'report' };
 
-/** What it tells. */
+/** A message to the parent. */
 export interface Told {
-  /** It is ready; others of ours join this address. */
+  /** Signals readiness. Our other members join this address. */
   readonly address?: string;
-  /** It has published so many, since then. */
+  /** The number of messages published, and the start time. */
   readonly published?: { readonly count: number; readonly from: number };
-  /** Milliseconds that each message took to come here, by number, and when the last one came. */
+  /** Latency in milliseconds by message number, and the arrival time of the last message. */
   readonly heard?: { readonly delays: readonly number[]; readonly lastAt: number };
   /** Members that it sees. */
   readonly peers?: number;
@@ -27,13 +27,13 @@ export interface Told {
 
 const CHANNEL = 'bench';
 const MESSAGE_BYTES = 100;
-/** Publishes between two turns of the loop. */
+/** Messages published per event loop turn. */
 const WINDOW = 64;
 const HOST = '127.0.0.1';
 
 let delays: number[] = [];
 let lastAt = 0;
-/** Members that this one sees; a client of Redis sees none, and needs none. */
+/** Counts visible members. A Redis client has no peers to wait for. */
 let countPeers = (): number => Infinity;
 
 const tell = (told: Told): void => {
@@ -49,7 +49,7 @@ function hear(message: Uint8Array): void {
     lastAt - uint32At(message, 4) * 2 ** 20 - uint32At(message, 8) / 2 ** 12;
 }
 
-/** By hand: a view for each message would cost as much as the message. */
+/** Avoids a DataView per message, which would cost as much as the message itself. */
 function uint32At(bytes: Uint8Array, at: number): number {
   const [a, b] = [bytes[at] as number, bytes[at + 1] as number];
   return (

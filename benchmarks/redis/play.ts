@@ -5,9 +5,9 @@ import { pause } from '../rings/ring.ts';
 import type { Order, Told } from './member.ts';
 import { Process } from './process.ts';
 
-/*
- * One process publishes, and all others hear it. First a thousand messages a second, to see how long each takes until the last
- * process has it; then as many as will go. Every message must have come to everybody, or nothing counts.
+/**
+ * One process publishes and the others subscribe. Measures latency to the last subscriber at 1,000 messages a second,
+ * then maximum throughput. Every message must reach every subscriber.
  */
 
 const PACE: Order = { do: 'pace', count: 5_000, everyMs: 1 };
@@ -17,7 +17,7 @@ const PATIENCE_MS = 60_000;
 
 type Member = Process<Order, Told>;
 
-/** Starts processes of one kind and plays all of it. @param where - the server's port; empty for ours */
+/** Starts processes of one kind and measures them. @param where - the server's port; empty for ours */
 export async function playChannels(
   kind: 'ours' | 'redis',
   size: number,
@@ -52,7 +52,7 @@ export async function playChannels(
   }
 }
 
-/** Asked before a round alone, so that nothing else runs during it. */
+/** Polled only before the rounds, so that it does not disturb them. */
 async function knowAll(processes: readonly Member[]): Promise<boolean> {
   const told = await Promise.all(processes.map((each) => each.ask({ do: 'peers' }, 'peers')));
   return told.every(({ peers = 0 }) => peers >= processes.length);
@@ -79,7 +79,7 @@ async function round(publisher: Member, others: readonly Member[], order: Order)
       told = await other.ask({ do: 'report' }, 'heard');
       for (const [at, delay] of (told.heard?.delays ?? []).entries()) delays[at] ??= delay;
     }
-    check(delays.length === count && !delays.includes(undefined as never), 'every message came');
+    check(delays.length === count && !delays.includes(undefined as never), 'every message arrived');
     heard.push({ delays, lastAt: told.heard?.lastAt ?? 0 });
   }
   await publisher.ask({ do: 'report' }, 'heard');

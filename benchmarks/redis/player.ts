@@ -5,7 +5,7 @@ import { playChat } from './chat.ts';
 import { playChannels } from './play.ts';
 import { startRedis } from './server.ts';
 
-/* Plays the side of Redis: `player.js NAME SIZE BUDGET_MS`. */
+/* Runs the Redis side: `player.js NAME SIZE BUDGET_MS`. */
 
 const ADAPTER = '@socket.io/redis-adapter';
 const [bench, size] = process.argv.slice(2);

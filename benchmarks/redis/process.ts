@@ -6,7 +6,7 @@ import { until } from '../rings/ring.ts';
 
 const PATIENCE_MS = 60_000;
 
-/** A process beside Redis or of ours, and the last of each thing that it told. `address` says that it is ready. */
+/** A child process of either side, with the latest value of each field it reported. `address` signals readiness. */
 export class Process<Order extends object, Told extends { readonly address?: string }> {
   readonly #child: ChildProcess;
   told: Partial<Told> = {};
@@ -23,7 +23,7 @@ export class Process<Order extends object, Told extends { readonly address?: str
     });
   }
 
-  /** @param program - beside this file: `member.js` */
+  /** @param program - path relative to this file, such as `member.js` */
   static async start<Order extends object, Told extends { readonly address?: string }>(
     program: string,
     args: readonly string[],
@@ -41,7 +41,7 @@ export class Process<Order extends object, Told extends { readonly address?: str
     });
   }
 
-  /** Ends it without a word, or stops it where it is. */
+  /** Kills or freezes the process. */
   kill(signal: 'SIGKILL' | 'SIGSTOP' = 'SIGKILL'): void {
     this.#child.kill(signal);
   }

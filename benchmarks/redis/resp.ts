@@ -2,10 +2,7 @@ import { once } from 'node:events';
 import type { Socket } from 'node:net';
 import { connect } from 'node:net';
 
-/*
- * As much of a Redis client as publish and subscribe need. It pipelines: commands go out without waiting for answers, and
- * those of one turn of the loop go out together.
- */
+/** A minimal Redis client for pub/sub. It pipelines commands and batches those of one event loop turn. */
 
 interface Waiter {
   readonly resolve: (value: number) => void;
@@ -34,7 +31,7 @@ export class RespClient {
     return new RespClient(socket);
   }
 
-  /** @returns how many connections got it */
+  /** @returns how many subscribers received it */
   async publish(channel: string, message: Buffer): Promise<number> {
     if (!this.#isCorked) {
       this.#isCorked = true;
@@ -51,7 +48,7 @@ export class RespClient {
     return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }));
   }
 
-  /** Hears a channel; the connection is of no other use then. */
+  /** Subscribes to a channel. The connection cannot publish afterwards. */
   subscribe(channel: string, onMessage: (message: Buffer) => void): void {
     this.#onMessage = onMessage;
     this.#socket.write(`*2\r\n$9\r\nSUBSCRIBE\r\n$${channel.length}\r\n${channel}\r\n`);
@@ -68,7 +65,7 @@ export class RespClient {
     this.#rest = buffer.subarray(at);
   }
 
-  /** `:5` or an error. @returns where it ends; null when it is not whole */
+  /** Parses an integer or error reply. @returns its end offset, or null if it is incomplete */
   #answer(buffer: Buffer, at: number): number | null {
     const end = buffer.indexOf('\r\n', at);
     if (end < 0) return null;
@@ -79,7 +76,7 @@ export class RespClient {
     return end + 2;
   }
 
-  /** An array of three: what it is, the channel, and the message, or the count of subscriptions. */
+  /** Parses a three-element array: kind, channel, and the message or subscription count. */
   #push(buffer: Buffer, start: number): number | null {
     let at = buffer.indexOf('\r\n', start) + 2;
     if (at < 2) return null;

@@ -1,12 +1,12 @@
 import type { Row } from '../rows.ts';
 
-/* What is reported beside Redis. */
+/** The rows for `--against redis`. */
 
 const SIZE = 5;
 const ABOUT = { bench: 'beside-redis', size: SIZE, runs: 5 } as const;
 const CHAT = { bench: 'beside-redis-adapter', size: 3, runs: 3 } as const;
 
-/** All rows, in the order in which they are played. */
+/** All rows, in run order. */
 export const REDIS_ROWS: readonly Row[] = [
   {
     ...{ ...ABOUT, name: `message of 100 bytes to ${SIZE} processes, as fast as they go` },

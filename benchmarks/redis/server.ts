@@ -9,7 +9,7 @@ import { outputOf, temporaryFolder } from '../framework/output.ts';
 import { until } from '../rings/ring.ts';
 import { RespClient } from './resp.ts';
 
-/* A redis-server of our own, on a free port of loopback, that keeps nothing. */
+/** A private redis-server on a free loopback port, without persistence. */
 
 const HOST = '127.0.0.1';
 
@@ -25,7 +25,7 @@ export async function redisVersion(): Promise<string> {
   }
 }
 
-/** Starts a server. @returns its port, and what ends it */
+/** Starts a server. @returns its port, and a function that stops it */
 export async function startRedis(): Promise<{ readonly port: number; readonly stop: () => void }> {
   const port = await freePort();
   const keepsNothing = ['--save', '', '--appendonly', 'no', '--dir', temporaryFolder('redis-')];

@@ -5,7 +5,7 @@ import type { LoopDelay } from './loop-delay.ts';
 import { watchLoop } from './loop-delay.ts';
 import { join, joinNetwork, noneSent, startMember } from './ring.ts';
 
-/* The other process: one member. It ends with its parent. */
+/** A child process with one member. It exits with its parent. */
 
 const QUEUED_EVENTS = 1;
 
@@ -14,7 +14,7 @@ let endWatch: (() => LoopDelay) | null = null;
 
 async function start(order: Extract<ChildOrder, { do: 'start' }>): Promise<ChildAnswer> {
   const { at, wire, entries, warmUp, valueBytes, port } = order;
-  // What it writes while it is alone would wait to be gossiped to the first who comes, beside the bulk sync.
+  // Keep the queue tiny, or these writes would be gossiped to the first joiner on top of the bulk sync.
   const member = await startMember(at, { wire, sent, maxQueuedEvents: QUEUED_EVENTS });
   if (port !== 0) await join(member, port);
   const fill = (table: Table<Uint8Array>, count: number): void => {

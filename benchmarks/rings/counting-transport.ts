@@ -8,7 +8,7 @@ import type {
 } from '../../src/runtime/index.ts';
 import { NodeTransport } from '../../src/runtime/node/index.ts';
 
-/** What has left so far, sealed, without the headers of UDP and TCP. */
+/** Traffic sent so far, after encryption, excluding UDP and TCP headers. */
 export interface Sent {
   packets: number;
   packetBytes: number;
@@ -19,7 +19,7 @@ export interface Sent {
 export class CountingTransport extends NodeTransport {
   readonly #sent: Sent;
 
-  /** @param sent - counted up; several may share it */
+  /** @param sent - the counters to update; transports may share them */
   constructor(sent: Sent) {
     super();
     this.#sent = sent;

@@ -8,14 +8,13 @@ const EVERY_MS = 1;
 const NANOS_PER_MS = 1e6;
 
 /**
- * How long a timer of 1 ms came too late, in milliseconds: 99 of 100 times at most, and once.
+ * How late a 1 ms timer fired, in milliseconds, as p99 and maximum. There are three measures:
  *
- * By the clock, and the part of it that this process worked meanwhile: on a machine that does other things too the clock
- * says how long others held the processor.
- *
- * What the process worked has the collector's helper threads in it, who work beside the thread of the loop while that waits for
- * them, and when it does not. So there is the work of the loop's own thread too, on Linux alone: where the processors
- * are not to be had it says too little, by what the loop waits for helpers, as the other one says too much.
+ * - Wall time, which includes time that other processes held the CPU.
+ * - `own`: the part in which this process used the CPU. It includes GC helper threads even when the loop does not wait
+ *   for them, so it overestimates.
+ * - `thread` (Linux only): CPU time of the loop's thread. It omits waits for GC helpers, so it underestimates on a busy
+ *   machine.
  */
 export interface LoopDelay {
   readonly p99: number;
@@ -26,7 +25,7 @@ export interface LoopDelay {
   readonly threadLongest: number | null;
 }
 
-/** Watches the event loop. @returns ends it and says what it saw */
+/** Monitors the event loop. @returns a function that stops monitoring and returns the delays */
 export function watchLoop(): () => LoopDelay {
   const histogram = monitorEventLoopDelay({ resolution: EVERY_MS });
   histogram.enable();
@@ -78,7 +77,7 @@ export class ThreadClock {
     }
   }
 
-  /** So far, in milliseconds. */
+  /** CPU time so far, in milliseconds. */
   ms(): number {
     const length = readSync(this.#file, this.#line, 0, this.#line.length, 0);
     return Number.parseInt(this.#line.toString('latin1', 0, length), 10) / NANOS_PER_MS;

@@ -7,31 +7,31 @@ import type { LoopDelay } from './loop-delay.ts';
 
 /* A second process with one member in it. */
 
-/** What it is told. */
+/** A command from the parent. */
 export type ChildOrder =
   | {
       readonly do: 'start';
       readonly at: number;
       readonly wire: WireName;
       readonly entries: number;
-      /** On the network before. */
+      /** Entries in the warm-up network. */
       readonly warmUp: number;
       readonly valueBytes: number;
-      /** Of the member to join; 0 joins nobody. */
+      /** Port of the member to join, or 0 for none. */
       readonly port: number;
     }
-  /** Counts and watches from now on. */
+  /** Resets the counters and starts monitoring the event loop. */
   | { readonly do: 'watch' }
   | { readonly do: 'report' };
 
-/** What it answers; each order has its own part of it. */
+/** The child's reply. Each command fills different fields. */
 export interface ChildAnswer {
   readonly port?: number;
   readonly sentBytes?: number;
   readonly delay?: LoopDelay | null;
 }
 
-/** The handle on it. */
+/** A handle on the child process. */
 export class OtherProcess {
   readonly #child: ChildProcess;
   #port = 0;
@@ -48,7 +48,7 @@ export class OtherProcess {
     return other;
   }
 
-  /** Of its member. */
+  /** The member's port. */
   get port(): number {
     return this.#port;
   }
@@ -65,7 +65,7 @@ export class OtherProcess {
     });
   }
 
-  /** Ends it without a word. */
+  /** Sends SIGKILL. */
   kill(): void {
     this.#child.kill('SIGKILL');
   }

@@ -4,7 +4,7 @@ import { cpuMs } from '../framework/timing.ts';
 import { OtherProcess } from './other-process.ts';
 import { closeAll, noneSent, pause, startRing, until } from './ring.ts';
 
-/* What a ring costs when nothing happens, and how long it takes to know of a process that was killed. */
+/** The cost of an idle ring, and the time to detect a killed process. */
 
 const SETTLE_MS = 5_000;
 const IDLE_MS = 30_000;
@@ -45,11 +45,11 @@ export const killed: AnyBench = benchOf({
     const others = { entries: 0, warmUp: 0, valueBytes: 0, wire: 'protobuf' } as const;
     const victim = await OtherProcess.start({ at: size, port: members[0]?.port ?? 0, ...others });
     const all = (count: number) => () => members.every(({ db }) => db.members().length === count);
-    await until(all(size), 'the victim');
+    await until(all(size), 'the victim to join');
     await pause(3_000);
     victim.kill();
     const startedAt = performance.now();
-    await until(all(size - 1), 'the news', PATIENCE_MS);
+    await until(all(size - 1), 'all members to detect the kill', PATIENCE_MS);
     const ms = performance.now() - startedAt;
     await closeAll(members);
     return { ms };

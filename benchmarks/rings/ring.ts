@@ -11,19 +11,19 @@ const KEY = new Uint8Array(32).fill(7);
 const POLL_MS = 1;
 const PATIENCE_MS = 60_000;
 
-/** One member, and what it publishes once it is on the network. */
+/** One member, and its table once it is on the network. */
 export interface RingMember {
   readonly db: NetworkDB;
   readonly port: number;
   table: Table<Uint8Array> | null;
 }
 
-/** How a member is made. */
+/** Options of a member. */
 export interface MemberOptions {
   readonly wire?: WireName;
   /** Counts what it sends. */
   readonly sent?: Sent;
-  /** Own writes that wait to be gossiped, at most. Default: that of the package. */
+  /** Limit on local writes queued for gossip. Defaults to the library's limit. */
   readonly maxQueuedEvents?: number;
 }
 
@@ -46,7 +46,7 @@ export async function startMember(at: number, options: MemberOptions = {}): Prom
 export const join = (member: RingMember, port: number): Promise<number> =>
   member.db.join([`127.0.0.1:${port}`]);
 
-/** Puts a member on a network; its table is there when this returns. */
+/** Joins a network and returns the member's table. */
 export async function joinNetwork(
   member: RingMember,
   name: string = NETWORK,
@@ -56,7 +56,7 @@ export async function joinNetwork(
   return member.table;
 }
 
-/** A ring of so many, who all know each other. */
+/** Starts `size` members and waits until all see each other. */
 export async function startRing(size: number, options: MemberOptions = {}): Promise<RingMember[]> {
   const members: RingMember[] = [];
   for (let at = 1; at <= size; at += 1) {
@@ -78,7 +78,7 @@ export async function startRing(size: number, options: MemberOptions = {}): Prom
   return members;
 }
 
-/** Whether a member has nothing left to exchange or to tell. */
+/** Whether a member has no pending syncs or queued gossip. */
 export function isSettled({ db }: RingMember): boolean {
   const { pendingSyncs, queued } = db.stats().tables;
   return pendingSyncs + queued.own + queued.relay + queued.oversize === 0;
@@ -88,7 +88,7 @@ export const closeAll = async (members: readonly RingMember[]): Promise<void> =>
   await Promise.all(members.map(({ db }) => db.close()));
 };
 
-/** Waits for what must come. @throws Error when it does not */
+/** Polls until the condition is true. @throws Error on timeout */
 export async function until(
   holds: () => boolean,
   what: string,
@@ -96,7 +96,7 @@ export async function until(
 ): Promise<void> {
   const end = performance.now() + patienceMs;
   while (!holds()) {
-    if (performance.now() > end) throw new Error(`never came: ${what}`);
+    if (performance.now() > end) throw new Error(`timed out waiting for ${what}`);
     await pause(POLL_MS);
   }
 }

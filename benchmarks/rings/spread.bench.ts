@@ -6,14 +6,14 @@ import { keyOf, valueOf } from '../framework/workload.ts';
 import type { RingMember } from './ring.ts';
 import { closeAll, isSettled, pause, startRing, until } from './ring.ts';
 
-/* Creates of one member until all of so many have them. Everybody is in this process. */
+/** Time for one member's creates to reach all `size` members, all in this process. */
 
 const SETTLE_MS = 2_000;
 const SINGLES = 10;
 const BETWEEN_MS = 137;
 const MANY = 1_000;
 
-/** A ring that is at rest; on a busy machine the exchanges of its start may last longer than the pause. */
+/** Starts a ring and waits until it is idle. On a busy machine the initial syncs can outlast the pause. */
 async function ringAtRest(size: number): Promise<RingMember[]> {
   const members = await startRing(size);
   await pause(SETTLE_MS);
@@ -22,7 +22,10 @@ async function ringAtRest(size: number): Promise<RingMember[]> {
 }
 
 async function waitForAll(members: readonly RingMember[], count: number): Promise<void> {
-  await until(() => members.every(({ table }) => table?.size === count), 'entries at all');
+  await until(
+    () => members.every(({ table }) => table?.size === count),
+    'the entries to reach all members',
+  );
 }
 
 export const oneCreate: AnyBench = benchOf({

@@ -8,10 +8,7 @@ import { watchLoop } from './loop-delay.ts';
 import { OtherProcess } from './other-process.ts';
 import { join, joinNetwork, noneSent, pause, startMember, until } from './ring.ts';
 
-/*
- * A member joins the network of another process that holds so many entries: until it has them all. How late the loop of
- * either was meanwhile is told too.
- */
+/** Time for a joiner to fetch `size` entries from another process. Also reports the event loop delay of both. */
 
 const SETTLE_MS = 1_000;
 const WARM_UP = 5_000;
@@ -20,7 +17,7 @@ const MIB = 1024 * 1024;
 interface Exchange {
   readonly wire: WireName;
   readonly valueBytes: number;
-  /** Entries of another network, fetched before. */
+  /** Entries fetched from another network first, as a warm-up. */
   readonly warmUp: number;
 }
 
@@ -33,7 +30,7 @@ async function play({ wire, valueBytes, warmUp }: Exchange, { size }: Extent): P
     await join(member, other.port);
     if (warmUp > 0) {
       const before = await joinNetwork(member, WARM_UP_NETWORK);
-      await until(() => before.size === warmUp, 'entries before');
+      await until(() => before.size === warmUp, 'the warm-up entries');
     }
     await pause(SETTLE_MS);
     await other.ask({ do: 'watch' });
@@ -85,7 +82,7 @@ export const sync: AnyBench = benchOf({
   play: (_, extent) => play({ wire: 'protobuf', ...warm }, extent),
 });
 
-/** The first exchange of both processes: the compiler's time counts. */
+/** The first sync of both processes, including JIT compilation. */
 export const syncCold: AnyBench = benchOf({
   name: 'sync-cold',
   subject: {},

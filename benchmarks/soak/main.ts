@@ -7,7 +7,7 @@ import { MemberProcess } from './member-process.ts';
 import type { Sample } from './messages.ts';
 
 /*
- * A cluster of real processes for as long as you like: members are killed, restarted, leave and come back, and
+ * A soak test with real processes: members are killed, restarted, leave and come back, and
  * keys rotate, while all of them write and follow the table in a watch. In the end all tables and watches must be
  * equal, and no running member may have been declared dead.
  *
@@ -18,10 +18,10 @@ const USAGE = `npm run soak -- [--minutes 30] [--members 8] [--seed 1]
 The first two members are never stopped; the table shows their memory.`;
 const STEP_MS = 5_000;
 const CALM_MS = 60_000;
-/** Of the steps, every so many restart a member, or change the key. */
+/** A member restarts, or the key rotates, every this many steps. */
 const RESTART_EVERY = 3;
 const ROTATE_EVERY = 12;
-/** A crash is news for so long: others may report it until then. */
+/** Failure reports within this time of a crash are expected. */
 const CRASH_NEWS_MS = 90_000;
 
 const { values } = parseArgs({
@@ -54,12 +54,12 @@ function say(text: string): void {
 const hearer = {
   failed: (observer: MemberProcess, member: string): void => {
     if (performance.now() - (crashedAt.get(member) ?? -Infinity) < CRASH_NEWS_MS) return;
-    faults.push(`${observer.name} declared ${member} dead, which ran`);
+    faults.push(`${observer.name} declared ${member} dead while it was running`);
     say(faults.at(-1) ?? '');
   },
   ended: ({ name }: MemberProcess): void => {
     running.delete(name);
-    faults.push(`${name} ended by itself`);
+    faults.push(`${name} exited unexpectedly`);
     say(faults.at(-1) ?? '');
   },
 };
@@ -74,7 +74,7 @@ async function start(name: string, port: number): Promise<void> {
   running.set(name, member);
 }
 
-/** Ends a member, and starts it again under its name after a while: at its old port, or at another. */
+/** Stops a member and restarts it later under the same name, on its old port or a new one. */
 async function restart(name: string): Promise<void> {
   const member = running.get(name);
   if (member === undefined) return;
@@ -116,7 +116,7 @@ async function measure(): Promise<void> {
   rows.push([performance.now() / 60_000, await Promise.all(lasting.map((one) => one.sample()))]);
 }
 
-/** What is not equal between the members. */
+/** Lists the differences between the members. */
 async function differences(): Promise<string[]> {
   const found: string[] = [];
   const samples = await Promise.all([...running.values()].map((member) => member.sample()));
@@ -124,15 +124,17 @@ async function differences(): Promise<string[]> {
   for (const [at, member] of [...running.values()].entries()) {
     const sample = samples[at];
     if (sample === undefined) continue;
-    if ([...sample.members].sort().join() !== names) found.push(`${member.name} misses members`);
-    if (sample.table !== samples[0]?.table) found.push(`${member.name} holds another table`);
-    if (sample.watched !== sample.table) found.push(`${member.name}'s watch told another table`);
+    if ([...sample.members].sort().join() !== names)
+      found.push(`${member.name} has the wrong member list`);
+    if (sample.table !== samples[0]?.table) found.push(`${member.name} has a different table`);
+    if (sample.watched !== sample.table)
+      found.push(`${member.name}'s watch does not match its table`);
   }
   return found;
 }
 
 for (let at = 1; at <= size; at += 1) await start(`n${at}`, 0);
-say(`${size} members run`);
+say(`${size} members are running`);
 await measure();
 const endAt = performance.now() + minutes * 60_000 - CALM_MS;
 let sampledAt = performance.now();

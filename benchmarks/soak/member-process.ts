@@ -5,13 +5,13 @@ import { fileURLToPath } from 'node:url';
 
 import type { Order, Sample, Told } from './messages.ts';
 
-/** Hears what a member tells unasked. */
+/** Receives the events of a member process. */
 export interface Hearer {
   failed(observer: MemberProcess, member: string): void;
   ended(member: MemberProcess): void;
 }
 
-/** One life of a member, from outside. */
+/** A handle on one member process. */
 export class MemberProcess {
   readonly name: string;
   /** Resolves with the port once the member is on the network. */

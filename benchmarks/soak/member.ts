@@ -17,7 +17,7 @@ const SHARED_KEYS = 20;
 let db: NetworkDB | null = null;
 let table: Table<number> | null = null;
 let isResting = false;
-/** What a reader of the watch holds. */
+/** The table as rebuilt from watch events. */
 const watched = new Map<string, number>();
 
 function tell(told: Told): void {

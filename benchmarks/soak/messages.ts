@@ -1,4 +1,4 @@
-/** What the soak asks of a member process, one message each. */
+/** A command from the parent. */
 export type Order =
   | {
       readonly kind: 'start';
@@ -12,20 +12,20 @@ export type Order =
   | { readonly kind: 'sample' }
   | { readonly kind: 'leave' };
 
-/** How a member is at one moment. */
+/** A snapshot of a member's state. */
 export interface Sample {
   readonly members: readonly string[];
   /** Digest of all visible entries. */
   readonly table: string;
-  /** The same of what the watch has told. */
+  /** Digest of the table rebuilt from watch events. */
   readonly watched: string;
   readonly entries: number;
-  /** Bytes of the heap after a collection, and of the process. */
+  /** Heap size after garbage collection, and resident set size. */
   readonly heapBytes: number;
   readonly rssBytes: number;
 }
 
-/** What a member process tells. */
+/** A message to the parent. */
 export type Told =
   | { readonly kind: 'started'; readonly port: number }
   | { readonly kind: 'fail'; readonly member: string }

@@ -9,11 +9,11 @@ import { cpuMs } from '../framework/timing.ts';
 import type { Kind, Order, Told } from './node.ts';
 import { FIRST_METADATA } from './node.ts';
 
-/* The process of one member, ours or of swim. It ends with its parent. */
+/** A process with one member, ours or swim's. It exits with its parent. */
 
 const HOST = '127.0.0.1';
 
-/** Intervals of swim's defaults, as far as ours has the same. */
+/** swim's default intervals, where we have an equivalent option. */
 const FAST: MemberlistOptions = {
   probe: { intervalMs: 20, timeoutMs: 12 },
   gossip: { intervalMs: 20 },
@@ -24,7 +24,7 @@ interface Member {
   setMetadata(text: string): Promise<void>;
 }
 
-/** As much of swim as is used. */
+/** The part of swim's API that we use. */
 interface Swim {
   readonly net: { sendBuffer(buffer: Uint8Array, host: string): void };
   bootstrap(hosts: readonly string[], done: (error?: Error) => void): void;
@@ -109,7 +109,7 @@ function swimOf(port: number, folder: string): Member {
     async join(seed) {
       const seeds = seed === null ? [] : [seed];
       await new Promise<void>((done) => {
-        // It asks once and gives up after 300 ms, however busy the other one is.
+        // swim tries once and gives up after 300 ms, even if the seed is only busy.
         const again = (error?: Error): void => {
           if (error === undefined) done();
           else member.join(seeds, again);

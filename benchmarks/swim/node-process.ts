@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 
 import type { Cost, Kind, Order, RingNode, Told, View } from './node.ts';
 
-/** A member in a process that was started for it. */
+/** A member in its own child process. */
 export class NodeProcess implements RingNode {
   readonly #child: ChildProcess;
   #name = '';
@@ -16,10 +16,10 @@ export class NodeProcess implements RingNode {
     this.#child = child;
   }
 
-  /** @param folder - where swim is installed; of no meaning for ours */
+  /** @param folder - where swim is installed; ignored for ours */
   static async start(kind: Kind, folder: string): Promise<NodeProcess> {
     const program = fileURLToPath(new URL('./member.js', import.meta.url));
-    // swim still makes its buffers in the way of ten years ago.
+    // swim uses the deprecated Buffer constructor.
     const child = fork(program, [kind, folder], { execArgv: ['--no-deprecation'] });
     const node = new NodeProcess(child);
     return new Promise((done, fail) => {

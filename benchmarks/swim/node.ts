@@ -1,18 +1,18 @@
-/* A member in a process of its own, as its parent sees it; the same for both sides. */
+/** The parent's interface to a member process, the same for both sides. */
 
-/** How a member is made: ours as it is, ours at the intervals of swim, swim as it is. */
+/** Member configurations: our defaults, ours with swim's intervals, and swim's defaults. */
 export const KINDS = ['ours', 'ours-fast', 'swim'] as const;
 export type Kind = (typeof KINDS)[number];
 
-/** What a member tells whenever anything of it changes. */
+/** A member's view, reported on every change. */
 export interface View {
   /** Others that it counts as members, by name, with their metadata. */
   readonly members: Readonly<Record<string, string>>;
-  /** Others that it has called faulty so far, one for each time. */
+  /** Members that it has declared faulty, once per declaration. */
   readonly faulty: readonly string[];
 }
 
-/** What a member has cost so far. */
+/** A member's resource usage so far. */
 export interface Cost {
   readonly packets: number;
   readonly bytes: number;
@@ -23,29 +23,29 @@ export interface Cost {
 export interface RingNode {
   /** Host and port. */
   readonly name: string;
-  /** As it was told last. */
+  /** The last reported view. */
   readonly view: View;
-  /** Whether it has ever had another one as a member that said this of itself. */
+  /** Whether it has ever seen the named member with this metadata. */
   hasSeen(name: string, metadata: string): boolean;
-  /** Begins, alone or beside another one. */
+  /** Starts the member, and joins the seed if there is one. */
   join(seed: string | null): void;
   setMetadata(text: string): void;
-  /** Keeps its event loop busy for so long. */
+  /** Blocks its event loop for `durationMs`. */
   stall(durationMs: number): void;
   cost(): Promise<Cost>;
-  /** Ends it without a word. */
+  /** Sends SIGKILL. */
   kill(): void;
 }
 
-/** What a process with a member is told. */
+/** A command from the parent. */
 export type Order =
   | { readonly do: 'join'; readonly seed: string | null }
   | { readonly do: 'metadata'; readonly text: string }
   | { readonly do: 'stall'; readonly durationMs: number }
   | { readonly do: 'cost' };
 
-/** What it tells. */
+/** A message to the parent. */
 export type Told = { readonly name: string } | { readonly view: View } | { readonly cost: Cost };
 
-/** What every member says of itself at first. */
+/** Every member's initial metadata. */
 export const FIRST_METADATA = 'first';

@@ -5,17 +5,16 @@ import { pause, until } from '../rings/ring.ts';
 import type { RingNode } from './node.ts';
 import { FIRST_METADATA } from './node.ts';
 
-/*
- * What a small ring of processes does, whoever wrote it: how long until all know all, what it costs at rest, how
- * fast news of a member and its death are, and who is called faulty because an event loop stood still. What never
- * came within patience is left out of the figures; what came is looked at before it counts.
+/**
+ * Measures a small ring of either implementation: startup time, idle cost, metadata spread, crash detection, and false
+ * failures after an event loop stall. Results are verified, and figures that time out are omitted.
  */
 
-/** How long things may take. */
+/** Durations and timeouts. */
 export interface Pace {
   readonly settleMs: number;
   readonly idleMs: number;
-  /** After a stall, to see who is blamed for it. */
+  /** How long to watch for failure reports after a stall. */
   readonly watchMs: number;
   readonly patienceMs: number;
   /** Stalls of an event loop. */
@@ -38,7 +37,7 @@ const METADATA_CHANGES = 5;
 /** Makes the processes of a ring; they have not joined yet. */
 export type MakeRing = () => Promise<readonly RingNode[]>;
 
-/** Plays all of it, with a fresh ring for each stall. */
+/** Runs all measurements, with a fresh ring for each stall. */
 export async function playRings(make: MakeRing, pace: Pace): Promise<Figures> {
   let figures: Figures = await withRing(make, pace, async (ring, startMs) => {
     const rest = await idle(ring, pace);
@@ -79,8 +78,8 @@ async function withRing(
 }
 
 /**
- * Whether each has had each other one as a member, with what it says of itself: on a busy machine swim calls so many
- * faulty that there may be no moment at which all have all.
+ * Whether each member has seen every other, with its metadata, at some point. On a busy machine swim declares so many
+ * members faulty that all views may never be complete at once.
  */
 function knowAll(ring: readonly RingNode[]): boolean {
   return ring.every((node) =>
@@ -107,7 +106,7 @@ async function idle(ring: readonly RingNode[], { idleMs }: Pace): Promise<Figure
   return figures;
 }
 
-/** Median over some changes of one member until all others have it; null when one of them never came. */
+/** Median time for a metadata change to reach all other members, or null if one times out. */
 async function metadata(ring: readonly RingNode[], { patienceMs }: Pace): Promise<number | null> {
   const took: number[] = [];
   for (let at = 0; at < METADATA_CHANGES; at += 1) {
@@ -139,7 +138,7 @@ async function killed(ring: readonly RingNode[], { patienceMs }: Pace): Promise<
   return (await comes(isGone, patienceMs)) ? performance.now() - from : null;
 }
 
-/** Who is called faulty because one member stood still: it by others, and others by it. */
+/** Counts failure reports after one member stalls: those about it, and those by it. */
 async function stall(
   ring: readonly RingNode[],
   durationMs: number,
@@ -163,14 +162,14 @@ async function stall(
   };
 }
 
-/** How often anybody was called faulty so far. */
+/** Total failure reports so far. */
 function blamed(ring: readonly RingNode[]): number {
   return ring.reduce((sum, { view }) => sum + view.faulty.length, 0);
 }
 
 async function comes(holds: () => boolean, patienceMs: number): Promise<boolean> {
   try {
-    await until(holds, 'what is waited for', patienceMs);
+    await until(holds, 'the condition', patienceMs);
     return true;
   } catch {
     return false;

@@ -1,7 +1,7 @@
 import type { Row, Unit } from '../rows.ts';
 import { STALLS } from './ring-play.ts';
 
-/* What is reported beside the npm package swim. Nothing is aimed at: the two are made for different things. */
+/** The rows for `--against swim`. There are no targets, because the libraries have different goals. */
 
 const SIZE = 5;
 
@@ -25,7 +25,7 @@ const rowsFor = (bench: string, how: string): Row[] =>
     ...{ name: `${what}, ${how}`, bench, size: SIZE, figure, unit, target: null, runs: 3 },
   }));
 
-/** All rows, in the order in which they are played. */
+/** All rows, in run order. */
 export const SWIM_ROWS: readonly Row[] = [
   ...rowsFor('beside-swim', 'each by default'),
   ...rowsFor('beside-swim-fast', 'ours at intervals of 20 ms'),

@@ -17,11 +17,11 @@ slow('invalid arguments give a one-line error before any benchmark runs', (t) =>
   const kept = join(folder, 'kept.json');
   writeFileSync(kept, '{ "rows": 3 }');
   const cases: readonly (readonly [args: readonly string[], says: RegExp])[] = [
-    [['--rows', 'get:10000,nope'], /no row is called nope/],
+    [['--rows', 'get:10000,nope'], /no row matches nope/],
     [['--rows', 'get:10000', '--runs', '0'], /--runs must be an integer of 1 to 1000, not 0/],
     [['--rows', 'get:10000', '--out', join(folder, 'none', 'x')], /cannot write to .*ENOENT/],
-    [['--against', 'nobody', '--rows', 'get:10000'], /--against knows only go, swim and redis/],
-    [['compare', kept, kept], /kept\.json is no report: it has no commit and rows/],
+    [['--against', 'nobody', '--rows', 'get:10000'], /--against must be go, swim or redis/],
+    [['compare', kept, kept], /kept\.json is not a report: commit or rows is missing/],
   ];
   for (const [args, says] of cases) {
     const { status, stdout, stderr } = spawnSync(process.execPath, [BENCH, ...args]);

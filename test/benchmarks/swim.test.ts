@@ -136,6 +136,6 @@ test('without npm, installing swim fails and leaves no files or timers', () => {
   const { stdout } = spawnSync(process.execPath, args, { env, encoding: 'utf8' });
   const left = readdirSync(folder);
   rmSync(folder, { recursive: true });
-  assert.match(stdout, /^the npm package swim cannot be had.*\n.*ENOENT\nends\n$/);
+  assert.match(stdout, /^cannot install the npm package swim.*\n.*ENOENT\nends\n$/);
   assert.deepEqual(left, []);
 });
