@@ -26,7 +26,7 @@ slow('invalid arguments give a one-line error before any benchmark runs', (t) =>
   for (const [args, says] of cases) {
     const { status, stdout, stderr } = spawnSync(process.execPath, [BENCH, ...args]);
     assert.match(String(stderr), says);
-    assert.doesNotMatch(String(stderr), /\n./, 'one line');
+    assert.doesNotMatch(String(stderr), /\n./, 'the error should be one line');
     assert.deepEqual([status, String(stdout)], [2, '']);
   }
   assert.equal(readFileSync(kept, 'utf8'), '{ "rows": 3 }');

@@ -61,7 +61,10 @@ test('a stalled member does not repeat a run that another has taken over', async
       await world.sleep(5 * PERIOD_MS);
     }
     assert.deepEqual(schedule.faults(), []);
-    assert.ok(new Set(schedule.fires.map(({ member }) => member)).size > 1, 'somebody took over');
+    assert.ok(
+      new Set(schedule.fires.map(({ member }) => member)).size > 1,
+      'another member should have taken over',
+    );
   });
 });
 
@@ -118,7 +121,7 @@ test('a job runs on one member, and the others skip it', async () => {
     assert.deepEqual(
       await all(() => 'again'),
       [undefined, undefined, undefined],
-      'the same minute',
+      'the job should not run twice in one minute',
     );
     await world.sleep(40_000);
     const failing = all(() => {

@@ -47,7 +47,7 @@ test('a service resolves to the hosts and ports of its SRV records', async (t) =
   ];
   const server = await nameServer(t, () => answers[0] as Answer[] | number);
   const asking = new Asking(srv(NAME, { servers: [server], everyMs: 1_000 }));
-  assert.deepEqual(await asking.next(), [], 'nobody is registered yet, which is no problem');
+  assert.deepEqual(await asking.next(), [], 'a service with no records should give an empty list');
   assert.deepEqual(asking.warnings, []);
   answers.shift();
   const found = [
@@ -56,7 +56,7 @@ test('a service resolves to the hosts and ports of its SRV records', async (t) =
   ];
   assert.deepEqual(await asking.next(), found);
   answers.shift();
-  assert.deepEqual(await asking.next(), found, 'the last list stays');
+  assert.deepEqual(await asking.next(), found, 'the previous list should be kept');
   assert.match(asking.warnings.join(), /cannot look up the service "_gossip.*ESERVFAIL/);
   await asking.end();
 });

@@ -38,7 +38,7 @@ class Program {
       const match = pattern.exec(this.#said);
       if (match !== null) return match;
       const isOver = this.child.exitCode !== null || this.child.signalCode !== null;
-      assert.ok(!isOver, `ended without ${String(pattern)}:\n${this.#said}`);
+      assert.ok(!isOver, `exited without printing ${String(pattern)}:\n${this.#said}`);
       await new Promise((resolve) => setTimeout(resolve, 10));
     }
   }

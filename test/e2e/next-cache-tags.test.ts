@@ -50,7 +50,7 @@ class Instance {
   async hears(...messages: unknown[]): Promise<void> {
     const wanted = messages.map((message) => JSON.stringify(message));
     while (!wanted.every((text) => this.told.includes(text))) {
-      assert.equal(this.child.exitCode ?? this.child.signalCode, null, 'the instance ended');
+      assert.equal(this.child.exitCode ?? this.child.signalCode, null, 'the instance exited early');
       await new Promise((resolve) => setTimeout(resolve, 10));
     }
   }
@@ -77,5 +77,5 @@ slow('revalidating a tag on one Next.js instance reaches all, including later on
   a.child.kill('SIGKILL');
   const c = third!();
   await c.hears(...heard);
-  assert.deepEqual([b.told.length, c.told.length], [3, 3], 'no tag is revalidated twice');
+  assert.deepEqual([b.told.length, c.told.length], [3, 3], 'a tag should not be revalidated twice');
 });

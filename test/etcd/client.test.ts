@@ -103,8 +103,12 @@ slow('a call fails over from a silent server within its timeout', async (t) => {
   const [lost, found] = await Promise.all(
     [silent, empty.url].map((url) => promisify(execFile)(process.execPath, [script, url])),
   );
-  assert.equal(lost?.stdout, 'ERR_STORE_UNREACHABLE\n', 'the process waits for the answer');
-  assert.equal(found?.stdout, 'nodes 0\n', 'and ends without a close');
+  assert.equal(
+    lost?.stdout,
+    'ERR_STORE_UNREACHABLE\n',
+    'the process should stay alive until the call settles',
+  );
+  assert.equal(found?.stdout, 'nodes 0\n', 'the process should exit without close()');
 });
 
 test('node records encode to and decode from the golden sample', () => {

@@ -67,9 +67,13 @@ test('heartbeats write nothing; a node is deregistered on leave, or a ttl after 
       [...list].map(({ name, status }) => `${name} ${status}`),
       ['n1 up', 'n2 down', 'n3 down'],
     );
-    assert.equal(await first.store.forget('n1'), false, 'it is up');
+    assert.equal(await first.store.forget('n1'), false, 'forget() should refuse a node that is up');
     assert.equal(await first.store.forget('n2'), true);
-    assert.equal(await first.store.forget('n2'), false, 'it is not on the list');
+    assert.equal(
+      await first.store.forget('n2'),
+      false,
+      'forget() should return false for an unlisted node',
+    );
     assert.equal((await first.store.nodes()).length, 2);
   });
 });
@@ -87,7 +91,7 @@ test('the cluster survives an etcd outage, and nodes register again even if etcd
       const [warning] = warnings;
       assert.equal(warning?.code, 'WARN_SEEDS');
       assert.match(warning.message, /etcd is away; the cluster goes on without it/);
-      assert.ok(warnings.length <= 3, 'once a minute');
+      assert.ok(warnings.length <= 3, 'expected at most one warning a minute');
     }
     fake.wipe();
     fake.isAway = false;
@@ -173,7 +177,7 @@ test('one candidate leads; the next takes over when it resigns, or a ttl after i
     const killedAt = world.now;
     world.node(second?.name ?? '').crash();
     await world.until(() => terms.length === 3, { withinMs: 11_000 });
-    assert.ok(world.now - killedAt > 7_000, 'not before the lease of the dead was over');
+    assert.ok(world.now - killedAt > 7_000, 'the takeover should wait for the old lease to expire');
     const revisions = terms.map(({ revision }) => revision);
     assert.deepEqual(
       revisions,
@@ -248,7 +252,7 @@ test('one compactor runs per round, fails over within two rounds, and survives d
     };
     await rounds(2);
     const first = fake.compactions[0];
-    assert.ok(first !== undefined && first.at > 2 * everyMs, 'the first round compacts nothing');
+    assert.ok(first !== undefined && first.at > 2 * everyMs, 'the first round should not compact');
     assert.equal(await rounds(6), 6);
     nodes[0]?.crash();
     const afterwards = await rounds(6);

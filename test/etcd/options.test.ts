@@ -14,7 +14,7 @@ function problemsOf(run: () => unknown): string[] {
   } catch (error) {
     const { code, problems, message } = error as ConfigError;
     assert.equal(code, 'ERR_CONFIG_INVALID');
-    assert.doesNotMatch(message, /geheim/, 'no error shows a password');
+    assert.doesNotMatch(message, /geheim/, 'the error leaks the password');
     return problems.map(({ path, rule }) => `${path}: ${rule}`);
   }
   return [];

@@ -50,7 +50,7 @@ for (const { name, steps } of scenarios) {
       const theirs = movedBy(theirsBefore, goSummary(result, step));
       const at = `${name}: ${step.description}`;
       if (DIFFERENCES[at] === undefined) assert.deepEqual(ours, theirs, at);
-      else assert.notDeepEqual(ours, theirs, `${at}: no difference any more`);
+      else assert.notDeepEqual(ours, theirs, `${at}: the listed difference no longer exists`);
     }
     self.kill();
   });

@@ -96,7 +96,7 @@ test('a failed row is retried up to the limit, and retries are reported', async 
 });
 
 test('a row with a missing prerequisite fails without running and says why', async () => {
-  const play = async (): Promise<never> => assert.fail('was played');
+  const play = async (): Promise<never> => assert.fail('the row should not have run');
   const lacking = row('never', { play, needs: ['no such thing'] });
   const strict = await played([lacking]);
   assert.match(strict.said, /never \| FAILED, not run\n {4}unknown prerequisite no such/);

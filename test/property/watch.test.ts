@@ -64,20 +64,20 @@ class Follower {
         seen.clear();
         break;
       case 'create':
-        assert.ok(!seen.has(notice.key), `${notice.key} is created twice`);
+        assert.ok(!seen.has(notice.key), `${notice.key} was created twice`);
         seen.set(notice.key, notice.time);
         break;
       case 'update':
-        assert.ok(seen.has(notice.key), `${notice.key} is updated and was not there`);
+        assert.ok(seen.has(notice.key), `${notice.key} was updated but did not exist`);
         seen.set(notice.key, notice.time);
         break;
       case 'delete':
-        assert.ok(seen.delete(notice.key), `${notice.key} is deleted and was not there`);
+        assert.ok(seen.delete(notice.key), `${notice.key} was deleted but did not exist`);
         break;
       case 'nodeJoin':
       case 'nodeUpdate':
       case 'nodeGone':
-        assert.fail('nodes were not asked for');
+        assert.fail('the watch did not request node events');
     }
   }
 }

@@ -68,7 +68,7 @@ test('every subpath exports exactly the listed names', () => {
     }),
   );
   const listed = JSON.parse(readFileSync(LIST, 'utf8')) as Record<string, PublicNames>;
-  assert.deepEqual(found, listed, `write the change into ${LIST}, and say so in CHANGELOG.md`);
+  assert.deepEqual(found, listed, `update ${LIST}, and note the change in CHANGELOG.md`);
 });
 
 test('resolvers that ignore the exports map still find the types of every subpath', () => {

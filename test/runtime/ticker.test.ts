@@ -98,9 +98,9 @@ describe('a ticker', () => {
     clock.runFor(2_000);
     work.isThere = false;
     clock.runFor(3_300);
-    assert.equal(clock.pendingCount, 1, 'only the other ticker waits');
+    assert.equal(clock.pendingCount, 1, 'only the other ticker should have a timer');
     ticker.start();
-    assert.equal(clock.pendingCount, 1, 'it has been started');
+    assert.equal(clock.pendingCount, 1, 'a second start() should not add a timer');
     work.isThere = true;
     ticker.wake();
     ticker.wake();
@@ -128,7 +128,7 @@ describe('a ticker', () => {
     const ports = { clock, random: new SeededRandom(6) };
     const ticker = new Ticker(ports, {
       intervalMs: () => INTERVAL_MS,
-      onTick: () => assert.fail('it ticked'),
+      onTick: () => assert.fail('a stopped ticker ran'),
       isIdle: () => true,
     });
     ticker.wake();

@@ -11,7 +11,7 @@ const RUN = { wire: 'protobuf', nodes: 6, apartMs: 0, isHealing: true, seed: 1 }
 
 test('after a partition of minutes, both halves merge their members and changes', async () => {
   const outcome = await playPartition({ ...RUN, trouble: 'split', apartMs: 120_000 });
-  assert.ok((outcome.curve[0]?.[1] ?? 1) < 1, 'they had lost each other');
+  assert.ok((outcome.curve[0]?.[1] ?? 1) < 1, 'the partition should have split the membership');
   assert.ok(outcome.membersMs !== null && outcome.membersMs > 0 && outcome.membersMs < 30_000);
   assert.ok(outcome.tablesMs !== null && outcome.tablesMs >= outcome.membersMs);
 });
@@ -42,16 +42,24 @@ test('convergence requires every member pair and exactly the expected entries', 
   assert.ok(first);
   assert.equal(cluster.seenShare(), 1);
   tableOf(first).set('a', bytesOf('1'));
-  assert.equal(cluster.allRead(new Map([['a', '1']])), false, 'the others have not heard of it');
+  assert.equal(
+    cluster.allRead(new Map([['a', '1']])),
+    false,
+    'the write should not have spread yet',
+  );
   cluster.clock.runFor(1_000);
   assert.equal(cluster.allRead(new Map([['a', '1']])), true);
-  assert.equal(cluster.allRead(new Map()), false, 'there is one too many');
-  assert.equal(cluster.allRead(new Map([['a', '2']])), false, 'the value differs');
+  assert.equal(cluster.allRead(new Map()), false, 'an extra entry should fail the check');
+  assert.equal(
+    cluster.allRead(new Map([['a', '2']])),
+    false,
+    'a different value should fail the check',
+  );
   await cluster.revive(2, '10.200.0.1');
   assert.equal(
     cluster.seenShare(),
     5 / 9,
-    'its old address does not count, and it knows itself alone',
+    'the moved node should see only itself, and its old address should not count',
   );
   cluster.crash();
 });

@@ -8,5 +8,8 @@ slow('continuous key rotation loses no member and no write', async () => {
   assert.deepEqual(outcome.problems, []);
   assert.equal(outcome.wrongDeaths, 0);
   const { crashes, joins, sleeps, writes } = outcome;
-  assert.ok(Math.min(crashes, joins, sleeps, writes) > 0, 'all of it happened');
+  assert.ok(
+    Math.min(crashes, joins, sleeps, writes) > 0,
+    'the run should include crashes, joins, pauses and writes',
+  );
 });

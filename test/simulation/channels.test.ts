@@ -127,20 +127,20 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
             assert.equal(
               calm.length,
               from.sent - since,
-              `${from.life} to ${to.life} once all is calm`,
+              `${from.life} to ${to.life} after the faults ended`,
             );
             const first = numbers[0]!;
             const isWhole = numbers.length === from.sent - first;
             if (isWhole) continue;
             incomplete += 1;
             const isTold = to.lost.some((loss) => loss.from === from.name);
-            assert.ok(isTold, `${to.life} was told that messages of ${from.life} are missing`);
+            assert.ok(isTold, `${to.life} was not told that messages of ${from.life} are missing`);
             const knows = from.failed.has(to.name) || from.lost.some((loss) => loss.to === to.name);
-            assert.ok(knows, `${from.life} was told that ${to.life} has missed some`);
+            assert.ok(knows, `${from.life} was not told that ${to.life} missed messages`);
           }
         }
         assert.equal(compared, NODES * (NODES - 1));
-        assert.ok(incomplete > 0, 'faults that lose nothing would show nothing');
+        assert.ok(incomplete > 0, 'the faults should lose some messages');
       });
     },
   );

@@ -115,5 +115,8 @@ slow('another seed gives another run', async () => {
 void test('no datagram of a sealed and labelled cluster exceeds its cap, and room is not wasted', async () => {
   const { largestBytes } = await firstRun(7);
   assert.ok(largestBytes <= MAX_PACKET_BYTES, `${largestBytes} bytes`);
-  assert.ok(largestBytes > MAX_PACKET_BYTES - 40, `the largest has ${largestBytes} bytes`);
+  assert.ok(
+    largestBytes > MAX_PACKET_BYTES - 40,
+    `the largest packet has only ${largestBytes} bytes`,
+  );
 });

@@ -71,7 +71,7 @@ class Rollout {
     await this.start(name, 2);
     assert.ok(
       this.cluster.runUntil(() => this.isWhole(), 60_000),
-      `${name} is not back`,
+      `${name} did not rejoin`,
     );
     this.restarting = '';
   }
@@ -121,7 +121,7 @@ for (const how of ['leave', 'crash'] as const) {
         assert.ok(rollout.cluster.runUntil(() => rollout.isWhole(), 60_000));
         for (const name of names) await rollout.restart(name, how);
         rollout.cluster.runFor(60_000);
-        assert.ok(rollout.isWhole(), 'and stays whole');
+        assert.ok(rollout.isWhole(), 'the cluster should stay converged');
         assert.deepEqual([...rollout.faults], []);
         for (const { services } of rollout.running.values()) {
           assert.ok([...services.entries()].every(({ value }) => value.life === 2));

@@ -152,8 +152,8 @@ test('calls reject invalid arguments without side effects', async () => {
       });
     }
     assert.equal(world.now < 10_000, true);
-    assert.equal(world.trace.lines().length, lines, 'nothing was noted');
-    assert.equal(world.trace.packetCount, packets, 'nothing was sent');
+    assert.equal(world.trace.lines().length, lines, 'rejected calls should not add to the trace');
+    assert.equal(world.trace.packetCount, packets, 'rejected calls should not send packets');
     assert.deepEqual(
       world.processes.map(({ name }) => name),
       ['n1', 'n2'],
@@ -222,7 +222,7 @@ test('a name is free again once its process ends, and default names skip those i
     const second = world.start('svc', () => undefined, { host, files });
     assert.deepEqual([second.host, second.files], [host, files]);
     await world.spawn({ name: 'n5' });
-    assert.equal((await world.spawn()).name, 'n6', 'the fifth process would be n5');
+    assert.equal((await world.spawn()).name, 'n6', 'the default name should skip n5');
   });
 });
 

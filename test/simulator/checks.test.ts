@@ -26,7 +26,7 @@ test('a cluster passes the checks while it fails, heals, writes and closes', asy
     for (const node of world.nodes) await node.close();
     return { tookMs, counts: world.checks?.counts ?? {} };
   });
-  assert.ok(value.tookMs > 0, 'a heal takes time');
+  assert.ok(value.tookMs > 0, 'convergence after a heal should take time');
   const { member = 0, entry = 0, owner = 0, size = 0, residue = 0 } = value.counts;
   const isEnough = member > 20 && entry >= 16 && owner > 2 && size > 100 && residue > 20;
   assert.ok(isEnough, JSON.stringify(value.counts));

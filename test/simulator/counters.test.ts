@@ -40,7 +40,11 @@ test('reordered, jittered and clogged packets are counted', () => {
   assert.ok((reordered['packets.reordered'] ?? 0) > 10);
   assert.equal(reordered['packets.reordered'], reordered['lateCount']);
   const inTime = sent(({ links }) => links.change({ reorderRate: 0.3, reorderMs: 0 }));
-  assert.equal(inTime['packets.reordered'], undefined, 'held back for no time at all');
+  assert.equal(
+    inTime['packets.reordered'],
+    undefined,
+    'a zero delay should not count as reordering',
+  );
   assert.equal(sent(({ links }) => links.change({ jitterMs: 9 }))['packets.jittered'], 100);
   const clogged = sent(({ links }) => links.clog(FROM.host, TO.host, 50));
   assert.deepEqual([clogged['packets.clogged'], clogged['lateCount']], [100, 100]);

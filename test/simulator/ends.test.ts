@@ -59,7 +59,7 @@ test('db.close() ends the process, also for the checkers', async () => {
       await world.sleep(20_000);
       assert.ok(world.hasOneView());
       const { db } = await world.spawn();
-      assert.equal(db.members().length, 2, 'joined to a node that runs');
+      assert.equal(db.members().length, 2, 'the new node should join a running node');
       await world.converge();
     },
     { checks: true },
@@ -105,7 +105,7 @@ test('calls on the db of a crashed process fail with the time of the crash', asy
       each.status === 'rejected' ? (each.reason as StateError).code : 'done',
     );
     assert.deepEqual(codes, ['ERR_CLOSED', 'ERR_CLOSED', 'ERR_CLOSED', 'done', 'done']);
-    assert.equal(world.now, diedAt, 'at once');
+    assert.equal(world.now, diedAt, 'the calls should settle immediately');
     const died = { ...CLOSED, message: new RegExp(`n1 crashed at ${diedAt} ms.* restart\\(\\)`) };
     const calls: readonly (() => unknown)[] = [
       () => table.set('k', 2),
@@ -129,7 +129,7 @@ test('calls on the db of a crashed process fail with the time of the crash', asy
     assert.deepEqual(
       [world.trace.lines().length, world.trace.packetCount],
       [lines + 1, packets],
-      'it crashed, and nothing else has happened',
+      'the trace should gain only the crash',
     );
     const back = await world.restart(node);
     assert.throws(() => db.members(), died);

@@ -41,7 +41,7 @@ async function pausedWhileOneJoins(
 test('a process killed while paused never receives its buffered input', async () => {
   const { heard, trace } = await pausedWhileOneJoins((paused) => paused.crash());
   assert.deepEqual(heard, []);
-  assert.match(trace, /n1 +crashes$/, 'the last that is told of it');
+  assert.match(trace, /n1 +crashes$/, 'the crash should be the last trace line');
 });
 
 test('a paused process receives its buffered input when it resumes', async () => {
@@ -56,7 +56,7 @@ test('restarting a paused node delivers nothing to the old process', async () =>
   );
   assert.deepEqual(heard, []);
   assert.throws(() => db.members(), { code: 'ERR_CLOSED' });
-  assert.equal(trace.match(/sees late/g)?.length, 1, 'the new life alone sees it');
+  assert.equal(trace.match(/sees late/g)?.length, 1, 'only the new process should see the joiner');
 });
 
 test('a node closed while paused emits no more events, and ends when it resumes', async () => {

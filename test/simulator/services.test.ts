@@ -51,7 +51,7 @@ test('a service with its own node passes the checks as it joins, writes, pauses 
     service.write('n2', 7);
     service.self.pause(20_000);
     await world.sleep(60_000);
-    assert.ok((await world.converge()) < 60_000, 'it refutes, and is back');
+    assert.ok((await world.converge()) < 60_000, 'the service should refute and rejoin');
     await service.db.leave();
     await service.db.close();
     assert.ok((await world.converge()) < 60_000);

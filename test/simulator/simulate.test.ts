@@ -24,7 +24,7 @@ function openTable(network: Awaited<ReturnType<NetworkDB['joinNetwork']>>) {
 
 function tableOf(db: NetworkDB) {
   const table = TABLES.get(db);
-  assert.ok(table !== undefined, 'the node is on no network');
+  assert.ok(table !== undefined, 'the node has not joined a network');
   return table;
 }
 
@@ -43,7 +43,7 @@ slow('a scenario is an ordinary async function in which hours pass at once', asy
   });
   assert.deepEqual(value, ['n1', 'n2', 'n3']);
   assert.ok(virtualMs >= 3_600_000);
-  assert.ok(performance.now() - startedAt < virtualMs, 'virtual time is not real time');
+  assert.ok(performance.now() - startedAt < virtualMs, 'the run should be faster than real time');
 });
 
 test('a true condition is noticed before time advances, and a false one times out', async () => {
@@ -131,7 +131,7 @@ test('a service under test has its own process, timers and disk', async () => {
     await world.sleep(20_000);
     return { seen, view: world.node('n1').db.member('svc')?.state };
   });
-  assert.equal(value.seen.length, 3, 'its timers end with it');
+  assert.equal(value.seen.length, 3, 'the timers should stop with the process');
   assert.equal(value.view, 'dead');
 });
 
@@ -178,7 +178,7 @@ test('a cut can block only packets, and packets over the path MTU are lost', asy
     a!.db.on('warning', ({ code }) => codes.push(code));
     world.cut(a!, b!, 'both', 'packets');
     await world.sleep(30_000);
-    assert.ok(world.hasOneView(), 'probes go over streams');
+    assert.ok(world.hasOneView(), 'probes should fall back to streams');
     assert.ok(codes.includes('WARN_UDP_BLOCKED'));
     world.mend(a!, b!, 'both', 'packets');
     world.setLinks({ maxPacketBytes: 10 });
@@ -320,7 +320,11 @@ test('a slow lookup fails at the DNS timeout', async () => {
     await assert.rejects(world.spawn({ join: ['seeds'], config }), { code: 'ERR_JOIN_FAILED' });
     assert.equal(world.now - askedAt, 3_000);
     await assert.rejects(world.spawn({ join: ['seeds'] }), { code: 'ERR_JOIN_FAILED' });
-    assert.equal(world.now - askedAt, 8_000, 'the default is five seconds');
+    assert.equal(
+      world.now - askedAt,
+      8_000,
+      'the lookup should fail after the default 5 s timeout',
+    );
   });
 });
 

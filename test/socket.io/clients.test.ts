@@ -143,7 +143,7 @@ test('servers with another name on the same network receive nothing', async () =
     );
     assert.equal((await a.io.fetchSockets()).length, 3);
     other.client.on('news', () => {
-      assert.fail('heard by a server of another name');
+      assert.fail('a server with another name received the event');
     });
     await heardBy(() => a.io.emit('news'));
     await other.io.timeout(10_000).to('nobody').emitWithAck('end');

@@ -76,7 +76,7 @@ slow('replayed pings are not answered and do not slow down gossip', async () => 
   const middle = rounds >> 1;
   assert.ok(
     flooded[middle]! <= 2 * quiet[middle]! + 5,
-    `${flooded[middle]} ms, not ${quiet[middle]}`,
+    `${flooded[middle]} ms during the flood, baseline ${quiet[middle]}`,
   );
   await close();
 });

@@ -43,7 +43,7 @@ async function playBack(
     for (const request of recorded) {
       for (let i = 0; i < 5; i += 1) {
         const answer = await cluster.settle(outsider.dialBytes(owner, request.bytes));
-        assert.ok(answer.length < 150, 'the reply is only a refusal');
+        assert.ok(answer.length < 150, 'the reply should be only a refusal');
       }
     }
     assert.equal(refused() - before.refused, 5 * recorded.length);

@@ -34,12 +34,12 @@ test('unfinished outsider streams do not block a join on the memberlist wire', a
     ring.runFor(500);
   }
   const refused = target.member.stats().counters['streams.rejected.memory'] ?? 0;
-  assert.equal(refused, 1, 'the memory budget is full');
+  assert.equal(refused, 1, 'one stream should exceed the memory budget');
   const joiner = await ring.spawn(OPTIONS);
   const startedAt = ring.clock.now();
   assert.equal(await ring.settle(joiner.member.join([target.host])), 1);
   assert.ok(ring.clock.now() - startedAt < 1000);
-  assert.equal(ended, refused, 'the others are still held');
+  assert.equal(ended, refused, 'the other streams should stay open');
   await ring.close();
   await ring.settle(outsider.close());
 });

@@ -12,10 +12,7 @@ const VIRTUAL_BOUND_MS = 120_000;
 export const runReal: Run = async (condition) => {
   const end = performance.now() + REAL_BOUND_MS;
   while (!condition()) {
-    assert.ok(
-      performance.now() < end,
-      `did not happen within ${REAL_BOUND_MS} ms: ${String(condition)}`,
-    );
+    assert.ok(performance.now() < end, `timed out after ${REAL_BOUND_MS} ms: ${String(condition)}`);
     await new Promise((resolve) => setTimeout(resolve, 1));
   }
 };
@@ -29,9 +26,6 @@ export async function settleReal(): Promise<void> {
 export function runVirtual(clock: VirtualClock): Run {
   return async (condition) => {
     const isReached = clock.runUntil(condition, VIRTUAL_BOUND_MS);
-    assert.ok(
-      isReached,
-      `did not happen within ${VIRTUAL_BOUND_MS} virtual ms: ${String(condition)}`,
-    );
+    assert.ok(isReached, `timed out after ${VIRTUAL_BOUND_MS} virtual ms: ${String(condition)}`);
   };
 }

@@ -101,7 +101,7 @@ test('follow survives an etcd restart and a freeze', async (t) => {
   server.thaw();
   await put(server, 'shop/a', '3');
   await runReal(() => seen.at(-1) === 'a=3,b=2');
-  assert.deepEqual(seen, ['', 'a=1', 'a=1,b=2', 'a=3,b=2'], 'nothing is told twice');
+  assert.deepEqual(seen, ['', 'a=1', 'a=1,b=2', 'a=3,b=2'], 'each state should be reported once');
   store.close();
   assert.equal(await ended, undefined);
   await assert.rejects(store.nodes(), { code: 'ERR_CLOSED' });

@@ -43,6 +43,9 @@ for (const { name, noticedBy } of BREAKAGES) {
     if (typeof noticedBy === 'string') return assert.ok(await isNoticedByTest(name, noticedBy));
     const isNoticed =
       (await isNoticedBySeeds(name, noticedBy, 1)) || (await isNoticedBySeeds(name, 1, 150));
-    assert.ok(isNoticed, 'no seed of 1 to 150 notices: see --break in CONTRIBUTING.md');
+    assert.ok(
+      isNoticed,
+      'no seed from 1 to 150 detects the missing rule: see --break in CONTRIBUTING.md',
+    );
   });
 }

@@ -33,8 +33,8 @@ slow(`seeds 1 to ${BAND}: no checker finds anything, and all agree in time`, asy
   const { failures, counts, largestCalmShare } = await campaign({ seeds, shrinkRuns: 40 });
   assert.equal(failures.length, 0, failures.map((each) => failureText(each)).join('\n'));
   const idle = idleOf(counts, BAND / 2).filter((line) => !SELDOM.test(line));
-  assert.deepEqual(idle, [], 'idle runs must not pass as good ones');
-  assert.ok(largestCalmShare > 0.01, 'some run took time to agree');
+  assert.deepEqual(idle, [], 'the campaign exercised some events too rarely');
+  assert.ok(largestCalmShare > 0.01, 'at least one run should take time to converge');
 });
 
 slow(
@@ -81,7 +81,10 @@ test('a campaign reports the events that it exercised too rarely', () => {
   const idle = idleOf({ crashes: 40 }, ENOUGH_RUNS);
   assert.ok(idle.includes('leaves: 0 times, expected at least 20'));
   assert.ok(!idle.some((line) => line.startsWith('crashes:')));
-  assert.ok(!idle.some((line) => line.startsWith('name conflicts')), 'too seldom for so few runs');
+  assert.ok(
+    !idle.some((line) => line.startsWith('name conflicts')),
+    'rare events should not be required in a small campaign',
+  );
   assert.ok(idleOf({}, 2 * ENOUGH_RUNS).includes('name conflicts: 0 times, expected at least 1'));
 });
 

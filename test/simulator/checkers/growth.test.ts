@@ -62,6 +62,6 @@ test('too many networks, per peer or in total, are detected', () => {
   assert.match(told(on('b', 'three')), /never more than 2 networks of one peer/);
   assert.match(told(on('c', 'four')), /never more than 2 networks of peers/);
   assert.equal(told(on('b', 'three', 'left')) + told(on('b', 'two', 'forgotten')), '');
-  assert.equal(told(on('c', 'one')), '', 'what was left or forgotten counts no more');
+  assert.equal(told(on('c', 'one')), '', 'left and forgotten networks should not count');
   assert.match(told(on('d', 'five')), /networks of peers/);
 });
