@@ -109,7 +109,7 @@ export class Network {
 
   /** Warns that a feature built on networks has reached a limit. Rate-limited. @internal */
   warnOfLimit(message: string, fields: Readonly<Record<string, unknown>>): void {
-    this.#engine.state.warn('WARN_LIMIT', message, fields);
+    this.#engine.state.warn.featureLimit(message, fields);
   }
 
   /**

@@ -125,7 +125,7 @@ export class NetworkDB implements AsyncDisposable {
     const nodeName = config.memberlist.nodeName ?? randomNodeName(ports.entropy);
     const adapter = new MembershipAdapter(nodeName, ports.clock);
     const engine = new TableEngine(ports, adapter, config.tables);
-    const file = await openTablesFile({ config, ports, engine, adapter });
+    const file = await openTablesFile({ config, ports, engine });
     const goLevel = config.memberlist.wire === 'memberlist' ? LOCAL_GO_LEVEL : null;
     const memberlist = await Memberlist.start(
       { ...config.memberlist, nodeName },

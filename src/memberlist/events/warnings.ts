@@ -7,7 +7,12 @@ import type {
   LogFields,
   Transport,
 } from '../../runtime/index.ts';
-import { formatAddress, NO_DESCRIPTORS, WarningThrottle } from '../../runtime/index.ts';
+import {
+  formatAddress,
+  NO_DESCRIPTORS,
+  TokenBucket,
+  WarningThrottle,
+} from '../../runtime/index.ts';
 
 /** Something an operator should know, which does not stop the protocol. */
 export interface Warning {
@@ -57,10 +62,13 @@ type StateSize = { readonly way: string; readonly size: number; readonly limit: 
  */
 export class Warnings {
   readonly #throttle: WarningThrottle;
+  /** For warnings without a subject that are worth a few at once. */
+  readonly #burst: TokenBucket;
   readonly #raise: Raise;
 
   constructor(clock: Clock, raise: Raise) {
     this.#throttle = new WarningThrottle(clock);
+    this.#burst = new TokenBucket(clock, { perSecond: 1 / 60, burst: 5 });
     this.#raise = raise;
   }
 
@@ -170,7 +178,7 @@ export class Warnings {
 
   hostileTime(fields: LogFields): void {
     const text = "tables: lamport-jump, a time far ahead of the cluster's was refused";
-    this.#raise('WARN_HOSTILE_TIME', text, fields);
+    if (this.#burst.tryTake()) this.#raise('WARN_HOSTILE_TIME', text, fields);
   }
 
   // Limits
@@ -236,6 +244,11 @@ export class Warnings {
   tablesDiverge(name: keyof typeof AT_TABLE_LIMIT, limit: number, node: string): void {
     const text = `tables will differ from those of ${node} until the limit is raised or entries are deleted`;
     this.#limit(name, text, { limit, node }, 'diverged');
+  }
+
+  /** Passes on a limit in the words of a feature built on networks. */
+  featureLimit(message: string, fields: LogFields): void {
+    if (this.#burst.tryTake()) this.#raise('WARN_LIMIT', message, fields);
   }
 
   // Keys

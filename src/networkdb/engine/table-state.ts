@@ -1,12 +1,11 @@
-import type { WarningCode } from '../../memberlist/index.ts';
-import type { Clock, LogFields, Logger, Random, Timer } from '../../runtime/index.ts';
+import { Warnings } from '../../memberlist/index.ts';
+import type { Clock, Logger, Random, Timer } from '../../runtime/index.ts';
 import {
   closedError,
   Counters,
   sameAddress,
   silentLogger,
   StateError,
-  TokenBucket,
   Waiters,
 } from '../../runtime/index.ts';
 import type { Membership } from '../config/ports.ts';
@@ -58,9 +57,6 @@ import { WatchHub } from '../reading/watch-hub.ts';
  */
 
 const NO_BYTES = new Uint8Array(0);
-
-/** At most a few warnings at once, then one a minute. */
-const WARNINGS = { perSecond: 1 / 60, burst: 5 };
 
 /** How long the entries of a restarted node's previous process are remembered. */
 const FORMER_ENTRIES_MS = 10_000;
@@ -127,6 +123,7 @@ export class TableState {
   readonly watches: WatchHub;
   /** Reports each limit that is reached. */
   readonly limits: LimitWarnings;
+  readonly warn: Warnings;
   /** Whether the engine has stopped. */
   isClosed = false;
   /** Whether this node has announced that it leaves the cluster. */
@@ -135,7 +132,6 @@ export class TableState {
   death: (() => StateError) | null = null;
   readonly #hooks: StateHooks;
   readonly #timers = new Set<Timer>();
-  readonly #warnings: TokenBucket;
 
   constructor(
     ports: EnginePorts,
@@ -157,14 +153,12 @@ export class TableState {
     this.pacer = new TablePacing(clock, options.maxBytesPerSecond, (peer) =>
       this.nodes.isForeign(peer),
     );
-    this.#warnings = new TokenBucket(clock, WARNINGS);
+    this.warn = new Warnings(clock, (...warning) => membership.warn(...warning));
     const start = startOfClocks(clock);
     this.networkClock = new LamportClock(start);
     this.tableClock = new LamportClock(start);
     this.#hooks = hooks;
-    this.limits = new LimitWarnings(clock, options.limits, (message, fields) => {
-      membership.warn('WARN_LIMIT', message, fields);
-    });
+    this.limits = new LimitWarnings(options.limits, this.warn);
     this.watches = new WatchHub({
       localName,
       clock,
@@ -215,11 +209,6 @@ export class TableState {
   /** Counts a dropped event or message. */
   drop(reason: DropReason): void {
     this.counters.add(`tables.dropped.${reason}`);
-  }
-
-  /** Warns the operator, at a limited rate. */
-  warn(code: WarningCode, message: string, fields: LogFields): void {
-    if (this.#warnings.tryTake()) this.membership.warn(code, message, fields);
   }
 
   /**

@@ -331,8 +331,7 @@ export function isPlausible(
 ): time is number {
   const verdict = clock.judge(time);
   if (verdict === 'jump') {
-    const message = "tables: lamport-jump, a time far ahead of the cluster's was refused";
-    state.warn('WARN_HOSTILE_TIME', message, { node, time, clock: clock.time });
+    state.warn.hostileTime({ node, time, clock: clock.time });
   }
   return verdict === 'ok' || refuse(state, 'time');
 }

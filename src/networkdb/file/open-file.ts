@@ -1,7 +1,6 @@
 import type { Clock, FileStore } from '../../runtime/index.ts';
 import type { NetworkDBConfig } from '../config/config.ts';
 import type { TableEngine } from '../engine/engine.ts';
-import type { MembershipAdapter } from '../events/membership-adapter.ts';
 import { TablesFile } from './tables-file.ts';
 
 /**
@@ -14,9 +13,8 @@ export async function openTablesFile(o: {
   readonly config: NetworkDBConfig;
   readonly ports: { readonly clock: Clock; readonly files: FileStore };
   readonly engine: TableEngine;
-  readonly adapter: MembershipAdapter;
 }): Promise<TablesFile | null> {
-  const { config, ports, engine, adapter } = o;
+  const { config, ports, engine } = o;
   const { file: path } = config.tables;
   if (path === null) return null;
   const file = new TablesFile({
@@ -29,9 +27,7 @@ export async function openTablesFile(o: {
     restore: (saved) => {
       engine.restore(saved);
     },
-    warn: (message) => {
-      adapter.warn('WARN_TABLES_FILE', message, { path });
-    },
+    warn: engine.state.warn,
   });
   try {
     await file.open();

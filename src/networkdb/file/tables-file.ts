@@ -1,3 +1,4 @@
+import type { Warnings } from '../../memberlist/index.ts';
 import type { Clock, FileStore, GossipError, Timer } from '../../runtime/index.ts';
 import { TransportError, utf8Length } from '../../runtime/index.ts';
 import { placeKey } from '../store/names.ts';
@@ -34,7 +35,7 @@ export interface TablesFileParts {
   /** Restores a saved entry unless a newer one exists. */
   readonly restore: (saved: SavedEntry) => void;
   readonly forgotten: ForgottenDeletes;
-  readonly warn: (message: string) => void;
+  readonly warn: Warnings;
 }
 
 /** An append-only log of network-owned entries, with compaction. */
@@ -44,7 +45,7 @@ export class TablesFile {
   /** Unsaved changes, by `placeKey`. */
   readonly #changed = new Map<string, StoredEntry>();
   /** Problems found while opening, reported after `start`. */
-  readonly #faults: string[] = [];
+  readonly #faults: (() => void)[] = [];
   #isStarted = false;
   #bytes = 0;
   #rewriteAbove = SPARE_BYTES;
@@ -80,7 +81,7 @@ export class TablesFile {
       files.append(path, '', settler(resolve, reject));
     });
     this.#bytes = utf8Length(text);
-    this.#faults.push(`${error.message}; ${GROWS}`);
+    this.#faults.push(() => this.#parts.warn.tablesFileNotCompacted(path, error));
   }
 
   /** Starts writing, and reports the problems found while opening. */
@@ -126,12 +127,9 @@ export class TablesFile {
       };
       this.#slices.run(guarded(steps(), fail), resolve);
     });
-    const [first, ...more] = reader.damaged;
-    if (first === undefined) return;
-    const others = more.length === 0 ? '' : ` and ${more.length} more`;
-    this.#faults.push(
-      `the tables file ${path}: line ${first}${others} is damaged and was skipped; all other lines were loaded. The original is in ${path}${COPY}`,
-    );
+    const { damaged } = reader;
+    if (damaged.length === 0) return;
+    this.#faults.push(() => this.#parts.warn.tablesFileDamaged(path, damaged, path + COPY));
   }
 
   /** Rewrites the file at startup, after backing it up if it is damaged. */
@@ -153,7 +151,7 @@ export class TablesFile {
     if (!isOpen || this.#timer !== null || this.#isBusy) return;
     this.#timer = this.#parts.clock.schedule(delayMs, () => {
       this.#timer = null;
-      for (const fault of this.#faults.splice(0)) this.#parts.warn(fault);
+      for (const report of this.#faults.splice(0)) report();
       this.#goOn();
     });
   }
@@ -193,13 +191,11 @@ export class TablesFile {
     this.#writeAll((error) => {
       this.#isBusy = false;
       if (error !== null) {
-        warn(`${error.message}; ${GROWS}`);
+        warn.tablesFileNotCompacted(path, error);
         this.#rewriteAbove = 2 * this.#bytes + SPARE_BYTES;
       }
       if (!this.#isFull) return this.#goOn();
-      warn(
-        `the tables file ${path} would be larger than ${MAX_BYTES} bytes: changes are kept only in memory`,
-      );
+      warn.tablesFileFull(path, MAX_BYTES);
       this.#changed.clear();
       if (this.#closed !== null) return this.#closed();
       this.#timer = clock.schedule(FULL_MS, () => {
@@ -240,7 +236,7 @@ export class TablesFile {
   }
 
   #failed(error: GossipError): void {
-    this.#parts.warn(`${error.message}; changes are kept in memory and will be written later`);
+    this.#parts.warn.tablesFileNotWritten(this.#parts.path, error);
     if (this.#closed !== null) this.#closed();
     else this.#arm(RETRY_MS);
   }
@@ -271,8 +267,6 @@ function* guarded(
 
 /** Suffix for the backup of a damaged file. */
 const COPY = '.damaged';
-/** Appended to the warning when a rewrite fails. */
-const GROWS = 'the file was not compacted and keeps growing';
 /** How long changes are batched. */
 const DELAY_MS = 500;
 const RETRY_MS = 5_000;

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
 import type { MemberlistConfig, MemberlistOptions } from '../../../src/memberlist/index.ts';
@@ -243,4 +244,22 @@ test('addresses are accepted in any common form and stored in canonical form', (
   });
   assert.equal(config.bindAddress, '::');
   assert.equal(config.advertiseAddress, '10.1.2.3');
+});
+
+test('the comment of each tuning option names its real default', () => {
+  const source = readFileSync('src/memberlist/config/tuning.ts', 'utf8');
+  const documented = [...source.matchAll(/@defaultValue (.*)\s+\*\/\s+readonly (\w+)/g)];
+  for (const profile of ['lan', 'wan', 'local'] as const) {
+    const { probe, suspicion, awareness, gossip, pushPull, rejoin, dns, limits } =
+      resolveMemberlistConfig({ profile });
+    const groups = [probe, suspicion, awareness, gossip, pushPull, rejoin, dns, limits];
+    const real = groups.flatMap((group) =>
+      Object.entries(group).map(([name, value]) => [name, String(value)]),
+    );
+    const written = documented.map(([, text = '', name]) => [
+      name,
+      new RegExp(`${profile} (\\d+)`).exec(text)?.[1] ?? /[^',]+/.exec(text)?.[0],
+    ]);
+    assert.deepEqual(written, real, profile);
+  }
 });

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { Warnings } from '../../../src/memberlist/index.ts';
 import { TablesFile } from '../../../src/networkdb/file/tables-file.ts';
 import { StoredEntry } from '../../../src/networkdb/store/entries/entry.ts';
 import { ForgottenDeletes } from '../../../src/networkdb/store/entries/forgotten-deletes.ts';
@@ -61,7 +62,7 @@ class Process {
         if (version.time > time) this.#hold(address.key, version.value as string, version);
       },
       forgotten: new ForgottenDeletes(),
-      warn: (message) => this.warnings.push(message),
+      warn: new Warnings(this.#clock, (_code, message) => this.warnings.push(message)),
     });
   }
 
