@@ -33,8 +33,7 @@ import type { LocalUpdate } from './gossip/until-gossiped.ts';
 import { untilGossiped } from './gossip/until-gossiped.ts';
 import type { MemberSender } from './gossip/packet-sender.ts';
 import { requireBytes } from './member-context.ts';
-
-type Phase = 'open' | 'left' | 'closed';
+import { assertStreamSize, queueBroadcast, resolveTarget } from './gossip/user-messages.ts';
 
 /**
  * A cluster member. It tracks which nodes are alive and carries application data.
@@ -50,20 +49,18 @@ export class Memberlist implements AsyncDisposable {
   /** Sends the table layer's packets. @internal */
   readonly sender: MemberSender;
   readonly #parts: Parts;
-  readonly #config: MemberlistConfig;
   readonly #waiters: Waiters;
-  #phase: Phase = 'open';
+  #phase: 'open' | 'left' | 'closed' = 'open';
   #joins = 0;
   #leaving: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
   /** Once the simulated process is dead, creates the error that every call throws. */
   #death: (() => StateError) | null = null;
 
-  private constructor(parts: Parts, config: MemberlistConfig) {
+  private constructor(parts: Parts) {
     this.#parts = parts;
-    this.#config = config;
     this.sender = parts.sender;
-    this.#waiters = new Waiters(parts.context.ports.clock);
+    this.#waiters = new Waiters(parts.ports.clock);
     const assertOpen = (): void => {
       this.#assertOpen();
     };
@@ -98,9 +95,13 @@ export class Memberlist implements AsyncDisposable {
     const ports = resolvePorts(options.runtime, config.dns);
     const saved = config.encryption.keyFile === null ? null : await openKeyFile(config, ports);
     const parts = new Parts(config, ports, delegates, saved);
-    const memberlist = new Memberlist(parts, config);
+    const memberlist = new Memberlist(parts);
     try {
-      await memberlist.#open();
+      const bound = await memberlist.#await<Address>('binding', {}, (done) => {
+        parts.listen(done);
+        return null;
+      });
+      parts.start(bound);
     } catch (error) {
       await memberlist.close();
       throw error;
@@ -110,22 +111,22 @@ export class Memberlist implements AsyncDisposable {
 
   /** This node's name. */
   get name(): string {
-    return this.#parts.context.local.name;
+    return this.#parts.local.name;
   }
 
   /** This node as its peers see it. */
   get localMember(): Member {
-    return toMember(this.#parts.context.local);
+    return toMember(this.#parts.local);
   }
 
   /** Local health, from 0 (healthy) to `awareness.maxMult - 1`. */
   get healthScore(): number {
-    return this.#parts.context.awareness.score;
+    return this.#parts.awareness.score;
   }
 
   /** The number of alive or suspect nodes, including this one. */
   get memberCount(): number {
-    return this.#parts.context.table.memberCount();
+    return this.#parts.table.memberCount();
   }
 
   /** Returns the alive and suspect nodes, including this one, sorted by name. */
@@ -143,7 +144,7 @@ export class Memberlist implements AsyncDisposable {
   /** Whether exactly these nodes are members. Avoids the copies that `members()` makes. @internal */
   hasMembers(names: readonly string[]): boolean {
     this.#assertOpen();
-    const { table } = this.#parts.context;
+    const { table } = this.#parts;
     if (table.memberCount() !== names.length) return false;
     return names.every((name) => {
       const record = table.get(name);
@@ -154,7 +155,7 @@ export class Memberlist implements AsyncDisposable {
   /** Returns the named node in any state, or undefined if it is unknown. */
   member(name: string): Member | undefined {
     this.#assertOpen();
-    const record = this.#parts.context.table.get(name);
+    const record = this.#parts.table.get(name);
     return record === undefined ? undefined : toMember(record);
   }
 
@@ -239,7 +240,7 @@ export class Memberlist implements AsyncDisposable {
    */
   async waitForMembers(count: number, wait: WaitOptions = {}): Promise<readonly Member[]> {
     this.#assertOpen();
-    const { listeners } = this.#parts.context.events;
+    const { listeners } = this.#parts.events;
     const check = (): void => {
       if (this.memberCount >= count) waiter.resolve(this.#sorted(isMember));
     };
@@ -284,25 +285,17 @@ export class Memberlist implements AsyncDisposable {
   async ping(to: MessageTarget, wait: WaitOptions = {}): Promise<number> {
     this.#assertOpen();
     checkWait(wait);
-    const node = this.#parts.messages.resolve(to);
-    const timeoutMs = wait.timeoutMs ?? this.#config.probe.timeoutMs;
-    let cancel: (() => void) | null = null;
-    const waiter = this.#waiters.create<number>('a ping', { signal: wait.signal }, () =>
-      cancel?.(),
+    const { config, pinger } = this.#parts;
+    const peer = resolveTarget(this.#parts, to);
+    const timeoutMs = wait.timeoutMs ?? config.probe.timeoutMs;
+    return this.#await<number>('a ping', { signal: wait.signal }, (done) =>
+      pinger.ping(peer, timeoutMs, (roundTripMs) => {
+        if (roundTripMs !== null) return done(null, roundTripMs);
+        const node = peer.name || formatAddress(peer.address);
+        const text = `${node} did not answer within ${timeoutMs} ms`;
+        done(new TimeoutError('ERR_NO_PING_RESPONSE', text, { node, timeoutMs }));
+      }),
     );
-    if (!waiter.isOpen) return waiter.promise;
-    cancel = this.#parts.pinger.ping(
-      { name: node.name, address: node.endpoint },
-      timeoutMs,
-      (roundTripMs) => {
-        const name = node.name || formatAddress(node.endpoint);
-        const text = `${name} did not answer within ${timeoutMs} ms`;
-        if (roundTripMs !== null) waiter.resolve(roundTripMs);
-        else
-          waiter.reject(new TimeoutError('ERR_NO_PING_RESPONSE', text, { node: name, timeoutMs }));
-      },
-    );
-    return waiter.promise;
   }
 
   /** Returns the size of the largest `sendBestEffort` message that fits within `maxPacketBytes`. */
@@ -319,8 +312,8 @@ export class Memberlist implements AsyncDisposable {
    */
   sendBestEffort(to: MessageTarget, message: Uint8Array): void {
     this.#assertOpen();
-    const { messages, sender } = this.#parts;
-    sender.sendUserMessage([messages.resolve(to).endpoint], requireBytes(message, 'a message'));
+    const { address } = resolveTarget(this.#parts, to);
+    this.#parts.sender.sendUserMessage([address], requireBytes(message, 'a message'));
   }
 
   /**
@@ -336,18 +329,9 @@ export class Memberlist implements AsyncDisposable {
     wait: WaitOptions = {},
   ): Promise<void> {
     this.#assertOpen();
-    const { messages } = this.#parts;
-    const { endpoint } = messages.resolve(to);
-    messages.assertStreamSize(message);
-    let cancel: (() => void) | null = null;
-    const waiter = this.#waiters.create<undefined>('a send', wait, () => cancel?.());
-    if (waiter.isOpen) {
-      cancel = messages.sendStream(endpoint, message, (error) => {
-        if (error === null) waiter.resolve(undefined);
-        else waiter.reject(error);
-      });
-    }
-    return waiter.promise;
+    const { address } = resolveTarget(this.#parts, to);
+    assertStreamSize(this.#parts, message);
+    await this.#await('a send', wait, (done) => this.sendStream(address, message, done));
   }
 
   /**
@@ -362,7 +346,9 @@ export class Memberlist implements AsyncDisposable {
     done: (error: GossipError | null) => void,
   ): () => void {
     this.#assertOpen();
-    return this.#parts.messages.sendStream(to, message, done);
+    assertStreamSize(this.#parts, message);
+    const options = { wantsReply: false, timeoutMs: this.#parts.config.limits.streamTimeoutMs };
+    return this.#parts.client.exchange(to, { type: 'user', payload: message }, options, done);
   }
 
   /**
@@ -377,7 +363,7 @@ export class Memberlist implements AsyncDisposable {
    */
   broadcast(message: Uint8Array, options: BroadcastOptions = {}): void {
     this.#assertActive();
-    this.#parts.messages.queueBroadcast(message, options);
+    queueBroadcast(this.#parts, message, options);
     this.nudge();
   }
 
@@ -388,7 +374,7 @@ export class Memberlist implements AsyncDisposable {
    */
   pruneBroadcasts(keep: number): void {
     this.#assertOpen();
-    this.#parts.context.userQueue.prune(keep);
+    this.#parts.userQueue.prune(keep);
   }
 
   /**
@@ -400,21 +386,10 @@ export class Memberlist implements AsyncDisposable {
     this.#parts.gossip.nudge();
   }
 
-  /**
-   * Runs extra gossip rounds to drain the queues quickly.
-   *
-   * @returns a function that ends them
-   * @internal
-   */
-  hurryGossip(): () => void {
-    this.#assertOpen();
-    return this.#parts.gossip.hurry();
-  }
-
   /** Waits until a higher layer's update has been gossiped often enough. @internal */
   async untilGossiped(wait: WaitOptions, update: LocalUpdate): Promise<void> {
     this.#assertOpen();
-    return untilGossiped(this.#parts.context, this.#waiters, wait, update);
+    return untilGossiped(this.#parts, this.#waiters, wait, update);
   }
 
   /**
@@ -463,7 +438,7 @@ export class Memberlist implements AsyncDisposable {
     listener: Listener<MemberEventMap[Name]>,
   ): this {
     this.#assertOpen();
-    this.#parts.context.events.listeners.on(name, listener);
+    this.#parts.events.listeners.on(name, listener);
     return this;
   }
 
@@ -472,7 +447,7 @@ export class Memberlist implements AsyncDisposable {
     name: Name,
     listener: Listener<MemberEventMap[Name]>,
   ): this {
-    this.#parts.context.events.listeners.off(name, listener);
+    this.#parts.events.listeners.off(name, listener);
     return this;
   }
 
@@ -485,24 +460,24 @@ export class Memberlist implements AsyncDisposable {
    */
   events(options: EventStreamOptions = {}): EventStream<MemberEventMap> {
     this.#assertOpen();
-    return new EventStream(this.#parts.context.events.listeners, options, () => {
+    return new EventStream(this.#parts.events.listeners, options, () => {
       this.countLostEvent();
     });
   }
 
   /** Counts an event dropped because of a slow reader, in this layer or a higher one. @internal */
   countLostEvent(): void {
-    this.#parts.context.counters.add('events.lost');
+    this.#parts.counters.add('events.lost');
   }
 
   /** Emits a warning for a higher layer. Does nothing after close. @internal */
   warn(code: WarningCode, message: string, fields: Readonly<Record<string, unknown>>): void {
-    if (this.#phase !== 'closed') this.#parts.context.events.warn(code, message, fields);
+    if (this.#phase !== 'closed') this.#parts.events.warn(code, message, fields);
   }
 
   /** Calls the watcher for every existing record, and then for every change. @internal */
   watchRecords(watcher: RecordWatcher): void {
-    const { table } = this.#parts.context;
+    const { table } = this.#parts;
     for (const record of table.all()) watcher(record, 'changed');
     table.watch((record, what) => {
       if (what !== 'reencoded') watcher(record, what);
@@ -521,18 +496,24 @@ export class Memberlist implements AsyncDisposable {
     return collectStats(this.#parts);
   }
 
-  async #open(): Promise<void> {
-    const waiter = this.#waiters.create<Address>('binding');
-    this.#parts.listen((error, bound) => {
-      if (error === null) waiter.resolve(bound);
+  /** Awaits an operation that takes a callback. @param start - returns a function that cancels it, if it has one */
+  #await<T>(
+    what: string,
+    wait: WaitOptions,
+    start: (done: (error: GossipError | null, result?: T) => void) => (() => void) | null,
+  ): Promise<T> {
+    let cancel: (() => void) | null = null;
+    const waiter = this.#waiters.create<T>(what, wait, () => cancel?.());
+    if (!waiter.isOpen) return waiter.promise;
+    cancel = start((error, result) => {
+      if (error === null) waiter.resolve(result as T);
       else waiter.reject(error);
     });
-    this.#parts.start(await waiter.promise);
+    return waiter.promise;
   }
 
   /** @param begin - runs after all validation and before any target is contacted */
   #join(targets: readonly JoinTarget[], wait: WaitOptions, begin: () => void): Promise<number> {
-    const { ownAddress } = this.#parts;
     checkWait(wait);
     const joiner = createJoin(this.#parts, targets, (error, contacted) => {
       if (error === null) waiter.resolve(contacted);
@@ -545,13 +526,13 @@ export class Memberlist implements AsyncDisposable {
     });
     if (!waiter.isOpen) return waiter.promise;
     begin();
-    ownAddress.review();
+    this.#parts.ownAddress.review();
     joiner.run();
     return waiter.promise;
   }
 
   async #leave(wait: WaitOptions): Promise<void> {
-    const onEnd = this.hurryGossip();
+    const onEnd = this.#parts.gossip.hurry();
     this.#phase = 'left';
     const enqueue = (done: () => void): void => {
       this.#parts.claims.leave(done);
@@ -568,7 +549,7 @@ export class Memberlist implements AsyncDisposable {
   }
 
   #sorted(wanted: (record: MemberRecord) => boolean): readonly Member[] {
-    const found = this.#parts.context.table.all().filter(wanted).map(toMember);
+    const found = this.#parts.table.all().filter(wanted).map(toMember);
     return found.sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 

@@ -52,7 +52,7 @@ export class ClaimBroadcaster {
       finished?.();
     } else {
       const droppedBefore = queue.droppedCount;
-      queue.queue({ message, key: claim.node, ...(finished === undefined ? {} : { finished }) });
+      queue.queue({ message, key: claim.node, finished });
       this.#keepWithinCap(queue.droppedCount - droppedBefore);
     }
     gossip.nudge();

@@ -21,7 +21,7 @@ export interface Broadcast {
   /** The message replaces any queued message with the same key. Null replaces nothing. */
   readonly key: string | null;
   /** Called once when the message has left the queue for good: sent often enough, replaced or dropped. */
-  readonly finished?: () => void;
+  readonly finished?: (() => void) | undefined;
 }
 
 /** Options of a {@link BroadcastQueue}. */

@@ -1,4 +1,3 @@
-import type { Address, GossipError } from '../../runtime/index.ts';
 import {
   canonicalHost,
   isLinkLocalV6,
@@ -10,7 +9,7 @@ import type { MemberContext } from '../member-context.ts';
 import { requireBytes } from '../member-context.ts';
 import type { PacketSender } from './packet-sender.ts';
 import { USER_TYPE_BYTES } from './packet-sender.ts';
-import type { StreamClient } from '../streams/stream-client.ts';
+import type { Peer } from '../probe/pinger.ts';
 
 /** A destination address, which need not belong to a member. */
 export interface MessageEndpoint {
@@ -35,99 +34,61 @@ export interface BroadcastOptions {
   readonly finished?: () => void;
 }
 
-/** A target's endpoint and name. The name is empty if unknown. */
-export interface ResolvedTarget {
-  readonly name: string;
-  readonly endpoint: Address;
+/**
+ * Resolves a target to its endpoint.
+ *
+ * @throws StateError with `ERR_MEMBER_UNKNOWN`, `ERR_ARGUMENT_INVALID` or `ERR_NODE_NAME_REQUIRED`
+ */
+export function resolveTarget(context: MemberContext, to: MessageTarget): Peer {
+  if (typeof to === 'string') {
+    const record = context.table.get(to);
+    if (record !== undefined) return { name: to, address: record.address };
+    throw new StateError('ERR_MEMBER_UNKNOWN', `no member is called ${to}`, { node: to });
+  }
+  const given = (to as MessageEndpoint | null) ?? ({} as Partial<MessageEndpoint>);
+  const host = typeof given.host === 'string' ? canonicalHost(given.host) : null;
+  const { port, name = '' } = given;
+  if (typeof given.host === 'string' && isLinkLocalV6(given.host)) {
+    throw new StateError('ERR_ARGUMENT_INVALID', LINK_LOCAL_PROBLEM, { target: to });
+  }
+  const isPort = Number.isInteger(port) && Number(port) >= 1 && Number(port) <= 65_535;
+  if (host === null || !isReachableHost(host) || !isPort || typeof name !== 'string') {
+    const text = 'a target must be a member name, or an IP address with a port';
+    throw new StateError('ERR_ARGUMENT_INVALID', text, { target: to });
+  }
+  if (name === '' && context.config.requireNodeNames) {
+    const text = 'a message to an address must include the node name';
+    throw new StateError('ERR_NODE_NAME_REQUIRED', text, { target: to });
+  }
+  return { name, address: { host, port: Number(port) } };
 }
 
-/**
- * Sends user messages: to one node by packet or stream, or to all nodes by gossip.
- *
- * The target and then the size are validated before anything is sent.
- */
-export class Messages {
-  readonly #context: MemberContext;
-  readonly #sender: PacketSender;
-  readonly #client: StreamClient;
-
-  constructor(context: MemberContext, sender: PacketSender, client: StreamClient) {
-    this.#context = context;
-    this.#sender = sender;
-    this.#client = client;
+/** Queues a copy of the message for gossip, so the caller may reuse its buffer. */
+export function queueBroadcast(
+  context: MemberContext & { readonly sender: PacketSender },
+  message: Uint8Array,
+  { key, finished }: BroadcastOptions,
+): void {
+  const isKey = key === undefined || typeof key === 'string';
+  const isNotice = finished === undefined || typeof finished === 'function';
+  if (!(message instanceof Uint8Array) || !isKey || !isNotice) {
+    const text = 'a broadcast must be a Uint8Array; key must be a string and finished a function';
+    throw new StateError('ERR_ARGUMENT_INVALID', text, { key });
   }
-
-  /**
-   * Resolves a target to its endpoint.
-   *
-   * @throws StateError with `ERR_MEMBER_UNKNOWN`, `ERR_ARGUMENT_INVALID` or `ERR_NODE_NAME_REQUIRED`
-   */
-  resolve(to: MessageTarget): ResolvedTarget {
-    if (typeof to === 'string') {
-      const record = this.#context.table.get(to);
-      if (record !== undefined) return { name: to, endpoint: record.address };
-      throw new StateError('ERR_MEMBER_UNKNOWN', `no member is called ${to}`, { node: to });
-    }
-    const given = (to as MessageEndpoint | null) ?? ({} as Partial<MessageEndpoint>);
-    const host = typeof given.host === 'string' ? canonicalHost(given.host) : null;
-    const { port, name = '' } = given;
-    if (typeof given.host === 'string' && isLinkLocalV6(given.host)) {
-      throw new StateError('ERR_ARGUMENT_INVALID', LINK_LOCAL_PROBLEM, { target: to });
-    }
-    const isPort = Number.isInteger(port) && Number(port) >= 1 && Number(port) <= 65_535;
-    if (host === null || !isReachableHost(host) || !isPort || typeof name !== 'string') {
-      const text = 'a target must be a member name, or an IP address with a port';
-      throw new StateError('ERR_ARGUMENT_INVALID', text, { target: to });
-    }
-    if (name === '' && this.#context.config.requireNodeNames) {
-      const text = 'a message to an address must include the node name';
-      throw new StateError('ERR_NODE_NAME_REQUIRED', text, { target: to });
-    }
-    return { name, endpoint: { host, port: Number(port) } };
+  const sizeBytes = message.length;
+  const limitBytes = context.sender.maxBroadcastBytes - USER_TYPE_BYTES;
+  if (sizeBytes > limitBytes) {
+    const text = `a broadcast of ${sizeBytes} bytes is above the ${limitBytes} that a packet holds`;
+    throw new StateError('ERR_PACKET_TOO_LARGE', text, { sizeBytes, limitBytes });
   }
+  context.userQueue.queue({ message: new Uint8Array(message), key: key ?? null, finished });
+}
 
-  /**
-   * Sends one message over a new stream.
-   *
-   * @returns a function that cancels the send
-   */
-  sendStream(
-    to: Address,
-    message: Uint8Array,
-    done: (error: GossipError | null) => void,
-  ): () => void {
-    this.assertStreamSize(message);
-    const options = { wantsReply: false, timeoutMs: this.#context.config.limits.streamTimeoutMs };
-    return this.#client.exchange(to, { type: 'user', payload: message }, options, done);
-  }
-
-  /** Queues a copy of the message for gossip, so the caller may reuse its buffer. */
-  queueBroadcast(message: Uint8Array, { key, finished }: BroadcastOptions): void {
-    const isKey = key === undefined || typeof key === 'string';
-    const isNotice = finished === undefined || typeof finished === 'function';
-    if (!(message instanceof Uint8Array) || !isKey || !isNotice) {
-      const text = 'a broadcast must be a Uint8Array; key must be a string and finished a function';
-      throw new StateError('ERR_ARGUMENT_INVALID', text, { key });
-    }
-    const sizeBytes = message.length;
-    const limitBytes = this.#sender.maxBroadcastBytes - USER_TYPE_BYTES;
-    if (sizeBytes > limitBytes) {
-      const text = `a broadcast of ${sizeBytes} bytes is above the ${limitBytes} that a packet holds`;
-      throw new StateError('ERR_PACKET_TOO_LARGE', text, { sizeBytes, limitBytes });
-    }
-    this.#context.userQueue.queue({
-      message: new Uint8Array(message),
-      key: key ?? null,
-      ...(finished === undefined ? {} : { finished }),
-    });
-  }
-
-  /** @throws StateError with `ERR_MESSAGE_TOO_LARGE` */
-  assertStreamSize(message: Uint8Array): void {
-    const { length: sizeBytes } = requireBytes(message, 'a message');
-    const limitBytes = this.#context.config.limits.maxStreamMessageBytes;
-    if (sizeBytes <= limitBytes) return;
-    const text = `a message of ${sizeBytes} bytes is above the cap of ${limitBytes}`;
-    throw new StateError('ERR_MESSAGE_TOO_LARGE', text, { sizeBytes, limitBytes });
-  }
+/** @throws StateError with `ERR_MESSAGE_TOO_LARGE` */
+export function assertStreamSize(context: MemberContext, message: Uint8Array): void {
+  const { length: sizeBytes } = requireBytes(message, 'a message');
+  const limitBytes = context.config.limits.maxStreamMessageBytes;
+  if (sizeBytes <= limitBytes) return;
+  const text = `a message of ${sizeBytes} bytes is above the cap of ${limitBytes}`;
+  throw new StateError('ERR_MESSAGE_TOO_LARGE', text, { sizeBytes, limitBytes });
 }

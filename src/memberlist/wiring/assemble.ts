@@ -8,7 +8,6 @@ import { Inbound } from '../gossip/inbound.ts';
 import { ClusterKeys } from '../keys/rotation/cluster-keys.ts';
 import type { SavedKeys } from '../keys/rotation/key-file.ts';
 import { aliveClaim } from '../members/member.ts';
-import { Messages } from '../gossip/user-messages.ts';
 import type { MemberlistConfig } from '../config/config.ts';
 import { MAX_INCARNATION } from '../members/precedence.ts';
 import { chooseBindHost, OwnAddress } from '../config/own-address.ts';
@@ -54,7 +53,6 @@ export class Parts extends MemberContext {
   readonly inbound: Inbound = new Inbound(this);
   readonly ownAddress: OwnAddress = new OwnAddress(this);
   readonly client: StreamClient = new StreamClient(this);
-  readonly messages: Messages = new Messages(this, this.sender, this.client);
   readonly standing: StandingStreams = new StandingStreams(this);
   readonly server: StreamServer = new StreamServer(this, this.#serve.bind(this));
   readonly questions: Questions = new Questions(this, createAnswerer(this));
