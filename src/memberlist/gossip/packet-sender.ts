@@ -38,6 +38,10 @@ export class PacketSender {
   packetRoomBytes = 0;
   /** Room in a packet for gossiped messages and their compound lengths. */
   gossipRoomBytes = 0;
+  /** Addresses whose pings and acks stay small until `path-size.ts` has measured the path. */
+  readonly doubtfulPaths: WeakSet<Address> = new WeakSet();
+  /** Whether a packet since the last measurement could have been too large for a narrow path. */
+  hasSentLarge = false;
   readonly #context: MemberContext;
   readonly #endpoints: EndpointIndex;
   /** At 1 or more, user broadcasts get priority in the next packet. */
@@ -102,7 +106,9 @@ export class PacketSender {
     let parts = [encoded];
     if (this.mayHaveBroadcasts()) {
       const usedBytes = COMPOUND_HEADER_BYTES + COMPOUND_PART_BYTES + encoded.length;
-      parts = parts.concat(this.takeBroadcasts(this.#roomBytes(to) - usedBytes, false));
+      const packetBytes = this.doubtfulPaths.has(to) ? SAFE_PACKET_BYTES : this.packetBytes;
+      const leftBytes = packetBytes - this.#overheadBytes(to) - usedBytes;
+      parts = parts.concat(this.takeBroadcasts(leftBytes, false));
     } else this.#giveCredit(0);
     this.sendParts([to], parts, done);
   }
@@ -164,6 +170,7 @@ export class PacketSender {
         sealedFor = options.peerMaxVersion;
       }
       sentBytes += datagram.length;
+      this.hasSentLarge ||= datagram.length > SAFE_PACKET_BYTES;
       counters.add('packets.sent');
       counters.add('packets.sentBytes', datagram.length);
       ports.transport.sendPacket(address, datagram, (error) => {
@@ -326,6 +333,8 @@ function countFitting(parts: readonly Uint8Array[], roomBytes: number): number {
   return Math.max(1, count);
 }
 
+/** The packet size that every path is assumed to carry. */
+export const SAFE_PACKET_BYTES = 512;
 /** Size of the type prefix of a user message. */
 export const USER_TYPE_BYTES = 1;
 /** Overhead of a user message in a compound. */

@@ -4,7 +4,7 @@ import { minPacketBytes } from '../config/config.ts';
 import type { MemberContext } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import { USER_TYPE_BYTES } from './packet-sender.ts';
+import { SAFE_PACKET_BYTES, USER_TYPE_BYTES } from './packet-sender.ts';
 import type { PingContext } from '../probe/pinger.ts';
 
 /** A measurement of the path to one member. */
@@ -34,9 +34,11 @@ interface Search {
  * the odds of that happening by chance are below one in a million. All packets use the size of the narrowest
  * path, since gossip is sealed once for all recipients. Going from 1400 to 1232 bytes costs an eighth.
  *
- * In an idle cluster, each member sends one padded ping a minute. A peer is also measured after it misses a
- * direct probe or pads to less than our packet size. A member that finds a narrow path sends each peer one
- * padded ping, which prompts the peer to measure the return path.
+ * A member sends one padded ping a minute. That would be 24 of an idle member's 83 bytes per second, so it waits
+ * three minutes if all its packets were small. A peer is also measured after it pads to less than our packet size,
+ * or misses a direct probe. Piggybacked gossip may have caused that miss, so pings and acks to the peer stay small
+ * until the measurement ends. A member that finds a narrow path sends each peer one padded ping, which prompts the
+ * peer to measure the return path.
  *
  * The padding is an unsolicited ack, which Go nodes and members of every version ignore. Go nodes and
  * older members do not measure their own outgoing paths.
@@ -51,7 +53,7 @@ export class PathSize {
   /** Members on a narrow path, each with the largest size that reaches it. */
   readonly #narrow = new Map<MemberRecord, number>();
   #search: Search | null = null;
-  #nextAt = 0;
+  #measuredAt = -Infinity;
 
   constructor(context: PingContext) {
     this.#context = context;
@@ -64,10 +66,12 @@ export class PathSize {
     const { ports, sender } = this.#context;
     const { address } = record;
     const now = ports.clock.now();
-    const isDue = this.#due.delete(address) || now >= this.#nextAt;
+    const isIdle = !sender.hasSentLarge && this.#narrow.size === 0;
+    const pauseMs = isIdle ? IDLE_MEASURE_EVERY_MS : MEASURE_EVERY_MS;
+    const isDue = this.#due.delete(address) || now >= this.#measuredAt + pauseMs;
     const first = isDue ? 0 : this.#sizes.indexOf(sender.packetBytes);
     if (!isDue && (first === 0 || this.#notified.has(address))) return;
-    if (isDue) this.#nextAt = now + MEASURE_EVERY_MS;
+    if (isDue) this.#measuredAt = now;
     else this.#notified.add(address);
     this.#search = { record, address, first, at: first, lost: 0 };
     this.#try(this.#search);
@@ -75,7 +79,9 @@ export class PathSize {
 
   /** Called when a member misses a direct probe, which may have been too large. */
   unanswered({ address }: MemberRecord): void {
+    if (this.#sizes.length === 1) return;
     this.#due.add(address);
+    this.#context.sender.doubtfulPaths.add(address);
   }
 
   /** Called when a peer measures its path to us with `paddingBytes` of padding. */
@@ -87,11 +93,12 @@ export class PathSize {
 
   #try(search: Search): void {
     const size = this.#sizes[search.at];
-    if (size === undefined) return this.#end();
+    if (size === undefined) return this.#end(search.address);
     this.#ping(search.record, size, (answered) => {
       if (answered) return this.#found(search, size);
       this.#ping(search.record, null, (answersSmall) => {
-        if (!answersSmall || search.record.address !== search.address) return this.#end();
+        if (!answersSmall || search.record.address !== search.address)
+          return this.#end(search.address);
         search.lost += 1;
         if (search.lost === LOST_IN_A_ROW) {
           search.at += 1;
@@ -107,12 +114,14 @@ export class PathSize {
     pinger.ping(record, config.probe.timeoutMs, (ms) => done(ms !== null), packetBytes);
   }
 
-  #end(): void {
+  #end(address: Address): void {
+    this.#context.sender.doubtfulPaths.delete(address);
+    this.#context.sender.hasSentLarge = false;
     this.#search = null;
   }
 
-  #found({ record, first, at }: Search, size: number): void {
-    this.#end();
+  #found({ record, address, first, at }: Search, size: number): void {
+    this.#end(address);
     if (at === 0) this.#narrow.delete(record);
     else if (at > first) this.#narrow.set(record, size);
     const { config, queue, sender, userQueue } = this.#context;
@@ -137,8 +146,9 @@ export function packetSizes(config: MemberContext['config']): readonly number[] 
 /**
  * Payload sizes to try: jumbo frames, tunnelled Ethernet, the IPv6 minimum (MTU 1280) and our own minimum.
  */
-const PATH_BYTES = [8_900, 1_400, 1_232, 512];
+const PATH_BYTES = [8_900, 1_400, 1_232, SAFE_PACKET_BYTES];
 const LOST_IN_A_ROW = 10;
 const MEASURE_EVERY_MS = 60_000;
+const IDLE_MEASURE_EVERY_MS = 180_000;
 /** Upper bound on the size of a ping and its envelope without padding, unless names are long. */
 const PING_BYTES = 150;

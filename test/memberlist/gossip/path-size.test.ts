@@ -79,6 +79,19 @@ describe('a path that drops full packets', () => {
     await ring.close();
   });
 
+  it('is detected while full-size broadcasts ride on every ping and ack', async () => {
+    const ring = new Ring(NARROW);
+    const gossip = { intervalMs: false, retransmitMult: 100 } as const;
+    const { nodes } = await start(ring, 2, { gossip });
+    const [before = 0] = rooms(nodes);
+    for (const { member } of nodes) {
+      for (let i = 0; i < 10; i += 1) member.broadcast(new Uint8Array(1_300));
+    }
+    ring.runFor(20_000);
+    assert.deepEqual(new Set(rooms(nodes)), new Set([before - (1_400 - 1_232)]));
+    await ring.close();
+  });
+
   slow('to one member shrinks the packets of the affected senders until it is fixed', async () => {
     const ring = new Ring();
     const { nodes } = await start(ring, 4);
@@ -141,6 +154,23 @@ describe('a path that drops full packets', () => {
 });
 
 describe('a padded ping', () => {
+  it('is sent every minute by a member that sends large packets, and otherwise every three', async () => {
+    const ring = new Ring();
+    const [busy, idle] = (await start(ring, 2)).nodes as [RingNode, RingNode];
+    ring.runFor(30_000);
+    const senders: string[] = [];
+    ring.network.onPacket = (from, _to, bytes) => {
+      if (bytes.length > 1_300) senders.push(from.host);
+    };
+    for (let minute = 0; minute < 6; minute += 1) {
+      busy.member.sendBestEffort(idle.member.name, new Uint8Array(600));
+      ring.runFor(60_000);
+    }
+    const counts = [busy, idle].map(({ host }) => senders.filter((each) => each === host).length);
+    assert.deepEqual(counts, [6, 2]);
+    await ring.close();
+  });
+
   slow(
     'has the size under test in every envelope, and uses only existing message types',
     async () => {
