@@ -67,9 +67,9 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'members given up for a late farewell stay given up',
-    file: 'networkdb/sync/reinstatement.js',
-    find: 'tick() {',
-    replace: 'tick() { return;',
+    file: 'networkdb/sync/reaper.js',
+    find: '#reinstate() {',
+    replace: '#reinstate() { return;',
     noticedBy: 'networkdb/sync/reinstatement',
   },
   {
@@ -123,7 +123,7 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'members given up wrongly are not taken back',
-    file: 'networkdb/sync/reinstatement.js',
+    file: 'networkdb/sync/reaper.js',
     find: 'state.activate(record);',
     replace: 'return;',
     noticedBy: 'networkdb/sync/reinstatement',

@@ -8,7 +8,6 @@ import { EarlyEvents } from '../events/pending-events.ts';
 import { StaleStateRefuter } from '../events/refutations.ts';
 import { Writer } from '../events/writer.ts';
 import { Collisions } from '../go/equal-times.ts';
-import { GoPeers } from '../go/go-peers.ts';
 import { OwnerNotices } from '../go/owner-notices.ts';
 import { Reassertions } from '../go/reassertions.ts';
 import { ClusterGossip } from '../gossip/cluster-gossip.ts';
@@ -17,7 +16,6 @@ import { LargeEventSender } from '../gossip/large-events.ts';
 import { BulkSync } from '../sync/bulk-sync.ts';
 import { TableComparison } from '../sync/comparison.ts';
 import { Reaper } from '../sync/reaper.ts';
-import { Reinstatement } from '../sync/reinstatement.ts';
 import { SyncRounds } from '../sync/sync-rounds.ts';
 import type { NetworkDBEventMap } from './event-map.ts';
 import type { Change, Notice } from '../reading/change.ts';
@@ -108,40 +106,29 @@ export class TableEngine {
     });
     const { clock, random, slices, pacer } = state;
     const base = { clock, random, membership, state, slices, pacer };
-    this.bulkSync = new BulkSync(base);
-    this.comparison = new TableComparison({ ...base, bulkSync: this.bulkSync });
-    this.convergence = new ConvergenceMonitor({ ...base, comparison: this.comparison });
+    this.bulkSync = new BulkSync(state);
+    this.comparison = new TableComparison(state, this.bulkSync);
+    this.convergence = new ConvergenceMonitor(state, this.comparison.client);
     this.largeEvents = new LargeEventSender(state, this.bulkSync);
     this.gossip = new TableGossip(state, this.largeEvents);
     this.clusterGossip = new ClusterGossip(state);
     this.writer = new Writer(state, this.gossip);
     this.early = new EarlyEvents(state);
     this.refuter = new StaleStateRefuter(state, this.writer, this.clusterGossip);
-    this.rewrites = new Reassertions({ ...base, writer: this.writer });
-    this.notices = new OwnerNotices({ ...base, gossip: this.gossip });
-    const { bulkSync, comparison, writer, rewrites, notices } = this;
-    this.collisions = new Collisions({ ...base, writer, rewrites, notices });
+    this.rewrites = new Reassertions(state, this.writer);
+    this.notices = new OwnerNotices(state, this.gossip);
+    this.collisions = new Collisions(state, this.writer, this.rewrites, this.notices);
     this.conflicts = new Conflicts((conflict) => {
       state.counters.add('tables.writeConflicts');
       this.listeners.emit('writeConflict', conflict);
     });
     this.inbound = new Inbound(this);
-    this.rounds = new SyncRounds({
-      ...base,
-      bulkSync,
-      comparison,
-      goPeers: new GoPeers({ ...base, bulkSync }),
-      whenMerged: (run) => this.inbound.whenMerged(run),
+    this.rounds = new SyncRounds(this);
+    this.reaper = new Reaper(state, this.gossip, (name) => {
+      this.rounds.nodeReturned(name);
+      replay(this, this.early.takeAttachments(name));
+      this.bulkSync.nodeJoined(name);
     });
-    const reinstatement = new Reinstatement({
-      state,
-      returned: ({ name }) => {
-        this.rounds.nodeReturned(name);
-        replay(this, this.early.takeAttachments(name));
-        this.bulkSync.nodeJoined(name);
-      },
-    });
-    this.reaper = new Reaper({ ...base, gossip: this.gossip, reinstatement });
     this.channels = new Channels({
       ...base,
       lost: (loss) => {
@@ -169,8 +156,6 @@ export class TableEngine {
     this.early.stop();
     this.rounds.stop();
     this.reaper.stop();
-    this.rewrites.stop();
-    this.comparison.stop();
     this.convergence.stop();
     this.bulkSync.stop();
     this.channels.stop(closedError());
@@ -351,12 +336,7 @@ export class TableEngine {
   /** Waits until peers have this node's writes to a network. See {@link flush} for errors. */
   async flush(network: string, options: FlushOptions): Promise<FlushResult> {
     this.state.assertOpen();
-    const { comparison, state } = this;
-    return flush(
-      { state, comparison, clock: state.clock, waiters: state.waiters },
-      network,
-      options,
-    );
+    return flush(this.state, this.comparison.client, network, options);
   }
 
   /** Counts a message that a channel's codec could not read. */

@@ -104,7 +104,7 @@ export function collectStats(parts: EngineParts, largeEvents: LargeEventSender):
     waitingBytes: inbound.waitingBytes,
     pendingSyncs: bulkSync.pendingCount,
     peerSyncs: bulkSync.peerSyncs.snapshot(),
-    lag: parts.comparison.lag.snapshot(),
+    lag: parts.comparison.server.lag.snapshot(),
     slices: state.slices.counts(),
     clocks: { table: state.tableClock.time, network: state.networkClock.time },
     counters: state.counters.snapshot(),

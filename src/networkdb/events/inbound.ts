@@ -13,7 +13,6 @@ import {
 import type { Address } from '../../runtime/index.ts';
 import { CodecError } from '../../runtime/index.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
-import { InOrder } from '../sync/in-order.ts';
 import type { HandlerParts, Source } from './handlers.ts';
 import { handleNetworkEvent, handleNodeEvent, handleTableEvent, isPlausible } from './handlers.ts';
 import { mergePushPull } from './attachment-exchange.ts';
@@ -55,8 +54,6 @@ export class Inbound {
   waitingBytes = 0;
   readonly #parts: InboundParts;
   readonly #afterMerges: (() => void)[] = [];
-  /** Messages of bulk syncs that are being applied, by node. */
-  readonly #bulkSyncs = new InOrder();
   /** The current event. Safe to reuse because handlers never overlap. */
   readonly #event = new TableEventReader();
   #merges = 0;
@@ -201,10 +198,10 @@ export class Inbound {
     if (time > 0) state.tableClock.witness(time);
     const isRepair = message.networks.length === 0;
     const source: MessageSource = { path: isRepair ? 'repair' : 'bulk-sync', sender: node };
-    const end = this.#bulkSyncs.begin(node);
+    const end = bulkSync.incoming.begin(node);
     this.#readStream(message.payload, source, (isHandled) => {
       end(() => {
-        if (isRepair) comparison.applied(node);
+        if (isRepair) comparison.applied(node, time > 0);
         if (isHandled) bulkSync.applied(message, time, source.summary);
         else bulkSync.dropped(node);
       });

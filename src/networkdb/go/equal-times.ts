@@ -1,4 +1,3 @@
-import type { Random } from '../../runtime/index.ts';
 import { randomFraction } from '../../runtime/index.ts';
 import { placeKey, tupleKey } from '../store/names.ts';
 import type { Writer } from '../events/writer.ts';
@@ -23,15 +22,6 @@ import type { TableState } from '../engine/table-state.ts';
 const DELAY_MIN_MS = 1_000;
 const DELAY_SPAN_MS = 1_000;
 
-/** Collaborators of {@link Collisions}. */
-export interface CollisionsParts {
-  readonly random: Random;
-  readonly state: TableState;
-  readonly writer: Writer;
-  readonly rewrites: Reassertions;
-  readonly notices: OwnerNotices;
-}
-
 /** Two writes with the same key and time, by different owners or by one owner across a restart. */
 export interface Collision {
   readonly address: EntryAddress;
@@ -41,16 +31,22 @@ export interface Collision {
 
 /** Makes Go nodes agree with the others on writes with equal times. */
 export class Collisions {
-  readonly #parts: CollisionsParts;
+  readonly #state: TableState;
+  readonly #writer: Writer;
+  readonly #rewrites: Reassertions;
+  readonly #notices: OwnerNotices;
 
-  constructor(parts: CollisionsParts) {
-    this.#parts = parts;
+  constructor(state: TableState, writer: Writer, rewrites: Reassertions, notices: OwnerNotices) {
+    this.#state = state;
+    this.#writer = writer;
+    this.#rewrites = rewrites;
+    this.#notices = notices;
   }
 
   /** Handles a collision, which may have been seen before. */
   met(collision: Collision): void {
     const { address, winner, loser } = collision;
-    const { localName, nodes } = this.#parts.state;
+    const { localName, nodes } = this.#state;
     if (!this.#hasForeignMember(address.network)) return;
     if (winner.owner === loser.owner) {
       this.#forward(collision, false);
@@ -63,7 +59,7 @@ export class Collisions {
   }
 
   #hasForeignMember(network: string): boolean {
-    const { attachments, nodes, localName } = this.#parts.state;
+    const { attachments, nodes, localName } = this.#state;
     return attachments
       .participants(network)
       .some((name) => name !== localName && nodes.isForeign(name));
@@ -75,20 +71,18 @@ export class Collisions {
     const owners = tupleKey(winner.owner, loser.owner);
     const id = tupleKey(placeKey(address), tupleKey(`${winner.time}`, owners));
     const news = isForeignWinner ? winner : loser;
-    const { notices, writer } = this.#parts;
     const kind = news.isDeleted ? 'delete' : 'create';
-    notices.send(actor, id, () => writer.encode(kind, address, news));
+    this.#notices.send(actor, id, () => this.#writer.encode(kind, address, news));
   }
 
   #plan(address: EntryAddress, mine: EntryVersion): void {
-    const { random, rewrites, state } = this.#parts;
-    rewrites.plan({
+    this.#rewrites.plan({
       address,
       mine,
-      delayMs: DELAY_MIN_MS + randomFraction(random) * DELAY_SPAN_MS,
+      delayMs: DELAY_MIN_MS + randomFraction(this.#state.random) * DELAY_SPAN_MS,
       // Nothing was written since: the key holds our write, or the one that beat it.
       isNeeded: ({ time, owner }) =>
-        time === mine.time && (owner === mine.owner || state.nodes.isForeign(owner)),
+        time === mine.time && (owner === mine.owner || this.#state.nodes.isForeign(owner)),
     });
   }
 }

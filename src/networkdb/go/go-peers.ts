@@ -1,4 +1,3 @@
-import type { Clock, Timer } from '../../runtime/index.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import type { TableState } from '../engine/table-state.ts';
 
@@ -20,13 +19,6 @@ const SETTLE_MS = 1_500;
 /** Maximum number of queued reminders. */
 export const MAX_REMINDERS = 256;
 
-/** Collaborators of {@link GoPeers}. */
-export interface GoPeersParts {
-  readonly clock: Clock;
-  readonly state: TableState;
-  readonly bulkSync: BulkSync;
-}
-
 interface Reminder {
   readonly peer: string;
   readonly networks: readonly string[];
@@ -34,28 +26,19 @@ interface Reminder {
   readonly owners: readonly string[];
 }
 
-const NO_NAMES: ReadonlySet<string> = new Set();
-
 /** Serves the Go nodes assigned to this node. */
 export class GoPeers {
-  readonly #parts: GoPeersParts;
-  readonly #timers = new Set<Timer>();
+  readonly #state: TableState;
+  readonly #bulkSync: BulkSync;
   readonly #waiting: Reminder[] = [];
   /** Visits in progress. On a slow link one may span rounds, and a second would send everything twice. */
   readonly #visited = new Set<string>();
   #isSending = false;
-  #isStopped = false;
   #turn = 0;
 
-  constructor(parts: GoPeersParts) {
-    this.#parts = parts;
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    for (const timer of this.#timers) timer.cancel();
-    this.#timers.clear();
-    this.#waiting.splice(0);
+  constructor(state: TableState, bulkSync: BulkSync) {
+    this.#state = state;
+    this.#bulkSync = bulkSync;
   }
 
   /**
@@ -64,32 +47,24 @@ export class GoPeers {
    * @param met - peers that were just synced
    */
   visit(met: ReadonlySet<string>): void {
-    if (this.#isStopped) return;
-    const share = [...this.#share(NO_NAMES)];
+    const share = [...this.#share(new Set())];
     for (let tries = 0; tries < share.length; tries += 1) {
       const [peer, networks] = share[this.#turn % share.length] as [string, string[]];
       this.#turn += 1;
       if (met.has(peer) || this.#visited.has(peer)) continue;
       this.#visited.add(peer);
-      this.#parts.bulkSync.request(peer, networks, 'all', () => {
-        this.#visited.delete(peer);
-      });
+      this.#bulkSync.request(peer, networks, 'all', () => this.#visited.delete(peer));
       return;
     }
   }
 
   /** Schedules reminders after failed members return, for the Go nodes on either side of the outage. */
   returned(names: readonly string[]): void {
-    const { clock } = this.#parts;
-    const timer = clock.schedule(SETTLE_MS, () => {
-      this.#timers.delete(timer);
-      this.#remind(new Set(names));
-    });
-    this.#timers.add(timer);
+    this.#state.after(SETTLE_MS, () => this.#remind(new Set(names)));
   }
 
   #remind(returned: ReadonlySet<string>): void {
-    const { attachments, counters, nodes } = this.#parts.state;
+    const { attachments, counters, nodes } = this.#state;
     for (const [peer, networks] of this.#share(returned)) {
       if (nodes.takesAttachments(peer)) continue; // Only older Go versions drop state.
       const known = new Set(networks.flatMap((network) => attachments.participants(network)));
@@ -105,11 +80,9 @@ export class GoPeers {
 
   #sendNext(): void {
     const next = this.#waiting.shift();
-    this.#isSending = next !== undefined && !this.#isStopped;
-    if (next === undefined || this.#isStopped) return;
-    this.#parts.bulkSync.tell(next, () => {
-      this.#sendNext();
-    });
+    this.#isSending = next !== undefined;
+    if (next !== undefined && !this.#state.isClosed)
+      this.#bulkSync.tell(next, () => this.#sendNext());
   }
 
   /**
@@ -118,7 +91,7 @@ export class GoPeers {
    * @param except - non-Go members to exclude from the assignment
    */
   #share(except: ReadonlySet<string>): Map<string, string[]> {
-    const { attachments, localName, nodes } = this.#parts.state;
+    const { attachments, localName, nodes } = this.#state;
     const share = new Map<string, string[]>();
     for (const network of attachments.joinedNetworks()) {
       const members = attachments.participants(network);

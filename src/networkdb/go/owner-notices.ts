@@ -1,6 +1,4 @@
 import { encodeTableEventMessage } from '../../codec/index.ts';
-import type { Clock } from '../../runtime/index.ts';
-import type { Membership } from '../config/ports.ts';
 import type { TableGossip } from '../gossip/gossip.ts';
 import { TokenBucket } from '../../runtime/index.ts';
 import { placeKey, tupleKey } from '../store/names.ts';
@@ -8,7 +6,6 @@ import { FEATURE } from '../store/capabilities.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import { eventOf } from '../sync/sync-content.ts';
 import { Cooldown } from './cooldown.ts';
-import type { TablePacing } from '../gossip/table-pacing.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
@@ -19,24 +16,17 @@ import type { TableState } from '../engine/table-state.ts';
 
 const NOTICE_RATE = { perSecond: 100, burst: 1_000 };
 
-/** Collaborators of {@link OwnerNotices}. */
-export interface OwnerNoticesParts {
-  readonly clock: Clock;
-  readonly state: TableState;
-  readonly membership: Membership;
-  readonly gossip: TableGossip;
-  readonly pacer: TablePacing;
-}
-
 /** Forwards writes to their affected owners, each at most once in 30 s. */
 export class OwnerNotices {
-  readonly #parts: OwnerNoticesParts;
+  readonly #state: TableState;
+  readonly #gossip: TableGossip;
   readonly #limit: TokenBucket;
   readonly #sent = new Cooldown();
 
-  constructor(parts: OwnerNoticesParts) {
-    this.#parts = parts;
-    this.#limit = new TokenBucket(parts.clock, NOTICE_RATE);
+  constructor(state: TableState, gossip: TableGossip) {
+    this.#state = state;
+    this.#gossip = gossip;
+    this.#limit = new TokenBucket(state.clock, NOTICE_RATE);
   }
 
   /**
@@ -44,11 +34,10 @@ export class OwnerNotices {
    * of the first release need this. The others get the entry when they compare tables.
    */
   writeLost(owner: string, winner: StoredEntry): void {
-    const { state } = this.#parts;
     if (winner.group.state !== 'hidden' || winner.owner === owner) return;
-    if (state.nodes.announces(owner, FEATURE.comparison)) return;
+    if (this.#state.nodes.announces(owner, FEATURE.comparison)) return;
     const id = tupleKey(placeKey(winner), tupleKey(owner, winner.owner));
-    this.send(owner, id, () => encodeTableEventMessage(eventOf(state, winner)));
+    this.send(owner, id, () => encodeTableEventMessage(eventOf(this.#state, winner)));
   }
 
   /**
@@ -57,19 +46,20 @@ export class OwnerNotices {
    * @param id - identifies the notice for the cooldown
    */
   send(owner: string, id: string, encode: () => Uint8Array): void {
-    const { clock, membership, pacer, gossip, state } = this.#parts;
+    const state = this.#state;
     if (!state.nodes.isActive(owner) || state.nodes.isForeign(owner)) return;
-    const now = clock.now();
+    const now = state.clock.now();
     if (now < this.#sent.freeAt(id)) return;
     if (!this.#sent.hasRoom(now) || !this.#limit.tryTake()) {
       state.counters.add('tables.rewrites.skipped');
       return;
     }
     const message = encode();
-    if (message.length <= gossip.eventRoomBytes) membership.sender.sendToMembers([owner], message);
-    else if (pacer.hasCredit()) {
-      pacer.spend(message.length);
-      membership.sendStream(owner, message, () => undefined);
+    if (message.length <= this.#gossip.eventRoomBytes)
+      state.membership.sender.sendToMembers([owner], message);
+    else if (state.pacer.hasCredit()) {
+      state.pacer.spend(message.length);
+      state.membership.sendStream(owner, message, () => undefined);
     } else {
       state.counters.add('tables.rewrites.skipped');
       return;

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../runtime/index.ts';
+import type { Timer } from '../../runtime/index.ts';
 import { placeKey } from '../store/names.ts';
 import type { EntryAddress, EntryVersion, StoredEntry } from '../store/entries/entry.ts';
 import type { Writer } from '../events/writer.ts';
@@ -17,13 +17,6 @@ const SLICE = 128;
 /** Cap on the size of queued values. */
 const MAX_WAITING_BYTES = 8_388_608;
 
-/** Collaborators of {@link Reassertions}. */
-export interface ReassertionsParts {
-  readonly clock: Clock;
-  readonly state: TableState;
-  readonly writer: Writer;
-}
-
 /** A planned rewrite of a local entry. */
 export interface Rewrite {
   readonly address: EntryAddress;
@@ -40,7 +33,8 @@ interface Waiting extends Omit<Rewrite, 'delayMs'> {
 
 /** Schedules and performs rewrites of local entries. */
 export class Reassertions {
-  readonly #parts: ReassertionsParts;
+  readonly #state: TableState;
+  readonly #writer: Writer;
   readonly #waiting = new Map<string, Waiting>();
   /** Recently rewritten keys. */
   readonly #done = new Cooldown();
@@ -48,8 +42,9 @@ export class Reassertions {
   #timer: Timer | null = null;
   #armedFor = Infinity;
 
-  constructor(parts: ReassertionsParts) {
-    this.#parts = parts;
+  constructor(state: TableState, writer: Writer) {
+    this.#state = state;
+    this.#writer = writer;
   }
 
   /** Number of keys waiting to be rewritten. */
@@ -59,16 +54,15 @@ export class Reassertions {
 
   /** Schedules a rewrite, unless one is already queued for this or a later write of the key. */
   plan({ address, mine, delayMs, isNeeded }: Rewrite): void {
-    const { clock, state } = this.#parts;
     const place = placeKey(address);
     const earlier = this.#waiting.get(place);
     if (earlier !== undefined && earlier.mine.time >= mine.time) return;
-    const now = clock.now();
+    const now = this.#state.clock.now();
     const freedBytes = earlier?.mine.value.length ?? 0;
     const bytes = this.#waitingBytes - freedBytes + mine.value.length;
     const isFull = earlier === undefined && this.#waiting.size >= MAX_RECENT;
     if (isFull || bytes > MAX_WAITING_BYTES || !this.#done.hasRoom(now)) {
-      state.counters.add('tables.rewrites.skipped');
+      this.#state.counters.add('tables.rewrites.skipped');
       return;
     }
     const dueAt = Math.max(now + delayMs, this.#done.freeAt(place));
@@ -78,19 +72,11 @@ export class Reassertions {
     this.#arm(dueAt);
   }
 
-  stop(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
-    this.#waiting.clear();
-    this.#waitingBytes = 0;
-  }
-
   #arm(dueAt: number): void {
     if (dueAt >= this.#armedFor) return;
-    const { clock } = this.#parts;
     this.#timer?.cancel();
     this.#armedFor = dueAt;
-    this.#timer = clock.schedule(Math.max(0, dueAt - clock.now()), () => {
+    this.#timer = this.#state.after(Math.max(0, dueAt - this.#state.clock.now()), () => {
       this.#timer = null;
       this.#armedFor = Infinity;
       this.#arm(this.#runDue());
@@ -99,7 +85,7 @@ export class Reassertions {
 
   /** Performs up to one slice of due rewrites. @returns when to run again */
   #runDue(): number {
-    const now = this.#parts.clock.now();
+    const now = this.#state.clock.now();
     let soonest = Infinity;
     let room = SLICE;
     for (const [place, waiting] of this.#waiting) {
@@ -112,14 +98,14 @@ export class Reassertions {
       this.#waitingBytes -= waiting.mine.value.length;
       if (!this.#isNeeded(waiting)) continue;
       this.#done.add(place, now);
-      this.#parts.writer.rewrite(waiting.address, waiting.mine);
-      this.#parts.state.counters.add('tables.rewrites.written');
+      this.#writer.rewrite(waiting.address, waiting.mine);
+      this.#state.counters.add('tables.rewrites.written');
     }
     return soonest;
   }
 
   #isNeeded({ address: { network, table, key }, isNeeded }: Waiting): boolean {
-    const { attachments, store } = this.#parts.state;
+    const { attachments, store } = this.#state;
     if (attachments.joined(network) === undefined) return false;
     const held = store.get(network, table, key);
     return held !== undefined && isNeeded(held);

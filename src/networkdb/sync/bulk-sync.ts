@@ -1,14 +1,21 @@
 import type { BulkSync as BulkSyncMessage, ComparedSpace } from '../../codec/index.ts';
-import { BulkSyncWriter, encodeComparison, GOSSIP_TYPE, wrapGossip } from '../../codec/index.ts';
-import type { Address, Clock, Timer } from '../../runtime/index.ts';
-import { GossipError, sameAddress, StateError, TimeoutError } from '../../runtime/index.ts';
+import { BulkSyncWriter } from '../../codec/index.ts';
+import type { Address, Timer } from '../../runtime/index.ts';
+import {
+  closedError,
+  GossipError,
+  sameAddress,
+  StateError,
+  TimeoutError,
+} from '../../runtime/index.ts';
 import { FEATURE } from '../store/capabilities.ts';
-import type { StoredEntry } from '../store/entries/entry.ts';
-import type { Membership } from '../config/ports.ts';
+import { comparisonBytes } from './comparison-client.ts';
+import { InOrder } from './in-order.ts';
+import { compares } from './peers.ts';
 import { isInOrder, PARTS } from './ranges.ts';
+import type { PeerSyncEnd } from './sync-stats.ts';
 import { PeerSyncs } from './sync-stats.ts';
-import type { Slices } from '../store/slices.ts';
-import type { SyncScope } from './sync-content.ts';
+import type { SyncContent, SyncScope } from './sync-content.ts';
 import { summaryFor, SyncWalk } from './sync-content.ts';
 import type { TableState } from '../engine/table-state.ts';
 
@@ -40,63 +47,50 @@ const LONGEST_ANSWER_CHUNKS = 20;
 
 const ANSWERS_AT_ONCE = 8;
 
-/** Every answer includes all network-owned entries up to this count. Above it, only one member sends them all. */
-const MAX_LASTING_IN_EVERY_ANSWER = 1_024;
-
 /** How long a request is kept when its sender is unknown or is no longer at the known address. */
 const UNKNOWN_SENDER_MS = 5_000;
 
 /** Receives the result of a sync. */
 export type SyncDone = (error: GossipError | null) => void;
 
-/** Collaborators of {@link BulkSync}. */
-export interface BulkSyncParts {
-  readonly clock: Clock;
-  readonly membership: Membership;
-  readonly state: TableState;
-  readonly slices: Slices;
-}
-
-/** The content that a peer requested. */
-interface Wanted {
-  readonly networks: Set<string>;
-  /** The sums of what the peer already holds. */
-  readonly summary: readonly ComparedSpace[];
-  readonly scope: SyncScope;
-}
-
 /** A recently started answer and its destination. */
 interface RecentAnswer {
-  readonly wanted: Wanted;
+  readonly wanted: SyncContent;
   readonly address: Address;
   readonly at: number;
 }
 
-interface Pending {
+/** A request that awaits its answer. */
+interface Pending extends SyncContent {
   readonly time: number;
-  readonly networks: readonly string[];
-  readonly scope: SyncScope;
-  readonly finish: SyncDone;
-  /** Restarts the timeout after a chunk arrives. */
-  readonly onChunk: () => void;
+  readonly done: SyncDone;
+  /** The timeout and the overall deadline start once the request has been sent. */
+  timer?: Timer;
+  deadline?: number;
+  /** When the latest chunk of the answer was applied. */
+  chunkAt?: number;
 }
 
 /** Requests and answers of bulk syncs. */
 export class BulkSync {
   /** Sync statistics per peer. */
   readonly peerSyncs: PeerSyncs = new PeerSyncs();
-  readonly #parts: BulkSyncParts;
+  /** The messages that are being applied, by sender. */
+  readonly incoming: InOrder = new InOrder();
+  readonly #state: TableState;
   readonly #pending = new Map<string, Set<Pending>>();
-  readonly #answers = new Map<string, Wanted>();
-  readonly #unknownSenders = new Map<string, { readonly wanted: Wanted; readonly timer: Timer }>();
+  readonly #answers = new Map<string, SyncContent>();
+  readonly #unknownSenders = new Map<
+    string,
+    { readonly wanted: SyncContent; readonly timer: Timer }
+  >();
   /** By peer, oldest first. */
   readonly #recent = new Map<string, RecentAnswer>();
   /** Peers that are being answered. */
   readonly #answering = new Set<string>();
-  #isStopped = false;
 
-  constructor(parts: BulkSyncParts) {
-    this.#parts = parts;
+  constructor(state: TableState) {
+    this.#state = state;
   }
 
   /** Number of peers waiting for our answer. */
@@ -115,22 +109,15 @@ export class BulkSync {
    * Exchanges networks with a peer.
    *
    * @param scope - which entries each side sends
-   * @param done - called once, when the answer has been applied or the sync has failed
+   * @param done - called once and never synchronously, when the answer has been applied or the sync has failed
    */
-  request(peer: string, networks: readonly string[], scope: SyncScope, done: SyncDone): void {
-    const { clock, state } = this.#parts;
-    const { counters } = state;
+  request(peer: string, networks: readonly string[], scope: SyncScope, done?: SyncDone): void {
+    const { clock } = this.#state;
     const startedAt = clock.now();
     this.#send({ peer, networks, scope, isRequest: true }, (error) => {
-      if (error === null) {
-        counters.add('tables.sync.ok');
-        this.peerSyncs.note(peer, 'ok', clock.now() - startedAt);
-      } else {
-        const isTimeout = error.code === 'ERR_TIMEOUT';
-        counters.add(isTimeout ? 'tables.sync.timedOut' : 'tables.sync.failed');
-        this.peerSyncs.note(peer, isTimeout ? 'timedOut' : 'failed', null);
-      }
-      done(error);
+      if (error === null) this.#count(peer, 'ok', clock.now() - startedAt);
+      else this.#count(peer, error.code === 'ERR_TIMEOUT' ? 'timedOut' : 'failed');
+      done?.(error);
     });
   }
 
@@ -139,18 +126,9 @@ export class BulkSync {
    *
    * @param done - called once, when everything is written or sending has failed
    */
-  tell(
-    o: {
-      readonly peer: string;
-      readonly networks: readonly string[];
-      readonly owners: readonly string[];
-      /** Specific entries to send, each preceded by its owner's attachment. */
-      readonly entries?: readonly StoredEntry[];
-    },
-    done: SyncDone,
-  ): void {
-    const { counters } = this.#parts.state;
-    this.#send({ ...o, scope: 'all', isRequest: false }, (error) => {
+  tell(content: Omit<SyncContent, 'scope'>, done: SyncDone): void {
+    const { counters } = this.#state;
+    this.#send({ ...content, scope: 'all' }, (error) => {
       counters.add(error === null ? 'tables.sync.told' : 'tables.sync.tellFailed');
       done(error);
     });
@@ -161,43 +139,45 @@ export class BulkSync {
     return this.#answering.has(peer);
   }
 
+  /** Whether a peer's answer has made progress since a time of the clock. */
+  hasProgressed(peer: string, since: number): boolean {
+    return (
+      this.incoming.has(peer) ||
+      this.#pendingAt(peer).some(({ chunkAt = since }) => chunkAt > since)
+    );
+  }
+
   /** Returns `own` if the peer supports that scope, otherwise `all`. */
   ownScope(peer: string): SyncScope {
-    return this.#parts.state.nodes.announces(peer, FEATURE.ownOnlySync) ? 'own' : 'all';
+    return this.#state.nodes.announces(peer, FEATURE.ownOnlySync) ? 'own' : 'all';
   }
 
   /** Handles a fully applied message, which may answer our requests and may itself be a request. */
   applied(message: BulkSyncMessage, time: number, summary: readonly ComparedSpace[] = []): void {
     const scope = message.ownOnly === true ? 'own' : 'all';
-    const { attachments } = this.#parts.state;
-    this.#failPredecessors(message.node);
-    if (time === 0) {
-      for (const pending of this.#pending.get(message.node) ?? []) pending.onChunk();
-    } else {
-      this.#parts.state.tableClock.settle();
-      for (const pending of [...(this.#pending.get(message.node) ?? [])]) {
-        const isEnough = scope === 'all' || pending.scope === 'own';
-        const isLater = pending.time < time;
-        if (isLater && isEnough && this.#covers(message, pending.networks)) pending.finish(null);
-      }
+    const { attachments, clock, tableClock } = this.#state;
+    const { node: peer, networks } = message;
+    this.#failPredecessors(peer);
+    if (time > 0) tableClock.settle();
+    // A message that omits a wanted network of its sender answers another request.
+    const isCovered = (name: string) =>
+      networks.includes(name) || !attachments.isParticipant(name, peer);
+    for (const pending of this.#pendingAt(peer)) {
+      const isEnough = scope === 'all' || pending.scope === 'own';
+      if (time === 0) {
+        pending.chunkAt = clock.now();
+        if (pending.timer !== undefined) this.#restartTimeout(pending);
+      } else if (pending.time < time && isEnough && pending.networks.every(isCovered))
+        this.#finish(pending, null);
     }
     if (!message.isRequest) return;
-    for (const network of message.networks) {
+    for (const network of networks) {
       const own = attachments.joined(network);
       // The peer may have just joined, so it may lack the other members' entries.
       const isAlone = attachments.participants(network).length <= 2;
       if (own !== undefined && isAlone) own.hasMetPeers = true;
     }
-    const networks = new Set(message.networks);
-    this.#queueAnswer(message.node, { networks, scope, summary: isUsable(summary) ? summary : [] });
-  }
-
-  /** Whether a message covers every wanted network that its sender is on. If not, it answers another request. */
-  #covers({ node, networks }: BulkSyncMessage, wanted: readonly string[]): boolean {
-    const { attachments } = this.#parts.state;
-    return wanted.every(
-      (name) => networks.includes(name) || !attachments.isParticipant(name, node),
-    );
+    this.#queueAnswer({ peer, networks, scope, summary: isUsable(summary) ? summary : [] });
   }
 
   /** Fails our requests to a peer after one of its messages was dropped from a full queue. */
@@ -219,25 +199,23 @@ export class BulkSync {
   nodeJoined(node: string): void {
     const deferred = this.#unknownSenders.get(node);
     const recent = this.#recent.get(node);
-    const address = this.#parts.state.nodes.get(node)?.address;
+    const address = this.#state.nodes.get(node)?.address;
     if (deferred !== undefined) {
       deferred.timer.cancel();
       this.#unknownSenders.delete(node);
-      this.#queueAnswer(node, deferred.wanted);
+      this.#queueAnswer(deferred.wanted);
     } else if (recent !== undefined && address !== undefined) {
-      const isRecent = this.#parts.clock.now() - recent.at < UNKNOWN_SENDER_MS;
+      const isRecent = this.#state.clock.now() - recent.at < UNKNOWN_SENDER_MS;
       if (!isRecent || sameAddress(recent.address, address)) return;
       this.#answering.delete(node);
       // The summary may describe an earlier process.
-      this.#queueAnswer(node, { ...recent.wanted, summary: [] });
+      this.#queueAnswer({ ...recent.wanted, summary: [] });
     }
   }
 
   /** Stops syncing and fails all pending requests. */
   stop(): void {
-    this.#isStopped = true;
     this.#answers.clear();
-    for (const { timer } of this.#unknownSenders.values()) timer.cancel();
     this.#unknownSenders.clear();
     this.#recent.clear();
     const closed = new StateError('ERR_CLOSED', 'the node was closed during a bulk sync');
@@ -246,236 +224,180 @@ export class BulkSync {
 
   /** Fails requests to earlier nodes at this peer's address, which will never answer under those names. */
   #failPredecessors(peer: string): void {
-    const { nodes } = this.#parts.state;
+    const { nodes } = this.#state;
     const address = nodes.get(peer)?.address;
     if (address === undefined || this.#pending.size === 0) return;
     for (const { name } of nodes.allAt(address)) if (name !== peer) this.peerGone(name);
   }
 
-  #failAll(peer: string, error: GossipError): void {
-    for (const pending of [...(this.#pending.get(peer) ?? [])]) pending.finish(error);
+  #pendingAt(peer: string): Pending[] {
+    return [...(this.#pending.get(peer) ?? [])];
   }
 
-  #queueAnswer(peer: string, request: Wanted): void {
-    const { state } = this.#parts;
+  #failAll(peer: string, error: GossipError): void {
+    for (const pending of this.#pendingAt(peer)) this.#finish(pending, error);
+  }
+
+  #finish(pending: Pending, error: GossipError | null): void {
+    const all = this.#pending.get(pending.peer);
+    if (all?.delete(pending) !== true) return;
+    if (all.size === 0) this.#pending.delete(pending.peer);
+    pending.timer?.cancel();
+    pending.done(error);
+  }
+
+  #restartTimeout(pending: Pending): void {
+    const { clock, options } = this.#state;
+    const { peer } = pending;
+    if (this.#pending.get(peer)?.has(pending) !== true) return;
+    const timeoutMs = options.bulkSyncTimeoutMs;
+    pending.deadline ??= clock.now() + LONGEST_ANSWER_CHUNKS * timeoutMs;
+    const leftMs = Math.max(0, Math.min(timeoutMs, pending.deadline - clock.now()));
+    pending.timer?.cancel();
+    pending.timer = clock.schedule(leftMs, () => {
+      // The answer may have arrived while the loop was blocked.
+      pending.timer = clock.afterPendingInput(() => {
+        const text = `${peer} did not answer a bulk sync`;
+        this.#finish(pending, new TimeoutError('ERR_TIMEOUT', text, { peer, timeoutMs }));
+      });
+    });
+  }
+
+  #count(peer: string, end: PeerSyncEnd, tookMs: number | null = null): void {
+    this.#state.counters.add(`tables.sync.${end}`);
+    this.peerSyncs.note(peer, end, tookMs);
+  }
+
+  #queueAnswer(request: SyncContent): void {
+    const { counters, limits, nodes, options } = this.#state;
+    const { peer } = request;
     const queued = this.#answers.get(peer);
-    if (queued === undefined && this.waitingAnswers >= state.options.limits.maxWaitingAnswers) {
-      state.counters.add('tables.sync.unanswered');
-      state.limits.reached('maxWaitingAnswers', { node: peer });
+    if (queued === undefined && this.waitingAnswers >= options.limits.maxWaitingAnswers) {
+      counters.add('tables.sync.unanswered');
+      limits.reached('maxWaitingAnswers', { node: peer });
       return;
     }
-    if (state.nodes.get(peer) === undefined) {
-      this.#deferRequest(peer, request);
-      return;
-    }
-    this.#answers.set(peer, this.#joinWanted(queued, request));
+    if (nodes.get(peer) === undefined) return this.#deferRequest(request);
+    this.#answers.set(peer, this.#merge(queued, request));
     this.#pumpAnswers();
   }
 
-  /** Merges a peer's queued requests. One answer with a later time satisfies them all. */
-  #joinWanted(earlier: Wanted | undefined, { networks, scope, summary }: Wanted): Wanted {
-    const { attachments } = this.#parts.state;
-    const joined = [...networks].filter((name) => attachments.joined(name) !== undefined);
-    return {
-      networks: new Set([...(earlier?.networks ?? []), ...joined]),
-      scope: earlier?.scope === 'all' ? 'all' : scope,
-      // An earlier summary may be out of date.
-      summary,
-    };
+  /** Merges a peer's requests. One answer with a later time satisfies both. Only the later summary is current. */
+  #merge(earlier: SyncContent | undefined, later: SyncContent): SyncContent {
+    const joined = later.networks.filter((name) => this.#state.attachments.joined(name));
+    const networks = [...new Set([...(earlier?.networks ?? []), ...joined])];
+    return { ...later, networks, scope: earlier?.scope === 'all' ? 'all' : later.scope };
   }
 
   /** Holds a request from an unknown node. A joiner's stream often arrives before the gossip about it. */
-  #deferRequest(peer: string, request: Wanted): void {
-    const { clock, state } = this.#parts;
-    const earlier = this.#unknownSenders.get(peer);
+  #deferRequest(request: SyncContent): void {
+    const earlier = this.#unknownSenders.get(request.peer);
+    const wanted = this.#merge(earlier?.wanted, request);
     earlier?.timer.cancel();
-    const timer = clock.schedule(UNKNOWN_SENDER_MS, () => {
-      this.#unknownSenders.delete(peer);
-      state.counters.add('tables.sync.unanswered');
+    const timer = this.#state.after(UNKNOWN_SENDER_MS, () => {
+      this.#unknownSenders.delete(wanted.peer);
+      this.#state.counters.add('tables.sync.unanswered');
     });
-    const wanted = this.#joinWanted(earlier?.wanted, request);
-    this.#unknownSenders.set(peer, { wanted, timer });
+    this.#unknownSenders.set(wanted.peer, { wanted, timer });
   }
 
-  /** Starts queued answers, one per peer at a time. See also {@link BulkSync.#serve}. */
+  /** Starts queued answers, one per peer at a time. */
   #pumpAnswers(): void {
     for (const [peer, wanted] of this.#answers) {
-      if (this.#answering.size >= ANSWERS_AT_ONCE || this.#isStopped) return;
+      if (this.#answering.size >= ANSWERS_AT_ONCE) return;
       if (this.#answering.has(peer)) continue;
       this.#answers.delete(peer);
-      this.#answer(peer, wanted);
+      this.#answering.add(peer);
+      this.#recordAnswer(wanted);
+      const isOwn = wanted.scope === 'own' && this.ownScope(peer) === 'own';
+      this.#send(isOwn ? wanted : { ...wanted, scope: 'all', summary: [] }, (error) => {
+        this.#answering.delete(peer);
+        this.#count(peer, error === null ? 'answered' : 'answerFailed');
+        this.#pumpAnswers();
+      });
     }
-  }
-
-  #answer(peer: string, wanted: Wanted): void {
-    const { counters } = this.#parts.state;
-    const scope = wanted.scope === 'own' ? this.ownScope(peer) : 'all';
-    this.#answering.add(peer);
-    this.#recordAnswer(peer, wanted);
-    const networks = [...wanted.networks];
-    const summary = scope === 'own' ? wanted.summary : [];
-    this.#send({ peer, networks, scope, summary, isRequest: false }, (error) => {
-      this.#answering.delete(peer);
-      counters.add(error === null ? 'tables.sync.answered' : 'tables.sync.answerFailed');
-      this.peerSyncs.note(peer, error === null ? 'answered' : 'answerFailed', null);
-      this.#pumpAnswers();
-    });
   }
 
   /** Drops a queued request that this answer covers. The last chunk's time is later, so it answers both. */
-  #serve({ peer, networks, scope, summary = [] }: Exchange): void {
-    if (summary.length > 0) return;
+  #dropCovered({ peer, networks, scope, summary = [] }: SyncContent): void {
     const queued = this.#answers.get(peer);
-    if (queued === undefined || (scope === 'own' && queued.scope === 'all')) return;
-    if ([...queued.networks].every((name) => networks.includes(name))) this.#answers.delete(peer);
+    if (queued === undefined || summary.length > 0 || (scope === 'own' && queued.scope === 'all'))
+      return;
+    if (queued.networks.every((name) => networks.includes(name))) this.#answers.delete(peer);
   }
 
-  #recordAnswer(peer: string, wanted: Wanted): void {
-    const { clock, state } = this.#parts;
+  #recordAnswer(wanted: SyncContent): void {
+    const { clock, nodes, options } = this.#state;
     const now = clock.now();
     for (const [name, { at }] of this.#recent) {
-      const isFull = this.#recent.size >= state.options.limits.maxWaitingAnswers;
-      if (now - at < UNKNOWN_SENDER_MS && !isFull) break;
+      if (now - at < UNKNOWN_SENDER_MS && this.#recent.size < options.limits.maxWaitingAnswers)
+        break;
       this.#recent.delete(name);
     }
-    const address = state.nodes.get(peer)?.address;
-    this.#recent.delete(peer);
-    if (address !== undefined) this.#recent.set(peer, { wanted, address, at: now });
+    const address = nodes.get(wanted.peer)?.address;
+    this.#recent.delete(wanted.peer);
+    if (address !== undefined) this.#recent.set(wanted.peer, { wanted, address, at: now });
   }
 
-  #send(exchange: Exchange, done: SyncDone): void {
-    const { state, slices } = this.#parts;
-    const { peer, networks, scope, owners = null, entries = null, summary = [] } = exchange;
-    const record = state.nodes.get(peer);
-    if (record === undefined || record.state === 'left') {
-      done(new StateError('ERR_MEMBER_UNKNOWN', `cannot sync with ${peer}`, { peer }));
+  #send(content: SyncContent, done: SyncDone): void {
+    const state = this.#state;
+    const { peer, networks, scope } = content;
+    if ((state.nodes.get(peer)?.state ?? 'left') === 'left') {
+      const error = new StateError('ERR_MEMBER_UNKNOWN', `cannot sync with ${peer}`, { peer });
+      state.after(0, () => done(error));
       return;
     }
-    const hasAttachments = owners !== null || state.nodes.takesAttachments(peer);
-    const holdsLasting = owners === null && state.nodes.announces(peer, FEATURE.lastingEntries);
-    const isFew = state.store.lastingCount(networks) <= MAX_LASTING_IN_EVERY_ANSWER;
-    const lasting = !holdsLasting ? 'none' : isFew && !exchange.isRequest ? 'all' : scope;
-    const content = { networks, scope, owners, entries, hasAttachments, lasting, summary } as const;
     const walk = new SyncWalk(state, content);
-    const head = {
-      node: state.localName,
-      networks: [...networks],
-      ownOnly: scope === 'own',
-    };
-    let chunkBytes = FIRST_CHUNK_BYTES;
-    const nextChunk = (): void => {
-      const maxBytes = chunkBytes;
-      const room = { atMost: maxBytes, isLikely: maxBytes > FIRST_CHUNK_BYTES };
-      const writer = new BulkSyncWriter(head, room);
-      chunkBytes = Math.min(2 * chunkBytes, CHUNK_BYTES);
-      slices.run(walk.fill(writer, maxBytes), () => {
-        this.#sendChunk({ ...exchange, writer, isLast: walk.isDone }, nextChunk, done);
-      });
-    };
-    nextChunk();
-  }
-
-  #sendChunk(chunk: Chunk, nextChunk: () => void, done: SyncDone): void {
-    const { membership, state } = this.#parts;
-    const { peer, isLast, owners = [] } = chunk;
-    const isRequest = chunk.isRequest && isLast;
-    // A push of some owners' entries carries no time, or the peer would take it for a full answer.
-    const hasTime = isLast && owners.length === 0;
-    const time = hasTime ? state.tableClock.increment() : 0;
-    if (hasTime && !chunk.isRequest) this.#serve(chunk);
-    if (isRequest && chunk.scope === 'own') this.#addSummary(chunk);
-    const message = chunk.writer.finish({ time, isRequest });
-    state.counters.add('tables.sync.bytes', message.length);
-    const pending = isRequest ? this.#register(chunk, time, done) : null;
-    const record = state.nodes.get(peer);
-    const target = record?.state === 'failed' ? record.address : peer;
-    membership.sendStream(target, message, (error) => {
-      if (pending !== null) {
-        if (error !== null) pending.finish(asGossipError(error));
-        else pending.startTimer();
-      } else if (error !== null) done(asGossipError(error));
-      else if (this.#isStopped) done(new StateError('ERR_CLOSED', 'the node was closed'));
-      else if (isLast) done(null);
-      else nextChunk();
-    });
-  }
-
-  /** Adds the sums of what we already hold to a request for one network. */
-  #addSummary({ peer, networks: [network, ...others], writer }: Chunk): void {
-    const { state } = this.#parts;
-    if (network === undefined || others.length > 0) return;
-    if (!state.nodes.announces(peer, FEATURE.comparison)) return;
-    const spaces = summaryFor(state, peer, network);
-    if (spaces.length === 0) return;
-    const summary = { node: state.localName, isAnswer: false, number: 0, settled: 0, spaces };
-    writer.add(wrapGossip(GOSSIP_TYPE.comparison, encodeComparison(summary)));
-  }
-
-  /** Registers a request before it is sent. The timeout starts once it has been sent. */
-  #register(
-    { peer, networks, scope }: Exchange,
-    time: number,
-    done: SyncDone,
-  ): { finish: SyncDone; startTimer: () => void } {
-    const { clock, state } = this.#parts;
-    const pendings = this.#pending.get(peer) ?? new Set<Pending>();
-    this.#pending.set(peer, pendings);
-    let timer: Timer | null = null;
-    let isFinished = false;
-    const finish: SyncDone = (error) => {
-      if (isFinished) return;
-      isFinished = true;
-      timer?.cancel();
-      pendings.delete(pending);
-      if (pendings.size === 0 && this.#pending.get(peer) === pendings) this.#pending.delete(peer);
-      done(error);
-    };
-    const timeoutMs = state.options.bulkSyncTimeoutMs;
-    let latest: number | null = null;
-    const startTimer = (): void => {
-      if (isFinished) return;
-      const now = clock.now();
-      latest ??= now + LONGEST_ANSWER_CHUNKS * timeoutMs;
-      timer?.cancel();
-      timer = clock.schedule(Math.max(0, Math.min(timeoutMs, latest - now)), () => {
-        // The answer may have arrived while the loop was blocked.
-        timer = clock.afterPendingInput(() => {
-          finish(
-            new TimeoutError('ERR_TIMEOUT', `${peer} did not answer a bulk sync`, {
-              peer,
-              timeoutMs,
-            }),
-          );
+    const head = { node: state.localName, networks, ownOnly: scope === 'own' };
+    const sendChunk = (atMost: number): void => {
+      const chunk = new BulkSyncWriter(head, { atMost, isLikely: atMost > FIRST_CHUNK_BYTES });
+      state.slices.run(walk.fill(chunk, atMost), () => {
+        if (walk.isDone) return this.#sendLast(content, chunk, done);
+        this.#write(peer, chunk.finish({ time: 0, isRequest: false }), (error) => {
+          if (error === null) sendChunk(Math.min(2 * atMost, CHUNK_BYTES));
+          else done(error);
         });
       });
     };
-    const onChunk = (): void => {
-      if (latest !== null) startTimer();
-    };
-    // The answer may omit networks that the peer is not known to be on.
-    const known = networks.filter((name) => state.attachments.isParticipant(name, peer));
-    const pending: Pending = { time, networks: known, scope, finish, onChunk };
-    pendings.add(pending);
-    return { finish, startTimer };
+    sendChunk(FIRST_CHUNK_BYTES);
   }
-}
 
-interface Exchange {
-  readonly peer: string;
-  readonly networks: readonly string[];
-  readonly scope: SyncScope;
-  readonly isRequest: boolean;
-  readonly summary?: readonly ComparedSpace[];
-  /** Send only these owners' entries and attachments. */
-  readonly owners?: readonly string[];
-  /** Specific entries to send. */
-  readonly entries?: readonly StoredEntry[];
-}
+  #sendLast(content: SyncContent, chunk: BulkSyncWriter, done: SyncDone): void {
+    const { attachments, tableClock } = this.#state;
+    const { peer, owners, isRequest = false } = content;
+    // A push of some owners' entries carries no time, or the peer would take it for a full answer.
+    const time = owners === undefined ? tableClock.increment() : 0;
+    if (!isRequest) {
+      if (time > 0) this.#dropCovered(content);
+      return this.#write(peer, chunk.finish({ time, isRequest }), done);
+    }
+    this.#addSummary(content, chunk);
+    // The answer may omit networks that the peer is not known to be on.
+    const networks = content.networks.filter((name) => attachments.isParticipant(name, peer));
+    const pending: Pending = { ...content, networks, time, done };
+    this.#pending.set(peer, (this.#pending.get(peer) ?? new Set<Pending>()).add(pending));
+    this.#write(peer, chunk.finish({ time, isRequest }), (error) => {
+      if (error === null) this.#restartTimeout(pending);
+      else this.#finish(pending, error);
+    });
+  }
 
-interface Chunk extends Exchange {
-  /** Holds the chunk's content. */
-  readonly writer: BulkSyncWriter;
-  readonly isLast: boolean;
+  /** Adds the sums of what we already hold to a request for a peer's own entries in one network. */
+  #addSummary({ peer, networks, scope }: SyncContent, chunk: BulkSyncWriter): void {
+    if (scope !== 'own' || networks.length !== 1 || !compares(this.#state, peer)) return;
+    const spaces = networks.flatMap((network) => summaryFor(this.#state, peer, network));
+    if (spaces.length > 0) chunk.add(comparisonBytes(this.#state, { spaces }));
+  }
+
+  #write(peer: string, message: Uint8Array, done: SyncDone): void {
+    const { counters, membership, nodes } = this.#state;
+    counters.add('tables.sync.bytes', message.length);
+    const record = nodes.get(peer);
+    membership.sendStream(record?.state === 'failed' ? record.address : peer, message, (error) => {
+      if (error !== null) done(asGossipError(error));
+      else done(this.#state.isClosed ? closedError() : null);
+    });
+  }
 }
 
 /** Whether a summary is no larger than `summaryFor` makes it. It is checked in one event loop turn. */

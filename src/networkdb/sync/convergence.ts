@@ -1,9 +1,10 @@
-import type { Clock, Timer } from '../../runtime/index.ts';
+import type { Timer } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
 import type { Sum } from '../store/entries/sums.ts';
 import { isSameSum } from '../store/entries/sums.ts';
 import { spacesOf } from '../store/names.ts';
-import type { TableComparison } from './comparison.ts';
+import type { ComparisonClient, Request } from './comparison-client.ts';
+import { compares, othersOn } from './peers.ts';
 import { sumOfNetworks, summarizeSpace } from './ranges.ts';
 
 /*
@@ -29,21 +30,14 @@ const REQUESTS_PER_TICK = 32;
 /** Upper bound of the exponential backoff for members that do not confirm. */
 const MAX_BACKOFF_MS = 4_000;
 
-/** Collaborators of {@link ConvergenceMonitor}. */
-export interface ConvergenceParts {
-  readonly clock: Clock;
-  readonly state: TableState;
-  readonly comparison: TableComparison;
-}
-
 /** Collects the confirmations for one state of one network. */
 interface Poll {
   readonly sum: Sum;
   /** `Attachments` returns the same array until the members change. */
   readonly members: readonly string[];
   readonly result: Converged;
-  /** Members that have yet to confirm, each with the function that cancels its request. */
-  readonly waiting: Map<string, (() => void) | null>;
+  /** Members that have yet to confirm, each with its latest request. */
+  readonly waiting: Map<string, Request | null>;
   /** Members that the current attempt has yet to ask. */
   queue: string[];
   backoffMs: number;
@@ -53,18 +47,20 @@ interface Poll {
 
 /** Reports each network once per state that all its members share. */
 export class ConvergenceMonitor {
-  readonly #parts: ConvergenceParts;
+  readonly #state: TableState;
+  readonly #client: ComparisonClient;
   /** By network, least recently served first. */
   readonly #polls = new Map<string, Poll>();
   #timer: Timer | null = null;
 
-  constructor(parts: ConvergenceParts) {
-    this.#parts = parts;
+  constructor(state: TableState, client: ComparisonClient) {
+    this.#state = state;
+    this.#client = client;
   }
 
   /** Starts monitoring, unless it has started already. */
   start(report: (event: Converged) => void): void {
-    this.#timer ??= this.#parts.clock.schedule(TICK_MS, () => {
+    this.#timer ??= this.#state.after(TICK_MS, () => {
       this.#timer = null;
       this.start(report);
       this.#tick(report);
@@ -78,7 +74,7 @@ export class ConvergenceMonitor {
   }
 
   #tick(report: (event: Converged) => void): void {
-    const { attachments } = this.#parts.state;
+    const { attachments } = this.#state;
     let budget = REQUESTS_PER_TICK;
     for (const [network, poll] of [...this.#polls]) {
       if (!this.#isCurrent(network, poll)) this.#discard(network);
@@ -95,7 +91,7 @@ export class ConvergenceMonitor {
   }
 
   #isCurrent(network: string, { sum, members }: Poll): boolean {
-    const { attachments, store } = this.#parts.state;
+    const { attachments, store } = this.#state;
     return (
       attachments.joined(network)?.isSynced === true &&
       attachments.participants(network) === members &&
@@ -104,11 +100,11 @@ export class ConvergenceMonitor {
   }
 
   #open(network: string): void {
-    const { comparison, state } = this.#parts;
+    const state = this.#state;
     const members = state.attachments.participants(network);
-    const others = members.filter((name) => name !== state.localName);
-    const confirmed = others.filter((name) => comparison.isWith(name));
-    const unverified = others.filter((name) => !comparison.isWith(name));
+    const others = othersOn(state, network);
+    const confirmed = others.filter((name) => compares(state, name));
+    const unverified = others.filter((name) => !compares(state, name));
     this.#polls.set(network, {
       sum: sumOfNetworks(state.store, [network]),
       members,
@@ -123,8 +119,8 @@ export class ConvergenceMonitor {
 
   /** @returns the number of requests sent, at most `budget` */
   #ask(network: string, poll: Poll, budget: number): number {
-    const { clock, comparison, state } = this.#parts;
-    if (poll.queue.length === 0 && clock.now() >= poll.retryAt) {
+    const state = this.#state;
+    if (poll.queue.length === 0 && state.clock.now() >= poll.retryAt) {
       poll.queue = [...poll.waiting.keys()];
       poll.backoffMs = Math.min(2 * poll.backoffMs, MAX_BACKOFF_MS);
     }
@@ -132,18 +128,20 @@ export class ConvergenceMonitor {
     if (peers.length === 0) return 0;
     const spaces = spacesOf(network).map((space) => summarizeSpace(state.store, space));
     for (const peer of peers) {
-      poll.waiting.get(peer)?.();
-      const cancel = comparison.verify(peer, spaces, () => poll.waiting.delete(peer));
-      poll.waiting.set(peer, cancel);
+      poll.waiting.get(peer)?.cancel();
+      const request = this.#client.verify(peer, spaces, (isMatch) => {
+        if (isMatch) poll.waiting.delete(peer);
+      });
+      poll.waiting.set(peer, request);
     }
-    poll.retryAt = clock.now() + poll.backoffMs;
+    poll.retryAt = state.clock.now() + poll.backoffMs;
     this.#polls.delete(network);
     this.#polls.set(network, poll);
     return peers.length;
   }
 
   #discard(network: string): void {
-    for (const cancel of this.#polls.get(network)?.waiting.values() ?? []) cancel?.();
+    for (const request of this.#polls.get(network)?.waiting.values() ?? []) request?.cancel();
     this.#polls.delete(network);
   }
 }

@@ -1,9 +1,10 @@
-import type { Clock, Timer, WaitOptions, Waiters } from '../../runtime/index.ts';
+import type { Timer, WaitOptions } from '../../runtime/index.ts';
 import { checkFields, checkWait, StateError, TimeoutError } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
 import { spacesOf } from '../store/names.ts';
-import type { TableComparison } from './comparison.ts';
-import { rangeOfOwner, summarizeRange } from './ranges.ts';
+import type { ComparisonClient, Request } from './comparison-client.ts';
+import { compares, othersOn } from './peers.ts';
+import { summarizeOwners } from './ranges.ts';
 
 /*
  * Waits until peers have this node's writes. Each peer is asked to check the sum of our writes so far,
@@ -36,14 +37,6 @@ const MAX_BACKOFF_MS = 1_000;
 
 const TIMEOUT_MS = 30_000;
 
-/** Collaborators of {@link flush}. */
-export interface FlushParts {
-  readonly clock: Clock;
-  readonly state: TableState;
-  readonly comparison: TableComparison;
-  readonly waiters: Waiters;
-}
-
 /**
  * Waits until enough members have all of this node's writes to a network.
  *
@@ -51,23 +44,24 @@ export interface FlushParts {
  * `fields.missing`; the signal's reason
  */
 export async function flush(
-  { clock, state, comparison, waiters }: FlushParts,
+  state: TableState,
+  client: ComparisonClient,
   network: string,
   options: FlushOptions = {},
 ): Promise<FlushResult> {
   checkOptions(options);
   const { members = 'all', signal, timeoutMs = TIMEOUT_MS } = options;
-  const { attachments, localName, tableClock } = state;
+  const { attachments, clock, localName, store, waiters } = state;
   attachments.requireJoined(network);
   const startedAt = clock.now();
-  const written = rangeOfOwner(localName, tableClock.time);
+  const { time } = state.tableClock;
   const confirmed = new Set<string>();
-  const requests = new Map<string, () => void>();
+  const requests: Request[] = [];
   let backoffMs = MIN_BACKOFF_MS;
   let timer: Timer | null = null;
 
   const result = (): FlushResult => {
-    const others = attachments.participants(network).filter((name) => name !== localName);
+    const others = othersOn(state, network);
     const isHolder = (name: string): boolean => confirmed.has(name);
     return Object.freeze({
       holders: others.filter(isHolder),
@@ -76,26 +70,25 @@ export async function flush(
     });
   };
   const isEnough = ({ holders, missing }: FlushResult): boolean => {
-    if (members === 'all') return !missing.some((name) => comparison.isWith(name));
+    if (members === 'all') return !missing.some((name) => compares(state, name));
     const others = holders.length + missing.length;
     return holders.length >= (members === 'majority' ? Math.floor((others + 1) / 2) : members);
   };
   const ask = (): void => {
     const now = result();
-    if (isEnough(now)) {
-      waiter.resolve(now);
-      return;
-    }
-    for (const cancel of requests.values()) cancel();
-    requests.clear();
-    const spaces = spacesOf(network).map((space) => summarizeRange(state.store, space, written));
-    for (const peer of now.missing.filter((name) => comparison.isWith(name))) {
-      const cancel = comparison.verify(peer, spaces, () => {
+    if (isEnough(now)) return waiter.resolve(now);
+    for (const request of requests.splice(0)) request.cancel();
+    const spaces = spacesOf(network).map((space) =>
+      summarizeOwners(store, space, [localName], time),
+    );
+    for (const peer of now.missing.filter((name) => compares(state, name))) {
+      const request = client.verify(peer, spaces, (isMatch) => {
+        if (!isMatch) return;
         confirmed.add(peer);
         const then = result();
         if (isEnough(then)) waiter.resolve(then);
       });
-      requests.set(peer, cancel);
+      requests.push(request);
     }
     timer = clock.schedule(backoffMs, ask);
     backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);
@@ -108,7 +101,7 @@ export async function flush(
   const waiter = waiters.create<FlushResult>(`a flush of ${network}`, { signal }, () => {
     limit.cancel();
     timer?.cancel();
-    for (const cancel of requests.values()) cancel();
+    for (const request of requests.splice(0)) request.cancel();
   });
   if (waiter.isOpen) ask();
   return waiter.promise;

@@ -10,6 +10,11 @@ interface Job {
 export class InOrder {
   readonly #running = new Map<string, Set<Job>>();
 
+  /** Whether a job of this key is running. */
+  has(key: string): boolean {
+    return this.#running.has(key);
+  }
+
   /**
    * Registers a job.
    *

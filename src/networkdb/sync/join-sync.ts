@@ -1,17 +1,22 @@
-import type { Clock, Timer } from '../../runtime/index.ts';
+import type { Timer } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
-import { FEATURE } from '../store/capabilities.ts';
 import type { BulkSync } from './bulk-sync.ts';
+import { spaceOf } from '../store/names.ts';
+import type { ComparisonClient } from './comparison-client.ts';
+import type { TableComparison } from './comparison.ts';
+import { compares } from './peers.ts';
+import { summarizeOwners, summarizeSpace } from './ranges.ts';
 import type { SyncScope } from './sync-content.ts';
 
 /*
- * The initial sync of a network. One member sends all its entries, and the others send only their own.
- * Members that compare tables are asked after the full copy has arrived. Their request carries sums, and
- * they send only the ranges that differ. So a joiner receives one copy of the tables, or two from members
- * on the first release, whereas Go fetches one from every member.
+ * The initial sync of a network. One member sends all its entries. Each of the others then confirms, by
+ * packet, that this copy holds its own writes. A member that does not confirm is asked by stream for its own
+ * entries, and sends the ranges that differ. A repair cannot replace that request, because it leaves out
+ * the latest writes. Members on the first release cannot confirm, and are asked at once. So a joiner receives
+ * one copy of the tables, or two from the first release, whereas Go fetches one from every member.
  *
  * Guarantee: afterwards we have everything that each responding member had written when it answered. A
- * live member always holds its own writes, and it sends us later ones because our request announced us.
+ * live member always holds its own writes, and it sends us later ones because it knows by then that we joined.
  * The full copy adds the entries of failed or unreachable members, as far as that peer knows them. If the
  * request for the full copy fails, we try other members until one answers or all have failed. A peer
  * that does not support the `own` scope is always asked for everything.
@@ -32,19 +37,24 @@ const OTHERS_MS = 2_000;
 /** Milliseconds in which news of a join reaches nearly all nodes of a large cluster. */
 const NEWS_MS = 300;
 
-/** The other members are asked anyway if the full copy adds no entry for this long. */
+/** The other members are asked anyway if the full copy makes no progress for this long. */
 const COPY_STALL_MS = 1_000;
 
-/** Collaborators of {@link JoinSync}. */
-export interface JoinSyncParts {
-  readonly clock: Clock;
+/** We wait for a confirmation twice as long as the full copy took, up to this. */
+const CONFIRM_MAX_MS = 250;
+
+/** The parts of the engine that syncs use. */
+export interface SyncParts {
   readonly state: TableState;
   readonly bulkSync: BulkSync;
+  readonly comparison: TableComparison;
 }
 
 /** The initial sync of one network. */
 export class JoinSync {
-  readonly #parts: JoinSyncParts;
+  readonly #state: TableState;
+  readonly #bulkSync: BulkSync;
+  readonly #client: ComparisonClient;
   readonly #network: string;
   readonly #done: () => void;
   readonly #unasked: string[] = [];
@@ -63,13 +73,15 @@ export class JoinSync {
   #awaitsNews = false;
   #othersLeft = MAX_OTHERS;
   #isStarted = false;
-  /** Prevents recursion when a request fails synchronously. */
-  #isAsking = false;
+  /** Timeout for a confirmation. 0 without a full copy, and after a timeout, since packets may be blocked. */
+  #confirmMs = 0;
   #isOver = false;
 
   /** @param done - called once, when every member has answered or failed to */
-  constructor(parts: JoinSyncParts, network: string, done: () => void) {
-    this.#parts = parts;
+  constructor({ state, bulkSync, comparison }: SyncParts, network: string, done: () => void) {
+    this.#state = state;
+    this.#bulkSync = bulkSync;
+    this.#client = comparison.client;
     this.#network = network;
     this.#done = done;
   }
@@ -85,7 +97,7 @@ export class JoinSync {
     this.#unasked.push(...members, ...(this.#awaitsNews ? [] : others));
     if (others.length > 0) {
       const timeoutMs = this.#awaitsNews ? NEWS_MS : OTHERS_MS;
-      this.#othersTimer = this.#parts.clock.schedule(timeoutMs, () => {
+      this.#othersTimer = this.#state.after(timeoutMs, () => {
         this.#othersTimer = null;
         this.#run();
       });
@@ -110,10 +122,7 @@ export class JoinSync {
   }
 
   #run(): void {
-    if (this.#isAsking) return;
-    this.#isAsking = true;
     for (let peer = this.#next(); peer !== undefined; peer = this.#next()) this.#ask(peer);
-    this.#isAsking = false;
     const isOpen = (this.#awaitsNews && this.#othersTimer !== null) || this.#deferred.length > 0;
     if (this.#isOver || isOpen || this.#awaitedCount() > 0) return;
     this.abandon();
@@ -124,8 +133,7 @@ export class JoinSync {
     if (this.#isOver || this.#awaitedCount() >= SYNCS_AT_ONCE) return undefined;
     for (let peer = this.#unasked.shift(); peer !== undefined; peer = this.#unasked.shift()) {
       if (this.#asked.has(peer) || !this.#isAwaited(peer)) continue;
-      const compares = this.#parts.state.nodes.announces(peer, FEATURE.comparison);
-      if (this.#copyTimer === null || !compares || !this.#isMember(peer)) return peer;
+      if (this.#copyTimer === null || !this.#canConfirm(peer)) return peer;
       this.#deferred.push(peer);
     }
     // Every node has been asked. If the full copy is still missing, ask a member that answered.
@@ -147,33 +155,65 @@ export class JoinSync {
   }
 
   #isMember(peer: string): boolean {
-    return this.#parts.state.attachments.isParticipant(this.#network, peer);
+    return this.#state.attachments.isParticipant(this.#network, peer);
+  }
+
+  #canConfirm(peer: string): boolean {
+    return compares(this.#state, peer) && this.#isMember(peer);
   }
 
   #ask(peer: string): void {
-    const { bulkSync } = this.#parts;
-    // Only a known member can supply the full copy.
-    const isForAll = this.#needsWhole && this.#isMember(peer);
-    const scope = isForAll ? 'all' : bulkSync.ownScope(peer);
     this.#asked.add(peer);
     this.#running.add(peer);
-    if (scope === 'all') this.#wholesAsked += 1;
-    if (isForAll) this.#awaitCopy();
-    bulkSync.request(peer, [this.#network], scope, (error) => {
+    if (this.#confirmMs > 0 && this.#canConfirm(peer)) this.#confirm(peer);
+    else this.#request(peer);
+  }
+
+  /** Checks the sums of everything that a request for the peer's own entries would move, in both directions. */
+  #confirm(peer: string): void {
+    const { localName, store } = this.#state;
+    const spaces = [
+      summarizeOwners(store, this.#network, [peer, localName]),
+      summarizeSpace(store, spaceOf(this.#network, 'network')),
+    ];
+    const end = (isMatch: boolean): void => {
+      timer.cancel();
+      request.cancel();
+      if (!isMatch && !this.#isOver && this.#isMember(peer)) return this.#request(peer);
       this.#running.delete(peer);
-      if (isForAll) this.#releaseDeferred();
+      this.#run();
+    };
+    const timer = this.#state.after(this.#confirmMs, () => {
+      this.#confirmMs = 0;
+      end(false);
+    });
+    const request = this.#client.verify(peer, spaces, end);
+  }
+
+  #request(peer: string): void {
+    const { clock } = this.#state;
+    const startedAt = clock.now();
+    // Only a known member can supply the full copy.
+    const isCopy = this.#needsWhole && this.#isMember(peer);
+    const scope = isCopy ? 'all' : this.#bulkSync.ownScope(peer);
+    if (scope === 'all') this.#wholesAsked += 1;
+    if (isCopy) this.#awaitCopy(peer);
+    this.#bulkSync.request(peer, [this.#network], scope, (error) => {
+      this.#running.delete(peer);
       if (scope === 'all') this.#wholesAsked -= 1;
       if (error !== null) this.#asked.delete(peer);
       else if (this.#isMember(peer)) this.#memberAnswered(peer, scope);
+      if (isCopy) this.#releaseDeferred();
+      if (isCopy && this.#hasWhole)
+        this.#confirmMs = Math.min(2 * (clock.now() - startedAt), CONFIRM_MAX_MS);
       this.#run();
     });
   }
 
-  #awaitCopy(): void {
-    const { clock, state } = this.#parts;
-    const size = state.store.sizeOf(this.#network);
-    this.#copyTimer = clock.schedule(COPY_STALL_MS, () => {
-      if (state.store.sizeOf(this.#network) > size) this.#awaitCopy();
+  #awaitCopy(peer: string): void {
+    const since = this.#state.clock.now();
+    this.#copyTimer = this.#state.after(COPY_STALL_MS, () => {
+      if (this.#bulkSync.hasProgressed(peer, since)) this.#awaitCopy(peer);
       else this.#releaseDeferred();
       this.#run();
     });
@@ -186,7 +226,7 @@ export class JoinSync {
   }
 
   #memberAnswered(peer: string, scope: SyncScope): void {
-    const own = this.#parts.state.attachments.joined(this.#network);
+    const own = this.#state.attachments.joined(this.#network);
     if (own !== undefined) own.hasMetPeers = true;
     if (scope === 'all') this.#hasWhole = true;
     else this.#answered.push(peer);

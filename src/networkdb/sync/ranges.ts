@@ -7,7 +7,7 @@ import { compareText } from '../store/order.ts';
 import { spacesOf } from '../store/names.ts';
 import type { EntryStore } from '../store/store.ts';
 import type { Sum } from '../store/entries/sums.ts';
-import { addSum, isSameSum, noSum } from '../store/entries/sums.ts';
+import { addSum, noSum } from '../store/entries/sums.ts';
 
 /*
  * Orders a space's present entries by owner, then time, then hash. A range in that order is described
@@ -26,7 +26,7 @@ export interface Range {
 }
 
 /** The empty owner name sorts last and marks the end. */
-export const SPACE_END: SpacePlace = Object.freeze({ owner: '', ...LAST_PLACE });
+const SPACE_END: SpacePlace = Object.freeze({ owner: '', ...LAST_PLACE });
 
 /** Sorts before every entry. No owner's name is a zero byte. */
 const SPACE_START: SpacePlace = Object.freeze({ owner: '\0', ...FIRST_PLACE });
@@ -39,6 +39,9 @@ export const PARTS = 16;
 
 /** The sums of smaller parts would take more bytes than a list of their entries. */
 const MIN_PART_ENTRIES = MAX_COMPARED_IDS / 2;
+
+/** Slice budget charged per range examined. */
+export const RANGE_BYTES = 2_048;
 
 function compareSpacePlaces(a: SpacePlace, b: SpacePlace): number {
   return compareOwners(a.owner, b.owner) || comparePlaces(a, b);
@@ -53,12 +56,7 @@ export function measure(
   const sum = noSum();
   let size = 0;
   for (const { group, span } of partsOf(store, space, range)) {
-    if (isAll(span)) {
-      addSum(sum, group.entries.sum);
-      size += group.entries.size;
-      continue;
-    }
-    const part = group.entries.within(span);
+    const part = isAll(span) ? group.entries : group.entries.within(span);
     addSum(sum, part.sum);
     size += part.size;
   }
@@ -72,15 +70,30 @@ export function sumOfNetworks(store: EntryStore, networks: readonly string[]): S
   return sum;
 }
 
+/** The total of the Lamport times in a space, as a uint32. */
+export function timeTotalOf(store: EntryStore, space: string): number {
+  let total = 0;
+  for (const { entries } of store.presentGroups(space)) total = (total + entries.timeTotal) >>> 0;
+  return total;
+}
+
 /** Describes a whole space by one sum. */
 export function summarizeSpace(store: EntryStore, name: string): ComparedSpace {
   return { name, ranges: [sumRange(SPACE_END, store.sumOf(name))] };
 }
 
-/** Describes one range of a space by its sum, and skips the rest. */
-export function summarizeRange(store: EntryStore, name: string, range: Range): ComparedSpace {
-  const { sum } = measure(store, name, range);
-  return { name, ranges: [skippedRange(range.after), sumRange(range.upTo, sum)] };
+/** Describes the writes of some owners up to a Lamport time by one sum each, and skips the rest. */
+export function summarizeOwners(
+  store: EntryStore,
+  name: string,
+  owners: readonly string[],
+  time?: number,
+): ComparedSpace {
+  const ranges = [...owners].sort(compareOwners).flatMap((owner) => {
+    const range = rangeOfOwner(owner, time);
+    return [rangeTo(range.after, 'same'), sumRange(range.upTo, measure(store, name, range).sum)];
+  });
+  return { name, ranges };
 }
 
 /** The range of an owner's writes up to a Lamport time. */
@@ -97,42 +110,14 @@ export function* entriesIn(
   for (const { group, span } of partsOf(store, space, range)) yield* group.entries.entriesOf(span);
 }
 
-/** An owner's entries, without the ranges that a peer's summary shows to be equal. */
-export function* differingEntries(
-  store: EntryStore,
-  owner: string,
-  { name, ranges }: ComparedSpace,
-): Generator<StoredEntry, void> {
-  for (const bounded of boundsOf(ranges)) {
-    const { after, upTo } = bounded.within;
-    const isOwners = after.owner === owner && upTo.owner === owner;
-    if (isOwners && hasOtherSum(store, name, bounded))
-      yield* entriesIn(store, name, bounded.within);
-  }
+/** Whether a peer's range carries this sum. */
+export function hasSum({ hashes }: ComparedRange, { hashA, hashB }: Sum): boolean {
+  return hashes[0] === hashA && hashes[1] === hashB;
 }
 
-/** Whether a peer's range has a sum, and that sum differs from ours. */
-export function hasOtherSum(store: EntryStore, space: string, { range, within }: Bounded): boolean {
-  const [hashA = 0, hashB = 0] = range.hashes;
-  return range.kind === 'sum' && !isSameSum({ hashA, hashB }, measure(store, space, within).sum);
-}
-
-/** Describes one range of a space by the sums of its parts, and skips the rest. */
-export function summarizeParts(store: EntryStore, name: string, range: Range): ComparedSpace {
-  const { size } = measure(store, name, range);
-  return { name, ranges: [skippedRange(range.after), ...split(store, name, range, size)] };
-}
-
-/** Describes a small range by listing its entries, and a large one by the sums of its parts. */
-export function describe(store: EntryStore, space: string, range: Range): ComparedRange[] {
-  const { size } = measure(store, space, range);
-  return size <= MAX_COMPARED_IDS
-    ? [listOf(store, space, range)]
-    : split(store, space, range, size);
-}
-
-function split(store: EntryStore, space: string, range: Range, size: number): ComparedRange[] {
-  const partSize = Math.max(MIN_PART_ENTRIES, Math.ceil(size / PARTS));
+/** Describes a range by the sums of its parts: at most {@link PARTS}, and one for the rest. */
+export function split(store: EntryStore, space: string, range: Range): ComparedRange[] {
+  const partSize = Math.max(MIN_PART_ENTRIES, Math.ceil(measure(store, space, range).size / PARTS));
   const parts: ComparedRange[] = [];
   let [count, sum] = [0, noSum()];
   const closePart = (end: SpacePlace): void => {
@@ -153,21 +138,10 @@ function split(store: EntryStore, space: string, range: Range, size: number): Co
   return parts;
 }
 
-/** The ranges of one space. Merges adjacent skipped ranges. */
-export class RangeList {
-  readonly ranges: ComparedRange[] = [];
-  /** Whether any range was not skipped. */
-  hasAny = false;
-
-  add(range: ComparedRange): void {
-    this.ranges.push(range);
-    this.hasAny = true;
-  }
-
-  skip(end: SpacePlace): void {
-    if (this.ranges.at(-1)?.kind === 'same') this.ranges.pop();
-    this.ranges.push(skippedRange(end));
-  }
+/** Appends a skipped range, and merges it with a skipped one before it. */
+export function skipTo(ranges: ComparedRange[], end: SpacePlace): void {
+  if (ranges.at(-1)?.kind === 'same') ranges.pop();
+  ranges.push(rangeTo(end, 'same'));
 }
 
 interface Bounded {
@@ -179,7 +153,7 @@ interface Bounded {
 export function* boundsOf(ranges: readonly ComparedRange[]): Generator<Bounded, void> {
   let after = SPACE_START;
   for (const range of ranges) {
-    const upTo = endOf(range);
+    const upTo = { owner: range.owner, time: Number(range.time), hash: range.hash };
     yield { range, within: { after, upTo } };
     after = upTo;
   }
@@ -193,25 +167,25 @@ export function isInOrder(ranges: readonly ComparedRange[]): boolean {
   return true;
 }
 
-function endOf({ owner, time, hash }: ComparedRange): SpacePlace {
-  return { owner, time: Number(time), hash };
+/** A range without hashes. */
+export function rangeTo(
+  { owner, time, hash }: SpacePlace,
+  kind: ComparedRange['kind'],
+): ComparedRange {
+  return { owner, time, hash, kind, hashes: [], late: [] };
 }
 
-function sumRange({ owner, time, hash }: SpacePlace, { hashA, hashB }: Sum): ComparedRange {
-  return { owner, time, hash, kind: 'sum', hashes: [hashA, hashB], late: [] };
+function sumRange(end: SpacePlace, { hashA, hashB }: Sum): ComparedRange {
+  return { ...rangeTo(end, 'sum'), hashes: [hashA, hashB] };
 }
 
-function skippedRange({ owner, time, hash }: SpacePlace): ComparedRange {
-  return { owner, time, hash, kind: 'same', hashes: [], late: [] };
-}
-
-function listOf(store: EntryStore, space: string, range: Range): ComparedRange {
-  const { owner, time, hash } = range.upTo;
+/** Describes a range by the hashes of its entries. */
+export function listOf(store: EntryStore, space: string, range: Range): ComparedRange {
   const lists = { hashes: [] as number[], late: [] as number[] };
   for (const entry of entriesIn(store, space, range)) {
     lists[entry.isCounted ? 'hashes' : 'late'].push(entry.hashA, entry.hashB);
   }
-  return { owner, time, hash, kind: 'ids', ...lists };
+  return { ...rangeTo(range.upTo, 'ids'), ...lists };
 }
 
 function endsOf(

@@ -1,11 +1,9 @@
-import type { Clock, Random } from '../../runtime/index.ts';
 import { Ticker } from '../../runtime/index.ts';
 import type { TableGossip } from '../gossip/gossip.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import { expiryOf } from '../store/entries/entry.ts';
-import type { Slices } from '../store/slices.ts';
+import { NODE_RETENTION_MS } from '../config/config.ts';
 import { spaceOf } from '../store/names.ts';
-import type { Reinstatement } from './reinstatement.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
@@ -23,32 +21,28 @@ const REMOVAL_BYTES = 128;
 /** Checking this many unexpired entries costs as much as one removal. */
 const LOOKED_AT_ONCE = 64;
 
-/** Collaborators of {@link Reaper}. */
-export interface ReaperParts {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly state: TableState;
-  readonly gossip: TableGossip;
-  readonly slices: Slices;
-  readonly reinstatement: Reinstatement;
-}
+/** Reaper time within which a real leave should also have reached the membership layer. */
+const REINSTATE_MS = 10_000;
 
 /** The periodic clean-up. */
 export class Reaper {
-  readonly #parts: ReaperParts;
+  readonly #state: TableState;
+  readonly #gossip: TableGossip;
+  readonly #onReinstated: (node: string) => void;
   readonly #ticker: Ticker;
   /** Reaper time of the next `ForgottenDeletes.settle`. */
   #settlesAt = 0;
   #isReaping = false;
   #isSweeping = false;
 
-  constructor(parts: ReaperParts) {
-    this.#parts = parts;
-    this.#ticker = new Ticker(parts, {
-      intervalMs: () => parts.state.options.reapPeriodMs,
-      onTick: () => {
-        this.tick();
-      },
+  /** @param onReinstated - called for a reactivated node, whose state must be fetched again */
+  constructor(state: TableState, gossip: TableGossip, onReinstated: (node: string) => void) {
+    this.#state = state;
+    this.#gossip = gossip;
+    this.#onReinstated = onReinstated;
+    this.#ticker = new Ticker(state, {
+      intervalMs: () => state.options.reapPeriodMs,
+      onTick: () => this.tick(),
     });
   }
 
@@ -62,15 +56,15 @@ export class Reaper {
 
   /** One round. */
   tick(): void {
-    const { state, slices } = this.#parts;
+    const state = this.#state;
     state.countdown.advance(state.options.reapPeriodMs);
     this.#reapOwn();
     this.#reapNodes();
     this.#settleForgotten();
-    this.#parts.reinstatement.tick();
+    this.#reinstate();
     if (this.#isReaping) return;
     this.#isReaping = true;
-    slices.run(this.#reapSteps(), () => {
+    state.slices.run(this.#reapSteps(), () => {
       this.#isReaping = false;
     });
   }
@@ -79,13 +73,13 @@ export class Reaper {
   sweep(): void {
     if (this.#isSweeping) return;
     this.#isSweeping = true;
-    this.#parts.slices.run(this.#sweepSteps(), () => {
+    this.#state.slices.run(this.#sweepSteps(), () => {
       this.#isSweeping = false;
     });
   }
 
   *#sweepSteps(): Generator<number, void> {
-    const steps = this.#parts.state.store.sweep();
+    const steps = this.#state.store.sweep();
     while (steps.next().done !== true) yield REMOVAL_BYTES;
   }
 
@@ -95,7 +89,7 @@ export class Reaper {
   }
 
   *#reapEntries(): Generator<number, void> {
-    const { countdown, counters, options, store } = this.#parts.state;
+    const { countdown, counters, options, store } = this.#state;
     const reap = (entry: StoredEntry): number => {
       store.remove(entry);
       counters.add('tables.reaped');
@@ -123,24 +117,24 @@ export class Reaper {
   }
 
   #isExpired(entry: StoredEntry): boolean {
-    return this.#parts.state.countdown.leftMs(expiryOf(entry)) <= LAST_SECOND_MS;
+    return this.#state.countdown.leftMs(expiryOf(entry)) <= LAST_SECOND_MS;
   }
 
   /** Removes our expired attachments to networks that we left. */
   #reapOwn(): void {
-    const { state, gossip } = this.#parts;
+    const state = this.#state;
     const { attachments, countdown } = state;
     for (const own of attachments.ownList()) {
       if (!own.isLeaving || countdown.leftMs(own.expiresAt) > 0) continue;
       attachments.dropOwn(own.network);
-      gossip.closeNetwork(own.network);
+      this.#gossip.closeNetwork(own.network);
       for (const group of state.store.groupsOf(own.network)) state.store.retire(group);
       this.sweep();
     }
   }
 
   #settleForgotten(): void {
-    const { attachments, countdown, forgotten, options, tableClock } = this.#parts.state;
+    const { attachments, countdown, forgotten, options, tableClock } = this.#state;
     if (countdown.leftMs(this.#settlesAt) > 0) return;
     this.#settlesAt = countdown.after(options.reapEntryMs);
     for (const network of attachments.joinedNetworks()) {
@@ -149,7 +143,7 @@ export class Reaper {
   }
 
   *#reapAttachments(): Generator<number, void> {
-    const { attachments, countdown } = this.#parts.state;
+    const { attachments, countdown } = this.#state;
     for (const node of attachments.leavers()) {
       for (const [network, { expiresAt }] of attachments.leftBy(node)) {
         if (countdown.leftMs(expiresAt) > 0) break;
@@ -159,8 +153,24 @@ export class Reaper {
     }
   }
 
+  /**
+   * Reactivates nodes that were wrongly marked as left. A leave event may be a late one from the node's
+   * previous process. The tables apply it immediately because it is usually right, but the membership
+   * layer probes the node and has the final say.
+   */
+  #reinstate(): void {
+    const state = this.#state;
+    for (const record of [...state.nodes.inactive()]) {
+      const goneMs = NODE_RETENTION_MS - state.countdown.leftMs(record.expiresAt);
+      if (record.state !== 'left' || !record.isMember || goneMs < REINSTATE_MS) continue;
+      state.activate(record);
+      state.counters.add('tables.strays');
+      this.#onReinstated(record.name);
+    }
+  }
+
   #reapNodes(): void {
-    const { state } = this.#parts;
+    const state = this.#state;
     for (const record of [...state.nodes.inactive()]) {
       if (state.countdown.leftMs(record.expiresAt) > 0) continue;
       if (record.state === 'failed') state.forgetState(record.name);

@@ -1,16 +1,19 @@
 import type { BulkSyncWriter, ComparedSpace, KeptTableEvent } from '../../codec/index.ts';
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../codec/index.ts';
-import { tupleKey } from '../store/names.ts';
-import type { StoredEntry } from '../store/entries/entry.ts';
+import type { OwnerGroup, StoredEntry } from '../store/entries/entry.ts';
+import type { FrozenTable } from '../store/store.ts';
 import { expiryOf } from '../store/entries/entry.ts';
 import { isLasting, spaceOf } from '../store/names.ts';
 import type { TableState } from '../engine/table-state.ts';
+import { FEATURE } from '../store/capabilities.ts';
 import {
   boundsOf,
-  differingEntries,
-  hasOtherSum,
+  entriesIn,
+  hasSum,
+  measure,
   rangeOfOwner,
-  summarizeParts,
+  rangeTo,
+  split,
   summarizeSpace,
 } from './ranges.ts';
 
@@ -33,27 +36,33 @@ import {
 /** Whether a sync carries all entries or only the sender's. */
 export type SyncScope = 'all' | 'own';
 
-/** Selects the content of a sync. */
+/** Every answer includes all network-owned entries up to this count. Above it, only one member sends them all. */
+const MAX_LASTING_IN_EVERY_ANSWER = 1_024;
+
+/** The receiver and the content of a sync. */
 export interface SyncContent {
+  readonly peer: string;
   readonly networks: readonly string[];
   readonly scope: SyncScope;
-  /** Send only these owners' entries, preceded by their attachments. Null uses `scope`. */
-  readonly owners: readonly string[] | null;
-  /** Specific entries to send, or null. */
-  readonly entries: readonly StoredEntry[] | null;
-  /** Whether attachments precede the entries. */
-  readonly hasAttachments: boolean;
-  /** Which network-owned entries to send. */
-  readonly lasting: SyncScope | 'none';
-  /** The sums of what the receiver already holds. */
-  readonly summary: readonly ComparedSpace[];
+  readonly isRequest?: boolean;
+  /** Overrides `scope`: only these owners' attachments and entries. */
+  readonly owners?: readonly string[];
+  /** Overrides `scope`: only these entries. */
+  readonly entries?: readonly StoredEntry[];
+  /** For the scope `own`: the sums of what the receiver already holds. */
+  readonly summary?: readonly ComparedSpace[];
 }
 
 /** Summarizes what we hold of the entries that a peer would send for the scope `own`. */
 export function summaryFor({ store }: TableState, peer: string, network: string): ComparedSpace[] {
   const summary: ComparedSpace[] = [];
-  if (store.findGroup(network, peer) !== undefined)
-    summary.push(summarizeParts(store, network, rangeOfOwner(peer)));
+  if (store.findGroup(network, peer) !== undefined) {
+    const range = rangeOfOwner(peer);
+    summary.push({
+      name: network,
+      ranges: [rangeTo(range.after, 'same'), ...split(store, network, range)],
+    });
+  }
   if (store.lastingCount([network]) > 0)
     summary.push(summarizeSpace(store, spaceOf(network, 'network')));
   return summary;
@@ -61,106 +70,64 @@ export function summaryFor({ store }: TableState, peer: string, network: string)
 
 /** Walks the selected entries and writes them into chunks. */
 export class SyncWalk {
+  /** Whether everything has been put into chunks. */
+  isDone = false;
   readonly #state: TableState;
   readonly #networks: readonly string[];
   readonly #hasAttachments: boolean;
   /** Owners whose attachments are sent even without entries. Cleared after the first chunk. */
   #owners: readonly string[];
   readonly #entries: Iterator<StoredEntry, void>;
-  #isDone = false;
-  /** The attachment most recently handled in this chunk. */
-  #lastNode: string | null = null;
-  #lastNetwork = '';
 
-  constructor(state: TableState, o: SyncContent) {
-    const { networks, scope, owners } = o;
+  constructor(state: TableState, content: SyncContent) {
+    const { peer, networks, owners } = content;
     this.#state = state;
     this.#networks = networks;
-    this.#hasAttachments = o.hasAttachments;
+    this.#hasAttachments = owners !== undefined || state.nodes.takesAttachments(peer);
     this.#owners = owners ?? [];
-    const lasting = o.lasting === 'none' ? [] : networks.map((name) => spaceOf(name, 'network'));
-    const { localName, store } = state;
-    const summaries = new Map(o.summary.map((space) => [space.name, space]));
-    const inNetwork = (network: string): Iterable<StoredEntry> => {
-      if (owners !== null) return entriesOf(state, [network], owners);
-      const summary = summaries.get(network);
-      // Copied now, because a key that is overwritten during the walk moves to another range.
-      return summary === undefined
-        ? entriesWithin(state, [network], scope)
-        : [...differingEntries(store, localName, summary)];
-    };
-    const isWanted = (space: string): boolean => {
-      const [whole] = boundsOf(summaries.get(space)?.ranges ?? []);
-      return whole === undefined || hasOtherSum(store, space, whole);
-    };
-    this.#entries = concat([
-      o.entries ?? [],
-      ...networks.map(inNetwork),
-      entriesWithin(state, lasting.filter(isWanted), o.lasting === 'all' ? 'all' : 'own'),
-    ]);
-  }
-
-  /** Whether everything has been put into chunks. */
-  get isDone(): boolean {
-    return this.#isDone;
+    this.#entries = concat(select(state, content));
   }
 
   /**
-   * Fills one chunk, item by item.
+   * Fills one chunk, and yields the bytes of each item.
    *
-   * @param chunk - receives the messages
    * @param maxBytes - the chunk ends with the entry that reaches this
-   * @returns a generator that yields the bytes of each item
    */
   *fill(chunk: BulkSyncWriter, maxBytes: number): Generator<number, void> {
-    const written = new Set<string>();
-    this.#lastNode = null;
-    const { localName } = this.#state;
+    const attached = new Set<OwnerGroup | undefined>();
     let chunkBytes = 0;
     for (const network of this.#networks) {
-      chunkBytes += this.#addAttachment(chunk, written, network, localName);
-      for (const owner of this.#owners) {
-        const bytes = this.#addAttachment(chunk, written, network, owner);
+      for (const owner of new Set([this.#state.localName, ...this.#owners])) {
+        attached.add(this.#state.store.findGroup(network, owner));
+        const bytes = this.#addAttachment(chunk, network, owner);
         chunkBytes += bytes;
         yield bytes;
       }
     }
     this.#owners = [];
-    while (chunkBytes < maxBytes) {
-      const step = this.#entries.next();
-      if (step.done === true) {
-        this.#isDone = true;
+    do {
+      const { done, value: entry } = this.#entries.next();
+      if (done === true) {
+        this.isDone = true;
         return;
       }
-      const entry = step.value;
+      const { group } = entry;
       let bytes = 0;
-      if (entry.group.state !== 'gone') {
-        bytes += this.#addAttachment(chunk, written, entry.network, entry.owner);
+      if (group.state !== 'gone') {
+        if (!attached.has(group)) bytes += this.#addAttachment(chunk, group.network, group.owner);
+        attached.add(group);
         bytes += chunk.addTableEvent(eventOf(this.#state, entry));
       }
       chunkBytes += bytes;
       yield bytes;
-    }
+    } while (chunkBytes < maxBytes);
   }
 
-  #addAttachment(
-    chunk: BulkSyncWriter,
-    written: Set<string>,
-    network: string,
-    node: string,
-  ): number {
-    if (!this.#hasAttachments) return 0;
-    // One owner's entries are usually adjacent.
-    if (node === this.#lastNode && network === this.#lastNetwork) return 0;
-    this.#lastNode = node;
-    this.#lastNetwork = network;
-    const id = tupleKey(network, node);
-    if (written.has(id)) return 0;
-    written.add(id);
+  #addAttachment(chunk: BulkSyncWriter, network: string, node: string): number {
     const { attachments, localName } = this.#state;
     const attachment =
       node === localName ? attachments.own(network) : attachments.peer(node, network);
-    if (attachment === undefined) return 0;
+    if (attachment === undefined || !this.#hasAttachments) return 0;
     const kind = attachment.isLeaving ? 'leave' : 'join';
     const inner = encodeNetworkEvent({ kind, time: attachment.time, node, network });
     return chunk.add(wrapGossip(GOSSIP_TYPE.networkEvent, inner));
@@ -191,32 +158,48 @@ function* concat(parts: readonly Iterable<StoredEntry>[]): Generator<StoredEntry
   for (const part of parts) yield* part;
 }
 
-function entriesWithin(
-  state: TableState,
-  spaces: readonly string[],
-  scope: SyncScope,
-): Iterable<StoredEntry> {
-  return scope === 'all' ? allEntries(state, spaces) : entriesOf(state, spaces, [state.localName]);
+function select(state: TableState, content: SyncContent): Iterable<StoredEntry>[] {
+  const { localName, nodes, store } = state;
+  const { peer, networks, scope, owners, entries, isRequest = false, summary = [] } = content;
+  // Entries are immutable, so a copy of a list is a snapshot.
+  const ofOwner = (space: string, owner: string) =>
+    store.findGroup(space, owner)?.entries.toArray() ?? [];
+  const ofAll = (network: string) => entriesOf(store.snapshot({ network }));
+  const sumsOf = (space: string) => summary.find(({ name }) => name === space);
+  if (entries !== undefined) return [entries];
+  if (owners !== undefined)
+    return networks.flatMap((network) => owners.map((owner) => ofOwner(network, owner)));
+  const parts = networks.map((network): Iterable<StoredEntry> => {
+    if (scope === 'all') return ofAll(network);
+    const sums = sumsOf(network);
+    return sums === undefined ? ofOwner(network, localName) : differingEntries(state, sums);
+  });
+  if (!nodes.announces(peer, FEATURE.lastingEntries)) return parts;
+  const isFew = !isRequest && store.lastingCount(networks) <= MAX_LASTING_IN_EVERY_ANSWER;
+  for (const space of networks.map((network) => spaceOf(network, 'network'))) {
+    const theirs = sumsOf(space)?.ranges[0];
+    if (theirs !== undefined && hasSum(theirs, store.sumOf(space))) continue;
+    parts.push(isFew || scope === 'all' ? ofAll(space) : ofOwner(space, localName));
+  }
+  return parts;
 }
 
-function allEntries(state: TableState, networks: readonly string[]): Iterable<StoredEntry> {
-  const snapshots = networks.flatMap((network) => state.store.snapshot({ network }));
-  return (function* (): Generator<StoredEntry, void> {
-    for (const { entries } of snapshots) {
-      for (const [, entry] of entries.entries()) yield entry;
-    }
-  })();
+function* entriesOf(tables: readonly FrozenTable[]): Generator<StoredEntry, void> {
+  for (const { entries } of tables) for (const [, entry] of entries.entries()) yield entry;
 }
 
-/** Entries are immutable, so a copy of the list is a snapshot. */
-function entriesOf(
-  state: TableState,
-  networks: readonly string[],
-  owners: readonly string[],
-): Iterable<StoredEntry> {
-  const groups = networks.flatMap((network) =>
-    owners.map((owner) => state.store.findGroup(network, owner)),
-  );
-  const copies = groups.map((group) => group?.entries.toArray() ?? []);
-  return concat(copies);
+/** Our own entries, without the ranges that a peer's sums show to be equal. Reads them as it goes. */
+function* differingEntries(
+  { localName, store, tableClock }: TableState,
+  { name, ranges }: ComparedSpace,
+): Generator<StoredEntry, void> {
+  const start = rangeOfOwner(localName, tableClock.time).upTo;
+  for (const { range, within } of boundsOf(ranges)) {
+    const isOurs = within.after.owner === localName && within.upTo.owner === localName;
+    if (!isOurs || hasSum(range, measure(store, name, within).sum)) continue;
+    const upTo = within.upTo.time > start.time ? start : within.upTo;
+    yield* entriesIn(store, name, { ...within, upTo });
+  }
+  // Keys that were overwritten meanwhile have moved here. They are copied, so that they cannot move again.
+  yield* [...entriesIn(store, name, { ...rangeOfOwner(localName), after: start })];
 }

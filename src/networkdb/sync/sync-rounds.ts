@@ -1,11 +1,9 @@
-import type { Clock, Random, Timer } from '../../runtime/index.ts';
-import { sample, shuffle, StateError, Ticker } from '../../runtime/index.ts';
-import type { BulkSync } from './bulk-sync.ts';
-import type { TableComparison } from './comparison.ts';
-import type { GoPeers } from '../go/go-peers.ts';
-import { inTurn } from './in-turn.ts';
+import type { Timer } from '../../runtime/index.ts';
+import { randomFraction, sample, shuffle, StateError, Ticker } from '../../runtime/index.ts';
+import { GoPeers } from '../go/go-peers.ts';
+import { compares, othersOn, sharedNetworks } from './peers.ts';
+import type { SyncParts } from './join-sync.ts';
 import { JoinSync } from './join-sync.ts';
-import type { TableState } from '../engine/table-state.ts';
 
 /*
  * Schedules bulk syncs:
@@ -35,58 +33,44 @@ const RETURN_DELAY_MAX_MS = 5_000;
  */
 const REST_FACTOR = 9;
 
-/** Collaborators of {@link SyncRounds}. */
-export interface SyncRoundsParts {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly state: TableState;
-  readonly bulkSync: BulkSync;
-  readonly comparison: TableComparison;
-  readonly goPeers: GoPeers;
-  /** Calls `run` once all received attachments are merged, or immediately if they already are. */
-  readonly whenMerged: (run: () => void) => void;
+/** A join also waits until `inbound` has merged the attachments that it has received. */
+export interface RoundsParts extends SyncParts {
+  readonly inbound: { whenMerged(run: () => void): void };
 }
 
 /** Schedules bulk syncs. */
 export class SyncRounds {
-  readonly #parts: SyncRoundsParts;
-  readonly #ticker: Ticker | null;
+  readonly #parts: RoundsParts;
+  readonly #goPeers: GoPeers;
+  #ticker: Ticker | null = null;
   readonly #returned = new Set<string>();
-  /** By network: starts a sync with our first peer unless it asks first. */
-  readonly #catchUpTimers = new Map<string, Timer>();
+  /** Networks on which we will sync with our first peer, unless it asks first. */
+  readonly #catchUps = new Set<string>();
   /** Running initial and catch-up syncs, by network. */
   readonly #exchanges = new Map<string, JoinSync>();
   readonly #joins = new Set<(reason: unknown) => void>();
   #returnTimer: Timer | null = null;
   #restsUntil = 0;
   #isRoundRunning = false;
-  #isStopped = false;
 
-  constructor(parts: SyncRoundsParts) {
+  constructor(parts: RoundsParts) {
     this.#parts = parts;
-    const intervalMs = parts.state.options.bulkSyncIntervalMs;
-    this.#ticker =
-      intervalMs === false
-        ? null
-        : new Ticker(parts, {
-            intervalMs: () => intervalMs,
-            onTick: () => {
-              this.#round();
-            },
-          });
+    this.#goPeers = new GoPeers(parts.state, parts.bulkSync);
   }
 
   start(): void {
-    this.#ticker?.start();
+    const { state } = this.#parts;
+    const intervalMs = state.options.bulkSyncIntervalMs;
+    if (intervalMs === false) return;
+    this.#ticker ??= new Ticker(state, {
+      intervalMs: () => intervalMs,
+      onTick: () => this.#round(),
+    });
+    this.#ticker.start();
   }
 
   stop(): void {
-    this.#isStopped = true;
     this.#ticker?.stop();
-    this.#returnTimer?.cancel();
-    for (const timer of this.#catchUpTimers.values()) timer.cancel();
-    this.#catchUpTimers.clear();
-    this.#parts.goPeers.stop();
     for (const finish of [...this.#joins]) {
       finish(new StateError('ERR_CLOSED', 'the node was closed during the join'));
     }
@@ -112,22 +96,16 @@ export class SyncRounds {
       if (this.#exchanges.get(network) === join) this.#exchanges.delete(network);
       done(reason);
     };
-    const onAbort = (): void => {
-      finish(signal?.reason);
-    };
-    const join = new JoinSync(this.#parts, network, () => {
-      finish(null);
-    });
+    const onAbort = (): void => finish(signal?.reason);
+    const { inbound, state } = this.#parts;
+    const join = new JoinSync(this.#parts, network, () => finish(null));
     this.#joins.add(finish);
-    if (signal?.aborted === true) {
-      onAbort();
-      return;
-    }
+    if (signal?.aborted === true) return onAbort();
     signal?.addEventListener('abort', onAbort, { once: true });
     this.#exchanges.set(network, join);
-    this.#parts.whenMerged(() => {
+    inbound.whenMerged(() => {
       if (!this.#joins.has(finish)) return;
-      const members = shuffle(this.#parts.random, [...this.#othersOn(network)]);
+      const members = shuffle(state.random, othersOn(state, network));
       join.start(members, asksOthers ? this.#oursOff(network) : []);
     });
   }
@@ -139,135 +117,102 @@ export class SyncRounds {
     if (own === undefined || node === state.localName) return;
     const running = this.#exchanges.get(network);
     if (running !== undefined) running.add(node);
-    else if (!own.hasMetPeers && !this.#catchUpTimers.has(network)) this.#armCatchUp(network);
+    else if (!own.hasMetPeers && !this.#catchUps.has(network)) this.#armCatchUp(network);
   }
 
   /**
    * Fetches a restarted node's own entries. Some may have arrived before the news of the restart and been
-   * dropped with its old state. The node fetches our entries itself.
+   * dropped with its old state. The node fetches our entries itself. A repair would leave out its latest writes.
    */
   nodeRestarted(node: string): void {
-    const { bulkSync, goPeers, state } = this.#parts;
-    if (state.nodes.isForeign(node)) {
-      this.nodeReturned(node);
-      return;
-    }
-    const networks = this.#commonNetworks(node);
-    const scope = bulkSync.ownScope(node);
-    if (networks.length > 0) bulkSync.request(node, networks, scope, () => undefined);
-    goPeers.returned([node]);
+    const { bulkSync, state } = this.#parts;
+    if (state.nodes.isForeign(node)) return this.nodeReturned(node);
+    const networks = sharedNetworks(state, node);
+    if (networks.length > 0) bulkSync.request(node, networks, bulkSync.ownScope(node));
+    this.#goPeers.returned([node]);
   }
 
   /** Schedules a sync after a failed node returns. */
   nodeReturned(node: string): void {
-    const { clock, comparison, random } = this.#parts;
-    comparison.returned(node);
+    const { comparison, state } = this.#parts;
+    comparison.hurry(node);
     this.#returned.add(node);
-    const spreadMs = (random.uint32() / 0x1_0000_0000) * RETURN_DELAY_MAX_MS;
-    const delayMs = Math.max(spreadMs, this.#restsUntil - clock.now());
-    this.#returnTimer ??= clock.schedule(delayMs, () => {
+    const spreadMs = randomFraction(state.random) * RETURN_DELAY_MAX_MS;
+    const delayMs = Math.max(spreadMs, this.#restsUntil - state.clock.now());
+    this.#returnTimer ??= state.after(delayMs, () => {
       this.#returnTimer = null;
-      const candidates = [...this.#returned].sort();
-      const older = candidates.filter((name) => !comparison.isWith(name));
+      const returned = [...this.#returned].sort();
       this.#returned.clear();
+      const older = returned.filter((name) => !compares(state, name));
       // Sync first, so that reminders to Go nodes include the writes made during the outage.
-      this.#tryInTurn(
-        shuffle(random, older),
-        (peer) => this.#commonNetworks(peer),
-        () => {
-          if (!this.#isStopped) this.#parts.goPeers.returned(candidates);
-        },
-      );
+      this.#syncWithOne(shuffle(state.random, older), () => this.#goPeers.returned(returned));
     });
   }
 
   #armCatchUp(network: string): void {
-    const { clock, state } = this.#parts;
+    const { state } = this.#parts;
     const entries = state.store.sizeOf(network);
     const holdingMs = CATCH_UP_HOLDING_MS + entries / CATCH_UP_ENTRIES_PER_MS;
     const delayMs = entries === 0 ? CATCH_UP_EMPTY_MS : Math.min(holdingMs, CATCH_UP_MAX_MS);
-    const timer = clock.schedule(delayMs, () => {
-      this.#catchUpTimers.delete(network);
+    this.#catchUps.add(network);
+    state.after(delayMs, () => {
+      this.#catchUps.delete(network);
       if (state.attachments.joined(network)?.hasMetPeers !== false) return;
       this.joinSync(network, undefined, () => undefined, false);
     });
-    this.#catchUpTimers.set(network, timer);
   }
 
   #round(): void {
-    const { bulkSync, clock, comparison, state, random } = this.#parts;
+    const { comparison, state } = this.#parts;
     comparison.round();
-    if (this.#isRoundRunning || this.#isStopped || clock.now() < this.#restsUntil) return;
-    const { attachments } = state;
-    // Skip networks with a running initial or catch-up sync, which carries the same entries.
-    const isDue = (network: string): boolean => !this.#exchanges.has(network);
-    const left = new Set(attachments.joinedNetworks().filter(isDue));
-    const met = new Set<string>();
+    if (this.#isRoundRunning || state.clock.now() < this.#restsUntil) return;
     this.#isRoundRunning = true;
-    inTurn((next) => {
-      const [network] = left;
-      if (network === undefined || this.#isStopped) {
-        this.#isRoundRunning = false;
-        this.#parts.goPeers.visit(met);
-        return;
-      }
-      left.delete(network);
+    // Skip networks with a running initial or catch-up sync, which carries the same entries.
+    const due = state.attachments.joinedNetworks().filter((name) => !this.#exchanges.has(name));
+    this.#continueRound(new Set(due), new Set());
+  }
+
+  /** Syncs the next due network. @param met - the peers that this round has synced with */
+  #continueRound(due: Set<string>, met: Set<string>): void {
+    const { bulkSync, state } = this.#parts;
+    for (const network of due) {
+      due.delete(network);
       // A peer that we are answering is already syncing with us.
-      const others = this.#othersOn(network).filter((name) => !bulkSync.isAnswering(name));
-      const peers = sample(random, others, 2).filter((name) => !comparison.isWith(name));
-      this.#tryInTurn(
-        peers,
-        (peer) => this.#commonNetworks(peer),
-        (covered, peer) => {
-          if (peer !== null) met.add(peer);
-          for (const name of covered) left.delete(name);
-          next();
-        },
-      );
-    });
+      const others = othersOn(state, network).filter((name) => !bulkSync.isAnswering(name));
+      const peers = sample(state.random, others, 2).filter((name) => !compares(state, name));
+      if (peers.length === 0 || state.attachments.joined(network) === undefined) continue;
+      return this.#syncWithOne(peers, (synced, peer) => {
+        if (peer !== undefined) met.add(peer);
+        for (const name of synced) due.delete(name);
+        this.#continueRound(due, met);
+      });
+    }
+    this.#isRoundRunning = false;
+    this.#goPeers.visit(met);
   }
 
   /** Tries peers in order until a sync succeeds. `done` receives the synced networks and the peer. */
-  #tryInTurn(
+  #syncWithOne(
     peers: readonly string[],
-    networksOf: (peer: string) => readonly string[],
-    done: (covered: readonly string[], peer: string | null) => void,
+    done: (synced: readonly string[], peer?: string) => void,
   ): void {
-    let tries = 0;
-    inTurn((next) => {
-      const peer = peers[tries];
-      tries += 1;
-      if (peer === undefined || this.#isStopped) {
-        done([], null);
-        return;
-      }
-      const networks = networksOf(peer);
-      if (networks.length === 0) {
-        next();
-        return;
-      }
-      const startedAt = this.#parts.clock.now();
-      this.#parts.bulkSync.request(peer, networks, 'all', (error) => {
-        this.#restSince(startedAt);
-        if (error === null) done(networks, peer);
-        else next();
-      });
+    const { bulkSync, state } = this.#parts;
+    const at = peers.findIndex((name) => sharedNetworks(state, name).length > 0);
+    const peer = peers[at];
+    if (peer === undefined) return done([]);
+    const networks = sharedNetworks(state, peer);
+    const startedAt = state.clock.now();
+    bulkSync.request(peer, networks, 'all', (error) => {
+      if (state.isClosed) return;
+      const now = state.clock.now();
+      const restMs = Math.min(
+        REST_FACTOR * (now - startedAt),
+        state.options.bulkSyncIntervalMs || 0,
+      );
+      this.#restsUntil = Math.max(this.#restsUntil, now + restMs);
+      if (error === null) done(networks, peer);
+      else this.#syncWithOne(peers.slice(at + 1), done);
     });
-  }
-
-  #restSince(startedAt: number): void {
-    const { clock, state } = this.#parts;
-    const now = clock.now();
-    const restMs = Math.min(REST_FACTOR * (now - startedAt), state.options.bulkSyncIntervalMs || 0);
-    this.#restsUntil = Math.max(this.#restsUntil, now + restMs);
-  }
-
-  #commonNetworks(peer: string): readonly string[] {
-    const { attachments } = this.#parts.state;
-    return attachments
-      .networksOf(peer)
-      .filter((name) => attachments.joined(name) !== undefined)
-      .filter((name) => attachments.isParticipant(name, peer));
   }
 
   /** Active non-Go nodes that are not known to be on the network. */
@@ -276,10 +221,5 @@ export class SyncRounds {
     const isOff = (name: string): boolean =>
       name !== localName && !attachments.isParticipant(network, name) && !nodes.isForeign(name);
     return nodes.names('active').filter(isOff);
-  }
-
-  #othersOn(network: string): readonly string[] {
-    const { attachments, localName } = this.#parts.state;
-    return attachments.participants(network).filter((name) => name !== localName);
   }
 }

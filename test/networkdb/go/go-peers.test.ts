@@ -4,10 +4,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { decodeBulkSync, decodeGossip, GOSSIP_TYPE } from '../../../src/codec/index.ts';
-import type { SyncDone } from '../../../src/networkdb/sync/bulk-sync.ts';
-import type { GoPeersParts } from '../../../src/networkdb/go/go-peers.ts';
+import type { TableState } from '../../../src/networkdb/engine/table-state.ts';
+import type { BulkSync, SyncDone } from '../../../src/networkdb/sync/bulk-sync.ts';
 import { GoPeers } from '../../../src/networkdb/go/go-peers.ts';
-import { VirtualClock } from '../../../src/simulator/index.ts';
 import type { FakeNode } from '../../support/peers/fake-membership.ts';
 import { encode, FIRST_FEATURES, view } from '../../support/peers/fake-membership.ts';
 import type { GoNode } from '../../support/peers/go-node.ts';
@@ -138,20 +137,19 @@ test('our nodes divide the Go nodes among them and each sync with one per round'
 test('only one sync per Go node runs at a time', () => {
   const asked: string[] = [];
   const ends = new Map<string, SyncDone>();
-  const goPeers = new GoPeers({
-    clock: new VirtualClock(),
-    state: {
+  const goPeers = new GoPeers(
+    {
       localName: 'a',
       attachments: { joinedNetworks: () => ['prod'], participants: () => ['a', 'g1', 'g2'] },
       nodes: { isForeign: (name: string) => name.startsWith('g') },
-    },
-    bulkSync: {
+    } as unknown as TableState,
+    {
       request: (peer: string, _networks: unknown, _scope: unknown, done: SyncDone) => {
         asked.push(peer);
         ends.set(peer, done);
       },
-    },
-  } as unknown as GoPeersParts);
+    } as unknown as BulkSync,
+  );
   for (let round = 0; round < 5; round += 1) goPeers.visit(new Set());
   assert.deepEqual(asked, ['g1', 'g2']);
   ends.get('g2')?.(null);

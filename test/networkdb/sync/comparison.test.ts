@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import {
+  decodeGossip,
   encodeComparison,
   encodeTableEvent,
   GOSSIP_TYPE,
@@ -223,10 +224,13 @@ test('fetched entries are not gossiped if all members compare', () => {
   const [a, , c] = cluster.startOn('prod', ['a', 'b', 'c']) as [FakeNode, FakeNode, FakeNode];
   deaf(cluster, [c], () => a.engine.writer.set(at('k'), encode('x')));
   assert.ok(cluster.clock.runUntil(() => view(c)['k'] === 'x', 60_000));
-  const sent = { ...c.sent };
+  const types = new Set<number>();
+  cluster.packet = cluster.stream = (from: FakeNode, _to: unknown, bytes: Uint8Array) => {
+    if (from === c) types.add(decodeGossip(bytes).type);
+  };
   assert.equal(c.engine.stats().queued.relay, 0);
   cluster.clock.runFor(400);
-  assert.deepEqual(c.sent, sent);
+  assert.deepEqual([...types], [GOSSIP_TYPE.comparison]);
 });
 
 test('false checksums cost one comparison at a time and change no entry', () => {

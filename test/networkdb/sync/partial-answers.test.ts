@@ -34,6 +34,8 @@ test('an answer that is repeated for a restarted joiner ignores the sums of the 
   cluster.clock.runFor(20_000);
   const late = cluster.start('late');
   cluster.join(late);
+  // Without a confirmation, the joiner sends its sums in a request.
+  cluster.packet = () => undefined;
   late.engine.joinNetwork('prod');
   cluster.clock.runFor(100);
   cluster.crash(late);

@@ -2,10 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { JoinSyncParts } from '../../../src/networkdb/sync/join-sync.ts';
-import { JoinSync } from '../../../src/networkdb/sync/join-sync.ts';
-import type { SyncDone } from '../../../src/networkdb/sync/bulk-sync.ts';
-import { StateError } from '../../../src/runtime/index.ts';
 import { FakeCluster, FIRST_FEATURES } from '../../support/peers/fake-membership.ts';
 
 const NONE = new Uint8Array(0);
@@ -44,29 +40,25 @@ test('thousands of returning members that share no network are skipped', () => {
 });
 
 test('an initial sync finishes even if thousands of members disappear during it', () => {
-  const asked: string[] = [];
-  const waiting: SyncDone[] = [];
-  const gone = new StateError('ERR_MEMBER_UNKNOWN', 'gone');
-  const parts = {
-    clock: new FakeCluster().clock,
-    state: {
-      attachments: { joined: () => undefined, isParticipant: () => true },
-      nodes: { announces: () => false },
-      store: { sizeOf: () => 0 },
-    },
-    bulkSync: {
-      ownScope: () => 'own',
-      request: (peer: string, _networks: readonly string[], _scope: string, done: SyncDone) => {
-        asked.push(peer);
-        if (asked.length <= 8) waiting.push(done);
-        else done(gone);
-      },
-    },
-  } as unknown as JoinSyncParts;
+  const cluster = new FakeCluster();
+  const { engine } = cluster.start('a');
+  const others = Array.from({ length: 5_000 }, (_, i) => {
+    const address = { host: `10.1.${i >>> 8}.${i & 255}`, port: 7946 };
+    return { name: `n${i}`, address, metadata: NONE, hasLeft: true };
+  });
+  for (const other of others) {
+    engine.events.nodeJoined(other);
+    engine.state.attach(other.name, 'prod', 1);
+  }
+  // While this node that is not on the network may still answer, departed members are asked too.
+  engine.events.nodeJoined(cluster.start('b').asClusterNode());
+  cluster.stream = () => undefined;
   let ends = 0;
-  const peers = Array.from({ length: 5_000 }, (_, i) => `n${i}`);
-  new JoinSync(parts, 'prod', () => (ends += 1)).start(peers, []);
-  assert.equal(asked.length, 8);
-  for (const done of waiting) done(gone);
-  assert.deepEqual([asked.length, ends], [5_000, 1]);
+  engine.joinNetwork('prod', { done: () => (ends += 1) });
+  cluster.clock.runFor(1);
+  assert.equal(engine.stats().pendingSyncs, 8);
+  for (const { name } of others) engine.state.depart(engine.state.nodes.get(name) ?? assert.fail());
+  for (const other of others) engine.events.nodeGone(other);
+  cluster.clock.runFor(3_000);
+  assert.deepEqual([engine.stats().counters['tables.sync.failed'], ends], [5_000, 1]);
 });
