@@ -71,7 +71,7 @@ slow('replicas split a rate limit, and their shares grow when one is killed', as
       const [, port, url = ''] = /ready (\d+), serving (\S+)\n/.exec(said) ?? [];
       if (port !== undefined) return { child, seed: `127.0.0.1:${port}`, url, passed: 0 };
     }
-    throw new Error(`the example ended after ${said}`);
+    throw new Error(`the example exited after printing ${said}`);
   };
   const first = await start();
   const replicas = [first, await start(first.seed), await start(first.seed)];

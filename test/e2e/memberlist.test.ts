@@ -131,7 +131,7 @@ function asTarget(member: Memberlist, name: 'leave' | 'fail'): EventTarget {
 async function limit(): Promise<never> {
   return new Promise((_, reject) => {
     setTimeout(() => {
-      reject(new Error(`not within ${LIMIT.timeoutMs} ms`));
+      reject(new Error(`timed out after ${LIMIT.timeoutMs} ms`));
     }, LIMIT.timeoutMs).unref();
   });
 }

@@ -96,7 +96,8 @@ export class Ring {
     for (;;) {
       await turn();
       if (wait.isOver) return promise;
-      if (this.clock.now() > limit || !this.clock.runNext()) throw new Error('nothing settles it');
+      if (this.clock.now() > limit || !this.clock.runNext())
+        throw new Error('the promise did not settle in virtual time');
     }
   }
 

@@ -151,7 +151,7 @@ async function loseSight(
       const seen = those.filter(({ name }) => names.includes(name));
       if (seen.length === 0) break;
       if (performance.now() > end)
-        throw new Error(`${node.name} still lists ${seen.length} cut off`);
+        throw new Error(`${node.name} still lists ${seen.length} partitioned members`);
       await pause(WRITE_EVERY_MS);
     }
   }

@@ -140,7 +140,7 @@ export class OurMember {
         return { counters: list.stats().counters };
     }
     if (changeKeys(list.keyring, request)) return {};
-    throw new Error(`no verb ${request.do}`);
+    throw new Error(`unknown command ${request.do}`);
   }
 }
 

@@ -80,7 +80,7 @@ export class OurTables {
         return this.#stats();
     }
     if (changeKeys(db.keyring, request)) return {};
-    throw new Error(`no verb ${request.do}`);
+    throw new Error(`unknown command ${request.do}`);
   }
 
   #table(request: Request): Table<Uint8Array> {

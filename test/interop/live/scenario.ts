@@ -48,6 +48,7 @@ export function shown(ms: number): string {
 /** The nodes as a tuple of at least two; the first is the acting one. */
 export function actorAndRest(nodes: readonly RingNode[]): [RingNode, RingNode, ...RingNode[]] {
   const [actor, second, ...rest] = nodes;
-  if (actor === undefined || second === undefined) throw new Error('a ring of less than two');
+  if (actor === undefined || second === undefined)
+    throw new Error('the scenario needs at least two members');
   return [actor, second, ...rest];
 }

@@ -76,7 +76,7 @@ export function checkDecoding(): Outcome[] {
 
 function shapeOf(name: string): GoShape {
   const shape = SHAPES[name];
-  if (shape === undefined) throw new Error(`no shape is called ${name}`);
+  if (shape === undefined) throw new Error(`unknown shape ${name}`);
   return shape;
 }
 

@@ -62,7 +62,7 @@ export async function startContainer(
   const said = await daemon.docker('run', ...flags, IMAGE, 'sleep', '100000');
   // Docker's client may warn before it gives the id.
   const [id] = /^[0-9a-f]{64}$/m.exec(said) ?? [];
-  if (id === undefined) throw new Error(`no id of a container: ${said}`);
+  if (id === undefined) throw new Error(`no container id in the output: ${said}`);
   return id;
 }
 

@@ -83,7 +83,7 @@ export class RemoteMember {
 
   async state(): Promise<MemberState> {
     const { state } = await this.#ask({ do: 'state' });
-    if (state === undefined) throw new Error('an answer without the state');
+    if (state === undefined) throw new Error('the reply has no state');
     return state;
   }
 

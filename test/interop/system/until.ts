@@ -28,7 +28,7 @@ export async function until<T>(
     if (performance.now() - since > limitMs) {
       const last = seen();
       const text = typeof last === 'string' ? last : JSON.stringify(last);
-      throw new Error(`not within ${limitMs} ms: ${what}${text === '' ? '' : `\n${text}`}`);
+      throw new Error(`timed out after ${limitMs} ms: ${what}${text === '' ? '' : `\n${text}`}`);
     }
     await pause(pollMs);
   }
