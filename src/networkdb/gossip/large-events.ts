@@ -20,6 +20,9 @@ import type { Ring } from './ring.ts';
 
 const MAX_STREAMS = 8;
 
+/** Late joiners that are served at once. Each gets all our entries. */
+const MAX_PUSHES = 2;
+
 /** A peer that appears within this time after a write may have joined before it. */
 const RECENT_MS = 5_000;
 
@@ -36,8 +39,9 @@ export class LargeEventSender {
   readonly #state: TableState;
   readonly #bulkSync: BulkSync;
   readonly #queue = new Map<string, Delivery>();
-  /** By network and peer. */
-  readonly #lateJoiners = new Set<string>();
+  /** By network and peer, oldest first. */
+  readonly #lateJoiners = new Map<string, { network: string; peer: string; isDue: boolean }>();
+  #pushes = 0;
   #lastWriteAt = -Infinity;
   #bytes = 0;
   #inFlight = 0;
@@ -81,20 +85,38 @@ export class LargeEventSender {
 
   /** Sends our entries to a new peer that may have missed a large write and cannot compare tables. */
   participantAdded(network: string, peer: string): void {
-    const { attachments, clock, localName, nodes } = this.#state;
+    const { clock, limits, localName, nodes, options } = this.#state;
     if (clock.now() - this.#lastWriteAt > RECENT_MS || peer === localName) return;
     const id = tupleKey(network, peer);
     if (nodes.announces(peer, FEATURE.comparison) || this.#lateJoiners.has(id)) return;
-    this.#lateJoiners.add(id);
+    if (this.#lateJoiners.size >= options.limits.maxQueuedEvents) {
+      return limits.reached('maxQueuedEvents', { network });
+    }
+    const joiner = { network, peer, isDue: false };
+    this.#lateJoiners.set(id, joiner);
     this.#state.after(SETTLE_MS, () => {
-      this.#lateJoiners.delete(id);
-      if (attachments.joined(network) === undefined) return;
-      this.#bulkSync.tell({ peer, networks: [network], owners: [localName] }, () => undefined);
+      joiner.isDue = true;
+      this.#pushToJoiners();
     });
   }
 
   stop(): void {
     this.#queue.clear();
+    this.#lateJoiners.clear();
+  }
+
+  #pushToJoiners(): void {
+    const { attachments, localName } = this.#state;
+    for (const [id, { network, peer, isDue }] of this.#lateJoiners) {
+      if (!isDue || this.#pushes === MAX_PUSHES) return;
+      this.#lateJoiners.delete(id);
+      if (![localName, peer].every((name) => attachments.isParticipant(network, name))) continue;
+      this.#pushes += 1;
+      this.#bulkSync.tell({ peer, networks: [network], owners: [localName] }, () => {
+        this.#pushes -= 1;
+        this.#pushToJoiners();
+      });
+    }
   }
 
   #pump(): void {

@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { decodeGossip, GOSSIP_TYPE } from '../../../src/codec/index.ts';
-import { encode, FakeCluster } from '../../support/peers/fake-membership.ts';
+import {
+  decodeGossip,
+  encodeNetworkEvent,
+  GOSSIP_TYPE,
+  wrapGossip,
+} from '../../../src/codec/index.ts';
+import { encode, FakeCluster, FIRST_FEATURES } from '../../support/peers/fake-membership.ts';
 
 const at = (key: string) => ({ network: 'prod', table: 't', key });
 
@@ -100,4 +105,37 @@ test('a large value written right after rejoining a network reaches all members'
   for (const node of nodes) {
     assert.equal(node.engine.get(at('big'))?.value.length, 10_000, node.localName);
   }
+});
+
+test('a writer sends its entries to late joiners of the first release two at a time', () => {
+  const cluster = new FakeCluster({
+    features: FIRST_FEATURES,
+    delayMs: 50,
+    tables: { bulkSyncIntervalMs: false },
+  });
+  const [writer] = cluster.startOn('prod', ['a', 'b']);
+  assert.ok(writer);
+  const joiners = cluster.startAll(Array.from({ length: 12 }, (_, i) => `late${i}`));
+  writer.engine.writer.create(at('big'), new Uint8Array(10_000));
+  cluster.clock.runFor(200);
+  const served = new Set<unknown>();
+  const streams = { open: 0, most: 0 };
+  const send = writer.sendStream.bind(writer);
+  writer.sendStream = (node, message, done) => {
+    if (message.length > 10_000) served.add(node);
+    streams.open += 1;
+    streams.most = Math.max(streams.most, streams.open);
+    send(node, message, (error) => {
+      streams.open -= 1;
+      done(error);
+    });
+  };
+  // Only the writer hears of the joins, so no joiner asks for anything.
+  writer.engine.clusterGossip.take = () => [];
+  for (const { localName: node } of joiners) {
+    const join = encodeNetworkEvent({ kind: 'join', time: 100, node, network: 'prod' });
+    writer.engine.events.message(wrapGossip(GOSSIP_TYPE.networkEvent, join));
+  }
+  cluster.clock.runFor(2_000);
+  assert.deepEqual({ served: served.size, most: streams.most }, { served: 12, most: 2 });
 });
