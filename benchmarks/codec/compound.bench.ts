@@ -2,7 +2,7 @@ import { encodeCompound, splitCompound } from '../../src/codec/index.ts';
 import {
   decodeGoPacketMessage,
   encodeGoPacketMessage,
-} from '../../src/codec/memberlist-wire/packet-messages.ts';
+} from '../../src/codec/memberlist-wire/messages.ts';
 import type { AnyBench } from '../framework/bench.ts';
 import { benchOf, check, checkSame } from '../framework/bench.ts';
 import { nanosPer } from '../framework/timing.ts';

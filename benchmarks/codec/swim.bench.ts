@@ -3,7 +3,7 @@ import { decodePacketMessage, encodePacketMessage } from '../../src/codec/index.
 import {
   decodeGoPacketMessage,
   encodeGoPacketMessage,
-} from '../../src/codec/memberlist-wire/packet-messages.ts';
+} from '../../src/codec/memberlist-wire/messages.ts';
 import type { AnyBench, Extent, Figures } from '../framework/bench.ts';
 import { benchOf, checkSame } from '../framework/bench.ts';
 import { nanosPer } from '../framework/timing.ts';

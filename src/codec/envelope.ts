@@ -1,12 +1,17 @@
+import type { Refusal } from './errors.ts';
 import type { Keyring } from './keys/keyring.ts';
 import type { ErrorMessage } from './messages.ts';
-import type { EntropySource } from './protobuf-wire/secretbox.ts';
-import type { Refusal } from './common/refusal.ts';
 
 /*
  * The interfaces through which upper layers turn messages into packets and streams, and back. Each
  * wire chooses its own cipher and layout.
  */
+
+/** The source of nonces and salts. The runtime's entropy port implements it. */
+export interface EntropySource {
+  /** Overwrites all of `target` with unpredictable bytes. */
+  fill(target: Uint8Array): void;
+}
 
 /** Options for both packet and stream envelopes. */
 export interface EnvelopeOptions {

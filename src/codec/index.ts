@@ -5,17 +5,25 @@
 export * from './public.ts';
 
 export { readKey } from './keys/key-input.ts';
-export { isKeyMessage, KEY_BODY_BYTES, KeyMessageCodec } from './keys/key-message.ts';
+export { isKeyMessage, isPacketType } from './common/datagram.ts';
+export { KEY_BODY_BYTES, KeyMessageCodec } from './keys/key-message.ts';
 export { ringKeyOf } from './keys/keyring.ts';
-export { equalBytes, NO_BYTES, toHex } from './bytes/bytes.ts';
-export { dateNonce, dateOfNonce, isNonceTime, nonceId } from './common/dated-nonce.ts';
-export { isPacketType, refuseType } from './common/packet-types.ts';
-export { Refusal } from './common/refusal.ts';
+export {
+  bytesOf,
+  compareKept,
+  equalBytes,
+  keepBytes,
+  MAX_TEXT_BYTES,
+  NO_BYTES,
+  toHex,
+} from './bytes/bytes.ts';
+export { dateNonce, dateOfNonce, isNonceTime, nonceId } from './protobuf-wire/secretbox.ts';
+export { Refusal, refuseType } from './errors.ts';
 export type { BatchMessages, ChannelBatch, MessageReader } from './channels/batch.ts';
 export {
   BatchWriter,
-  encodeChannelId,
   decodeBatch,
+  encodeChannelId,
   MAX_BATCH_BYTES,
   pieceBatches,
 } from './channels/batch.ts';
@@ -35,16 +43,12 @@ export {
   STANDING_SECRET_BYTES,
   standingKeys,
 } from './channels/record-cipher.ts';
-export { sharedBytes } from './common/shared-records.ts';
+export { sharedBytes } from './bytes/cache.ts';
 export type { ComparedRange, ComparedSpace, Comparison } from './tables/comparison.ts';
 export { decodeComparison, encodeComparison } from './tables/comparison.ts';
 export { BulkSyncWriter } from './tables/bulk-sync-writer.ts';
-export { CompoundReader } from './tables/envelope.ts';
-export type { KeptBytes } from './bytes/kept-bytes.ts';
-export { bytesOf, compareKept, keepBytes, MAX_TEXT_BYTES } from './bytes/kept-bytes.ts';
+export { CompoundReader, encodeTableEventMessage, TableEventReader } from './tables/gossip.ts';
+export type { KeptBytes } from './bytes/bytes.ts';
 export type { BytePlace } from './bytes/kept-pages.ts';
 export { fitsPage, lastPage, pageText, putInPage } from './bytes/kept-pages.ts';
-export type { KeptTableEvent } from './tables/table-event.ts';
-export type { ReadTableEvent } from './tables/table-event-reader.ts';
-export { TableEventReader } from './tables/table-event-reader.ts';
-export { encodeTableEventMessage } from './tables/table-event.ts';
+export type { KeptTableEvent, ReadTableEvent } from './tables/gossip.ts';

@@ -1,6 +1,6 @@
 /*
  * SWIM messages as the upper layers see them. Both wires share the type bytes, the compound layout and
- * the order of a push/pull. Each wire encodes the bodies in its own `packet-messages.ts`.
+ * the order of a push/pull. Each wire encodes the bodies in its own `messages.ts`.
  */
 
 /** First byte of every message. Append only; 0 to 13 and 244 come from memberlist. */

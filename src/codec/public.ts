@@ -1,5 +1,13 @@
 export { AES_KEY_LENGTHS } from './memberlist-wire/aes-gcm.ts';
-export { addChecksum, CHECKSUM_HEADER_BYTES, crc32, removeChecksum } from './common/headers.ts';
+export {
+  addChecksum,
+  CHECKSUM_HEADER_BYTES,
+  crc32,
+  labelHeader,
+  removeChecksum,
+  requireLabel,
+  splitLabel,
+} from './common/datagram.ts';
 export type { SplitCompound } from './common/compound.ts';
 export {
   COMPOUND_HEADER_BYTES,
@@ -7,9 +15,11 @@ export {
   encodeCompound,
   splitCompound,
 } from './common/compound.ts';
-export { compressLzw, decompressLzw } from './common/lzw.ts';
+export { compressLzw } from './common/lzw-encoder.ts';
+export { decompressLzw } from './common/lzw-decoder.ts';
 export type {
   AcceptedStream,
+  EntropySource,
   EnvelopeOptions,
   InitiatedStream,
   OpenedPacket,
@@ -20,20 +30,21 @@ export type {
   StreamOpener,
   StreamSealer,
 } from './envelope.ts';
-export type { GossipMessage, GossipType } from './tables/envelope.ts';
+export type { GossipMessage, GossipType, TableEvent } from './tables/gossip.ts';
 export {
   compoundMessageBytes,
   compoundPartBytes,
   compoundParts,
   decodeGossip,
+  decodeTableEvent,
   encodeCompoundMessage,
+  encodeTableEvent,
   GOSSIP_TYPE,
   wrapGossip,
-} from './tables/envelope.ts';
+} from './tables/gossip.ts';
 export type { KeyInfo, RingKey } from './keys/keyring.ts';
 export { keyFingerprint, Keyring } from './keys/keyring.ts';
-export type { SplitLabel } from './common/headers.ts';
-export { labelHeader, requireLabel, splitLabel } from './common/headers.ts';
+export type { SplitLabel } from './common/datagram.ts';
 export * from './limits.ts';
 export * from './messages.ts';
 export type {
@@ -56,22 +67,18 @@ export {
   joinNetworkPushPull,
   networkPushPullEntries,
 } from './tables/messages.ts';
-export { PacketCodec } from './protobuf-wire/packet.ts';
-export type { EntropySource } from './protobuf-wire/secretbox.ts';
-export { SECRETBOX_KEY_LENGTHS } from './protobuf-wire/secretbox.ts';
+export { PacketCodec, SECRETBOX_KEY_LENGTHS } from './protobuf-wire/secretbox.ts';
 /** @internal */
 export { StreamCodec } from './protobuf-wire/stream.ts';
-export { hasStreamEnded } from './common/stream-reader.ts';
-export { decodePacketMessage, encodePacketMessage } from './protobuf-wire/packet-messages.ts';
-export type { StreamReader, StreamReaderLimits } from './common/stream-reader.ts';
+export { hasStreamEnded } from './common/stream-messages.ts';
 export {
   createStreamReader,
+  decodePacketMessage,
   DEFAULT_STREAM_READER_LIMITS,
+  encodePacketMessage,
   encodeStreamMessage,
-} from './protobuf-wire/stream-messages.ts';
-export type { TableEvent } from './tables/table-event.ts';
-export { encodeTableEvent } from './tables/table-event.ts';
-export { decodeTableEvent } from './tables/table-event-reader.ts';
+} from './protobuf-wire/messages.ts';
+export type { StreamReader, StreamReaderLimits } from './common/stream-messages.ts';
 export type { Wire, WireName, WireStreamLimits } from './wire.ts';
 export { createWire, WIRE_NAMES, wireKeyLengths, wireStreamLimits } from './wire.ts';
 export type { WireTime } from './bytes/wire-time.ts';

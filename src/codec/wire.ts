@@ -1,40 +1,19 @@
 import { CodecError } from '../runtime/errors.ts';
+import { cachedDecoder, cachedEncoder } from './bytes/cache.ts';
+import type { MessageFormat, StreamReader, StreamReaderLimits } from './common/stream-messages.ts';
+import { StreamMessageReader, streamPieces } from './common/stream-messages.ts';
+import type { PacketEnvelope, StreamEnvelope, StreamEnvelopeOptions } from './envelope.ts';
+import { otherWireError } from './errors.ts';
 import { AES_KEY_LENGTHS } from './memberlist-wire/aes-gcm.ts';
 import { inflateMessage } from './memberlist-wire/compressed-message.ts';
-import type { PacketEnvelope, StreamEnvelope, StreamEnvelopeOptions } from './envelope.ts';
+import { GO_FORMAT } from './memberlist-wire/messages.ts';
 import { GoPacketCodec } from './memberlist-wire/packet.ts';
 import { GoStreamCodec } from './memberlist-wire/stream.ts';
-import {
-  MAX_GO_STREAM_BYTES,
-  MAX_GO_USER_MESSAGE_BYTES,
-  MAX_STREAM_MESSAGE_BYTES,
-  MAX_USER_MESSAGE_BYTES,
-} from './limits.ts';
-import type { PacketMessage, PushPullNode, StreamMessage } from './messages.ts';
-import { createGoStreamReader, encodeGoStreamMessage } from './memberlist-wire/stream-messages.ts';
-import { PacketCodec } from './protobuf-wire/packet.ts';
-import { SECRETBOX_KEY_LENGTHS } from './protobuf-wire/secretbox.ts';
+import type { AliveMessage, PacketMessage, PushPullNode, StreamMessage } from './messages.ts';
+import { MESSAGE_TYPE } from './messages.ts';
+import { PROTOBUF_FORMAT } from './protobuf-wire/messages.ts';
+import { PacketCodec, SECRETBOX_KEY_LENGTHS } from './protobuf-wire/secretbox.ts';
 import { StreamCodec } from './protobuf-wire/stream.ts';
-import {
-  cachedMessageDecoder,
-  cachedMessageEncoder,
-  cachedNodeDecoder,
-  cachedNodeEncoder,
-} from './common/shared-records.ts';
-import {
-  decodeGoNode,
-  decodeGoPacketMessage,
-  encodeGoNode,
-  encodeGoPacketMessage,
-} from './memberlist-wire/packet-messages.ts';
-import { decodePacketMessage, encodePacketMessage } from './protobuf-wire/packet-messages.ts';
-import type { StreamReader, StreamReaderLimits } from './common/stream-reader.ts';
-import {
-  createStreamReader,
-  decodeNodeRecord,
-  encodeNodeRecord,
-  encodeStreamMessage,
-} from './protobuf-wire/stream-messages.ts';
 
 /** The supported wire formats. A cluster uses the same one for its whole life. */
 export const WIRE_NAMES = ['protobuf', 'memberlist'] as const;
@@ -44,7 +23,7 @@ export type WireName = (typeof WIRE_NAMES)[number];
 /**
  * Hides the differences between wires, so that one state machine serves them all.
  *
- * Member claims and push/pull records are shared (`shared-records.ts`), so callers must not modify
+ * Member claims and push/pull records are shared (`bytes/cache.ts`), so callers must not modify
  * decoded values or encoded bytes.
  */
 export interface Wire {
@@ -74,12 +53,7 @@ export interface Wire {
 
 /** Returns the key sizes in bytes that a wire's cipher accepts. */
 export function wireKeyLengths(name: WireName): readonly number[] {
-  switch (requireWire(name)) {
-    case 'protobuf':
-      return SECRETBOX_KEY_LENGTHS;
-    case 'memberlist':
-      return AES_KEY_LENGTHS;
-  }
+  return wireOf(name).keyLengths;
 }
 
 /** Size limits of a wire's streams. */
@@ -92,18 +66,8 @@ export interface WireStreamLimits {
 
 /** The largest messages that a wire's streams carry. */
 export function wireStreamLimits(name: WireName): WireStreamLimits {
-  switch (requireWire(name)) {
-    case 'protobuf':
-      return {
-        maxUserMessageBytes: MAX_USER_MESSAGE_BYTES,
-        maxMessageBytes: MAX_STREAM_MESSAGE_BYTES,
-      };
-    case 'memberlist':
-      return {
-        maxUserMessageBytes: MAX_GO_USER_MESSAGE_BYTES,
-        maxMessageBytes: MAX_GO_STREAM_BYTES,
-      };
-  }
+  const { maxUserMessageBytes, maxTotalBytes } = wireOf(name).format.limits;
+  return { maxUserMessageBytes, maxMessageBytes: maxTotalBytes };
 }
 
 /**
@@ -112,61 +76,59 @@ export function wireStreamLimits(name: WireName): WireStreamLimits {
  * @throws CodecError `ERR_CODEC_UNSUPPORTED` for an unknown wire, `ERR_CODEC_LIMIT` for too long a label
  */
 export function createWire(name: WireName, options: StreamEnvelopeOptions): Wire {
-  switch (requireWire(name)) {
-    case 'protobuf':
-      return {
-        name,
-        ...PROTOBUF_MESSAGES,
-        sharedNodes: (nodes) => nodes,
-        inflateMessage: refuseCompressed,
-        packets: new PacketCodec(options),
-        streams: new StreamCodec(options),
-      };
-    case 'memberlist':
-      return {
-        name,
-        ...GO_MESSAGES,
-        sharedNodes: (nodes) => nodes,
-        inflateMessage,
-        packets: new GoPacketCodec(options),
-        streams: new GoStreamCodec(options),
-      };
-  }
+  const { format, inflate, Packets, Streams } = wireOf(name);
+  return {
+    name,
+    encodePacketMessage: format.encodePacketMessage,
+    decodePacketMessage: format.decodePacketMessage,
+    inflateMessage: inflate,
+    encodeStreamMessage: (message) => streamPieces(format, message),
+    sharedNodes: (nodes) => nodes,
+    createStreamReader: (limits) => new StreamMessageReader(format, limits),
+    packets: new Packets(options),
+    streams: new Streams(options),
+  };
 }
 
-type MessageCodec = Pick<
-  Wire,
-  'encodePacketMessage' | 'decodePacketMessage' | 'encodeStreamMessage' | 'createStreamReader'
->;
+/** The parts of each wire. The whole process shares their caches. */
+const WIRES = {
+  protobuf: {
+    keyLengths: SECRETBOX_KEY_LENGTHS,
+    format: withCaches(PROTOBUF_FORMAT),
+    inflate: (): never => {
+      throw otherWireError('compressed packet', 'memberlist');
+    },
+    Packets: PacketCodec,
+    Streams: StreamCodec,
+  },
+  memberlist: {
+    keyLengths: AES_KEY_LENGTHS,
+    format: withCaches(GO_FORMAT),
+    inflate: inflateMessage,
+    Packets: GoPacketCodec,
+    Streams: GoStreamCodec,
+  },
+};
 
-/** Each wire's message codec is shared by the whole process. */
-const PROTOBUF_MESSAGES: MessageCodec = ((): MessageCodec => {
-  const encodeNode = cachedNodeEncoder(encodeNodeRecord);
-  const decodeNode = cachedNodeDecoder(decodeNodeRecord);
-  return {
-    encodePacketMessage: cachedMessageEncoder(encodePacketMessage),
-    decodePacketMessage: cachedMessageDecoder(decodePacketMessage),
-    encodeStreamMessage: (message) => encodeStreamMessage(message, encodeNode),
-    createStreamReader: (limits) => createStreamReader(limits, decodeNode),
-  };
-})();
-
-const GO_MESSAGES: MessageCodec = ((): MessageCodec => {
-  const encodeNode = cachedNodeEncoder(encodeGoNode);
-  const decodeNode = cachedNodeDecoder(decodeGoNode);
-  return {
-    encodePacketMessage: cachedMessageEncoder(encodeGoPacketMessage),
-    decodePacketMessage: cachedMessageDecoder(decodeGoPacketMessage),
-    encodeStreamMessage: (message) => encodeGoStreamMessage(message, encodeNode),
-    createStreamReader: (limits) => createGoStreamReader(limits, decodeNode),
-  };
-})();
-
-function refuseCompressed(): never {
-  throw new CodecError('ERR_CODEC_OTHER_WIRE', 'a compressed packet uses the memberlist wire');
-}
-
-function requireWire(name: WireName): WireName {
-  if (WIRE_NAMES.includes(name)) return name;
+function wireOf(name: WireName): (typeof WIRES)[WireName] {
+  if (WIRE_NAMES.includes(name)) return WIRES[name];
   throw new CodecError('ERR_CODEC_UNSUPPORTED', `there is no wire called ${name as string}`);
+}
+
+/** Caches alive messages and push/pull records, in both directions. */
+function withCaches(format: MessageFormat): MessageFormat {
+  const { encodePacketMessage: encode, decodePacketMessage: decode } = format;
+  const encodeAlive = cachedEncoder<AliveMessage>(encode, (a, b) => a.node === b.node);
+  const decodeAlive = cachedDecoder((bytes) => decode(bytes) as AliveMessage);
+  return {
+    ...format,
+    encodePacketMessage: (m) => (m.type === 'alive' ? encodeAlive(m) : encode(m)),
+    decodePacketMessage: (bytes) =>
+      bytes[0] === MESSAGE_TYPE.alive ? decodeAlive(bytes) : decode(bytes),
+    encodeNode: cachedEncoder(
+      format.encodeNode,
+      (a, b) => a.name === b.name && a.state === b.state,
+    ),
+    decodeNode: cachedDecoder(format.decodeNode),
+  };
 }

@@ -42,6 +42,12 @@ export class ByteChunks {
     this.#length += bytes.length;
   }
 
+  /** Like {@link pushOwned}, but at the front. */
+  prepend(bytes: Uint8Array): void {
+    this.#chunks.unshift(bytes);
+    this.#length += bytes.length;
+  }
+
   /** Yields the range in order, as views of at most `maxBytes` each. */
   *slices(from: number, to: number, maxBytes: number): Generator<Uint8Array, void, void> {
     let chunkAt = 0;
@@ -57,21 +63,7 @@ export class ByteChunks {
 
   /** Copies a range. Meant for short ranges. */
   copy(from: number, to: number): Uint8Array {
-    const bytes = new Uint8Array(Math.max(0, Math.min(to, this.#length) - from));
-    let at = 0;
-    for (const slice of this.slices(from, to, bytes.length || 1)) {
-      bytes.set(slice, at);
-      at += slice.length;
-    }
-    return bytes;
-  }
-
-  /** Removes and returns the first chunk, or null if there is none. */
-  shift(): Uint8Array | null {
-    const chunk = this.#chunks.shift();
-    if (chunk === undefined) return null;
-    this.#length -= chunk.length;
-    return chunk;
+    return concatBytes([...this.slices(from, to, Infinity)]);
   }
 
   /** Drops the given number of bytes from the end. */

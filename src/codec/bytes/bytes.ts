@@ -1,8 +1,38 @@
-import { CodecError } from '../../runtime/errors.ts';
+import { Buffer } from 'node:buffer';
+
+import { encodeText, requireText } from './text.ts';
+
+/* How the codec holds, allocates and writes bytes. */
+
+/** An empty byte array to share. */
+export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** Always copies, unlike `slice`, which returns a view on a Node Buffer. */
 export function copyBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
+}
+
+/** Up to this length, a loop copies faster than a built-in function. */
+const MAX_LOOP_BYTES = 16;
+
+/** Copies a range of `bytes` to offset `at` of `out`. */
+export function copyInto(
+  out: Uint8Array,
+  at: number,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): void {
+  // Creating the view costs as much as the call of `set`.
+  if (end - start > 2 * MAX_LOOP_BYTES) out.set(bytes.subarray(start, end), at);
+  else for (let i = start; i < end; i += 1) out[at + i - start] = bytes[i] as number;
+}
+
+/** Copies a range into a new array. */
+export function copyRange(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  const copy = new Uint8Array(end - start);
+  copyInto(copy, 0, bytes, start, end);
+  return copy;
 }
 
 /** Views the same memory as a plain Uint8Array, so that `slice` and `subarray` return no Buffers. */
@@ -57,114 +87,6 @@ export function writeUint32(bytes: Uint8Array, at: number, value: number): void 
   bytes[at + 3] = value;
 }
 
-/** Bytes that `value` (0 to 2^32 - 1) takes as a varint. */
-export function varintBytes(value: number): number {
-  if (value < 0x80) return 1;
-  if (value < 0x4000) return 2;
-  if (value < 0x20_0000) return 3;
-  return value < 0x1000_0000 ? 4 : 5;
-}
-
-/** Writes `value` (0 to 2^32 - 1) as a varint and returns the next offset. */
-export function writeVarint(bytes: Uint8Array, at: number, value: number): number {
-  let rest = value;
-  let position = at;
-  while (rest > 0x7f) {
-    bytes[position] = (rest & 0x7f) | 0x80;
-    rest >>>= 7;
-    position += 1;
-  }
-  bytes[position] = rest;
-  return position + 1;
-}
-
-const INITIAL_QUEUE_BYTES = 1024;
-
-/**
- * A queue of unread bytes in one growing array.
- *
- * It grows with the bytes received, never with a length that a peer declares. Each byte is copied
- * once, or at most twice on average while the array doubles. `peek` and `take` return views that
- * are valid until the next `push`.
- */
-export class ByteQueue {
-  #buffer: Uint8Array = new Uint8Array(0);
-  #start = 0;
-  #end = 0;
-
-  /** Number of unread bytes. */
-  get length(): number {
-    return this.#end - this.#start;
-  }
-
-  /** Appends a copy of `bytes`. */
-  push(bytes: Uint8Array): void {
-    const waiting = this.length;
-    if (this.#end + bytes.length > this.#buffer.length) this.#makeRoom(waiting + bytes.length);
-    this.#buffer.set(bytes, this.#end);
-    this.#end += bytes.length;
-  }
-
-  /** Returns the byte at `offset`, which must be in the queue. */
-  byteAt(offset: number): number {
-    return this.#buffer[this.#start + offset] ?? 0;
-  }
-
-  /** Returns a view of the next `length` bytes, which must be in the queue. */
-  peek(length: number): Uint8Array {
-    return this.#buffer.subarray(this.#start, this.#start + length);
-  }
-
-  /** Like {@link peek}, but also removes the bytes. */
-  take(length: number): Uint8Array {
-    const view = this.peek(length);
-    this.#start += length;
-    return view;
-  }
-
-  clear(): void {
-    this.#buffer = new Uint8Array(0);
-    this.#start = 0;
-    this.#end = 0;
-  }
-
-  #makeRoom(needed: number): void {
-    const waiting = this.length;
-    // Compact in place only if that leaves at least half of the array free.
-    if (needed * 2 <= this.#buffer.length) {
-      this.#buffer.copyWithin(0, this.#start, this.#end);
-    } else {
-      const larger = new Uint8Array(Math.max(INITIAL_QUEUE_BYTES, needed * 2));
-      larger.set(this.peek(waiting));
-      this.#buffer = larger;
-    }
-    this.#start = 0;
-    this.#end = waiting;
-  }
-}
-
-/** Creates an `ERR_CODEC_LIMIT` error with the size and the limit. */
-export function limitError(what: string, sizeBytes: number, limitBytes: number): CodecError {
-  return new CodecError(
-    'ERR_CODEC_LIMIT',
-    `${what}: ${sizeBytes} is over the limit ${limitBytes}`,
-    {
-      sizeBytes,
-      limitBytes,
-    },
-  );
-}
-
-/** `ERR_CODEC_TRUNCATED`. */
-export function truncatedError(what: string): CodecError {
-  return new CodecError('ERR_CODEC_TRUNCATED', `${what}: unexpected end of data`);
-}
-
-/** `ERR_CODEC_MALFORMED`. */
-export function malformedError(what: string, cause?: unknown): CodecError {
-  return new CodecError('ERR_CODEC_MALFORMED', what, cause === undefined ? {} : { cause });
-}
-
 /*
  * A slab allocator for small messages and values. Allocating a small array costs several times more
  * than filling it, so small arrays are cut from larger ones.
@@ -215,5 +137,189 @@ export function slabCopy(bytes: Uint8Array, start: number, end: number): Uint8Ar
   return copy;
 }
 
-/** An empty byte array to share. */
-export const NO_BYTES: Uint8Array = new Uint8Array(0);
+/*
+ * Compact storage for large numbers of byte values, such as table values. On Node 20, a 100-byte array
+ * costs 1 us, 300 bytes of overhead and three objects for the garbage collector to trace. The same bytes
+ * as a string cost a tenth of the time, 16 bytes and one leaf object. GC pauses grow with the surviving
+ * objects, so table values decide how long the event loop stalls when many entries arrive.
+ *
+ * Invariant: each character is one byte (at most U+00FF). In both forms `length` is the byte count.
+ * A stored array is never modified.
+ */
+
+/** Stored bytes. Short values are strings with one character per byte. */
+export type KeptBytes = string | Uint8Array;
+
+/** Longer values are arrays: their overhead matters less, and strings count against the heap limit. */
+export const MAX_TEXT_BYTES = 256;
+
+/** `Buffer` methods that work on any Uint8Array but are missing from its type declarations. */
+interface ByteText {
+  latin1Slice(this: Uint8Array, start: number, end: number): string;
+  latin1Write(this: Uint8Array, text: string, at: number, length: number): number;
+}
+
+const byteText = Buffer.prototype as unknown as ByteText;
+
+/** Returns a range as a string with one character per byte. */
+export function textAt(bytes: Uint8Array, start: number, end: number): string {
+  return byteText.latin1Slice.call(bytes, start, end);
+}
+
+/** Copies a range into its stored form. */
+export function keepBytes(
+  bytes: Uint8Array,
+  start: number = 0,
+  end: number = bytes.length,
+): KeptBytes {
+  if (end - start <= MAX_TEXT_BYTES) return textAt(bytes, start, end);
+  return new Uint8Array(bytes.subarray(start, end));
+}
+
+/** Copies stored bytes into a new array. */
+export function bytesOf(kept: KeptBytes): Uint8Array {
+  if (typeof kept !== 'string') return new Uint8Array(kept);
+  const bytes = new Uint8Array(kept.length);
+  byteText.latin1Write.call(bytes, kept, 0, kept.length);
+  return bytes;
+}
+
+/** Compares lexicographically and returns a negative number, zero or a positive number. */
+export function compareKept(a: KeptBytes, b: KeptBytes): number {
+  if (typeof a === 'string' && typeof b === 'string') return a < b ? -1 : a > b ? 1 : 0;
+  const shared = Math.min(a.length, b.length);
+  for (let i = 0; i < shared; i += 1) {
+    const difference = byteAt(a, i) - byteAt(b, i);
+    if (difference !== 0) return difference;
+  }
+  return a.length - b.length;
+}
+
+function byteAt(kept: KeptBytes, at: number): number {
+  return typeof kept === 'string' ? kept.charCodeAt(at) : (kept[at] as number);
+}
+
+/** Bytes that `value` (0 to 2^53 - 1) takes as a varint. */
+export function varintBytes(value: number): number {
+  if (value < 0x80) return 1;
+  if (value < 0x4000) return 2;
+  let bytes = 3;
+  for (let limit = 0x20_0000; value >= limit; limit *= 0x80) bytes += 1;
+  return bytes;
+}
+
+/** Writes `value` (0 to 2^53 - 1) as a varint and returns the next offset. */
+export function writeVarint(bytes: Uint8Array, start: number, value: number): number {
+  let rest = value;
+  let at = start;
+  for (; rest > 0x7f; at += 1) {
+    bytes[at] = rest | 0x80;
+    rest = rest > 0x7fff_ffff ? Math.floor(rest / 0x80) : rest >> 7;
+  }
+  bytes[at] = rest;
+  return at + 1;
+}
+
+/** Writes consecutive messages into an array, and moves to a new array when that one is full. */
+export class ByteWriter {
+  bytes: Uint8Array;
+  /** Where the next byte goes. */
+  at = 0;
+  /** Where the current message begins. */
+  #start = 0;
+  readonly #minBytes: number;
+
+  constructor(bytes: Uint8Array = new Uint8Array(32_768)) {
+    this.bytes = bytes;
+    this.#minBytes = bytes.length;
+  }
+
+  /** Discards what an encoder wrote before it failed. */
+  begin(): this {
+    this.at = this.#start;
+    return this;
+  }
+
+  /** Ends a message. @returns a view, which keeps the whole array alive and is never overwritten */
+  finish(): Uint8Array {
+    const start = this.#start;
+    this.#start = this.at;
+    return start === this.at ? NO_BYTES : this.bytes.subarray(start, this.at);
+  }
+
+  /** Makes room for `length` more bytes. The array grows fourfold, up to `maxBytes`. */
+  reserve(length: number, maxBytes: number = Infinity): void {
+    if (this.at + length > this.bytes.length) this.#move(length, maxBytes);
+  }
+
+  byte(value: number): this {
+    this.reserve(1);
+    this.bytes[this.at] = value;
+    this.at += 1;
+    return this;
+  }
+
+  /** @param value - 0 to 2^53 - 1 */
+  varint(value: number): this {
+    this.reserve(varintBytes(value));
+    this.at = writeVarint(this.bytes, this.at, value);
+    return this;
+  }
+
+  put(value: KeptBytes): this {
+    const { length } = value;
+    this.reserve(length);
+    const { bytes, at } = this;
+    if (typeof value === 'string') byteText.latin1Write.call(bytes, value, at, length);
+    else if (length > MAX_LOOP_BYTES) bytes.set(value, at);
+    else for (let i = 0; i < length; i += 1) bytes[at + i] = value[i] as number;
+    this.at += length;
+    return this;
+  }
+
+  /** Writes one header byte and the text. Writes nothing and returns false unless the text is ASCII. */
+  ascii(header: number, text: string): boolean {
+    this.reserve(1 + text.length);
+    const { bytes, at } = this;
+    for (let i = 0; i < text.length; i += 1) {
+      const code = text.charCodeAt(i);
+      if (code >= 0x80) return false;
+      bytes[at + 1 + i] = code;
+    }
+    bytes[at] = header;
+    this.at += 1 + text.length;
+    return true;
+  }
+
+  /** Writes a protobuf number, or the length of a nested message. Protobuf omits zero. */
+  numberField(tag: number, value: number): this {
+    if (value === 0) return this;
+    this.reserve(1 + varintBytes(value));
+    this.bytes[this.at] = tag;
+    this.at = writeVarint(this.bytes, this.at + 1, value);
+    return this;
+  }
+
+  /** Writes protobuf bytes, unless they are empty. */
+  bytesField(tag: number, value: KeptBytes): this {
+    return value.length === 0 ? this : this.numberField(tag, value.length).put(value);
+  }
+
+  /** Writes protobuf text, unless it is empty. @throws as `requireText` */
+  textField(tag: number, text: string): this {
+    if (text === '') return this;
+    this.byte(tag);
+    if (text.length < 0x80 && this.ascii(text.length, text)) return this;
+    const encoded = encodeText(requireText(text));
+    return this.varint(encoded.length).put(encoded);
+  }
+
+  #move(length: number, maxBytes: number): void {
+    const written = this.finish();
+    const grown = Math.min(4 * written.length, maxBytes);
+    this.bytes = new Uint8Array(Math.max(this.#minBytes, grown, written.length + length));
+    this.bytes.set(written);
+    this.#start = 0;
+    this.at = written.length;
+  }
+}

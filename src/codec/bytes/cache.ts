@@ -1,9 +1,12 @@
+import type { MemberFields } from '../common/field-checks.ts';
 import { copyBytes, equalBytes, readUint32 } from './bytes.ts';
-import { tryDecodeText } from './text.ts';
+import { decodeText } from './text.ts';
 
 /*
  * Names and member records recur in nearly every message. Caching them saves decoding, and
- * lets thousands of stored messages share one copy.
+ * lets thousands of stored messages share one copy. Every push/pull carries all member records, and each
+ * claim arrives a dozen times. Equal bytes decode to the same object and equal fields are shared, so
+ * upper layers can compare stored and received state by reference.
  *
  * Invariant: cached values are never modified. Key size and entry count are bounded whatever peers send.
  */
@@ -61,11 +64,70 @@ export class DecodeCache<T> {
   }
 }
 
-const names = new DecodeCache<string | null>();
+const names = new DecodeCache<string>();
+const fields = new DecodeCache<Uint8Array>();
 
-/** Decodes a range as an interned string. Returns null for invalid UTF-8. */
-export function decodeName(bytes: Uint8Array, start: number, length: number): string | null {
-  return names.read(bytes, tryDecodeText, start, start + length);
+/** Decodes a range as an interned string. @throws CodecError for invalid UTF-8 */
+export function decodeName(bytes: Uint8Array, start: number, end: number): string {
+  return names.read(bytes, decodeText, start, end);
+}
+
+/** Returns an interned copy of the bytes. Neither array may be modified. */
+export function sharedBytes(bytes: Uint8Array): Uint8Array {
+  return fields.read(bytes, copyBytes);
+}
+
+/** Wraps a decoder of member records with a cache. The records are frozen. */
+export function cachedDecoder<M extends MemberFields | null>(
+  decode: (bytes: Uint8Array) => M,
+): (bytes: Uint8Array) => M {
+  const records = new DecodeCache<M>();
+  const decodeShared = (bytes: Uint8Array): M => {
+    const record = decode(bytes);
+    if (record === null) return record;
+    // No spread: V8 would give each object its own shape, which slows down every reader.
+    Object.assign(record, {
+      address: sharedBytes(record.address),
+      metadata: sharedBytes(record.metadata),
+      versions: sharedBytes(record.versions),
+      startId: sharedBytes(record.startId),
+    });
+    return Object.freeze(record);
+  };
+  return (bytes) => records.read(bytes, decodeShared);
+}
+
+/**
+ * Wraps an encoder of member records, so that it remembers the last record at each address.
+ *
+ * @param isSame - compares the fields beyond {@link MemberFields}
+ */
+export function cachedEncoder<M extends MemberFields>(
+  encode: (record: M) => Uint8Array,
+  isSame: (a: M, b: M) => boolean,
+): (record: M) => Uint8Array {
+  const written = new WeakMap<Uint8Array, { readonly of: M; readonly bytes: Uint8Array }>();
+  return (record) => {
+    const last = written.get(record.address);
+    if (last && isSame(last.of, record) && isSameMember(last.of, record)) return last.bytes;
+    const fresh = encode(record);
+    if (fresh.length > MAX_CACHED_BYTES) return fresh;
+    // Copy, because the entry lives as long as the member and must not keep a slab alive.
+    const bytes = copyBytes(fresh);
+    written.set(record.address, { of: record, bytes });
+    return bytes;
+  };
+}
+
+/** Whether two records describe the same member state, comparing arrays by reference. */
+function isSameMember(a: MemberFields, b: MemberFields): boolean {
+  return (
+    a.incarnation === b.incarnation &&
+    a.metadata === b.metadata &&
+    a.startId === b.startId &&
+    a.versions === b.versions &&
+    a.port === b.port
+  );
 }
 
 /** A multiplicative hash that takes four bytes per step, cut to 30 bits to fit a V8 small integer. */

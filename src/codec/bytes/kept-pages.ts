@@ -1,4 +1,4 @@
-import { MAX_TEXT_BYTES, textAt } from './kept-bytes.ts';
+import { MAX_TEXT_BYTES, textAt } from './bytes.ts';
 
 /*
  * Packs short values that arrive together into pages. A string is a heap object, which the garbage

@@ -1,4 +1,4 @@
-import { malformedError } from './bytes.ts';
+import { malformedError } from '../errors.ts';
 
 /* Lossless conversion of Lamport times, which have 64 bits on the wire. */
 

@@ -1,14 +1,7 @@
-import {
-  concatBytes,
-  limitError,
-  malformedError,
-  slabCopy,
-  truncatedError,
-  varintBytes,
-  writeVarint,
-} from '../bytes/bytes.ts';
-import { encodeText } from '../bytes/text.ts';
+import { ByteWriter, NO_BYTES, slabCopy } from '../bytes/bytes.ts';
 import { decodeName } from '../bytes/cache.ts';
+import { encodeText } from '../bytes/text.ts';
+import { limitError, malformedError, truncatedError } from '../errors.ts';
 
 /*
  * A batch of channel messages is one record on a persistent stream:
@@ -30,68 +23,50 @@ const MAX_VARINT_BYTES = 5;
 
 /** Encodes the names that identify a channel in each of its batches. */
 export function encodeChannelId(network: string, channel: string): Uint8Array {
-  const parts = [network, channel].map((name) => {
-    const text = encodeText(name);
-    const length = new Uint8Array(varintBytes(text.length));
-    writeVarint(length, 0, text.length);
-    return concatBytes([length, text]);
-  });
-  return concatBytes(parts);
+  const out = new ByteWriter(NO_BYTES);
+  for (const name of [network, channel].map(encodeText)) out.varint(name.length).put(name);
+  return out.finish();
 }
 
 /** Writes the batches of one channel, one after another, in a buffer that it reuses. */
 export class BatchWriter {
+  readonly #out = new ByteWriter(new Uint8Array(INITIAL_BYTES));
   readonly #headerBytes: number;
-  #bytes: Uint8Array;
-  #at: number;
 
   constructor(id: Uint8Array) {
-    this.#bytes = new Uint8Array(1 + id.length + INITIAL_BYTES);
-    this.#bytes[0] = WHOLE;
-    this.#bytes.set(id, 1);
-    this.#headerBytes = 1 + id.length;
-    this.#at = this.#headerBytes;
-  }
-
-  get isEmpty(): boolean {
-    return this.#at === this.#headerBytes;
-  }
-
-  /** Whether the message fits. An empty batch accepts any message up to half the maximum size. */
-  fits(message: Uint8Array): boolean {
-    return this.#at + MAX_VARINT_BYTES + message.length <= MAX_BATCH_BYTES;
-  }
-
-  /** Appends a copy of the message. */
-  add(message: Uint8Array): void {
-    const end = this.#at + varintBytes(message.length) + message.length;
-    if (end > this.#bytes.length) {
-      const larger = new Uint8Array(Math.max(end, 4 * this.#bytes.length));
-      larger.set(this.#bytes.subarray(0, this.#at));
-      this.#bytes = larger;
-    }
-    this.#bytes.set(message, writeVarint(this.#bytes, this.#at, message.length));
-    this.#at = end;
+    this.#headerBytes = this.#out.byte(WHOLE).put(id).at;
   }
 
   /** Size so far. */
   get length(): number {
-    return this.#at;
+    return this.#out.at;
+  }
+
+  get isEmpty(): boolean {
+    return this.length === this.#headerBytes;
+  }
+
+  /** Whether the message fits. An empty batch accepts any message up to half the maximum size. */
+  fits(message: Uint8Array): boolean {
+    return this.length + MAX_VARINT_BYTES + message.length <= MAX_BATCH_BYTES;
+  }
+
+  /** Appends a copy of the message. */
+  add(message: Uint8Array): void {
+    this.#out.varint(message.length).put(message);
   }
 
   /** Returns a copy of the batch and starts the next one. */
   finish(): Uint8Array {
-    const batch = slabCopy(this.#bytes, 0, this.#at);
-    this.#at = this.#headerBytes;
+    const batch = slabCopy(this.#out.bytes, 0, this.length);
+    this.#out.at = this.#headerBytes;
     return batch;
   }
 }
 
 /** Splits a large message into batches, each a header and a view of the message. */
 export function pieceBatches(id: Uint8Array, message: Uint8Array): Uint8Array[][] {
-  const length = new Uint8Array(varintBytes(message.length));
-  writeVarint(length, 0, message.length);
-  const head = concatBytes([Uint8Array.of(PIECE), id, length]);
+  const head = new ByteWriter(NO_BYTES).byte(PIECE).put(id).varint(message.length).finish();
   const batches: Uint8Array[][] = [];
   for (let at = 0; at < message.length; at += MAX_BATCH_BYTES) {
     batches.push([head, message.subarray(at, at + MAX_BATCH_BYTES)]);
@@ -153,9 +128,7 @@ class BatchReader implements MessageReader {
 
   name(): string {
     const length = this.skip();
-    const name = decodeName(this.#bytes, this.at - length, length);
-    if (name === null) throw malformedError('text is not UTF-8');
-    return name;
+    return decodeName(this.#bytes, this.at - length, this.at);
   }
 
   next(): Uint8Array | null {

@@ -1,15 +1,10 @@
 import { createCipheriv, createDecipheriv, createHash } from 'node:crypto';
 
 import { CryptoError } from '../../runtime/errors.ts';
-import {
-  ByteQueue,
-  limitError,
-  plainBytes,
-  readUint32,
-  slabAlloc,
-  writeUint32,
-} from '../bytes/bytes.ts';
+import { ByteQueue } from '../bytes/byte-queue.ts';
+import { plainBytes, readUint32, slabAlloc, writeUint32 } from '../bytes/bytes.ts';
 import { encodeText } from '../bytes/text.ts';
+import { requireWithin } from '../errors.ts';
 import { KeyStream, MAX_SMALL_RECORD_BYTES, RECORD_KEY_BYTES, TAG_BYTES } from './stream-cipher.ts';
 
 /*
@@ -71,26 +66,22 @@ export class RecordSealer {
   seal(parts: readonly Uint8Array[]): Uint8Array {
     let length = 0;
     for (const part of parts) length += part.length;
-    if (length > MAX_RECORD_BYTES) throw limitError('stream record', length, MAX_RECORD_BYTES);
+    requireWithin('stream record', length, MAX_RECORD_BYTES);
     const out = slabAlloc(LENGTH_BYTES + length + TAG_BYTES);
     writeUint32(out, 0, length);
-    if (length > MAX_SMALL_RECORD_BYTES) this.#sealLarge(parts, out);
-    else {
-      put(parts, out, LENGTH_BYTES);
-      this.#stream.seal(out, LENGTH_BYTES, length);
-    }
-    return out;
-  }
-
-  #sealLarge(parts: readonly Uint8Array[], out: Uint8Array): void {
-    const cipher = createCipheriv(CIPHER, this.#stream.take(RECORD_KEY_BYTES), NONCE, OPTIONS);
+    const key = length > MAX_SMALL_RECORD_BYTES ? this.#stream.take(RECORD_KEY_BYTES) : null;
+    const cipher = key === null ? null : createCipheriv(CIPHER, key, NONCE, OPTIONS);
     let at = LENGTH_BYTES;
     for (const part of parts) {
-      out.set(cipher.update(part), at);
+      out.set(cipher?.update(part) ?? part, at);
       at += part.length;
     }
-    cipher.final();
-    out.set(cipher.getAuthTag(), at);
+    if (cipher === null) this.#stream.seal(out, LENGTH_BYTES, length);
+    else {
+      cipher.final();
+      out.set(cipher.getAuthTag(), at);
+    }
+    return out;
   }
 }
 
@@ -114,7 +105,7 @@ export class RecordOpener {
     const records: Uint8Array[] = [];
     if (queue.length > 0) {
       queue.push(bytes);
-      queue.take(this.#openComplete(queue.peek(queue.length), records));
+      queue.take(this.#openComplete(queue.peek(), records));
     } else {
       const end = this.#openComplete(bytes, records);
       if (end < bytes.length) queue.push(bytes.subarray(end));
@@ -127,9 +118,7 @@ export class RecordOpener {
     let at = 0;
     while (at + LENGTH_BYTES <= bytes.length) {
       const length = readUint32(bytes, at);
-      if (length > MAX_RECORD_BYTES) {
-        throw limitError('stream record', length, MAX_RECORD_BYTES);
-      }
+      requireWithin('stream record', length, MAX_RECORD_BYTES);
       const start = at + LENGTH_BYTES;
       const end = start + length + TAG_BYTES;
       if (end > bytes.length) break;
@@ -159,12 +148,4 @@ export class RecordOpener {
 
 function decryptionError(cause?: unknown): CryptoError {
   return new CryptoError('ERR_KEY_MISMATCH', 'cannot decrypt a stream record', { cause });
-}
-
-function put(parts: readonly Uint8Array[], out: Uint8Array, from: number): void {
-  let at = from;
-  for (const part of parts) {
-    out.set(part, at);
-    at += part.length;
-  }
 }

@@ -1,6 +1,7 @@
-import { copyBytes, malformedError } from '../bytes/bytes.ts';
+import { copyBytes } from '../bytes/bytes.ts';
 import { decodeGuarded, encodeBody, readerOf } from '../bytes/protobuf.ts';
 import { requireName } from '../common/field-checks.ts';
+import { malformedError } from '../errors.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
 
 /*

@@ -1,8 +1,7 @@
 import { createCipheriv } from 'node:crypto';
 
-import nacl from 'tweetnacl';
-
 import { plainBytes, slabCopy } from '../bytes/bytes.ts';
+import { lowlevel } from '../protobuf-wire/secretbox.ts';
 
 /*
  * Both sides precompute one long AES-256-CTR key stream, so a small record needs no cipher setup. Each
@@ -23,15 +22,6 @@ const BLOCK_BYTES = 16;
 /** Encrypting zeros yields the next chunk of the key stream. */
 const ZEROS = new Uint8Array(4_096);
 
-/** Poly1305, which is missing from the package's type declarations. */
-interface Authenticator {
-  crypto_onetimeauth(
-    ...args: [out: Uint8Array, at: number, m: Uint8Array, from: number, d: number, k: Uint8Array]
-  ): number;
-  crypto_verify_16(x: Uint8Array, xAt: number, y: Uint8Array, yAt: number): number;
-}
-
-const authenticator = (nacl as unknown as { readonly lowlevel: Authenticator }).lowlevel;
 const expected = new Uint8Array(TAG_BYTES);
 
 /** One end of the key stream of one direction. */
@@ -49,14 +39,14 @@ export class KeyStream {
   seal(bytes: Uint8Array, at: number, length: number): void {
     const key = this.take(RECORD_KEY_BYTES + length);
     xor(bytes, at, length, key);
-    authenticator.crypto_onetimeauth(bytes, at + length, bytes, at, length, key);
+    lowlevel.crypto_onetimeauth(bytes, at + length, bytes, at, length, key);
   }
 
   /** Decrypts the next record into a copy. @returns null if it was changed or is out of order */
   open(bytes: Uint8Array, at: number, length: number): Uint8Array | null {
     const key = this.take(RECORD_KEY_BYTES + length);
-    authenticator.crypto_onetimeauth(expected, 0, bytes, at, length, key);
-    if (authenticator.crypto_verify_16(expected, 0, bytes, at + length) !== 0) return null;
+    lowlevel.crypto_onetimeauth(expected, 0, bytes, at, length, key);
+    if (lowlevel.crypto_verify_16(expected, 0, bytes, at + length) !== 0) return null;
     const record = slabCopy(bytes, at, at + length);
     xor(record, 0, length, key);
     return record;

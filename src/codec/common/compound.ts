@@ -1,4 +1,4 @@
-import { limitError, malformedError, truncatedError } from '../bytes/bytes.ts';
+import { malformedError, requireWithin, truncatedError } from '../errors.ts';
 import { MAX_COMPOUND_PART_BYTES, MAX_COMPOUND_PARTS } from '../limits.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
 
@@ -24,14 +24,10 @@ export const COMPOUND_PART_BYTES = 2;
  */
 export function encodeCompound(parts: readonly Uint8Array[]): Uint8Array {
   if (parts.length === 0) throw malformedError('a compound needs at least one part');
-  if (parts.length > MAX_COMPOUND_PARTS) {
-    throw limitError('parts of a compound', parts.length, MAX_COMPOUND_PARTS);
-  }
+  requireWithin('parts of a compound', parts.length, MAX_COMPOUND_PARTS);
   let size = COMPOUND_HEADER_BYTES;
   for (const part of parts) {
-    if (part.length > MAX_COMPOUND_PART_BYTES) {
-      throw limitError('part of a compound', part.length, MAX_COMPOUND_PART_BYTES);
-    }
+    requireWithin('part of a compound', part.length, MAX_COMPOUND_PART_BYTES);
     size += COMPOUND_PART_BYTES + part.length;
   }
   const out = new Uint8Array(size);

@@ -1,56 +1,88 @@
-import { limitError, malformedError } from '../bytes/bytes.ts';
+import { malformedError, requireWithin } from '../errors.ts';
 import { MAX_METADATA_BYTES } from '../limits.ts';
-import type { NodeState, VersionVector } from '../messages.ts';
-import { requireText } from '../bytes/text.ts';
+import type {
+  AliveMessage,
+  IndirectPingMessage,
+  PacketMessage,
+  PingMessage,
+  PushPullNode,
+} from '../messages.ts';
 
 /*
- * Validates SWIM message fields on both wires, so that we never store or relay a value that the upper
- * layers or another member cannot handle.
+ * Validates SWIM messages, on both wires and in both directions. So we never send, store or relay a value
+ * that the upper layers or another member cannot handle. Readers and writers of text check its UTF-8.
+ *
+ * Every check throws CodecError: `ERR_CODEC_LIMIT` for too much metadata, otherwise `ERR_CODEC_MALFORMED`.
  */
 
 /** Largest incarnation and sequence number. */
 export const MAX_UINT32 = 0xffff_ffff;
-/** Largest port. */
 export const MAX_PORT = 65_535;
-/** Size of a version vector. */
-export const VERSION_BYTES = 6;
+const VERSION_BYTES = 6;
 
-/** @throws CodecError `ERR_CODEC_MALFORMED` for a name that is empty or has no UTF-8 form */
-export function requireName(name: string): string {
-  if (name === '') throw malformedError('a name must not be empty');
-  return requireText('name', name);
+/** The fields that alive messages and push/pull records share. */
+export type MemberFields = Omit<AliveMessage, 'type' | 'node'>;
+
+/** Checks every field of a packet message. */
+export function checkMessage(m: PacketMessage): void {
+  switch (m.type) {
+    case 'ping':
+      return checkPing(m);
+    case 'indirectPing':
+      requireName(m.node);
+      requireAddress(m.target);
+      requireInteger('port', m.port, MAX_PORT);
+      return checkPing(m);
+    case 'ack':
+    case 'nack':
+      return requireInteger('seq', m.seq, MAX_UINT32);
+    case 'suspect':
+    case 'dead':
+      requireName(m.node);
+      requireName(m.from);
+      return requireInteger('incarnation', m.incarnation, MAX_UINT32);
+    case 'alive':
+      requireName(m.node);
+      requireAddress(m.address);
+      return checkMember(m);
+  }
 }
 
-/** @throws CodecError `ERR_CODEC_MALFORMED` unless there are 4 or 16 bytes */
-export function requireAddress(address: Uint8Array): Uint8Array {
-  if (address.length === 4 || address.length === 16) return address;
-  throw malformedError(`an address must have 4 or 16 bytes, not ${address.length}`);
+/** Checks a push/pull record and returns it. Only alive and suspect members need an address. */
+export function checkNode(node: PushPullNode): PushPullNode {
+  const { name, state, address } = node;
+  requireName(name);
+  if (state === 'alive' || state === 'suspect' || address.length > 0) requireAddress(address);
+  checkMember(node);
+  return node;
 }
 
-/** @throws CodecError `ERR_CODEC_MALFORMED` unless there are 0, 4 or 16 bytes */
-export function requireOptionalAddress(address: Uint8Array): Uint8Array {
-  return address.length === 0 ? address : requireAddress(address);
+function checkPing(m: PingMessage | IndirectPingMessage): void {
+  requireInteger('seq', m.seq, MAX_UINT32);
+  requireInteger('source port', m.sourcePort, MAX_PORT);
+  if (m.sourceAddress.length > 0) requireAddress(m.sourceAddress);
 }
 
-/** Validates a record's address, which is required only for alive and suspect nodes. */
-export function requireAddressIn(state: NodeState, address: Uint8Array): Uint8Array {
-  const isReached = state === 'alive' || state === 'suspect';
-  return isReached ? requireAddress(address) : requireOptionalAddress(address);
-}
-
-/** @throws CodecError `ERR_CODEC_LIMIT` */
-export function requireMetadata(metadata: Uint8Array): Uint8Array {
-  if (metadata.length <= MAX_METADATA_BYTES) return metadata;
-  throw limitError('metadata', metadata.length, MAX_METADATA_BYTES);
-}
-
-/** @throws CodecError `ERR_CODEC_MALFORMED` unless there are 6 bytes; other lengths crash older Go peers */
-export function requireVersions(versions: Uint8Array): VersionVector {
-  if (versions.length === VERSION_BYTES) return versions;
+function checkMember({ incarnation, port, metadata, versions }: MemberFields): void {
+  requireInteger('incarnation', incarnation, MAX_UINT32);
+  requireInteger('port', port, MAX_PORT);
+  requireWithin('metadata', metadata.length, MAX_METADATA_BYTES);
+  // Other lengths crash older Go peers.
+  if (versions.length === VERSION_BYTES) return;
   throw malformedError(`a version vector must have 6 bytes, not ${versions.length}`);
 }
 
-/** @throws CodecError `ERR_CODEC_LIMIT` */
-export function requireWithin(what: string, size: number, limit: number): void {
-  if (size > limit) throw limitError(what, size, limit);
+export function requireName(name: string): string {
+  if (name === '') throw malformedError('a name must not be empty');
+  return name;
+}
+
+function requireAddress({ length }: Uint8Array): void {
+  if (length === 4 || length === 16) return;
+  throw malformedError(`an address must have 4 or 16 bytes, not ${length}`);
+}
+
+function requireInteger(what: string, value: number, max: number): void {
+  if (Number.isInteger(value) && value >= 0 && value <= max) return;
+  throw malformedError(`${what} must be an integer from 0 to ${max}`);
 }

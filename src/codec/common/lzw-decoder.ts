@@ -1,4 +1,4 @@
-import { malformedError } from '../bytes/bytes.ts';
+import { malformedError, requireWithin, truncatedError } from '../errors.ts';
 import { LZW_CLEAR, LZW_END, LZW_FIRST_WIDTH, LZW_MAX_CODE } from './lzw-encoder.ts';
 
 /*
@@ -14,29 +14,55 @@ const MAX_WIDTH = 12;
 /** Why a step stopped: the input ran out, the output is full, or the end code was read. */
 export type LzwStop = 'needsInput' | 'full' | 'ended';
 
-/** The code table. Decoders may reuse it, one at a time. */
-export interface LzwCodes {
-  readonly prefixes: Uint16Array;
-  readonly suffixes: Uint8Array;
-  readonly lengths: Uint16Array;
+/** The code table, with the single-byte codes. The input defines the rest. */
+class LzwCodes {
+  readonly prefixes: Uint16Array = new Uint16Array(LZW_MAX_CODE + 1);
+  readonly suffixes: Uint8Array = new Uint8Array(LZW_MAX_CODE + 1);
+  readonly lengths: Uint16Array = new Uint16Array(LZW_MAX_CODE + 1).fill(1, 0, LZW_CLEAR);
 }
 
-/** Creates a table with the single-byte codes. The input defines the rest. */
-export function newLzwCodes(): LzwCodes {
-  const codes: LzwCodes = {
-    prefixes: new Uint16Array(LZW_MAX_CODE + 1),
-    suffixes: new Uint8Array(LZW_MAX_CODE + 1),
-    lengths: new Uint16Array(LZW_MAX_CODE + 1),
-  };
-  for (let literal = 0; literal < LZW_CLEAR; literal += 1) {
-    codes.suffixes[literal] = literal;
-    codes.lengths[literal] = 1;
+/** Shared by the functions that run to completion. */
+const sharedCodes = new LzwCodes();
+/** Holds up to one frame of output, until its size is known. */
+const scratch = new Uint8Array(65_536);
+
+/**
+ * Decompresses a code stream. Bytes after the end code are ignored.
+ *
+ * @param maxBytes - maximum size of the result
+ * @throws CodecError `ERR_CODEC_LIMIT` for a larger result, `ERR_CODEC_TRUNCATED` without an end code,
+ * `ERR_CODEC_MALFORMED` for a code that is not defined yet
+ */
+export function decompressLzw(input: Uint8Array, maxBytes: number): Uint8Array {
+  return decompressLzwInto(scratch.subarray(0, maxBytes), input, maxBytes).slice();
+}
+
+/** Like {@link decompressLzw}, but returns a view of `room` if the result fits in it. */
+export function decompressLzwInto(
+  room: Uint8Array,
+  input: Uint8Array,
+  maxBytes: number,
+): Uint8Array {
+  const decoder = new LzwDecoder(sharedCodes);
+  for (let out = room; ;) {
+    const stop = decoder.decode(input, decoder.inAt, out, decoder.outAt);
+    if (stop === 'ended') return out.subarray(0, decoder.outAt);
+    if (stop === 'needsInput') throw truncatedError('compressed bytes');
+    const wanted = decoder.outAt + decoder.neededBytes;
+    requireWithin('inflated bytes', wanted, maxBytes);
+    const larger = new Uint8Array(Math.min(maxBytes, 2 * wanted));
+    larger.set(out);
+    out = larger;
   }
-  return codes;
 }
 
 /** Inflates one code stream. */
 export class LzwDecoder {
+  /** Where the last step stopped reading and writing. */
+  inAt = 0;
+  outAt = 0;
+  /** After `full`: bytes that the next expansion needs. */
+  neededBytes = 0;
   readonly #codes: LzwCodes;
   #bits = 0;
   #bitCount = 0;
@@ -45,28 +71,10 @@ export class LzwDecoder {
   #last = -1;
   /** A code whose expansion did not fit in the output, or -1. */
   #waiting = -1;
-  #inAt = 0;
-  #outAt = 0;
-  #neededBytes = 0;
 
   /** @param codes - must not be used by another decoder until this one is done */
-  constructor(codes: LzwCodes = newLzwCodes()) {
+  constructor(codes: LzwCodes = new LzwCodes()) {
     this.#codes = codes;
-  }
-
-  /** Where the last step stopped reading. */
-  get inAt(): number {
-    return this.#inAt;
-  }
-
-  /** Where the last step stopped writing. */
-  get outAt(): number {
-    return this.#outAt;
-  }
-
-  /** After `full`: bytes that the next expansion needs. */
-  get neededBytes(): number {
-    return this.#neededBytes;
   }
 
   /**
@@ -124,7 +132,7 @@ export class LzwDecoder {
       const length = (lengths[source] as number) + (repeats ? 1 : 0);
       if (outAt + length > out.length) {
         this.#waiting = code;
-        this.#neededBytes = length;
+        this.neededBytes = length;
         stop = 'full';
         break;
       }
@@ -163,8 +171,8 @@ export class LzwDecoder {
     this.#width = width;
     this.#highest = highest;
     this.#last = last;
-    this.#inAt = inAt;
-    this.#outAt = outAt;
+    this.inAt = inAt;
+    this.outAt = outAt;
     return stop;
   }
 }

@@ -19,9 +19,36 @@ export const LZW_MAX_CODE = 4095;
 const HASH_SLOTS = 16_384;
 const HASH_MASK = HASH_SLOTS - 1;
 
-/** Creates a hash table. Encoders may reuse it, one at a time. */
-export function newLzwTable(): Uint32Array {
-  return new Uint32Array(HASH_SLOTS);
+/** The table of the last encoder that finished. Most messages are too small to pay for a new one. */
+let spareTable: Uint32Array | null = null;
+
+/** Slack for the bytes written before the size is checked, and for the final codes. */
+export const ROOM_FOR_END = 8;
+
+/**
+ * Compresses the input, unless the result would be too large.
+ *
+ * @param belowBytes - give up as soon as the output reaches this size; default: never
+ * @returns the code stream, or null after giving up
+ */
+export function compressLzw(input: Uint8Array, belowBytes: number = Infinity): Uint8Array | null {
+  const room = Math.min(LzwEncoder.worstCaseBytes(input.length), belowBytes + ROOM_FOR_END);
+  const out = new Uint8Array(room);
+  const length = compressLzwInto(out, input, belowBytes);
+  return length < 0 ? null : out.slice(0, length);
+}
+
+/**
+ * Like {@link compressLzw}, but writes into `out`.
+ *
+ * @param out - has room for {@link ROOM_FOR_END} bytes more than `belowBytes`, or for the worst case
+ * @returns the number of bytes written, or -1 after giving up
+ */
+export function compressLzwInto(out: Uint8Array, input: Uint8Array, belowBytes: number): number {
+  const encoder = new LzwEncoder();
+  const written = encoder.write(input, out, belowBytes);
+  const length = encoder.end(out, written);
+  return length >= belowBytes ? -1 : length;
 }
 
 /** Compresses one message incrementally. */
@@ -35,10 +62,9 @@ export class LzwEncoder {
   #width = LZW_FIRST_WIDTH;
   #highest = LZW_END;
 
-  /** @param table - must not be used by another encoder until this one is finished */
-  constructor(table: Uint32Array = newLzwTable()) {
-    this.#table = table;
-    table.fill(0);
+  constructor() {
+    this.#table = spareTable?.fill(0) ?? new Uint32Array(HASH_SLOTS);
+    spareTable = null;
   }
 
   /** Upper bound on the output for this much more input, including the end code. */
@@ -62,7 +88,7 @@ export class LzwEncoder {
    * Compresses more input into the start of `out`.
    *
    * @param belowBytes - give up once the output reaches this size
-   * @returns the number of bytes written, or -1 after giving up, which leaves the encoder unusable
+   * @returns the number of bytes written, which are useless after giving up
    */
   write(input: Uint8Array, out: Uint8Array, belowBytes: number): number {
     const table = this.#table;
@@ -99,7 +125,7 @@ export class LzwEncoder {
         bits >>>= 8;
         bitCount -= 8;
       }
-      if (outAt >= belowBytes) return -1;
+      if (outAt >= belowBytes) break;
       code = byte;
       highest += 1;
       if (highest === limit) {
@@ -138,13 +164,10 @@ export class LzwEncoder {
       }
     }
     outAt = this.#put(LZW_END, out, outAt);
-    while (this.#bitCount > 0) {
-      out[outAt] = this.#bits;
-      outAt += 1;
-      this.#bits >>>= 8;
-      this.#bitCount -= 8;
-    }
-    return outAt;
+    spareTable = this.#table;
+    // Pad to a whole byte, and flush it.
+    this.#bitCount += 7;
+    return this.#put(0, out, outAt);
   }
 
   #put(code: number, out: Uint8Array, at: number): number {

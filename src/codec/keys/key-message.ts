@@ -1,13 +1,10 @@
-import { toHex } from '../bytes/bytes.ts';
+import nacl from 'tweetnacl';
+
+import { toHex, writeUint32 } from '../bytes/bytes.ts';
+import { KEY_MARK } from '../common/datagram.ts';
+import type { EntropySource } from '../envelope.ts';
+import { BOX_OVERHEAD_BYTES, keyDeriver, NONCE_BYTES } from '../protobuf-wire/secretbox.ts';
 import type { RingKey } from './keyring.ts';
-import type { EntropySource } from '../protobuf-wire/secretbox.ts';
-import {
-  BOX_OVERHEAD_BYTES,
-  NONCE_BYTES,
-  openBox,
-  sealBox,
-  SealingKeys,
-} from '../protobuf-wire/secretbox.ts';
 
 /*
  * The datagram that members use to exchange cluster keys. It is the same on both wires:
@@ -22,26 +19,19 @@ import {
 
 /** Size of the body. Shorter bodies are padded with zeros. */
 export const KEY_BODY_BYTES = 416;
-/** First byte of a key message. No packet on either wire starts with it. */
-const KEY_MARK = 0xe3;
 const FORMAT = 1;
 const FINGERPRINT_AT = 2;
 const NONCE_AT = 6;
 const BOX_AT = NONCE_AT + NONCE_BYTES;
 const DATAGRAM_BYTES = BOX_AT + KEY_BODY_BYTES + BOX_OVERHEAD_BYTES;
 
-/** Whether a datagram is a key message, in any format version. */
-export function isKeyMessage(datagram: Uint8Array): boolean {
-  return datagram[0] === KEY_MARK;
-}
-
 /** Seals and opens key messages. The label is authenticated, as in packets. */
 export class KeyMessageCodec {
-  readonly #keys: SealingKeys;
+  readonly #keyOf: (key: RingKey) => Uint8Array;
   readonly #entropy: EntropySource;
 
   constructor(o: { readonly label: Uint8Array; readonly entropy: EntropySource }) {
-    this.#keys = new SealingKeys(o.label);
+    this.#keyOf = keyDeriver('key message', o.label);
     this.#entropy = o.entropy;
   }
 
@@ -49,12 +39,10 @@ export class KeyMessageCodec {
   seal(body: Uint8Array, key: RingKey): Uint8Array {
     const datagram = new Uint8Array(DATAGRAM_BYTES);
     datagram.set([KEY_MARK, FORMAT]);
-    for (let i = 0; i < 4; i += 1) {
-      datagram[FINGERPRINT_AT + i] = Number.parseInt(key.fingerprint.slice(2 * i, 2 * i + 2), 16);
-    }
+    writeUint32(datagram, FINGERPRINT_AT, Number.parseInt(key.fingerprint, 16));
     const nonce = datagram.subarray(NONCE_AT, BOX_AT);
     this.#entropy.fill(nonce);
-    datagram.set(sealBox(body, nonce, this.#keys.keyMessage(key)), BOX_AT);
+    datagram.set(nacl.secretbox(body, nonce, this.#keyOf(key)), BOX_AT);
     return datagram;
   }
 
@@ -68,7 +56,7 @@ export class KeyMessageCodec {
     const key = keys.find(({ fingerprint }) => fingerprint === named);
     if (key === undefined) return null;
     const nonce = datagram.subarray(NONCE_AT, BOX_AT);
-    const body = openBox(datagram.subarray(BOX_AT), nonce, this.#keys.keyMessage(key));
+    const body = nacl.secretbox.open(datagram.subarray(BOX_AT), nonce, this.#keyOf(key));
     return body === null ? null : { body, key };
   }
 }

@@ -2,8 +2,8 @@ import nacl from 'tweetnacl';
 
 import { CryptoError, withheld } from '../../runtime/errors.ts';
 import { concatBytes, copyBytes, equalBytes, toHex } from '../bytes/bytes.ts';
-import { readKey } from './key-input.ts';
 import { AES_KEY_LENGTHS } from '../memberlist-wire/aes-gcm.ts';
+import { readKey } from './key-input.ts';
 
 /** A keyring entry. It keeps its identity as long as the key is in the keyring. */
 export interface RingKey {

@@ -2,8 +2,8 @@ import { createCipheriv, createDecipheriv } from 'node:crypto';
 
 import { CodecError } from '../../runtime/errors.ts';
 import { ByteChunks } from '../bytes/byte-chunks.ts';
-import { concatBytes, plainBytes, slabAlloc } from '../bytes/bytes.ts';
-import { Refusal, refuseMalformed, refuseTruncated } from '../common/refusal.ts';
+import { concatBytes, NO_BYTES, plainBytes, slabAlloc } from '../bytes/bytes.ts';
+import { Refusal, refuseMalformed, refuseTruncated } from '../errors.ts';
 
 /*
  * Go memberlist's envelope: AES-GCM with a key of 16, 24 or 32 bytes.
@@ -20,7 +20,9 @@ export const AES_KEY_LENGTHS: readonly number[] = Object.freeze([16, 24, 32]);
 /** Bytes of a nonce. */
 export const AES_NONCE_BYTES = 12;
 
+const BODY_AT = 1 + AES_NONCE_BYTES;
 const TAG_BYTES = 16;
+const OPTIONS = { authTagLength: TAG_BYTES };
 const BLOCK_BYTES = 16;
 /** Bytes processed per event loop turn, which takes a fraction of a millisecond. */
 const AES_STEP_BYTES = 262_144;
@@ -30,12 +32,12 @@ export type EnvelopeVersion = 0 | 1;
 
 /** Returns the maximum overhead of an envelope. */
 export function envelopeOverheadBytes(version: EnvelopeVersion): number {
-  return 1 + AES_NONCE_BYTES + (version === 0 ? BLOCK_BYTES : 0) + TAG_BYTES;
+  return BODY_AT + (version === 0 ? BLOCK_BYTES : 0) + TAG_BYTES;
 }
 
 /** Returns the exact envelope size for a plaintext size. */
 export function envelopeBytes(version: EnvelopeVersion, plaintextBytes: number): number {
-  return 1 + AES_NONCE_BYTES + plaintextBytes + paddingBytes(version, plaintextBytes) + TAG_BYTES;
+  return BODY_AT + plaintextBytes + paddingBytes(version, plaintextBytes) + TAG_BYTES;
 }
 
 /** Inputs to the cipher. */
@@ -53,24 +55,16 @@ export function sealEnvelope(
   plaintext: Uint8Array,
   { key, nonce, bound }: EnvelopeSecret,
 ): Uint8Array {
-  const cipher = createCipheriv(algorithmOf(key), key, nonce, { authTagLength: TAG_BYTES });
+  const cipher = createCipheriv(algorithmOf(key), key, nonce, OPTIONS);
   if (bound.length > 0) cipher.setAAD(bound);
   const out = slabAlloc(envelopeBytes(version, plaintext.length));
   out[0] = version;
   out.set(nonce, 1);
-  let at = 1 + AES_NONCE_BYTES;
-  const sealed = cipher.update(plaintext);
-  out.set(sealed, at);
-  at += sealed.length;
-  const padding = paddingBytes(version, plaintext.length);
-  // An empty update costs as much as one for a whole packet.
-  if (padding > 0) {
-    const last = cipher.update(new Uint8Array(padding).fill(padding));
-    out.set(last, at);
-    at += last.length;
-  }
+  out.set(cipher.update(plaintext), BODY_AT);
+  if (version === 0)
+    out.set(cipher.update(paddingOf(plaintext.length)), BODY_AT + plaintext.length);
   cipher.final();
-  out.set(cipher.getAuthTag(), at);
+  out.set(cipher.getAuthTag(), out.length - TAG_BYTES);
   return out;
 }
 
@@ -84,12 +78,11 @@ export function* sealEnvelopeInPieces(
   plaintextBytes: number,
   { key, nonce, bound }: EnvelopeSecret,
 ): Generator<Uint8Array, void, void> {
-  const cipher = createCipheriv(algorithmOf(key), key, nonce, { authTagLength: TAG_BYTES });
+  const cipher = createCipheriv(algorithmOf(key), key, nonce, OPTIONS);
   cipher.setAAD(bound);
   yield concatBytes([Uint8Array.of(version), nonce]);
   for (const piece of pieces) yield plainBytes(cipher.update(piece));
-  const padding = paddingBytes(version, plaintextBytes);
-  const last = plainBytes(cipher.update(new Uint8Array(padding).fill(padding)));
+  const last = version === 0 ? cipher.update(paddingOf(plaintextBytes)) : NO_BYTES;
   cipher.final();
   yield concatBytes([last, cipher.getAuthTag()]);
 }
@@ -105,26 +98,23 @@ export function* openEnvelopeInSteps(
   envelope: ByteChunks,
   key: Uint8Array,
   bound: Uint8Array,
-): Generator<undefined, ByteChunks | null, void> {
-  const bodyAt = 1 + AES_NONCE_BYTES;
+): Generator<'pause', ByteChunks | null, unknown> {
   const tagAt = envelope.length - TAG_BYTES;
-  const [version, ...nonce] = envelope.copy(0, bodyAt);
-  const options = { authTagLength: TAG_BYTES };
-  const decipher = createDecipheriv(algorithmOf(key), key, Uint8Array.from(nonce), options);
+  const decipher = createDecipheriv(algorithmOf(key), key, envelope.copy(1, BODY_AT), OPTIONS);
   decipher.setAAD(bound);
   decipher.setAuthTag(envelope.copy(tagAt, envelope.length));
   const plaintext = new ByteChunks();
   let stepBytes = 0;
-  for (const slice of envelope.slices(bodyAt, tagAt, AES_STEP_BYTES)) {
+  for (const slice of envelope.slices(BODY_AT, tagAt, AES_STEP_BYTES)) {
     if (stepBytes >= AES_STEP_BYTES) {
       stepBytes = 0;
-      yield;
+      yield 'pause';
     }
     plaintext.pushOwned(plainBytes(decipher.update(slice)));
     stepBytes += slice.length;
   }
   if (!isAuthentic(decipher)) return null;
-  if (version === 0) dropPadding(plaintext);
+  if (envelope.copy(0, 1)[0] === 0) dropPadding(plaintext);
   return plaintext;
 }
 
@@ -151,12 +141,12 @@ export function openEnvelope(
   key: Uint8Array,
   bound: Uint8Array,
 ): Uint8Array | Refusal | null {
-  const nonce = envelope.subarray(1, 1 + AES_NONCE_BYTES);
+  const nonce = envelope.subarray(1, BODY_AT);
   const tagAt = envelope.length - TAG_BYTES;
-  const decipher = createDecipheriv(algorithmOf(key), key, nonce, { authTagLength: TAG_BYTES });
+  const decipher = createDecipheriv(algorithmOf(key), key, nonce, OPTIONS);
   if (bound.length > 0) decipher.setAAD(bound);
   decipher.setAuthTag(envelope.subarray(tagAt));
-  const plaintext = plainBytes(decipher.update(envelope.subarray(1 + AES_NONCE_BYTES, tagAt)));
+  const plaintext = plainBytes(decipher.update(envelope.subarray(BODY_AT, tagAt)));
   if (!isAuthentic(decipher)) return null;
   if (envelope[0] !== 0) return plaintext;
   const padding = readPadding(plaintext, plaintext.length);
@@ -194,18 +184,18 @@ function readPadding(tail: Uint8Array, sizeBytes: number): number | null {
   return tail.subarray(-padding).every((byte) => byte === padding) ? padding : null;
 }
 
+function paddingOf(plaintextBytes: number): Uint8Array {
+  const length = paddingBytes(0, plaintextBytes);
+  return new Uint8Array(length).fill(length);
+}
+
 function paddingBytes(version: EnvelopeVersion, plaintextBytes: number): number {
   return version === 0 ? BLOCK_BYTES - (plaintextBytes % BLOCK_BYTES) : 0;
 }
 
 function algorithmOf(key: Uint8Array): 'aes-128-gcm' | 'aes-192-gcm' | 'aes-256-gcm' {
-  switch (key.length) {
-    case 16:
-      return 'aes-128-gcm';
-    case 24:
-      return 'aes-192-gcm';
-  }
-  return 'aes-256-gcm';
+  if (key.length === 16) return 'aes-128-gcm';
+  return key.length === 24 ? 'aes-192-gcm' : 'aes-256-gcm';
 }
 
 const TRUNCATED_ENVELOPE = refuseTruncated('sealed message');

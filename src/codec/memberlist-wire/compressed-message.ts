@@ -1,8 +1,15 @@
-import { concatBytes, malformedError, truncatedError, writeUint32 } from '../bytes/bytes.ts';
-import { compressLzw, decompressLzw } from '../common/lzw.ts';
-import { decodeBody, encodeBody, GO_SHAPES } from './message-shapes.ts';
-import { requireLzw } from './inflater.ts';
+import { CodecError } from '../../runtime/errors.ts';
+import type { Parser } from '../bytes/byte-queue.ts';
+import { ByteQueue } from '../bytes/byte-queue.ts';
+import { concatBytes, NO_BYTES, slabAlloc } from '../bytes/bytes.ts';
+import { decompressLzw, LzwDecoder } from '../common/lzw-decoder.ts';
+import { compressLzw } from '../common/lzw-encoder.ts';
+import { malformedError, requireWithin, truncatedError } from '../errors.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
+import type { GoField } from './go-struct.ts';
+import { decodeStruct, goField } from './go-struct.ts';
+import { lengthBytesOf, MsgpackScanner } from './msgpack-scanner.ts';
+import { isMsgpackArray, MsgpackReader, MsgpackWriter } from './msgpack.ts';
 
 /*
  * On the memberlist wire, a compressed message wraps another message, including its type byte, in a map.
@@ -18,6 +25,19 @@ const MIN_PACKET_BYTES = 64;
 /** Minimum overhead around the compressed bytes. */
 const MIN_WRAPPER_BYTES = 13;
 const LZW = 0;
+/** Maximum input and output per step on a stream. */
+export const INFLATE_STEP_BYTES = 65_536;
+/** Longer than any one expansion, which must fit into a step. */
+const MIN_OUTPUT_BYTES = 8_192;
+/** Limit on map entries on a stream. Both this library and Go write two. */
+const MAX_ENTRIES = 15;
+/** Size limit for a key, or for any value except the compressed bytes. */
+const MAX_VALUE_BYTES = 1024;
+
+export const COMPRESS_STRUCT: readonly [GoField<'uint8'>, GoField<'bytes'>] = [
+  goField('Algo', 'uint8'),
+  goField('Buf', 'bytes'),
+];
 
 /** Compresses a message, even if that makes it larger. */
 export function compressMessage(message: Uint8Array): Uint8Array {
@@ -43,31 +63,98 @@ export function compressIfSmaller(message: Uint8Array): Uint8Array {
  */
 export function inflateMessage(bytes: Uint8Array, maxBytes: number): Uint8Array {
   if (bytes[0] !== MESSAGE_TYPE.compress) throw malformedError('not a compressed message');
-  return inflateBody(bytes.subarray(1), maxBytes);
-}
-
-/** Encodes the header for a compressed body of this length. The body ends the message. */
-export function compressedHeader(compressedBytes: number): Uint8Array {
-  const empty = wrap(new Uint8Array(0));
-  // Go uses the old raw format: a short length is in the first byte, and a longer one follows it.
-  const length =
-    compressedBytes < 32
-      ? Uint8Array.of(0xa0 | compressedBytes)
-      : compressedBytes < 0x1_0000
-        ? Uint8Array.of(0xda, compressedBytes >>> 8, compressedBytes)
-        : Uint8Array.of(0xdb, 0, 0, 0, 0);
-  if (length.length === 5) writeUint32(length, 1, compressedBytes);
-  return concatBytes([empty.subarray(0, empty.length - 1), length]);
-}
-
-function inflateBody(body: Uint8Array, maxBytes: number): Uint8Array {
-  const { Algo: algorithm, Buf } = decodeBody(GO_SHAPES.compress, body);
+  const [algorithm, codes] = decodeStruct(COMPRESS_STRUCT, bytes, 1);
   requireLzw(algorithm);
-  const message = decompressLzw(Buf ?? new Uint8Array(0), maxBytes);
+  const message = decompressLzw(codes ?? NO_BYTES, maxBytes);
   if (message.length === 0) throw truncatedError('compressed message');
   return message;
 }
 
+/** Encodes the header for a compressed body of this length. The body ends the message. */
+export function compressedHeader(compressedBytes: number): Uint8Array {
+  const out = new MsgpackWriter(slabAlloc(MIN_WRAPPER_BYTES + 4)).byte(MESSAGE_TYPE.compress);
+  return out.map(2).text('Algo').integer(LZW).text('Buf').rawHeader(compressedBytes).finish();
+}
+
 function wrap(compressed: Uint8Array): Uint8Array {
-  return encodeBody(MESSAGE_TYPE.compress, GO_SHAPES.compress, { Algo: LZW, Buf: compressed });
+  return concatBytes([compressedHeader(compressed.length), compressed]);
+}
+
+/**
+ * Decompresses the map of a stream as it arrives. A few hundred bytes can expand to megabytes, and
+ * megabytes to nothing, so each step reads and writes at most 64 KiB.
+ *
+ * @param maxBytes - maximum message size, before or after decompression
+ * @param pieces - receives the message, which is complete only when the parser ends
+ * @throws as {@link inflateMessage}
+ */
+export function* inflateStream(queue: ByteQueue, maxBytes: number, pieces: Uint8Array[]): Parser {
+  const entries = (yield* readHeader(queue)).mapEntries();
+  if (entries > MAX_ENTRIES) throw malformedError('too many compression fields');
+  let inflatedBytes: number | null = null;
+  for (let i = 0; i < entries; i += 1) {
+    const key = (yield* readValue(queue)).key();
+    if (key === 'Algo') requireLzw((yield* readValue(queue)).integer());
+    else if (key !== 'Buf') yield* readValue(queue);
+    else if (inflatedBytes === null) inflatedBytes = yield* inflateCodes(queue, maxBytes, pieces);
+    else throw malformedError('a compressed message has two Buf fields');
+  }
+  if (!inflatedBytes) throw truncatedError('compressed message');
+}
+
+/** Decompresses the value of `Buf`. @returns the size of the result */
+function* inflateCodes(queue: ByteQueue, maxBytes: number, pieces: Uint8Array[]): Parser<number> {
+  yield* queue.need(1);
+  // Other writers may encode the bytes as an array of numbers.
+  const isArray = isMsgpackArray(queue.byteAt(0));
+  const codes = isArray ? new ByteQueue() : queue;
+  if (isArray) codes.push((yield* readValue(queue)).bytes() ?? NO_BYTES);
+  let left = isArray ? codes.length : ((yield* readHeader(queue)).rawLength() ?? 0);
+  requireWithin('compressed bytes', left, maxBytes);
+  const decoder = new LzwDecoder();
+  let inflatedBytes = 0;
+  for (;;) {
+    const input = codes.peek(Math.min(left, codes.length, INFLATE_STEP_BYTES));
+    // Size the output by the input, so that small messages use little memory.
+    const roomBytes = Math.max(MIN_OUTPUT_BYTES, 8 * input.length);
+    const out = new Uint8Array(Math.min(INFLATE_STEP_BYTES, roomBytes));
+    const stop = decoder.decode(input, 0, out, 0);
+    left -= codes.take(decoder.inAt).length;
+    inflatedBytes += decoder.outAt;
+    requireWithin('inflated bytes', inflatedBytes, maxBytes);
+    if (decoder.outAt > 0) pieces.push(out.subarray(0, decoder.outAt));
+    if (stop === 'ended') break;
+    if (stop === 'needsInput' && left === 0) throw truncatedError('compressed bytes');
+    if (stop === 'full' || codes.length > 0) queue.push(yield 'pause');
+    else yield* codes.need(1);
+  }
+  // Bytes after the end code are ignored.
+  while (left > 0) {
+    yield* codes.need(1);
+    left -= codes.take(Math.min(left, codes.length)).length;
+  }
+  return inflatedBytes;
+}
+
+/** Waits for the first byte of a value and its length field. */
+function* readHeader(queue: ByteQueue): Parser<MsgpackReader> {
+  yield* queue.need(1);
+  const length = 1 + lengthBytesOf(queue.byteAt(0));
+  yield* queue.need(length);
+  return new MsgpackReader(queue.take(length));
+}
+
+/** Waits for a whole value. */
+function* readValue(queue: ByteQueue): Parser<MsgpackReader> {
+  const scanner = new MsgpackScanner(MAX_VALUE_BYTES);
+  let value: Uint8Array | null;
+  while ((value = scanner.take(queue)) === null) queue.push(yield);
+  return new MsgpackReader(value);
+}
+
+function requireLzw(algorithm: number): void {
+  if (algorithm === LZW) return;
+  throw new CodecError('ERR_CODEC_UNSUPPORTED', `compression ${algorithm} is not supported`, {
+    algorithm,
+  });
 }

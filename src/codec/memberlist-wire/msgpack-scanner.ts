@@ -1,4 +1,5 @@
-import { limitError, malformedError } from '../bytes/bytes.ts';
+import type { ByteQueue } from '../bytes/byte-queue.ts';
+import { malformedError, requireWithin } from '../errors.ts';
 import { MAX_MSGPACK_NESTING } from '../limits.ts';
 
 /*
@@ -30,6 +31,11 @@ const FIRST_ARRAY = 0xdc;
 const FIRST_MAP = 0xde;
 const FIRST_NEGATIVE = 0xe0;
 
+/** Returns the size of the length or count field that follows a first byte. */
+export function lengthBytesOf(first: number): number {
+  return LENGTH_BYTES[first - FIRST_TABLED] ?? 0;
+}
+
 /** Finds the end of one value. */
 export class MsgpackScanner {
   readonly #maxBytes: number;
@@ -56,8 +62,17 @@ export class MsgpackScanner {
       while (levels.at(-1) === 0) levels.pop();
       if (levels.length === 0) return this.#at <= source.length ? this.#at : null;
       if (this.#at >= source.length || !this.#step(source)) return null;
-      if (this.#at > this.#maxBytes) throw limitError('msgpack value', this.#at, this.#maxBytes);
+      requireWithin('msgpack value', this.#at, this.#maxBytes);
     }
+  }
+
+  /** Removes the value from the queue once it is complete, and gets ready for the next value. */
+  take(queue: ByteQueue): Uint8Array | null {
+    const length = this.scan(queue);
+    if (length === null) return null;
+    this.#levels.push(1);
+    this.#at = 0;
+    return queue.take(length);
   }
 
   /** Skips one header and its contents. Returns false if the header is incomplete. */
@@ -69,7 +84,7 @@ export class MsgpackScanner {
     if (first < FIRST_TABLED) return this.#pass(1 + (first & 31), 0);
     const headerBytes = HEADER_BYTES[first - FIRST_TABLED] as number;
     if (headerBytes === 0) throw malformedError('no msgpack value begins with c1');
-    const lengthBytes = LENGTH_BYTES[first - FIRST_TABLED] as number;
+    const lengthBytes = lengthBytesOf(first);
     if (this.#at + lengthBytes >= source.length) return false;
     let length = 0;
     for (let i = 1; i <= lengthBytes; i += 1) {
@@ -84,9 +99,7 @@ export class MsgpackScanner {
     this.#at += bytes;
     levels[levels.length - 1] = (levels.at(-1) as number) - 1;
     if (children === 0) return true;
-    if (levels.length > MAX_MSGPACK_NESTING) {
-      throw limitError('nested msgpack values', levels.length, MAX_MSGPACK_NESTING);
-    }
+    requireWithin('nested msgpack values', levels.length, MAX_MSGPACK_NESTING);
     levels.push(children);
     return true;
   }

@@ -1,6 +1,9 @@
-import { malformedError, readUint32, truncatedError, writeUint32 } from '../bytes/bytes.ts';
-import { MsgpackScanner } from './msgpack-scanner.ts';
-import { decodeAscii, decodeText, encodeText, requireText } from '../bytes/text.ts';
+import type { KeptBytes } from '../bytes/bytes.ts';
+import { ByteWriter, copyRange, NO_BYTES } from '../bytes/bytes.ts';
+import { decodeName } from '../bytes/cache.ts';
+import { ASCII, decodeText, encodeText, requireText } from '../bytes/text.ts';
+import { malformedError, truncatedError } from '../errors.ts';
+import { lengthBytesOf, MsgpackScanner } from './msgpack-scanner.ts';
 
 /*
  * The subset of msgpack that hashicorp/go-msgpack reads and writes for memberlist.
@@ -11,102 +14,62 @@ import { decodeAscii, decodeText, encodeText, requireText } from '../bytes/text.
  * It checks each length against the available input before using it.
  */
 
-export const NIL = 0xc0;
+const NIL = 0xc0;
 const FALSE = 0xc2;
 const TRUE = 0xc3;
-const TWO_32 = 0x1_0000_0000;
+/** Longer than any known key. */
+const MAX_KEY_BYTES = 16;
 
-/** A reusable writer of consecutive values. */
-export class MsgpackWriter {
-  #bytes = new Uint8Array(512);
-  #at = 0;
-
-  /** Discards the previous output. */
-  begin(): void {
-    this.#at = 0;
-  }
-
-  /** Returns a copy of the output. */
-  finish(): Uint8Array {
-    return this.#bytes.slice(0, this.#at);
-  }
-
-  /** Writes one raw byte. */
-  byte(value: number): void {
-    this.#reserve(1);
-    this.#bytes[this.#at] = value;
-    this.#at += 1;
-  }
-
+/** Writes consecutive values. */
+export class MsgpackWriter extends ByteWriter {
   /** The header of a map of at most 15 entries. */
-  map(entries: number): void {
-    this.byte(0x80 + entries);
+  map(entries: number): this {
+    return this.byte(0x80 + entries);
   }
 
   /** @throws CodecError `ERR_CODEC_MALFORMED` for text that has no UTF-8 form */
-  text(what: string, value: string): void {
-    this.#raw(encodeText(requireText(what, value)));
+  text(value: string): this {
+    if (value.length < 32 && this.ascii(0xa0 + value.length, value)) return this;
+    return this.raw(ASCII.test(value) ? value : encodeText(requireText(value)));
   }
 
   /** Writes null as nil, which differs from an empty array. */
-  bytes(value: Uint8Array | null): void {
-    if (value === null) this.byte(NIL);
-    else this.#raw(value);
+  raw(value: KeptBytes | null): this {
+    return value === null ? this.byte(NIL) : this.rawHeader(value.length).put(value);
   }
 
-  boolean(value: boolean): void {
-    this.byte(value ? TRUE : FALSE);
+  rawHeader(length: number): this {
+    if (length < 32) return this.byte(0xa0 + length);
+    return length < 0x1_0000 ? this.#sized(0xda, length, 2) : this.#sized(0xdb, length, 4);
+  }
+
+  boolean(value: boolean): this {
+    return this.byte(value ? TRUE : FALSE);
   }
 
   /** Writes an integer from 0 to 2^32 - 1. */
-  integer(value: number): void {
-    if (value < 0x80) this.byte(value);
-    else if (value < 0x100) this.#sized(0xcc, value, 1);
-    else if (value < 0x1_0000) this.#sized(0xcd, value, 2);
-    else this.#sized(0xce, value, 4);
+  integer(value: number): this {
+    if (value < 0x80) return this.byte(value);
+    if (value < 0x100) return this.#sized(0xcc, value, 1);
+    return value < 0x1_0000 ? this.#sized(0xcd, value, 2) : this.#sized(0xce, value, 4);
   }
 
-  #raw(value: Uint8Array): void {
-    if (value.length < 32) this.byte(0xa0 + value.length);
-    else if (value.length < 0x1_0000) this.#sized(0xda, value.length, 2);
-    else this.#sized(0xdb, value.length, 4);
-    this.#reserve(value.length);
-    this.#bytes.set(value, this.#at);
-    this.#at += value.length;
-  }
-
-  #sized(first: number, value: number, size: 1 | 2 | 4): void {
-    this.#reserve(5);
-    const bytes = this.#bytes;
-    bytes[this.#at] = first;
-    if (size === 4) writeUint32(bytes, this.#at + 1, value);
-    else {
-      if (size === 2) bytes[this.#at + 1] = value >>> 8;
-      bytes[this.#at + size] = value;
-    }
-    this.#at += 1 + size;
-  }
-
-  #reserve(size: number): void {
-    if (this.#at + size <= this.#bytes.length) return;
-    const larger = new Uint8Array((this.#at + size) * 2);
-    larger.set(this.#bytes.subarray(0, this.#at));
-    this.#bytes = larger;
+  #sized(first: number, value: number, size: number): this {
+    this.byte(first);
+    for (let shift = 8 * (size - 1); shift >= 0; shift -= 8) this.byte(value >>> shift);
+    return this;
   }
 }
 
 /** Reads consecutive values. Every method throws CodecError on invalid input. */
 export class MsgpackReader {
+  /** The offset of the next value. */
+  position: number;
   readonly #source: Uint8Array;
-  #at = 0;
 
-  constructor(source: Uint8Array) {
+  constructor(source: Uint8Array, position = 0) {
     this.#source = source;
-  }
-
-  /** Bytes read. */
-  get position(): number {
-    return this.#at;
+    this.position = position;
   }
 
   /** Reads a map's entry count. Nil is an empty map. */
@@ -119,40 +82,41 @@ export class MsgpackReader {
     throw unexpected('a map', first);
   }
 
-  /** Reads a key. Returns null if it is too long or not ASCII, and so cannot be a known key. */
+  /** Reads a key. Returns null if it is too long to be a known key. */
   key(): string | null {
-    const bytes = this.bytes();
-    if (bytes === null) return '';
-    return bytes.length > MAX_KEY_BYTES ? null : decodeAscii(bytes);
+    const bytes = this.bytes() ?? NO_BYTES;
+    return bytes.length > MAX_KEY_BYTES ? null : String.fromCharCode(...bytes);
   }
 
-  /** Text; nil is empty. */
+  /** Moves past the given bytes if they come next. */
+  accept(wanted: Uint8Array): boolean {
+    const source = this.#source;
+    const at = this.position;
+    for (let i = 0; i < wanted.length; i += 1) if (source[at + i] !== wanted[i]) return false;
+    this.position += wanted.length;
+    return true;
+  }
+
+  /** Reads interned text. Nil is empty. */
   text(): string {
-    const bytes = this.bytes();
-    return bytes === null ? '' : decodeText(bytes);
+    if (isMsgpackArray(this.#source[this.position])) return decodeText(this.#byteArray());
+    return decodeName(this.#source, this.#pass(this.rawLength() ?? 0), this.position);
   }
 
-  /** Reads bytes, or null for nil. Returns a view unless they are encoded as an array of numbers. */
+  /** Reads a copy of the bytes, or null for nil. */
   bytes(): Uint8Array | null {
+    if (isMsgpackArray(this.#source[this.position])) return this.#byteArray();
+    const length = this.rawLength();
+    return length === null ? null : copyRange(this.#source, this.#pass(length), this.position);
+  }
+
+  /** Reads the header of text or bytes. @returns their length, or null for nil */
+  rawLength(): number | null {
     const first = this.#next();
-    if (first >= 0xa0 && first <= 0xbf) return this.#take(first & 31);
-    if (first >= 0x90 && first <= 0x9f) return this.#byteArray(first & 15);
-    switch (first) {
-      case NIL:
-        return null;
-      case 0xc4:
-      case 0xd9:
-        return this.#take(this.#unsigned(1));
-      case 0xc5:
-      case 0xda:
-        return this.#take(this.#unsigned(2));
-      case 0xc6:
-      case 0xdb:
-        return this.#take(this.#unsigned(4));
-      case 0xdc:
-        return this.#byteArray(this.#unsigned(2));
-      case 0xdd:
-        return this.#byteArray(this.#unsigned(4));
+    if (first >= 0xa0 && first <= 0xbf) return first & 31;
+    if (first === NIL) return null;
+    if ((first >= 0xc4 && first <= 0xc6) || (first >= 0xd9 && first <= 0xdb)) {
+      return this.#unsigned(lengthBytesOf(first));
     }
     throw unexpected('text or bytes', first);
   }
@@ -177,75 +141,56 @@ export class MsgpackReader {
     const first = this.#next();
     if (first < 0x80) return first;
     if (first >= 0xe0) return first - 0x100;
-    switch (first) {
-      case NIL:
-        return 0;
-      case 0xcc:
-        return this.#unsigned(1);
-      case 0xcd:
-        return this.#unsigned(2);
-      case 0xce:
-        return this.#unsigned(4);
-      case 0xcf:
-        return this.#unsigned(4) * TWO_32 + this.#unsigned(4);
-      case 0xd0:
-        return (this.#unsigned(1) << 24) >> 24;
-      case 0xd1:
-        return (this.#unsigned(2) << 16) >> 16;
-      case 0xd2:
-        return this.#unsigned(4) | 0;
-      case 0xd3:
-        return (this.#unsigned(4) | 0) * TWO_32 + this.#unsigned(4);
-    }
-    throw unexpected('an integer', first);
+    if (first === NIL) return 0;
+    if (first < 0xcc || first > 0xd3) throw unexpected('an integer', first);
+    // cc to cf are unsigned and d0 to d3 are signed, with 1, 2, 4 and 8 bytes.
+    const size = 1 << (first & 3);
+    let value = first < 0xd0 ? this.#next() : (this.#next() << 24) >> 24;
+    for (let i = 1; i < size; i += 1) value = value * 256 + this.#next();
+    return value;
   }
 
   /** Skips a value of any type. */
   skip(): void {
     const source = this.#source;
-    const start = this.#at;
+    const start = this.position;
     const length = source.length - start;
     const byteAt = (offset: number): number => source[start + offset] as number;
     const end = new MsgpackScanner(length).scan({ length, byteAt });
     if (end === null) throw truncatedError('msgpack value');
-    this.#at += end;
+    this.position += end;
   }
 
-  #byteArray(length: number): Uint8Array {
-    if (length > this.#source.length - this.#at) throw truncatedError('array of bytes');
-    const bytes = new Uint8Array(length);
-    for (let i = 0; i < length; i += 1) bytes[i] = this.unsigned(255);
-    return bytes;
+  #byteArray(): Uint8Array {
+    const first = this.#next();
+    const length = first <= 0x9f ? first & 15 : this.#unsigned(lengthBytesOf(first));
+    if (length > this.#source.length - this.position) throw truncatedError('array of bytes');
+    return new Uint8Array(length).map(() => this.unsigned(255));
   }
 
   #next(): number {
-    const byte = this.#source[this.#at];
-    if (byte === undefined) throw truncatedError('msgpack value');
-    this.#at += 1;
-    return byte;
+    return this.#source[this.#pass(1)] as number;
   }
 
-  #take(length: number): Uint8Array {
-    const end = this.#at + length;
-    if (end > this.#source.length) throw truncatedError('text or bytes');
-    const view = this.#source.subarray(this.#at, end);
-    this.#at = end;
-    return view;
+  /** Moves past `length` bytes. @returns where they begin */
+  #pass(length: number): number {
+    const start = this.position;
+    if (start + length > this.#source.length) throw truncatedError('msgpack value');
+    this.position += length;
+    return start;
   }
 
-  #unsigned(size: 1 | 2 | 4): number {
-    const at = this.#at;
-    const source = this.#source;
-    if (at + size > source.length) throw truncatedError('number');
-    this.#at += size;
-    if (size === 4) return readUint32(source, at);
-    const first = source[at] as number;
-    return size === 1 ? first : (first << 8) | (source[at + 1] as number);
+  #unsigned(size: number): number {
+    let value = 0;
+    for (let i = 0; i < size; i += 1) value = value * 256 + this.#next();
+    return value;
   }
 }
 
-/** Longer than any known key. */
-const MAX_KEY_BYTES = 16;
+/** Whether a value with this first byte is an array. */
+export function isMsgpackArray(first = 0): boolean {
+  return (first >= 0x90 && first <= 0x9f) || first === 0xdc || first === 0xdd;
+}
 
 function unexpected(wanted: string, first: number): Error {
   return malformedError(`${wanted} cannot begin with byte ${first}`);

@@ -1,4 +1,22 @@
-import { CodecError } from '../../runtime/errors.ts';
+import { concatBytes } from '../bytes/bytes.ts';
+import {
+  addChecksum,
+  CHECKSUM_HEADER_BYTES,
+  DatagramCodec,
+  isPacketType,
+  SEALED_MARK,
+  sealingKey,
+  takeChecksum,
+} from '../common/datagram.ts';
+import { hasNamedFields, isMsgpackBody, isProtobufBody } from '../common/detect-wire.ts';
+import type {
+  PacketEnvelope,
+  PacketOptions,
+  ReadPacket,
+  StreamEnvelopeOptions,
+} from '../envelope.ts';
+import { NOT_SEALED, otherWireError, Refusal, refuseKey, SEALED } from '../errors.ts';
+import { MESSAGE_TYPE } from '../messages.ts';
 import type { EnvelopeVersion } from './aes-gcm.ts';
 import {
   AES_NONCE_BYTES,
@@ -7,35 +25,7 @@ import {
   openEnvelope,
   sealEnvelope,
 } from './aes-gcm.ts';
-import { concatBytes, copyBytes, plainBytes } from '../bytes/bytes.ts';
-import {
-  addChecksum,
-  CHECKSUM_HEADER_BYTES,
-  labelHeader,
-  takeChecksum,
-  takeLabel,
-} from '../common/headers.ts';
 import { compressIfSmaller } from './compressed-message.ts';
-import type {
-  OpenedPacket,
-  PacketEnvelope,
-  PacketOptions,
-  ReadPacket,
-  StreamEnvelopeOptions,
-} from '../envelope.ts';
-import { isProtobufBody } from './message-shapes.ts';
-import { MESSAGE_TYPE } from '../messages.ts';
-import {
-  accepted,
-  EMPTY_PACKET,
-  NOT_SEALED,
-  Refusal,
-  refuseKey,
-  SEALED,
-  TRUNCATED_PACKET,
-} from '../common/refusal.ts';
-import { isMsgpackBody } from '../protobuf-wire/packet-messages.ts';
-import { SEALED_MARK } from '../protobuf-wire/secretbox.ts';
 
 /*
  * A memberlist datagram, outermost layer first. Every layer except the message is optional:
@@ -54,25 +44,21 @@ const CHECKSUM_VERSION = 5;
 const scratchNonce = new Uint8Array(AES_NONCE_BYTES);
 
 /** Seals and opens datagrams as Go memberlist does. */
-export class GoPacketCodec implements PacketEnvelope {
+export class GoPacketCodec extends DatagramCodec implements PacketEnvelope {
   readonly #options: StreamEnvelopeOptions;
   readonly #version: EnvelopeVersion;
-  readonly #label: Uint8Array;
-  readonly #header: Uint8Array;
 
-  /** @throws CodecError `ERR_CODEC_LIMIT` for a label of more than 255 bytes */
   constructor(options: StreamEnvelopeOptions) {
+    super(options);
     this.#options = options;
     this.#version = envelopeVersionOf(options);
-    this.#label = copyBytes(options.label);
-    this.#header = labelHeader(this.#label);
   }
 
   /** Returns the most bytes that {@link seal} adds. Padding may need up to 15 fewer. */
   overheadBytes(options: PacketOptions = {}): number {
     const checksum = hasChecksum(options) ? CHECKSUM_HEADER_BYTES : 0;
-    const envelope = this.#seals() ? envelopeOverheadBytes(this.#version) : 0;
-    return this.#header.length + envelope + checksum;
+    const envelope = sealingKey(this.#options) !== null ? envelopeOverheadBytes(this.#version) : 0;
+    return this.header.length + envelope + checksum;
   }
 
   /** Wraps a message in a datagram. */
@@ -80,56 +66,28 @@ export class GoPacketCodec implements PacketEnvelope {
     const { compression, entropy, keyring } = this.#options;
     let bytes = compression ? compressIfSmaller(message) : message;
     if (hasChecksum(options)) bytes = addChecksum(bytes);
-    if (this.#seals()) {
+    const key = sealingKey(this.#options);
+    if (key !== null) {
       entropy.fill(scratchNonce);
-      const key = keyring.primary;
-      const secret = { key: key.bytes, nonce: scratchNonce, bound: this.#label };
+      const secret = { key: key.bytes, nonce: scratchNonce, bound: this.label };
       bytes = sealEnvelope(this.#version, bytes, secret);
       keyring.countSealed(key);
     }
     // Each step above returns a new array, so no further copy is needed.
-    if (this.#header.length === 0 && bytes !== message) return bytes;
-    return concatBytes([this.#header, bytes]);
+    if (this.header.length === 0 && bytes !== message) return bytes;
+    return concatBytes([this.header, bytes]);
   }
 
-  /**
-   * Extracts the message, which may be a view of the datagram and may still be compressed.
-   *
-   * @throws CodecError `ERR_LABEL_MISMATCH` for another cluster's packet, `ERR_CODEC_OTHER_WIRE` for one
-   * from the protobuf wire, `ERR_CODEC_CHECKSUM`, `ERR_CODEC_TRUNCATED` if it is truncated or empty,
-   * `ERR_CODEC_MALFORMED` for an empty label or invalid padding
-   * @throws CryptoError `ERR_KEY_MISMATCH` when no key opens it, `ERR_SEALED` when it is sealed and we have
-   * no key, `ERR_NOT_SEALED` when we have keys and it is not sealed
-   */
-  open(datagram: Uint8Array): OpenedPacket {
-    const { message, keyFingerprint } = accepted(this.read(datagram));
-    return { message, keyFingerprint };
-  }
-
-  /** Like {@link open}, but returns a Refusal instead of throwing. @internal */
-  read(datagram: Uint8Array): ReadPacket | Refusal {
-    const isStripped = this.#options.skipInboundLabelCheck === true;
-    const rest = takeLabel(plainBytes(datagram), { expected: this.#label, isStripped });
-    if (rest instanceof Refusal) return rest;
-    if (rest.length === 0) return TRUNCATED_PACKET;
-    if (rest[0] === SEALED_MARK) return OTHER_WIRE;
-    const { keyring } = this.#options;
-    const opened = keyring.isEnabled ? this.#openWithKeys(rest) : openWithoutKeys(rest);
-    if (opened instanceof Refusal) return opened;
-    const message = takeChecksum(opened.message);
-    if (message instanceof Refusal) return message;
-    if (message.length === 0) return EMPTY_PACKET;
-    return message === opened.message ? opened : { ...opened, message };
-  }
-
-  #seals(): boolean {
-    return this.#options.verifyOutgoing && this.#options.keyring.isEnabled;
-  }
-
-  #openWithKeys(bytes: Uint8Array): ReadPacket | Refusal {
+  /** @internal */
+  protected decrypt(bytes: Uint8Array): ReadPacket | Refusal | null {
+    const first = bytes[0] as number;
+    if (first === SEALED_MARK) return OTHER_WIRE;
+    if (!this.#options.keyring.isEnabled) {
+      return first <= MESSAGE_TYPE.indirectPing && !isMsgpackBody(bytes, 1) ? SEALED : null;
+    }
     const opened = this.#openSealed(bytes);
     if (!(opened instanceof Refusal)) return opened;
-    return this.#options.verifyIncoming ? reasonFor(bytes, opened) : plainPacket(bytes);
+    return this.#options.verifyIncoming ? reasonFor(bytes, opened) : null;
   }
 
   #openSealed(bytes: Uint8Array): ReadPacket | Refusal {
@@ -137,7 +95,7 @@ export class GoPacketCodec implements PacketEnvelope {
     if (fault !== null) return fault;
     const { keyring } = this.#options;
     for (const { bytes: key, fingerprint } of keyring.entries()) {
-      const message = openEnvelope(bytes, key, this.#label);
+      const message = openEnvelope(bytes, key, this.label);
       if (message instanceof Refusal) return message;
       const nonce = bytes.subarray(1, 1 + AES_NONCE_BYTES);
       if (message !== null) return { message, keyFingerprint: fingerprint, nonce };
@@ -155,46 +113,16 @@ function hasChecksum({ peerMaxVersion = 0 }: PacketOptions): boolean {
   return peerMaxVersion >= CHECKSUM_VERSION;
 }
 
-function openWithoutKeys(bytes: Uint8Array): ReadPacket | Refusal {
-  const isSealed = (bytes[0] as number) <= MESSAGE_TYPE.indirectPing && !isMsgpackBody(bytes, 1);
-  return isSealed ? SEALED : plainPacket(bytes);
-}
-
-function plainPacket(message: Uint8Array): ReadPacket {
-  return { message, keyFingerprint: null, nonce: null };
-}
-
 /** Explains a decryption failure: the packet may use the other wire, or not be encrypted at all. */
 function reasonFor(bytes: Uint8Array, refusal: Refusal): Refusal {
   const message = takeChecksum(bytes);
   if (message instanceof Refusal) return refusal;
   const first = message[0] ?? NO_TYPE;
-  const hasBody = first <= MESSAGE_TYPE.dead || first === MESSAGE_TYPE.nack;
   const isChecked = message !== bytes;
-  if (isChecked && hasBody && isProtobufBody(message.subarray(1))) return OTHER_WIRE;
+  if (isChecked && isPacketType(first) && isProtobufBody(message, 1)) return OTHER_WIRE;
   const isPlain = first >= MESSAGE_TYPE.ack ? first < MESSAGE_TYPE.framed : hasNamedFields(message);
   return isPlain ? NOT_SEALED : refusal;
 }
 
-/**
- * Whether the body starts like a Go message: a short map whose first key is a word. A nonce almost
- * never does.
- */
-function hasNamedFields(message: Uint8Array): boolean {
-  const letters = (message[2] ?? 0) - 0xa0;
-  if (!isMsgpackBody(message, 1) || letters < MIN_KEY_LETTERS || letters > 0x1f) return false;
-  for (let i = 3; i < 3 + letters; i += 1) if (!isLetter(message[i])) return false;
-  return true;
-}
-
-function isLetter(byte = 0): boolean {
-  const lower = byte | 0x20;
-  return lower >= 0x61 && lower <= 0x7a;
-}
-
-/** No message starts with a key shorter than `Addr`, `Node` or `From`. */
-const MIN_KEY_LETTERS = 4;
 const NO_TYPE = 0xff;
-const OTHER_WIRE = new Refusal('ERR_CODEC_OTHER_WIRE', () => {
-  return new CodecError('ERR_CODEC_OTHER_WIRE', 'a packet uses the protobuf wire');
-});
+const OTHER_WIRE = new Refusal('ERR_CODEC_OTHER_WIRE', () => otherWireError('packet', 'protobuf'));

@@ -1,9 +1,12 @@
 import { StateError } from '../../runtime/errors.ts';
-import { AES_NONCE_BYTES, envelopeBytes, sealEnvelopeInPieces } from './aes-gcm.ts';
 import { ByteChunks } from '../bytes/byte-chunks.ts';
-import { concatBytes, copyBytes, limitError, writeUint32 } from '../bytes/bytes.ts';
-import { compressedHeader } from './compressed-message.ts';
-import { compressLzw } from '../common/lzw.ts';
+import type { Parser } from '../bytes/byte-queue.ts';
+import { ByteQueue } from '../bytes/byte-queue.ts';
+import { concatBytes, copyBytes, NO_BYTES, readUint32, writeUint32 } from '../bytes/bytes.ts';
+import { labelHeader, refusesPlain, SEALED_MARK, sealingKey } from '../common/datagram.ts';
+import { LzwEncoder } from '../common/lzw-encoder.ts';
+import { StreamMessageReader } from '../common/stream-messages.ts';
+import { BaseStreamOpener, plainReplyError, readStreamLabel } from '../common/stream-opener.ts';
 import type {
   AcceptedStream,
   InitiatedStream,
@@ -11,20 +14,35 @@ import type {
   StreamEnvelopeOptions,
   StreamSealer,
 } from '../envelope.ts';
-import { envelopeVersionOf } from './packet.ts';
-import { GO_SEAL_HEADER_BYTES, GoStreamOpener } from './stream-opener.ts';
+import {
+  accepted,
+  keyMismatchError,
+  notSealedError,
+  otherWireError,
+  requireWithin,
+  sealedError,
+  truncatedError,
+} from '../errors.ts';
 import type { RingKey } from '../keys/keyring.ts';
-import { labelHeader } from '../common/headers.ts';
 import {
   MAX_GO_SEALED_BYTES,
   MAX_GO_STREAM_BYTES,
   MAX_REFUSAL_BYTES,
   MAX_STREAM_PIECE_BYTES,
 } from '../limits.ts';
-import { LzwEncoder } from '../common/lzw-encoder.ts';
-import type { ErrorMessage } from '../messages.ts';
+import type { ErrorMessage, StreamMessage } from '../messages.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
-import { encodeGoStreamMessage } from './stream-messages.ts';
+import type { EnvelopeVersion } from './aes-gcm.ts';
+import {
+  AES_NONCE_BYTES,
+  envelopeBytes,
+  findEnvelopeFault,
+  openEnvelopeInSteps,
+  sealEnvelopeInPieces,
+} from './aes-gcm.ts';
+import { compressedHeader, INFLATE_STEP_BYTES, inflateStream } from './compressed-message.ts';
+import { GO_FORMAT } from './messages.ts';
+import { envelopeVersionOf } from './packet.ts';
 
 /*
  * As in Go, a memberlist stream carries at most one message in each direction:
@@ -37,6 +55,11 @@ import { encodeGoStreamMessage } from './stream-messages.ts';
  * before sending. Others are sent as they come, and the message reader finds their end.
  */
 
+/** Size of the type byte and length before a sealed message. */
+const SEAL_HEADER_BYTES = 5;
+/** Maximum size of a refusal, including its framing. */
+const MAX_HINT_BYTES = 4 * MAX_REFUSAL_BYTES;
+
 /** Frames, compresses and seals streams as Go memberlist does. */
 export class GoStreamCodec implements StreamEnvelope {
   readonly #options: StreamEnvelopeOptions;
@@ -47,29 +70,17 @@ export class GoStreamCodec implements StreamEnvelope {
     this.#label = copyBytes(options.label);
   }
 
-  /** Both directions for the side that dials. */
   initiate(): InitiatedStream {
     return {
-      request: this.#sealer(labelHeader(this.#label)),
-      reply: new GoStreamOpener({
-        label: this.#label,
-        hasLabelHeader: false,
-        plain: () => (this.#refusesPlain() ? 'hint' : 'accept'),
-        keys: () => this.#options.keyring.entries(),
-      }),
+      request: new GoStreamSealer(this.#options, labelHeader(this.#label)),
+      reply: new GoStreamOpener(this.#options, this.#label, 'reply'),
     };
   }
 
-  /** Both directions for the side that accepts. */
   accept(): AcceptedStream {
     return {
-      request: new GoStreamOpener({
-        label: this.#label,
-        hasLabelHeader: this.#options.skipInboundLabelCheck !== true,
-        plain: () => (this.#refusesPlain() ? 'refuse' : 'accept'),
-        keys: () => this.#options.keyring.entries(),
-      }),
-      reply: this.#sealer(new Uint8Array(0)),
+      request: new GoStreamOpener(this.#options, this.#label, 'request'),
+      reply: new GoStreamSealer(this.#options, NO_BYTES),
       refuse: (error) => this.#refuse(error),
     };
   }
@@ -79,19 +90,8 @@ export class GoStreamCodec implements StreamEnvelope {
     if (error.reason === 'label') return [];
     // Truncate first, because truncation can split a surrogate pair.
     const text = error.text.slice(0, MAX_REFUSAL_BYTES >> 2).replace(/\p{Surrogate}/gu, '\ufffd');
-    const sealer = this.#sealer(new Uint8Array(0));
-    const ready: Uint8Array[] = [];
-    for (const piece of encodeGoStreamMessage({ ...error, text }))
-      ready.push(...sealer.push(piece));
-    return [...ready, ...sealer.finish()];
-  }
-
-  #sealer(header: Uint8Array): StreamSealer {
-    return new GoStreamSealer(this.#options, header);
-  }
-
-  #refusesPlain(): boolean {
-    return this.#options.verifyIncoming && this.#options.keyring.isEnabled;
+    const sealer = new GoStreamSealer(this.#options, NO_BYTES);
+    return [...sealer.push(GO_FORMAT.encodeHead({ ...error, text })), ...sealer.finish()];
   }
 }
 
@@ -108,8 +108,6 @@ class GoStreamSealer implements StreamSealer {
   readonly #gathered = new ByteChunks();
   readonly #compressed = new ByteChunks();
   #encoder: LzwEncoder | null = null;
-  /** Holds the first piece until a second arrives. */
-  #first: Uint8Array | null = null;
   #messageBytes = 0;
   #key: RingKey | null = null;
   #hasBegun = false;
@@ -121,16 +119,12 @@ class GoStreamSealer implements StreamSealer {
   }
 
   push(plaintext: Uint8Array): Uint8Array[] {
-    if (this.#isFinished) throw new StateError('ERR_INTERNAL', 'the stream is already finished');
     const ready = this.#begin();
-    const { compression } = this.#options;
-    if (this.#key === null && !compression) return [...ready, copyBytes(plaintext)];
+    if (this.#key === null && this.#encoder === null) return [...ready, copyBytes(plaintext)];
     this.#messageBytes += plaintext.length;
-    if (this.#messageBytes > MAX_GO_STREAM_BYTES) {
-      throw limitError('message of a stream', this.#messageBytes, MAX_GO_STREAM_BYTES);
-    }
-    if (compression) this.#compress(plaintext);
-    if (!compression || this.#key !== null) this.#gathered.push(plaintext);
+    requireWithin('message of a stream', this.#messageBytes, MAX_GO_STREAM_BYTES);
+    if (this.#encoder !== null) this.#compressed.pushOwned(this.#encoder.push(plaintext));
+    if (this.#key !== null) this.#gathered.push(plaintext);
     return ready;
   }
 
@@ -139,88 +133,161 @@ class GoStreamSealer implements StreamSealer {
   }
 
   *finishInSteps(): Generator<Uint8Array[], void, void> {
-    if (this.#isFinished) throw new StateError('ERR_INTERNAL', 'the stream is already finished');
     const ready = this.#begin();
     this.#isFinished = true;
     if (this.#messageBytes === 0) {
       if (ready.length > 0) yield ready;
       return;
     }
-    const message = this.#pack();
-    const pieces = message.slices(0, message.length, MAX_STREAM_PIECE_BYTES);
-    if (this.#key === null) {
-      for (const piece of pieces) yield [...ready.splice(0), piece];
-    } else yield* this.#seal(pieces, message.length, { key: this.#key, ready });
+    const version = envelopeVersionOf(this.#options);
+    const message = this.#pack(version);
+    let pieces = message.slices(0, message.length, MAX_STREAM_PIECE_BYTES);
+    if (this.#key !== null) {
+      const { entropy, keyring, label } = this.#options;
+      const sizeBytes = envelopeBytes(version, message.length);
+      requireWithin('sealed message of a stream', sizeBytes, MAX_GO_SEALED_BYTES);
+      const header = new Uint8Array(SEAL_HEADER_BYTES);
+      header[0] = MESSAGE_TYPE.sealed;
+      writeUint32(header, 1, sizeBytes);
+      ready.push(header);
+      const nonce = new Uint8Array(AES_NONCE_BYTES);
+      entropy.fill(nonce);
+      keyring.countSealed(this.#key);
+      const secret = { key: this.#key.bytes, nonce, bound: concatBytes([header, label]) };
+      pieces = sealEnvelopeInPieces(version, pieces, message.length, secret);
+    }
+    for (const piece of pieces) yield [...ready.splice(0), piece];
   }
 
   #begin(): Uint8Array[] {
+    if (this.#isFinished) throw new StateError('ERR_INTERNAL', 'the stream is already finished');
     if (this.#hasBegun) return [];
     this.#hasBegun = true;
-    const { keyring, verifyOutgoing } = this.#options;
-    if (verifyOutgoing && keyring.isEnabled) this.#key = keyring.primary;
+    this.#key = sealingKey(this.#options);
+    if (this.#options.compression) this.#encoder = new LzwEncoder();
     return this.#header.length === 0 ? [] : [this.#header];
   }
 
-  /** Most messages are one small piece, which can use the shared LZW table. */
-  #compress(plaintext: Uint8Array): void {
-    if (this.#encoder === null && this.#first === null) {
-      this.#first = copyBytes(plaintext);
-      return;
-    }
-    this.#encoder ??= new LzwEncoder();
-    for (const piece of this.#first === null ? [plaintext] : [this.#first, plaintext]) {
-      this.#compressed.pushOwned(this.#encoder.push(piece));
-    }
-    this.#first = null;
-  }
-
-  #endCompression(): void {
-    const whole = this.#first === null ? null : compressLzw(this.#first);
-    if (whole !== null) this.#compressed.pushOwned(whole);
-    if (this.#encoder !== null) this.#compressed.pushOwned(this.#encoder.finish());
-  }
-
-  #pack(): ByteChunks {
-    if (!this.#options.compression) return this.#gathered;
-    this.#endCompression();
-    const header = compressedHeader(this.#compressed.length);
+  #pack(version: EnvelopeVersion): ByteChunks {
+    if (this.#encoder === null) return this.#gathered;
+    const message = this.#compressed;
+    message.pushOwned(this.#encoder.finish());
+    message.prepend(compressedHeader(message.length));
     // Random data grows when compressed, and that must not push it over the peer's limit.
-    const fits = this.#sealedBytes(header.length + this.#compressed.length) <= MAX_GO_SEALED_BYTES;
+    const fits = envelopeBytes(version, message.length) <= MAX_GO_SEALED_BYTES;
     if (!fits && this.#key !== null) return this.#gathered;
     this.#gathered.clear();
-    const packed = new ByteChunks();
-    packed.pushOwned(header);
-    for (let next = this.#compressed.shift(); next !== null; next = this.#compressed.shift()) {
-      packed.pushOwned(next);
-    }
-    return packed;
+    return message;
+  }
+}
+
+/**
+ * Strips the label from one direction of a Go stream, then decrypts and decompresses it.
+ *
+ * Encrypted and compressed messages declare their length. Other messages pass straight through, and
+ * only the message reader can find their end, so `hasEnd` is false.
+ *
+ * Decrypting and decompressing 20 MiB takes a second, so each call does one step: a few hundred KiB of
+ * AES or 64 KiB of LZW. `hasMore` signals remaining work. No plaintext is returned until the whole
+ * message has been authenticated.
+ */
+class GoStreamOpener extends BaseStreamOpener {
+  readonly #options: StreamEnvelopeOptions;
+  readonly #label: Uint8Array;
+  readonly #role: Role;
+
+  constructor(options: StreamEnvelopeOptions, label: Uint8Array, role: Role) {
+    super();
+    this.#options = options;
+    this.#label = label;
+    this.#role = role;
   }
 
-  #sealedBytes(messageBytes: number): number {
-    return envelopeBytes(envelopeVersionOf(this.#options), messageBytes);
+  protected *read(queue: ByteQueue): Parser {
+    const hasLabel = this.#role === 'request' && this.#options.skipInboundLabelCheck !== true;
+    yield* readStreamLabel(queue, hasLabel ? this.#label : null);
+    yield* queue.need(1);
+    const first = queue.byteAt(0);
+    if (first === MESSAGE_TYPE.framed) throw otherWireError('stream', 'protobuf');
+    if (first === MESSAGE_TYPE.sealed) {
+      yield* this.#unpack(yield* this.#decrypt(queue));
+    } else if (this.#role !== 'hint' && refusesPlain(this.#options)) {
+      if (this.#role === 'request') throw notSealedError('stream');
+      const reply = yield* this.#readHint(queue);
+      throw plainReplyError('the answer is not sealed, and we have keys', reply);
+    } else if (first === MESSAGE_TYPE.compress) {
+      queue.take(1);
+      yield* inflateStream(queue, MAX_GO_STREAM_BYTES, this.pieces);
+    } else {
+      this.hasEnd = false;
+      for (let bytes = queue.take(); ; bytes = yield) this.pieces.push(copyBytes(bytes));
+    }
   }
 
-  *#seal(
-    pieces: Iterable<Uint8Array>,
-    messageBytes: number,
-    { key, ready }: { readonly key: RingKey; readonly ready: Uint8Array[] },
-  ): Generator<Uint8Array[], void, void> {
-    const sizeBytes = this.#sealedBytes(messageBytes);
-    if (sizeBytes > MAX_GO_SEALED_BYTES) {
-      throw limitError('sealed message of a stream', sizeBytes, MAX_GO_SEALED_BYTES);
+  *#decrypt(queue: ByteQueue): Parser<ByteChunks> {
+    const { keyring } = this.#options;
+    yield* queue.need(2);
+    // As a length this would be far above the limit.
+    if (queue.byteAt(1) === SEALED_MARK) throw otherWireError('stream', 'protobuf');
+    yield* queue.need(SEAL_HEADER_BYTES);
+    if (!keyring.isEnabled) throw sealedError('stream');
+    const bound = concatBytes([queue.take(SEAL_HEADER_BYTES), this.#label]);
+    const sizeBytes = readUint32(bound, 1);
+    requireWithin('sealed message of a stream', sizeBytes, MAX_GO_SEALED_BYTES);
+    // The body can be megabytes, so it bypasses the queue and stays in chunks.
+    const envelope = new ByteChunks();
+    envelope.push(queue.take());
+    queue.clear();
+    while (envelope.length < sizeBytes) envelope.push(yield);
+    envelope.dropLast(envelope.length - sizeBytes);
+    accepted(findEnvelopeFault(envelope.copy(0, 1)[0], sizeBytes));
+    const keys = keyring.entries();
+    for (const key of keys) {
+      const plaintext = yield* openEnvelopeInSteps(envelope, key.bytes, bound);
+      if (plaintext === null) continue;
+      this.keyFingerprint = key.fingerprint;
+      this.nonce = envelope.copy(1, 1 + AES_NONCE_BYTES);
+      envelope.clear();
+      return plaintext;
     }
-    const header = new Uint8Array(GO_SEAL_HEADER_BYTES);
-    header[0] = MESSAGE_TYPE.sealed;
-    writeUint32(header, 1, sizeBytes);
-    const nonce = new Uint8Array(AES_NONCE_BYTES);
-    this.#options.entropy.fill(nonce);
-    const bound = concatBytes([header, this.#options.label]);
-    const secret = { key: key.bytes, nonce, bound };
-    this.#options.keyring.countSealed(key);
-    const version = envelopeVersionOf(this.#options);
-    const front = [...ready, header];
-    for (const piece of sealEnvelopeInPieces(version, pieces, messageBytes, secret)) {
-      yield [...front.splice(0), piece];
+    throw keyMismatchError('stream', { sizeBytes, keys: keys.length });
+  }
+
+  /** Returns a decrypted message to the caller, decompressing it if necessary. */
+  *#unpack(message: ByteChunks): Parser {
+    if (message.length === 0) throw truncatedError('sealed message of a stream');
+    if (message.copy(0, 1)[0] !== MESSAGE_TYPE.compress) {
+      for (const piece of message.slices(0, message.length, Infinity)) this.pieces.push(piece);
+      return;
+    }
+    const inflater = inflateStream(new ByteQueue(), MAX_GO_STREAM_BYTES, this.pieces);
+    inflater.next();
+    for (let at = 1; at < message.length; at += INFLATE_STEP_BYTES) {
+      if (at > 1) yield 'pause';
+      let step = inflater.next(message.copy(at, at + INFLATE_STEP_BYTES));
+      for (; step.value === 'pause'; step = inflater.next(NO_BYTES)) yield 'pause';
+      if (step.done === true) return;
+    }
+    throw truncatedError('compressed message of a stream');
+  }
+
+  /** Reads the peer's unauthenticated refusal. Returns null if it is invalid or too long. */
+  *#readHint(queue: ByteQueue): Parser<StreamMessage | null> {
+    const opener = new GoStreamOpener(this.#options, this.#label, 'hint');
+    const reader = new StreamMessageReader(GO_FORMAT);
+    let hintBytes = 0;
+    for (let bytes = queue.take(); ; bytes = yield) {
+      hintBytes += bytes.length;
+      if (hintBytes > MAX_HINT_BYTES) return null;
+      try {
+        for (const piece of opener.push(bytes)) reader.push(piece);
+      } catch {
+        return null;
+      }
+      if (reader.message !== null) return reader.message;
     }
   }
 }
+
+/** What an opener reads. A hint is a plaintext reply where a sealed one was due. */
+type Role = 'request' | 'reply' | 'hint';

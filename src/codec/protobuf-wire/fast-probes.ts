@@ -1,15 +1,15 @@
-import { varintBytes, writeVarint } from '../bytes/bytes.ts';
+import { copyRange, NO_BYTES, varintBytes, writeVarint } from '../bytes/bytes.ts';
+import { decodeName } from '../bytes/cache.ts';
+import { MAX_PORT, MAX_UINT32 } from '../common/field-checks.ts';
 import type { AckMessage, PingMessage } from '../messages.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
-import { MAX_PORT, MAX_UINT32 } from '../common/field-checks.ts';
-import { decodeName } from '../bytes/cache.ts';
 
 /*
- * Fast path for pings and acks. They are nearly all the traffic of an idle cluster, and the generated
- * code costs as much as the cipher.
+ * Fast path for pings and acks. They are nearly all the traffic of an idle cluster, and the general
+ * code would add a tenth to the cost of sending and receiving one.
  *
  * It handles only the common layout: each field once, in ascending order, with short names.
- * Invariant: the results match the generated code, which handles everything else, including errors.
+ * Invariant: the results match the generated code, which handles everything else.
  */
 
 const TAG = {
@@ -22,8 +22,6 @@ const TAG = {
 } as const;
 /** Longest text or payload whose length fits in one byte. */
 const MAX_SHORT_BYTES = 0x7f;
-/** The generated code decodes longer names faster. */
-const MAX_READ_TEXT_BYTES = 32;
 
 /** Encodes a ping's type byte and body, or returns null to fall back to the generated code. */
 export function encodeFastPing(ping: PingMessage): Uint8Array | null {
@@ -141,17 +139,12 @@ function takeNumber(scan: Scan, tag: number): number | null {
 /** Copies a tagged bytes field. Returns null if it is truncated or too long. */
 function takeBytes(scan: Scan, tag: number): Uint8Array | null {
   const length = takeLength(scan, tag);
-  if (length === null) return null;
-  const { body, at } = scan;
-  const bytes = new Uint8Array(length);
-  for (let i = 0; i < length; i += 1) bytes[i] = body[at - length + i] as number;
-  return bytes;
+  return length === null ? null : copyRange(scan.body, scan.at - length, scan.at);
 }
 
 function takeText(scan: Scan, tag: number): string | null {
   const length = takeLength(scan, tag);
-  if (length === null || length > MAX_READ_TEXT_BYTES) return null;
-  return decodeName(scan.body, scan.at - length, length);
+  return length === null ? null : decodeName(scan.body, scan.at - length, scan.at);
 }
 
 /** Skips a tagged field and returns its length, which is cheaper than returning a view. */
@@ -164,5 +157,3 @@ function takeLength(scan: Scan, tag: number): number | null {
   scan.at = end;
   return length;
 }
-
-const NO_BYTES = new Uint8Array(0);

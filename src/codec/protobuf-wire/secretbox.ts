@@ -1,107 +1,93 @@
 import nacl from 'tweetnacl';
 
-import { concatBytes, slabAlloc } from '../bytes/bytes.ts';
+import {
+  concatBytes,
+  copyInto,
+  NO_BYTES,
+  readUint32,
+  slabAlloc,
+  writeUint32,
+} from '../bytes/bytes.ts';
+import { encodeText } from '../bytes/text.ts';
+import {
+  addChecksum,
+  CHECKSUM_HEADER_BYTES,
+  DatagramCodec,
+  SEALED_MARK,
+  sealingKey,
+} from '../common/datagram.ts';
+import { isGoPacket } from '../common/detect-wire.ts';
+import type { EnvelopeOptions, PacketEnvelope, ReadPacket } from '../envelope.ts';
+import {
+  NOT_SEALED,
+  otherWireError,
+  Refusal,
+  refuseKey,
+  refuseTruncated,
+  SEALED,
+} from '../errors.ts';
 import type { RingKey } from '../keys/keyring.ts';
 
 /*
- * XSalsa20-Poly1305. Its keys are always derived from those in the keyring:
+ * The default wire's cipher, XSalsa20-Poly1305, and the packets that it seals. Keys are always derived
+ * from those in the keyring:
  *
  *   first 32 bytes of SHA-512(domain | 00 | label | 00 | ring key)
  *
  * The domain separates packets, requests and replies, and the label binds the key to the cluster. Deriving
  * also ensures that no key is used with two ciphers. A reply's domain includes the request's salt, so a
  * reply only decrypts for its own request.
- *
- * Most packets are probes of about fifty bytes, and allocation would be half the cost of sealing them,
- * because the cipher needs a 32-byte prefix on both buffers. So packets use two module-level buffers. This
- * is safe: all use is synchronous, and the process already knows any data left in them.
  */
-
-/** The source of nonces and salts. The runtime's entropy port implements it. */
-export interface EntropySource {
-  /** Overwrites all of `target` with unpredictable bytes. */
-  fill(target: Uint8Array): void;
-}
 
 /** Key sizes in bytes that this cipher accepts. */
 export const SECRETBOX_KEY_LENGTHS: readonly number[] = Object.freeze([32]);
-/** First byte of a sealed packet, and second byte of a sealed stream. */
-export const SEALED_MARK = 0xe2;
-/** Bytes of a nonce. */
 export const NONCE_BYTES = 24;
 /** Bytes that a box adds to its plaintext. */
 export const BOX_OVERHEAD_BYTES = 16;
-/** Bytes of a stream's salt. */
-export const SALT_BYTES = 16;
 
-const DERIVED_KEY_BYTES = 32;
-const ZERO = new Uint8Array(1);
-const text = new TextEncoder();
-const PACKET_DOMAIN = text.encode('networkdb packet v1');
-const REQUEST_DOMAIN = text.encode('networkdb stream request v1');
-const REPLY_DOMAIN = text.encode('networkdb stream reply v1');
-const KEY_MESSAGE_DOMAIN = text.encode('networkdb key message v1');
+type KeyUse = 'packet' | 'stream request' | 'stream reply' | 'key message';
 
-/** Derives one cluster's keys. All but reply keys are cached for the lifetime of the source key. */
-export class SealingKeys {
-  readonly #label: Uint8Array;
-  readonly #packet = new WeakMap<RingKey, Uint8Array>();
-  readonly #request = new WeakMap<RingKey, Uint8Array>();
-  readonly #keyMessage = new WeakMap<RingKey, Uint8Array>();
-  /** The last packet key, which is usually needed again. Cheaper than a WeakMap lookup. */
-  #recent: { readonly of: RingKey; readonly packet: Uint8Array } | null = null;
-
-  constructor(label: Uint8Array) {
-    this.#label = label;
-  }
-
-  /** The key that seals packets. */
-  packet(key: RingKey): Uint8Array {
-    if (this.#recent?.of !== key) {
-      this.#recent = { of: key, packet: this.#cached(this.#packet, PACKET_DOMAIN, key) };
-    }
-    return this.#recent.packet;
-  }
-
-  /** The key that seals stream requests. */
-  request(key: RingKey): Uint8Array {
-    return this.#cached(this.#request, REQUEST_DOMAIN, key);
-  }
-
-  /** The key that seals key messages. */
-  keyMessage(key: RingKey): Uint8Array {
-    return this.#cached(this.#keyMessage, KEY_MESSAGE_DOMAIN, key);
-  }
-
-  /** The key that seals the answer to the request with this salt. */
-  reply(key: RingKey, requestSalt: Uint8Array): Uint8Array {
-    return this.#derive(concatBytes([REPLY_DOMAIN, requestSalt]), key);
-  }
-
-  #cached(cache: WeakMap<RingKey, Uint8Array>, domain: Uint8Array, key: RingKey): Uint8Array {
-    let derived = cache.get(key);
-    if (derived === undefined) {
-      derived = this.#derive(domain, key);
-      cache.set(key, derived);
-    }
-    return derived;
-  }
-
-  #derive(domain: Uint8Array, key: RingKey): Uint8Array {
-    const digest = nacl.hash(concatBytes([domain, ZERO, this.#label, ZERO, key.bytes]));
-    return digest.slice(0, DERIVED_KEY_BYTES);
-  }
+/** @param salt - the request's salt, for a reply */
+export function deriveKey(
+  use: KeyUse,
+  label: Uint8Array,
+  key: RingKey,
+  salt: Uint8Array = NO_BYTES,
+): Uint8Array {
+  const zero = Uint8Array.of(0);
+  const domain = encodeText(`networkdb ${use} v1`);
+  return nacl.hash(concatBytes([domain, salt, zero, label, zero, key.bytes])).slice(0, 32);
 }
+
+/** Returns a function that derives each key once, and remembers it while the ring key exists. */
+export function keyDeriver(use: KeyUse, label: Uint8Array): (key: RingKey) => Uint8Array {
+  const known = new WeakMap<RingKey, Uint8Array>();
+  // The last key is usually needed again, and comparing it is cheaper than a lookup.
+  let last: RingKey | null = null;
+  let derived = NO_BYTES;
+  return (key) => {
+    if (key === last) return derived;
+    last = key;
+    derived = known.get(key) ?? deriveKey(use, label, key);
+    known.set(key, derived);
+    return derived;
+  };
+}
+
+/*
+ * The cipher needs a 32-byte prefix on its input and output. Allocating both would be half the cost of
+ * sealing a probe, so boxes use two module-level buffers. This is safe: all use is synchronous, and the
+ * process already knows any data left in them.
+ */
 
 /** The cipher's prefix. It holds the authenticator key, and later the tag in its second half. */
 const FRONT_BYTES = 32;
-/** Larger packets are rare and get their own buffers. */
-const MAX_BUFFERED_BYTES = 2048;
+const BOX_AT = FRONT_BYTES - BOX_OVERHEAD_BYTES;
 /** Up to this size, one key stream pass both decrypts and authenticates a box. */
 const MAX_ONE_PASS_BYTES = 256;
 
-const plain = new Uint8Array(FRONT_BYTES + MAX_BUFFERED_BYTES);
-const sealed = new Uint8Array(FRONT_BYTES + MAX_BUFFERED_BYTES);
+let plain = NO_BYTES;
+let sealed = NO_BYTES;
 const tag = new Uint8Array(BOX_OVERHEAD_BYTES);
 
 /** Low-level tweetnacl functions missing from its types. Lengths include {@link FRONT_BYTES}. */
@@ -114,100 +100,172 @@ interface Cipher {
     ...args: [c: Uint8Array, at: 0, m: Uint8Array, from: 0, d: number, n: Uint8Array, k: Uint8Array]
   ): number;
   crypto_onetimeauth(
-    ...args: [out: Uint8Array, at: 0, m: Uint8Array, from: number, d: number, k: Uint8Array]
+    ...args: [out: Uint8Array, at: number, m: Uint8Array, from: number, d: number, k: Uint8Array]
   ): number;
   crypto_verify_16(x: Uint8Array, xAt: 0, y: Uint8Array, yAt: number): number;
 }
 
-const cipher = (nacl as unknown as { readonly lowlevel: Cipher }).lowlevel;
+export const lowlevel: Cipher = (nacl as unknown as { readonly lowlevel: Cipher }).lowlevel;
 
-/** Seals a message into `out` at `at`. The box is 16 bytes longer than the message. */
-export function sealPacketBox(
+/** Grows the buffers to `length` bytes and clears their prefixes. Frames and packets need about 64 KiB. */
+function prepareBuffers(length: number): void {
+  if (length > plain.length) {
+    plain = new Uint8Array(2 * length);
+    sealed = new Uint8Array(2 * length);
+  }
+  for (let i = 0; i < FRONT_BYTES; i += 1) plain[i] = sealed[i] = 0;
+}
+
+/** Seals a message into the last `message.length + 16` bytes of `out`. */
+export function sealBox(
   out: Uint8Array,
-  at: number,
-  o: { readonly message: Uint8Array; readonly nonce: Uint8Array; readonly key: Uint8Array },
+  message: Uint8Array,
+  nonce: Uint8Array,
+  key: Uint8Array,
 ): void {
-  const { message, nonce, key } = o;
-  if (message.length > MAX_BUFFERED_BYTES) {
-    out.set(sealBox(message, nonce, key), at);
-    return;
-  }
   const length = FRONT_BYTES + message.length;
-  plain.fill(0, 0, FRONT_BYTES);
+  prepareBuffers(length);
   plain.set(message, FRONT_BYTES);
-  cipher.crypto_secretbox(sealed, plain, length, nonce, key);
-  const shift = FRONT_BYTES - BOX_OVERHEAD_BYTES;
-  for (let i = shift; i < length; i += 1) out[at + i - shift] = sealed[i] as number;
+  lowlevel.crypto_secretbox(sealed, plain, length, nonce, key);
+  copyInto(out, out.length - (length - BOX_AT), sealed, BOX_AT, length);
 }
 
-/** Seals a message; the result is 16 bytes longer. */
-export function sealBox(message: Uint8Array, nonce: Uint8Array, key: Uint8Array): Uint8Array {
-  return nacl.secretbox(message, nonce, key);
-}
-
-/** Reusable buffers for sealing and opening one box at a time. */
-export class BoxBuffer {
-  /** Write the plaintext here before sealing. Any call may overwrite it. */
-  readonly message: Uint8Array;
-  readonly #plain: Uint8Array;
-  readonly #sealed: Uint8Array;
-
-  constructor(maxMessageBytes: number) {
-    this.#plain = new Uint8Array(FRONT_BYTES + maxMessageBytes);
-    this.#sealed = new Uint8Array(FRONT_BYTES + maxMessageBytes);
-    this.message = this.#plain.subarray(FRONT_BYTES);
-  }
-
-  /** Seals the first `length` bytes of {@link message}. @returns a view, valid until the next call */
-  seal(length: number, nonce: Uint8Array, key: Uint8Array): Uint8Array {
-    const [plain, sealed] = [this.#plain, this.#sealed];
-    plain.fill(0, 0, FRONT_BYTES);
-    cipher.crypto_secretbox(sealed, plain, FRONT_BYTES + length, nonce, key);
-    return sealed.subarray(FRONT_BYTES - BOX_OVERHEAD_BYTES, FRONT_BYTES + length);
-  }
-
-  /** Opens a box. @returns a view, valid until the next call, or null like {@link openBox} */
-  open(box: Uint8Array, nonce: Uint8Array, key: Uint8Array): Uint8Array | null {
-    const [plain, sealed] = [this.#plain, this.#sealed];
-    const length = FRONT_BYTES - BOX_OVERHEAD_BYTES + box.length;
-    if (length < FRONT_BYTES || length > plain.length) return openBox(box, nonce, key);
-    sealed.fill(0, 0, FRONT_BYTES);
-    sealed.set(box, FRONT_BYTES - BOX_OVERHEAD_BYTES);
-    const isOpen = cipher.crypto_secretbox_open(plain, sealed, length, nonce, key) === 0;
-    return isOpen ? plain.subarray(FRONT_BYTES, length) : null;
-  }
-}
-
-/** Opens a box, or returns null if the key or nonce is wrong or the bytes were altered. */
+/** Opens a box of at least 16 bytes. @returns a view that is valid until the next box, or null */
 export function openBox(box: Uint8Array, nonce: Uint8Array, key: Uint8Array): Uint8Array | null {
-  return nacl.secretbox.open(box, nonce, key);
+  return decryptBox(box, 0, nonce, key) ? plain.subarray(FRONT_BYTES, BOX_AT + box.length) : null;
 }
 
-/**
- * Like {@link openBox}, optimised for packets.
- *
- * @param packet - bytes that end with the box
- * @param boxAt - offset of the box
- * @returns the plaintext, possibly a view; see `slabAlloc`
- */
-export function openPacketBox(
-  packet: Uint8Array,
-  boxAt: number,
-  { nonce, key }: { readonly nonce: Uint8Array; readonly key: Uint8Array },
-): Uint8Array | null {
-  const boxBytes = packet.length - boxAt;
-  if (boxBytes > MAX_ONE_PASS_BYTES || boxBytes < BOX_OVERHEAD_BYTES) {
-    return openBox(packet.subarray(boxAt), nonce, key);
+/** Decrypts the box from `at` to the end into `plain`. Returns false if key, nonce or bytes are wrong. */
+function decryptBox(bytes: Uint8Array, at: number, nonce: Uint8Array, key: Uint8Array): boolean {
+  const length = BOX_AT + bytes.length - at;
+  prepareBuffers(length);
+  if (bytes.length - at > MAX_ONE_PASS_BYTES) {
+    copyInto(sealed, BOX_AT, bytes, at, bytes.length);
+    return lowlevel.crypto_secretbox_open(plain, sealed, length, nonce, key) === 0;
   }
-  const length = FRONT_BYTES - BOX_OVERHEAD_BYTES + boxBytes;
-  sealed.fill(0, 0, FRONT_BYTES);
-  const shift = boxAt + BOX_OVERHEAD_BYTES - FRONT_BYTES;
-  for (let i = FRONT_BYTES; i < length; i += 1) sealed[i] = packet[i + shift] as number;
+  copyInto(sealed, FRONT_BYTES, bytes, at + BOX_OVERHEAD_BYTES, bytes.length);
   // XOR with the zero prefix yields the start of the key stream, which is the authenticator key.
-  cipher.crypto_stream_xor(plain, 0, sealed, 0, length, nonce, key);
-  cipher.crypto_onetimeauth(tag, 0, sealed, FRONT_BYTES, length - FRONT_BYTES, plain);
-  if (cipher.crypto_verify_16(tag, 0, packet, boxAt) !== 0) return null;
-  const message = slabAlloc(length - FRONT_BYTES);
-  for (let i = FRONT_BYTES; i < length; i += 1) message[i - FRONT_BYTES] = plain[i] as number;
-  return message;
+  lowlevel.crypto_stream_xor(plain, 0, sealed, 0, length, nonce, key);
+  lowlevel.crypto_onetimeauth(tag, 0, sealed, FRONT_BYTES, length - FRONT_BYTES, plain);
+  return lowlevel.crypto_verify_16(tag, 0, bytes, at) === 0;
+}
+
+/*
+ * Packet nonces and stream salts carry a timestamp:
+ *
+ *   time (6 bytes, milliseconds since 1970) | mark (4) | random (14 in packets, 6 in streams)
+ *
+ * The cipher treats nonces as opaque, so members without timestamp support still open these packets. Their
+ * nonces are fully random, as are those on the memberlist wire, where 12 bytes leave no room for a timestamp.
+ */
+
+const TIME_BYTES = 6;
+const MARK = 0x74_69_6d_65;
+const RANDOM_AT = TIME_BYTES + 4;
+const RANDOM_BYTES = 6;
+/** 1 January 2200. Later clock readings are treated as invalid. */
+const LATEST_TIME = 7_258_118_400_000;
+
+/** Whether a nonce can carry this time, in milliseconds since 1970. */
+export function isNonceTime(time: number): boolean {
+  return time >= 0 && time <= LATEST_TIME;
+}
+
+/** Overwrites the start of a random nonce with a timestamp, unless the nonce is too short. */
+export function dateNonce(nonce: Uint8Array, time: number): void {
+  if (nonce.length < RANDOM_AT + RANDOM_BYTES) return;
+  const high = Math.floor(time / 2 ** 32);
+  nonce[0] = high >>> 8;
+  nonce[1] = high;
+  writeUint32(nonce, 2, time % 2 ** 32);
+  writeUint32(nonce, TIME_BYTES, MARK);
+}
+
+/** Returns a nonce's timestamp in milliseconds since 1970, or null if it has none. */
+export function dateOfNonce(nonce: Uint8Array): number | null {
+  const isDated =
+    nonce.length >= RANDOM_AT + RANDOM_BYTES && readUint32(nonce, TIME_BYTES) === MARK;
+  const time = isDated ? readUint48(nonce, 0) : Infinity;
+  return isNonceTime(time) ? time : null;
+}
+
+/** Returns a number that identifies a nonce, taken from six of its random bytes. */
+export function nonceId(nonce: Uint8Array): number {
+  return readUint48(nonce, Math.min(RANDOM_AT, nonce.length - RANDOM_BYTES));
+}
+
+function readUint48(bytes: Uint8Array, at: number): number {
+  const high = ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
+  return high * 2 ** 32 + readUint32(bytes, at + 2);
+}
+
+/*
+ * A datagram, outermost layer first:
+ *
+ *   [f4 length label]  e2 nonce(24) box(message)         sealed
+ *   [f4 length label]  0c CRC-32(4) message              not sealed
+ *
+ * Sealed packets are already authenticated, so only plaintext packets get a checksum. The receiver
+ * verifies a checksum if there is one, and accepts packets without one.
+ */
+
+/** Scratch nonce; a view per packet would cost as much as filling it. Safe, as all use is synchronous. */
+const nonce = new Uint8Array(NONCE_BYTES);
+const SEALED_PACKET_BYTES = 1 + NONCE_BYTES + BOX_OVERHEAD_BYTES;
+const TRUNCATED_BOX = refuseTruncated('sealed packet');
+const GO_PACKET = new Refusal('ERR_CODEC_OTHER_WIRE', () => otherWireError('packet', 'memberlist'));
+
+/** Seals and opens datagrams with secretbox. */
+export class PacketCodec extends DatagramCodec implements PacketEnvelope {
+  readonly #options: EnvelopeOptions;
+  readonly #keyOf = keyDeriver('packet', this.label);
+
+  /** @throws CodecError `ERR_CODEC_LIMIT` for a label of more than 255 bytes */
+  constructor(options: EnvelopeOptions) {
+    super(options);
+    this.#options = options;
+  }
+
+  /** Returns the exact number of bytes that {@link seal} currently adds to a message. */
+  overheadBytes(): number {
+    const isSealed = sealingKey(this.#options) !== null;
+    return this.header.length + (isSealed ? SEALED_PACKET_BYTES : CHECKSUM_HEADER_BYTES);
+  }
+
+  /** Wraps a message in a datagram. */
+  seal(message: Uint8Array): Uint8Array {
+    const { header } = this;
+    const key = sealingKey(this.#options);
+    if (key === null) {
+      const checked = addChecksum(message);
+      return header.length === 0 ? checked : concatBytes([header, checked]);
+    }
+    this.#options.entropy.fill(nonce);
+    const out = slabAlloc(header.length + SEALED_PACKET_BYTES + message.length);
+    if (header.length > 0) out.set(header);
+    out[header.length] = SEALED_MARK;
+    out.set(nonce, header.length + 1);
+    sealBox(out, message, nonce, this.#keyOf(key));
+    this.#options.keyring.countSealed(key);
+    return out;
+  }
+
+  /** @internal */
+  protected decrypt(bytes: Uint8Array): ReadPacket | Refusal | null {
+    const { keyring, verifyIncoming } = this.#options;
+    if (!keyring.isEnabled) return bytes[0] === SEALED_MARK ? SEALED : null;
+    if (bytes[0] !== SEALED_MARK) {
+      if (isGoPacket(bytes)) return GO_PACKET;
+      return verifyIncoming ? NOT_SEALED : null;
+    }
+    if (bytes.length < SEALED_PACKET_BYTES) return TRUNCATED_BOX;
+    copyInto(nonce, 0, bytes, 1, 1 + NONCE_BYTES);
+    for (const key of keyring.entries()) {
+      if (!decryptBox(bytes, 1 + NONCE_BYTES, nonce, this.#keyOf(key))) continue;
+      const message = slabAlloc(bytes.length - SEALED_PACKET_BYTES);
+      copyInto(message, 0, plain, FRONT_BYTES, FRONT_BYTES + message.length);
+      return { message, keyFingerprint: key.fingerprint, nonce };
+    }
+    return refuseKey(bytes.length, keyring.size);
+  }
 }

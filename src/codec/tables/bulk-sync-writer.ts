@@ -1,15 +1,17 @@
-import { varintBytes, writeVarint } from '../bytes/bytes.ts';
+import { ByteWriter } from '../bytes/bytes.ts';
+import type { KeptTableEvent } from './gossip.ts';
 import {
+  compoundMessageBytes,
   compoundPartBytes,
+  fieldBytes,
   GOSSIP_TYPE,
-  gossipHeaderBytes,
+  gossipBytes,
   writeGossipHeader,
   writePartHeader,
-} from './envelope.ts';
+  writeTableEvent,
+} from './gossip.ts';
 import type { BulkSync } from './messages.ts';
-import { bulkSyncFields, bulkSyncTail, PAYLOAD_TAG } from './messages.ts';
-import type { KeptTableEvent } from './table-event.ts';
-import { encodeTableEventMessage, shortBytes, writeShort } from './table-event.ts';
+import { BULK_SYNC_PAYLOAD, bulkSyncFields, bulkSyncTail } from './messages.ts';
 
 /*
  * Builds a bulk sync message by encoding entries directly into the outgoing buffer:
@@ -22,7 +24,6 @@ import { encodeTableEventMessage, shortBytes, writeShort } from './table-event.t
  */
 
 const FIRST_BYTES = 4_096;
-const GROWTH = 4;
 /** Space for two message headers and the payload length. */
 const HEADERS_BYTES = 32;
 /** Allowance for part headers, relative to the messages. Typical entries need a fortieth. */
@@ -35,12 +36,12 @@ export type BulkSyncHead = Pick<BulkSync, 'node' | 'networks' | 'ownOnly'>;
 /** Builds one bulk sync message in place. */
 export class BulkSyncWriter {
   readonly #head: BulkSyncHead;
-  readonly #tail: Uint8Array;
   readonly #maxBytes: number;
   /** Where the parts begin. */
   readonly #start: number;
-  #bytes: Uint8Array;
-  #end: number;
+  readonly #out: ByteWriter;
+  /** Size of the last message that was added. */
+  #messageBytes = 0;
 
   /**
    * @param contentBytes - estimated content size; allocated up front if `isLikely` is true
@@ -52,19 +53,16 @@ export class BulkSyncWriter {
   ) {
     const { atMost, isLikely } = contentBytes;
     this.#head = head;
-    this.#tail = bulkSyncTail(head);
     this.#start = bulkSyncFields({ ...head, time: LATEST, isRequest: true }).length + HEADERS_BYTES;
     this.#maxBytes = this.#start + Math.ceil(atMost * (1 + HEADERS_SHARE)) + FIRST_BYTES;
-    this.#bytes = new Uint8Array(isLikely ? this.#maxBytes : this.#start + FIRST_BYTES);
-    this.#end = this.#start;
+    const firstBytes = isLikely ? this.#maxBytes : this.#start + FIRST_BYTES;
+    this.#out = new ByteWriter(new Uint8Array(firstBytes));
+    this.#out.at = this.#start;
   }
 
   /** Adds a message that already has its envelope. @returns its size in bytes */
   add(message: Uint8Array): number {
-    this.#makeRoom(compoundPartBytes(message.length));
-    const at = writePartHeader(this.#bytes, this.#end, message.length);
-    this.#bytes.set(message, at);
-    this.#end = at + message.length;
+    this.#beginPart(message.length).put(message);
     return message.length;
   }
 
@@ -74,18 +72,8 @@ export class BulkSyncWriter {
    * @throws as `encodeTableEvent`
    */
   addTableEvent(event: KeptTableEvent): number {
-    const innerBytes = shortBytes(event);
-    if (innerBytes < 0) return this.add(encodeTableEventMessage(event));
-    const messageBytes = gossipHeaderBytes(GOSSIP_TYPE.tableEvent, innerBytes) + innerBytes;
-    this.#makeRoom(compoundPartBytes(messageBytes));
-    const bytes = this.#bytes;
-    const at = writePartHeader(bytes, this.#end, messageBytes);
-    this.#end = writeShort(
-      bytes,
-      writeGossipHeader(bytes, GOSSIP_TYPE.tableEvent, innerBytes, at),
-      event,
-    );
-    return messageBytes;
+    writeTableEvent(event, this.#beginEvent);
+    return this.#messageBytes;
   }
 
   /**
@@ -95,35 +83,35 @@ export class BulkSyncWriter {
    */
   finish({ time, isRequest }: Pick<BulkSync, 'time' | 'isRequest'>): Uint8Array {
     const fields = bulkSyncFields({ ...this.#head, time, isRequest });
-    const partsBytes = this.#end - this.#start;
-    const payloadBytes = gossipHeaderBytes(GOSSIP_TYPE.compound, partsBytes) + partsBytes;
-    const lengthBytes = 1 + varintBytes(payloadBytes);
-    const innerBytes = fields.length + lengthBytes + payloadBytes + this.#tail.length;
-    const headBytes =
-      gossipHeaderBytes(GOSSIP_TYPE.bulkSync, innerBytes) +
-      fields.length +
-      lengthBytes +
-      (payloadBytes - partsBytes);
-    const from = this.#start - headBytes;
-    this.#makeRoom(this.#tail.length);
-    const bytes = this.#bytes;
-    let at = writeGossipHeader(bytes, GOSSIP_TYPE.bulkSync, innerBytes, from);
-    bytes.set(fields, at);
-    at += fields.length;
-    bytes[at] = PAYLOAD_TAG;
-    at = writeVarint(bytes, at + 1, payloadBytes);
-    writeGossipHeader(bytes, GOSSIP_TYPE.compound, partsBytes, at);
-    bytes.set(this.#tail, this.#end);
-    return bytes.subarray(from, this.#end + this.#tail.length);
+    const tail = bulkSyncTail(this.#head);
+    const partsBytes = this.#out.at - this.#start;
+    const payloadBytes = compoundMessageBytes(partsBytes);
+    const bodyBytes = fields.length + fieldBytes(payloadBytes) + tail.length;
+    const out = this.#reserve(tail.length).put(tail);
+    const end = out.at;
+    const start = end - gossipBytes(GOSSIP_TYPE.bulkSync, bodyBytes);
+    out.at = start;
+    writeGossipHeader(out, GOSSIP_TYPE.bulkSync, bodyBytes);
+    out.put(fields).numberField(BULK_SYNC_PAYLOAD, payloadBytes);
+    return writeGossipHeader(out, GOSSIP_TYPE.compound, partsBytes).bytes.subarray(start, end);
   }
 
-  #makeRoom(bytes: number): void {
-    const needed = this.#end + bytes;
-    if (needed <= this.#bytes.length) return;
+  readonly #beginEvent = (bodyBytes: number): ByteWriter => {
+    this.#messageBytes = gossipBytes(GOSSIP_TYPE.tableEvent, bodyBytes);
+    return writeGossipHeader(
+      this.#beginPart(this.#messageBytes),
+      GOSSIP_TYPE.tableEvent,
+      bodyBytes,
+    );
+  };
+
+  #beginPart(messageBytes: number): ByteWriter {
+    return writePartHeader(this.#reserve(compoundPartBytes(messageBytes)), messageBytes);
+  }
+
+  #reserve(bytes: number): ByteWriter {
     // Keep growing geometrically even if the estimate was too small.
-    const grown = Math.min(GROWTH * this.#bytes.length, Math.max(this.#maxBytes, 2 * needed));
-    const larger = new Uint8Array(Math.max(grown, needed));
-    larger.set(this.#bytes.subarray(0, this.#end));
-    this.#bytes = larger;
+    this.#out.reserve(bytes, Math.max(this.#maxBytes, 2 * this.#out.at));
+    return this.#out;
   }
 }

@@ -1,10 +1,10 @@
-import { limitError, malformedError } from '../bytes/bytes.ts';
 import { decodeGuarded, encodeBody, readerOf } from '../bytes/protobuf.ts';
 import type { WireTime } from '../bytes/wire-time.ts';
 import { fromWireTime, toWireTime } from '../bytes/wire-time.ts';
 import { requireName } from '../common/field-checks.ts';
-import { networkdb as schema } from '../generated/networkdb.js';
+import { malformedError, requireWithin } from '../errors.ts';
 import { MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../limits.ts';
+import { networkdb as schema } from '../generated/networkdb.js';
 
 /*
  * The requests and replies that members use to compare tables. Each space of entries has a list of
@@ -76,9 +76,7 @@ export function decodeComparison(data: Uint8Array): Comparison {
     let count = 0;
     const spaces = (m.spaces as readonly ReadSpace[]).map(({ name, ranges, timeTotal }) => {
       count += Math.max(1, ranges.length);
-      if (count > MAX_COMPARED_RANGES) {
-        throw limitError('ranges of a comparison', count, MAX_COMPARED_RANGES);
-      }
+      requireWithin('ranges of a comparison', count, MAX_COMPARED_RANGES);
       return {
         name: requireName(name),
         ranges: ranges.map(rangeOf),
@@ -106,7 +104,7 @@ function rangeOf(m: ReadRange): ComparedRange {
   const kind = KINDS[m.kind];
   if (kind === undefined) throw malformedError('a comparison range has an unknown kind');
   const ids = Math.max(hashes.length, late.length) / 2;
-  if (ids > MAX_COMPARED_IDS) throw limitError('entries of a range', ids, MAX_COMPARED_IDS);
+  requireWithin('entries of a range', ids, MAX_COMPARED_IDS);
   const isWhole = hashes.length % 2 === 0 && late.length % 2 === 0;
   if (!isWhole || (kind === 'sum' && hashes.length !== 2)) {
     throw malformedError('a comparison range has the wrong number of hashes');

@@ -1,17 +1,16 @@
 import type $protobuf from 'protobufjs/minimal.js';
 
-import { concatBytes, limitError } from '../bytes/bytes.ts';
-import { networkdb as schema } from '../generated/networkdb.js';
-import { MAX_ATTACHMENTS, MAX_BULK_SYNC_NETWORKS } from '../limits.ts';
-import { decodeGuarded, encodeBody, readerOf } from '../bytes/protobuf.ts';
-import { requireText } from '../bytes/text.ts';
+import { concatBytes } from '../bytes/bytes.ts';
+import { decodeGuarded, encodeBody, readerOf, skipField } from '../bytes/protobuf.ts';
 import type { WireTime } from '../bytes/wire-time.ts';
 import { fromWireTime, toWireTime } from '../bytes/wire-time.ts';
+import { requireWithin } from '../errors.ts';
+import { MAX_ATTACHMENTS, MAX_BULK_SYNC_NETWORKS } from '../limits.ts';
+import { networkdb as schema } from '../generated/networkdb.js';
 
 /*
  * NetworkDB message bodies, byte-compatible with Docker's NetworkDB: fields are in ascending order, and
- * zero or empty fields are omitted. See `table-event.ts` for table events, and `envelope.ts` for the
- * GossipMessage wrapper and compounds.
+ * zero or empty fields are omitted. `gossip.ts` has table events, compounds and the envelope.
  *
  * Lamport times have 64 bits and convert losslessly: to a number up to 2^53 - 1, and to a bigint above.
  * Names must be valid UTF-8, because lenient decoding would alter them. A relay forwards the body it
@@ -27,10 +26,7 @@ export interface NodeEvent {
 }
 
 /** A node attached itself to a network, or left it. */
-export interface NetworkEvent {
-  readonly kind: 'join' | 'leave' | 'invalid';
-  readonly time: WireTime;
-  readonly node: string;
+export interface NetworkEvent extends NodeEvent {
   readonly network: string;
 }
 
@@ -69,7 +65,7 @@ export function encodeNodeEvent(event: NodeEvent): Uint8Array {
   return encodeBody(schema.NodeEvent, {
     type: NODE_KINDS.indexOf(event.kind),
     lTime: toWireTime(event.time),
-    nodeName: requireText('node', event.node),
+    nodeName: event.node,
   });
 }
 
@@ -78,8 +74,8 @@ export function encodeNetworkEvent(event: NetworkEvent): Uint8Array {
   return encodeBody(schema.NetworkEvent, {
     type: NODE_KINDS.indexOf(event.kind),
     lTime: toWireTime(event.time),
-    nodeName: requireText('node', event.node),
-    networkId: requireText('network', event.network),
+    nodeName: event.node,
+    networkId: event.network,
   });
 }
 
@@ -89,9 +85,7 @@ export function encodeNetworkEvent(event: NetworkEvent): Uint8Array {
  * @throws CodecError `ERR_CODEC_LIMIT` for more attachments than a peer accepts
  */
 export function encodeNetworkPushPull(message: NetworkPushPull): Uint8Array {
-  if (message.networks.length > MAX_ATTACHMENTS) {
-    throw limitError('attachments', message.networks.length, MAX_ATTACHMENTS);
-  }
+  requireWithin('attachments', message.networks.length, MAX_ATTACHMENTS);
   return joinNetworkPushPull(message, [encodeAttachments(message.networks)]);
 }
 
@@ -99,9 +93,9 @@ export function encodeNetworkPushPull(message: NetworkPushPull): Uint8Array {
 export function encodeAttachments(attachments: readonly AttachmentEntry[]): Uint8Array {
   return encodeBody(schema.NetworkPushPull, {
     networks: attachments.map((entry) => ({
-      networkId: requireText('network', entry.network),
+      networkId: entry.network,
       lTime: toWireTime(entry.time),
-      nodeName: requireText('node', entry.node),
+      nodeName: entry.node,
       leaving: entry.isLeaving,
     })),
   });
@@ -115,7 +109,7 @@ export function joinNetworkPushPull(
   return concatBytes([
     encodeBody(schema.NetworkPushPull, { lTime: toWireTime(time) }),
     ...runs,
-    encodeBody(schema.NetworkPushPull, { nodeName: requireText('node', node) }),
+    encodeBody(schema.NetworkPushPull, { nodeName: node }),
   ]);
 }
 
@@ -136,14 +130,12 @@ export function encodeBulkSync(message: BulkSync): Uint8Array {
 export function bulkSyncFields(
   message: Pick<BulkSync, 'time' | 'isRequest' | 'node' | 'networks'>,
 ): Uint8Array {
-  if (message.networks.length > MAX_BULK_SYNC_NETWORKS) {
-    throw limitError('networks of a bulk sync', message.networks.length, MAX_BULK_SYNC_NETWORKS);
-  }
+  requireWithin('networks of a bulk sync', message.networks.length, MAX_BULK_SYNC_NETWORKS);
   return encodeBody(schema.BulkSyncMessage, {
     lTime: toWireTime(message.time),
     unsolicited: message.isRequest,
-    nodeName: requireText('node', message.node),
-    networks: message.networks.map((network) => requireText('network', network)),
+    nodeName: message.node,
+    networks: [...message.networks],
   });
 }
 
@@ -219,12 +211,12 @@ export function* networkPushPullEntries(
       if (tag === PUSH_PULL_NETWORKS) return decodeAttachment(reader);
       if (tag === PUSH_PULL_TIME) time = fromWireTime(reader.uint64());
       else if (tag === PUSH_PULL_NODE) node = reader.stringVerify();
-      else reader.skipType(tag & 7, 0, tag >>> 3);
+      else skipField(reader, tag);
       return null;
     });
     if (entry === null) continue;
     count += 1;
-    if (count > MAX_ATTACHMENTS) throw limitError('attachments', count, MAX_ATTACHMENTS);
+    requireWithin('attachments', count, MAX_ATTACHMENTS);
     yield entry;
   }
   return { time, node };
@@ -244,9 +236,7 @@ const BULK_SYNC_TIME = tagOf(1, VARINT);
 const BULK_SYNC_UNSOLICITED = tagOf(2, VARINT);
 const BULK_SYNC_NODE = tagOf(3, LENGTH_DELIMITED);
 const BULK_SYNC_NETWORKS = tagOf(4, LENGTH_DELIMITED);
-const BULK_SYNC_PAYLOAD = tagOf(5, LENGTH_DELIMITED);
-/** The tag of a bulk sync's payload field. */
-export const PAYLOAD_TAG: number = BULK_SYNC_PAYLOAD;
+export const BULK_SYNC_PAYLOAD: number = tagOf(5, LENGTH_DELIMITED);
 const BULK_SYNC_OWN_ONLY = tagOf(16, VARINT);
 
 /**
@@ -271,11 +261,9 @@ export function decodeBulkSync(data: Uint8Array): BulkSync {
       else if (tag === BULK_SYNC_PAYLOAD) payload = reader.bytes();
       else if (tag === BULK_SYNC_OWN_ONLY) ownOnly = reader.bool();
       else if (tag === BULK_SYNC_NETWORKS) {
-        if (networks.length === MAX_BULK_SYNC_NETWORKS) {
-          throw limitError('networks of a bulk sync', networks.length + 1, MAX_BULK_SYNC_NETWORKS);
-        }
+        requireWithin('networks of a bulk sync', networks.length + 1, MAX_BULK_SYNC_NETWORKS);
         networks.push(reader.stringVerify());
-      } else reader.skipType(tag & 7, 0, tag >>> 3);
+      } else skipField(reader, tag);
     }
     const message = { time, isRequest, node, networks, payload };
     return ownOnly ? { ...message, ownOnly } : message;

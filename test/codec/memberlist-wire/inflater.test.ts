@@ -9,11 +9,13 @@ import { ByteChunks } from '../../../src/codec/bytes/byte-chunks.ts';
 import {
   compressedHeader,
   compressMessage,
+  INFLATE_STEP_BYTES,
+  inflateStream,
 } from '../../../src/codec/memberlist-wire/compressed-message.ts';
-import { encodeBody, GO_SHAPES } from '../../../src/codec/memberlist-wire/message-shapes.ts';
+import { encodeBody, GO_SHAPES } from '../go-bodies.ts';
 import type { StreamEnvelopeOptions } from '../../../src/codec/index.ts';
 import { compressLzw, createWire, decompressLzw, Keyring } from '../../../src/codec/index.ts';
-import { INFLATE_STEP_BYTES, Inflater } from '../../../src/codec/memberlist-wire/inflater.ts';
+import { ByteQueue } from '../../../src/codec/bytes/byte-queue.ts';
 import { LzwDecoder } from '../../../src/codec/common/lzw-decoder.ts';
 import { LzwEncoder } from '../../../src/codec/common/lzw-encoder.ts';
 import { MESSAGE_TYPE } from '../../../src/codec/messages.ts';
@@ -40,17 +42,21 @@ function cut(bytes: Uint8Array, sizes: readonly number[]): Uint8Array[] {
 
 /** Decompresses a body that arrives in pieces. */
 function inflate(pieces: Iterable<Uint8Array>, maxBytes = 10 * MIB): Uint8Array | null {
-  const inflater = new Inflater(maxBytes);
   const out: Uint8Array[] = [];
+  const inflater = inflateStream(new ByteQueue(), maxBytes, out);
+  inflater.next();
+  const next = (bytes: Uint8Array) => {
+    const before = out.length;
+    const step = inflater.next(bytes);
+    assert.ok(joinBytes(out.slice(before)).length <= INFLATE_STEP_BYTES);
+    return step;
+  };
   for (const piece of pieces) {
-    inflater.push(piece);
-    do {
-      const step = inflater.step();
-      assert.ok((step?.length ?? 0) <= INFLATE_STEP_BYTES);
-      if (step !== null) out.push(step);
-    } while (inflater.hasMore);
+    let step = next(piece);
+    while (step.value === 'pause') step = next(NO_BYTES);
+    if (step.done === true) return joinBytes(out);
   }
-  return inflater.isEnded ? joinBytes(out) : null;
+  return null;
 }
 
 function wireOf(changes: Partial<StreamEnvelopeOptions> = {}) {
@@ -168,19 +174,18 @@ test('a step reads bounded input even if the codes produce no output', () => {
   for (let bit = 8; bit < clears.length * 8; bit += 9) {
     clears[bit >>> 3] = (clears[bit >>> 3] as number) | (1 << (bit & 7));
   }
-  const inflater = new Inflater(MIB);
-  inflater.push(compressedHeader(clears.length).subarray(1));
-  for (const piece of cut(clears, [4096])) inflater.push(piece);
+  const out: Uint8Array[] = [];
+  const queue = new ByteQueue();
+  queue.push(joinBytes([compressedHeader(clears.length).subarray(1), clears]));
+  const inflater = inflateStream(queue, MIB, out);
   let steps = 0;
   assert.throws(
     () => {
-      do {
-        steps += 1;
-        assert.equal(inflater.step(), null);
-      } while (inflater.hasMore);
+      while (inflater.next(NO_BYTES).value === 'pause') steps += 1;
     },
     { code: 'ERR_CODEC_TRUNCATED' },
   );
+  assert.deepEqual(out, []);
   assert.ok(steps >= 4, `${steps} steps`);
 });
 
@@ -288,8 +293,9 @@ test('ByteChunks slices, copies and shrinks like a single array', () => {
   }
   chunks.dropLast(31);
   assert.deepEqual(joinBytes(chunks.slices(0, 69, 1000)), bytes.slice(0, 69));
-  assert.deepEqual(chunks.shift(), bytes.slice(0, 7));
-  assert.equal(chunks.length, 62);
+  chunks.prepend(Uint8Array.of(9));
+  assert.deepEqual(chunks.copy(0, 2), Uint8Array.of(9, bytes[0]!));
+  assert.equal(chunks.length, 70);
 });
 
 test('fields named like properties of Object are skipped like any unknown field', () => {

@@ -78,13 +78,13 @@ test('text and bytes use the raw format at every length width', () => {
     [65_536, 'db00010000'],
   ] as const) {
     const bytes = new Uint8Array(length).fill(0x61);
-    const hex = written((writer) => writer.bytes(bytes));
+    const hex = written((writer) => writer.raw(bytes));
     assert.equal(hex, head + toHexText(bytes));
     assert.deepEqual(reading(hex).bytes(), bytes);
     assert.equal(reading(hex).text(), 'a'.repeat(length));
   }
   assert.equal(
-    written((writer) => writer.bytes(null)),
+    written((writer) => writer.raw(null)),
     'c0',
   );
 });
@@ -110,12 +110,12 @@ test('booleans also decode from numbers and nil', () => {
 
 test('text is strict UTF-8 and keeps a leading byte order mark', () => {
   for (const text of ['\ufeffn', 'nœud-日本-🐳', 'x'.repeat(40) + 'é']) {
-    assert.equal(reading(written((writer) => writer.text('name', text))).text(), text);
+    assert.equal(reading(written((writer) => writer.text(text))).text(), text);
   }
   for (const hex of ['a2fffe', 'a2c328', `d928${'61'.repeat(39)}ff`]) {
     assert.throws(() => reading(hex).text(), { code: 'ERR_CODEC_MALFORMED' }, hex);
   }
-  assert.throws(() => written((writer) => writer.text('name', '\ud800')), {
+  assert.throws(() => written((writer) => writer.text('\ud800')), {
     code: 'ERR_CODEC_MALFORMED',
   });
 });
@@ -201,8 +201,8 @@ test('any text, bytes and numbers round-trip', () => {
     fc.property(text, fc.uint8Array({ maxLength: 70_000 }), fc.nat(2 ** 32 - 1), (s, b, n) => {
       const writer = new MsgpackWriter();
       writer.map(3);
-      writer.text('text', s);
-      writer.bytes(b);
+      writer.text(s);
+      writer.raw(b);
       writer.integer(n);
       const reader = new MsgpackReader(writer.finish());
       assert.equal(reader.mapEntries(), 3);

@@ -19,8 +19,8 @@ import {
   compressMessage,
 } from '../../../src/codec/memberlist-wire/compressed-message.ts';
 import { GoPacketCodec } from '../../../src/codec/memberlist-wire/packet.ts';
-import { encodeGoPacketMessage } from '../../../src/codec/memberlist-wire/packet-messages.ts';
-import { Refusal } from '../../../src/codec/common/refusal.ts';
+import { encodeGoPacketMessage } from '../../../src/codec/memberlist-wire/messages.ts';
+import { Refusal } from '../../../src/codec/errors.ts';
 import {
   countingEntropy,
   decodesOrRefuses,

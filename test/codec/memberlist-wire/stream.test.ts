@@ -12,9 +12,9 @@ import type {
   Wire,
 } from '../../../src/codec/index.ts';
 import { createWire, hasStreamEnded, Keyring } from '../../../src/codec/index.ts';
-import { encodeBody, GO_SHAPES } from '../../../src/codec/memberlist-wire/message-shapes.ts';
-import { createGoStreamReader } from '../../../src/codec/memberlist-wire/stream-messages.ts';
-import { encodeGoNode } from '../../../src/codec/memberlist-wire/packet-messages.ts';
+import { encodeBody, GO_SHAPES } from '../go-bodies.ts';
+import { encodeGoNode, GO_FORMAT } from '../../../src/codec/memberlist-wire/messages.ts';
+import { StreamMessageReader } from '../../../src/codec/common/stream-messages.ts';
 import {
   countingEntropy,
   decodesOrRefuses,
@@ -265,7 +265,7 @@ test('the decompressed size of an unsealed stream is bounded', () => {
 test('oversized or negative declared sizes are rejected immediately', () => {
   const announce = (Nodes: number, UserStateLen: number): Uint8Array =>
     encodeBody(6, GO_SHAPES.pushPullHeader, { Join: false, Nodes, UserStateLen });
-  const read = (bytes: Uint8Array) => (): void => createGoStreamReader().push(bytes);
+  const read = (bytes: Uint8Array) => (): void => new StreamMessageReader(GO_FORMAT).push(bytes);
   assert.throws(read(announce(1_048_577, 0)), { code: 'ERR_CODEC_LIMIT' });
   assert.throws(read(announce(0, 20_971_521)), { code: 'ERR_CODEC_LIMIT' });
   read(announce(1_048_576, 20_971_520))();
@@ -294,7 +294,7 @@ test('a malformed record is dropped and counted, and the others are kept', () =>
     ...[first, ...broken, second],
     utf8('ok'),
   ]);
-  const reader = createGoStreamReader();
+  const reader = new StreamMessageReader(GO_FORMAT);
   for (const chunk of cut(bytes, 7)) reader.push(chunk);
   const userState = utf8('ok');
   assert.deepEqual(reader.message, { type: 'pushPull', join: false, nodes: good, userState });

@@ -6,11 +6,11 @@ import fc from 'fast-check';
 
 import type { PacketMessage } from '../../../src/codec/index.ts';
 import { encodePacketMessage } from '../../../src/codec/index.ts';
-import { encodeBody, GO_SHAPES } from '../../../src/codec/memberlist-wire/message-shapes.ts';
+import { encodeBody, GO_SHAPES } from '../go-bodies.ts';
 import {
   decodeGoPacketMessage,
   encodeGoPacketMessage,
-} from '../../../src/codec/memberlist-wire/packet-messages.ts';
+} from '../../../src/codec/memberlist-wire/messages.ts';
 import { decodesOrRefuses, fromHex, noSource, toHexText, usualVersions } from '../support.ts';
 
 const NO_BYTES = new Uint8Array(0);

@@ -1,21 +1,24 @@
-// The fast path for pings and acks must behave exactly like the generated code.
+// Probes have their own encoder and reader, which must behave exactly like plain protobufjs.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import fc from 'fast-check';
 
-import { copyBytes } from '../../../src/codec/bytes/bytes.ts';
-import type { AckMessage, PingMessage } from '../../../src/codec/index.ts';
+import { readerOf } from '../../../src/codec/bytes/protobuf.ts';
 import { networkdb_swim as schema } from '../../../src/codec/generated/swim.js';
-import { encodeTyped, readerOf } from '../../../src/codec/bytes/protobuf.ts';
+import type { AckMessage, PacketMessage, PingMessage } from '../../../src/codec/index.ts';
+import {
+  decodePacketMessage,
+  encodePacketMessage,
+  MESSAGE_TYPE,
+} from '../../../src/codec/index.ts';
 import {
   decodeFastAck,
   decodeFastPing,
   encodeFastAck,
   encodeFastPing,
 } from '../../../src/codec/protobuf-wire/fast-probes.ts';
-import { decodePing, pingFields } from '../../../src/codec/protobuf-wire/packet-messages.ts';
-import { MESSAGE_TYPE } from '../../../src/codec/messages.ts';
+import { decodesOrRefuses } from '../support.ts';
 
 const RUNS = { numRuns: 500 };
 
@@ -36,52 +39,50 @@ const acks: fc.Arbitrary<AckMessage> = fc.record({
   payload: fc.uint8Array({ maxLength: 200 }),
 });
 
-function generatedPing(ping: PingMessage): Uint8Array {
-  return encodeTyped(MESSAGE_TYPE.ping, schema.Ping, pingFields(ping));
-}
-
-function generatedAck(ack: AckMessage): Uint8Array {
-  const { seq, payload } = ack;
-  return encodeTyped(MESSAGE_TYPE.ack, schema.Ack, { seq, payload });
-}
-
 test('typical pings and acks take the fast path', () => {
-  const sourceAddress = Uint8Array.of(10, 0, 0, 1);
-  const source = { sourceAddress, sourcePort: 7946, sourceNode: 'n17' };
+  const source = { sourceAddress: Uint8Array.of(10, 0, 0, 1), sourcePort: 7946, sourceNode: 'n17' };
   const ping: PingMessage = { type: 'ping', seq: 4_000_000_000, node: 'n4', ...source };
   const ack: AckMessage = { type: 'ack', seq: 4_000_000_000, payload: new Uint8Array(0) };
-  assert.deepEqual(encodeFastPing(ping), generatedPing(ping));
-  assert.deepEqual(encodeFastAck(ack), generatedAck(ack));
-  assert.deepEqual(decodeFastPing(generatedPing(ping).subarray(1)), ping);
-  assert.deepEqual(decodeFastAck(generatedAck(ack).subarray(1)), ack);
+  assert.deepEqual(decodeFastPing(encodeFastPing(ping)!, 1), ping);
+  assert.deepEqual(decodeFastAck(encodeFastAck(ack)!, 1), ack);
 });
 
-test('the fast path encodes the same bytes as the generated code', () => {
+test('probes encode to the same bytes as with the generated code, and decode again', () => {
   fc.assert(
-    fc.property(pings, acks, (ping, ack) => {
-      const [usualPing, usualAck] = [encodeFastPing(ping), encodeFastAck(ack)];
-      if (usualPing !== null) assert.deepEqual(usualPing, generatedPing(ping));
-      if (usualAck !== null) assert.deepEqual(usualAck, generatedAck(ack));
+    fc.property(pings, acks, bytes(4), fc.nat(65_535), (ping, ack, target, port) => {
+      const relay = { node: `n${ping.node}`, target, port, wantsNack: port % 2 === 0 };
+      const indirect = { ...ping, ...relay, type: 'indirectPing' } as const;
+      const cases: [PacketMessage, Uint8Array][] = [
+        [ping, schema.Ping.encode(ping).finish()],
+        [indirect, schema.IndirectPing.encode(indirect).finish()],
+        [ack, schema.Ack.encode(ack).finish()],
+        [{ type: 'nack', seq: ack.seq }, schema.Nack.encode(ack).finish()],
+      ];
+      for (const [message, body] of cases) {
+        const encoded = encodePacketMessage(message);
+        assert.deepEqual(encoded, Uint8Array.of(MESSAGE_TYPE[message.type], ...body));
+        assert.deepEqual(decodePacketMessage(Buffer.from(encoded)), { ...message });
+      }
     }),
     RUNS,
   );
 });
 
-test('the fast path decodes like the generated code, even from mutated bytes', () => {
+test('mutated probes that are accepted decode as with the plain reader', () => {
   const changes = fc.array(fc.record({ at: fc.nat(60), byte: fc.nat(255) }), { maxLength: 2 });
   fc.assert(
-    fc.property(pings, acks, changes, fc.nat(80), (ping, ack, changed, cut) => {
-      const [pingBody, ackBody] = [generatedPing(ping), generatedAck(ack)].map((whole) => {
-        const body = whole.slice(1, cut < 70 ? whole.length : cut);
-        for (const { at, byte } of changed) if (at < body.length) body[at] = byte;
-        return body;
-      }) as [Uint8Array, Uint8Array];
-      const usualPing = decodeFastPing(pingBody);
-      if (usualPing !== null) assert.deepEqual(usualPing, decodePing(pingBody));
-      const usualAck = decodeFastAck(ackBody);
-      if (usualAck === null) return;
-      const { seq, payload } = schema.Ack.decode(readerOf(ackBody));
-      assert.deepEqual(usualAck, { type: 'ack', seq, payload: copyBytes(payload) });
+    fc.property(fc.oneof(pings, acks), changes, fc.nat(80), (message, changed, cut) => {
+      const whole = encodePacketMessage(message).slice(0, cut < 70 ? undefined : cut);
+      const body = whole.subarray(1);
+      for (const { at, byte } of changed) if (at < body.length) body[at] = byte;
+      decodesOrRefuses(() => {
+        const { type, ...fields } = decodePacketMessage(whole);
+        const plain = (type === 'ping' ? schema.Ping : schema.Ack).decode(readerOf(body));
+        for (const [name, value] of Object.entries(fields)) {
+          const wanted: unknown = Reflect.get(plain, name);
+          assert.deepEqual(value, wanted instanceof Uint8Array ? new Uint8Array(wanted) : wanted);
+        }
+      });
     }),
     { numRuns: 2000 },
   );

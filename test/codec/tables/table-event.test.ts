@@ -1,4 +1,4 @@
-// Typical table events take a fast path. For any event and any bytes, the result must match the
+// Table events have their own codec. For any event and any bytes, the result must match the
 // generated code.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -19,7 +19,7 @@ import {
 import { networkdb as schema } from '../../../src/codec/generated/networkdb.js';
 import { readerOf } from '../../../src/codec/bytes/protobuf.ts';
 import { slabAlloc } from '../../../src/codec/bytes/bytes.ts';
-import { TableEventReader } from '../../../src/codec/tables/table-event-reader.ts';
+import { TableEventReader } from '../../../src/codec/tables/gossip.ts';
 import { fromWireTime, toWireTime } from '../../../src/codec/bytes/wire-time.ts';
 
 const KINDS = ['invalid', 'create', 'update', 'delete'] as const;
@@ -167,6 +167,20 @@ test('consecutive events do not mix up their names', () => {
   }
 });
 
+test('a reused reader carries nothing over from earlier events', () => {
+  const reader = new TableEventReader();
+  const read = (bytes: Uint8Array) => reader.read(bytes, 0, bytes.length).toEvent();
+  fc.assert(
+    fc.property(anyEvent, (event) => {
+      const bytes = generated(event);
+      assert.deepEqual(read(bytes), new TableEventReader().read(bytes, 0, bytes.length).toEvent());
+    }),
+  );
+  // The single byte e9 equals the code of é, but it is not UTF-8.
+  assert.equal(read(Uint8Array.of(0x1a, 2, 0xc3, 0xa9)).owner, 'é');
+  assert.throws(() => read(Uint8Array.of(0x1a, 1, 0xe9)), { code: 'ERR_CODEC_MALFORMED' });
+});
+
 test('pieces of a slab never overlap, and a large one has an array of its own', () => {
   const pieces = Array.from({ length: 500 }, (_, at) => slabAlloc(at % 300).fill(at % 251));
   for (const [at, piece] of pieces.entries()) {
@@ -185,7 +199,7 @@ test('a reader exposes the last event, and earlier toEvent() results stay valid'
     residualReapSeconds: 0,
   } as const;
   const [first, second] = ['a', 'b'].map((key, at) => {
-    // Only the generated code can decode the second event's time.
+    // The second event's time needs a bigint.
     const time = at === 0 ? 7 : 2n ** 60n;
     return encodeTableEvent({ ...base, time, key, value: text.encode(key.repeat(9)) });
   }) as [Uint8Array, Uint8Array];

@@ -1,13 +1,9 @@
-import type { GoShape } from '../../../src/codec/memberlist-wire/message-shapes.ts';
-import {
-  decodeBody,
-  encodeBody,
-  GO_SHAPES,
-} from '../../../src/codec/memberlist-wire/message-shapes.ts';
+import type { GoShape } from '../../codec/go-bodies.ts';
+import { decodeBody, encodeBody, GO_SHAPES } from '../../codec/go-bodies.ts';
 import {
   decodeGoPacketMessage,
   encodeGoPacketMessage,
-} from '../../../src/codec/memberlist-wire/packet-messages.ts';
+} from '../../../src/codec/memberlist-wire/messages.ts';
 import type { Outcome, Vector } from './check.ts';
 import { bytesOf, bytesOrNull, compare, hexOf, vectorsOf } from './check.ts';
 
@@ -85,21 +81,19 @@ type Body = Record<string, never>;
 /** Decodes the hex fields of a recorded body. Missing fields get zero values. */
 function bodyOf(shape: GoShape, recorded: unknown): Body {
   const given = recorded as Vector['fields'];
-  const fields = Object.entries(shape).map(([key, kind]) => {
+  const fields = shape.map(({ key, kind }) => {
     const value = given[key];
-    if (kind === 'bytes' || kind === 'optionalBytes') return [key, bytesOrNull(value)];
-    return [key, value ?? (kind === 'text' || kind === 'optionalText' ? '' : 0)];
+    if (kind === 'bytes') return [key, bytesOrNull(value)];
+    return [key, value ?? (kind === 'text' ? '' : 0)];
   });
   return Object.fromEntries(fields) as Body;
 }
 
 /** An empty optional field is omitted, so it decodes as null. */
 function withoutOptionalEmpties(shape: GoShape, body: Body): Record<string, null> {
-  const isGone = ([key, kind]: [string, string]): boolean =>
-    kind === 'optionalBytes' && (body[key] as unknown as Uint8Array | null)?.length === 0;
-  return Object.fromEntries(
-    Object.entries(shape)
-      .filter(isGone)
-      .map(([key]) => [key, null]),
+  const gone = shape.filter(
+    ({ key, kind, isOptional }) =>
+      isOptional && kind === 'bytes' && (body[key] as unknown as Uint8Array | null)?.length === 0,
   );
+  return Object.fromEntries(gone.map(({ key }) => [key, null]));
 }

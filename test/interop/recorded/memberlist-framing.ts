@@ -22,7 +22,7 @@ import {
   inflateMessage,
 } from '../../../src/codec/memberlist-wire/compressed-message.ts';
 import { GoPacketCodec } from '../../../src/codec/memberlist-wire/packet.ts';
-import { accepted } from '../../../src/codec/common/refusal.ts';
+import { accepted } from '../../../src/codec/errors.ts';
 import type { Comparison, Outcome, Vector } from './check.ts';
 import { bytesOf, compare, hexOf, vectorsOf } from './check.ts';
 

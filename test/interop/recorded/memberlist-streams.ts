@@ -1,10 +1,10 @@
 import { openAll } from '../../codec/support.ts';
-import type { GoBody } from '../../../src/codec/memberlist-wire/message-shapes.ts';
-import { encodeBody, GO_SHAPES } from '../../../src/codec/memberlist-wire/message-shapes.ts';
+import type { GoBody } from '../../codec/go-bodies.ts';
+import { encodeBody, GO_SHAPES } from '../../codec/go-bodies.ts';
 import type { PushPullNode, StreamMessage } from '../../../src/codec/index.ts';
 import { createWire, hasStreamEnded, MESSAGE_TYPE, NODE_STATES } from '../../../src/codec/index.ts';
-import { encodeGoStreamMessage } from '../../../src/codec/memberlist-wire/stream-messages.ts';
-import { decodeGoPacketMessage } from '../../../src/codec/memberlist-wire/packet-messages.ts';
+import { decodeGoPacketMessage, GO_FORMAT } from '../../../src/codec/memberlist-wire/messages.ts';
+import { streamPieces } from '../../../src/codec/common/stream-messages.ts';
 import type { Outcome, Vector } from './check.ts';
 import { bytesOf, bytesOrNull, compare, hexOf, vectorsOf } from './check.ts';
 import { envelopeOptions } from './memberlist-framing.ts';
@@ -26,7 +26,7 @@ export function checkStreams(): Outcome[] {
         return accepted.includes(hex) || hex;
       };
       comparison.equal('layers', () => written(recordedPieces(vector, message)), true);
-      comparison.equal('written', () => written(encodeGoStreamMessage(message)), true);
+      comparison.equal('written', () => written(streamPieces(GO_FORMAT, message)), true);
       comparison.equal('read', () => read(vector, [recorded]), message);
       const bytes = Array.from(recorded, (byte) => Uint8Array.of(byte));
       comparison.equal('read byte by byte', () => read(vector, bytes), message);
@@ -52,9 +52,9 @@ function* recordedPieces(
   vector: Vector,
   message: StreamMessage,
 ): Generator<Uint8Array, void, void> {
-  const nodes = vector.fields['nodes'] as GoBody<typeof GO_SHAPES.pushPullNode>[] | undefined;
+  const nodes = vector.fields['nodes'] as GoBody[] | undefined;
   if (nodes === undefined || message.type !== 'pushPull') {
-    yield* encodeGoStreamMessage(message);
+    yield* streamPieces(GO_FORMAT, message);
     return;
   }
   yield encodeBody(MESSAGE_TYPE.pushPull, GO_SHAPES.pushPullHeader, {

@@ -19,8 +19,8 @@ export function encodeTags(tags: Tags): Uint8Array {
   const entries = Object.entries(tags);
   writer.map(entries.length);
   for (const [tag, value] of entries) {
-    writer.text('tag', tag);
-    writer.text('value', value);
+    writer.text(tag);
+    writer.text(value);
   }
   return writer.finish();
 }
@@ -41,14 +41,14 @@ export function encodeUserEvent(event: {
   readonly payload: Uint8Array;
 }): Uint8Array {
   const writer = begin(USER_EVENT, 4);
-  writer.text('key', 'CC');
+  writer.text('CC');
   writer.boolean(false);
-  writer.text('key', 'LTime');
+  writer.text('LTime');
   writer.integer(event.time);
-  writer.text('key', 'Name');
-  writer.text('name', event.name);
-  writer.text('key', 'Payload');
-  writer.bytes(event.payload);
+  writer.text('Name');
+  writer.text(event.name);
+  writer.text('Payload');
+  writer.raw(event.payload);
   return writer.finish();
 }
 
@@ -58,11 +58,11 @@ export function encodeLeaveIntent(intent: {
   readonly node: string;
 }): Uint8Array {
   const writer = begin(LEAVE_INTENT, 3);
-  writer.text('key', 'LTime');
+  writer.text('LTime');
   writer.integer(intent.time);
-  writer.text('key', 'Node');
-  writer.text('node', intent.node);
-  writer.text('key', 'Prune');
+  writer.text('Node');
+  writer.text(intent.node);
+  writer.text('Prune');
   writer.boolean(false);
   return writer.finish();
 }

@@ -1,19 +1,16 @@
-// The memberlist wire's fast path must give the same bytes, messages and errors as the general code.
+// Packet messages on the memberlist wire: boundary values, unusual encodings and damaged bytes.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import fc from 'fast-check';
 
 import type { PacketMessage } from '../../../src/codec/index.ts';
+import { encodePacketMessage } from '../../../src/codec/index.ts';
 import {
-  decodeAnyGoPacketMessage,
   decodeGoPacketMessage,
-  encodeAnyGoPacketMessage,
   encodeGoPacketMessage,
-} from '../../../src/codec/memberlist-wire/packet-messages.ts';
-import { decodeFast } from '../../../src/codec/memberlist-wire/fast-decode.ts';
-import { encodeFast } from '../../../src/codec/memberlist-wire/fast-encode.ts';
-import { fromHex, noSource, toHexText, usualVersions } from '../support.ts';
+} from '../../../src/codec/memberlist-wire/messages.ts';
+import { decodesOrRefuses, fromHex, noSource, toHexText, usualVersions } from '../support.ts';
 import { slow } from '../../support/slow.ts';
 
 const NO_BYTES = new Uint8Array(0);
@@ -76,48 +73,40 @@ function outcome<T>(run: () => T): unknown {
   }
 }
 
-slow('both paths encode the same bytes or throw the same error', () => {
-  let usual = 0;
+slow('a message survives the round trip, or fails as on the default wire', () => {
   fc.assert(
     fc.property(message, (original) => {
-      usual += encodeFast(original) === null ? 0 : 1;
       assert.deepEqual(
-        outcome(() => encodeGoPacketMessage(original)),
-        outcome(() => encodeAnyGoPacketMessage(original)),
+        outcome(() => encodePacketMessage(decodeGoPacketMessage(encodeGoPacketMessage(original)))),
+        outcome(() => encodePacketMessage(original)),
       );
     }),
     { numRuns: 1_000 },
   );
-  assert.ok(usual > 100 && usual < 900, `${usual}`);
 });
 
-slow('both paths give the same result or error for corrupt and truncated input', () => {
-  let usual = 0;
+slow('corrupt and truncated input is refused, or gives a message that can be relayed', () => {
   const flips = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 2 });
   fc.assert(
     fc.property(message, flips, fc.nat(), fc.boolean(), (original, changes, cut, isBuffer) => {
       let bytes = NO_BYTES;
       try {
-        bytes = encodeAnyGoPacketMessage(original).slice();
+        bytes = encodeGoPacketMessage(original).slice();
       } catch {
         fc.pre(false);
       }
       for (const [at, value] of changes) bytes[at % bytes.length] = value;
       if (cut % 3 === 0) bytes = bytes.subarray(0, cut % (bytes.length + 1));
       const given = isBuffer ? Buffer.from(bytes) : bytes;
-      usual += decodeFast(given) === null ? 0 : 1;
-      const read = outcome(() => decodeGoPacketMessage(given));
-      assert.deepEqual(
-        read,
-        outcome(() => decodeAnyGoPacketMessage(bytes)),
-      );
+      const read: PacketMessage[] = [];
+      decodesOrRefuses(() => read.push(decodeGoPacketMessage(given)));
+      assert.deepEqual(read.map(encodeGoPacketMessage).map(decodeGoPacketMessage), read);
     }),
     { numRuns: 2_000 },
   );
-  assert.ok(usual > 100 && usual < 1_900, `${usual}`);
 });
 
-test('messages from either Go codec take the fast path', () => {
+test('messages from either Go codec are decoded', () => {
   const node = '0000000000000000007';
   const from = { sourceAddress: Uint8Array.of(10, 0, 1, 3), sourcePort: 7946, sourceNode: node };
   const member = { incarnation: 70_000, port: 7946, versions: usualVersions, startId: NO_BYTES };
@@ -132,8 +121,7 @@ test('messages from either Go codec take the fast path', () => {
     { type: 'ack', seq: 1, payload: new Uint8Array(100) },
   ];
   for (const original of usual) {
-    assert.notEqual(encodeFast(original), null);
-    assert.deepEqual(decodeFast(encodeGoPacketMessage(original)), original);
+    assert.deepEqual(decodeGoPacketMessage(encodeGoPacketMessage(original)), original);
   }
   // The newer codec marks texts of 32 bytes and more with d9 and bytes with c4.
   const newer = Uint8Array.from([
@@ -143,34 +131,38 @@ test('messages from either Go codec take the fast path', () => {
     ...[0xa4, ...Buffer.from('Port'), 0xcd, 0x1f, 0x0a],
     ...[0xa3, ...Buffer.from('Vsn'), 0xa6, 1, 5, 2, 0, 0, 0],
   ]);
-  const read = decodeFast(newer);
-  assert.ok(read?.type === 'alive' && read.node === 'a'.repeat(33));
-  assert.deepEqual(read, decodeAnyGoPacketMessage(newer));
+  const read = decodeGoPacketMessage(newer);
+  assert.ok(read.type === 'alive' && read.node === 'a'.repeat(33));
 });
 
-test('out-of-range fields and unusual encodings fall back to the general code', () => {
+test('unusual encodings are accepted, and out-of-range fields are refused', () => {
   const hex =
     '0486a441646472a40a000001ab496e6361726e6174696f6e07a44d657461c0a44e6f6465a161a4506f7274';
   const alive = (port: string, versions = '010502000000') =>
     fromHex(`${hex}${port}a356736ea6${versions}`);
-  assert.notEqual(decodeFast(alive('05')), null);
+  const changed = (from: string, to: string) => fromHex(toHexText(alive('05')).replace(from, to));
+  const usual = decodeGoPacketMessage(alive('05'));
   for (const bytes of [
-    ...['ce00010000', 'ceffffffff', 'cf0000000000000005', 'd005', 'd0ff', 'c0', 'a105'].map(
-      (port) => alive(port),
-    ),
-    alive('05', '0105020000'),
-    ...['44e6f6465a0', '44e6f6465a1ff', '44e6f6465da0001ff'].map((node) =>
-      fromHex(toHexText(alive('05')).replace('44e6f6465a161', node)),
-    ),
-    ...['a30a0000', 'c0', '940a000001'].map((address) =>
-      fromHex(toHexText(alive('05')).replace('a40a000001', address)),
-    ),
-    fromHex(toHexText(alive('05')).replace('a44e6f6465', 'a44e6f6466')),
+    alive('cf0000000000000005'),
+    alive('d005'),
+    changed('a40a000001', '940a000001'),
   ]) {
-    assert.equal(decodeFast(bytes), null, toHexText(bytes));
-    assert.deepEqual(
-      outcome(() => decodeGoPacketMessage(bytes)),
-      outcome(() => decodeAnyGoPacketMessage(bytes)),
+    assert.deepEqual(decodeGoPacketMessage(bytes), usual);
+  }
+  assert.deepEqual(decodeGoPacketMessage(alive('c0')), { ...usual, port: 0 });
+  assert.throws(() => decodeGoPacketMessage(alive('05', '0105020000')), {
+    code: 'ERR_CODEC_TRUNCATED',
+  });
+  for (const bytes of [
+    ...['ce00010000', 'ceffffffff', 'd0ff', 'a105'].map((port) => alive(port)),
+    ...['a0', 'a1ff', 'da0001ff'].map((node) => changed('6465a161', `6465${node}`)),
+    ...['a30a0000', 'c0'].map((address) => changed('a40a000001', address)),
+    changed('a44e6f6465', 'a44e6f6466'),
+  ]) {
+    assert.throws(
+      () => decodeGoPacketMessage(bytes),
+      { code: 'ERR_CODEC_MALFORMED' },
+      toHexText(bytes),
     );
   }
 });
@@ -178,7 +170,7 @@ test('out-of-range fields and unusual encodings fall back to the general code', 
 test('decoded byte fields share no memory with the packet, even if it is a Buffer', () => {
   const original: PacketMessage = { type: 'ack', seq: 1, payload: new Uint8Array(9).fill(7) };
   const packet = Buffer.from(encodeGoPacketMessage(original));
-  const read = decodeFast(packet);
+  const read = decodeGoPacketMessage(packet);
   packet.fill(0);
   assert.deepEqual(read, original);
 });
