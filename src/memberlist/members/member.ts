@@ -168,7 +168,7 @@ export function endpointOf(addressBytes: Uint8Array, port: number): Address | nu
 
 /**
  * Returns the interned facts of a claim, or null if its endpoint is invalid. The decoder interns the
- * fields (`shared-records.ts`), so comparing references is enough.
+ * fields (`codec/bytes/cache.ts`), so comparing references is enough.
  *
  * @param port - the member's effective port, since the claim may omit it
  */

@@ -1,3 +1,4 @@
+import { NO_BYTES } from '../../codec/index.ts';
 import { Warnings } from '../../memberlist/index.ts';
 import type { Clock, Logger, Random, Timer } from '../../runtime/index.ts';
 import {
@@ -55,8 +56,6 @@ import { WatchHub } from '../reading/watch-hub.ts';
  * Up to version 29, Go drops the state of failed nodes, so a 30-second outage can leave names
  * unresolved for hours.
  */
-
-const NO_BYTES = new Uint8Array(0);
 
 /** How long the entries of a restarted node's previous process are remembered. */
 const FORMER_ENTRIES_MS = 10_000;

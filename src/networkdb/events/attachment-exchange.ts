@@ -7,6 +7,7 @@ import {
   MAX_ATTACHMENTS,
   MAX_USER_STATE_BYTES,
   networkPushPullEntries,
+  NO_BYTES,
   wrapGossip,
 } from '../../codec/index.ts';
 import type { Attachment } from '../store/attachments.ts';
@@ -35,8 +36,6 @@ const ENTRY_BYTES = 64;
 const MAX_IN_ONE_SUM = 64;
 
 const BUCKET_BYTES = 4;
-
-const NO_BYTES = new Uint8Array(0);
 
 /**
  * Returns one sum of the attachments or, if there are many, one per bucket. A periodic push/pull carries

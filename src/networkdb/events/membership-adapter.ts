@@ -8,12 +8,10 @@ import type {
 } from '../../memberlist/index.ts';
 import type { Address, Clock, LogFields } from '../../runtime/index.ts';
 import { sharedAddress, StateError } from '../../runtime/index.ts';
-import { sharedBytes } from '../../codec/index.ts';
+import { NO_BYTES, sharedBytes } from '../../codec/index.ts';
 import { announces, encodeCapabilities, FEATURE, LOCAL_FEATURES } from '../store/capabilities.ts';
 import type { ClusterNode, Membership } from '../config/ports.ts';
 import type { MembershipHandler } from './membership-events.ts';
-
-const NO_BYTES = new Uint8Array(0);
 
 /**
  * Adapts `Memberlist` to the tables' `Membership` interface.

@@ -1,3 +1,4 @@
+import { NO_BYTES } from '../../codec/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import { replay } from './handlers.ts';
 import type { Inbound, InboundParts } from './inbound.ts';
@@ -19,8 +20,6 @@ export interface EngineParts extends InboundParts {
   readonly channels: Channels;
   readonly rounds: SyncRounds;
 }
-
-const NO_BYTES = new Uint8Array(0);
 
 /** The engine's entry point for the membership layer. */
 export class MembershipHandler {
