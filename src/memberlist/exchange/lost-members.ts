@@ -1,5 +1,5 @@
-import type { Random } from '../../runtime/index.ts';
-import { randomFraction } from '../../runtime/index.ts';
+import type { Address, Random } from '../../runtime/index.ts';
+import { randomFraction, sameAddress } from '../../runtime/index.ts';
 import type { Peer } from '../probe/pinger.ts';
 
 interface Entry extends Peer {
@@ -20,6 +20,9 @@ interface Entry extends Peer {
  * are the only way for the sides of a partition to find each other. One success heals the whole
  * partition, so members share the work: a cluster that lost m members makes m attempts per interval in
  * total, at most one per member. The most overdue target goes first, so none is skipped for long.
+ *
+ * A packet from a lost member's address skips the backoff. A node that misses the gossip about a healed
+ * partition still gets packets from the other side, and would otherwise wait up to 20 ticks.
  */
 export class LostMembers {
   readonly #random: Random;
@@ -28,6 +31,8 @@ export class LostMembers {
   readonly #byName = new Map<string, Entry>();
   /** Accumulated fraction of an attempt. It starts at a random value, so that members take turns. */
   #due = 0;
+  /** The last lost member whose address sent a packet in this tick. */
+  #heard: Entry | null = null;
 
   /** @param tickMs - time between two calls of {@link next} */
   constructor(random: Random, tickMs: number) {
@@ -54,6 +59,12 @@ export class LostMembers {
     this.#byName.delete(name);
   }
 
+  heardFrom(from: Address): void {
+    for (const lost of this.#byName.values()) {
+      if (sameAddress(lost.address, from)) this.#heard = lost;
+    }
+  }
+
   /**
    * Returns the member to contact in this tick, or null for none.
    *
@@ -64,21 +75,24 @@ export class LostMembers {
     let pingsPerTick = 0;
     let first: Entry | null = null;
     let mostOverdue = -1;
+    let heard: Entry | null = null;
     for (const lost of this.#byName.values()) {
       if (now - lost.since >= RETENTION_MS) {
         this.#byName.delete(lost.name);
         continue;
       }
       const pauseMs = this.#pauseMs(now - lost.since);
+      if (lost === this.#heard && pauseMs > this.#tickMs) heard = lost;
       const overdue = (now - lost.pingedAt) / pauseMs;
       pingsPerTick += this.#tickMs / pauseMs;
       if (overdue <= mostOverdue) continue;
       mostOverdue = overdue;
       first = lost;
     }
+    this.#heard = null;
     if (first === null) return null;
     this.#due += pingsPerTick / Math.max(this.#byName.size, memberCount);
-    if (this.#due < 1) return null;
+    if (this.#due < 1) return heard;
     this.#due -= 1;
     first.pingedAt = now;
     return first;

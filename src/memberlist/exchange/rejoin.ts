@@ -30,8 +30,8 @@ type Context = PingContext & { readonly ownAddress: OwnAddress; readonly pushPul
  * two sides forget each other (Serf adds its own reconnect).
  */
 export class Rejoin {
+  readonly lost: LostMembers;
   readonly #context: Context;
-  readonly #lost: LostMembers;
   readonly #tickers: Ticker[] = [];
   readonly #peersFile: PeersFile | null;
   #targets: readonly JoinTarget[] = [];
@@ -45,7 +45,7 @@ export class Rejoin {
     this.#context = context;
     const { reconnectIntervalMs, peersFile } = context.config.rejoin;
     this.#peersFile = peersFile === null ? null : new PeersFile(context, peersFile);
-    this.#lost = new LostMembers(context.ports.random, reconnectIntervalMs || 0);
+    this.lost = new LostMembers(context.ports.random, reconnectIntervalMs || 0);
   }
 
   /**
@@ -70,15 +70,15 @@ export class Rejoin {
     const { reconnectIntervalMs, bootstrapIntervalMs } = this.#context.config.rejoin;
     const reconnect = this.#startTicker(reconnectIntervalMs, {
       onTick: () => this.#pingLost(),
-      isIdle: () => this.#lost.size === 0,
+      isIdle: () => this.lost.size === 0,
     });
     this.#startTicker(bootstrapIntervalMs, { onTick: () => this.#findMissing() });
     listeners.on('fail', ({ name, host, port }) => {
-      this.#lost.add({ name, address: { host, port } }, this.#context.ports.clock.now());
+      this.lost.add({ name, address: { host, port } }, this.#context.ports.clock.now());
       reconnect?.wake();
     });
-    listeners.on('join', ({ name }) => this.#lost.delete(name));
-    listeners.on('leave', ({ name }) => this.#lost.delete(name));
+    listeners.on('join', ({ name }) => this.lost.delete(name));
+    listeners.on('leave', ({ name }) => this.lost.delete(name));
     this.#peersFile?.start((peers) => {
       this.#saved = peers;
       this.#findMissingSoon();
@@ -130,7 +130,7 @@ export class Rejoin {
   #pingLost(): void {
     const { config, counters, ownAddress, pinger, ports, table } = this.#context;
     if (this.#isPinging) return;
-    const lost = this.#lost.next(table.memberCount(), ports.clock.now());
+    const lost = this.lost.next(table.memberCount(), ports.clock.now());
     if (lost === null) return;
     const address = ownAddress.currentAddress(lost.address);
     // Skip the address if another member now uses it.

@@ -21,6 +21,7 @@ import type { PingContext } from '../probe/pinger.ts';
 import type { Prober } from '../probe/probe.ts';
 import type { ProbeAnswers } from '../probe/probe-answers.ts';
 import type { PathSize } from './path-size.ts';
+import type { Rejoin } from '../exchange/rejoin.ts';
 
 interface Context extends PingContext {
   readonly answers: ProbeAnswers;
@@ -28,6 +29,7 @@ interface Context extends PingContext {
   readonly clusterKeys: ClusterKeys;
   readonly pathSize: PathSize;
   readonly prober: Prober;
+  readonly rejoin: Rejoin;
 }
 
 /**
@@ -43,8 +45,9 @@ export class Inbound {
   #isOpen = true;
   #partsLeft = 0;
   #inflatedBytesLeft = 0;
-  /** The current packet's key fingerprint, until its first membership message reports it. */
-  #unreportedKey: string | null = null;
+  /** The fingerprint of the key that decrypted the current packet. */
+  #key: string | null = null;
+  #isSenderNoted = false;
 
   /** @param role - a visitor is not a member, so it handles only acks and keys */
   constructor(context: Context, role: 'member' | 'visitor' = 'member') {
@@ -76,7 +79,8 @@ export class Inbound {
     if (opened.nonce !== null && !replays.admits(opened.nonce, from)) {
       return this.#refuse(REPLAYED, from);
     }
-    this.#unreportedKey = opened.keyFingerprint;
+    this.#key = opened.keyFingerprint;
+    this.#isSenderNoted = false;
     this.#partsLeft = MAX_PARTS_PER_PACKET;
     this.#inflatedBytesLeft = MAX_INFLATED_PACKET_BYTES;
     this.#dispatchPart(opened.message, from, 0);
@@ -95,7 +99,7 @@ export class Inbound {
   #handle(message: PacketMessage, from: Address): void {
     const { allowedNetworks, answers, claims, counters, pathSize, pinger, ports } = this.#context;
     if (this.#isVisitor && message.type !== 'ack') return;
-    this.#reportKey(message, from);
+    if (!this.#isSenderNoted) this.#noteSender(message, from);
     switch (message.type) {
       case 'ping':
         this.#partsLeft -= PING_COST;
@@ -121,11 +125,13 @@ export class Inbound {
     }
   }
 
-  #reportKey(message: PacketMessage, from: Address): void {
-    const { clusterKeys, prober, table } = this.#context;
-    const key = this.#unreportedKey;
+  /** Runs once per packet, at its first membership message. */
+  #noteSender(message: PacketMessage, from: Address): void {
+    const { clusterKeys, prober, rejoin, table } = this.#context;
+    this.#isSenderNoted = true;
+    rejoin.lost.heardFrom(from);
+    const key = this.#key;
     if (key === null) return;
-    this.#unreportedKey = null;
     // Most packets are pings and acks, whose handlers look up the sender's record anyway.
     if (message.type === 'ping') clusterKeys.heard(from, key, table.get(message.sourceNode));
     else if (message.type === 'ack') clusterKeys.heard(from, key, prober.targetOf(message.seq));

@@ -96,7 +96,7 @@ export class PacketSender {
     try {
       this.sendUserMessage(table.addressesOf(nodes), message);
     } catch (error) {
-      ports.logger.debug({ nodes, error }, 'a packet was not sent');
+      ports.logger.warn({ nodes, error }, 'a packet was not sent');
     }
   }
 

@@ -131,6 +131,20 @@ describe('lost members', () => {
     await ring.close();
   });
 
+  test('are contacted without backoff once a packet comes from their address', async () => {
+    const ring = new Ring();
+    const nodes = await ring.spawnJoined(2, { rejoin: { bootstrapIntervalMs: false } });
+    const [a, b] = nodes;
+    for (let round = 0; round < 3; round += 1) {
+      ring.network.partition([[a!.host], [b!.host]]);
+      ring.runFor(1_200_000);
+      ring.network.heal();
+      await ring.settle(b!.member.ping(a!.member.localMember));
+      assert.ok(ring.runUntil(() => isWhole(nodes), 1_500));
+    }
+    await ring.close();
+  });
+
   test('are reconnected only if the node at their address has the same name', async () => {
     for (const name of ['bank-2', 'shop-2']) {
       const ring = new Ring();
