@@ -262,7 +262,7 @@ export class TableState {
       state: 'active',
       startId: NO_BYTES,
       isMember: true,
-      time: 0,
+      time: null,
       expiresAt: 0,
     };
     this.nodes.add(record);

@@ -73,7 +73,7 @@ export function handleNodeEvent(parts: HandlerParts, event: NodeEvent, inner: Ui
   if (node === state.localName) return;
   const record = state.nodes.get(node);
   if (record === undefined) return state.drop('nodeUnknown');
-  if (record.time >= time) return state.drop('stale');
+  if ((record.time ?? 0) >= time) return state.drop('stale');
   record.time = time;
   if (record.state !== 'active' || event.kind === 'join') return;
   state.depart(record);

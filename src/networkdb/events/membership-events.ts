@@ -124,6 +124,7 @@ export class MembershipHandler {
    */
   #forgetFailedAt(node: ClusterNode): void {
     const { state } = this.#parts;
+    if (state.nodes.failedCount === 0) return;
     for (const earlier of [...state.nodes.allAt(node.address)]) {
       if (earlier.name !== node.name && earlier.state === 'failed') state.depart(earlier);
     }

@@ -31,8 +31,8 @@ export interface NodeRecord {
   startId: Uint8Array;
   /** Whether the membership layer considers the node alive, regardless of `state`. */
   isMember: boolean;
-  /** Lamport time of the newest node event about it. */
-  time: number;
+  /** Lamport time of the newest node event about it. Starts as null, because V8 would box a 0 in every record. */
+  time: number | null;
   /** Reaper time at which the record is dropped; 0 while active. */
   expiresAt: number;
 }
@@ -44,6 +44,8 @@ export class NodeTable {
   readonly #records = new Map<string, NodeRecord>();
   /** Nearly always a single record. A set per address would be a fifth of a large cluster's memory. */
   readonly #byAddress = new Map<string, NodeRecord | Set<NodeRecord>>();
+  /** Few lookups by address happen before a node fails, so a small table builds that index on demand. */
+  #isIndexed = false;
   readonly #counts: Record<NodeState, number> = { active: 0, failed: 0, left: 0 };
 
   get size(): number {
@@ -91,6 +93,7 @@ export class NodeTable {
     this.remove(record.name);
     this.#records.set(record.name, record);
     this.#index(record);
+    if (this.size > MAX_UNINDEXED) this.#buildIndex();
     this.#counts[record.state] += 1;
     this.watcher?.node(record, 'changed');
   }
@@ -137,6 +140,7 @@ export class NodeTable {
 
   /** All nodes that are, or were, at an address. */
   allAt(address: Address): Iterable<NodeRecord> {
+    this.#buildIndex();
     const there = this.#byAddress.get(formatAddress(address));
     if (there === undefined) return [];
     return there instanceof Set ? there : [there];
@@ -148,7 +152,14 @@ export class NodeTable {
     for (const record of this.#records.values()) if (record.state !== 'active') yield record;
   }
 
+  #buildIndex(): void {
+    if (this.#isIndexed) return;
+    this.#isIndexed = true;
+    for (const record of this.#records.values()) this.#index(record);
+  }
+
   #index(record: NodeRecord): void {
+    if (!this.#isIndexed) return;
     const key = sharedAddressText(record.address);
     const there = this.#byAddress.get(key);
     if (there === undefined) this.#byAddress.set(key, record);
@@ -165,3 +176,5 @@ export class NodeTable {
 }
 
 const RANK: Readonly<Record<NodeState, number>> = { active: 0, failed: 1, left: 2 };
+/** Indexing more records at once would block the event loop. */
+const MAX_UNINDEXED = 2_048;

@@ -12,8 +12,8 @@ export interface ObservedNode {
   readonly name: string;
   readonly address: Address;
   readonly state: 'active' | 'failed' | 'left';
-  /** Lamport time of the newest node event about it. */
-  readonly time: number;
+  /** Lamport time of the newest node event about it; null before the first. */
+  readonly time: number | null;
 }
 
 /**

@@ -73,7 +73,8 @@ export function watchNode(
         for (const size of growth.attached(fact, fact)) report(size);
       },
       node: (record, what) => {
-        const { name: node, time, address } = record;
+        const { name: node, address } = record;
+        const time = record.time ?? 0;
         const state = what === 'forgotten' ? what : record.state;
         report({ kind: 'node', ...at(), node, state, time, endpoint: endpointText(address) });
       },
