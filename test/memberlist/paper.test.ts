@@ -94,9 +94,9 @@ test('SWIM 4.1: membership updates are piggybacked on pings and acks', async () 
 test('SWIM 4.1: updates that were sent less often go first', async () => {
   const bench = new ClaimsBench();
   bench.claims.alive(alive('old', 1));
-  bench.parts.context.queue.getBroadcasts(2, 1400);
+  bench.parts.queue.getBroadcasts(2, 1400);
   bench.claims.alive(alive('new', 1, { port: 1 }));
-  const { queue, wire } = bench.parts.context;
+  const { queue, wire } = bench.parts;
   const size = wire.encodePacketMessage(alive('old', 1)).length;
   const [first] = queue.getBroadcasts(2, size + 2).map((bytes) => wire.decodePacketMessage(bytes));
   assert.equal(first?.type === 'alive' ? first.node : '', 'new');
@@ -186,7 +186,7 @@ test('SWIM 4.3: with round-robin probing, every member detects a crash within 2n
 test('Lifeguard IV-A: missing nacks, failed probes and refutations raise the score, answers lower it', async () => {
   const bench = new ClaimsBench();
   bench.claims.suspect(suspect('me', 1));
-  assert.equal(bench.parts.context.awareness.score, 1, 'a refutation');
+  assert.equal(bench.parts.awareness.score, 1, 'a refutation');
   const ring = new Ring();
   const nodes = await ring.spawnJoined(4);
   ring.runFor(5000);

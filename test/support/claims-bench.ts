@@ -43,7 +43,7 @@ export class ClaimsBench {
     const runtime = createMemoryRuntime({ network, host: '10.0.0.1', seed: 1 });
     const config = resolveMemberlistConfig({ nodeName: 'me', ...options });
     this.parts = new Parts(config, resolvePorts(runtime), delegates);
-    const { context } = this.parts;
+    const context = this.parts;
     const { claims, gossip, pinger, prober, sender } = this.parts;
     this.claims = claims;
     pinger.ping = ({ name, address }, _timeoutMs, done) => {
@@ -84,25 +84,25 @@ export class ClaimsBench {
   forget(): void {
     this.events.length = 0;
     this.nudges = 0;
-    this.parts.context.queue.clear();
+    this.parts.queue.clear();
   }
 
   /** The record of a node; fails when there is none. */
   record(name: string): MemberRecord {
-    const record = this.parts.context.table.get(name);
+    const record = this.parts.table.get(name);
     if (record === undefined) throw new Error(`no record of ${name}`);
     return record;
   }
 
   /** `alive 3` and the like. */
   stateOf(name: string): string {
-    const record = this.parts.context.table.get(name);
+    const record = this.parts.table.get(name);
     return record === undefined ? 'unknown' : `${record.state} ${record.incarnation}`;
   }
 
   /** Returns the queued broadcasts as `alive a 3`. Each call counts as one transmit. */
   queued(): string[] {
-    const { queue, wire } = this.parts.context;
+    const { queue, wire } = this.parts;
     return queue
       .getBroadcasts(0, 1_000_000)
       .map((bytes) => wire.decodePacketMessage(bytes))

@@ -20,7 +20,7 @@ import { PADDING_SEQ } from '../probe/acks.ts';
 import type { PingContext } from '../probe/pinger.ts';
 import type { Prober } from '../probe/probe.ts';
 import type { ProbeAnswers } from '../probe/probe-answers.ts';
-import type { PathSize } from './path-size.ts';
+import type { PathSize } from '../probe/path-size.ts';
 import type { Rejoin } from '../exchange/rejoin.ts';
 
 interface Context extends PingContext {

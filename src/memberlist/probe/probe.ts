@@ -5,7 +5,7 @@ import { isGone, pingMessage, sameBytes, suspectClaim, toMember } from '../membe
 import type { MemberRecord } from '../members/member.ts';
 import type { ClaimHandler } from '../claims/claims.ts';
 import type { OwnAddress } from '../config/own-address.ts';
-import type { PathSize } from '../gossip/path-size.ts';
+import type { PathSize } from './path-size.ts';
 import { scheduleDeadline } from './acks.ts';
 import type { PingContext, StreamOutcome } from './pinger.ts';
 import { STREAM_PING_SHARE } from './pinger.ts';

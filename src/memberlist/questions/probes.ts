@@ -2,7 +2,7 @@ import { isMember } from '../members/member.ts';
 import type { MemberRecord } from '../members/member.ts';
 import type { PingContext, StreamOutcome } from '../probe/pinger.ts';
 import type { AnswerLine } from './question.ts';
-import { packetSizes } from '../gossip/path-size.ts';
+import { packetSizes } from '../probe/path-size.ts';
 
 /**
  * Tests the paths to peers with small packets, a stream and full-size packets. The results never cause a

@@ -12,7 +12,7 @@ import type { MemberlistConfig } from '../config/config.ts';
 import { MAX_INCARNATION } from '../members/precedence.ts';
 import { chooseBindHost, OwnAddress } from '../config/own-address.ts';
 import { PacketSender } from '../gossip/packet-sender.ts';
-import { PathSize } from '../gossip/path-size.ts';
+import { PathSize } from '../probe/path-size.ts';
 import { ProbeAnswers } from '../probe/probe-answers.ts';
 import { Prober } from '../probe/probe.ts';
 import { PushPull } from '../exchange/push-pull.ts';
@@ -40,7 +40,6 @@ import type { ServedStream } from '../streams/stream-server.ts';
  * components may not exist yet.
  */
 export class Parts extends MemberContext {
-  readonly context: MemberContext = this;
   readonly sender: PacketSender = new PacketSender(this);
   readonly pinger: Pinger = new Pinger(this);
   readonly gossip: Gossip = new Gossip(this);

@@ -103,7 +103,7 @@ test('a new node is stored as it was claimed', () => {
   assert.deepEqual(record.address, { host: '10.0.0.2', port: 99 });
   assert.deepEqual(record.metadata, Uint8Array.of(1, 2));
   assert.deepEqual(record.startId, startId(1));
-  assert.equal(ring.parts.context.table.size, 2);
+  assert.equal(ring.parts.table.size, 2);
 });
 
 test('a newer incarnation in the same state keeps the time of the last state change', () => {
@@ -187,7 +187,7 @@ test('a suspicion that expires with too few confirmations is counted', () => {
   ring.claims.suspect(suspect('b', 1));
   ring.clock.runFor(60_000);
   assert.equal(ring.stateOf('b'), 'dead 1');
-  assert.equal(ring.parts.context.counters.get('suspicions.unconfirmed'), 1);
+  assert.equal(ring.parts.counters.get('suspicions.unconfirmed'), 1);
 });
 
 test('the local node refutes every current accusation with a higher incarnation', () => {
@@ -203,7 +203,7 @@ test('the local node refutes every current accusation with a higher incarnation'
     const ring = new ClaimsBench();
     accuse(ring);
     assert.equal(ring.stateOf('me'), after, what);
-    assert.equal(ring.parts.context.awareness.score, score, what);
+    assert.equal(ring.parts.awareness.score, score, what);
     assert.deepEqual(ring.queued(), score === 0 ? [] : [`alive me ${after.split(' ')[1]}`], what);
     assert.deepEqual(ring.events, [], what);
   }
@@ -272,9 +272,9 @@ test('an accusation at the maximum incarnation cannot be refuted and warns once 
 test('incarnations near the maximum are counted', () => {
   const ring = new ClaimsBench();
   ring.claims.alive(alive('a', MAX_INCARNATION - 65_536));
-  assert.equal(ring.parts.context.counters.get('claims.highIncarnation'), 0);
+  assert.equal(ring.parts.counters.get('claims.highIncarnation'), 0);
   ring.claims.alive(alive('b', MAX_INCARNATION - 65_535));
-  assert.equal(ring.parts.context.counters.get('claims.highIncarnation'), 1);
+  assert.equal(ring.parts.counters.get('claims.highIncarnation'), 1);
 });
 
 test('a node that restarts in place is accepted once its incarnation is newer', () => {
@@ -426,7 +426,7 @@ test('malformed claims are rejected and counted, and never stored or relayed', (
     const ring = new ClaimsBench();
     ring.claims.alive(alive('a', 1, changes));
     assert.equal(ring.stateOf('a'), 'unknown', JSON.stringify(changes).slice(0, 80));
-    assert.equal(ring.parts.context.counters.get('claims.refused.malformed'), 1);
+    assert.equal(ring.parts.counters.get('claims.refused.malformed'), 1);
     assert.deepEqual(ring.queued(), []);
   }
 });
@@ -437,14 +437,14 @@ test('metadata too large for a packet is stored but not gossiped, and older clai
   ring.claims.alive(alive('a', 6, { metadata: new Uint8Array(60_000) }));
   assert.equal(ring.record('a').metadata.length, 60_000);
   assert.deepEqual(ring.queued(), []);
-  assert.equal(ring.parts.context.counters.get('claims.notGossiped'), 1);
+  assert.equal(ring.parts.counters.get('claims.notGossiped'), 1);
 });
 
 test('the table takes no more nodes than its cap', () => {
   const ring = new ClaimsBench({ limits: { maxMembers: 3 } });
   for (const name of ['a', 'b', 'c', 'd']) ring.claims.alive(alive(name, 1));
-  assert.equal(ring.parts.context.table.size, 3);
-  assert.equal(ring.parts.context.counters.get('claims.refused.limit'), 2);
+  assert.equal(ring.parts.table.size, 3);
+  assert.equal(ring.parts.counters.get('claims.refused.limit'), 2);
   ring.claims.alive(alive('a', 2));
   assert.equal(ring.stateOf('a'), 'alive 2', 'known ones go on');
 });
@@ -462,7 +462,7 @@ test('leave marks the local node as left, broadcasts it and ignores later claims
   ring.claims.suspect(suspect('me', 9));
   ring.claims.dead(dead('me', 9));
   assert.equal(ring.stateOf('me'), 'left 1');
-  assert.equal(ring.parts.context.awareness.score, 0);
+  assert.equal(ring.parts.awareness.score, 0);
   ring.queued();
   for (let i = 0; i < 8; i += 1) ring.queued();
   assert.equal(isTold, true);

@@ -41,14 +41,14 @@ test('a stale accusation makes a member repeat its refutation, at most once per 
   bench.clock.runFor(1_000);
   bench.claims.suspect(suspect('me', 1));
   assert.deepEqual(bench.queued(), ['alive me 2'], 'the incarnation is unchanged');
-  assert.equal(bench.parts.context.awareness.score, 1, 'the health score is unchanged');
+  assert.equal(bench.parts.awareness.score, 1, 'the health score is unchanged');
   bench.forget();
   bench.claims.dead(dead('me', 1));
   assert.deepEqual(bench.queued(), []);
   bench.clock.runFor(1_000);
   bench.claims.dead(dead('me', 1));
   assert.deepEqual(bench.queued(), ['alive me 2']);
-  assert.equal(bench.parts.context.counters.snapshot()['refutations.repeated'], 2);
+  assert.equal(bench.parts.counters.snapshot()['refutations.repeated'], 2);
 });
 
 test('with secondChance off, a stale accusation is ignored, as in Go', () => {

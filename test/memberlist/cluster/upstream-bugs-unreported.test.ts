@@ -198,7 +198,7 @@ test('awareness.maxMult rejects zero, and a value of one disables scaling', asyn
   });
   const bench = new ClaimsBench({ awareness: { maxMult: 1 } });
   bench.claims.suspect(suspect('me', 5));
-  assert.equal(bench.parts.context.awareness.score, 0);
+  assert.equal(bench.parts.awareness.score, 0);
 });
 
 test('a join with the wrong label reports the reason', async () => {

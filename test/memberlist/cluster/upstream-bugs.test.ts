@@ -210,7 +210,7 @@ test('the address with the default route is preferred over a container bridge', 
 test('a claim is encoded once, however often it is sent (243)', () => {
   const bench = new ClaimsBench();
   for (let i = 0; i < 50; i += 1) bench.claims.alive(alive(`a${i}`, 1));
-  const { context } = bench.parts;
+  const context = bench.parts;
   const sent: Uint8Array[] = [];
   for (let round = 0; round < 3; round += 1)
     sent.push(...context.queue.getBroadcasts(2, 1_000_000));
@@ -243,7 +243,7 @@ test('members that left are reaped, and accusations of unknown nodes leave no re
   bench.claims.dead(dead('stranger', 3));
   bench.claims.dead(dead('stranger', 3, 'stranger'));
   bench.claims.merge([{ ...alive('stranger', 3), name: 'stranger', state: 'dead' }]);
-  assert.equal(bench.parts.context.table.size, 1);
+  assert.equal(bench.parts.table.size, 1);
 });
 
 slow('an update that gossip misses still reaches every member (209, 247)', async () => {

@@ -69,7 +69,7 @@ test('a timestamp as the initial incarnation avoids refuting old accusations (31
   ] as const) {
     const bench = new ClaimsBench({ initialIncarnation });
     for (const old of [100, 5_000, 1_600_000_000]) bench.claims.suspect(suspect('me', old));
-    assert.equal(bench.parts.context.counters.snapshot()['refutations'], refutations);
+    assert.equal(bench.parts.counters.snapshot()['refutations'], refutations);
   }
 });
 
@@ -184,7 +184,7 @@ test('requireNodeNames ignores probes from unnamed senders', () => {
     parts.answers.onPing({ type: 'ping', seq: 1, node: '', ...source, sourceNode: 'a' }, from);
     parts.answers.onIndirectPing({ ...ask, node: 'x', sourceNode: '' }, from);
     parts.answers.onIndirectPing({ ...ask, node: 'x', sourceNode: 'a' }, from);
-    const counters = parts.context.counters.snapshot();
+    const counters = parts.counters.snapshot();
     assert.equal(counters['pings.unnamed'], requireNodeNames ? 2 : undefined);
     assert.equal(counters['pings.answered'], requireNodeNames ? 1 : 2);
     assert.equal(counters['pings.relayed'], requireNodeNames ? 1 : 2);

@@ -20,8 +20,8 @@ test('local health: with maxMult 1, an accusation does not slow probes', async (
   ] as const) {
     const bench = new ClaimsBench({ awareness: { maxMult } });
     bench.claims.suspect(suspect('me', 5));
-    assert.equal(bench.parts.context.awareness.score, score);
-    assert.equal(bench.parts.context.awareness.scale(1000), 1000 * (score + 1));
+    assert.equal(bench.parts.awareness.score, score);
+    assert.equal(bench.parts.awareness.scale(1000), 1000 * (score + 1));
   }
 });
 

@@ -18,7 +18,7 @@ const shown = ({ code, fields: { option } }: Warning): string =>
 function benchWith(options: object, delegates: MemberlistDelegates = {}): [ClaimsBench, string[]] {
   const bench = new ClaimsBench(options, delegates);
   const told: string[] = [];
-  bench.parts.context.events.listeners.on('warning', (warning) => told.push(shown(warning)));
+  bench.parts.events.listeners.on('warning', (warning) => told.push(shown(warning)));
   return [bench, told];
 }
 
@@ -32,7 +32,7 @@ test('a full member table warns once a minute and counts every rejection', () =>
   bench.clock.runFor(1_000);
   bench.claims.alive(alive('later', 1));
   assert.equal(told.length, 2);
-  const counters = bench.parts.context.counters.snapshot();
+  const counters = bench.parts.counters.snapshot();
   assert.equal(counters['claims.refused.limit'], 6);
   assert.equal(counters['warnings.WARN_LIMIT'], 2);
 });
@@ -42,13 +42,13 @@ test('a full queue warns and counts the claims it drops', () => {
   for (let i = 0; i < 70; i += 1) bench.claims.alive(alive(`a${i}`, 1));
   assert.deepEqual(told, ['WARN_LIMIT limits.maxQueuedBroadcasts']);
   // The seventh is the local node's own claim, which is also queued for its neighbours.
-  assert.equal(bench.parts.context.counters.snapshot()['claims.dropped'], 7);
+  assert.equal(bench.parts.counters.snapshot()['claims.dropped'], 7);
 });
 
 test('a record too large for a packet causes a warning that names the member', () => {
   const [bench] = benchWith({});
   const warnings: Warning[] = [];
-  bench.parts.context.events.listeners.on('warning', (warning) => warnings.push(warning));
+  bench.parts.events.listeners.on('warning', (warning) => warnings.push(warning));
   for (const incarnation of [1, 2])
     bench.claims.alive(alive('big', incarnation, { metadata: new Uint8Array(5_000) }));
   assert.equal(warnings.length, 1);
@@ -63,7 +63,7 @@ test('a delegate that exceeds its byte limit causes a warning', () => {
   assert.deepEqual(bench.parts.sender.takeBroadcasts(1_000, false), []);
   bench.parts.sender.takeBroadcasts(1_000, false);
   assert.deepEqual(told, ['WARN_OVERSIZE']);
-  assert.equal(bench.parts.context.counters.snapshot()['hooks.oversizedBroadcasts'], 2);
+  assert.equal(bench.parts.counters.snapshot()['hooks.oversizedBroadcasts'], 2);
 });
 
 test('user state above 60 % of the push/pull limit warns on both sides', async () => {
@@ -116,7 +116,7 @@ test('on the memberlist wire, member records count towards the push/pull limit',
   ] as const) {
     const [bench, told] = benchWith({ wire });
     const message = { type: 'pushPull', join: false, nodes, userState: new Uint8Array(0) } as const;
-    watchStateSize(bench.parts.context, 'received', message);
+    watchStateSize(bench.parts, 'received', message);
     assert.deepEqual(told, expected);
   }
 });

@@ -36,7 +36,7 @@ function crowdedBench(): Bench {
 
 /** Reads the table record by record. */
 function recordsOf({ parts }: Bench): PushPullNode[] {
-  return parts.context.table
+  return parts.table
     .all()
     .map(({ name, addressBytes, address, metadata, incarnation, state, versions, startId: id }) => {
       return {
@@ -71,7 +71,7 @@ function take({ claims, parts }: Bench, [kind, member, incarnation]: Step): void
   if (kind === 'suspect') claims.suspect(suspect(name, incarnation));
   if (kind === 'dead') claims.dead(dead(name, incarnation));
   if (kind === 'left') claims.dead(dead(name, incarnation, name));
-  if (kind === 'reap') parts.context.table.reap(Infinity, () => undefined);
+  if (kind === 'reap') parts.table.reap(Infinity, () => undefined);
   if (kind === 'new') claims.alive(alive(`new ${incarnation}`, incarnation, own));
   if (kind === 'own') claims.announce(Uint8Array.of(incarnation));
   if (kind === 'accused') claims.suspect(suspect('me', incarnation));
@@ -115,8 +115,8 @@ test('the index agrees with a scan, and sums change exactly when the members do'
   );
   const holds = (steps: readonly Step[]): void => {
     const bench = crowdedBench();
-    const scanned = new LocalRecords(bench.parts.context.table);
-    const indexed = new LocalRecords(bench.parts.context.table, 0);
+    const scanned = new LocalRecords(bench.parts.table);
+    const indexed = new LocalRecords(bench.parts.table, 0);
     for (const step of steps) {
       const before = { sums: scanned.sums(16), members: recordsOf(bench).filter(isMember) };
       take(bench, step);
@@ -145,9 +145,9 @@ function versionsOf(nodes: readonly { readonly versions: Uint8Array }[]): Set<st
 
 test('a push/pull does not scan a large table', () => {
   const bench = new ClaimsBench();
-  const records = new LocalRecords(bench.parts.context.table);
+  const records = new LocalRecords(bench.parts.table);
   for (let at = 0; at < MAX_SCANNED_RECORDS; at += 1) bench.claims.alive(alive(`m${at}`, 1));
-  bench.parts.context.table.all = () => assert.fail('the table was scanned');
+  bench.parts.table.all = () => assert.fail('the table was scanned');
   const before = records.sums(512);
   bench.claims.alive(alive('last', 1));
   assert.ok(records.compare(before).nodes.some(({ name }) => name === 'last'));

@@ -12,7 +12,8 @@ const NEXT = new Uint8Array(32).fill(8);
 
 test('reaching half the AES-GCM usage limit warns once per key', () => {
   const bench = new ClaimsBench({ wire: 'memberlist', encryption: { keys: [KEY, NEXT] } });
-  const { keyring, context } = bench.parts;
+  const context = bench.parts;
+  const { keyring } = context;
   const told: Warning[] = [];
   context.events.listeners.on('warning', (warning) => told.push(warning));
   const { primary } = keyring;

@@ -11,7 +11,7 @@ test('the cached neighbours follow any sequence of joins and deaths', () => {
   fc.assert(
     fc.property(fc.array(step, { minLength: 20 }), (steps) => {
       const { claims, parts } = new ClaimsBench();
-      const { table } = parts.context;
+      const { table } = parts;
       steps.forEach(([node, isJoin], at) => {
         if (isJoin) claims.alive(alive(node, at + 1));
         else claims.dead(dead(node, at + 1));
