@@ -44,8 +44,6 @@ export { Presence } from './presence/presence.ts';
 export type { NodeState } from './store/nodes.ts';
 export type { OversizePolicy, TableLimits, TablesOptions } from './config/config.ts';
 export { DEFAULT_TABLES_OPTIONS } from './config/config.ts';
-export type { RadixRange, RadixReader, RadixSnapshot } from './store/radix.ts';
-export { RadixTree } from './store/radix.ts';
 export type { SliceCounts } from './store/slices.ts';
 export type { PeerSyncStats } from './sync/sync-stats.ts';
 export type { NetworkStats, TableStats } from './engine/stats.ts';

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 
 import fc from 'fast-check';
 
-import type { RadixSnapshot } from '../../src/networkdb/store/radix.ts';
 import { RadixTree } from '../../src/networkdb/store/radix.ts';
+import type { Pair, Reader } from '../networkdb/store/radix-map.ts';
+import { pairsOf, put } from '../networkdb/store/radix-map.ts';
 import { slow } from '../support/slow.ts';
 
 /*
@@ -47,27 +48,26 @@ function sorted(model: Model, prefix = '', from = ''): [string, number][] {
 const isBefore = (a: string, b: string): boolean =>
   Buffer.compare(Buffer.from(a), Buffer.from(b)) < 0;
 
-function assertSame(reader: RadixSnapshot<number>, model: Model): void {
-  assert.equal(reader.size, model.size);
-  assert.deepEqual([...reader.entries()], sorted(model));
-  for (const [name, value] of model) assert.equal(reader.get(name), value);
+function assertSame(reader: Reader<number>, model: Model): void {
+  assert.deepEqual(pairsOf(reader), sorted(model));
+  for (const [name, value] of model) assert.equal(reader.get(name)?.value, value);
 }
 
 slow('the tree and all its snapshots agree with a map under any writes', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 200, size: 'max' }), (steps) => {
-      const tree = new RadixTree<number>();
+      const tree = new RadixTree<Pair<number>>();
       let model: Model = new Map();
-      const held: [RadixSnapshot<number>, Model][] = [];
+      const held: [Reader<number>, Model][] = [];
       for (const { op, key: name, value } of steps) {
         if (op === 'set') {
-          assert.equal(tree.set(name, value), model.get(name));
+          assert.equal(put(tree, name, value), model.get(name));
           model.set(name, value);
         } else if (op === 'delete') {
           // Half of the deletions target an existing key.
           const target =
             value % 2 === 0 ? name : ([...model.keys()][value % (model.size + 1)] ?? name);
-          assert.equal(tree.delete(target), model.get(target));
+          assert.equal(tree.delete(target)?.value, model.get(target));
           model.delete(target);
         } else if (op === 'snapshot') {
           held.push([tree.snapshot(), new Map(model)]);
@@ -75,30 +75,30 @@ slow('the tree and all its snapshots agree with a map under any writes', () => {
           const first = String.fromCodePoint(
             ...(name === '' ? [] : [name.codePointAt(0) as number]),
           );
-          assert.deepEqual([...tree.entries(first)], sorted(model, first));
-          assert.deepEqual([...tree.range({ from: name })], sorted(model, '', name));
+          assert.deepEqual(pairsOf(tree, { prefix: first }), sorted(model, first));
+          assert.deepEqual(pairsOf(tree, { from: name }), sorted(model, '', name));
           assert.deepEqual(
-            [...tree.range({ from: name, prefix: first })],
+            pairsOf(tree, { from: name, prefix: first }),
             sorted(model, first, name),
           );
           const to = `${first}b`;
           for (const from of ['', name]) {
             const inside = sorted(model, first, from).filter(([at]) => isBefore(at, to));
             const range = { prefix: first, from, to };
-            assert.deepEqual([...tree.range(range)], inside);
-            assert.deepEqual([...tree.range({ ...range, reverse: true })], inside.toReversed());
+            assert.deepEqual(pairsOf(tree, range), inside);
+            assert.deepEqual(pairsOf(tree, { ...range, reverse: true }), inside.toReversed());
           }
           const back = sorted(model, '', name).toReversed();
-          assert.deepEqual([...tree.range({ from: name, reverse: true })], back);
+          assert.deepEqual(pairsOf(tree, { from: name, reverse: true }), back);
           const below = sorted(model).filter(([at]) => isBefore(at, name));
-          assert.deepEqual([...tree.range({ to: name })], below);
-          assert.deepEqual([...tree.range({ to: name, reverse: true })], below.toReversed());
+          assert.deepEqual(pairsOf(tree, { to: name }), below);
+          assert.deepEqual(pairsOf(tree, { to: name, reverse: true }), below.toReversed());
         } else if (value % 8 === 0) {
-          tree.clear();
+          for (const each of model.keys()) tree.delete(each);
           model = new Map();
         }
-        assert.equal(tree.has(name), model.has(name));
-        assert.equal(tree.get(name), model.get(name));
+        assert.equal(tree.isEmpty, model.size === 0);
+        assert.equal(tree.get(name)?.value, model.get(name));
       }
       assertSame(tree, model);
       for (const [snapshot, then] of held) assertSame(snapshot, then);

@@ -48,7 +48,7 @@ export class FrozenView {
 
   /** The entries in the byte order of their keys. */
   *entries(range: RadixRange = {}): Generator<EntryView, void> {
-    for (const [, entry] of this.#tree?.range(range) ?? []) {
+    for (const entry of this.#tree?.range(range) ?? []) {
       if (this.#isVisible(entry)) yield viewOf(entry);
     }
   }

@@ -239,7 +239,7 @@ export class WatchFeed {
     let skipped = 0;
     for (const { network, entries } of moment.tables) {
       const groups = moment.groups.get(network);
-      for (const [, entry] of entries.entries(this.#filter.prefix)) {
+      for (const entry of entries.range({ prefix: this.#filter.prefix })) {
         const isWanted = this.isLocal || entry.owner !== localName || isLasting(network);
         if (isWanted && !entry.isDeleted && groups?.has(entry.group) === true) {
           yield createOf(entry);

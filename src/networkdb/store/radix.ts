@@ -1,18 +1,17 @@
 /*
- * An ordered map from text to values: a radix tree, walked in the order of the keys' UTF-8 bytes,
- * whose snapshots cost nothing until something is written.
+ * A radix tree, walked in the order of the keys' UTF-8 bytes, whose snapshots cost nothing until
+ * something is written.
  *
- * Shape. A leaf holds a whole key and its value. A branch marks where keys diverge: all keys below it
- * share their first `end` bytes. That prefix is read from `text`, which is any one of those keys.
- * Children are sorted by the byte at `end`. A key that ends exactly there is the branch's own `leaf` and
- * sorts first. Invariant: a branch has at least two children, counting its own leaf, so n keys need fewer
- * than n branches. Deleting collapses a branch that has only one left.
+ * Shape. A leaf is any object that holds its whole key. A branch marks where keys diverge: all keys below
+ * it share their first `end` bytes. That prefix is read from `text`, which is any one of those keys.
+ * Children are sorted by the byte at `end`, and a key that ends there sorts first. Invariant: a branch has
+ * at least two children, so n keys need fewer than n branches.
  *
  *            (end 3, "n1/")
  *             /          \
- *   leaf "n1/a"      (end 5, "n1/bc")      own leaf "n1/bc"
- *                      /        \
- *               leaf "n1/bcd"  leaf "n1/bcx"
+ *         "n1/a"     (end 5, "n1/bc")
+ *                    /      |       \
+ *              "n1/bc"  "n1/bcd"  "n1/bcx"
  *
  * Snapshots. Leaves are immutable. A branch is mutable only in the generation that created it. A snapshot
  * starts a new generation, so later writes copy each branch on their path once. The copies are few, so
@@ -22,152 +21,10 @@
  * (`utf8Bytes`), which leaves ASCII keys unchanged.
  */
 
-/** An immutable key (as UTF-8 bytes) and value. The value may be the leaf itself, which saves an object. */
-export interface Leaf<V> {
+/** An item of the tree. */
+export interface Leaf {
+  /** Its key, from {@link utf8Bytes}. */
   readonly text: string;
-  readonly item: V;
-}
-
-/**
- * A node where keys diverge after `end` bytes. It is mutable only in the generation that created it.
- * `heads` holds each child's next byte, so a lookup touches one node per level. Comparing the children
- * themselves would cause a cache miss for each in a large tree.
- */
-class Branch<V> {
-  text: string;
-  readonly end: number;
-  leaf: Leaf<V> | null;
-  heads: string;
-  children: Node<V>[];
-  readonly generation: number;
-
-  constructor(
-    text: string,
-    end: number,
-    leaf: Leaf<V> | null,
-    heads: string,
-    children: Node<V>[],
-    generation: number,
-  ) {
-    this.text = text;
-    this.end = end;
-    this.leaf = leaf;
-    this.heads = heads;
-    this.children = children;
-    this.generation = generation;
-  }
-}
-
-/** A node of the tree. */
-type Node<V> = Leaf<V> | Branch<V>;
-
-/** Returns a branch's only child or leaf, or null if it has several. */
-function onlyChild<V>(branch: Branch<V>): Node<V> | null {
-  if (branch.children.length === 0) return branch.leaf;
-  if (branch.children.length > 1 || branch.leaf !== null) return null;
-  return branch.children[0] ?? null;
-}
-
-/** The leaf of a key, or null. */
-function find<V>(root: Node<V> | null, text: string): Leaf<V> | null {
-  let node = root;
-  while (node instanceof Branch) {
-    const branch: Branch<V> = node;
-    if (branch.end === text.length) node = branch.leaf;
-    else if (branch.end > text.length) node = null;
-    else node = branch.children[childIndex(branch, text.charCodeAt(branch.end))] ?? null;
-  }
-  return node !== null && node.text === text ? node : null;
-}
-
-/** Where the child for `byte` is, or the complement of where it would be inserted. */
-function childIndex<V>(branch: Branch<V>, byte: number): number {
-  const { heads } = branch;
-  let low = 0;
-  let high = heads.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    const at = heads.charCodeAt(middle);
-    if (at === byte) return middle;
-    if (at < byte) low = middle + 1;
-    else high = middle;
-  }
-  return ~low;
-}
-
-/** How many of the first `end` bytes agree, given that the first `start` do. */
-function commonLength(a: string, b: string, start: number, end: number): number {
-  const limit = Math.min(a.length, end);
-  let at = start;
-  while (at < limit && a.charCodeAt(at) === b.charCodeAt(at)) at += 1;
-  return at;
-}
-
-/** The top of the subtree that holds exactly the keys starting with `prefix`. */
-function subtree<V>(root: Node<V> | null, prefix: string): Node<V> | null {
-  let node = root;
-  while (node instanceof Branch && node.end < prefix.length) {
-    const branch: Branch<V> = node;
-    node = branch.children[childIndex(branch, prefix.charCodeAt(branch.end))] ?? null;
-  }
-  return node?.text.startsWith(prefix) === true ? node : null;
-}
-
-/** Key bounds of a walk, as UTF-8 bytes, one per character. `to` is exclusive. */
-interface WalkBounds {
-  readonly prefix: string;
-  readonly from: string;
-  readonly to: string | null;
-}
-
-/**
- * Yields leaves in order, using an explicit stack.
- *
- * An empty `from` means no lower bound. Branches entirely before `from` are skipped, and the check stops
- * once a key has passed it. The walk ends at the first key at or after `to`.
- */
-function* walk<V>(
-  root: Node<V> | null,
-  { prefix, from, to }: WalkBounds,
-): Generator<[string, V], undefined, undefined> {
-  const top = subtree(root, prefix);
-  const pending: Node<V>[] = top === null ? [] : [top];
-  let bound = from;
-  for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
-    if (!(node instanceof Branch)) {
-      if (node.text < bound) continue;
-      bound = '';
-      if (to !== null && node.text >= to) return;
-      yield [utf8Text(node.text), node.item];
-    } else if (bound === '' || node.text.slice(0, node.end) >= bound.slice(0, node.end)) {
-      for (let at = node.children.length - 1; at >= 0; at -= 1) {
-        pending.push(node.children[at] as Node<V>);
-      }
-      if (node.leaf !== null) pending.push(node.leaf);
-    }
-  }
-}
-
-/** Leaves from the last to the first; the mirror image of {@link walk}. */
-function* walkBack<V>(
-  root: Node<V> | null,
-  { prefix, from, to }: WalkBounds,
-): Generator<[string, V], undefined, undefined> {
-  const top = subtree(root, prefix);
-  const pending: Node<V>[] = top === null ? [] : [top];
-  let bound = to;
-  for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
-    if (!(node instanceof Branch)) {
-      if (bound !== null && node.text >= bound) continue;
-      bound = null;
-      if (node.text < from) return;
-      yield [utf8Text(node.text), node.item];
-    } else if (bound === null || node.text.slice(0, node.end) < bound) {
-      // All keys below share this prefix. If it is not before the bound, no key is.
-      if (node.leaf !== null) pending.push(node.leaf);
-      for (const child of node.children) pending.push(child);
-    }
-  }
 }
 
 /** A key range and direction. Omitted fields do not restrict it. */
@@ -182,247 +39,209 @@ export interface RadixRange {
   readonly reverse?: boolean | undefined;
 }
 
-/** Read access to a tree or snapshot. */
-export interface RadixReader<V> {
-  /** Number of keys. */
-  readonly size: number;
-  /** The value of a key, or undefined. */
-  get(key: string): V | undefined;
-  /** Whether the key exists. */
-  has(key: string): boolean;
-  /** The keys that start with `prefix` and their values, in the order of the keys' UTF-8 bytes. */
-  entries(prefix?: string): IterableIterator<[string, V]>;
-  /**
-   * Iterates over the keys and values in a range, in UTF-8 byte order or in reverse.
-   *
-   * @remarks Finding the first key is linear in its length, regardless of the tree's size.
-   */
-  range(range: RadixRange): IterableIterator<[string, V]>;
+type Node<L> = L | Branch<L>;
+
+class Branch<L> {
+  text: string;
+  readonly end: number;
+  /** Each child's {@link headAt}. Reading the children themselves would cause a cache miss for each. */
+  heads: string;
+  /** Replaced to grow, because growing in place would leave spare capacity in each branch. */
+  children: Node<L>[];
+  readonly generation: number;
+
+  constructor(text: string, end: number, heads: string, children: Node<L>[], generation: number) {
+    this.text = text;
+    this.end = end;
+    this.heads = heads;
+    this.children = children;
+    this.generation = generation;
+  }
+
+  /** The index of the child for a key, or the complement of the index at which to insert it. */
+  indexOf(text: string): number {
+    const { heads } = this;
+    const wanted = headAt(text, this.end);
+    let low = 0;
+    let high = heads.length;
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const head = heads.charCodeAt(middle);
+      if (head === wanted) return middle;
+      if (head < wanted) low = middle + 1;
+      else high = middle;
+    }
+    return ~low;
+  }
+
+  childFor(text: string): Node<L> | undefined {
+    const at = this.indexOf(text);
+    // V8 looks up a negative index as a property name, which is many times slower.
+    return at < 0 ? undefined : this.children[at];
+  }
+
+  /** Adds a child that shares its head with no other. */
+  insert(child: L & Leaf): void {
+    const at = ~this.indexOf(child.text);
+    const head = String.fromCharCode(headAt(child.text, this.end));
+    this.heads = this.heads.slice(0, at) + head + this.heads.slice(at);
+    this.children = this.children.toSpliced(at, 0, child);
+  }
+
+  /** Removes the child for a key. */
+  remove(text: string): void {
+    const at = this.indexOf(text);
+    this.heads = this.heads.slice(0, at) + this.heads.slice(at + 1);
+    this.children = this.children.toSpliced(at, 1);
+  }
+}
+
+/** The byte at a position plus one, or 0 after the end of the key. */
+function headAt(text: string, at: number): number {
+  return at < text.length ? text.charCodeAt(at) + 1 : 0;
+}
+
+/** How many of the first `end` bytes agree, given that the first `start` do. */
+function commonLength(a: string, b: string, start: number, end: number): number {
+  const limit = Math.min(a.length, end);
+  let at = start;
+  while (at < limit && a.charCodeAt(at) === b.charCodeAt(at)) at += 1;
+  return at;
+}
+
+function find<L extends Leaf>(root: Node<L> | undefined, key: string): L | undefined {
+  const text = utf8Bytes(key);
+  let node = root;
+  while (node instanceof Branch) node = node.childFor(text);
+  return node?.text === text ? node : undefined;
 }
 
 /** The tree as it was when the snapshot was taken; later writes never show in it. */
-export type RadixSnapshot<V> = RadixReader<V>;
+export class RadixSnapshot<L extends Leaf> {
+  readonly #root: Node<L> | undefined;
 
-class Snapshot<V> implements RadixReader<V> {
-  readonly #root: Node<V> | null;
-  readonly size: number;
-
-  constructor(root: Node<V> | null, size: number) {
+  constructor(root?: Node<L>) {
     this.#root = root;
-    this.size = size;
   }
 
-  get(key: string): V | undefined {
-    return find(this.#root, utf8Bytes(key))?.item;
+  get(key: string): L | undefined {
+    return find(this.#root, key);
   }
 
-  has(key: string): boolean {
-    return find(this.#root, utf8Bytes(key)) !== null;
+  /** Yields the leaves in a range. Finding the first is linear in its key's length, not in the tree's size. */
+  *range(range: RadixRange = {}): Generator<L, void> {
+    const from = utf8Bytes(range.from ?? '');
+    const to = range.to === undefined ? null : utf8Bytes(range.to);
+    const pending = [this.#subtree(utf8Bytes(range.prefix ?? ''))];
+    for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
+      if (node instanceof Branch) {
+        const { text, end, children } = node;
+        // The shared prefix shows whether all keys below are outside the range.
+        if (from !== '' && text.slice(0, end) < from.slice(0, end)) continue;
+        if (to !== null && text.slice(0, end) >= to) continue;
+        if (range.reverse === true) pending.push(...children);
+        else for (let at = children.length - 1; at >= 0; at -= 1) pending.push(children[at]);
+      } else if (node.text >= from && (to === null || node.text < to)) yield node;
+    }
   }
 
-  entries(prefix = ''): IterableIterator<[string, V]> {
-    return this.range({ prefix });
-  }
-
-  range({ prefix = '', from = '', to, reverse }: RadixRange): IterableIterator<[string, V]> {
-    const bounds = {
-      prefix: utf8Bytes(prefix),
-      from: utf8Bytes(from),
-      to: to === undefined ? null : utf8Bytes(to),
-    };
-    return reverse === true ? walkBack(this.#root, bounds) : walk(this.#root, bounds);
+  /** The node that holds exactly the keys with a prefix. */
+  #subtree(prefix: string): Node<L> | undefined {
+    let node = this.#root;
+    while (node instanceof Branch && node.end < prefix.length) node = node.childFor(prefix);
+    return node?.text.startsWith(prefix) === true ? node : undefined;
   }
 }
 
 /** A mutable radix tree with copy-on-write snapshots. */
-export class RadixTree<V> implements RadixReader<V> {
-  #root: Node<V> | null = null;
-  #size = 0;
+export class RadixTree<L extends Leaf> {
+  #root: Node<L> | undefined;
   #generation = 0;
-  #snapshot: RadixSnapshot<V> | null = null;
+  #snapshot: RadixSnapshot<L> | null = null;
 
-  /** Number of keys. */
-  get size(): number {
-    return this.#size;
+  get isEmpty(): boolean {
+    return this.#root === undefined;
   }
 
-  /** The value of a key, or undefined. */
-  get(key: string): V | undefined {
-    return find(this.#root, utf8Bytes(key))?.item;
+  get(key: string): L | undefined {
+    return find(this.#root, key);
   }
 
-  /** Whether the key exists. */
-  has(key: string): boolean {
-    return find(this.#root, utf8Bytes(key)) !== null;
-  }
-
-  /**
-   * Sets the value of a key.
-   *
-   * @returns the value that it replaces, or undefined
-   */
-  set(key: string, value: V): V | undefined {
-    return this.setLeaf({ text: utf8Bytes(key), item: value });
-  }
-
-  /** Like `set`, with a leaf supplied by the caller. */
-  setLeaf(leaf: Leaf<V>): V | undefined {
+  /** Adds a leaf. @returns the leaf with the same key that it replaces */
+  set(leaf: L): L | undefined {
     this.#snapshot = null;
-    let parent: Branch<V> | null = null;
+    const { text } = leaf;
+    let parent: Branch<L> | undefined;
     let node = this.#root;
     while (node instanceof Branch) {
-      const parting = commonLength(leaf.text, node.text, parent?.end ?? 0, node.end);
-      if (parting < node.end) {
-        this.#part(parent, node, parting, leaf);
-        return undefined;
-      }
-      const branch: Branch<V> = this.#own(node, parent, leaf.text);
-      parent = branch;
-      if (leaf.text.length === branch.end) {
-        const previous = branch.leaf;
-        branch.leaf = leaf;
-        return this.#replaced(previous);
-      }
-      const at = childIndex(branch, leaf.text.charCodeAt(branch.end));
-      if (at < 0) {
-        const { heads } = branch;
-        branch.heads = heads.slice(0, ~at) + leaf.text.charAt(branch.end) + heads.slice(~at);
-        branch.children = inserted(branch.children, ~at, leaf);
-        return this.#replaced(null);
-      }
-      node = branch.children[at] as Node<V>;
+      if (commonLength(text, node.text, parent?.end ?? 0, node.end) < node.end) break;
+      parent = this.#mutable(node, parent);
+      node = parent.childFor(text);
     }
-    if (node !== null && node.text !== leaf.text) {
-      const length = Math.min(leaf.text.length, node.text.length);
-      const parting = commonLength(leaf.text, node.text, parent?.end ?? 0, length);
-      this.#part(parent, node, parting, leaf);
-      return undefined;
+    if (node === undefined) {
+      if (parent === undefined) this.#root = leaf;
+      else parent.insert(leaf);
+    } else if (node instanceof Branch || node.text !== text) {
+      this.#fork(parent, node, leaf);
+    } else {
+      this.#link(parent, text, leaf);
+      return node;
     }
-    this.#link(parent, leaf.text, leaf);
-    return this.#replaced(node);
-  }
-
-  /**
-   * Removes a key.
-   *
-   * @returns the value that it had, or undefined
-   */
-  delete(key: string): V | undefined {
-    const text = utf8Bytes(key);
-    const found = find(this.#root, text);
-    if (found === null) return undefined;
-    this.#snapshot = null;
-    this.#size -= 1;
-    const path: Branch<V>[] = [];
-    let node = this.#root;
-    while (node instanceof Branch) {
-      const branch: Branch<V> = this.#own(node, path.at(-1) ?? null, text);
-      path.push(branch);
-      if (branch.end === text.length) break;
-      node = branch.children[childIndex(branch, text.charCodeAt(branch.end))] as Node<V>;
-    }
-    this.#detach(path, text);
-    return found.item;
-  }
-
-  /** Takes a snapshot in constant time. Returns the same one until the next write. */
-  snapshot(): RadixSnapshot<V> {
-    if (this.#snapshot === null) {
-      this.#snapshot = new Snapshot<V>(this.#root, this.#size);
-      this.#generation += 1;
-    }
-    return this.#snapshot;
-  }
-
-  /** Iterates over a snapshot, so later writes do not appear. */
-  entries(prefix = ''): IterableIterator<[string, V]> {
-    return this.snapshot().entries(prefix);
-  }
-
-  /** Iterates over a snapshot, so later writes do not appear. */
-  range(range: RadixRange): IterableIterator<[string, V]> {
-    return this.snapshot().range(range);
-  }
-
-  /** Removes every key. */
-  clear(): void {
-    this.#root = null;
-    this.#size = 0;
-    this.#snapshot = null;
-  }
-
-  #replaced(previous: Leaf<V> | null): V | undefined {
-    if (previous !== null) return previous.item;
-    this.#size += 1;
     return undefined;
   }
 
-  /** Returns the branch if it is mutable. Otherwise replaces it with a copy under `parent`. */
-  #own(branch: Branch<V>, parent: Branch<V> | null, text: string): Branch<V> {
+  /** Removes a key. @returns its leaf */
+  delete(key: string): L | undefined {
+    const leaf = this.get(key);
+    if (leaf === undefined) return undefined;
+    this.#snapshot = null;
+    const { text } = leaf;
+    const path: Branch<L>[] = [];
+    for (let node = this.#root; node instanceof Branch; node = node.childFor(text)) {
+      path.push(this.#mutable(node, path.at(-1)));
+    }
+    const branch = path.at(-1);
+    if (branch === undefined) this.#root = undefined;
+    else branch.remove(text);
+    if (branch?.children.length === 1) this.#link(path.at(-2), text, branch.children[0] as Node<L>);
+    // A deleted key must not be kept in memory by the branches that read their bytes from it.
+    for (const upper of path.reverse()) {
+      if (upper.text === text) upper.text = (upper.children[0] as Node<L>).text;
+    }
+    return leaf;
+  }
+
+  /** Takes a snapshot in constant time. Returns the same one until the next write. */
+  snapshot(): RadixSnapshot<L> {
+    if (this.#snapshot === null) this.#generation += 1;
+    return (this.#snapshot ??= new RadixSnapshot(this.#root));
+  }
+
+  /** Returns the branch if it is mutable. Otherwise replaces it with a copy. */
+  #mutable(branch: Branch<L>, parent: Branch<L> | undefined): Branch<L> {
     if (branch.generation === this.#generation) return branch;
-    const { end, leaf, heads, children } = branch;
-    const copy = new Branch(branch.text, end, leaf, heads, children.slice(), this.#generation);
+    const { text, end, heads, children } = branch;
+    const copy = new Branch(text, end, heads, children.slice(), this.#generation);
     this.#link(parent, text, copy);
     return copy;
   }
 
   /** Stores `node` in the parent's slot for `text`, or as the root if there is no parent. */
-  #link(parent: Branch<V> | null, text: string, node: Node<V>): void {
-    if (parent === null) this.#root = node;
-    else if (node.text.length === parent.end) parent.leaf = node as Leaf<V>;
-    else parent.children[childIndex(parent, text.charCodeAt(parent.end))] = node;
+  #link(parent: Branch<L> | undefined, text: string, node: Node<L>): void {
+    if (parent === undefined) this.#root = node;
+    else parent.children[parent.indexOf(text)] = node;
   }
 
-  /** Inserts a branch above `node`, from which the leaf's key diverges after `parting` bytes. */
-  #part(parent: Branch<V> | null, node: Node<V>, parting: number, leaf: Leaf<V>): void {
-    let own: Leaf<V> | null = null;
-    let children: Node<V>[];
-    if (leaf.text.length === parting) {
-      own = leaf;
-      children = [node];
-    } else if (!(node instanceof Branch) && node.text.length === parting) {
-      own = node;
-      children = [leaf];
-    } else {
-      const isFirst = leaf.text.charCodeAt(parting) < node.text.charCodeAt(parting);
-      children = isFirst ? [leaf, node] : [node, leaf];
-    }
-    const [first, second] = children as [Node<V>, Node<V> | undefined];
-    const heads = first.text.charAt(parting) + (second?.text.charAt(parting) ?? '');
-    const branch = new Branch<V>(leaf.text, parting, own, heads, children, this.#generation);
-    this.#link(parent, leaf.text, branch);
-    this.#size += 1;
+  /** Replaces `node` with a branch at the byte where the leaf's key diverges from it. */
+  #fork(parent: Branch<L> | undefined, node: Node<L>, leaf: L): void {
+    const { text } = leaf;
+    const end = commonLength(text, node.text, parent?.end ?? 0, node.text.length);
+    const ours = headAt(text, end);
+    const theirs = headAt(node.text, end);
+    const heads = String.fromCharCode(Math.min(ours, theirs), Math.max(ours, theirs));
+    const children = ours < theirs ? [leaf, node] : [node, leaf];
+    this.#link(parent, text, new Branch(text, end, heads, children, this.#generation));
   }
-
-  /** Removes the leaf for `text` from the last branch of `path`, and collapses the branch if possible. */
-  #detach(path: Branch<V>[], text: string): void {
-    const branch = path.at(-1);
-    if (branch === undefined) {
-      this.#root = null;
-      return;
-    }
-    if (branch.end === text.length) {
-      branch.leaf = null;
-    } else {
-      const at = childIndex(branch, text.charCodeAt(branch.end));
-      branch.heads = branch.heads.slice(0, at) + branch.heads.slice(at + 1);
-      branch.children = branch.children.toSpliced(at, 1);
-    }
-    const only = onlyChild(branch);
-    if (only !== null) {
-      path.pop();
-      this.#link(path.at(-1) ?? null, text, only);
-    }
-    // A deleted key must not be kept in memory by the branches that read their bytes from it.
-    for (const upper of path.reverse()) {
-      if (upper.text === text) upper.text = (upper.leaf ?? (upper.children[0] as Node<V>)).text;
-    }
-  }
-}
-
-/** Returns a copy with the item inserted. Growing in place would leave spare capacity in each branch. */
-export function inserted<T>(items: readonly T[], at: number, item: T): T[] {
-  return items.toSpliced(at, 0, item);
 }
 
 /*

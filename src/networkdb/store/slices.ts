@@ -22,7 +22,7 @@ export interface SliceCounts {
 
 interface Job {
   readonly steps: Iterator<number, void>;
-  readonly done: () => void;
+  readonly done: (() => void) | undefined;
 }
 
 /** Runs jobs in slices. */
@@ -30,10 +30,7 @@ export class Slices {
   readonly #clock: Clock;
   readonly #jobs: Job[] = [];
   #timer: Timer | null = null;
-  #slices = 0;
-  #items = 0;
-  #largestItems = 0;
-  #largestBytes = 0;
+  readonly #counts = { slices: 0, items: 0, largestItems: 0, largestBytes: 0 };
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -45,12 +42,7 @@ export class Slices {
   }
 
   counts(): SliceCounts {
-    return {
-      slices: this.#slices,
-      items: this.#items,
-      largestItems: this.#largestItems,
-      largestBytes: this.#largestBytes,
-    };
+    return { ...this.#counts };
   }
 
   /**
@@ -59,7 +51,7 @@ export class Slices {
    * @param steps - each `next` handles one item and yields its size in bytes
    * @param done - runs after the last step, within the last slice
    */
-  run(steps: Iterator<number, void>, done: () => void): void {
+  run(steps: Iterator<number, void>, done?: () => void): void {
     this.#jobs.push({ steps, done });
     this.#arm();
   }
@@ -69,16 +61,9 @@ export class Slices {
    *
    * @param done - runs after the last step, at once or within the last slice
    */
-  start(steps: Iterator<number, void>, done: () => void): void {
-    for (let items = 0, bytes = 0; items < SLICE_ITEMS && bytes < SLICE_BYTES; items += 1) {
-      const step = steps.next();
-      if (step.done === true) {
-        done();
-        return;
-      }
-      bytes += step.value;
-    }
-    this.run(steps, done);
+  start(steps: Iterator<number, void>, done?: () => void): void {
+    if (advance(steps, { items: 0, bytes: 0 })) done?.();
+    else this.run(steps, done);
   }
 
   /** Drops all jobs; their `done` never runs. */
@@ -99,29 +84,29 @@ export class Slices {
 
   #slice(): void {
     const finished: Job[] = [];
-    let items = 0;
-    let bytes = 0;
-    for (let job = this.#jobs.shift(); job !== undefined; job = this.#jobs.shift()) {
-      let isFinished = false;
-      while (items < SLICE_ITEMS && bytes < SLICE_BYTES) {
-        const step = job.steps.next();
-        if (step.done === true) {
-          isFinished = true;
-          break;
-        }
-        items += 1;
-        bytes += step.value;
-      }
-      if (isFinished) finished.push(job);
-      else {
-        this.#jobs.push(job);
-        break;
-      }
+    const used = { items: 0, bytes: 0 };
+    let job = this.#jobs.shift();
+    while (job !== undefined && advance(job.steps, used)) {
+      finished.push(job);
+      job = this.#jobs.shift();
     }
-    this.#slices += 1;
-    this.#items += items;
-    this.#largestItems = Math.max(this.#largestItems, items);
-    this.#largestBytes = Math.max(this.#largestBytes, bytes);
-    for (const job of finished) job.done();
+    if (job !== undefined) this.#jobs.push(job);
+    const counts = this.#counts;
+    counts.slices += 1;
+    counts.items += used.items;
+    counts.largestItems = Math.max(counts.largestItems, used.items);
+    counts.largestBytes = Math.max(counts.largestBytes, used.bytes);
+    for (const { done } of finished) done?.();
   }
+}
+
+/** Runs steps until the slice is used up. @returns whether the job has finished */
+function advance(steps: Job['steps'], used: { items: number; bytes: number }): boolean {
+  while (used.items < SLICE_ITEMS && used.bytes < SLICE_BYTES) {
+    const step = steps.next();
+    if (step.done === true) return true;
+    used.items += 1;
+    used.bytes += step.value;
+  }
+  return false;
 }

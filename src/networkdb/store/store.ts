@@ -1,6 +1,6 @@
 import { EntryPages } from './entries/entry-pages.ts';
-import type { EntryAddress, NewVersion, OwnerGroup, Retention } from './entries/entry.ts';
-import { StoredEntry } from './entries/entry.ts';
+import type { EntryAddress, NewVersion, OwnerGroup } from './entries/entry.ts';
+import { isVisible, OrphanEntry, StoredEntry, Tombstone } from './entries/entry.ts';
 import { sortedTexts } from './order.ts';
 import { isLasting, spaceOf, spacesOf } from './names.ts';
 import type { Sum } from './entries/sums.ts';
@@ -10,16 +10,20 @@ import type { RadixSnapshot } from './radix.ts';
 import { RadixTree } from './radix.ts';
 
 /*
- * Stores all entries in three indexes: by network, table and key (a radix tree per table, for reads and
- * ordered walks), by table (the networks that have it), and by network and owner (groups, for changing
- * all of a node's entries at once).
+ * Stores the entries of each space in two indexes: by table and key (a radix tree per table, for reads
+ * and ordered walks), and by owner (groups, for changing all of a node's entries at once).
  *
- * Invariant: an entry is in its tree if and only if it is in its group, unless the group is gone.
+ * Invariant: an entry is in its tree if and only if it is in its group.
  * Marking a group as gone hides its entries immediately. `sweep` then removes them a few at a time, so
  * that a departing node with 100,000 entries does not block the event loop.
  */
 
-type Table = RadixTree<StoredEntry>;
+interface Space {
+  readonly tables: Map<string, RadixTree<StoredEntry>>;
+  readonly groups: Map<string, OwnerGroup>;
+  /** The visible groups. Cached until a group is added, is dropped or changes state. */
+  present: ReadonlySet<OwnerGroup> | null;
+}
 
 /** Cap on permanent tombstones. `forgotten-deletes.ts` covers older ones. */
 const MAX_LASTING_TOMBSTONES = 100_000;
@@ -55,20 +59,15 @@ export interface StoreWatcher {
 export class EntryStore {
   /** Set only with a tables file or in simulations. */
   watcher: StoreWatcher | null = null;
-  readonly #networks = new Map<string, Map<string, Table>>();
-  readonly #networksByTable = new Map<string, Set<string>>();
-  readonly #groups = new Map<string, Map<string, OwnerGroup>>();
+  readonly #spaces = new Map<string, Space>();
   readonly #retired = new Set<OwnerGroup>();
   readonly #tombstones = new Tombstones();
   /** Tombstones of network-owned entries, which never expire. */
   readonly #lastingTombstones = new Tombstones();
-  /** Cached until a group is added, is dropped or changes state. */
-  readonly #present = new Map<string, ReadonlySet<OwnerGroup>>();
   #size = 0;
   /** Tombstones included in `#size`. */
   #heldTombstones = 0;
-  /** Live entries of groups that are gone. */
-  #retiredLive = 0;
+  #occupied = 0;
 
   /** Entries held: live, hidden and tombstones. */
   get size(): number {
@@ -77,7 +76,7 @@ export class EntryStore {
 
   /** Live entries in memory, including hidden ones and those awaiting the sweep. */
   get occupied(): number {
-    return this.#size + this.#retiredLive - this.#heldTombstones;
+    return this.#occupied;
   }
 
   /** Tombstones in memory, including those awaiting the sweep. */
@@ -103,18 +102,20 @@ export class EntryStore {
 
   /** Returns the entry, even if hidden or deleted, or undefined. */
   get(network: string, table: string, key: string): StoredEntry | undefined {
-    const entry = this.#networks.get(network)?.get(table)?.get(key);
+    const entry = this.#spaces.get(network)?.tables.get(table)?.get(key);
     return entry === undefined || entry.group.state === 'gone' ? undefined : entry;
+  }
+
+  /** Returns the entry if readers see it. */
+  visible(network: string, table: string, key: string): StoredEntry | undefined {
+    const entry = this.get(network, table, key);
+    return isVisible(entry) ? entry : undefined;
   }
 
   /** Returns an owner's group in a network, creating it with `state` if needed. */
   group(network: string, owner: string, state: 'present' | 'hidden'): OwnerGroup {
-    let owners = this.#groups.get(network);
-    if (owners === undefined) {
-      owners = new Map();
-      this.#groups.set(network, owners);
-    }
-    let group = owners.get(owner);
+    const space = this.#space(network);
+    let group = space.groups.get(owner);
     if (group === undefined) {
       group = {
         network,
@@ -126,27 +127,27 @@ export class EntryStore {
         tombstoneCount: 0,
         liveCounts: new Map(),
       };
-      owners.set(owner, group);
-      this.#present.delete(network);
+      space.groups.set(owner, group);
+      space.present = null;
     }
     return group;
   }
 
   /** The group of an owner in a network, if it has any entries there. */
   findGroup(network: string, owner: string): OwnerGroup | undefined {
-    return this.#groups.get(network)?.get(owner);
+    return this.#spaces.get(network)?.groups.get(owner);
   }
 
   /** The groups of a network, in the order they appeared. */
   groupsOf(network: string): readonly OwnerGroup[] {
-    return [...(this.#groups.get(network)?.values() ?? [])];
+    return [...(this.#spaces.get(network)?.groups.values() ?? [])];
   }
 
   /** An owner's groups in all networks, excluding network-owned entries. */
   groupsOfOwner(owner: string): readonly OwnerGroup[] {
     const groups: OwnerGroup[] = [];
-    for (const [space, owners] of this.#groups) {
-      const group = isLasting(space) ? undefined : owners.get(owner);
+    for (const [name, space] of this.#spaces) {
+      const group = isLasting(name) ? undefined : space.groups.get(owner);
       if (group !== undefined) groups.push(group);
     }
     return groups;
@@ -154,18 +155,14 @@ export class EntryStore {
 
   /** Hides a group's entries, for example while its owner is failed. */
   hide(group: OwnerGroup, hiddenUntil: number): void {
-    group.state = 'hidden';
     group.failureCount += 1;
     group.hiddenUntil = hiddenUntil;
-    this.#present.delete(group.network);
-    this.watcher?.groupChanged(group);
+    this.#setState(group, 'hidden');
   }
 
   /** Makes a hidden group visible again. */
   restore(group: OwnerGroup): void {
-    group.state = 'present';
-    this.#present.delete(group.network);
-    this.watcher?.groupChanged(group);
+    this.#setState(group, 'present');
   }
 
   /**
@@ -173,13 +170,10 @@ export class EntryStore {
    * forms a snapshot of the visible entries.
    */
   presentGroups(network: string): ReadonlySet<OwnerGroup> {
-    let present = this.#present.get(network);
-    if (present === undefined) {
-      present = new Set(this.groupsOf(network).filter(({ state }) => state === 'present'));
-      // An empty set is not cached, because nothing would remove it for a network without entries.
-      if (present.size > 0) this.#present.set(network, present);
-    }
-    return present;
+    const space = this.#spaces.get(network);
+    if (space === undefined) return new Set();
+    space.present ??= new Set(this.groupsOf(network).filter(({ state }) => state === 'present'));
+    return space.present;
   }
 
   /**
@@ -193,19 +187,18 @@ export class EntryStore {
     version: NewVersion,
     expiresAt: number,
   ): StoredEntry {
-    const { network } = group;
-    const { table } = address;
-    const entry = new StoredEntry(group, address, version, expiresAt);
-    const replaced = this.#table(network, table).setLeaf(entry);
-    if (entry.retention?.isDeleted === true) {
-      this.#tombstonesOf(group).add(entry.retention);
-      group.tombstoneCount += 1;
-      this.#heldTombstones += 1;
-    } else countLive(group, table, 1);
-    // Add before removing the replaced entry, because an empty group is dropped.
+    let entry: StoredEntry;
+    if (version.isDeleted) entry = new Tombstone(expiresAt, group, address, version);
+    else if (expiresAt > 0) entry = new OrphanEntry(expiresAt, group, address, version);
+    else entry = new StoredEntry(group, address, version);
+    const { tables } = this.#space(group.network);
+    let tree = tables.get(entry.table);
+    if (tree === undefined) tables.set(entry.table, (tree = new RadixTree()));
+    const replaced = tree.set(entry);
+    this.#count(entry, 1);
+    if (replaced?.group.entries.delete(replaced) === true) this.#count(replaced, -1);
     group.entries.add(entry);
-    this.#size += 1;
-    if (replaced !== undefined) this.#ungroup(replaced);
+    if (replaced?.group.entries.size === 0) this.#dropGroup(replaced.group);
     if (this.watcher !== null) {
       const isNew = replaced === undefined || replaced.group.state === 'gone' || replaced.isDeleted;
       this.watcher.stored(entry, isNew, this.occupied);
@@ -215,23 +208,25 @@ export class EntryStore {
 
   /** Removes an entry if it is still stored. */
   remove(entry: StoredEntry): void {
-    if (!this.#ungroup(entry)) return;
-    if (this.#networks.get(entry.network)?.get(entry.table)?.get(entry.key) === entry) {
-      this.#unlink(entry);
-    }
+    const { group, network, table, key } = entry;
+    if (!group.entries.delete(entry)) return;
+    this.#count(entry, -1);
+    const { tables } = this.#space(network);
+    const tree = tables.get(table);
+    tree?.delete(key);
+    if (tree?.isEmpty === true) tables.delete(table);
+    if (group.entries.size === 0) this.#dropGroup(group);
     if (entry.group.state !== 'gone') this.watcher?.removed(entry);
   }
 
   /** Marks a group as gone immediately. {@link EntryStore.sweep} frees its memory later. */
   retire(group: OwnerGroup): void {
     if (group.state === 'gone') return;
-    group.state = 'gone';
     this.#dropGroup(group);
     this.#size -= group.entries.size;
     this.#heldTombstones -= group.tombstoneCount;
-    this.#retiredLive += group.entries.size - group.tombstoneCount;
     if (group.entries.size > 0) this.#retired.add(group);
-    this.watcher?.groupChanged(group);
+    this.#setState(group, 'gone');
   }
 
   /** Frees the entries of retired groups, one per step. */
@@ -247,19 +242,15 @@ export class EntryStore {
 
   /** Returns snapshots of the tables whose names match exactly, sorted by network and table. */
   snapshot(filter: { network?: string | undefined; table?: string | undefined }): FrozenTable[] {
-    const snapshots: FrozenTable[] = [];
-    for (const network of this.#matchingNetworks(filter)) {
-      const tables = this.#networks.get(network);
-      if (tables === undefined) continue;
-      const names = filter.table === undefined ? sortedTexts(tables.keys()) : [filter.table];
-      for (const table of names) {
-        const tree = tables.get(table);
-        if (tree !== undefined) {
-          snapshots.push({ network, table, entries: tree.snapshot() });
-        }
-      }
-    }
-    return snapshots;
+    const networks = filter.network === undefined ? this.#spaces.keys() : [filter.network];
+    return sortedTexts(networks).flatMap((network) => {
+      const tables =
+        filter.table === undefined ? this.#spaces.get(network)?.tables.keys() : [filter.table];
+      return sortedTexts(tables ?? []).flatMap((table) => {
+        const entries = this.frozen(network, table);
+        return entries === undefined ? [] : { network, table, entries };
+      });
+    });
   }
 
   /** Checksum of the entries that all members of a space should share. Linear in the number of owners. */
@@ -271,44 +262,36 @@ export class EntryStore {
 
   /** Counts network-owned entries, including tombstones. Linear in the number of writers. */
   lastingCount(networks: readonly string[]): number {
-    let count = 0;
-    for (const network of networks) {
-      const owners = this.#groups.get(spaceOf(network, 'network'));
-      for (const { entries } of owners?.values() ?? []) count += entries.size;
-    }
-    return count;
+    return this.#sizeOfSpaces(networks.map((network) => spaceOf(network, 'network')));
   }
 
   /** Returns a snapshot of all network-owned entries, including hidden and deleted ones. */
   lastingEntries(): Iterable<StoredEntry> {
-    const spaces = [...this.#networks.keys()].filter(isLasting);
+    const spaces = [...this.#spaces.keys()].filter(isLasting);
     const tables = spaces.flatMap((network) => this.snapshot({ network }));
     return (function* () {
       for (const { entries } of tables) {
-        for (const [, entry] of entries.entries()) if (entry.group.state !== 'gone') yield entry;
+        for (const entry of entries.range()) if (entry.group.state !== 'gone') yield entry;
       }
     })();
   }
 
   /** Returns a snapshot of a table, including invisible entries, or undefined if it is empty. */
   frozen(network: string, table: string): RadixSnapshot<StoredEntry> | undefined {
-    return this.#networks.get(network)?.get(table)?.snapshot();
+    return this.#spaces.get(network)?.tables.get(table)?.snapshot();
   }
 
   /** Counts a table's visible entries. Linear in the number of owners in the network. */
   visibleCount(network: string, table: string): number {
     let count = 0;
-    for (const group of this.#groups.get(network)?.values() ?? []) {
-      if (group.state === 'present') count += group.liveCounts.get(table) ?? 0;
-    }
+    for (const group of this.presentGroups(network)) count += group.liveCounts.get(table) ?? 0;
     return count;
   }
 
   /** Counts the visible entries of every non-empty table. */
   visibleCounts(network: string): ReadonlyMap<string, number> {
     const counts = new Map<string, number>();
-    for (const group of this.#groups.get(network)?.values() ?? []) {
-      if (group.state !== 'present') continue;
+    for (const group of this.presentGroups(network)) {
       for (const [table, count] of group.liveCounts) {
         counts.set(table, (counts.get(table) ?? 0) + count);
       }
@@ -325,94 +308,63 @@ export class EntryStore {
 
   /** Groups of failed owners. */
   *hiddenGroups(): Generator<OwnerGroup, void> {
-    for (const owners of this.#groups.values()) {
-      for (const group of owners.values()) if (group.state === 'hidden') yield group;
+    for (const { groups } of this.#spaces.values()) {
+      for (const group of groups.values()) if (group.state === 'hidden') yield group;
     }
   }
 
   /** Entries of one network: live, hidden and tombstones. */
   sizeOf(network: string): number {
+    return this.#sizeOfSpaces(spacesOf(network));
+  }
+
+  #sizeOfSpaces(spaces: readonly string[]): number {
     let size = 0;
-    for (const space of spacesOf(network)) {
-      for (const group of this.#groups.get(space)?.values() ?? []) size += group.entries.size;
-    }
+    for (const space of spaces)
+      for (const { entries } of this.groupsOf(space)) size += entries.size;
     return size;
   }
 
-  #matchingNetworks(filter: {
-    network?: string | undefined;
-    table?: string | undefined;
-  }): readonly string[] {
-    if (filter.network !== undefined) return [filter.network];
-    if (filter.table === undefined) return sortedTexts(this.#networks.keys());
-    return sortedTexts(this.#networksByTable.get(filter.table) ?? []);
-  }
-
-  #table(network: string, table: string): Table {
-    let tables = this.#networks.get(network);
-    if (tables === undefined) {
-      tables = new Map();
-      this.#networks.set(network, tables);
+  #space(name: string): Space {
+    let space = this.#spaces.get(name);
+    if (space === undefined) {
+      space = { tables: new Map(), groups: new Map(), present: null };
+      this.#spaces.set(name, space);
     }
-    let tree = tables.get(table);
-    if (tree === undefined) {
-      tree = new RadixTree<StoredEntry>();
-      tables.set(table, tree);
-      const networks = this.#networksByTable.get(table) ?? new Set();
-      this.#networksByTable.set(table, networks.add(network));
-    }
-    return tree;
+    return space;
   }
 
-  /** Removes an entry from its tree, and removes an emptied table from both indexes. */
-  #unlink(entry: StoredEntry): void {
-    const { network, table, key } = entry;
-    const tables = this.#networks.get(network);
-    const tree = tables?.get(table);
-    if (tables === undefined || tree === undefined) return;
-    tree.delete(key);
-    if (tree.size > 0) return;
-    tables.delete(table);
-    if (tables.size === 0) this.#networks.delete(network);
-    const networks = this.#networksByTable.get(table);
-    networks?.delete(network);
-    if (networks?.size === 0) this.#networksByTable.delete(table);
+  #setState(group: OwnerGroup, state: OwnerGroup['state']): void {
+    group.state = state;
+    const space = this.#spaces.get(group.network);
+    if (space !== undefined) space.present = null;
+    this.watcher?.groupChanged(group);
   }
 
-  /** Removes an entry from its group. @returns false if it was already removed */
-  #ungroup(entry: StoredEntry): boolean {
-    const { group, retention, isDeleted } = entry;
-    if (!group.entries.delete(entry)) return false;
+  /** Updates the counts and the tombstone index for an entry that enters or leaves its group. */
+  #count(entry: StoredEntry, change: 1 | -1): void {
+    const { group, table } = entry;
     const isGone = group.state === 'gone';
-    if (isDeleted) {
-      this.#tombstonesOf(group).delete(retention as Retention);
-      group.tombstoneCount -= 1;
-      if (!isGone) this.#heldTombstones -= 1;
+    if (!isGone) this.#size += change;
+    if (entry instanceof Tombstone) {
+      const tombstones = isLasting(group.network) ? this.#lastingTombstones : this.#tombstones;
+      if (change > 0) tombstones.add(entry);
+      else tombstones.delete(entry);
+      group.tombstoneCount += change;
+      if (!isGone) this.#heldTombstones += change;
     } else {
-      countLive(group, entry.table, -1);
-      if (isGone) this.#retiredLive -= 1;
+      const count = (group.liveCounts.get(table) ?? 0) + change;
+      if (count > 0) group.liveCounts.set(table, count);
+      else group.liveCounts.delete(table);
+      this.#occupied += change;
     }
-    if (isGone) return true;
-    this.#size -= 1;
-    if (group.entries.size === 0) this.#dropGroup(group);
-    return true;
   }
 
-  #tombstonesOf({ network }: OwnerGroup): Tombstones {
-    return isLasting(network) ? this.#lastingTombstones : this.#tombstones;
-  }
-
+  /** Forgets a group, and its space if that is now empty. The owner may already have a newer group. */
   #dropGroup(group: OwnerGroup): void {
-    const owners = this.#groups.get(group.network);
-    if (owners?.get(group.owner) !== group) return;
-    owners.delete(group.owner);
-    this.#present.delete(group.network);
-    if (owners.size === 0) this.#groups.delete(group.network);
+    const space = this.#space(group.network);
+    if (space.groups.get(group.owner) === group) space.groups.delete(group.owner);
+    space.present = null;
+    if (space.groups.size === 0 && space.tables.size === 0) this.#spaces.delete(group.network);
   }
-}
-
-function countLive(group: OwnerGroup, table: string, change: 1 | -1): void {
-  const count = (group.liveCounts.get(table) ?? 0) + change;
-  if (count > 0) group.liveCounts.set(table, count);
-  else group.liveCounts.delete(table);
 }

@@ -185,7 +185,7 @@ function select(state: TableState, content: SyncContent): Iterable<StoredEntry>[
 }
 
 function* entriesOf(tables: readonly FrozenTable[]): Generator<StoredEntry, void> {
-  for (const { entries } of tables) for (const [, entry] of entries.entries()) yield entry;
+  for (const { entries } of tables) yield* entries.range();
 }
 
 /** Our own entries, without the ranges that a peer's sums show to be equal. Reads them as it goes. */

@@ -89,7 +89,7 @@ export class SumSampler {
       this.#sampled.set(space, sum);
       const entries = store
         .snapshot({ network: space })
-        .flatMap((table) => Array.from(table.entries.entries(), ([, entry]) => entry))
+        .flatMap((table) => [...table.entries.range()])
         .filter(isSummed);
       const state = digestOf(entries.map(entryDigest).join());
       yield { kind: 'sum', ...at, what: space, sum, recomputed: totalOf(entries), state };

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import { Warnings } from '../../../src/memberlist/index.ts';
 import { TablesFile } from '../../../src/networkdb/file/tables-file.ts';
-import { StoredEntry } from '../../../src/networkdb/store/entries/entry.ts';
+import type { StoredEntry } from '../../../src/networkdb/store/entries/entry.ts';
 import { ForgottenDeletes } from '../../../src/networkdb/store/entries/forgotten-deletes.ts';
 import { EntryStore } from '../../../src/networkdb/store/store.ts';
 import type { Clock, FileStore } from '../../../src/runtime/index.ts';
@@ -98,9 +98,10 @@ class Process {
   }
 
   #hold(key: string, value: string, version: { time: number; isDeleted: boolean }): StoredEntry {
-    const group = new EntryStore().group('prod\0', 'a', 'present');
+    const store = new EntryStore();
+    const group = store.group('prod\0', 'a', 'present');
     const { time, isDeleted } = version;
-    const entry = new StoredEntry(group, { table: 'flags', key }, { time, isDeleted, value }, 0);
+    const entry = store.put(group, { table: 'flags', key }, { time, isDeleted, value }, 0);
     this.#held.set(key, entry);
     return entry;
   }

@@ -9,7 +9,7 @@ import {
   LAST_PLACE,
 } from '../../../src/networkdb/store/entries/entry-pages.ts';
 import type { OwnerGroup } from '../../../src/networkdb/store/entries/entry.ts';
-import { StoredEntry } from '../../../src/networkdb/store/entries/entry.ts';
+import { StoredEntry, Tombstone } from '../../../src/networkdb/store/entries/entry.ts';
 import { addSum, hashOf, noSum } from '../../../src/networkdb/store/entries/sums.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 
@@ -17,7 +17,10 @@ const group = { network: 'n', owner: 'a', failureCount: 0 } as OwnerGroup;
 
 function entryAt(time: number, key: string, isDeleted = false): StoredEntry {
   const version = { time, isDeleted, value: `value of ${key}` };
-  return new StoredEntry(group, { table: 't', key }, version, isDeleted ? 1 : 0);
+  const address = { table: 't', key };
+  return isDeleted
+    ? new Tombstone(1, group, address, version)
+    : new StoredEntry(group, address, version);
 }
 
 function assertHolds(pages: EntryPages<StoredEntry>, expected: ReadonlySet<StoredEntry>): void {
@@ -91,13 +94,17 @@ test('page iteration visits every remaining entry once despite concurrent delete
   for (const entry of entries) assert.ok(gone.has(entry) || seen.has(entry), entry.key);
 });
 
-test('thousands of identical writes are all stored and form a single range', () => {
+test('thousands of entries with one time and hash are all stored and form a single range', () => {
   const pages = new EntryPages<StoredEntry>();
-  const entry = entryAt(5, 'forged');
-  const copies = Array.from({ length: 3_000 }, () => entryAt(5, 'forged'));
-  for (const copy of [entry, ...copies]) pages.add(copy);
-  assertHolds(pages, new Set([entry, ...copies]));
-  assert.equal([...pages.ends({ after: FIRST_PLACE, upTo: LAST_PLACE }, 10)].length, 1);
+  const forged = Array.from({ length: 3_000 }, (_, at) =>
+    Object.assign(entryAt(5, `${at}`), { hashA: 7 }),
+  );
+  for (const entry of forged) pages.add(entry);
+  assertHolds(pages, new Set(forged));
+  for (const most of [10, 1_000]) {
+    assert.equal([...pages.ends({ after: FIRST_PLACE, upTo: LAST_PLACE }, most)].length, 1);
+  }
+  for (const entry of forged) assert.equal(pages.delete(entry), true);
 });
 
 test('the hash covers owner, table, key, time, kind and value, but not how the value is stored', () => {
@@ -129,4 +136,20 @@ test('the hash covers owner, table, key, time, kind and value, but not how the v
   assert.deepEqual(hashOf(one, text), hashOf(one, place));
   assert.deepEqual(hashOf(one, bytes.subarray(10, 210)), hashOf(one, place));
   assert.deepEqual(hashOf(one, bytes), hashOf(one, { bytes, start: 0, end: 700 }));
+});
+
+test('hashes keep their values, because members of different versions compare them', () => {
+  const one = { network: 'n', owner: 'é', table: 't', text: 'k', time: 2 ** 40, isDeleted: false };
+  const hashes = [
+    hashOf(one, 'value'),
+    hashOf(one, new Uint8Array(301).fill(9)),
+    hashOf(one, new Uint8Array(5)),
+    hashOf({ ...one, table: 'u' }, ''),
+  ];
+  assert.deepEqual(hashes, [
+    { hashA: -69703272, hashB: 1737038496 },
+    { hashA: -2037836398, hashB: -1676082648 },
+    { hashA: 2024319905, hashB: 1574922088 },
+    { hashA: -113415286, hashB: -1601680155 },
+  ]);
 });

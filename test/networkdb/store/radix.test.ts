@@ -2,23 +2,24 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { RadixTree, utf8Bytes, utf8Text } from '../../../src/networkdb/store/radix.ts';
-import type { RadixReader } from '../../../src/networkdb/store/radix.ts';
+import type { Pair, Reader } from './radix-map.ts';
+import { pairsOf, put } from './radix-map.ts';
 import { slow } from '../../support/slow.ts';
 
-function treeOf(...keys: string[]): RadixTree<string> {
-  const tree = new RadixTree<string>();
-  for (const key of keys) tree.set(key, `value of ${key}`);
+function treeOf(...keys: string[]): RadixTree<Pair<string>> {
+  const tree = new RadixTree<Pair<string>>();
+  for (const key of keys) put(tree, key, `value of ${key}`);
   return tree;
 }
 
-function keysOf(reader: RadixReader<unknown>, prefix?: string): string[] {
-  return [...reader.entries(prefix)].map(([key]) => key);
+function keysOf(reader: Reader<unknown>, prefix?: string): string[] {
+  return pairsOf(reader, { prefix }).map(([key]) => key);
 }
 
 test('an empty tree has no keys, no entries and nothing to delete', () => {
-  const tree = new RadixTree<number>();
+  const tree = new RadixTree<Pair<number>>();
   assert.deepEqual(
-    [tree.size, tree.get(''), tree.has(''), tree.delete('a')],
+    [keysOf(tree).length, tree.get('')?.value, tree.get('') !== undefined, tree.delete('a')],
     [0, undefined, false, undefined],
   );
   assert.deepEqual(keysOf(tree), []);
@@ -27,42 +28,48 @@ test('an empty tree has no keys, no entries and nothing to delete', () => {
 });
 
 test('set and delete return the previous value', () => {
-  const tree = new RadixTree<number>();
-  assert.equal(tree.set('a', 1), undefined);
-  assert.equal(tree.set('a', 2), 1);
-  assert.equal(tree.set('ab', 3), undefined);
-  assert.equal(tree.set('a', 4), 2);
-  assert.equal(tree.delete('a'), 4);
-  assert.equal(tree.delete('a'), undefined);
-  assert.equal(tree.delete('ab'), 3);
-  assert.equal(tree.size, 0);
+  const tree = new RadixTree<Pair<number>>();
+  assert.equal(put(tree, 'a', 1), undefined);
+  assert.equal(put(tree, 'a', 2), 1);
+  assert.equal(put(tree, 'ab', 3), undefined);
+  assert.equal(put(tree, 'a', 4), 2);
+  assert.equal(tree.delete('a')?.value, 4);
+  assert.equal(tree.delete('a')?.value, undefined);
+  assert.equal(tree.delete('ab')?.value, 3);
+  assert.equal(keysOf(tree).length, 0);
 });
 
 test('the empty key and prefixes of other keys work like any other key', () => {
   const tree = treeOf('abc', 'a', '', 'ab', 'abd');
   assert.deepEqual(keysOf(tree), ['', 'a', 'ab', 'abc', 'abd']);
-  assert.equal(tree.get(''), 'value of ');
-  assert.equal(tree.delete('ab'), 'value of ab');
-  assert.deepEqual([tree.has('ab'), tree.has('a'), tree.has('abc')], [false, true, true]);
-  assert.equal(tree.delete(''), 'value of ');
+  assert.equal(tree.get('')?.value, 'value of ');
+  assert.equal(tree.delete('ab')?.value, 'value of ab');
+  assert.deepEqual(
+    [tree.get('ab') !== undefined, tree.get('a') !== undefined, tree.get('abc') !== undefined],
+    [false, true, true],
+  );
+  assert.equal(tree.delete('')?.value, 'value of ');
   assert.deepEqual(keysOf(tree), ['a', 'abc', 'abd']);
 });
 
 test('a key that only shares a prefix with others is not found', () => {
   const tree = treeOf('n1/a', 'n1/b', 'n10/a');
   for (const key of ['', 'n', 'n1', 'n1/', 'n1/c', 'n1/aa', 'n2/a', 'm1/a', 'n10/', 'x10/a']) {
-    assert.equal(tree.get(key), undefined, key);
-    assert.equal(tree.has(key), false, key);
-    assert.equal(tree.delete(key), undefined, key);
+    assert.equal(tree.get(key)?.value, undefined, key);
+    assert.equal(tree.get(key) !== undefined, false, key);
+    assert.equal(tree.delete(key)?.value, undefined, key);
   }
-  assert.equal(tree.size, 3);
+  assert.equal(keysOf(tree).length, 3);
 });
 
 test('a key with an undefined value is present', () => {
-  const tree = new RadixTree<undefined>();
-  tree.set('a', undefined);
-  assert.deepEqual([tree.size, tree.has('a'), tree.has('b')], [1, true, false]);
-  assert.deepEqual([...tree.entries()], [['a', undefined]]);
+  const tree = new RadixTree<Pair<undefined>>();
+  put(tree, 'a', undefined);
+  assert.deepEqual(
+    [keysOf(tree).length, tree.get('a') !== undefined, tree.get('b') !== undefined],
+    [1, true, false],
+  );
+  assert.deepEqual(pairsOf(tree), [['a', undefined]]);
 });
 
 test('a prefix scan returns exactly the keys with that prefix', () => {
@@ -77,7 +84,7 @@ test('a prefix scan returns exactly the keys with that prefix', () => {
 test('a scan can start at any key, present or not', () => {
   const tree = treeOf('a', 'ab', 'abc', 'b/1', 'b/2', 'c');
   const from = (start: string, prefix?: string) =>
-    [...tree.range({ from: start, prefix })].map(([key]) => key);
+    pairsOf(tree, { from: start, prefix }).map(([key]) => key);
   assert.deepEqual(from(''), keysOf(tree));
   assert.deepEqual(from('ab'), ['ab', 'abc', 'b/1', 'b/2', 'c']);
   assert.deepEqual(from('aba'), ['abc', 'b/1', 'b/2', 'c']);
@@ -92,7 +99,7 @@ test('keys are ordered by UTF-8 bytes, not UTF-16 code units', () => {
   const expected = ['\u0000', 'z', '\u00e9', '\u07ff', '\u0800', '\ue000', '\uff5e', '\u{1f600}'];
   assert.deepEqual(keysOf(tree), expected);
   assert.notDeepEqual(expected.toSorted(), expected);
-  assert.equal(tree.get('\u{1f600}'), 'value of \u{1f600}');
+  assert.equal(tree.get('\u{1f600}')?.value, 'value of \u{1f600}');
   assert.deepEqual(keysOf(tree, '\u{1f600}'), ['\u{1f600}']);
 });
 
@@ -121,17 +128,20 @@ test('text round-trips through its UTF-8 bytes', () => {
 test('a snapshot is unaffected by adds, updates and deletes', () => {
   const tree = treeOf('a', 'ab', 'abc', 'b');
   const frozen = tree.snapshot();
-  tree.set('ab', 'new');
-  tree.set('abd', 'new');
-  tree.set('', 'new');
+  put(tree, 'ab', 'new');
+  put(tree, 'abd', 'new');
+  put(tree, '', 'new');
   tree.delete('a');
   tree.delete('b');
   assert.deepEqual(keysOf(frozen), ['a', 'ab', 'abc', 'b']);
-  assert.deepEqual([frozen.size, frozen.get('ab'), frozen.has('abd')], [4, 'value of ab', false]);
-  assert.deepEqual([...frozen.range({ from: 'b' })], [['b', 'value of b']]);
+  assert.deepEqual(
+    [keysOf(frozen).length, frozen.get('ab')?.value, frozen.get('abd') !== undefined],
+    [4, 'value of ab', false],
+  );
+  assert.deepEqual(pairsOf(frozen, { from: 'b' }), [['b', 'value of b']]);
   assert.deepEqual(keysOf(tree), ['', 'ab', 'abc', 'abd']);
-  tree.clear();
-  assert.deepEqual([tree.size, frozen.size], [0, 4]);
+  for (const key of keysOf(tree)) tree.delete(key);
+  assert.deepEqual([keysOf(tree).length, keysOf(frozen).length], [0, 4]);
   assert.deepEqual(keysOf(frozen), ['a', 'ab', 'abc', 'b']);
 });
 
@@ -139,19 +149,19 @@ test('a snapshot is reused until the next write', () => {
   const tree = treeOf('a');
   const first = tree.snapshot();
   assert.equal(tree.snapshot(), first);
-  assert.equal(tree.delete('missing'), undefined);
+  assert.equal(tree.delete('missing')?.value, undefined);
   assert.equal(tree.snapshot(), first);
-  tree.set('a', 'again');
+  put(tree, 'a', 'again');
   assert.notEqual(tree.snapshot(), first);
 });
 
 test('iteration sees the tree as it was when the iteration began', () => {
   const tree = treeOf('a', 'b', 'c', 'd');
   const seen: string[] = [];
-  for (const [key] of tree.entries()) {
+  for (const { text: key } of tree.snapshot().range()) {
     seen.push(key);
     tree.delete(key);
-    tree.set(`${key}${key}`, 'added');
+    put(tree, `${key}${key}`, 'added');
     tree.delete('d');
   }
   assert.deepEqual(seen, ['a', 'b', 'c', 'd']);
@@ -160,14 +170,14 @@ test('iteration sees the tree as it was when the iteration began', () => {
 
 slow('a chain of thousands of nested prefixes is iterated without recursion', () => {
   const count = 12_000;
-  const tree = new RadixTree<number>();
+  const tree = new RadixTree<Pair<number>>();
   // Insert the longest key first, so that each insert stops near the root.
-  for (let length = count - 1; length >= 0; length -= 1) tree.set('x'.repeat(length), length);
-  const lengths = [...tree.entries()].map(([, length]) => length);
+  for (let length = count - 1; length >= 0; length -= 1) put(tree, 'x'.repeat(length), length);
+  const lengths = pairsOf(tree).map(([, length]) => length);
   assert.deepEqual(lengths, [...lengths.keys()]);
   assert.equal(lengths.length, count);
   for (let length = 0; length < count; length += 100) tree.delete('x'.repeat(length));
   tree.delete('x'.repeat(count - 2));
-  assert.equal(tree.size, count - 121);
+  assert.equal(keysOf(tree).length, count - 121);
   assert.deepEqual(keysOf(tree, 'x'.repeat(count - 2)), ['x'.repeat(count - 1)]);
 });

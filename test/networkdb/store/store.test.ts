@@ -34,7 +34,7 @@ function keys(store: EntryStore, filter: { network?: string; table?: string } = 
   return store
     .snapshot(filter)
     .flatMap(({ network, table, entries }) =>
-      [...entries.entries()].map(([key]) => `${network}/${table}/${key}`),
+      [...entries.range()].map(({ key }) => `${network}/${table}/${key}`),
     );
 }
 

@@ -2,12 +2,9 @@ import type { Sum } from './sums.ts';
 import { addSum, noSum } from './sums.ts';
 
 /*
- * One owner's entries in one space, paged by Lamport time, with a checksum per page. Members usually
+ * One owner's entries in one space, sorted by Lamport time, with a checksum per page. Members usually
  * differ in an owner's latest writes, which are adjacent here. A few sums locate them, and each sum scans
  * at most two pages.
- *
- * A page covers the range from the previous page's end (exclusive) to its own (inclusive). Pages are
- * unsorted inside, so adding or removing an entry costs only the search for its page.
  */
 
 /** An entry's position among its owner's entries: by time, then by hash. */
@@ -18,11 +15,13 @@ export interface Place {
 }
 
 /** An item of {@link EntryPages}. */
-export interface Paged extends Listed, Place, Readonly<Sum> {
+export interface Paged extends Place, Readonly<Sum> {
+  readonly table: string;
+  readonly text: string;
   /** Whether it is included in the sums. */
   readonly isCounted: boolean;
-  /** Marks it as excluded from the sums. @returns false if it is already excluded or must stay */
-  leaveSums(): boolean;
+  /** Marks it as excluded from the sums. Only tombstones can be. */
+  leaveSums?(): void;
 }
 
 /** Sorts after every entry. */
@@ -47,22 +46,20 @@ export interface Span {
 /** A page with more entries is split in two. */
 const PAGE_ENTRIES = 256;
 
-interface Page<T extends Paged> {
-  readonly upTo: Place;
-  readonly entries: EntryList<T>;
+/** Consecutive entries, at least one. */
+interface Page<T> {
+  readonly entries: T[];
   /** Sum of the counted entries. */
   readonly sum: Sum;
-  /** The size above which this page is split. */
-  most: number;
 }
 
-/** Entries paged by Lamport time, with fast sums over ranges. */
+/** A sorted list of entries with different keys, and fast sums over its ranges. */
 export class EntryPages<T extends Paged> implements Iterable<T> {
   /** Sum of all counted entries. */
   readonly sum: Sum = noSum();
   /** Total of the counted entries' Lamport times, as an int32. It grows with every overwrite. */
   timeTotal = 0;
-  readonly #pages: Page<T>[] = [pageOf([], LAST_PLACE)];
+  #pages: Page<T>[] = [];
   #size = 0;
 
   get size(): number {
@@ -70,45 +67,49 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
   }
 
   add(entry: T): void {
-    const at = this.#pageAt(entry);
-    const page = this.#pages[at] as Page<T>;
-    page.entries.add(entry);
+    if (this.#size === 0) this.#pages = [pageOf<T>([])];
+    const last = this.#pages.length - 1;
+    const newest = this.#pages[last]?.entries.at(-1);
+    const isNewest = newest === undefined || precedes(newest, entry);
+    const found = isNewest ? null : this.#seek((other) => precedes(other, entry));
+    const at = found?.at ?? last;
+    const { entries } = this.#pages[at] as Page<T>;
+    if (found === null) entries.push(entry);
+    else entries.splice(found.index, 0, entry);
     this.#size += 1;
-    if (entry.isCounted) this.#count(page, entry, 1);
-    if (page.entries.size > page.most) this.#cut(at);
+    this.#count(at, entry, 1);
+    if (entries.length <= PAGE_ENTRIES) return;
+    const half = PAGE_ENTRIES / 2;
+    this.#pages.splice(at, 1, pageOf(entries.slice(0, half)), pageOf(entries.slice(half)));
   }
 
   /** @returns false if the entry is not present */
   delete(entry: T): boolean {
-    const at = this.#pageAt(entry);
-    const page = this.#pages[at] as Page<T>;
-    if (!page.entries.delete(entry)) return false;
+    const { at, index, entries } = this.#seek((other) => precedes(other, entry));
+    if (entries[index] !== entry) return false;
+    entries.splice(index, 1);
     this.#size -= 1;
-    if (entry.isCounted) this.#count(page, entry, -1);
-    if (page.entries.size < PAGE_ENTRIES / 8) this.#join(at);
+    this.#count(at, entry, -1);
+    if (entries.length === 0) this.#pages.splice(at, 1);
+    else if (entries.length < PAGE_ENTRIES / 8) this.#join(at);
     return true;
   }
 
   /** Excludes a stored tombstone from the sums. */
   uncount(entry: T): void {
-    if (entry.leaveSums()) this.#count(this.#pages[this.#pageAt(entry)] as Page<T>, entry, -1);
+    const { at, index, entries } = this.#seek((other) => precedes(other, entry));
+    if (entries[index] !== entry || entry.leaveSums === undefined) return;
+    this.#count(at, entry, -1);
+    entry.leaveSums();
   }
 
   /** Returns the number of entries in a span, and the sum of the counted ones. */
   within(span: Span): { readonly size: number; readonly sum: Sum } {
     const sum = noSum();
     let size = 0;
-    for (const { page, isWhole } of this.#pagesOf(span)) {
-      if (isWhole) {
-        addSum(sum, page.sum);
-        size += page.entries.size;
-        continue;
-      }
-      for (const entry of page.entries) {
-        if (!isWithin(span, entry)) continue;
-        if (entry.isCounted) addSum(sum, entry);
-        size += 1;
-      }
+    for (const page of this.#pagesOf(span)) {
+      addSum(sum, page.sum);
+      size += page.entries.length;
     }
     return { size, sum };
   }
@@ -118,184 +119,116 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
     span: Span,
     most: number,
   ): Generator<{ upTo: Place; size: number; sum: Readonly<Sum> }, void> {
-    for (const { page, isWhole } of this.#pagesOf(span)) {
-      if (isWhole && page.entries.size <= most) {
-        yield { upTo: page.upTo, size: page.entries.size, sum: page.sum };
+    const pages = this.#pagesOf(span);
+    let [size, sum] = [0, noSum()];
+    for (const [at, page] of pages.entries()) {
+      const { entries } = page;
+      const following = pages[at + 1]?.entries[0];
+      if (size === 0 && entries.length <= most && !isTied(lastOf(page), following)) {
+        yield { upTo: lastOf(page), size: entries.length, sum: page.sum };
         continue;
       }
-      const entries = page.entries.toArray().filter((entry) => isWithin(span, entry));
-      entries.sort(comparePlaces);
-      let [size, sum] = [0, noSum()];
-      for (const [at, entry] of entries.entries()) {
+      for (const [index, entry] of entries.entries()) {
         size += 1;
         if (entry.isCounted) addSum(sum, entry);
-        const next = entries[at + 1];
-        if (next !== undefined && comparePlaces(next, entry) === 0) continue;
+        if (isTied(entry, entries[index + 1] ?? following)) continue;
         yield { upTo: entry, size, sum };
         [size, sum] = [0, noSum()];
       }
     }
   }
 
-  /** Iterates over a span, unordered within each page. Entries may be added or removed meanwhile. */
-  *entriesOf(span: Span): Generator<T, void> {
-    let { after } = span;
-    while (comparePlaces(after, span.upTo) < 0) {
-      const page = this.#pages[this.#pageBehind(after)];
-      if (page === undefined) return;
-      const rest = { after, upTo: span.upTo };
-      const { upTo } = page;
-      for (const entry of page.entries.toArray()) {
-        if (entry.place >= 0 && isWithin(rest, entry)) yield entry;
-      }
-      after = upTo;
+  /** Iterates over a span in order. Entries may be added or removed meanwhile. */
+  *entriesOf({ after, upTo }: Span): Generator<T, void> {
+    let next = this.#seek((other) => comparePlaces(other, after) <= 0);
+    for (;;) {
+      const { at, index, entries } = next;
+      const entry = entries[index];
+      if (entry === undefined || comparePlaces(entry, upTo) > 0) return;
+      yield entry;
+      const hasMoved = this.#pages[at]?.entries !== entries || entries[index] !== entry;
+      if (!hasMoved && index + 1 < entries.length) next.index += 1;
+      else next = this.#seek((other) => !precedes(entry, other));
     }
   }
 
-  /** Iterates over all entries. Entries may be removed meanwhile. */
   [Symbol.iterator](): Generator<T, void> {
     return this.entriesOf({ after: FIRST_PLACE, upTo: LAST_PLACE });
   }
 
   /** Returns the entries in a new array. */
   toArray(): T[] {
-    return this.#pages.flatMap(({ entries }) => entries.toArray());
+    const all: T[] = [];
+    for (const { entries } of this.#pages) all.push(...entries);
+    return all;
   }
 
-  /** Yields the pages that a span overlaps, and whether it covers each one fully. */
-  *#pagesOf({
-    after,
-    upTo,
-  }: Span): Generator<{ readonly page: Page<T>; readonly isWhole: boolean }, void> {
-    let at = this.#pageBehind(after);
-    let start = this.#pages[at - 1]?.upTo ?? FIRST_PLACE;
-    for (let page = this.#pages[at]; page !== undefined; page = this.#pages[at]) {
-      if (comparePlaces(start, upTo) >= 0) return;
-      const isWhole = comparePlaces(after, start) <= 0 && comparePlaces(page.upTo, upTo) <= 0;
-      yield { page, isWhole };
-      start = page.upTo;
-      at += 1;
-    }
+  /** Finds the first entry that fails `isBefore`. It is `entries[index]` in page number `at`. */
+  #seek(isBefore: (entry: T) => boolean): { at: number; index: number; entries: T[] } {
+    const at = countLeading(this.#pages, (page) => isBefore(lastOf(page)));
+    const entries = this.#pages[at]?.entries ?? [];
+    return { at, index: countLeading(entries, isBefore), entries };
   }
 
-  #count(page: Page<T>, entry: T, sign: 1 | -1): void {
-    addSum(page.sum, entry, sign);
+  /** The pages of a span, with the first and last cut to fit. */
+  #pagesOf({ after, upTo }: Span): Page<T>[] {
+    const start = this.#seek((entry) => comparePlaces(entry, after) <= 0);
+    const end = this.#seek((entry) => comparePlaces(entry, upTo) <= 0);
+    const pages = this.#pages.slice(start.at, end.at + 1).map((page) => {
+      const { entries } = page;
+      const from = entries === start.entries ? start.index : 0;
+      const to = entries === end.entries ? end.index : entries.length;
+      return to - from === entries.length ? page : pageOf(entries.slice(from, to));
+    });
+    return pages.filter(({ entries }) => entries.length > 0);
+  }
+
+  #count(at: number, entry: T, sign: 1 | -1): void {
+    if (!entry.isCounted) return;
+    addSum((this.#pages[at] as Page<T>).sum, entry, sign);
     addSum(this.sum, entry, sign);
     this.timeTotal = (this.timeTotal + sign * (entry.time | 0)) | 0;
-  }
-
-  /** Index of the first page that ends at or after `place`. */
-  #pageAt(place: Place): number {
-    let low = 0;
-    let high = this.#pages.length - 1;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if (comparePlaces((this.#pages[middle] as Page<T>).upTo, place) < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low;
-  }
-
-  /** Index of the first page that ends after `place`. */
-  #pageBehind(place: Place): number {
-    const at = this.#pageAt(place);
-    return comparePlaces((this.#pages[at] as Page<T>).upTo, place) === 0 ? at + 1 : at;
-  }
-
-  #cut(at: number): void {
-    const page = this.#pages[at] as Page<T>;
-    const entries = page.entries.toArray().sort(comparePlaces);
-    const middle = entries[entries.length >>> 1] as T;
-    // Entries with the same position stay in one page. Only forged entries collide in large numbers.
-    const first = entries.findIndex((entry) => comparePlaces(entry, middle) === 0);
-    const end = entries[first - 1];
-    if (end === undefined) {
-      page.most *= 2;
-      return;
-    }
-    const { time, hash } = end;
-    this.#pages.splice(
-      at,
-      1,
-      pageOf(entries.slice(0, first), { time, hash }),
-      pageOf(entries.slice(first), page.upTo),
-    );
   }
 
   /** Merges a sparse page with a neighbour if both fit. */
   #join(at: number): void {
     const from = Math.min(at, this.#pages.length - 2);
-    const [one, other] = [this.#pages[from], this.#pages[from + 1]];
-    if (one === undefined || other === undefined) return;
-    if (one.entries.size + other.entries.size > (7 / 8) * PAGE_ENTRIES) return;
-    const entries = [...one.entries.toArray(), ...other.entries.toArray()];
-    this.#pages.splice(from, 2, pageOf(entries, other.upTo));
+    if (from < 0) return;
+    const [one, other] = this.#pages.slice(from, from + 2) as [Page<T>, Page<T>];
+    if (one.entries.length + other.entries.length > (7 / 8) * PAGE_ENTRIES) return;
+    this.#pages.splice(from, 2, pageOf(one.entries.concat(other.entries)));
   }
 }
 
-function pageOf<T extends Paged>(entries: readonly T[], upTo: Place): Page<T> {
-  const page = { upTo, entries: new EntryList<T>(), sum: noSum(), most: PAGE_ENTRIES };
-  for (const entry of entries) {
-    page.entries.add(entry);
-    if (entry.isCounted) addSum(page.sum, entry);
-  }
-  return page;
+function pageOf<T extends Paged>(entries: T[]): Page<T> {
+  const sum = noSum();
+  for (const entry of entries) if (entry.isCounted) addSum(sum, entry);
+  return { entries, sum };
 }
 
-function isWithin({ after, upTo }: Span, entry: Place): boolean {
-  return comparePlaces(after, entry) < 0 && comparePlaces(entry, upTo) <= 0;
+function lastOf<T>({ entries }: Page<T>): T {
+  return entries[entries.length - 1] as T;
 }
 
-/** An item of an {@link EntryList}. */
-export interface Listed {
-  /** The item's index, managed by the list. Negative when it is not in one. */
-  place: number;
+/** Names break ties, so that forged entries with one position are found as fast as any others. */
+function precedes(a: Paged, b: Paged): boolean {
+  if (a.time !== b.time) return a.time < b.time;
+  if (a.hash !== b.hash) return a.hash < b.hash;
+  return a.table === b.table ? a.text < b.text : a.table < b.table;
 }
 
-/**
- * An unordered list. Each item stores its index, and removal moves the last item into the gap. Adding and
- * removing take constant time, whereas a large `Set` pauses for many milliseconds each time it grows.
- * An item is in at most one list.
- */
-export class EntryList<T extends Listed> implements Iterable<T> {
-  readonly #places: T[] = [];
+function isTied(entry: Place, next: Place | undefined): boolean {
+  return next !== undefined && comparePlaces(entry, next) === 0;
+}
 
-  get size(): number {
-    return this.#places.length;
+/** Counts the items that pass a test, by binary search. They must come before all others. */
+export function countLeading<T>(items: readonly T[], passes: (item: T) => boolean): number {
+  let low = 0;
+  let high = items.length;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (passes(items[middle] as T)) low = middle + 1;
+    else high = middle;
   }
-
-  /** The last item, which is the cheapest to remove. */
-  get last(): T | undefined {
-    return this.#places[this.#places.length - 1];
-  }
-
-  add(item: T): void {
-    item.place = this.#places.length;
-    this.#places.push(item);
-  }
-
-  /** @returns false if the item is not in this list */
-  delete(item: T): boolean {
-    const { place } = item;
-    if (place < 0 || this.#places[place] !== item) return false;
-    const last = this.#places.pop() as T;
-    if (last !== item) {
-      this.#places[place] = last;
-      last.place = place;
-    }
-    item.place = -1;
-    return true;
-  }
-
-  /** Iterates backwards. Items may be removed meanwhile, and every remaining item is still visited. */
-  *[Symbol.iterator](): Generator<T, void> {
-    for (let at = this.size - 1; at >= 0; at = Math.min(at, this.size) - 1) {
-      yield this.#places[at] as T;
-    }
-  }
-
-  /** Returns a copy of the items. */
-  toArray(): T[] {
-    return this.#places.slice();
-  }
+  return low;
 }

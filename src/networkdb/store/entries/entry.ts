@@ -1,6 +1,6 @@
 import type { BytePlace, KeptBytes } from '../../../codec/index.ts';
 import { compareKept, fitsPage, lastPage, pageText, putInPage } from '../../../codec/index.ts';
-import type { EntryPages, Listed, Paged } from './entry-pages.ts';
+import type { EntryPages, Paged } from './entry-pages.ts';
 import { compareText } from '../order.ts';
 import type { Leaf } from '../radix.ts';
 import { utf8Bytes, utf8Text } from '../radix.ts';
@@ -58,35 +58,21 @@ export interface OwnerGroup {
   readonly liveCounts: Map<string, number>;
 }
 
-/** Expiry data. Only tombstones and entries stored while their owner was failed have it. */
-export interface Retention extends Listed {
-  readonly entry: StoredEntry;
-  readonly isDeleted: boolean;
-  readonly expiresAt: number;
-  /** `failureCount` of the group at the write. */
-  readonly failureCount: number;
-  /** Whether the entry is in its group's sums. A tombstone is excluded shortly before it expires. */
-  isCounted: boolean;
-}
-
 const NO_PAGE = -1;
 
 /**
  * A stored entry. The garbage collector may have to copy a hundred thousand of these, so each entry is
- * its own tree leaf and reads shared fields from its group.
+ * its own tree leaf, reads shared fields from its group and leaves rare fields to its subclasses.
  */
-export class StoredEntry implements EntryVersion, EntryAddress, Leaf<StoredEntry>, Paged {
+export class StoredEntry implements EntryVersion, EntryAddress, Leaf, Paged {
   readonly group: OwnerGroup;
   readonly table: string;
   /** The key in the tree's encoding. ASCII keys are unchanged. */
   readonly text: string;
   readonly time: number;
-  place: number;
   /** The entry's contribution to a sum. */
   readonly hashA: number;
   readonly hashB: number;
-  /** Null for most entries. */
-  readonly retention: Retention | null;
   /** The value, or the page that it is in. */
   readonly #bytes: KeptBytes;
   /** The value's position in the page, or {@link NO_PAGE} for a standalone value. */
@@ -96,23 +82,17 @@ export class StoredEntry implements EntryVersion, EntryAddress, Leaf<StoredEntry
     group: OwnerGroup,
     { table, key }: Pick<EntryAddress, 'table' | 'key'>,
     version: NewVersion,
-    expiresAt: number,
   ) {
-    const { failureCount, network, owner } = group;
+    const { network, owner } = group;
     const { time, isDeleted, valuePlace } = version;
     this.group = group;
     this.table = table;
     this.text = utf8Bytes(key);
     this.time = time;
-    this.place = -1;
     const hashed = { network, owner, table, text: this.text, time, isDeleted };
     const hash = hashOf(hashed, valuePlace ?? version.value);
     this.hashA = hash.hashA;
     this.hashB = hash.hashB;
-    this.retention =
-      isDeleted || expiresAt > 0
-        ? { entry: this, isDeleted, expiresAt, failureCount, isCounted: true, place: -1 }
-        : null;
     if (valuePlace !== undefined && fitsPage(valuePlace.end - valuePlace.start)) {
       this.#pagePlace = putInPage(valuePlace);
       this.#bytes = lastPage();
@@ -140,41 +120,69 @@ export class StoredEntry implements EntryVersion, EntryAddress, Leaf<StoredEntry
     return this.group.owner;
   }
 
-  get item(): this {
-    return this;
-  }
-
-  get isDeleted(): boolean {
-    return this.retention?.isDeleted === true;
-  }
-
-  get isCounted(): boolean {
-    return this.retention?.isCounted !== false;
-  }
-
-  /** Only tombstones can be excluded from the sums. */
-  leaveSums(): boolean {
-    const { retention } = this;
-    if (retention?.isDeleted !== true || !retention.isCounted) return false;
-    retention.isCounted = false;
-    return true;
-  }
-
   get hash(): number {
     return this.hashA >>> 0;
   }
 
-  /**
-   * Reaper time at which a tombstone, or a live entry stored while its owner was failed, expires.
-   * Otherwise 0. Use {@link expiryOf} for the effective expiry.
-   */
-  get expiresAt(): number {
-    return this.retention?.expiresAt ?? 0;
+  get isDeleted(): boolean {
+    return false;
   }
 
-  /** Whether it was stored during its owner's current or most recent failure. */
-  get isOfThisFailure(): boolean {
-    return this.retention?.failureCount === this.group.failureCount && this.expiresAt > 0;
+  get isCounted(): boolean {
+    return true;
+  }
+
+  /** Reaper time at which the entry expires in its group's current state, or 0 for never. */
+  get expiresAt(): number {
+    return this.group.state === 'hidden' ? this.group.hiddenUntil : 0;
+  }
+}
+
+type EntryArguments = ConstructorParameters<typeof StoredEntry>;
+
+/** A live entry that arrived while its owner was failed. It has its own expiry during that failure. */
+export class OrphanEntry extends StoredEntry {
+  readonly #expiresAt: number;
+  readonly #failureCount = this.group.failureCount;
+
+  constructor(expiresAt: number, ...entry: EntryArguments) {
+    super(...entry);
+    this.#expiresAt = expiresAt;
+  }
+
+  override get expiresAt(): number {
+    const { state, failureCount } = this.group;
+    const isSameFailure = state === 'hidden' && failureCount === this.#failureCount;
+    return isSameFailure ? this.#expiresAt : super.expiresAt;
+  }
+}
+
+/** A deleted entry. */
+export class Tombstone extends StoredEntry {
+  /** Its position among the tombstones that expire with it: see `tombstones.ts`. */
+  index = -1;
+  readonly #expiresAt: number;
+  #isCounted = true;
+
+  constructor(expiresAt: number, ...entry: EntryArguments) {
+    super(...entry);
+    this.#expiresAt = expiresAt;
+  }
+
+  override get isDeleted(): boolean {
+    return true;
+  }
+
+  override get isCounted(): boolean {
+    return this.#isCounted;
+  }
+
+  override get expiresAt(): number {
+    return this.#expiresAt;
+  }
+
+  leaveSums(): void {
+    this.#isCounted = false;
   }
 }
 
@@ -197,10 +205,7 @@ export function compareVersions(a: EntryVersion, b: EntryVersion): number {
 
 /** Reaper time at which the entry expires in its group's current state, or 0 for never. */
 export function expiryOf(entry: StoredEntry): number {
-  const { group } = entry;
-  if (entry.isDeleted) return entry.expiresAt;
-  if (group.state !== 'hidden') return 0;
-  return entry.isOfThisFailure ? entry.expiresAt : group.hiddenUntil;
+  return entry.expiresAt;
 }
 
 /** Whether readers and watchers see the entry. */

@@ -52,14 +52,20 @@ export interface Hashed {
 /** Hash state, shared because only one hash is computed at a time. */
 let left = 0;
 let right = 0;
+/** The state after the names of the last entry. The next one usually has the same names. */
+let names:
+  (Pick<Hashed, 'network' | 'owner' | 'table'> & { left: number; right: number }) | undefined;
 
 /** Hashes an entry. A tombstone's value is ignored. */
 export function hashOf(entry: Hashed, value: KeptBytes | BytePlace): Sum {
-  left = 0x2545_f491;
-  right = 0x2722_0a95;
-  mixText(entry.network);
-  mixText(entry.owner);
-  mixText(entry.table);
+  const { network, owner, table } = entry;
+  if (names?.network !== network || names.owner !== owner || names.table !== table) {
+    left = 0x2545_f491;
+    right = 0x2722_0a95;
+    for (const name of [network, owner, table]) mixText(name);
+    names = { network, owner, table, left, right };
+  }
+  ({ left, right } = names);
   mixText(entry.text);
   mix(entry.time | 0);
   mix((entry.time / 0x1_0000_0000) | 0);
@@ -69,28 +75,47 @@ export function hashOf(entry: Hashed, value: KeptBytes | BytePlace): Sum {
   return { hashA, hashB: Math.imul(right ^ (hashA >>> 15), 0x846c_a68b) };
 }
 
-function mix(value: number): void {
-  left = Math.imul(left ^ value, 0x9e37_79b1);
-  right = Math.imul(right ^ value, 0x85eb_ca77);
-  left ^= left >>> 15;
-  right ^= right >>> 13;
+function nextLeft(state: number, value: number): number {
+  const product = Math.imul(state ^ value, 0x9e37_79b1);
+  return product ^ (product >>> 15);
 }
 
-function mixText(text: string, start: number = 0, end: number = text.length): void {
-  for (let i = start; i < end; i += 1) mix(text.charCodeAt(i));
-  mix(-1 - (end - start));
+function nextRight(state: number, value: number): number {
+  const product = Math.imul(state ^ value, 0x85eb_ca77);
+  return product ^ (product >>> 13);
+}
+
+function mix(value: number, a = left, b = right): void {
+  left = nextLeft(a, value);
+  right = nextRight(b, value);
+}
+
+// The two loops copy the state into local variables, which stay in registers.
+function mixText(text: string): void {
+  let a = left | 0;
+  let b = right | 0;
+  for (let i = 0; i < text.length; i += 1) {
+    const unit = text.charCodeAt(i);
+    a = nextLeft(a, unit);
+    b = nextRight(b, unit);
+  }
+  mix(-1 - text.length, a, b);
 }
 
 function mixBytes(bytes: Uint8Array, start: number, end: number): void {
-  for (let i = start; i < end; i += 1) mix(bytes[i] as number);
-  mix(-1 - (end - start));
+  let a = left | 0;
+  let b = right | 0;
+  for (let i = start; i < end; i += 1) {
+    a = nextLeft(a, bytes[i] as number);
+    b = nextRight(b, bytes[i] as number);
+  }
+  mix(-1 - (end - start), a, b);
 }
 
 function mixValue(value: KeptBytes | BytePlace): void {
   if (typeof value === 'string') return mixText(value);
-  const isPlace = !(value instanceof Uint8Array);
-  const bytes = isPlace ? value.bytes : value;
-  const [start, end] = isPlace ? [value.start, value.end] : [0, value.length];
+  const { bytes, start, end } =
+    value instanceof Uint8Array ? { bytes: value, start: 0, end: value.length } : value;
   if (end - start <= MAX_TEXT_BYTES) return mixBytes(bytes, start, end);
   // A long value is never stored as text, so it can be hashed four bytes at a time.
   const view = new DataView(bytes.buffer, bytes.byteOffset, end);

@@ -1,16 +1,18 @@
-import { EntryList } from './entry-pages.ts';
-import type { Retention, StoredEntry } from './entry.ts';
+import { countLeading } from './entry-pages.ts';
+import type { Tombstone } from './entry.ts';
 
 /*
  * Indexes tombstones by expiry, so that the reaper visits only expired ones and a full store can evict
  * the next one to expire.
+ *
+ * Tombstones with one expiry share an unordered list. Each stores its index, and removal moves the last
+ * into the gap. A large `Set` would pause for many milliseconds each time it grows.
  */
 
 /** A store's tombstones. They leave the sums shortly before expiry, since members reap at different times. */
 export class Tombstones {
-  readonly #byExpiry = new Map<number, EntryList<Retention>>();
-  /** Keys of `#byExpiry`, ascending. Bounded because times are whole seconds, at most a day ahead. */
-  readonly #expiries: number[] = [];
+  /** Earliest first. Bounded because times are whole seconds, at most a day ahead. */
+  readonly #buckets: { readonly expiresAt: number; readonly list: Tombstone[] }[] = [];
   /** Tombstones that expire by this time are excluded from the sums. */
   #lateUntil = 0;
   #size = 0;
@@ -20,52 +22,46 @@ export class Tombstones {
   }
 
   /** The next tombstone to expire. */
-  get first(): StoredEntry | undefined {
-    const [expiry = 0] = this.#expiries;
-    return this.#byExpiry.get(expiry)?.last?.entry;
+  get first(): Tombstone | undefined {
+    return this.#buckets[0]?.list.at(-1);
   }
 
-  add(tombstone: Retention): void {
+  add(tombstone: Tombstone): void {
     const { expiresAt } = tombstone;
-    tombstone.isCounted = expiresAt > this.#lateUntil;
-    let list = this.#byExpiry.get(expiresAt);
-    if (list === undefined) {
-      list = new EntryList();
-      this.#byExpiry.set(expiresAt, list);
-      this.#expiries.splice(this.#placeOf(expiresAt), 0, expiresAt);
+    if (expiresAt <= this.#lateUntil) tombstone.leaveSums();
+    const at = countLeading(this.#buckets, (bucket) => bucket.expiresAt < expiresAt);
+    let bucket = this.#buckets[at];
+    if (bucket?.expiresAt !== expiresAt) {
+      bucket = { expiresAt, list: [] };
+      this.#buckets.splice(at, 0, bucket);
     }
-    list.add(tombstone);
+    tombstone.index = bucket.list.push(tombstone) - 1;
     this.#size += 1;
   }
 
-  delete(tombstone: Retention): void {
-    const { expiresAt } = tombstone;
-    const list = this.#byExpiry.get(expiresAt);
-    if (list?.delete(tombstone) !== true) return;
+  delete(tombstone: Tombstone): void {
+    const { expiresAt, index } = tombstone;
+    const at = countLeading(this.#buckets, (bucket) => bucket.expiresAt < expiresAt);
+    const list = this.#buckets[at]?.list;
+    if (list?.[index] !== tombstone) return;
+    const last = list.pop() as Tombstone;
+    if (last !== tombstone) list[index] = last;
+    last.index = index;
     this.#size -= 1;
-    if (list.size > 0) return;
-    this.#byExpiry.delete(expiresAt);
-    this.#expiries.splice(this.#placeOf(expiresAt), 1);
+    if (list.length === 0) this.#buckets.splice(at, 1);
   }
 
-  /** Advances the cutoff and yields the tombstones that it newly covers. */
-  *nearExpiry(lateUntil: number): Generator<StoredEntry, void> {
-    const covered = this.#expiries.filter((each) => each > this.#lateUntil && each <= lateUntil);
+  /** Advances the cutoff and yields the tombstones that it newly covers. Others may come and go meanwhile. */
+  *nearExpiry(lateUntil: number): Generator<Tombstone, void> {
+    const covered = this.#buckets.filter(
+      ({ expiresAt }) => expiresAt > this.#lateUntil && expiresAt <= lateUntil,
+    );
     this.#lateUntil = Math.max(this.#lateUntil, lateUntil);
-    for (const expiry of covered) {
-      for (const { entry } of this.#byExpiry.get(expiry) ?? []) yield entry;
+    for (const { list } of covered) {
+      // Go backwards, so that a removal moves no tombstone to where we have been.
+      for (let at = list.length - 1; at >= 0; at = Math.min(at, list.length) - 1) {
+        yield list[at] as Tombstone;
+      }
     }
-  }
-
-  /** Returns the index or insertion point of an expiry time. */
-  #placeOf(expiresAt: number): number {
-    let low = 0;
-    let high = this.#expiries.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#expiries[middle] as number) < expiresAt) low = middle + 1;
-      else high = middle;
-    }
-    return low;
   }
 }
