@@ -37,7 +37,7 @@ const GATHER_MS = 20;
 const MAX_URGENT = 3;
 
 /** Time that a peer gets to catch up before we compare with it thoroughly. */
-const CATCH_UP_MS = 1_000;
+const CATCH_UP_MS = 3_000;
 
 /** Bounds of the exponential backoff for a peer whose comparisons fetch nothing. */
 const MIN_BACKOFF_MS = 1_000;

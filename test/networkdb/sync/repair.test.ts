@@ -104,7 +104,7 @@ test('an entry is fetched even from a member that stays behind', () => {
   settle();
   b.engine.comparison.hurry = () => undefined;
   probe(a, b);
-  cluster.clock.runFor(2_000);
+  cluster.clock.runFor(4_000);
   assert.equal(view(a)['rare'], 'x');
 });
 
