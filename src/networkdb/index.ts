@@ -20,7 +20,7 @@ export type {
 export { NODE_TABLE } from './reading/change.ts';
 export type { MembersForOptions } from './reading/members-for.ts';
 export type { Converged } from './sync/convergence.ts';
-export type { MemberLag } from './sync/lag.ts';
+export type { MemberLag } from './sync/compare/lag.ts';
 export type { FlushOptions, FlushResult } from './sync/flush.ts';
 export type { ProtobufOptions, ProtobufType } from './reading/codec-protobuf.ts';
 export { protobuf } from './reading/codec-protobuf.ts';

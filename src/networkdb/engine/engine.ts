@@ -14,7 +14,7 @@ import { ClusterGossip } from '../gossip/cluster-gossip.ts';
 import { TableGossip } from '../gossip/gossip.ts';
 import { LargeEventSender } from '../gossip/large-events.ts';
 import { BulkSync } from '../sync/bulk-sync.ts';
-import { TableComparison } from '../sync/comparison.ts';
+import { TableComparison } from '../sync/compare/comparison.ts';
 import { Reaper } from '../sync/reaper.ts';
 import { SyncRounds } from '../sync/sync-rounds.ts';
 import type { NetworkDBEventMap } from './event-map.ts';

@@ -1,7 +1,7 @@
 import type { LimitUse } from '../../memberlist/index.ts';
 import type { EngineParts } from '../events/membership-events.ts';
 import type { LargeEventSender } from '../gossip/large-events.ts';
-import type { MemberLag } from '../sync/lag.ts';
+import type { MemberLag } from '../sync/compare/lag.ts';
 import type { PeerSyncStats } from '../sync/sync-stats.ts';
 import type { TableLimits } from '../config/config.ts';
 import type { SliceCounts } from '../store/slices.ts';

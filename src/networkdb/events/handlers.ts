@@ -16,7 +16,7 @@ import { MAX_RESIDUAL_MS } from '../config/config.ts';
 import type { OwnerNotices } from '../go/owner-notices.ts';
 import type { Reassertions } from '../go/reassertions.ts';
 import { handleUnknownOwner } from './unknown-owners.ts';
-import type { TableComparison } from '../sync/comparison.ts';
+import type { TableComparison } from '../sync/compare/comparison.ts';
 import type { DropReason, TableState } from '../engine/table-state.ts';
 
 /*

@@ -9,10 +9,10 @@ import {
   TimeoutError,
 } from '../../runtime/index.ts';
 import { FEATURE } from '../store/capabilities.ts';
-import { comparisonBytes } from './comparison-client.ts';
+import { comparisonBytes } from './compare/client.ts';
 import { InOrder } from './in-order.ts';
 import { compares } from './peers.ts';
-import { isInOrder, PARTS } from './ranges.ts';
+import { isInOrder, PARTS } from './compare/ranges.ts';
 import type { PeerSyncEnd } from './sync-stats.ts';
 import { PeerSyncs } from './sync-stats.ts';
 import type { SyncContent, SyncScope } from './sync-content.ts';

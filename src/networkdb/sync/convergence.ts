@@ -3,9 +3,9 @@ import type { TableState } from '../engine/table-state.ts';
 import type { Sum } from '../store/entries/sums.ts';
 import { isSameSum } from '../store/entries/sums.ts';
 import { spacesOf } from '../store/names.ts';
-import type { ComparisonClient, Request } from './comparison-client.ts';
+import type { ComparisonClient, Request } from './compare/client.ts';
 import { compares, othersOn } from './peers.ts';
-import { sumOfNetworks, summarizeSpace } from './ranges.ts';
+import { sumOfNetworks, summarizeSpace } from './compare/ranges.ts';
 
 /*
  * Detects that all members of a network hold the same entries. When the local checksum and the member

@@ -2,9 +2,9 @@ import type { Timer, WaitOptions } from '../../runtime/index.ts';
 import { checkFields, checkWait, StateError, TimeoutError } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
 import { spacesOf } from '../store/names.ts';
-import type { ComparisonClient, Request } from './comparison-client.ts';
+import type { ComparisonClient, Request } from './compare/client.ts';
 import { compares, othersOn } from './peers.ts';
-import { summarizeOwners } from './ranges.ts';
+import { summarizeOwners } from './compare/ranges.ts';
 
 /*
  * Waits until peers have this node's writes. Each peer is asked to check the sum of our writes so far,

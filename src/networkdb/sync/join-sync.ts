@@ -2,10 +2,10 @@ import type { Timer } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
 import type { BulkSync } from './bulk-sync.ts';
 import { spaceOf } from '../store/names.ts';
-import type { ComparisonClient } from './comparison-client.ts';
-import type { TableComparison } from './comparison.ts';
+import type { ComparisonClient } from './compare/client.ts';
+import type { TableComparison } from './compare/comparison.ts';
 import { compares } from './peers.ts';
-import { summarizeOwners, summarizeSpace } from './ranges.ts';
+import { summarizeOwners, summarizeSpace } from './compare/ranges.ts';
 import type { SyncScope } from './sync-content.ts';
 
 /*

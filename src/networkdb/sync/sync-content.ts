@@ -15,7 +15,7 @@ import {
   rangeTo,
   split,
   summarizeSpace,
-} from './ranges.ts';
+} from './compare/ranges.ts';
 
 /*
  * The content of a bulk sync: all entries of the networks or only this node's, including tombstones and

@@ -1,12 +1,12 @@
-import type { ComparedRange, ComparedSpace, Comparison } from '../../codec/index.ts';
-import type { TableState } from '../engine/table-state.ts';
-import type { StoredEntry } from '../store/entries/entry.ts';
-import { networkOf } from '../store/names.ts';
-import type { BulkSync } from './bulk-sync.ts';
-import type { Route } from './comparison-client.ts';
-import { sendComparison } from './comparison-client.ts';
+import type { ComparedRange, ComparedSpace, Comparison } from '../../../codec/index.ts';
+import type { TableState } from '../../engine/table-state.ts';
+import type { StoredEntry } from '../../store/entries/entry.ts';
+import { networkOf } from '../../store/names.ts';
+import type { BulkSync } from '../bulk-sync.ts';
+import type { Route } from './client.ts';
+import { sendComparison } from './client.ts';
 import { LagTracker } from './lag.ts';
-import { comparedNetworks, sharedNetworks } from './peers.ts';
+import { comparedNetworks, sharedNetworks } from '../peers.ts';
 import {
   boundsOf,
   entriesIn,

@@ -1,14 +1,14 @@
-import { decodeComparison, NO_BYTES } from '../../codec/index.ts';
-import type { Timer } from '../../runtime/index.ts';
-import { CodecError, sample } from '../../runtime/index.ts';
-import type { TableState } from '../engine/table-state.ts';
-import type { StoredEntry } from '../store/entries/entry.ts';
-import { encodeSum } from '../store/entries/sums.ts';
-import type { BulkSync } from './bulk-sync.ts';
-import type { Route } from './comparison-client.ts';
-import { ComparisonClient } from './comparison-client.ts';
-import { ComparisonServer } from './comparison-server.ts';
-import { comparedNetworks, compares, othersOn } from './peers.ts';
+import { decodeComparison, NO_BYTES } from '../../../codec/index.ts';
+import type { Timer } from '../../../runtime/index.ts';
+import { CodecError, sample } from '../../../runtime/index.ts';
+import type { TableState } from '../../engine/table-state.ts';
+import type { StoredEntry } from '../../store/entries/entry.ts';
+import { encodeSum } from '../../store/entries/sums.ts';
+import type { BulkSync } from '../bulk-sync.ts';
+import type { Route } from './client.ts';
+import { ComparisonClient } from './client.ts';
+import { ComparisonServer } from './server.ts';
+import { comparedNetworks, compares, othersOn } from '../peers.ts';
 import { isInOrder, sumOfNetworks } from './ranges.ts';
 import { Repair } from './repair.ts';
 
