@@ -1,18 +1,12 @@
 import type { AliveMessage, DeadMessage, PushPullNode, SuspectMessage } from '../../codec/index.ts';
+import { equalBytes } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { isReachableHost, sameAddress } from '../../runtime/index.ts';
 import { isSaneVersionVector } from '../config/compatibility.ts';
 import { callHook, peerPort } from '../member-context.ts';
 import { expectedConfirmations, probeIntervalMs, suspicionMinMs } from '../members/formulas.ts';
 import type { MemberFacts } from '../members/member.ts';
-import {
-  aliveClaim,
-  claimedFacts,
-  isGone,
-  MemberRecord,
-  sameBytes,
-  toMember,
-} from '../members/member.ts';
+import { aliveClaim, claimedFacts, isGone, MemberRecord, toMember } from '../members/member.ts';
 import {
   HIGH_INCARNATION,
   judgeAlive,
@@ -61,7 +55,7 @@ export class ClaimHandler {
   announce(metadata: Uint8Array, finished?: () => void): void {
     const { local, table, events } = this.#context;
     const isFirst = table.get(local.name) === undefined;
-    const hasChanged = !sameBytes(local.metadata, metadata);
+    const hasChanged = !equalBytes(local.metadata, metadata);
     local.amend({ metadata });
     local.incarnation = refutingIncarnation(local.incarnation, 0) ?? local.incarnation;
     if (isFirst) {
@@ -258,7 +252,7 @@ export class ClaimHandler {
       const { incarnation, name } = node;
       switch (node.state) {
         case 'alive':
-          if (this.#isStale(this.#context.table.get(name), node, sameBytes)) continue;
+          if (this.#isStale(this.#context.table.get(name), node, equalBytes)) continue;
           this.alive(asClaim(node), pathOf(name));
           break;
         case 'left':
@@ -289,7 +283,7 @@ export class ClaimHandler {
    * The decoder interns equal fields, so this compares references. A duplicate that is missed here
    * takes the slow path, with the same result.
    *
-   * @param isSame - pass `sameBytes` to also match the local record, whose fields are not interned
+   * @param isSame - pass `equalBytes` to also match the local record, whose fields are not interned
    */
   #isStale(
     record: MemberRecord | undefined,
@@ -343,7 +337,7 @@ export class ClaimHandler {
   #aliveOurselves(claim: AliveMessage, endpoint: Address, path: ClaimPath): void {
     const { local, newcomers } = this.#context;
     if (this.#isLeaving) return;
-    const isOurStart = claim.startId.length > 0 && sameBytes(claim.startId, local.startId);
+    const isOurStart = claim.startId.length > 0 && equalBytes(claim.startId, local.startId);
     if (isOurStart || sameAddress(endpoint, local.address)) {
       const isEcho = matchesRecord(local, claim, endpoint);
       if (isEcho && typeof path === 'object') newcomers.received(local.name, path);
@@ -360,14 +354,14 @@ export class ClaimHandler {
     const { counters, events, ports, table } = this.#context;
     this.#endSuspicion(record.name);
     const wasGone = isGone(record);
-    const isNewcomer = record.incarnation === 0 || !sameBytes(record.startId, claim.startId);
+    const isNewcomer = record.incarnation === 0 || !equalBytes(record.startId, claim.startId);
     const { name: node, address: former } = record;
     if (!sameAddress(former, facts.address)) {
       ports.logger.info({ node, ...facts.address, former }, 'member is at another address');
       record.lastKey = null;
     }
-    const hasChanged = !sameBytes(record.metadata, claim.metadata);
-    if (!sameBytes(record.startId, claim.startId)) this.#falsePositives.forget(record);
+    const hasChanged = !equalBytes(record.metadata, claim.metadata);
+    if (!equalBytes(record.startId, claim.startId)) this.#falsePositives.forget(record);
     else if (record.state === 'dead' && record.incarnation > 0)
       this.#falsePositives.refutedDeath(record, claim.startId);
     record.take(facts);
@@ -392,7 +386,7 @@ export class ClaimHandler {
   #keepNewestAddressForm(record: MemberRecord, claim: AliveMessage, endpoint: Address): void {
     if (claim.incarnation !== record.incarnation) return;
     if (!sameAddress(record.address, endpoint)) return;
-    const isOther = !sameBytes(record.addressBytes, claim.address);
+    const isOther = !equalBytes(record.addressBytes, claim.address);
     record.amend({ addressBytes: claim.address });
     if (isOther) this.#context.table.changed(record, 'reencoded');
   }
@@ -402,7 +396,7 @@ export class ClaimHandler {
     const { events, ports, table } = this.#context;
     const { name, address, startId } = record;
     this.#pingHolder(name, address, (answers) => {
-      if (table.get(name) !== record || !sameBytes(record.startId, startId)) return;
+      if (table.get(name) !== record || !equalBytes(record.startId, startId)) return;
       if (answers) return this.#reportConflict(record, claim, facts.address);
       // The old process vanished without leaving. Report it gone first, so that its state is cleaned up.
       if (!isGone(record)) {

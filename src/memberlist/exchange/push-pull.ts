@@ -4,7 +4,7 @@ import type {
   PushPullSums,
   StreamMessage,
 } from '../../codec/index.ts';
-import { NO_BYTES } from '../../codec/index.ts';
+import { equalBytes, NO_BYTES } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import {
   formatAddress,
@@ -19,7 +19,7 @@ import type { MemberContext } from '../member-context.ts';
 import { callHook, requireBytes, usesRingRelay } from '../member-context.ts';
 import { pushPullScaleMs } from '../members/formulas.ts';
 import type { MemberFacts } from '../members/member.ts';
-import { sameBytes, toMember } from '../members/member.ts';
+import { toMember } from '../members/member.ts';
 import { LocalRecords } from './local-records.ts';
 import { bucketCountFor } from './record-sums.ts';
 import type { PathOf } from '../claims/broadcast-claim.ts';
@@ -223,10 +223,10 @@ export class PushPull {
   /** Sends whatever still differs after we have merged the reply. */
   #push(to: Address, ours: PushPullSums, theirs: PushPullSums, done: PushPullCallback): void {
     const { counters } = this.#context;
-    const wereEqual = sameBytes(ours.records, theirs.records);
+    const wereEqual = equalBytes(ours.records, theirs.records);
     if (wereEqual) counters.add('pushPulls.unchanged');
     const nodes = wereEqual ? [] : this.#records.compare(theirs.records).nodes;
-    const hasState = ours.state.length === 0 || sameBytes(this.#stateSum(), theirs.state);
+    const hasState = ours.state.length === 0 || equalBytes(this.#stateSum(), theirs.state);
     const userState = hasState ? NO_BYTES : this.#userState(false, theirs.state);
     if (nodes.length === 0 && userState.length === 0) return done(null);
     counters.add('pushPulls.pushed');
@@ -238,9 +238,9 @@ export class PushPull {
     // A push needs only an acknowledgement.
     if (theirs.records.length === 0) return partial(NO_SUMS, [], NO_BYTES);
     const { sums: records, nodes } = this.#records.compare(theirs.records);
-    if (sameBytes(records, theirs.records)) this.#context.counters.add('pushPulls.unchanged');
+    if (equalBytes(records, theirs.records)) this.#context.counters.add('pushPulls.unchanged');
     const state = this.#stateSum();
-    const hasState = state.length > 0 && sameBytes(state, theirs.state);
+    const hasState = state.length > 0 && equalBytes(state, theirs.state);
     return partial(
       { records, state },
       nodes,

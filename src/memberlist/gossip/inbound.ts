@@ -23,14 +23,14 @@ import type { ProbeAnswers } from '../probe/probe-answers.ts';
 import type { PathSize } from '../probe/path-size.ts';
 import type { Rejoin } from '../exchange/rejoin.ts';
 
-interface Context extends PingContext {
+type Context = PingContext & {
   readonly answers: ProbeAnswers;
   readonly claims: ClaimHandler;
   readonly clusterKeys: ClusterKeys;
   readonly pathSize: PathSize;
   readonly prober: Prober;
   readonly rejoin: Rejoin;
-}
+};
 
 /**
  * Decodes packets and dispatches their messages in order. User messages may be queued.

@@ -5,7 +5,7 @@ import type {
   SuspectMessage,
   VersionVector,
 } from '../../codec/index.ts';
-import { NO_BYTES } from '../../codec/index.ts';
+import { equalBytes, NO_BYTES } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { hostFromBytes, sharedAddress } from '../../runtime/index.ts';
 
@@ -105,7 +105,7 @@ export class MemberRecord {
   /** Adopts the facts of a claim, and remembers the previous process's start id. */
   take(claimed: MemberFacts): void {
     const { startId, retiredStartId: retiredBefore } = this.facts;
-    const retiredStartId = sameBytes(startId, claimed.startId) ? retiredBefore : startId;
+    const retiredStartId = equalBytes(startId, claimed.startId) ? retiredBefore : startId;
     this.facts = retiredStartId.length === 0 ? claimed : { ...claimed, retiredStartId };
   }
 }
@@ -200,11 +200,3 @@ export function claimedFacts(claim: AliveMessage, port: number): MemberFacts | n
 }
 
 const claimed = new WeakMap<Uint8Array, MemberFacts>();
-
-/** Whether two byte strings are equal. */
-export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
-  if (a === b) return true;
-  if (a.length !== b.length) return false;
-  for (let i = 0; i < a.length; i += 1) if (a[i] !== b[i]) return false;
-  return true;
-}

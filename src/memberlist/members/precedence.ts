@@ -1,8 +1,8 @@
 import type { AliveMessage } from '../../codec/index.ts';
+import { equalBytes } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import type { MemberRecord } from './member.ts';
-import { sameBytes } from './member.ts';
 
 /*
  * Pure rules that decide which claim wins. `claims.ts` applies them.
@@ -47,8 +47,8 @@ export function judgeAlive(
   const isNewer = claim.incarnation > record.incarnation;
   if (sameAddress(record.address, endpoint)) return isNewer ? 'accept' : 'stale';
   const hasStartId = claim.startId.length > 0;
-  if (hasStartId && sameBytes(claim.startId, record.facts.retiredStartId)) return 'stale';
-  const isNewStart = hasStartId && !sameBytes(claim.startId, record.startId);
+  if (hasStartId && equalBytes(claim.startId, record.facts.retiredStartId)) return 'stale';
+  const isNewStart = hasStartId && !equalBytes(claim.startId, record.startId);
   if (record.state === 'left') return hasStartId && !isNewStart ? 'stale' : 'replace';
   if (record.state === 'dead') return isNewStart || isReclaimable ? 'replace' : 'conflict';
   return isNewStart ? 'verify' : 'conflict';
@@ -63,9 +63,9 @@ export function matchesRecord(
   return (
     claim.incarnation === record.incarnation &&
     sameAddress(record.address, endpoint) &&
-    sameBytes(claim.metadata, record.metadata) &&
-    sameBytes(claim.versions, record.versions) &&
-    sameBytes(claim.startId, record.startId)
+    equalBytes(claim.metadata, record.metadata) &&
+    equalBytes(claim.versions, record.versions) &&
+    equalBytes(claim.startId, record.startId)
   );
 }
 

@@ -4,7 +4,7 @@ import type {
   PacketMessage,
   PingMessage,
 } from '../../codec/index.ts';
-import { NO_BYTES } from '../../codec/index.ts';
+import { equalBytes, NO_BYTES } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import { isReachableHost, sameAddress } from '../../runtime/index.ts';
 import { scheduleDeadline } from './acks.ts';
@@ -12,7 +12,7 @@ import type { PingContext } from './pinger.ts';
 import { STREAM_PING_SHARE } from './pinger.ts';
 import { callHook, peerPort, requireBytes } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
-import { endpointOf, isMember, pingMessage, sameBytes, suspectClaim } from '../members/member.ts';
+import { endpointOf, isMember, pingMessage, suspectClaim } from '../members/member.ts';
 
 /**
  * Answers pings and runs indirect probes for peers.
@@ -145,7 +145,7 @@ export class ProbeAnswers {
 /** Whether the source endpoint in a message matches the sender's record. */
 function matchesSource(source: MessageSource, { address, addressBytes }: MemberRecord): boolean {
   const isPort = source.sourcePort !== 0 && source.sourcePort === address.port;
-  return isPort && sameBytes(source.sourceAddress, addressBytes);
+  return isPort && equalBytes(source.sourceAddress, addressBytes);
 }
 
 /** Returns the reply address: the sender's advertised endpoint if usable, otherwise the packet's source. */

@@ -1,7 +1,8 @@
+import { equalBytes } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import { sameAddress, Ticker } from '../../runtime/index.ts';
 import { callHook } from '../member-context.ts';
-import { isGone, pingMessage, sameBytes, suspectClaim, toMember } from '../members/member.ts';
+import { isGone, pingMessage, suspectClaim, toMember } from '../members/member.ts';
 import type { MemberRecord } from '../members/member.ts';
 import type { ClaimHandler } from '../claims/claims.ts';
 import type { OwnAddress } from '../config/own-address.ts';
@@ -11,11 +12,11 @@ import type { PingContext, StreamOutcome } from './pinger.ts';
 import { STREAM_PING_SHARE } from './pinger.ts';
 import { UdpBlocked } from './udp-blocked.ts';
 
-interface Context extends PingContext {
+type Context = PingContext & {
   readonly claims: ClaimHandler;
   readonly ownAddress: OwnAddress;
   readonly pathSize: PathSize;
-}
+};
 
 /** A probe in progress. */
 interface Probe {
@@ -270,7 +271,7 @@ export class Prober {
     const { awareness, counters, loopHealth } = this.#context;
     const { record } = probe;
     const isSameProcess =
-      sameBytes(record.startId, probe.startId) && sameAddress(record.address, probe.address);
+      equalBytes(record.startId, probe.startId) && sameAddress(record.address, probe.address);
     if (loopHealth.lostMs > probe.lostAtStart || !isSameProcess) {
       counters.add('probes.void');
       return this.#end();
