@@ -30,7 +30,7 @@ const sizeOf = (node: FakeNode): number => node.engine.stats().networks[NETWORK]
 
 function checkEntries(node: FakeNode, size: number): void {
   check(sizeOf(node) === size, 'number of entries');
-  const last = node.engine.get({ network: NETWORK, table: TABLE, key: keyOf(size - 1) });
+  const last = node.get({ network: NETWORK, table: TABLE, key: keyOf(size - 1) });
   checkSame(last?.value, valueOf(size - 1), 'last value');
 }
 

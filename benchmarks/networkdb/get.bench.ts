@@ -1,4 +1,4 @@
-import type { TableEngine } from '../../src/networkdb/index.ts';
+import { bytes, Table } from '../../src/networkdb/index.ts';
 import type { AnyBench } from '../framework/bench.ts';
 import { benchOf, checkSame } from '../framework/bench.ts';
 import { nanosPer } from '../framework/timing.ts';
@@ -9,20 +9,18 @@ import { pairOnNetwork } from './engine.ts';
 export const get: AnyBench = benchOf({
   name: 'get',
   subject: {
-    get: (engine: TableEngine, key: string) =>
-      engine.get({ network: NETWORK, table: TABLE, key })?.value,
+    get: (table: Table<Uint8Array>, key: string) => table.get(key),
   },
   play({ get: read }, { size, budgetMs }) {
     const { engine } = pairOnNetwork().node;
-    for (let at = 0; at < size; at += 1) {
-      engine.writer.create({ network: NETWORK, table: TABLE, key: keyOf(at) }, valueOf(at));
-    }
-    checkSame(read(engine, keyOf(size - 1)), valueOf(size - 1), 'value');
+    const table = new Table(engine, NETWORK, TABLE, bytes, {});
+    for (let at = 0; at < size; at += 1) table.create(keyOf(at), valueOf(at));
+    checkSame(read(table, keyOf(size - 1)), valueOf(size - 1), 'value');
     const keys = Array.from({ length: size }, (_, at) => keyOf((at * 7919) % size));
     let at = 0;
     const next = (): unknown => {
       at = at + 1 < size ? at + 1 : 0;
-      return read(engine, keys[at] ?? '');
+      return read(table, keys[at] ?? '');
     };
     return { get: nanosPer(budgetMs, next) };
   },

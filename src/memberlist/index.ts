@@ -24,3 +24,4 @@ export type { VisitedNode } from './questions/visitor.ts';
 export { Visitor } from './questions/visitor.ts';
 export type * from './streams/standing.ts';
 export { RingKeys } from './keys/ring-keys.ts';
+export { Feed, FeedIterator, Fifo, SKIPPED } from './events/feed.ts';

@@ -9,7 +9,7 @@ export type {
   ClusterChange,
   CreateChange,
   DeleteChange,
-  EntryChange,
+  Unreadable,
   NodeChange,
   NodeGoneChange,
   NodeJoinChange,
@@ -49,9 +49,8 @@ export type { PeerSyncStats } from './sync/sync-stats.ts';
 export type { NetworkStats, TableStats } from './engine/stats.ts';
 export type { Sum } from './store/entries/sums.ts';
 export type { EntryStore, StoreWatcher } from './store/store.ts';
-export type { KeyRange, TableEntry, Unreadable } from './reading/table-values.ts';
-export { TableSnapshot } from './reading/table-values.ts';
-export type { EntryView } from './reading/table-view.ts';
+export type { KeyRange, TableEntry } from './reading/table-snapshot.ts';
+export { TableSnapshot } from './reading/table-snapshot.ts';
 export type { BatchTableWatchOptions, TableOptions, TableWatchOptions } from './table.ts';
 export { Table } from './table.ts';
 export type {

@@ -4,7 +4,7 @@ import type { Change } from './reading/change.ts';
 import type { TableCodec } from './reading/codecs.ts';
 import { bytes } from './reading/codecs.ts';
 import type { TableEngine } from './engine/engine.ts';
-import { entryChange } from './engine/engine.ts';
+import { readBytes } from './reading/change.ts';
 import type { MembersForOptions } from './reading/members-for.ts';
 import { membersFor } from './reading/members-for.ts';
 import type { PresenceOptions } from './presence/presence.ts';
@@ -14,15 +14,14 @@ import type { TableOptions } from './table.ts';
 import { Table } from './table.ts';
 import type {
   BatchNetworkWatchOptions,
-  BatchOptions,
+  AnyWatchOptions,
   NetworkWatchOptions,
 } from './reading/watch-options.ts';
-import { hasBatch } from './reading/watch-options.ts';
 import type { Watch } from './reading/watch.ts';
 import { checkFields, StateError, Validator } from '../runtime/index.ts';
 import type { FlushOptions, FlushResult } from './sync/flush.ts';
 import type { TableLifetime } from './store/names.ts';
-import { spaceOf } from './store/names.ts';
+import { spaceOf, spacesOf } from './store/names.ts';
 
 /*
  * A handle to a joined network. After a leave, writes through it are rejected and reads find no
@@ -120,16 +119,12 @@ export class Network {
   table(name: string): Table<Uint8Array>;
   /** Opens a table whose values are encoded with `codec`. */
   table<T>(name: string, codec: TableCodec<T>, options?: TableOptions): Table<T>;
-  table<T>(
+  table(
     name: string,
-    codec?: TableCodec<T>,
+    codec: TableCodec<unknown> = bytes,
     options: TableOptions = {},
-  ): Table<T> | Table<Uint8Array> {
-    const base = { engine: this.#engine, network: this.name, name, options };
-    const table =
-      codec === undefined
-        ? new Table<Uint8Array>({ ...base, codec: bytes })
-        : new Table<T>({ ...base, codec });
+  ): Table<unknown> {
+    const table = new Table(this.#engine, this.name, name, codec, options);
     this.#checkLifetime(name, options.lifetime ?? 'owner');
     return table;
   }
@@ -137,7 +132,8 @@ export class Network {
   /** A table's lifetime is fixed by its existing entries, or else when it is first opened. */
   #checkLifetime(table: string, lifetime: TableLifetime): void {
     const other = lifetime === 'owner' ? 'network' : 'owner';
-    const hasOthers = (): boolean => this.#engine.hasEntries(spaceOf(this.name, other), table);
+    const { store } = this.#engine.state;
+    const hasOthers = (): boolean => store.visibleCount(spaceOf(this.name, other), table) > 0;
     const known = this.#lifetimes.get(table) ?? (hasOthers() ? other : lifetime);
     if (known !== lifetime) {
       const text = `the table ${JSON.stringify(table)} has the lifetime '${known}' in this network`;
@@ -158,11 +154,8 @@ export class Network {
   channel(name: string): Channel<Uint8Array>;
   /** Opens a channel whose messages are encoded with `codec`. */
   channel<T>(name: string, codec: TableCodec<T>): Channel<T>;
-  channel<T>(name: string, codec?: TableCodec<T>): Channel<T> | Channel<Uint8Array> {
-    const base = { engine: this.#engine, network: this.name, name };
-    return codec === undefined
-      ? new Channel<Uint8Array>({ ...base, codec: bytes })
-      : new Channel<T>({ ...base, codec });
+  channel(name: string, codec: TableCodec<unknown> = bytes): Channel<unknown> {
+    return new Channel(this.#engine, this.name, name, codec);
   }
 
   /**
@@ -174,14 +167,7 @@ export class Network {
    */
   presence<T>(topic: string, codec: TableCodec<T>, options: PresenceOptions = {}): Presence<T> {
     checkFields('presence', options, ['graceMs']);
-    return new Presence<T>({
-      topic: this.#topic(topic, options.graceMs),
-      codec,
-      clock: this.clock,
-      unreadable: ({ id, member }, error) => {
-        this.#engine.noteUnreadable({ topic, id, member, error }, undefined);
-      },
-    });
+    return new Presence(this.#engine.state, this.#topic(topic, options.graceMs), codec);
   }
 
   #topic(name: string, graceMs: number | undefined): Topic {
@@ -190,9 +176,8 @@ export class Network {
     validator.throwIfAny();
     const known = this.#topics.get(name);
     if (known === undefined) {
-      const { clock, localName } = this;
       const table = this.table(`presence:${name}`);
-      const topic = new Topic({ table, clock, localName, graceMs: graceMs ?? GRACE_MS });
+      const topic = new Topic(this.#engine.state, table, graceMs ?? GRACE_MS);
       this.#topics.set(name, topic);
       return topic;
     }
@@ -211,19 +196,14 @@ export class Network {
    */
   watch(options: BatchNetworkWatchOptions): Watch<readonly Change[]>;
   watch(options?: NetworkWatchOptions): Watch;
-  watch(
-    options: NetworkWatchOptions & { readonly batch?: BatchOptions } = {},
-  ): Watch | Watch<readonly Change[]> {
-    const { table, prefix } = (options as NetworkWatchOptions | null) ?? {};
-    const filter = { network: this.name, table, prefix };
-    return hasBatch(options)
-      ? this.#engine.watchBatchesAs(filter, options, entryChange)
-      : this.#engine.watchAs(filter, options, entryChange);
+  watch(options: AnyWatchOptions = {}): Watch | Watch<readonly Change[]> {
+    return this.#engine.state.watches.open(options, readBytes, { spaces: spacesOf(this.name) });
   }
 
   /** Returns the entry count of each non-empty table, in byte order of the names. */
   tables(): ReadonlyMap<string, number> {
-    return this.#engine.tables(this.name);
+    this.#engine.state.assertOpen();
+    return this.#engine.state.store.visibleCounts(this.name);
   }
 
   /**

@@ -22,22 +22,20 @@ import type { NetworkDBEventMap } from './engine/event-map.ts';
 import { checkListener, FORWARDED_EVENTS } from './engine/event-map.ts';
 import { TableEngine } from './engine/engine.ts';
 import { delegatesOf, MembershipAdapter } from './events/membership-adapter.ts';
-import { openTablesFile } from './file/open-file.ts';
+import { openTablesFile } from './file/tables-file.ts';
 import type { TablesFile } from './file/tables-file.ts';
 import { Network } from './network.ts';
-import { toChange } from './reading/change.ts';
+import { readBytes } from './reading/change.ts';
 import { SeedFollower } from './config/seed-follower.ts';
 import { seedsFromEnvironment } from './config/seeds-variable.ts';
 import type { TableStats } from './engine/stats.ts';
 import type { PresenceWatcher } from './store/presence-watcher.ts';
 import type { StoreWatcher } from './store/store.ts';
-import { clusterFilter } from './reading/watch-feed.ts';
 import type {
   BatchFilteredWatchOptions,
   BatchOptions,
   FilteredWatchOptions,
 } from './reading/watch-options.ts';
-import { hasBatch } from './reading/watch-options.ts';
 import type { Watch } from './reading/watch.ts';
 
 export type { NetworkDBEventMap };
@@ -125,16 +123,19 @@ export class NetworkDB implements AsyncDisposable {
     const nodeName = config.memberlist.nodeName ?? randomNodeName(ports.entropy);
     const adapter = new MembershipAdapter(nodeName, ports.clock);
     const engine = new TableEngine(ports, adapter, config.tables);
-    const file = await openTablesFile({ config, ports, engine });
+    const abort = (error: unknown): never => {
+      engine.stop();
+      throw error;
+    };
+    const file = await openTablesFile(engine.state, ports.files, config.memberlist.label).catch(
+      abort,
+    );
     const goLevel = config.memberlist.wire === 'memberlist' ? LOCAL_GO_LEVEL : null;
     const memberlist = await Memberlist.start(
       { ...config.memberlist, nodeName },
       { runtime: ports },
       { ...delegatesOf(engine.events, goLevel), above: tableAnswers(engine) },
-    ).catch((error: unknown) => {
-      engine.stop();
-      throw error;
-    });
+    ).catch(abort);
     adapter.attach(memberlist);
     engine.start();
     const db = new NetworkDB(memberlist, engine, file, ports, config);
@@ -343,10 +344,7 @@ export class NetworkDB implements AsyncDisposable {
   watch(
     options: FilteredWatchOptions & { readonly batch?: BatchOptions } = {},
   ): Watch<ClusterChange> | Watch<readonly ClusterChange[]> {
-    const filter = clusterFilter(options);
-    return hasBatch(options)
-      ? this.#engine.watchBatchesAs(filter, options, toChange)
-      : this.#engine.watchAs(filter, options, toChange);
+    return this.#engine.state.watches.open(options, readBytes);
   }
 
   /**
@@ -438,7 +436,7 @@ export class NetworkDB implements AsyncDisposable {
   watchState(watcher: NodeWatcher): void {
     this.#memberlist.watchRecords(watcher.record);
     this.#engine.state.watchPresence(watcher.presence);
-    this.#engine.watchStore(watcher.store);
+    this.#engine.state.store.watch(watcher.store);
   }
 
   /** The sums that a push/pull compares. For simulations. @internal */
@@ -448,7 +446,7 @@ export class NetworkDB implements AsyncDisposable {
 
   /** Reports every entry stored from now on, local or remote. For simulations. @internal */
   watchEntries(stored: StoreWatcher['stored']): void {
-    this.#engine.watchStore({ stored, removed: ignore, groupChanged: ignore });
+    this.#engine.state.store.watch({ stored });
   }
 
   /** Counts leaked resources by name. All should be 0 after closing. @internal */

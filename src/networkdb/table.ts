@@ -1,17 +1,25 @@
-import { checkFields, StateError } from '../runtime/index.ts';
-import type { Change } from './reading/change.ts';
+import { StateError } from '../runtime/index.ts';
+import type { TableEngine } from './engine/engine.ts';
+import type { WritersPolicy } from './events/writer.ts';
+import { checkArgument, checkOptions, CODEC, either, FUNCTION } from './reading/arguments.ts';
+import type { Change, Unreadable, ValueReader } from './reading/change.ts';
+import { ABSENT, readWith } from './reading/change.ts';
 import type { TableCodec } from './reading/codecs.ts';
 import { encodeValue } from './reading/codecs.ts';
-import type { TableEngine } from './engine/engine.ts';
-import type { EntryAddress } from './store/entries/entry.ts';
-import { checkName, spaceOf } from './store/names.ts';
-import type { TableLifetime } from './store/names.ts';
-import type { KeyRange, TableEntry, Unreadable } from './reading/table-values.ts';
-import { checkRange, TableSnapshot, ValueReader } from './reading/table-values.ts';
-import type { BatchOptions, WatchOptions } from './reading/watch-options.ts';
-import { hasBatch } from './reading/watch-options.ts';
+import type { KeyRange, TableEntry } from './reading/table-snapshot.ts';
+import {
+  checkRange,
+  liveWithin,
+  readEntries,
+  readEntry,
+  TableSnapshot,
+} from './reading/table-snapshot.ts';
+import type { AnyWatchOptions, BatchWatchOptions, WatchOptions } from './reading/watch-options.ts';
 import type { Watch } from './reading/watch.ts';
-import type { WritersPolicy } from './events/writer.ts';
+import type { EntryAddress, StoredEntry } from './store/entries/entry.ts';
+import type { TableLifetime } from './store/names.ts';
+import { checkName, spaceOf } from './store/names.ts';
+import type { EntryStore } from './store/store.ts';
 
 /** Options of a table handle. */
 export interface TableOptions {
@@ -46,19 +54,13 @@ export interface TableWatchOptions extends WatchOptions {
 }
 
 /** How to watch a table in batches. */
-export interface BatchTableWatchOptions extends TableWatchOptions {
-  /** Delivers changes in arrays. */
-  readonly batch: BatchOptions;
-}
+export interface BatchTableWatchOptions extends TableWatchOptions, BatchWatchOptions {}
 
-/** Dependencies of a {@link Table}. */
-export interface TableParts<T> {
-  readonly engine: TableEngine;
-  readonly network: string;
-  readonly name: string;
-  readonly codec: TableCodec<T>;
-  readonly options: TableOptions;
-}
+const OPTION_RULES = {
+  writers: either('any', 'owner'),
+  lifetime: either('owner', 'network'),
+  onUnreadable: FUNCTION,
+};
 
 /**
  * One table of a network, with typed values. Handles are light and hold no state.
@@ -68,23 +70,45 @@ export interface TableParts<T> {
  */
 export class Table<T> {
   readonly name: string;
-  readonly #parts: TableParts<T>;
+  readonly #engine: TableEngine;
+  readonly #codec: TableCodec<T>;
   /** The space that holds its entries. */
   readonly #space: string;
   readonly #writers: WritersPolicy;
-  readonly #reader: ValueReader<T>;
+  readonly #onUnreadable: TableOptions['onUnreadable'];
+  readonly #read: ValueReader<T>;
 
-  /** @throws StateError `ERR_NAME_INVALID` */
-  constructor(parts: TableParts<T>) {
-    checkName('table', parts.name);
-    checkParts(parts);
-    this.name = parts.name;
-    this.#parts = parts;
-    this.#space = spaceOf(parts.network, parts.options.lifetime ?? 'owner');
-    this.#writers = parts.options.writers ?? 'any';
-    const { engine, codec, options } = parts;
-    this.#reader = new ValueReader<T>(codec, (unreadable) => {
-      engine.noteUnreadable(unreadable, options.onUnreadable);
+  /** @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID` */
+  constructor(
+    engine: TableEngine,
+    network: string,
+    name: string,
+    codec: TableCodec<T>,
+    options: TableOptions,
+  ) {
+    checkName('table', name);
+    checkArgument('table', 'codec', codec, CODEC);
+    checkOptions('table', options, OPTION_RULES);
+    const { writers = 'any', lifetime = 'owner', onUnreadable } = options;
+    if (writers === 'owner' && lifetime === 'network') {
+      const text =
+        "table: writers must be 'any' with lifetime 'network': otherwise a departed member's entries could never change";
+      throw new StateError('ERR_ARGUMENT_INVALID', text, { writers, lifetime });
+    }
+    this.name = name;
+    this.#engine = engine;
+    this.#codec = codec;
+    this.#space = spaceOf(network, lifetime);
+    this.#writers = writers;
+    this.#onUnreadable = onUnreadable;
+    this.#read = readWith(codec, (unreadable) => {
+      engine.state.counters.add('tables.unreadable');
+      try {
+        onUnreadable?.(unreadable);
+      } catch (error) {
+        engine.state.logger.error({ error }, 'tables: a listener of unreadable values threw');
+        engine.state.onListenerThrow?.(error);
+      }
     });
   }
 
@@ -94,8 +118,7 @@ export class Table<T> {
    * @throws StateError `ERR_ENTRY_EXISTS`, and what {@link Table.set} throws
    */
   create(key: string, value: T): void {
-    const { engine, codec } = this.#parts;
-    engine.writer.create(this.#at(key), encodeValue(codec, value));
+    this.#engine.writer.create(this.#at(key), encodeValue(this.#codec, value));
   }
 
   /**
@@ -104,8 +127,7 @@ export class Table<T> {
    * @throws StateError `ERR_ENTRY_NOT_FOUND`, and what {@link Table.set} throws
    */
   update(key: string, value: T): void {
-    const { engine, codec } = this.#parts;
-    engine.writer.update(this.#at(key), encodeValue(codec, value), this.#writers);
+    this.#engine.writer.update(this.#at(key), encodeValue(this.#codec, value), this.#writers);
   }
 
   /**
@@ -116,8 +138,7 @@ export class Table<T> {
    * left unchanged
    */
   set(key: string, value: T): void {
-    const { engine, codec } = this.#parts;
-    engine.writer.set(this.#at(key), encodeValue(codec, value), this.#writers);
+    this.#engine.writer.set(this.#at(key), encodeValue(this.#codec, value), this.#writers);
   }
 
   /**
@@ -127,7 +148,7 @@ export class Table<T> {
    * `ERR_CLOSED`
    */
   delete(key: string): void {
-    this.#parts.engine.writer.delete(this.#at(key), this.#writers);
+    this.#engine.writer.delete(this.#at(key), this.#writers);
   }
 
   /**
@@ -140,14 +161,16 @@ export class Table<T> {
   /** The value with its owner and time, or undefined if there is none. */
   get(key: string, options: { readonly detail: true }): TableEntry<T> | undefined;
   get(key: string, options?: { readonly detail: true }): T | TableEntry<T> | undefined {
-    const view = this.#parts.engine.get(this.#at(key));
-    const entry = view === undefined ? undefined : this.#reader.entry(view);
-    return options?.detail === true ? entry : entry?.value;
+    const entry = this.#visible(key);
+    if (entry === undefined) return undefined;
+    if (options?.detail === true) return readEntry(entry, this.#read);
+    const value = this.#read(entry);
+    return value === ABSENT ? undefined : value;
   }
 
   /** Whether the key exists, even with an unreadable value. If so, `create` throws. */
   has(key: string): boolean {
-    return this.#parts.engine.get(this.#at(key)) !== undefined;
+    return this.#visible(key) !== undefined;
   }
 
   /**
@@ -156,7 +179,7 @@ export class Table<T> {
    * @remarks Linear in the number of owners in the network, not in the number of entries.
    */
   get size(): number {
-    return this.#parts.engine.tableSize(this.#space, this.name);
+    return this.#store().visibleCount(this.#space, this.name);
   }
 
   /**
@@ -178,9 +201,9 @@ export class Table<T> {
    * @remarks Scans all of this node's entries in the network and sorts the matches.
    */
   ownEntries(range: KeyRange = {}): Generator<TableEntry<T>, void> {
-    const checked = checkRange(range);
-    const own = this.#parts.engine.ownEntries(this.#space, this.name, checked);
-    return this.#reader.entries(own, checked.limit);
+    checkRange(range);
+    const own = this.#store().findGroup(this.#space, this.#engine.state.localName);
+    return readEntries(liveWithin(own, this.name, range), this.#read, range.limit);
   }
 
   /**
@@ -189,7 +212,7 @@ export class Table<T> {
    * @remarks Has no per-entry cost. Later writes copy each index node on their path once.
    */
   snapshot(): TableSnapshot<T> {
-    return new TableSnapshot(this.#parts.engine.freeze(this.#space, this.name), this.#reader);
+    return new TableSnapshot(this.#store(), this.#space, this.name, this.#read);
   }
 
   /**
@@ -203,27 +226,18 @@ export class Table<T> {
    */
   watch(options: BatchTableWatchOptions): Watch<readonly Change<T>[]>;
   watch(options?: TableWatchOptions): Watch<Change<T>>;
-  watch(
-    options: TableWatchOptions & { readonly batch?: BatchOptions } = {},
-  ): Watch<Change<T>> | Watch<readonly Change<T>[]> {
-    const { engine, network, name } = this.#parts;
-    const { lifetime = 'owner' } = this.#parts.options;
-    const { prefix } = (options as TableWatchOptions | null) ?? {};
-    const filter = { network, table: name, prefix, lifetime };
-    const map = this.#reader.change.bind(this.#reader);
-    return hasBatch(options)
-      ? engine.watchBatchesAs(filter, options, map)
-      : engine.watchAs(filter, options, map);
+  watch(options: AnyWatchOptions = {}): Watch<Change<T>> | Watch<readonly Change<T>[]> {
+    const scope = { spaces: [this.#space], table: this.name };
+    return this.#engine.state.watches.open(options, this.#read, scope);
   }
 
   /** Whether both handles read the same entries in the same way. @internal */
   readsLike(other: Table<unknown>): boolean {
-    const [own, theirs] = [this.#parts, other.#parts];
     return (
-      own.codec === theirs.codec &&
-      own.name === theirs.name &&
-      own.engine === theirs.engine &&
-      own.options.onUnreadable === theirs.options.onUnreadable &&
+      this.#codec === other.#codec &&
+      this.name === other.name &&
+      this.#engine === other.#engine &&
+      this.#onUnreadable === other.#onUnreadable &&
       this.#space === other.#space
     );
   }
@@ -232,31 +246,15 @@ export class Table<T> {
     if (typeof key !== 'string') checkName('key', key);
     return { network: this.#space, table: this.name, key };
   }
-}
 
-/** @throws StateError with `ERR_ARGUMENT_INVALID` */
-function checkParts(parts: { readonly codec: unknown; readonly options: unknown }): void {
-  const { encode, decode } = (parts.codec ?? {}) as { encode?: unknown; decode?: unknown };
-  if (typeof encode !== 'function' || typeof decode !== 'function') {
-    const text = 'a table codec must have the functions encode and decode';
-    throw new StateError('ERR_ARGUMENT_INVALID', text, { codec: parts.codec });
+  #visible(key: string): StoredEntry | undefined {
+    const { network, table } = this.#at(key);
+    return this.#store().visible(network, table, key);
   }
-  const options = (parts.options ?? { writers: null }) as Record<keyof TableOptions, unknown>;
-  checkFields('table', options, ['writers', 'lifetime', 'onUnreadable']);
-  const { writers = 'any', lifetime = 'owner', onUnreadable } = options;
-  const refuse = (rule: string): never => {
-    throw new StateError('ERR_ARGUMENT_INVALID', `the option ${rule}`, { writers, lifetime });
-  };
-  if (writers !== 'any' && writers !== 'owner') refuse("writers must be 'any' or 'owner'");
-  if (lifetime !== 'owner' && lifetime !== 'network') {
-    refuse("lifetime must be 'owner' or 'network'");
-  }
-  if (writers === 'owner' && lifetime === 'network') {
-    refuse(
-      "writers must be 'any' with lifetime 'network': otherwise a departed member's entries could never change",
-    );
-  }
-  if (onUnreadable !== undefined && typeof onUnreadable !== 'function') {
-    refuse('onUnreadable must be a function');
+
+  /** @throws StateError `ERR_CLOSED` */
+  #store(): EntryStore {
+    this.#engine.state.assertOpen();
+    return this.#engine.state.store;
   }
 }

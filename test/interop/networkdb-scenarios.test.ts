@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { TableSnapshot } from '../../src/networkdb/index.ts';
+import { readBytes } from '../../src/networkdb/reading/change.ts';
 import type { Change, Watch } from '../../src/networkdb/index.ts';
 import { decode, FakeCluster } from '../support/peers/fake-membership.ts';
 import type { FakeNode } from '../support/peers/fake-membership.ts';
@@ -38,7 +40,7 @@ for (const { name, steps } of scenarios) {
   test(`scenario ${name} matches Go except for the listed differences`, async () => {
     const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
     const self = cluster.start('self');
-    const watch = self.engine.watch();
+    const watch = self.watch();
     const oursBefore: Counts = { tombstones: 0, table: 0, network: 0 };
     const theirsBefore: Counts = { tombstones: 0, table: 0, network: 0 };
     for (const step of steps) {
@@ -95,7 +97,7 @@ async function summary(
   const tables = new Set(like.entries.map(({ network, table }) => `${network} ${table}`));
   const visible = [...tables].flatMap((pair) => {
     const [network = '', table = ''] = pair.split(' ');
-    return [...engine.entries(network, table)].map(
+    return [...new TableSnapshot(engine.state.store, network, table, readBytes).entries()].map(
       (entry) => `${network}/${table}/${entry.key}=${decode(entry.value)} by ${entry.owner}`,
     );
   });

@@ -154,7 +154,7 @@ test('an aborted join rejects, and the network stays joined', async () => {
   await assert.rejects(network.synced, reason);
   network.table('t', utf8()).set('k', 'v');
   cluster.clock.runFor(1_000);
-  assert.ok(a.engine.get({ network: 'prod', table: 't', key: 'k' }) !== undefined);
+  assert.ok(a.get({ network: 'prod', table: 't', key: 'k' }) !== undefined);
 });
 
 test('a pending join rejects when the node closes', async () => {

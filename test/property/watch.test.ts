@@ -3,10 +3,12 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 
 import type { NodeRecord } from '../../src/networkdb/store/nodes.ts';
-import type { Notice } from '../../src/networkdb/reading/change.ts';
-import { FrozenView } from '../../src/networkdb/reading/table-view.ts';
+import type { ClusterChange } from '../../src/networkdb/reading/change.ts';
+import { readBytes } from '../../src/networkdb/reading/change.ts';
+import { TableSnapshot } from '../../src/networkdb/reading/table-snapshot.ts';
 import type { TableState } from '../../src/networkdb/engine/table-state.ts';
-import { SKIPPED, WatchFeed } from '../../src/networkdb/reading/watch-feed.ts';
+import { SKIPPED } from '../../src/memberlist/index.ts';
+import { WatchFeed } from '../../src/networkdb/reading/watch.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
 import { slow } from '../support/slow.ts';
 import { idleEngine } from '../support/peers/fake-membership.ts';
@@ -37,16 +39,12 @@ const step = fc.oneof(
 /** Follows one watch and validates its events. */
 class Follower {
   readonly seen = new Map<string, number>();
-  readonly #feed: WatchFeed;
+  readonly #feed: WatchFeed<Uint8Array>;
 
   constructor(state: TableState, buffer: number) {
     const options = { buffer: buffer + 1, overflow: 'resync', local: true } as const;
-    const filter = { network: 'n', table: 't', hasNodes: false };
-    this.#feed = new WatchFeed(state.watches, filter, options, {
-      news: () => {},
-      failed: () => assert.fail('the watch should resync instead'),
-    });
-    state.watches.attach(this.#feed);
+    this.#feed = new WatchFeed(state.watches, options, readBytes, { spaces: ['n'], table: 't' });
+    this.#feed.onFailure = () => assert.fail('the watch should resync instead');
   }
 
   read(count: number): void {
@@ -57,7 +55,7 @@ class Follower {
     }
   }
 
-  #hear(notice: Notice): void {
+  #hear(notice: ClusterChange): void {
     const { seen } = this;
     switch (notice.kind) {
       case 'resync':
@@ -124,7 +122,7 @@ slow('a watch reader always ends up with the contents of the table', () => {
         if ('count' in s) for (const follower of followers) follower.read(s.count);
       }
       clock.runFor(0);
-      const view = new FrozenView(state.store, 'n', 't');
+      const view = new TableSnapshot(state.store, 'n', 't', readBytes);
       const held = [...view.entries()].map((entry) => [entry.key, entry.time]);
       assert.equal(view.size, held.length);
       for (const follower of followers) {

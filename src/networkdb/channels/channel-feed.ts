@@ -1,9 +1,8 @@
 import type { MessageReader } from '../../codec/index.ts';
 import type { Clock, Timer } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
-import { Fifo } from '../store/fifo.ts';
-import type { FeedListener, SKIPPED } from '../reading/watch-feed.ts';
-import type { Feed } from '../reading/watch.ts';
+import type { SKIPPED } from '../../memberlist/index.ts';
+import { Feed, Fifo } from '../../memberlist/index.ts';
 import type { Arrival } from './inbox.ts';
 
 /*
@@ -18,31 +17,14 @@ export interface ChannelMessage<T> {
   readonly message: T;
 }
 
-/** Dependencies of a feed. */
-export interface ChannelFeedParts<T> {
-  readonly clock: Clock;
-  readonly listener: FeedListener;
-  /** Decodes a message for the reader. Must not throw. */
-  readonly read: (bytes: Uint8Array, from: string) => ChannelMessage<T> | typeof SKIPPED;
-  /** Subscribes the feed to the channel. */
-  readonly attach: () => void;
-  readonly detach: () => void;
-  /** Called when the queue is no longer full. */
-  readonly resume: () => void;
-}
-
-/** The side of a feed that receives messages. */
-export interface ChannelReader {
-  /** Whether senders must pause. */
-  readonly isFull: boolean;
-  push(arrival: Arrival): void;
-  /** Ends the feed. Queued messages can still be read. */
-  end(): void;
-}
+/** Decodes a message for the reader. Must not throw. */
+export type MessageDecoder<T> = (bytes: Uint8Array, from: string) => T | typeof SKIPPED;
 
 /** Queues a channel's messages for one reader. */
-export class ChannelFeed<T> implements Feed<ChannelMessage<T>>, ChannelReader {
-  readonly #parts: ChannelFeedParts<T>;
+export class ChannelFeed<T> extends Feed<T> {
+  readonly #clock: Clock;
+  readonly #decode: MessageDecoder<T>;
+  readonly #resume: () => void;
   readonly #queue = new Fifo<Arrival>();
   #current: Arrival | null = null;
   #reader: MessageReader = EMPTY_READER;
@@ -50,65 +32,55 @@ export class ChannelFeed<T> implements Feed<ChannelMessage<T>>, ChannelReader {
   #count = 0;
   #stallTimer: Timer | null = null;
   #hasRead = false;
-  #isEnded = false;
-  readonly readableSince = 0;
 
-  constructor(parts: ChannelFeedParts<T>) {
-    this.#parts = parts;
-  }
-
-  get isEnded(): boolean {
-    return this.#isEnded;
+  /** @param resume - called when the queue is no longer full */
+  constructor(clock: Clock, decode: MessageDecoder<T>, resume: () => void) {
+    super();
+    this.#clock = clock;
+    this.#decode = decode;
+    this.#resume = resume;
   }
 
   get bufferedCount(): number {
     return this.#count;
   }
 
+  /** Whether senders must pause. */
   get isFull(): boolean {
     return this.#queuedBytes >= FULL_BYTES;
   }
 
-  attach(): void {
-    this.#parts.attach();
-  }
-
   push(arrival: Arrival): void {
-    if (this.#isEnded) return;
     this.#queue.push(arrival);
     this.#queuedBytes += arrival.messages.sizeBytes;
     this.#count += arrival.messages.count;
     if (this.isFull) this.#startStallTimer();
-    this.#parts.listener.news();
+    this.onReadable();
   }
 
-  take(): ChannelMessage<T> | typeof SKIPPED | null {
+  take(): T | typeof SKIPPED | null {
     this.#hasRead = true;
     for (;;) {
       const message = this.#reader.next();
       if (message !== null) {
         this.#count -= 1;
-        return this.#parts.read(message, (this.#current as Arrival).from);
+        return this.#decode(message, (this.#current as Arrival).from);
       }
       if (!this.#advance()) return null;
     }
   }
 
-  end(): void {
-    if (this.#isEnded) return;
-    this.#isEnded = true;
+  override end(): void {
     this.#stallTimer?.cancel();
-    this.#parts.detach();
-    this.#parts.listener.news();
+    super.end();
   }
 
-  drop(): void {
+  clear(): void {
     this.#queue.clear();
     this.#current = null;
     this.#reader = EMPTY_READER;
     this.#count = 0;
     this.#release(this.#queuedBytes);
-    this.end();
   }
 
   /** Moves to the next batch. Returns false if the queue is empty. */
@@ -126,19 +98,17 @@ export class ChannelFeed<T> implements Feed<ChannelMessage<T>>, ChannelReader {
     if (!isLast) return;
     this.#stallTimer?.cancel();
     this.#stallTimer = null;
-    this.#parts.resume();
+    this.#resume();
   }
 
   #startStallTimer(): void {
     if (this.#stallTimer !== null) return;
     this.#hasRead = false;
-    this.#stallTimer = this.#parts.clock.schedule(STALL_TIMEOUT_MS, () => {
+    this.#stallTimer = this.#clock.schedule(STALL_TIMEOUT_MS, () => {
       this.#stallTimer = null;
       if (this.#hasRead) return this.#startStallTimer();
       const text = 'a channel watch was not read for 10 s while a megabyte was queued';
-      this.#parts.listener.failed(
-        new StateError('ERR_WATCH_OVERFLOW', text, { waiting: this.#count }),
-      );
+      this.onFailure(new StateError('ERR_WATCH_OVERFLOW', text, { waiting: this.#count }));
     });
   }
 }

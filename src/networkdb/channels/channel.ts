@@ -1,28 +1,20 @@
 import { encodeChannelId } from '../../codec/index.ts';
+import { SKIPPED } from '../../memberlist/index.ts';
 import type { WaitOptions } from '../../runtime/index.ts';
 import { checkFields, checkWait, StateError } from '../../runtime/index.ts';
 import type { TableEngine } from '../engine/engine.ts';
 import type { TableCodec } from '../reading/codecs.ts';
 import { decodeValue, encodeValue } from '../reading/codecs.ts';
 import { Watch } from '../reading/watch.ts';
-import { SKIPPED } from '../reading/watch-feed.ts';
+import { checkArgument, CODEC, TEXT } from '../reading/arguments.ts';
 import { checkName } from '../store/names.ts';
 import type { ChannelMessage } from './channel-feed.ts';
-import { ChannelFeed } from './channel-feed.ts';
-import type { ChannelId, Recipients } from './channels.ts';
+import type { ChannelId } from './channels.ts';
 
 /** How to read a channel. */
 export interface ChannelWatchOptions {
   /** Ends the watch; a waiting `next` rejects with its reason. */
   readonly signal?: AbortSignal | undefined;
-}
-
-/** Dependencies of a channel. */
-export interface ChannelParts<T> {
-  readonly engine: TableEngine;
-  readonly network: string;
-  readonly name: string;
-  readonly codec: TableCodec<T>;
 }
 
 /**
@@ -33,20 +25,17 @@ export interface ChannelParts<T> {
  */
 export class Channel<T> {
   readonly name: string;
-  readonly #parts: ChannelParts<T>;
+  readonly #engine: TableEngine;
+  readonly #codec: TableCodec<T>;
   readonly #id: ChannelId;
 
   /** @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID` */
-  constructor(parts: ChannelParts<T>) {
-    const { network, name, codec } = parts;
+  constructor(engine: TableEngine, network: string, name: string, codec: TableCodec<T>) {
     checkName('channel', name);
-    const given = (codec as TableCodec<T> | null) ?? ({} as Partial<TableCodec<T>>);
-    if (typeof given.encode !== 'function' || typeof given.decode !== 'function') {
-      const text = 'a channel codec must have encode and decode functions';
-      throw new StateError('ERR_ARGUMENT_INVALID', text, { codec });
-    }
+    checkArgument('channel', 'codec', codec, CODEC);
     this.name = name;
-    this.#parts = parts;
+    this.#engine = engine;
+    this.#codec = codec;
     this.#id = { network, channel: name, bytes: encodeChannelId(network, name) };
   }
 
@@ -71,9 +60,7 @@ export class Channel<T> {
    * @throws StateError `ERR_MEMBER_UNKNOWN`, and the errors of {@link Channel.publish}
    */
   async send(member: string, message: T, wait: WaitOptions = {}): Promise<void> {
-    if (typeof member !== 'string') {
-      throw new StateError('ERR_ARGUMENT_INVALID', 'the member name must be a string', { member });
-    }
+    checkArgument('send', 'member', member, TEXT);
     return this.#send(member, message, wait);
   }
 
@@ -88,52 +75,38 @@ export class Channel<T> {
   watch(options: ChannelWatchOptions = {}): Watch<ChannelMessage<T>> {
     checkWait(options);
     checkFields('channel', options, ['signal']);
-    const { engine, codec, network } = this.#parts;
-    const channels = engine.channelsOf(network);
-    const { clock } = engine.state;
-    const read = (bytes: Uint8Array, from: string): ChannelMessage<T> | typeof SKIPPED => {
+    this.#assertJoined();
+    const { state, channels } = this.#engine;
+    const { network, channel } = this.#id;
+    const feed = channels.subscribe<ChannelMessage<T>>(this.#id, (bytes, from) => {
       try {
-        return { from, message: decodeValue(codec, bytes) };
+        return { from, message: decodeValue(this.#codec, bytes) };
       } catch (error) {
-        engine.noteUnreadableMessage({ network, channel: this.name, from, error });
+        state.counters.add('channels.unreadable');
+        state.logger.warn(
+          { network, channel, from, error },
+          'channels: a message could not be read',
+        );
         return SKIPPED;
       }
-    };
-    return Watch.over({ clock, signal: options.signal }, (listener) => {
-      const feed: ChannelFeed<T> = new ChannelFeed<T>({
-        clock,
-        listener,
-        read,
-        resume: () => {
-          channels.resume();
-        },
-        attach: () => {
-          channels.attach(this.#id, feed);
-        },
-        detach: () => {
-          channels.detach(this.#id, feed);
-        },
-      });
-      return feed;
     });
+    return new Watch(feed, options.signal, state.clock);
   }
 
   async #send(to: string | null, message: T, wait: WaitOptions): Promise<void> {
     checkWait(wait);
     wait.signal?.throwIfAborted();
-    const { engine, codec, network } = this.#parts;
-    const channels = engine.channelsOf(network);
-    const recipients = channels.send(this.#id, to, encodeValue(codec, message));
-    if (recipients.outboxes.some(isFull)) await channels.untilRoom(recipients.outboxes, wait);
-    if (recipients.without.length > 0) throw unsupported(recipients);
+    this.#assertJoined();
+    const { channels } = this.#engine;
+    const { outboxes, without } = channels.send(this.#id, to, encodeValue(this.#codec, message));
+    if (outboxes.some(({ hasRoom }) => !hasRoom)) await channels.untilRoom(outboxes, wait);
+    if (without.length === 0) return;
+    const text = `these members do not support channels: ${without.join(', ')}; all others get the message`;
+    throw new StateError('ERR_CHANNEL_UNSUPPORTED', text, { members: without });
   }
-}
 
-function isFull({ hasRoom }: { readonly hasRoom: boolean }): boolean {
-  return !hasRoom;
-}
-
-function unsupported({ without: members }: Recipients): StateError {
-  const text = `these members do not support channels: ${members.join(', ')}; all others get the message`;
-  return new StateError('ERR_CHANNEL_UNSUPPORTED', text, { members });
+  #assertJoined(): void {
+    this.#engine.state.assertWritable();
+    this.#engine.state.attachments.requireJoined(this.#id.network);
+  }
 }

@@ -7,12 +7,13 @@ import {
   PROCESS_ID_BYTES,
 } from '../../codec/index.ts';
 import type { StandingAcceptor } from '../../memberlist/index.ts';
-import type { Clock, Random, WaitOptions } from '../../runtime/index.ts';
-import { StateError, Waiters } from '../../runtime/index.ts';
-import type { Membership } from '../config/ports.ts';
+import type { WaitOptions } from '../../runtime/index.ts';
+import { StateError } from '../../runtime/index.ts';
 import { FEATURE } from '../store/capabilities.ts';
 import type { TableState } from '../engine/table-state.ts';
-import type { ChannelReader } from './channel-feed.ts';
+import { tupleKey } from '../store/names.ts';
+import type { MessageDecoder } from './channel-feed.ts';
+import { ChannelFeed } from './channel-feed.ts';
 import type { Arrival } from './inbox.ts';
 import { Inbox } from './inbox.ts';
 import type { Batch, LossReason } from './outbox.ts';
@@ -52,15 +53,6 @@ export interface Recipients {
   readonly without: readonly string[];
 }
 
-/** Dependencies of {@link Channels}. */
-export interface ChannelsParts {
-  readonly clock: Clock;
-  readonly random: Random;
-  readonly membership: Membership;
-  readonly state: TableState;
-  readonly lost: (loss: MessagesLost) => void;
-}
-
 interface PendingBatch extends Recipients {
   readonly id: ChannelId;
   readonly to: string | null;
@@ -71,11 +63,12 @@ interface PendingBatch extends Recipients {
 
 /** Batches outgoing messages and routes incoming ones, for all channels of a node. */
 export class Channels {
-  readonly #parts: ChannelsParts;
-  readonly #waiters: Waiters;
+  readonly #state: TableState;
+  readonly #lost: (loss: MessagesLost) => void;
   readonly #outboxes = new Map<string, Outbox>();
   readonly #inboxes = new Map<string, Inbox>();
-  readonly #feeds = new Map<string, Map<string, Set<ChannelReader>>>();
+  /** By network and channel. */
+  readonly #feeds = new Map<string, Set<ChannelFeed<unknown>>>();
   #process: Uint8Array | null = null;
   #sessions = 0;
   #pending: PendingBatch | null = null;
@@ -83,11 +76,10 @@ export class Channels {
   #wroteAt = -Infinity;
   /** Whether the last batch was large. */
   #isBurst = false;
-  #isStopped = false;
 
-  constructor(parts: ChannelsParts) {
-    this.#parts = parts;
-    this.#waiters = new Waiters(parts.clock);
+  constructor(state: TableState, lost: (loss: MessagesLost) => void) {
+    this.#state = state;
+    this.#lost = lost;
   }
 
   /**
@@ -116,13 +108,8 @@ export class Channels {
     for (const outbox of outboxes) {
       if (outbox.hasRoom) continue;
       let cancel = (): void => undefined;
-      const waiter = this.#waiters.create<boolean>(
-        `room for messages to ${outbox.member}`,
-        wait,
-        () => {
-          cancel();
-        },
-      );
+      const what = `room for messages to ${outbox.member}`;
+      const waiter = this.#state.waiters.create<boolean>(what, wait, () => cancel());
       if (waiter.isOpen) cancel = outbox.whenRoom((hasRoom) => waiter.resolve(hasRoom));
       if (!(await waiter.promise)) members.push(outbox.member);
     }
@@ -137,7 +124,7 @@ export class Channels {
     this.#flush();
     const arriving = [...this.#outboxes.values()].map(async (outbox) => {
       const wait = { timeoutMs: DRAIN_MS };
-      const waiter = this.#waiters.create<unknown>('the arrival of messages', wait);
+      const waiter = this.#state.waiters.create<unknown>('the arrival of messages', wait);
       const cancel = outbox.whenEmpty((hasArrived) => {
         waiter.resolve(hasArrived);
       });
@@ -146,31 +133,25 @@ export class Channels {
     await Promise.allSettled(arriving);
   }
 
-  /** Subscribes a feed to a channel. */
-  attach({ network, channel }: ChannelId, feed: ChannelReader): void {
-    const channels = this.#feeds.get(network) ?? new Map<string, Set<ChannelReader>>();
-    this.#feeds.set(network, channels);
-    channels.set(channel, (channels.get(channel) ?? new Set()).add(feed));
-  }
-
-  /** Unsubscribes a feed. */
-  detach({ network, channel }: ChannelId, feed: ChannelReader): void {
-    const channels = this.#feeds.get(network);
-    const feeds = channels?.get(channel);
-    feeds?.delete(feed);
-    if (feeds?.size === 0) channels?.delete(channel);
-    if (channels?.size === 0) this.#feeds.delete(network);
-  }
-
-  /** Resumes paused senders when a reader has space again. */
-  resume(): void {
-    for (const inbox of this.#inboxes.values()) inbox.resume();
+  /** Creates a feed that receives a channel's messages. */
+  subscribe<T>({ network, channel }: ChannelId, decode: MessageDecoder<T>): ChannelFeed<T> {
+    const feed = new ChannelFeed(this.#state.clock, decode, () => {
+      for (const inbox of this.#inboxes.values()) inbox.resume();
+    });
+    const key = tupleKey(network, channel);
+    const feeds = this.#feeds.get(key) ?? new Set();
+    this.#feeds.set(key, feeds.add(feed));
+    feed.onEnd = () => {
+      feeds.delete(feed);
+      if (feeds.size === 0) this.#feeds.delete(key);
+    };
+    return feed;
   }
 
   /** Accepts a stream from a sender. */
   readonly accept: StandingAcceptor = (bytes, stream) => {
     const greeting = decodeChannelGreeting(bytes);
-    if (this.#isStopped || greeting.to !== this.#parts.membership.localName) return null;
+    if (this.#state.isClosed || greeting.to !== this.#state.membership.localName) return null;
     return this.#inboxOf(greeting)?.accept(greeting, stream) ?? null;
   };
 
@@ -184,24 +165,15 @@ export class Channels {
     this.#outboxes.get(name)?.memberBack();
   }
 
-  /** Ends every stream, feed and wait. */
-  stop(error: StateError): void {
-    this.#isStopped = true;
+  /** Ends every stream and feed. */
+  stop(): void {
     for (const outbox of this.#outboxes.values()) outbox.stop();
     for (const inbox of this.#inboxes.values()) inbox.close();
-    for (const channels of [...this.#feeds.values()]) {
-      for (const feeds of [...channels.values()]) for (const feed of [...feeds]) feed.end();
-    }
-    this.#waiters.failAll(error);
-  }
-
-  /** Simulates a crash: rejects pending promises and does nothing else. */
-  abandon(death: StateError): void {
-    this.#waiters.abandonAll(death);
+    for (const feeds of this.#feeds.values()) for (const feed of feeds) feed.end();
   }
 
   #checkSize({ length: sizeBytes }: Uint8Array): void {
-    const limitBytes = this.#parts.membership.maxStreamMessageBytes;
+    const limitBytes = this.#state.membership.maxStreamMessageBytes;
     if (sizeBytes <= limitBytes) return;
     const text = `a message of ${sizeBytes} bytes exceeds the limit of ${limitBytes}`;
     throw new StateError('ERR_MESSAGE_TOO_LARGE', text, { sizeBytes, limitBytes });
@@ -215,13 +187,13 @@ export class Channels {
   #flushSoon(): void {
     if (this.#isFlushScheduled) return;
     this.#isFlushScheduled = true;
-    const wasIdle = !this.#isBurst && this.#parts.clock.now() - this.#wroteAt >= IDLE_MS;
+    const wasIdle = !this.#isBurst && this.#state.clock.now() - this.#wroteAt >= IDLE_MS;
     if (wasIdle) void Promise.resolve().then(() => this.#flushDue());
     else this.#awaitTurn(1);
   }
 
   #awaitTurn(turn: number): void {
-    this.#parts.clock.afterPendingInput(() => {
+    this.#state.clock.afterPendingInput(() => {
       const bytes = this.#pending?.writer.length ?? 0;
       const shouldWait = bytes >= BURST_BYTES && bytes < FLUSH_BYTES;
       if (shouldWait && turn < MAX_TURNS) this.#awaitTurn(turn + 1);
@@ -231,7 +203,7 @@ export class Channels {
 
   #flushDue(): void {
     this.#isFlushScheduled = false;
-    if (!this.#isStopped) this.#flush();
+    if (!this.#state.isClosed) this.#flush();
   }
 
   #flush(): void {
@@ -239,12 +211,12 @@ export class Channels {
     if (pending === null || pending.writer.isEmpty) return;
     this.#isBurst = pending.writer.length >= BURST_BYTES;
     push(pending.outboxes, [[pending.writer.finish()]]);
-    this.#wroteAt = this.#parts.clock.now();
+    this.#wroteAt = this.#state.clock.now();
   }
 
   /** Reuses the writer and recipients of the last message if this one goes the same way. */
   #pendingFor(id: ChannelId, to: string | null): PendingBatch {
-    const participants = this.#parts.state.attachments.participants(id.network);
+    const participants = this.#state.attachments.participants(id.network);
     const last = this.#pending;
     if (last?.participants === participants && isFor(last, id, to)) return last;
     this.#flush();
@@ -254,14 +226,14 @@ export class Channels {
   }
 
   #recipients({ network }: ChannelId, to: string | null): Recipients {
-    const { membership, state } = this.#parts;
-    const names = state.attachments.participants(network);
+    const { attachments, nodes, membership } = this.#state;
+    const names = attachments.participants(network);
     if (to !== null && (to === membership.localName || !names.includes(to))) {
       const text = `${to} is not a peer in network ${network}`;
       throw new StateError('ERR_MEMBER_UNKNOWN', text, { node: to, network });
     }
     const others = to === null ? names.filter((name) => name !== membership.localName) : [to];
-    const without = others.filter((name) => !state.nodes.announces(name, FEATURE.channels));
+    const without = others.filter((name) => !nodes.announces(name, FEATURE.channels));
     const supported =
       without.length === 0 ? others : others.filter((name) => !without.includes(name));
     this.#makeRoom(supported);
@@ -283,7 +255,7 @@ export class Channels {
   #outboxOf(member: string): Outbox {
     const known = this.#outboxes.get(member);
     if (known !== undefined) return known;
-    const { clock, membership, lost } = this.#parts;
+    const { clock, membership } = this.#state;
     const outbox = new Outbox({
       clock,
       member,
@@ -293,9 +265,7 @@ export class Channels {
         const bytes = encodeChannelGreeting({ ...greeting, process: this.#processId() });
         return membership.openStream(member, bytes, dialler);
       },
-      lost: (reason) => {
-        lost({ from: membership.localName, to: member, reason });
-      },
+      lost: (reason) => this.#lost({ from: membership.localName, to: member, reason }),
     });
     this.#outboxes.set(member, outbox);
     return outbox;
@@ -305,7 +275,7 @@ export class Channels {
     const { from } = greeting;
     const known = this.#inboxes.get(from);
     if (known === undefined && !this.#hasRoomForInbox()) return null;
-    const { clock, lost, membership } = this.#parts;
+    const { clock, membership } = this.#state;
     const inbox =
       known ??
       new Inbox(
@@ -315,9 +285,7 @@ export class Channels {
           maxMessageBytes: membership.maxStreamMessageBytes,
           hasRoomFor: (messageBytes) => this.#hasRoomFor(messageBytes),
           deliver: (arrival) => this.#deliver(arrival),
-          lost: () => {
-            lost({ from, to: membership.localName, reason: 'missed' });
-          },
+          lost: () => this.#lost({ from, to: membership.localName, reason: 'missed' }),
         },
         greeting,
       );
@@ -339,11 +307,11 @@ export class Channels {
   #hasRoomFor(messageBytes: number): boolean {
     let sum = messageBytes;
     for (const inbox of this.#inboxes.values()) sum += inbox.reassemblyBytes;
-    return sum <= MAX_REASSEMBLIES * this.#parts.membership.maxStreamMessageBytes;
+    return sum <= MAX_REASSEMBLIES * this.#state.membership.maxStreamMessageBytes;
   }
 
   #deliver(arrival: Arrival): boolean {
-    const feeds = this.#feeds.get(arrival.network)?.get(arrival.channel);
+    const feeds = this.#feeds.get(tupleKey(arrival.network, arrival.channel));
     let isFull = false;
     for (const feed of feeds ?? []) {
       feed.push(arrival);
@@ -356,7 +324,7 @@ export class Channels {
   #processId(): Uint8Array {
     if (this.#process !== null) return this.#process;
     const words = new Uint32Array(PROCESS_ID_BYTES / 4);
-    for (let i = 0; i < words.length; i += 1) words[i] = this.#parts.random.uint32();
+    for (let i = 0; i < words.length; i += 1) words[i] = this.#state.random.uint32();
     this.#process = new Uint8Array(words.buffer);
     return this.#process;
   }

@@ -1,5 +1,5 @@
 import { Listeners } from '../../memberlist/index.ts';
-import { closedError, StateError } from '../../runtime/index.ts';
+import { StateError } from '../../runtime/index.ts';
 import { Channels } from '../channels/channels.ts';
 import { Conflicts } from '../events/conflicts.ts';
 import { replay } from '../events/handlers.ts';
@@ -18,34 +18,19 @@ import { TableComparison } from '../sync/compare/comparison.ts';
 import { Reaper } from '../sync/reaper.ts';
 import { SyncRounds } from '../sync/sync-rounds.ts';
 import type { NetworkDBEventMap } from './event-map.ts';
-import type { Change, Notice } from '../reading/change.ts';
-import type { EntryAddress, StoredEntry } from '../store/entries/entry.ts';
-import { isVisible } from '../store/entries/entry.ts';
-import type { SavedEntry } from '../file/log-text.ts';
-import { toChange } from '../reading/change.ts';
-import type { RadixRange } from '../store/radix.ts';
-import type { EntryView } from '../reading/table-view.ts';
-import { FrozenView, liveWithin, viewOf } from '../reading/table-view.ts';
 import { MembershipHandler } from '../events/membership-events.ts';
 import type { Membership } from '../config/ports.ts';
-import type { ForgottenDeletes } from '../store/entries/forgotten-deletes.ts';
-import { checkName, spacesOf } from '../store/names.ts';
+import { checkName } from '../store/names.ts';
 import type { NodeState } from '../store/nodes.ts';
 import type { TablesOptions } from '../config/config.ts';
 import { attachmentRetentionMs } from '../config/config.ts';
 import type { TableStats } from './stats.ts';
 import { collectStats } from './stats.ts';
-import type { StoreWatcher } from '../store/store.ts';
 import { ConvergenceMonitor } from '../sync/convergence.ts';
 import type { FlushOptions, FlushResult } from '../sync/flush.ts';
 import { flush } from '../sync/flush.ts';
 import type { EnginePorts } from './table-state.ts';
 import { TableState } from './table-state.ts';
-import type { FeedFilter } from '../reading/watch-feed.ts';
-import type { BatchOptions, WatchFilter, WatchOptions } from '../reading/watch-options.ts';
-import { checkWatch, resolveBatch } from '../reading/watch-options.ts';
-import type { WatchParts } from '../reading/watch.ts';
-import { Watch } from '../reading/watch.ts';
 
 /*
  * Creates the parts of one node's tables around their shared `TableState`, and joins and leaves networks.
@@ -104,8 +89,6 @@ export class TableEngine {
       state.logger.error({ event, error }, 'a listener threw');
       state.onListenerThrow?.(error);
     });
-    const { clock, random, slices, pacer } = state;
-    const base = { clock, random, membership, state, slices, pacer };
     this.bulkSync = new BulkSync(state);
     this.comparison = new TableComparison(state, this.bulkSync);
     this.convergence = new ConvergenceMonitor(state, this.comparison.client);
@@ -129,12 +112,9 @@ export class TableEngine {
       replay(this, this.early.takeAttachments(name));
       this.bulkSync.nodeJoined(name);
     });
-    this.channels = new Channels({
-      ...base,
-      lost: (loss) => {
-        state.counters.add('channels.lost');
-        this.listeners.emit('messagesLost', Object.freeze(loss));
-      },
+    this.channels = new Channels(state, (loss) => {
+      state.counters.add('channels.lost');
+      this.listeners.emit('messagesLost', Object.freeze(loss));
     });
     this.events = new MembershipHandler(this);
   }
@@ -158,7 +138,7 @@ export class TableEngine {
     this.reaper.stop();
     this.convergence.stop();
     this.bulkSync.stop();
-    this.channels.stop(closedError());
+    this.channels.stop();
     for (const finish of this.#pendingLeaves) finish(false);
   }
 
@@ -210,83 +190,6 @@ export class TableEngine {
     this.clusterGossip.announceNetwork('leave', network, time);
   }
 
-  /** Returns a key's visible entry, or undefined. */
-  get(address: EntryAddress): EntryView | undefined {
-    this.state.assertOpen();
-    const entry = this.state.store.get(address.network, address.table, address.key);
-    return isVisible(entry) ? viewOf(entry) : undefined;
-  }
-
-  /** Iterates over a snapshot of a table's visible entries, in byte order of the keys. */
-  entries(network: string, table: string, range: RadixRange = {}): Generator<EntryView, void> {
-    return this.freeze(network, table).entries(range);
-  }
-
-  /** Returns this node's entries in a table. Scans only this node's entries in the network. */
-  ownEntries(network: string, table: string, range: RadixRange = {}): readonly EntryView[] {
-    this.state.assertOpen();
-    const own = this.state.store.findGroup(network, this.state.localName);
-    return liveWithin(own, table, range).map(viewOf);
-  }
-
-  /** Counts a table's visible entries. Linear in the number of owners in the network. */
-  tableSize(network: string, table: string): number {
-    this.state.assertOpen();
-    return this.state.store.visibleCount(network, table);
-  }
-
-  /** Counts the visible entries in each table of a network, sorted by name. */
-  tables(network: string): ReadonlyMap<string, number> {
-    this.state.assertOpen();
-    const tables = new Map<string, number>();
-    for (const space of spacesOf(network)) {
-      for (const [table, count] of this.state.store.visibleCounts(space)) {
-        if (count > 0) tables.set(table, (tables.get(table) ?? 0) + count);
-      }
-    }
-    return new Map([...tables].sort(([a], [b]) => (a < b ? -1 : 1)));
-  }
-
-  /** Whether a table has visible entries. Also works after closing. */
-  hasEntries(network: string, table: string): boolean {
-    return this.state.store.visibleCount(network, table) > 0;
-  }
-
-  /** Returns a snapshot of a table's visible entries that stays valid indefinitely. */
-  freeze(network: string, table: string): FrozenView {
-    this.state.assertOpen();
-    return new FrozenView(this.state.store, network, table);
-  }
-
-  /** Watches entries; see {@link Watch}. */
-  watch(filter: WatchFilter = {}, options: WatchOptions = {}): Watch {
-    return this.watchAs(filter, options, entryChange);
-  }
-
-  /**
-   * Watches entries, and nodes if the filter says so.
-   *
-   * @param map - converts a notice for the reader, or returns null to skip it; must not throw
-   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
-   */
-  watchAs<C>(
-    filter: WatchFilter & Partial<FeedFilter>,
-    options: WatchOptions,
-    map: (notice: Notice) => C | null,
-  ): Watch<C> {
-    return Watch.single(this.#watchParts(filter, options, map));
-  }
-
-  /** Like {@link TableEngine.watchAs}, in batches. */
-  watchBatchesAs<C>(
-    filter: WatchFilter & Partial<FeedFilter>,
-    options: WatchOptions & { readonly batch: BatchOptions },
-    map: (notice: Notice) => C | null,
-  ): Watch<readonly C[]> {
-    const parts = this.#watchParts(filter, options, map);
-    return Watch.batches(parts, resolveBatch(options.batch));
-  }
-
   /** Names of the active nodes on a network, ourselves included, in byte order. */
   peers(network: string): readonly string[] {
     this.state.assertOpen();
@@ -311,38 +214,10 @@ export class TableEngine {
     return this.state.nodes.names(state);
   }
 
-  /** Counts a value that a table's codec could not decode, and calls the listener if there is one. */
-  noteUnreadable<U>(unreadable: U, listener: ((unreadable: U) => void) | undefined): void {
-    this.state.counters.add('tables.unreadable');
-    try {
-      listener?.(unreadable);
-    } catch (error) {
-      this.state.logger.error({ error }, 'tables: a listener of unreadable values threw');
-      this.state.onListenerThrow?.(error);
-    }
-  }
-
-  /**
-   * The channels, for a network that this node is on.
-   *
-   * @throws StateError `ERR_NETWORK_NOT_JOINED`, `ERR_LEFT`, `ERR_CLOSED`
-   */
-  channelsOf(network: string): Channels {
-    this.state.assertWritable();
-    this.state.attachments.requireJoined(network);
-    return this.channels;
-  }
-
   /** Waits until peers have this node's writes to a network. See {@link flush} for errors. */
   async flush(network: string, options: FlushOptions): Promise<FlushResult> {
     this.state.assertOpen();
     return flush(this.state, this.comparison.client, network, options);
-  }
-
-  /** Counts a message that a channel's codec could not read. */
-  noteUnreadableMessage(fields: Readonly<Record<string, unknown>>): void {
-    this.state.counters.add('channels.unreadable');
-    this.state.logger.warn(fields, 'channels: a message could not be read');
   }
 
   /** Announces this node to the cluster. This only advances the peers' clocks. */
@@ -380,72 +255,14 @@ export class TableEngine {
     });
   }
 
-  /** Restores an entry from the file. Call before joining any network. */
-  restore(saved: SavedEntry): void {
-    this.state.restore(saved);
-  }
-
-  /** The record of permanent tombstones that were evicted at the limit. */
-  get forgottenDeletes(): ForgottenDeletes {
-    return this.state.forgotten;
-  }
-
-  /** Returns a snapshot of all network-owned entries, including tombstones. */
-  lastingEntries(): Iterable<StoredEntry> {
-    return this.state.store.lastingEntries();
-  }
-
-  /** Adds a watcher after the existing ones. It receives the restored entries first, then every change. */
-  watchStore(watcher: StoreWatcher): void {
-    const { store } = this.state;
-    watcher.attached?.(store);
-    for (const entry of store.lastingEntries()) watcher.stored(entry, true, store.occupied);
-    store.watcher = store.watcher === null ? watcher : bothOf(store.watcher, watcher);
-  }
-
   /** Sizes and counters, as a plain object. */
   stats(): TableStats {
     return collectStats(this, this.largeEvents);
   }
 
-  #watchParts<C>(
-    filter: WatchFilter & Partial<FeedFilter>,
-    options: WatchOptions,
-    map: (notice: Notice) => C | null,
-  ): WatchParts<C> {
-    this.state.assertOpen();
-    checkWatch(filter, options);
-    const source = this.state.watches;
-    return { source, filter: { hasNodes: false, ...filter }, options, map };
-  }
-
   /** Marks the simulated process as dead: every later call throws and has no effect. @internal */
   abandon(death: () => StateError): void {
     this.state.death = death;
-    this.channels.abandon(death());
     this.state.waiters.abandonAll(death());
   }
-}
-
-function bothOf(first: StoreWatcher, second: StoreWatcher): StoreWatcher {
-  return {
-    stored: (entry, isNew, occupied) => {
-      first.stored(entry, isNew, occupied);
-      second.stored(entry, isNew, occupied);
-    },
-    removed: (entry) => {
-      first.removed(entry);
-      second.removed(entry);
-    },
-    groupChanged: (group) => {
-      first.groupChanged(group);
-      second.groupChanged(group);
-    },
-  };
-}
-
-/** Converts a notice to an entry change. Returns null for node changes. */
-export function entryChange(notice: Notice): Change | null {
-  const change = toChange(notice);
-  return 'node' in change ? null : change;
 }

@@ -100,7 +100,7 @@ export function collectStats(parts: EngineParts, largeEvents: LargeEventSender):
     queued,
     earlyEvents: early.size,
     waitingRewrites: parts.rewrites.waitingCount,
-    watchers: state.watches.size,
+    watchers: state.watches.feeds.size,
     waitingBytes: inbound.waitingBytes,
     pendingSyncs: bulkSync.pendingCount,
     peerSyncs: bulkSync.peerSyncs.snapshot(),

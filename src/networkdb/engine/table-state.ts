@@ -37,8 +37,8 @@ import { isLasting, lastingExpiry, spaceOf } from '../store/names.ts';
 import { Slices } from '../store/slices.ts';
 import type { FrozenTable } from '../store/store.ts';
 import { EntryStore } from '../store/store.ts';
-import type { Origin } from '../reading/watch-hub.ts';
-import { WatchHub } from '../reading/watch-hub.ts';
+import type { Origin } from '../reading/watch.ts';
+import { WatchHub } from '../reading/watch.ts';
 
 /*
  * The context that all parts of the table layer share: ports, timers and the whole state. It also makes the
@@ -158,15 +158,7 @@ export class TableState {
     this.tableClock = new LamportClock(start);
     this.#hooks = hooks;
     this.limits = new LimitWarnings(options.limits, this.warn);
-    this.watches = new WatchHub({
-      localName,
-      clock,
-      store: this.store,
-      nodes: this.nodes,
-      inSlices: (steps) => {
-        this.slices.start(steps, () => undefined);
-      },
-    });
+    this.watches = new WatchHub(this);
   }
 
   /** Schedules a task that never runs after closing. */

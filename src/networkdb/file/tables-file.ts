@@ -1,10 +1,10 @@
 import type { Warnings } from '../../memberlist/index.ts';
 import type { Clock, FileStore, GossipError, Timer } from '../../runtime/index.ts';
 import { TransportError, utf8Length } from '../../runtime/index.ts';
-import { placeKey } from '../store/names.ts';
+import type { TableState } from '../engine/table-state.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import type { ForgottenDeletes } from '../store/entries/forgotten-deletes.ts';
-import { isLasting } from '../store/names.ts';
+import { isLasting, placeKey } from '../store/names.ts';
 import { Slices } from '../store/slices.ts';
 import type { SavedEntry } from './log-text.ts';
 import { entryLine, LogReader, logHead, recordLine } from './log-text.ts';
@@ -36,6 +36,34 @@ export interface TablesFileParts {
   readonly restore: (saved: SavedEntry) => void;
   readonly forgotten: ForgottenDeletes;
   readonly warn: Warnings;
+}
+
+/**
+ * Opens `tables.file`, restores its entries and subscribes it to later changes.
+ *
+ * @returns null if no file is configured
+ * @throws GossipError with `ERR_FILE`
+ */
+export async function openTablesFile(
+  state: TableState,
+  files: FileStore,
+  label: Uint8Array,
+): Promise<TablesFile | null> {
+  const { clock, forgotten, options, store, warn } = state;
+  if (options.file === null) return null;
+  const file = new TablesFile({
+    clock,
+    files,
+    forgotten,
+    warn,
+    path: options.file,
+    label: new TextDecoder().decode(label),
+    entries: () => store.lastingEntries(),
+    restore: (saved) => state.restore(saved),
+  });
+  await file.open();
+  store.watchers.push({ stored: (entry) => file.note(entry) });
+  return file;
 }
 
 /** An append-only log of network-owned entries, with compaction. */

@@ -1,12 +1,11 @@
-import type { Clock } from '../../runtime/index.ts';
+import { Feed, SKIPPED } from '../../memberlist/index.ts';
 import { checkFields, checkWait, GossipError, StateError } from '../../runtime/index.ts';
 import type { TableCodec } from '../reading/codecs.ts';
 import { decodeValue, encodeValue } from '../reading/codecs.ts';
-import { SKIPPED } from '../reading/watch-feed.ts';
-import type { FeedListener } from '../reading/watch-feed.ts';
-import type { Feed } from '../reading/watch.ts';
+import type { TableState } from '../engine/table-state.ts';
+import { checkArgument, CODEC } from '../reading/arguments.ts';
 import { Watch } from '../reading/watch.ts';
-import type { Slot, RawEntry } from './roster.ts';
+import type { RawEntry, Roster, Slot } from './roster.ts';
 import type { OwnEntry, Topic } from './topic.ts';
 
 /** Options of `network.presence`. */
@@ -54,32 +53,23 @@ export interface Tracked<T> {
   end(): void;
 }
 
-/** Dependencies of {@link Presence}. */
-export interface PresenceParts<T> {
-  readonly topic: Topic;
-  readonly codec: TableCodec<T>;
-  readonly clock: Clock;
-  /** Counts a state that the codec cannot read. */
-  readonly unreadable: (present: RawEntry, error: unknown) => void;
-}
-
 /**
  * Users, devices or processes that are connected to any member. Each member tracks its own, and all members see them all.
  *
  * Eventually consistent, like every table: no leader is needed, and in a partition each side keeps what it sees.
  */
 export class Presence<T> {
-  readonly #parts: PresenceParts<T>;
+  readonly #state: TableState;
+  readonly #topic: Topic;
+  readonly #codec: TableCodec<T>;
   readonly #read = new WeakMap<RawEntry, PresenceEntry<T> | null>();
 
   /** @throws StateError `ERR_ARGUMENT_INVALID` */
-  constructor(parts: PresenceParts<T>) {
-    const given = (parts.codec as TableCodec<T> | null) ?? ({} as Partial<TableCodec<T>>);
-    if (typeof given.encode !== 'function' || typeof given.decode !== 'function') {
-      const text = 'a presence codec must have encode and decode functions';
-      throw new StateError('ERR_ARGUMENT_INVALID', text, { codec: parts.codec });
-    }
-    this.#parts = parts;
+  constructor(state: TableState, topic: Topic, codec: TableCodec<T>) {
+    checkArgument('presence', 'codec', codec, CODEC);
+    this.#state = state;
+    this.#topic = topic;
+    this.#codec = codec;
   }
 
   /**
@@ -94,15 +84,15 @@ export class Presence<T> {
         id,
       });
     }
-    const { topic, codec } = this.#parts;
-    let entry: OwnEntry | null = topic.track(id, encodeState(codec, state));
+    const topic = this.#topic;
+    let entry: OwnEntry | null = topic.track(id, encodeState(this.#codec, state));
     return {
       update: (next) => {
         if (entry === null) {
           const text = `presence: ${JSON.stringify(id)} has ended; track it again`;
           throw new StateError('ERR_ENTRY_NOT_FOUND', text, { id });
         }
-        topic.write(entry, encodeState(codec, next));
+        topic.write(entry, encodeState(this.#codec, next));
       },
       end: () => {
         const ended = entry;
@@ -120,8 +110,8 @@ export class Presence<T> {
    */
   entries(options: { readonly id?: string | undefined } = {}): readonly PresenceEntry<T>[] {
     checkFields('entries', options, ['id']);
-    this.#parts.topic.assertOpen();
-    const present = [...this.#parts.topic.roster.present(options.id)];
+    this.#topic.assertOpen();
+    const present = [...this.#topic.roster.present(options.id)];
     return present.map((each) => this.#entry(each)).filter((entry) => entry !== null);
   }
 
@@ -134,12 +124,9 @@ export class Presence<T> {
   watch(options: { readonly signal?: AbortSignal | undefined } = {}): Watch<PresenceChanges<T>> {
     checkWait(options);
     checkFields('presence', options, ['signal']);
-    const { topic, clock } = this.#parts;
-    topic.assertOpen();
-    const read = (present: RawEntry): PresenceEntry<T> | null => this.#entry(present);
-    return Watch.over({ clock, signal: options.signal }, (listener) => {
-      return new PresenceFeed<T>(topic, listener, read);
-    });
+    this.#topic.assertOpen();
+    const feed = new PresenceFeed(this.#topic.roster, (present) => this.#entry(present));
+    return new Watch(feed, options.signal, this.#state.clock);
   }
 
   #entry(present: RawEntry): PresenceEntry<T> | null {
@@ -148,10 +135,10 @@ export class Presence<T> {
     let entry: PresenceEntry<T> | null = null;
     try {
       const { id, status, member, time } = present;
-      const state = decodeValue(this.#parts.codec, present.value.subarray(1));
+      const state = decodeValue(this.#codec, present.value.subarray(1));
       entry = Object.freeze({ id, state, status, member, time });
-    } catch (error) {
-      this.#parts.unreadable(present, error);
+    } catch {
+      this.#state.counters.add('tables.unreadable');
     }
     this.#read.set(present, entry);
     return entry;
@@ -159,47 +146,29 @@ export class Presence<T> {
 }
 
 /** One reader's unread slots, and the entries last reported to it. */
-class PresenceFeed<T> implements Feed<PresenceChanges<T>> {
-  readonly #topic: Topic;
-  readonly #listener: FeedListener;
+class PresenceFeed<T> extends Feed<PresenceChanges<T>> {
   readonly #read: (present: RawEntry) => PresenceEntry<T> | null;
   readonly #reported = new Map<Slot, PresenceEntry<T>>();
-  readonly #changed = new Set<Slot>();
-  readonly #forgetEnd: () => void;
+  readonly #changed: Set<Slot>;
   #next = noChanges<T>();
-  readonly readableSince = 0;
 
-  constructor(
-    topic: Topic,
-    listener: FeedListener,
-    read: (present: RawEntry) => PresenceEntry<T> | null,
-  ) {
-    this.#topic = topic;
-    this.#listener = listener;
+  constructor(roster: Roster, read: (present: RawEntry) => PresenceEntry<T> | null) {
+    super();
     this.#read = read;
-    this.#forgetEnd = topic.onOver(() => {
-      listener.news();
-    });
-  }
-
-  get isEnded(): boolean {
-    return this.#topic.isOver;
+    this.#changed = new Set(roster.slots());
+    roster.readers.add(this);
+    this.onEnd = () => roster.readers.delete(this);
   }
 
   get bufferedCount(): number {
     return this.#changed.size;
   }
 
-  attach(): void {
-    for (const slot of this.#topic.roster.slots()) this.#changed.add(slot);
-    this.#topic.roster.readers.add(this);
-  }
-
   changed(slot: Slot): void {
     // An entry that came and went unread leaves nothing behind, however long the reader pauses.
     if (slot.present === null && !this.#reported.has(slot)) this.#changed.delete(slot);
     else this.#changed.add(slot);
-    this.#listener.news();
+    this.onReadable();
   }
 
   /** Handles one slot per call, so that the watch can yield in between. */
@@ -215,9 +184,7 @@ class PresenceFeed<T> implements Feed<PresenceChanges<T>> {
     return Object.freeze(changes);
   }
 
-  drop(): void {
-    this.#forgetEnd();
-    this.#topic.roster.readers.delete(this);
+  clear(): void {
     this.#changed.clear();
     this.#reported.clear();
   }

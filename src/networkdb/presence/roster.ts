@@ -31,6 +31,7 @@ export interface Slot {
 /** Receives the slots that changed. */
 export interface RosterReader {
   changed(slot: Slot): void;
+  end(): void;
 }
 
 /** This member's view of the entries of one topic. */
@@ -74,7 +75,7 @@ export class Roster {
     const previous = known?.present;
     if (previous?.time === time && previous.status === 'up' && previous.member === member) return;
     const slot = known ?? this.#takeUnknown(id) ?? { present: null };
-    if (slot.present === null) this.#group(id).add(slot);
+    if (slot.present === null) this.#byId.set(id, (this.#byId.get(id) ?? new Set()).add(slot));
     this.#unknown.delete(slot);
     this.#byKey.set(key, slot);
     this.#set(slot, { ...present, status: 'up' });
@@ -96,10 +97,10 @@ export class Roster {
     this.#arm();
   }
 
-  /** Stops the expiry timer. */
+  /** Stops the expiry timer and ends the watches. */
   stop(): void {
     this.#timer?.cancel();
-    this.#timer = null;
+    for (const reader of this.readers) reader.end();
   }
 
   /** Claims the slot of an unknown entry with this id, if there is one. */
@@ -112,12 +113,6 @@ export class Roster {
       return slot;
     }
     return undefined;
-  }
-
-  #group(id: string): Set<Slot> {
-    const group = this.#byId.get(id) ?? new Set();
-    this.#byId.set(id, group);
-    return group;
   }
 
   #set(slot: Slot, present: RawEntry | null): void {

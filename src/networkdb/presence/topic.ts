@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
 import { closedError, StateError } from '../../runtime/index.ts';
+import type { TableState } from '../engine/table-state.ts';
 import type { Table } from '../table.ts';
 import { Roster } from './roster.ts';
 
@@ -9,14 +10,6 @@ import { Roster } from './roster.ts';
  * As in any table, a process's entries disappear when it ends. To distinguish that from a deliberate
  * leave, `end` first writes an empty value and deletes the key later.
  */
-
-/** Dependencies of {@link Topic}. */
-export interface TopicParts {
-  readonly table: Table<Uint8Array>;
-  readonly clock: Clock;
-  readonly localName: string;
-  readonly graceMs: number;
-}
 
 /** Keeps the roster of one topic in sync with its table. */
 export class Topic {
@@ -29,12 +22,11 @@ export class Topic {
   readonly #own = new Map<string, Set<number>>();
   /** Ended keys and when to delete each, earliest first. */
   readonly #ended = new Map<string, number>();
-  readonly #listeners = new Set<() => void>();
   readonly #leaving = new AbortController();
   #timer: Timer | null = null;
   #isOver = false;
 
-  constructor({ table, clock, localName, graceMs }: TopicParts) {
+  constructor({ clock, localName }: TableState, table: Table<Uint8Array>, graceMs: number) {
     this.graceMs = graceMs;
     this.roster = new Roster(clock, graceMs);
     this.#table = table;
@@ -42,17 +34,6 @@ export class Topic {
     this.#localName = localName;
     for (const { key } of table.entries()) this.#refresh(key);
     void this.#follow();
-  }
-
-  /** Whether the member has left the network or is closed. */
-  get isOver(): boolean {
-    return this.#isOver;
-  }
-
-  /** Calls the listener once when the topic closes. @returns a function that removes it */
-  onOver(listener: () => void): () => void {
-    this.#listeners.add(listener);
-    return () => this.#listeners.delete(listener);
   }
 
   /** Writes a new entry. @throws the errors of `Table.set` */
@@ -135,7 +116,6 @@ export class Topic {
     this.#isOver = true;
     this.roster.stop();
     this.#timer?.cancel();
-    for (const listener of this.#listeners) listener();
   }
 
   async #refreshAll(): Promise<void> {

@@ -2,7 +2,8 @@ import type { AnswerLine, AnswersAbove, Question } from '../../memberlist/index.
 import type { TableEngine } from '../engine/engine.ts';
 import { valueText } from '../file/log-text.ts';
 import { spacesOf } from '../store/names.ts';
-import { toChange } from './change.ts';
+import { readBytes } from './change.ts';
+import { TableSnapshot } from './table-snapshot.ts';
 
 /*
  * Answers operators' questions about this node's tables. See `memberlist/questions/question.ts`.
@@ -32,7 +33,7 @@ function* statusLines(engine: TableEngine): Generator<AnswerLine, void> {
   }
   for (const network of engine.networks()) {
     let entries = 0;
-    for (const [, count] of engine.tables(network)) entries += count;
+    for (const [, count] of engine.state.store.visibleCounts(network)) entries += count;
     yield { network, members: engine.peers(network).length, entries };
   }
 }
@@ -40,7 +41,8 @@ function* statusLines(engine: TableEngine): Generator<AnswerLine, void> {
 function* tableLines(engine: TableEngine): Generator<AnswerLine, void> {
   for (const network of engine.networks()) {
     yield { network, members: engine.peers(network).length };
-    for (const [table, entries] of engine.tables(network)) yield { network, table, entries };
+    for (const [table, entries] of engine.state.store.visibleCounts(network))
+      yield { network, table, entries };
   }
 }
 
@@ -53,18 +55,15 @@ function* entryLines(
     yield { isHere };
     return;
   }
-  yield { isHere, entries: engine.tables(network).get(table) ?? 0 };
-  const range = { prefix: textOr(prefix, '') };
+  yield { isHere, entries: engine.state.store.visibleCounts(network).get(table) ?? 0 };
+  const range = { prefix: textOf(prefix) };
   let left = Math.min(typeof limit === 'number' ? limit : MAX_ENTRIES, MAX_ENTRIES);
   for (const space of spacesOf(network)) {
-    const one = typeof key === 'string' ? engine.get({ network: space, table, key }) : undefined;
+    const snapshot = new TableSnapshot(engine.state.store, space, table, readBytes);
     const found =
-      typeof key === 'string'
-        ? one === undefined
-          ? []
-          : [one]
-        : engine.entries(space, table, range);
+      typeof key === 'string' ? [snapshot.get(key, { detail: true })] : snapshot.entries(range);
     for (const entry of found) {
+      if (entry === undefined) continue;
       if (left <= 0) return;
       left -= 1;
       yield { key: entry.key, owner: entry.owner, value: valueText(entry.value) };
@@ -77,16 +76,12 @@ async function* changeLines(
   { network, table, prefix }: Question,
   signal: AbortSignal,
 ): AsyncGenerator<AnswerLine, void> {
-  const filter = {
-    ...(typeof network === 'string' ? { network } : {}),
-    ...(typeof table === 'string' ? { table } : {}),
-    ...(typeof prefix === 'string' ? { prefix } : {}),
-    hasNodes: false,
-  };
-  const changes = engine.watchAs(filter, { signal, local: true, overflow: 'resync' }, toChange);
+  const filter = { network: textOf(network), table: textOf(table), prefix: textOf(prefix) };
+  const options = { ...filter, signal, local: true, overflow: 'resync' } as const;
+  const changes = engine.state.watches.open(options, readBytes);
   try {
     for await (const change of changes) {
-      if (change.kind === 'resync') yield { change: change.kind };
+      if ('kind' in change && change.kind === 'resync') yield { change: change.kind };
       if (!('owner' in change)) continue;
       const { kind, owner } = change;
       const value = kind === 'delete' ? null : valueText(change.value);
@@ -98,8 +93,8 @@ async function* changeLines(
   }
 }
 
-function textOr(given: unknown, otherwise: string): string {
-  return typeof given === 'string' ? given : otherwise;
+function textOf(given: unknown): string | undefined {
+  return typeof given === 'string' ? given : undefined;
 }
 
 /** Maximum number of entries in one answer. */

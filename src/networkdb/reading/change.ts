@@ -1,13 +1,18 @@
-import type { Address } from '../../runtime/index.ts';
+import type { Address, GossipError } from '../../runtime/index.ts';
 import type { EntryAddress, StoredEntry } from '../store/entries/entry.ts';
-import type { KeptBytes } from '../../codec/index.ts';
 import { bytesOf } from '../../codec/index.ts';
 import { utf8 } from '../../runtime/index.ts';
 import { networkOf } from '../store/names.ts';
+import type { TableCodec } from './codecs.ts';
+import { decodeValue } from './codecs.ts';
 
 /*
  * The changes that a watch yields. Their kinds reflect what local readers see, not what was sent: an
  * update that overtakes its create is reported as a create.
+ *
+ * A value that the codec cannot decode is treated as absent, counted and reported. One bad writer must
+ * not cause exceptions or end watches on every node. So a watch reports a delete when an entry becomes
+ * unreadable, and a create when it becomes readable.
  */
 
 /** A change from an entry watch, with values of type `T`. */
@@ -42,9 +47,6 @@ export interface DeleteChange<T = Uint8Array> extends EntryAddress {
 export interface Resync {
   readonly kind: 'resync';
 }
-
-/** A change of one entry. */
-export type EntryChange<T = Uint8Array> = CreateChange<T> | UpdateChange<T> | DeleteChange<T>;
 
 /** The table name for node changes, as in Docker. They have no network or key. */
 export const NODE_TABLE = 'NodeTable';
@@ -88,96 +90,89 @@ export type NodeChange = NodeJoinChange | NodeUpdateChange | NodeGoneChange;
 /** An entry or node change from a cluster-wide watch. */
 export type ClusterChange = Change | NodeChange;
 
-/*
- * Queued changes. Their bytes are shared with the store and copied when they are read.
- */
+/** A value that the codec of a table could not read. */
+export interface Unreadable extends EntryAddress {
+  /** The member that wrote it. */
+  readonly owner: string;
+  readonly bytes: Uint8Array;
+  /** `ERR_TABLE_CODEC`, caused by the codec's error. */
+  readonly error: GossipError;
+}
 
-/** A node joined, left, failed or changed address. */
+/** A queued change of an entry. Its values are copied and decoded when it is read. */
+export interface EntryNotice {
+  readonly kind: 'create' | 'update' | 'delete';
+  /** The new entry, or for a delete the last visible one. */
+  readonly entry: StoredEntry;
+  /** The entry before an update. */
+  readonly previous?: StoredEntry | undefined;
+}
+
+/** A queued change of a node. */
 export interface NodeNotice {
-  readonly kind: 'nodeJoin' | 'nodeUpdate' | 'nodeGone';
+  readonly kind: NodeChange['kind'];
   readonly node: string;
   readonly address: Address;
   /** The address before a `nodeUpdate`. */
-  readonly previousAddress: Address;
-  readonly hasLeft: boolean;
+  readonly previousAddress?: Address | undefined;
+  readonly hasLeft?: boolean;
 }
-
-/** An entry change, with values in their stored form. */
-export type KeptChange = EntryChange<KeptBytes>;
 
 /** A change queued for a reader. */
-export type Notice = KeptChange | NodeNotice | { readonly kind: 'resync' };
+export type Notice = EntryNotice | NodeNotice | Resync;
 
-/** Returns the change between two visible entries, where undefined means absent. */
-export function changeBetween(
-  previous: StoredEntry | undefined,
-  current: StoredEntry | undefined,
-): KeptChange | null {
-  if (current === undefined) return previous === undefined ? null : deleteOf(previous);
-  return previous === undefined
-    ? createOf(current)
-    : { ...createOf(current), kind: 'update', previous: previous.value };
+/** Stands for a value that is missing or unreadable. A codec may return `undefined` itself. */
+export const ABSENT: unique symbol = Symbol('absent');
+
+/** Decodes an entry's value. `isKnown` marks a previous value, which was already reported if unreadable. */
+export type ValueReader<T> = (entry: StoredEntry, isKnown?: boolean) => T | typeof ABSENT;
+
+/** Reads values without a codec. */
+export const readBytes: ValueReader<Uint8Array> = (entry) => bytesOf(entry.value);
+
+/** Reads values with a codec. @param report - must not throw */
+export function readWith<T>(
+  codec: TableCodec<T>,
+  report: (unreadable: Unreadable) => void,
+): ValueReader<T> {
+  return (entry, isKnown = false) => {
+    const bytes = bytesOf(entry.value);
+    try {
+      return decodeValue(codec, bytes);
+    } catch (error) {
+      const { table, key, owner } = entry;
+      const about = { network: networkOf(entry.network), table, key, owner, bytes };
+      if (!isKnown) report(Object.freeze({ ...about, error: error as GossipError }));
+      return ABSENT;
+    }
+  };
 }
 
-/** Builds the change for an entry that became visible. */
-export function createOf(entry: StoredEntry): KeptChange & { readonly kind: 'create' } {
-  const { table, key, owner, time, value } = entry;
+/** Converts a notice for its reader, or returns null if it affects no readable value. */
+export function toChange<T>(notice: Notice, read: ValueReader<T>): Change<T> | NodeChange | null {
+  if (!('entry' in notice)) return notice.kind === 'resync' ? notice : nodeChange(notice);
+  const { kind, entry } = notice;
+  const replaced = kind === 'delete' ? entry : notice.previous;
+  const previous = replaced === undefined ? ABSENT : read(replaced, true);
+  const value = kind === 'delete' ? ABSENT : read(entry);
+  const { table, key, owner, time } = entry;
   const network = networkOf(entry.network);
-  return { kind: 'create', network, table, key, owner, time, value };
-}
-
-/** Builds the change for an entry that is no longer visible. */
-export function deleteOf(entry: StoredEntry): KeptChange {
-  const { table, key, owner, value } = entry;
-  const network = networkOf(entry.network);
-  return { kind: 'delete', network, table, key, owner, previous: value };
-}
-
-/** Converts a notice to a frozen change with its own copy of the bytes. */
-export function toChange(notice: Notice): ClusterChange {
-  switch (notice.kind) {
-    case 'resync':
-      return Object.freeze({ kind: 'resync' });
-    case 'create':
-      return Object.freeze({ ...notice, value: bytesOf(notice.value) });
-    case 'update':
-      return Object.freeze({
-        ...notice,
-        value: bytesOf(notice.value),
-        previous: bytesOf(notice.previous),
-      });
-    case 'delete':
-      return Object.freeze({ ...notice, previous: bytesOf(notice.previous) });
-    case 'nodeJoin':
-    case 'nodeUpdate':
-    case 'nodeGone':
-      return nodeChange(notice);
+  if (value === ABSENT) {
+    return previous === ABSENT ? null : { kind: 'delete', network, table, key, owner, previous };
   }
+  return previous === ABSENT
+    ? { kind: 'create', network, table, key, owner, time, value }
+    : { kind: 'update', network, table, key, owner, time, value, previous };
 }
 
-function nodeChange(notice: NodeNotice): ClusterChange {
-  const { node, address, previousAddress, hasLeft } = notice;
-  const base = {
-    network: '',
-    table: NODE_TABLE,
-    key: '',
-    node,
-    address: Object.freeze({ host: address.host, port: address.port }),
-  } as const;
+function nodeChange(notice: NodeNotice): NodeChange {
+  const { kind, node, previousAddress = notice.address, hasLeft = false } = notice;
+  const address = Object.freeze({ host: notice.address.host, port: notice.address.port });
+  const base = { network: '', table: NODE_TABLE, key: '', node, address } as const;
   const value = addressValue(address);
-  switch (notice.kind) {
-    case 'nodeJoin':
-      return Object.freeze({ kind: 'nodeJoin', ...base, value });
-    case 'nodeUpdate':
-      return Object.freeze({
-        kind: 'nodeUpdate',
-        ...base,
-        value,
-        previous: addressValue(previousAddress),
-      });
-    case 'nodeGone':
-      return Object.freeze({ kind: 'nodeGone', ...base, hasLeft, previous: value });
-  }
+  if (kind === 'nodeJoin') return { kind, ...base, value };
+  if (kind === 'nodeGone') return { kind, ...base, hasLeft, previous: value };
+  return { kind, ...base, value, previous: addressValue(previousAddress) };
 }
 
 /** @remarks networkdb: NodeAddr, whose JSON is the value of its node events. */

@@ -1,4 +1,5 @@
 import { StateError } from '../../runtime/index.ts';
+import { checkArgument, FLAG, integer, withMethods } from './arguments.ts';
 import type { TableCodec } from './codecs.ts';
 
 /*
@@ -46,7 +47,9 @@ export function protobuf<T extends object>(
   options: ProtobufOptions = {},
 ): TableCodec<T> {
   const { maxBytes = DEFAULT_MAX_BYTES, verify = true } = options;
-  checkArguments(type, maxBytes, verify);
+  checkArgument('protobuf', 'type', type, withMethods('verify', 'encode', 'decode'));
+  checkArgument('protobuf', 'maxBytes', maxBytes, integer(1));
+  checkArgument('protobuf', 'verify', verify, FLAG);
   const checkSize = (sizeBytes: number): void => {
     if (sizeBytes <= maxBytes) return;
     const text = `the message has ${sizeBytes} bytes, but the limit is ${maxBytes}`;
@@ -73,18 +76,3 @@ export function protobuf<T extends object>(
 }
 
 const DEFAULT_MAX_BYTES = 1_048_576;
-
-function checkArguments(type: unknown, maxBytes: unknown, verify: unknown): void {
-  const functions = (type ?? {}) as Record<string, unknown>;
-  const isType = ['verify', 'encode', 'decode'].every(
-    (name) => typeof functions[name] === 'function',
-  );
-  const isSize = Number.isSafeInteger(maxBytes) && Number(maxBytes) >= 1;
-  if (isType && isSize && typeof verify === 'boolean') return;
-  const text = !isType
-    ? 'a protobuf type must have the functions verify, encode and decode'
-    : isSize
-      ? 'verify must be true or false'
-      : 'maxBytes must be an integer of 1 or more';
-  throw new StateError('ERR_ARGUMENT_INVALID', text, { maxBytes, verify });
-}

@@ -1,4 +1,4 @@
-import { checkFields, StateError } from '../../runtime/index.ts';
+import { checkArgument, checkOptions, integer, TEXT } from './arguments.ts';
 
 /*
  * Rendezvous hashing. Each member is scored from the key and its name, and the lowest score ranks first.
@@ -34,7 +34,8 @@ export function membersFor(
   members: readonly string[],
   options: MembersForOptions = {},
 ): readonly string[] {
-  checkOptions(key, options);
+  checkArgument('membersFor', 'key', key, TEXT);
+  checkOptions('membersFor', options, { count: integer(1), majorityOf: integer(1) });
   const { count = members.length, majorityOf = 0 } = options;
   if (members.length * 2 <= majorityOf) return [];
   // Pack score and index into one number: that sorts ten times faster than objects.
@@ -59,22 +60,6 @@ function hash(seed: number, text: string): number {
   bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b);
   bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35);
   return (bits ^ (bits >>> 16)) >>> 0;
-}
-
-function checkOptions(key: unknown, options: MembersForOptions): void {
-  checkFields('membersFor', options, ['count', 'majorityOf']);
-  const isCount = (value: unknown): boolean =>
-    value === undefined || (Number.isSafeInteger(value) && Number(value) >= 1);
-  if (typeof key !== 'string') refuse('the key must be text', { key });
-  for (const name of ['count', 'majorityOf'] as const) {
-    if (!isCount(options[name])) {
-      refuse(`${name} must be an integer of 1 or more`, { [name]: options[name] });
-    }
-  }
-}
-
-function refuse(rule: string, fields: Readonly<Record<string, unknown>>): never {
-  throw new StateError('ERR_ARGUMENT_INVALID', `membersFor: ${rule}`, fields);
 }
 
 /** Exceeds the member table's capacity. With a 32-bit score, it fits in a number's 53 bits. */

@@ -1,75 +1,59 @@
+import { Feed, SKIPPED } from '../../memberlist/index.ts';
 import type { Clock, Timer } from '../../runtime/index.ts';
-import type { BatchSize } from './watch-options.ts';
+import type { BatchOptions } from './watch-options.ts';
 
-/*
- * Collects changes into arrays. A batch is delivered when it is full, its timer expires or the watch
- * ends. It is never empty.
- */
+type TimedFeed<T> = Feed<T> & { readonly readableSince: number };
 
-/** The state of a watch's feed. */
-export interface ReadStatus {
-  /** Whether no further changes will be queued. */
-  readonly isEnded: boolean;
-  /** Whether reading is paused until a later event loop turn. */
-  readonly isPaused: boolean;
-  /** A time at or before the arrival of the oldest queued change. */
-  readonly readableSince: number;
-}
-
-/** Yields arrays of changes. */
-export class Batcher<C> {
+/** Collects another feed's items. A batch is never empty, and is ready when it is full or due or the feed ends. */
+export class BatchFeed<T> extends Feed<readonly T[]> {
+  readonly #items: TimedFeed<T>;
   readonly #clock: Clock;
-  readonly #size: BatchSize;
-  readonly #onTimeUp: () => void;
-  #held: C[] = [];
+  readonly #max: number;
+  readonly #delayMs: number;
+  #batch: T[] = [];
   #dueAt = 0;
   #timer: Timer | null = null;
 
-  /** @param onTimeUp - called when a partial batch is due; should call `gather` */
-  constructor(clock: Clock, size: BatchSize, onTimeUp: () => void) {
+  constructor(items: TimedFeed<T>, clock: Clock, { max = 100, ms = 100 }: BatchOptions) {
+    super();
+    this.#items = items;
     this.#clock = clock;
-    this.#size = size;
-    this.#onTimeUp = onTimeUp;
+    this.#max = max;
+    this.#delayMs = ms;
+    items.onReadable = () => (items.isEnded ? this.end() : this.onReadable());
+    items.onFailure = (reason) => this.onFailure(reason);
+    this.onEnd = () => items.end();
   }
 
-  /**
-   * @param take - returns the next change, or null if none is available
-   * @returns the next batch, or null if it is not ready
-   */
-  gather(take: () => C | null, status: () => ReadStatus): readonly C[] | null {
-    while (this.#held.length < this.#size.max) {
-      const { readableSince } = status();
-      const change = take();
-      if (change === null) break;
-      if (this.#held.length === 0) this.#dueAt = readableSince + this.#size.ms;
-      this.#held.push(change);
-    }
-    if (this.#held.length === 0) return null;
-    const { isEnded, isPaused } = status();
-    if (this.#held.length < this.#size.max && !isEnded) {
-      if (isPaused) return null;
-      const leftMs = this.#dueAt - this.#clock.now();
-      if (leftMs > 0) {
-        this.#arm(leftMs);
-        return null;
-      }
-    }
-    const batch = Object.freeze(this.#held);
-    this.cancel();
-    return batch;
+  get bufferedCount(): number {
+    return this.#items.bufferedCount;
   }
 
-  /** Discards pending changes and timers. */
-  cancel(): void {
-    this.#held = [];
-    this.#timer?.cancel();
-    this.#timer = null;
-  }
-
-  #arm(leftMs: number): void {
+  take(): readonly T[] | typeof SKIPPED | null {
+    if (this.#batch.length === 0) this.#dueAt = this.#items.readableSince + this.#delayMs;
+    const item = this.#items.take();
+    if (item === SKIPPED) return SKIPPED;
+    if (item !== null) return this.#batch.push(item) < this.#max ? SKIPPED : this.#takeBatch();
+    if (this.#batch.length === 0) return null;
+    const leftMs = this.#dueAt - this.#clock.now();
+    if (leftMs <= 0 || this.isEnded) return this.#takeBatch();
     this.#timer ??= this.#clock.schedule(leftMs, () => {
       this.#timer = null;
-      this.#onTimeUp();
+      this.onReadable();
     });
+    return null;
+  }
+
+  clear(): void {
+    this.#takeBatch();
+    this.#items.clear();
+  }
+
+  #takeBatch(): readonly T[] {
+    const batch = Object.freeze(this.#batch);
+    this.#batch = [];
+    this.#timer?.cancel();
+    this.#timer = null;
+    return batch;
   }
 }

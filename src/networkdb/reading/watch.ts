@@ -1,235 +1,304 @@
-import type { Clock, Timer } from '../../runtime/index.ts';
-import { addAbortListener, removeAbortListener } from '../../runtime/index.ts';
-import type { Change, Notice } from './change.ts';
-import { SLICE_ITEMS } from '../store/slices.ts';
-import type { ReadStatus } from './watch-batch.ts';
-import { Batcher } from './watch-batch.ts';
-import type { FeedFilter, FeedListener, WatchSource } from './watch-feed.ts';
-import { SKIPPED, WatchFeed } from './watch-feed.ts';
-import type { BatchSize, WatchOptions } from './watch-options.ts';
+import { Feed, FeedIterator, Fifo, SKIPPED } from '../../memberlist/index.ts';
+import type { Address, Clock } from '../../runtime/index.ts';
+import { StateError } from '../../runtime/index.ts';
+import type { OwnerGroup, StoredEntry } from '../store/entries/entry.ts';
+import { isLasting, spacesOf } from '../store/names.ts';
+import type { NodeRecord, NodeTable } from '../store/nodes.ts';
+import type { Slices } from '../store/slices.ts';
+import type { EntryStore, FrozenTable } from '../store/store.ts';
+import type { Change, NodeChange, Notice, ValueReader } from './change.ts';
+import { NODE_TABLE, toChange } from './change.ts';
+import { BatchFeed } from './watch-batch.ts';
+import type { AnyWatchOptions } from './watch-options.ts';
+import { checkWatch, DEFAULT_WATCH_BUFFER } from './watch-options.ts';
 
 /*
- * The async iterator of one watch. It yields the initial state, then every change in order, with no
- * gaps or duplicates.
+ * A watch yields a snapshot, then everything that changed since:
  *
- * A fast reader with a backlog would block the event loop, so the watch yields to the loop after every
- * 128 changes.
+ *   state ─▶ hub ─▶ one feed per watch ─▶ (batches) ─▶ iterator
  *
- * Every way to end goes through `#finish`: closing the database, `return`, `throw`, disposal, abort and
- * overflow. It releases the timers, the listener and the hub subscription.
+ * An owner's 60,000 entries appear or disappear in one step, but the hub delivers 128 per event loop turn.
+ * Later changes queue behind them, which preserves the order.
+ *
+ * A feed reads its snapshot lazily from frozen tables, and keeps later changes in a bounded buffer. A slow
+ * reader can restart from a new snapshot (`overflow: 'resync'`). It finishes the current one first, so each
+ * pass sees every entry however fast they change.
+ *
+ * There are no gaps or duplicates. The hub numbers each change after it has taken effect. A snapshot
+ * reflects exactly the changes up to the current number, including any that the hub has not delivered yet.
  */
-
-/** The source and settings of a watch. */
-export interface WatchParts<C> {
-  readonly source: WatchSource;
-  readonly filter: FeedFilter;
-  readonly options: WatchOptions;
-  /** Converts a notice for the reader, or returns null to skip it. Must not throw. */
-  readonly map: (notice: Notice) => C | null;
-}
-
-/** A queue of items for a watch. */
-export interface Feed<N> {
-  /** Whether no further items will be queued. */
-  readonly isEnded: boolean;
-  readonly bufferedCount: number;
-  /** Returns the next item, or null if none is available. */
-  take(): N | typeof SKIPPED | null;
-  /** Subscribes the feed to its source. */
-  attach(): void;
-  /** Ends the feed and discards queued items. */
-  drop(): void;
-}
-
-/** Connects a watch to its feed. */
-interface Reading<R> {
-  readonly feed: Feed<unknown>;
-  readonly gather: () => R | null;
-  readonly cancel?: () => void;
-}
-
-interface Waiter<R> {
-  readonly resolve: (result: IteratorResult<R, undefined>) => void;
-  readonly reject: (reason: unknown) => void;
-}
 
 /**
  * Yields changes to one reader, singly or in batches. Exiting a `for await` loop or an `await using`
  * scope ends it. An unread watch keeps its buffer and initial snapshot in memory until it is ended.
  */
-export class Watch<R = Change> implements AsyncIterableIterator<R, undefined>, AsyncDisposable {
-  readonly #feed: Feed<unknown>;
-  readonly #clock: Clock;
-  readonly #signal: AbortSignal | undefined;
-  readonly #gather: () => R | null;
-  readonly #cancelGather: (() => void) | undefined;
-  readonly #waiters: Waiter<R>[] = [];
-  #budget = SLICE_ITEMS;
-  #pause: Timer | null = null;
-  #failure: { readonly reason: unknown } | null = null;
-  #isFinished = false;
+export class Watch<R = Change> extends FeedIterator<R> {}
 
-  private constructor(
-    o: { readonly clock: Clock; readonly signal: AbortSignal | undefined },
-    readingOf: (watch: Watch<R>, listener: FeedListener) => Reading<R>,
-  ) {
-    this.#clock = o.clock;
-    this.#signal = o.signal;
-    const { feed, gather, cancel } = readingOf(this, {
-      news: () => {
-        if (feed.isEnded) this.#release();
-        this.#serve();
-      },
-      failed: (reason) => {
-        this.#fail(reason);
-      },
-    });
-    this.#feed = feed;
-    this.#gather = gather;
-    this.#cancelGather = cancel;
-    if (this.#signal?.aborted === true) this.#onAbort();
-    else addAbortListener(this.#signal, this.#onAbort);
-    feed.attach();
+/** Where a change came from: a call on this node, or the cluster. */
+export type Origin = 'local' | 'remote';
+
+/** The part of `TableState` that watches need. */
+interface WatchedState {
+  readonly store: EntryStore;
+  readonly nodes: NodeTable;
+  readonly localName: string;
+  readonly clock: Clock;
+  readonly slices: Slices;
+  assertOpen(): void;
+}
+
+/** Limits a watch to the entries of a network or table. It overrides the options. */
+interface Scope {
+  readonly spaces: readonly string[];
+  readonly table?: string;
+}
+
+type SingleOrBatched<C> = Watch<C> | Watch<readonly C[]>;
+
+/** Changes that took effect together. */
+interface ChangeSet {
+  readonly sequence: number;
+  readonly origin: Origin;
+  readonly length: number;
+  readonly noticeAt: (index: number) => Notice | null;
+  next: number;
+}
+
+/** Above this many undelivered changes, the backlog is delivered synchronously. */
+const MAX_PENDING = 1_048_576;
+/** Slice budget charged per change and watcher. */
+const DELIVERY_BYTES = 64;
+/** This many skipped entries of a snapshot count as one read. */
+const SKIPS_PER_READ = 16;
+
+/** Delivers changes to all watches of one node. */
+export class WatchHub {
+  readonly state: WatchedState;
+  readonly feeds: Set<WatchFeed<unknown>> = new Set();
+  /** Number of the newest change set. */
+  sequence = 0;
+  readonly #backlog = new Fifo<ChangeSet>();
+  #pendingCount = 0;
+  #isSending = false;
+
+  constructor(state: WatchedState) {
+    this.state = state;
   }
 
-  /** Creates a watch over a custom feed. @internal */
-  static over<C>(
-    o: { readonly clock: Clock; readonly signal: AbortSignal | undefined },
-    feedOf: (listener: FeedListener) => Feed<C>,
-  ): Watch<C> {
-    return new Watch<C>(o, (watch, listener) => {
-      const feed = feedOf(listener);
-      return { feed, gather: () => watch.#take(feed, (item) => item) };
+  /**
+   * Starts a watch. Only a watch without a scope can report nodes.
+   *
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
+   */
+  open<T>(options: AnyWatchOptions, read: ValueReader<T>, scope: Scope): SingleOrBatched<Change<T>>;
+  open<T>(options: AnyWatchOptions, read: ValueReader<T>): SingleOrBatched<Change<T> | NodeChange>;
+  open<T>(options: AnyWatchOptions, read: ValueReader<T>, scope?: Scope): Watch<unknown> {
+    this.state.assertOpen();
+    checkWatch(options);
+    const { clock } = this.state;
+    const changes = new WatchFeed(this, options, read, scope);
+    const { batch, signal } = options;
+    const feed = batch === undefined ? changes : new BatchFeed(changes, clock, batch);
+    return new Watch<unknown>(feed, signal, clock);
+  }
+
+  /** Reports a write, given the entries that were visible before and after it. */
+  notifyWrite(
+    previous: StoredEntry | undefined,
+    current: StoredEntry | undefined,
+    origin: Origin,
+  ): void {
+    const entry = current ?? previous;
+    if (entry === undefined) return;
+    const kind = current === undefined ? 'delete' : previous === undefined ? 'create' : 'update';
+    this.#enqueue(origin, 1, () => ({ kind, entry, previous }));
+  }
+
+  /** Reports that all live entries of a group appeared or disappeared. */
+  notifyGroup(group: OwnerGroup, kind: 'create' | 'delete'): void {
+    if (![...this.feeds].some((feed) => feed.follows(group.network))) return;
+    // Entries are immutable, so a copy of the list is a snapshot.
+    const entries = group.entries.toArray();
+    this.#enqueue('remote', entries.length, (index) => {
+      const entry = entries[index] as StoredEntry;
+      if (entry.isDeleted) return null;
+      return { kind, entry };
     });
   }
 
-  /** Creates a watch that yields single changes. */
-  static single<C>({ source, filter, options, map }: WatchParts<C>): Watch<C> {
-    return new Watch<C>({ clock: source.clock, signal: options.signal }, (watch, listener) => {
-      const feed = new WatchFeed(source, filter, options, listener);
-      return { feed, gather: () => watch.#take(feed, map) };
-    });
+  /** Reports that a node joined, left, failed or changed address. */
+  notifyNode(kind: NodeChange['kind'], record: NodeRecord, previousAddress?: Address): void {
+    const { name: node, address, state } = record;
+    const notice = { kind, node, address, previousAddress, hasLeft: state === 'left' };
+    this.#enqueue(node === this.state.localName ? 'local' : 'remote', 1, () => notice);
   }
 
-  /** Creates a watch that yields arrays of changes. */
-  static batches<C>(parts: WatchParts<C>, size: BatchSize): Watch<readonly C[]> {
-    const { source, filter, options, map } = parts;
-    const { clock } = source;
-    return new Watch<readonly C[]>({ clock, signal: options.signal }, (watch, listener) => {
-      const feed = new WatchFeed(source, filter, options, listener);
-      const batcher = new Batcher<C>(clock, size, () => {
-        watch.#serve();
-      });
-      const take = (): C | null => watch.#take(feed, map);
-      const status = (): ReadStatus => ({
-        isEnded: feed.isEnded && watch.#pause === null,
-        isPaused: watch.#pause !== null,
-        readableSince: feed.readableSince,
-      });
-      return { feed, gather: () => batcher.gather(take, status), cancel: () => batcher.cancel() };
-    });
+  /** Delivers all pending changes, then ends every watch. */
+  end(): void {
+    while (this.#step());
+    for (const feed of this.feeds) feed.end();
   }
 
-  /** Number of unread changes, excluding the initial snapshot. */
+  #enqueue(origin: Origin, length: number, noticeAt: ChangeSet['noticeAt']): void {
+    if (this.feeds.size === 0 || length === 0) return;
+    this.sequence += 1;
+    this.#backlog.push({ sequence: this.sequence, origin, length, noticeAt, next: 0 });
+    this.#pendingCount += length;
+    if (this.#pendingCount > MAX_PENDING) while (this.#step());
+    if (this.#isSending) return;
+    // Set before delivering, because `onUnreadable` may write, and that change must wait for this one.
+    this.#isSending = true;
+    // The usual case, a single change, needs no job.
+    if (length === 1) this.#step();
+    if (this.#backlog.length === 0) this.#isSending = false;
+    else this.state.slices.start(this.#steps());
+  }
+
+  *#steps(): Generator<number, void> {
+    while (this.#step()) yield DELIVERY_BYTES * this.feeds.size;
+    this.#isSending = false;
+  }
+
+  /** Delivers one change. Returns false if none is queued. */
+  #step(): boolean {
+    if (this.feeds.size === 0) {
+      this.#backlog.clear();
+      this.#pendingCount = 0;
+    }
+    const changes = this.#backlog.peek();
+    if (changes === undefined) return false;
+    const notice = changes.noticeAt(changes.next);
+    changes.next += 1;
+    this.#pendingCount -= 1;
+    if (changes.next >= changes.length) this.#backlog.take();
+    if (notice !== null) for (const feed of this.feeds) feed.offer(notice, changes);
+    return true;
+  }
+}
+
+/** One watch's unread changes. */
+export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
+  /** A time at or before the arrival of the oldest queued change. */
+  readableSince = 0;
+  readonly #hub: WatchHub;
+  readonly #options: AnyWatchOptions;
+  readonly #read: ValueReader<T>;
+  /** The watched spaces, or null for all. */
+  readonly #spaces: readonly string[] | null;
+  readonly #hasNodes: boolean;
+  readonly #buffer = new Fifo<Notice>();
+  #snapshot: Iterator<Notice | typeof SKIPPED, undefined> | null = null;
+  /** The newest change set that the snapshot reflects. */
+  #startsAfter = 0;
+  /** Changes were lost since the snapshot. */
+  #isStale = false;
+
+  /** Takes the snapshot and subscribes to the hub. */
+  constructor(hub: WatchHub, options: AnyWatchOptions, read: ValueReader<T>, scope?: Scope) {
+    super();
+    const { network, table, prefix = '', buffer, overflow, local } = options;
+    this.#hub = hub;
+    this.#options = { table: scope?.table ?? table, prefix, buffer, overflow, local };
+    this.#read = read;
+    this.#spaces = scope?.spaces ?? (network === undefined ? null : spacesOf(network));
+    // Node changes have their own table and no network or key.
+    this.#hasNodes = this.#spaces === null && (table ?? NODE_TABLE) === NODE_TABLE && prefix === '';
+    this.#restart();
+    hub.feeds.add(this);
+    this.onEnd = () => {
+      hub.feeds.delete(this);
+      if (this.#isStale) this.#restart();
+    };
+  }
+
   get bufferedCount(): number {
-    return this.#feed.bufferedCount;
+    return this.#buffer.length;
   }
 
-  /** Returns the next change or batch. If the watch failed, rejects once with the reason. */
-  next(): Promise<IteratorResult<R, undefined>> {
-    if (this.#failure !== null) {
-      const { reason } = this.#failure;
-      this.#failure = null;
-      // Pass on the reason unchanged, even if it is not an Error.
-      // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
-      return Promise.reject(reason);
+  /** Whether this feed needs the changes of a space. */
+  follows(space: string): boolean {
+    return !this.#isStale && (this.#spaces?.includes(space) ?? true);
+  }
+
+  /** Buffers a notice if it matches the filter and is newer than the snapshot. */
+  offer(notice: Notice, { sequence, origin }: ChangeSet): void {
+    const { buffer = DEFAULT_WATCH_BUFFER, overflow, local = false } = this.#options;
+    if (this.#isStale || sequence <= this.#startsAfter || (origin === 'local' && !local)) return;
+    if (!('entry' in notice ? this.#matches(notice.entry) : this.#hasNodes)) return;
+    if (this.#buffer.length < buffer) {
+      const isFirst = this.#buffer.length === 0 && this.#snapshot === null;
+      if (isFirst) this.readableSince = this.#hub.state.clock.now();
+      this.#buffer.push(notice);
+    } else if (overflow === 'resync') {
+      this.#buffer.clear();
+      this.#isStale = true;
+    } else {
+      const text = 'the watch was read too slowly and lost changes';
+      return this.onFailure(new StateError('ERR_WATCH_OVERFLOW', text, { buffer }));
     }
-    if (this.#isFinished) return Promise.resolve({ done: true, value: undefined });
-    return new Promise((resolve, reject) => {
-      this.#waiters.push({ resolve, reject });
-      this.#serve();
-    });
+    this.onReadable();
   }
 
-  /** Ends the watch and discards unread changes. */
-  return(): Promise<IteratorResult<R, undefined>> {
-    this.#finish();
-    return Promise.resolve({ done: true, value: undefined });
+  take(): Change<T> | NodeChange | typeof SKIPPED | null {
+    const notice = this.#nextNotice();
+    if (notice === null || notice === SKIPPED) return notice;
+    const change = toChange(notice, this.#read);
+    return change === null ? SKIPPED : Object.freeze(change);
   }
 
-  /** Ends the watch, discards unread changes and rejects with `reason`. */
-  throw(reason?: unknown): Promise<IteratorResult<R, undefined>> {
-    this.#finish();
-    // Pass on the reason unchanged, even if it is not an Error.
-    // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
-    return Promise.reject(reason);
+  clear(): void {
+    this.#snapshot = null;
+    this.#isStale = false;
+    this.#buffer.clear();
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.return();
+  #nextNotice(): Notice | typeof SKIPPED | null {
+    const notice = this.#snapshot?.next().value;
+    if (notice !== undefined) return notice;
+    this.#snapshot = null;
+    if (!this.#isStale) return this.#buffer.take() ?? null;
+    this.#restart();
+    return this.#nextNotice();
   }
 
-  [Symbol.asyncIterator](): this {
-    return this;
+  #matches(entry: StoredEntry): boolean {
+    const { table = entry.table, prefix = '' } = this.#options;
+    if (table !== entry.table || !this.follows(entry.network)) return false;
+    return prefix === '' || entry.key.startsWith(prefix);
   }
 
-  readonly #onAbort = (): void => {
-    this.#fail(this.#signal?.reason);
-  };
+  #restart(): void {
+    const { store, nodes, clock, localName } = this.#hub.state;
+    const { table, local = false } = this.#options;
+    const first: Notice[] = this.#isStale ? [{ kind: 'resync' }] : [];
+    for (const node of this.#hasNodes ? nodes.names('active') : []) {
+      const { address } = nodes.get(node) as NodeRecord;
+      if (local || node !== localName) first.push({ kind: 'nodeJoin', node, address });
+    }
+    const tables = (this.#spaces ?? [undefined])
+      .flatMap((network) => store.snapshot({ network, table }))
+      // Record the present owners now, because they can fail while the snapshot is read.
+      .map((frozen) => ({ ...frozen, groups: store.presentGroups(frozen.network) }));
+    this.#snapshot = this.#replay(first, tables);
+    this.#startsAfter = this.#hub.sequence;
+    this.#isStale = false;
+    this.readableSince = clock.now();
+  }
 
-  /** Resolves pending `next` calls, within this event loop turn's budget. */
-  #serve(): void {
-    while (this.#waiters.length > 0 && !this.#isFinished) {
-      const value = this.#gather();
-      if (value !== null) {
-        this.#waiters.shift()?.resolve({ done: false, value });
-        continue;
+  *#replay(
+    first: readonly Notice[],
+    tables: readonly (FrozenTable & { readonly groups: ReadonlySet<OwnerGroup> })[],
+  ): Generator<Notice | typeof SKIPPED, undefined> {
+    yield* first;
+    const { prefix, local = false } = this.#options;
+    let skipped = 0;
+    for (const { network, entries, groups } of tables) {
+      const omitted = local || isLasting(network) ? null : this.#hub.state.localName;
+      for (const entry of entries.range({ prefix })) {
+        if (entry.owner !== omitted && !entry.isDeleted && groups.has(entry.group)) {
+          yield { kind: 'create', entry };
+        } else if ((skipped += 1) % SKIPS_PER_READ === 0) yield SKIPPED;
       }
-      if (this.#feed.isEnded && this.#pause === null) this.#finish();
-      return;
     }
-  }
-
-  #take<N, C>(feed: Feed<N>, map: (notice: N) => C | null): C | null {
-    for (;;) {
-      if (this.#pause !== null) return null;
-      if (this.#budget === 0) {
-        this.#pause = this.#clock.afterPendingInput(() => {
-          this.#pause = null;
-          this.#budget = SLICE_ITEMS;
-          this.#serve();
-        });
-        return null;
-      }
-      const notice = feed.take();
-      if (notice === null) return null;
-      this.#budget -= 1;
-      const change = notice === SKIPPED ? null : map(notice);
-      if (change !== null) return change;
-    }
-  }
-
-  #fail(reason: unknown): void {
-    if (this.#isFinished) return;
-    const waiters = this.#waiters.splice(0);
-    if (waiters.length === 0) this.#failure = { reason };
-    this.#finish();
-    for (const waiter of waiters) waiter.reject(reason);
-  }
-
-  /** Detaches from the signal, so that it does not keep an ended, unread watch in memory. */
-  #release(): void {
-    removeAbortListener(this.#signal, this.#onAbort);
-  }
-
-  #finish(): void {
-    if (this.#isFinished) return;
-    this.#isFinished = true;
-    this.#release();
-    this.#pause?.cancel();
-    this.#pause = null;
-    this.#cancelGather?.();
-    this.#feed.drop();
-    for (const waiter of this.#waiters.splice(0)) waiter.resolve({ done: true, value: undefined });
   }
 }

@@ -1,7 +1,7 @@
 import { EntryPages } from './entries/entry-pages.ts';
 import type { EntryAddress, NewVersion, OwnerGroup } from './entries/entry.ts';
 import { isVisible, OrphanEntry, StoredEntry, Tombstone } from './entries/entry.ts';
-import { sortedTexts } from './order.ts';
+import { compareText, sortedTexts } from './order.ts';
 import { isLasting, spaceOf, spacesOf } from './names.ts';
 import type { Sum } from './entries/sums.ts';
 import { addSum, noSum } from './entries/sums.ts';
@@ -50,15 +50,14 @@ export interface StoreWatcher {
    */
   stored(entry: StoredEntry, isNew: boolean, occupied: number): void;
   /** An entry was removed from the store. */
-  removed(entry: StoredEntry): void;
+  removed?(entry: StoredEntry): void;
   /** A group became hidden, present or gone. */
-  groupChanged(group: OwnerGroup): void;
+  groupChanged?(group: OwnerGroup): void;
 }
 
 /** The indexes of entries. */
 export class EntryStore {
-  /** Set only with a tables file or in simulations. */
-  watcher: StoreWatcher | null = null;
+  readonly watchers: StoreWatcher[] = [];
   readonly #spaces = new Map<string, Space>();
   readonly #retired = new Set<OwnerGroup>();
   readonly #tombstones = new Tombstones();
@@ -93,6 +92,13 @@ export class EntryStore {
   get surplusTombstone(): StoredEntry | undefined {
     const { first, size } = this.#lastingTombstones;
     return size > MAX_LASTING_TOMBSTONES ? first : undefined;
+  }
+
+  /** Adds a watcher. It receives the entries restored from the file first, then every change. */
+  watch(watcher: StoreWatcher): void {
+    watcher.attached?.(this);
+    for (const entry of this.lastingEntries()) watcher.stored(entry, true, this.occupied);
+    this.watchers.push(watcher);
   }
 
   /** Yields the tombstones that have just come close to expiry. See {@link Tombstones}. */
@@ -199,9 +205,9 @@ export class EntryStore {
     if (replaced?.group.entries.delete(replaced) === true) this.#count(replaced, -1);
     group.entries.add(entry);
     if (replaced?.group.entries.size === 0) this.#dropGroup(replaced.group);
-    if (this.watcher !== null) {
+    for (const watcher of this.watchers) {
       const isNew = replaced === undefined || replaced.group.state === 'gone' || replaced.isDeleted;
-      this.watcher.stored(entry, isNew, this.occupied);
+      watcher.stored(entry, isNew, this.occupied);
     }
     return entry;
   }
@@ -216,7 +222,7 @@ export class EntryStore {
     tree?.delete(key);
     if (tree?.isEmpty === true) tables.delete(table);
     if (group.entries.size === 0) this.#dropGroup(group);
-    if (entry.group.state !== 'gone') this.watcher?.removed(entry);
+    if (group.state !== 'gone') for (const watcher of this.watchers) watcher.removed?.(entry);
   }
 
   /** Marks a group as gone immediately. {@link EntryStore.sweep} frees its memory later. */
@@ -288,15 +294,15 @@ export class EntryStore {
     return count;
   }
 
-  /** Counts the visible entries of every non-empty table. */
+  /** Counts the visible entries of every non-empty table in both spaces, sorted by name. */
   visibleCounts(network: string): ReadonlyMap<string, number> {
     const counts = new Map<string, number>();
-    for (const group of this.presentGroups(network)) {
+    for (const group of spacesOf(network).flatMap((space) => [...this.presentGroups(space)])) {
       for (const [table, count] of group.liveCounts) {
         counts.set(table, (counts.get(table) ?? 0) + count);
       }
     }
-    return counts;
+    return new Map([...counts].sort(([a], [b]) => compareText(a, b)));
   }
 
   /** Counts over all groups. */
@@ -338,7 +344,7 @@ export class EntryStore {
     group.state = state;
     const space = this.#spaces.get(group.network);
     if (space !== undefined) space.present = null;
-    this.watcher?.groupChanged(group);
+    for (const watcher of this.watchers) watcher.groupChanged?.(group);
   }
 
   /** Updates the counts and the tombstone index for an entry that enters or leaves its group. */

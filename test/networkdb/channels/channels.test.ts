@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { encodeChannelId } from '../../../src/codec/index.ts';
-import type { ChannelsParts } from '../../../src/networkdb/channels/channels.ts';
+import type { TableState } from '../../../src/networkdb/engine/table-state.ts';
 import { Channels, MAX_CHANNEL_STREAMS } from '../../../src/networkdb/channels/channels.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
@@ -13,7 +13,7 @@ const id = { network: 'n', channel: 'c', bytes: encodeChannelId('n', 'c') };
 function hubOf(names: string[]) {
   const dialled: string[] = [];
   const clock = new VirtualClock();
-  const parts = {
+  const state = {
     clock,
     random: new SeededRandom(1),
     membership: {
@@ -24,13 +24,10 @@ function hubOf(names: string[]) {
         return () => undefined;
       },
     },
-    state: {
-      attachments: { participants: () => ['n0', ...names] },
-      nodes: { announces: () => true },
-    },
-    lost: () => undefined,
+    attachments: { participants: () => ['n0', ...names] },
+    nodes: { announces: () => true },
   };
-  return { hub: new Channels(parts as unknown as ChannelsParts), dialled, clock };
+  return { hub: new Channels(state as unknown as TableState, () => undefined), dialled, clock };
 }
 
 const namesOf = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i + 1}`);

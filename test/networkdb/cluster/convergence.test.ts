@@ -37,7 +37,7 @@ function write(world: World, node: FakeNode): void {
     table: pick(world, ['t', 't2']),
     key: `k${randomBelow(world.random, 12)}`,
   };
-  const isThere = node.engine.get(at) !== undefined;
+  const isThere = node.get(at) !== undefined;
   if (isThere && randomBelow(world.random, 3) === 0) node.engine.writer.delete(at);
   else node.engine.writer.set(at, encode(`${node.localName} ${world.random.uint32()}`));
 }
@@ -78,7 +78,7 @@ function check(world: World): void {
       const expected = view(first, network, table);
       for (const node of members) {
         assert.deepEqual(view(node, network, table), expected, `${node.localName} on ${network}`);
-        for (const entry of node.engine.entries(network, table)) {
+        for (const entry of node.entries(network, table)) {
           assert.ok(names.includes(entry.owner), `${entry.key} of ${entry.owner} on ${network}`);
         }
       }

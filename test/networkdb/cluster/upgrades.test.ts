@@ -207,7 +207,7 @@ test('the ownOnly extension is sent only to peers that announce support', () => 
     joiner.engine.joinNetwork('prod', { done: () => (isDone = true) });
     cluster.clock.runFor(1_000);
     assert.ok(isDone);
-    assert.deepEqual([...joiner.engine.entries('prod', 't')].map(({ key }) => key).join(), 'a,b,c');
+    assert.deepEqual([...joiner.entries('prod', 't')].map(({ key }) => key).join(), 'a,b,c');
     const ours = sent.filter(({ from }) => from === 'joiner').map(({ message }) => message);
     const requests = syncsIn(ours).filter(({ isRequest }) => isRequest);
     assert.equal(requests.length, 3);

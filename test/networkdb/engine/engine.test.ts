@@ -300,7 +300,7 @@ test('a multi-chunk sync arrives completely before the join finishes', () => {
   });
   cluster.clock.runFor(1_000);
   assert.equal(seen, 12);
-  assert.equal(late.engine.get(at('key-11'))?.value[0], 11);
+  assert.equal(late.get(at('key-11'))?.value[0], 11);
 });
 
 test('no packet exceeds the size limit', () => {

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Table } from '../../../src/networkdb/index.ts';
+import type { CreateChange, Table } from '../../../src/networkdb/index.ts';
+import { readBytes, toChange } from '../../../src/networkdb/reading/change.ts';
 import { encodeCapabilities, Network, utf8 } from '../../../src/networkdb/index.ts';
 import { FEATURE } from '../../../src/networkdb/store/capabilities.ts';
 import type { FakeNode } from '../../support/peers/fake-membership.ts';
@@ -73,11 +74,12 @@ test('a joiner gets every lasting entry even if nearly all other members are new
   cluster.clock.runFor(5_000);
   const fresh = cluster.startAll(['f1', 'f2', 'f3', 'f4', 'f5', 'f6', 'f7', 'f8', 'f9']);
   let joined = 0;
-  for (const { engine } of fresh) {
-    engine.joinNetwork('prod', {
+  for (const node of fresh) {
+    node.engine.joinNetwork('prod', {
       done: () => {
         joined += 1;
-        const held = engine.get({ network: 'prod\0', table: 'flags', key: 'dark' });
+        const entry = node.engine.state.store.visible('prod\0', 'flags', 'dark');
+        const held = entry && (toChange({ kind: 'create', entry }, readBytes) as CreateChange);
         assert.equal(held?.owner, 'admin');
         assert.equal(held.network, 'prod');
       },
@@ -121,7 +123,7 @@ test('watches report lasting entries under their network name, including local w
   const services = prod.table('services', utf8());
   flags.set('dark', 'on');
   services.set('a', 'here');
-  const watches = [flags.watch(), prod.watch(), a.engine.watch(), services.watch({ local: true })];
+  const watches = [flags.watch(), prod.watch(), a.watch(), services.watch({ local: true })];
   flags.update('dark', 'off');
   flags.delete('dark');
   services.delete('a');

@@ -21,11 +21,11 @@ slow('all members see a leave and drop its entries within 5 ms', () => {
   leaver?.engine.writer.create(ADDRESS, encode('v'));
   cluster.clock.runFor(2_000);
   const others = nodes.filter((node) => node !== leaver);
-  assert.ok(others.every(({ engine }) => engine.get(ADDRESS) !== undefined));
+  assert.ok(others.every((node) => node.get(ADDRESS) !== undefined));
   leaver?.engine.leaveNetwork('prod');
   cluster.clock.runFor(5);
-  const behind = others.filter(({ engine }) => {
-    return engine.peers('prod').includes('node7') || engine.get(ADDRESS) !== undefined;
+  const behind = others.filter((node) => {
+    return node.engine.peers('prod').includes('node7') || node.get(ADDRESS) !== undefined;
   });
   assert.deepEqual(
     behind.map(({ localName }) => localName),

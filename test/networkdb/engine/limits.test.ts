@@ -109,14 +109,14 @@ test('peers reject entries above the limit, and both sides warn', () => {
   assert.ok(a && b);
   for (let i = 0; i < 8; i += 1) a.engine.writer.create(at(`k${i}`), encode('v'));
   cluster.clock.runFor(100);
-  assert.equal(a.engine.tableSize('prod', 't'), 8);
-  assert.equal(b.engine.tableSize('prod', 't'), 5);
+  assert.equal(a.tableSize('prod', 't'), 8);
+  assert.equal(b.tableSize('prod', 't'), 5);
   assert.deepEqual([warnedOf(a), warnedOf(b)], [['limits.maxEntries'], ['limits.maxEntries']]);
   // A delete frees exactly one slot.
   a.engine.writer.delete(at('k0'));
   a.engine.writer.create(at('late'), encode('v'));
   cluster.clock.runFor(100);
-  assert.equal(b.engine.tableSize('prod', 't'), 5);
+  assert.equal(b.tableSize('prod', 't'), 5);
   a.kill();
   b.kill();
 });

@@ -308,7 +308,7 @@ test('events of a failed owner are stored hidden and appear when it returns', as
   const { self } = bench();
   self.engine.events.message(tableEvent({ time: 10, key: 'old' }));
   gone(self, 'peer');
-  const watch = self.engine.watch();
+  const watch = self.watch();
   self.engine.events.message(tableEvent({ time: 11, key: 'new' }));
   self.engine.events.message(tableEvent({ kind: 'delete', time: 12, key: 'old' }));
   assert.deepEqual(view(self), {});
@@ -324,7 +324,7 @@ test('events of a failed owner are stored hidden and appear when it returns', as
 test('a failed node that turns out to have left loses its entries without a second delete', () => {
   const { self } = bench();
   self.engine.events.message(tableEvent({ time: 10 }));
-  const watch = self.engine.watch();
+  const watch = self.watch();
   gone(self, 'peer');
   gone(self, 'peer', true);
   assert.equal(self.engine.stats().entries, 0);
@@ -354,7 +354,7 @@ test('a hidden key can be created again, but not updated or deleted', () => {
   self.engine.writer.create(at, encode('mine'));
   joined(self, 'peer', 2);
   self.engine.events.message(tableEvent({ time: 10 }));
-  assert.equal(self.engine.get(at)?.owner, 'self');
+  assert.equal(self.get(at)?.owner, 'self');
   self.kill();
 });
 
@@ -480,7 +480,7 @@ test('wrong events in the name of the local node are corrected', () => {
   self.engine.writer.create({ network: 'prod', table: 't', key: 'mine' }, encode('now'));
   self.engine.events.message(tableEvent({ owner: 'self', key: 'mine', time: 70 }));
   assert.equal(view(self)['mine'], 'now');
-  assert.equal(self.engine.get({ network: 'prod', table: 't', key: 'mine' })?.time, 72);
+  assert.equal(self.get({ network: 'prod', table: 't', key: 'mine' })?.time, 72);
   self.engine.events.message(tableEvent({ owner: 'self', key: 'ghost', time: 80 }));
   assert.equal(self.engine.stats().tombstones, 1);
   assert.equal(self.engine.stats().clocks.table, 82);
@@ -548,7 +548,7 @@ test('synced values survive reuse of the message buffer and updates of adjacent 
   }
   for (let i = 0; i < COUNT; i += 1) {
     const expected = i % 2 === 0 ? encode('new') : valueOf(i);
-    assert.deepEqual(self.engine.get(at(i))?.value, expected, `${i}`);
+    assert.deepEqual(self.get(at(i))?.value, expected, `${i}`);
   }
   self.kill();
 });

@@ -87,7 +87,7 @@ slow('20,000 corrupt messages throw nothing and the node keeps working', () => {
   }
   assert.ok(earlyEvents <= 1_000 && queued.cluster < 100_000);
   a.engine.writer.set({ network: 'prod', table: 't', key: 'after' }, encode('v'));
-  assert.ok(a.engine.get({ network: 'prod', table: 't', key: 'after' }) !== undefined);
+  assert.ok(a.get({ network: 'prod', table: 't', key: 'after' }) !== undefined);
 });
 
 test('writes still replicate after the largest accepted time was witnessed', () => {
@@ -107,5 +107,5 @@ test('writes still replicate after the largest accepted time was witnessed', () 
   cluster.clock.runFor(1_000);
   a.engine.writer.create({ network: 'prod', table: 't', key: 'k' }, encode('v'));
   cluster.clock.runFor(100);
-  assert.ok(b.engine.get({ network: 'prod', table: 't', key: 'k' }) !== undefined);
+  assert.ok(b.get({ network: 'prod', table: 't', key: 'k' }) !== undefined);
 });

@@ -65,7 +65,7 @@ test('thousands of attachments are merged in slices, and a join waits for them',
   assert.ok(self.engine.peers('n3').length < 1_001);
   assert.ok(cluster.clock.runUntil(() => self.engine.peers('n3').length === 1_002, 1_000));
   assert.ok(cluster.clock.runUntil(() => isJoined, 1_000));
-  assert.notEqual(self.engine.get({ network: 'n3', table: 't', key: 'k' }), undefined);
+  assert.notEqual(self.get({ network: 'n3', table: 't', key: 'k' }), undefined);
   const { slices, largestItems } = self.engine.stats().slices;
   assert.ok(slices >= 3_003 / 128 && largestItems <= 128, `${slices} of ${largestItems}`);
   assert.equal(told(self).length, 3_004);

@@ -3,6 +3,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { TableSnapshot } from '../../../src/networkdb/index.ts';
+import { readBytes } from '../../../src/networkdb/reading/change.ts';
 import { compareVersions } from '../../../src/networkdb/store/entries/entry.ts';
 import { decode, encode } from '../../support/peers/fake-membership.ts';
 import type { FakeNode } from '../../support/peers/fake-membership.ts';
@@ -24,7 +26,10 @@ function ofOurs({ engine }: FakeNode, { entries }: GoState): string[] {
   const tables = new Set(entries.map(({ network, table }) => `${network} ${table}`));
   const live = [...tables].flatMap((pair) => {
     const [network = '', table = ''] = pair.split(' ');
-    return [...engine.entries(network, table)];
+    return Array.from(
+      new TableSnapshot(engine.state.store, network, table, readBytes).entries(),
+      (entry) => ({ ...entry, network, table }),
+    );
   });
   return live
     .map((e) => `${e.network}/${e.table}/${e.key}=${decode(e.value)} by ${e.owner}`)

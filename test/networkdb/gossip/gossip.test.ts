@@ -92,9 +92,9 @@ test('a newer write replaces one that is still queued', () => {
   cluster.clock.runFor(6);
   b.engine.writer.update(at('k'), encode('two'));
   cluster.clock.runFor(3_000);
-  for (const { engine } of nodes) {
-    assert.deepEqual(engine.get(at('k'))?.value, encode('two'));
-    assert.equal(engine.stats().queued.own + engine.stats().queued.relay, 0);
+  for (const node of nodes) {
+    assert.deepEqual(node.get(at('k'))?.value, encode('two'));
+    assert.equal(node.engine.stats().queued.own + node.engine.stats().queued.relay, 0);
   }
   killAll(nodes);
 });

@@ -20,8 +20,8 @@ test('a value too large for a packet reaches every member by stream', () => {
   a.engine.writer.create(at('small'), encode('s'));
   cluster.clock.runFor(500);
   for (const node of nodes) {
-    assert.equal(node.engine.get(at('big'))?.value.length, 100_000);
-    assert.equal(node.engine.get(at('small'))?.value.length, 1);
+    assert.equal(node.get(at('big'))?.value.length, 100_000);
+    assert.equal(node.get(at('small'))?.value.length, 1);
     assert.equal(node.engine.stats().queued.oversize, 0);
   }
 });
@@ -39,8 +39,8 @@ test('members that join a network simultaneously receive large values from each 
   a.engine.writer.set(at('gone'), encode('small'));
   cluster.clock.runFor(2_000);
   for (const node of nodes) {
-    assert.equal(node.engine.get(at('big'))?.value.length, 10_000, node.localName);
-    assert.equal(node.engine.get(at('gone'))?.value.length, 5, node.localName);
+    assert.equal(node.get(at('big'))?.value.length, 10_000, node.localName);
+    assert.equal(node.get(at('gone'))?.value.length, 5, node.localName);
   }
 });
 
@@ -79,7 +79,7 @@ test('a large value is not sent to later members after its writer has left', () 
   };
   b.engine.joinNetwork('prod');
   cluster.clock.runFor(1_000);
-  assert.equal(b.engine.get(at('big')), undefined);
+  assert.equal(b.get(at('big')), undefined);
   assert.deepEqual([...types], [GOSSIP_TYPE.bulkSync]);
 });
 
@@ -103,7 +103,7 @@ test('a large value written right after rejoining a network reaches all members'
   a.engine.writer.create(at('big'), new Uint8Array(10_000).fill(7));
   cluster.clock.runFor(2_000);
   for (const node of nodes) {
-    assert.equal(node.engine.get(at('big'))?.value.length, 10_000, node.localName);
+    assert.equal(node.get(at('big'))?.value.length, 10_000, node.localName);
   }
 });
 

@@ -1,32 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { KeyRange, Table } from '../../../src/networkdb/index.ts';
+import type { KeyRange } from '../../../src/networkdb/index.ts';
 import { Network, utf8 } from '../../../src/networkdb/index.ts';
-import type { FakeNode } from '../../support/peers/fake-membership.ts';
-import { encode, FakeCluster } from '../../support/peers/fake-membership.ts';
+import { encode } from '../../support/peers/fake-membership.ts';
+import { pair } from './pair.ts';
 
 /*
  * Table reads (order, ranges, sizes and snapshots) and entry ownership.
  */
-
-interface Pair {
-  readonly cluster: FakeCluster;
-  readonly a: FakeNode;
-  readonly b: FakeNode;
-  readonly ours: Table<string>;
-  readonly theirs: Table<string>;
-}
-
-function pair(): Pair {
-  const cluster = new FakeCluster();
-  const [a, b] = cluster.startAll(['a', 'b']);
-  assert.ok(a && b);
-  const [ours, theirs] = [a, b].map((node) => new Network(node.engine, 'n').table('t', utf8()));
-  assert.ok(ours && theirs);
-  cluster.clock.runFor(2_000);
-  return { cluster, a, b, ours, theirs };
-}
 
 const keysOf = (entries: Iterable<{ readonly key: string }>): string =>
   [...entries].map(({ key }) => key).join(' ');

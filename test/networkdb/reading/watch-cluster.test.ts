@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import type { ClusterChange, Watch } from '../../../src/networkdb/index.ts';
 import { json, NODE_TABLE, utf8 } from '../../../src/networkdb/index.ts';
-import { toChange } from '../../../src/networkdb/reading/change.ts';
+import { readBytes } from '../../../src/networkdb/reading/change.ts';
 import { Cluster } from '../../support/cluster.ts';
 import { decode, encode, FakeCluster } from '../../support/peers/fake-membership.ts';
 
@@ -108,11 +108,7 @@ test('node events precede the entry changes they cause, and report address chang
   a.engine.writer.set({ network: 'n', table: 't', key: 'k' }, encode('v'));
   cluster.clock.runFor(500);
   const changes: ClusterChange[] = [];
-  const watch = b.engine.watchAs({ hasNodes: true }, {}, (notice) => {
-    changes.push(toChange(notice));
-    return null;
-  });
-  watch.next().catch(() => undefined);
+  const watch = b.engine.state.watches.open({}, readBytes);
   const { events } = b.engine;
   events.nodeGone(a.asClusterNode());
   events.nodeJoined(a.asClusterNode());
@@ -122,6 +118,8 @@ test('node events precede the entry changes they cause, and report address chang
   // The failure was already reported, so a later leave or move emits nothing.
   events.nodeGone(a.asClusterNode(true));
   events.nodeUpdated({ ...a.asClusterNode(), address: { host: '10.8.8.8', port: 1 } });
+  b.engine.stop();
+  for await (const change of watch) changes.push(change as ClusterChange);
   assert.deepEqual(changes.map(told), [
     'a joins at 10.0.0.1:7946',
     'create n/t/k',

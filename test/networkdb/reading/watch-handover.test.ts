@@ -2,32 +2,15 @@ import assert from 'node:assert/strict';
 import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 
-import type { BatchOptions, Change, Table, Watch } from '../../../src/networkdb/index.ts';
-import { Network, utf8 } from '../../../src/networkdb/index.ts';
-import type { FakeNode } from '../../support/peers/fake-membership.ts';
+import { json, Network } from '../../../src/networkdb/index.ts';
+import type { BatchOptions, Change, Watch } from '../../../src/networkdb/index.ts';
 import { FakeCluster } from '../../support/peers/fake-membership.ts';
+import type { Pair } from './pair.ts';
+import { pair } from './pair.ts';
 
 /*
  * Watch delivery: batching, slicing and termination.
  */
-
-interface Pair {
-  readonly cluster: FakeCluster;
-  readonly a: FakeNode;
-  readonly b: FakeNode;
-  readonly ours: Table<string>;
-  readonly theirs: Table<string>;
-}
-
-function pair(): Pair {
-  const cluster = new FakeCluster();
-  const [a, b] = cluster.startAll(['a', 'b']);
-  assert.ok(a && b);
-  const [ours, theirs] = [a, b].map((node) => new Network(node.engine, 'n').table('t', utf8()));
-  assert.ok(ours && theirs);
-  cluster.clock.runFor(2_000);
-  return { cluster, a, b, ours, theirs };
-}
 
 /** Exposes the value of a promise once it has resolved. */
 function peek<R>(promise: Promise<R>): { value: R | undefined } {
@@ -227,7 +210,21 @@ test('invalid watch options are rejected', () => {
   ]) {
     assert.throws(() => theirs.watch(odd(options)), isInvalid, JSON.stringify(options));
   }
-  assert.throws(() => b.engine.watch({ network: odd(5) }), isInvalid);
-  assert.throws(() => b.engine.watch({ table: odd(5) }), isInvalid);
+  assert.throws(() => b.watch({ network: odd(5) }), isInvalid);
+  assert.throws(() => b.watch({ table: odd(5) }), isInvalid);
   assert.equal(b.engine.stats().watchers, 0);
+});
+
+test('a write from onUnreadable reaches other watches once, after the change that caused it', async () => {
+  const { a } = pair();
+  const network = new Network(a.engine, 'other');
+  const raw = network.table('t');
+  const onUnreadable = (): void => raw.set('note', Buffer.from('1'));
+  void network.table('t', json(), { onUnreadable }).watch({ local: true }).next();
+  const watch = raw.watch({ local: true });
+  raw.set('bad', Buffer.from('{'));
+  a.engine.stop();
+  const keys: string[] = [];
+  for await (const change of watch) keys.push('key' in change ? change.key : change.kind);
+  assert.deepEqual(keys, ['bad', 'note']);
 });

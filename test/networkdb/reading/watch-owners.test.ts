@@ -18,8 +18,8 @@ function withEntries(count: number): { cluster: FakeCluster; a: FakeNode; b: Fak
   const [a, b] = cluster.startOn('n', ['a', 'b']);
   assert.ok(a && b);
   for (let i = 0; i < count; i += 1) a.engine.writer.set(at(i), encode('v'));
-  cluster.clock.runUntil(() => b.engine.tableSize('n', 't') === count, 30_000);
-  assert.equal(b.engine.tableSize('n', 't'), count);
+  cluster.clock.runUntil(() => b.tableSize('n', 't') === count, 30_000);
+  assert.equal(b.tableSize('n', 't'), count);
   return { cluster, a, b };
 }
 
@@ -39,7 +39,7 @@ const find = ({ a, b }: { a: FakeNode; b: FakeNode }): void => {
 
 test('an owner of 3,000 entries fails and returns atomically, and watches are notified in slices', () => {
   const { cluster, a, b } = withEntries(COUNT);
-  const watch = b.engine.watch();
+  const watch = b.watch();
   const { slices } = b.engine.stats();
   for (const [change, size] of [
     [lose, 0],
@@ -48,8 +48,8 @@ test('an owner of 3,000 entries fails and returns atomically, and watches are no
     const told = watch.bufferedCount;
     change({ a, b });
     // Reads see the whole change, while the watch has only the first slice.
-    assert.equal(b.engine.tableSize('n', 't'), size);
-    assert.equal([...b.engine.entries('n', 't')].length, size);
+    assert.equal(b.tableSize('n', 't'), size);
+    assert.equal([...b.entries('n', 't')].length, size);
     assert.equal(watch.bufferedCount - told, 128);
     cluster.clock.runFor(0);
     assert.equal(watch.bufferedCount - told, COUNT);
@@ -61,7 +61,7 @@ test('an owner of 3,000 entries fails and returns atomically, and watches are no
 
 test('a slice covers fewer entries when there are many watchers', () => {
   const { cluster, a, b } = withEntries(COUNT);
-  const watches = Array.from({ length: 64 }, () => b.engine.watch());
+  const watches = Array.from({ length: 64 }, () => b.watch());
   const before = b.engine.stats().slices;
   lose({ a, b });
   const [first] = watches;
@@ -75,12 +75,12 @@ test('a slice covers fewer entries when there are many watchers', () => {
 
 test('changes made while a failure is being reported are delivered after it', async () => {
   const { cluster, a, b } = withEntries(COUNT);
-  const watch = b.engine.watch({}, { local: true });
+  const watch = b.watch({}, { local: true });
   lose({ a, b });
   // The key already reads as free and can be created, although the watch has not seen its delete.
   const last = at(COUNT - 1);
   b.engine.writer.create(last, encode('mine'));
-  const late = b.engine.watch({}, { local: true });
+  const late = b.watch({}, { local: true });
   cluster.clock.runFor(0);
   b.engine.stop();
   const heard = await readAll(cluster, watch);
@@ -100,7 +100,7 @@ test('changes made while a failure is being reported are delivered after it', as
 
 test('closing while a failure is being reported still delivers every change', async () => {
   const { cluster, a, b } = withEntries(COUNT);
-  const watch = b.engine.watch();
+  const watch = b.watch();
   lose({ a, b });
   b.engine.stop();
   assert.equal((await readAll(cluster, watch)).length, 2 * COUNT);
@@ -108,7 +108,7 @@ test('closing while a failure is being reported still delivers every change', as
 
 test('a flapping node cannot grow the notification backlog without bound', () => {
   const { cluster, a, b } = withEntries(COUNT);
-  const watch = b.engine.watch({}, { overflow: 'resync' });
+  const watch = b.watch({}, { overflow: 'resync' });
   // 400 times 3,000 changes, without a turn of the loop in between.
   for (let i = 0; i < 200; i += 1) {
     lose({ a, b });
@@ -131,17 +131,17 @@ test('entry retention restarts at each failure of the owner', () => {
   lose({ a, b });
   cluster.clock.runFor(40_000);
   find({ a, b });
-  assert.equal(b.engine.tableSize('n', 't'), 1);
+  assert.equal(b.tableSize('n', 't'), 1);
   cluster.clock.runFor(40_000);
   // Visible entries do not age.
-  assert.equal(b.engine.tableSize('n', 't'), 1);
+  assert.equal(b.tableSize('n', 't'), 1);
   lose({ a, b });
   cluster.clock.runFor(50_000);
   assert.equal(b.engine.stats().hidden, 1);
   cluster.clock.runFor(20_000);
   assert.equal(b.engine.stats().hidden, 0);
   find({ a, b });
-  assert.equal(b.engine.tableSize('n', 't'), 0);
+  assert.equal(b.tableSize('n', 't'), 0);
 });
 
 test('an entry received while its owner is failed has its own retention, for that failure only', () => {
@@ -154,11 +154,11 @@ test('an entry received while its owner is failed has its own retention, for tha
   const event = { ...at(1), kind: 'create', time: 50, owner: 'a', value: encode('v') } as const;
   const inner = encodeTableEvent({ ...event, residualReapSeconds: 0 });
   b.engine.events.message(wrapGossip(GOSSIP_TYPE.tableEvent, inner));
-  assert.deepEqual([b.engine.stats().hidden, b.engine.tableSize('n', 't')], [1, 0]);
+  assert.deepEqual([b.engine.stats().hidden, b.tableSize('n', 't')], [1, 0]);
   cluster.clock.runFor(45_000);
   assert.equal(b.engine.stats().hidden, 1);
   find({ a, b });
-  assert.equal(b.engine.tableSize('n', 't'), 1);
+  assert.equal(b.tableSize('n', 't'), 1);
   // Its first retention period has passed, but the next failure starts a full new one.
   cluster.clock.runFor(30_000);
   lose({ a, b });
@@ -172,11 +172,11 @@ test('an iteration in progress still returns the entries of an owner that leaves
   const { a, b } = withEntries(10);
   const table = new Network(a.engine, 'own').table('t', utf8());
   table.set('k', 'v');
-  const walk = b.engine.entries('n', 't');
+  const walk = b.entries('n', 't');
   walk.next();
   lose({ a, b }, true);
   assert.equal([...walk].length, 9);
-  assert.equal([...b.engine.entries('n', 't')].length, 0);
+  assert.equal([...b.entries('n', 't')].length, 0);
 });
 
 async function readAll(cluster: FakeCluster, watch: AsyncIterable<Change>): Promise<Change[]> {

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Change } from '../../../src/networkdb/index.ts';
-import type { FakeNode } from '../../support/peers/fake-membership.ts';
 import { decode, encode, FakeCluster } from '../../support/peers/fake-membership.ts';
+import { pair } from './pair.ts';
 
 /*
  * A watch's initial entries plus its changes must always add up to the current table.
@@ -38,19 +38,12 @@ async function take(watch: AsyncIterator<Change>, count: number): Promise<string
   return seen;
 }
 
-function pair(): { cluster: FakeCluster; a: FakeNode; b: FakeNode } {
-  const cluster = new FakeCluster();
-  const [a, b] = cluster.startOn('prod', ['a', 'b']);
-  assert.ok(a && b);
-  return { cluster, a, b };
-}
-
 test('a watch yields the existing entries, then every visible change', async () => {
-  const { cluster, a, b } = pair();
+  const { cluster, a, b } = pair('prod');
   a.engine.writer.create(at('k1'), encode('1'));
   a.engine.writer.create(at('k2'), encode('2'));
   cluster.clock.runFor(100);
-  const watch = b.engine.watch();
+  const watch = b.watch();
   a.engine.writer.update(at('k1'), encode('1b'));
   a.engine.writer.delete(at('k2'));
   a.engine.writer.create(at('k3'), encode(''));
@@ -66,11 +59,11 @@ test('a watch yields the existing entries, then every visible change', async () 
 });
 
 test('the initial entries are a snapshot from when the watch was created', async () => {
-  const { cluster, a, b } = pair();
+  const { cluster, a, b } = pair('prod');
   a.engine.writer.create(at('k1'), encode('1'));
   a.engine.writer.create(at('k2'), encode('2'));
   cluster.clock.runFor(100);
-  const watch = b.engine.watch();
+  const watch = b.watch();
   cluster.crash(a);
   cluster.clock.runFor(3_000);
   assert.deepEqual(await take(watch, 2), ['create k1=1 by a', 'create k2=2 by a']);
@@ -78,10 +71,10 @@ test('the initial entries are a snapshot from when the watch was created', async
 });
 
 test('local entries and writes are reported only with the local option', async () => {
-  const { a, b } = pair();
+  const { a, b } = pair('prod');
   a.engine.writer.create(at('before'), encode('1'));
-  const remote = a.engine.watch();
-  const local = a.engine.watch({}, { local: true });
+  const remote = a.watch();
+  const local = a.watch({}, { local: true });
   a.engine.writer.create(at('after'), encode('2'));
   a.engine.writer.set(at('after'), encode('3'));
   a.engine.writer.delete(at('before'));
@@ -119,7 +112,7 @@ test('filters match whole names and key prefixes', async () => {
     [{ network: 'prod2', table: 't2', prefix: 'y' }, 1],
     [{ network: 'pro' }, 0],
   ];
-  const watches = cases.map(([filter]) => b.engine.watch(filter));
+  const watches = cases.map(([filter]) => b.watch(filter));
   for (const network of ['prod', 'prod2']) {
     for (const table of ['t', 't2']) {
       a.engine.writer.update(at('x/1', table, network), encode('2'));
@@ -143,8 +136,8 @@ test('filters match whole names and key prefixes', async () => {
 });
 
 test('a slow reader gets an overflow error', async () => {
-  const { cluster, a, b } = pair();
-  const watch = b.engine.watch({}, { buffer: 3 });
+  const { cluster, a, b } = pair('prod');
+  const watch = b.watch({}, { buffer: 3 });
   for (let i = 0; i < 4; i += 1) a.engine.writer.create(at(`k${i}`), encode('v'));
   cluster.clock.runFor(100);
   await assert.rejects(watch.next(), { code: 'ERR_WATCH_OVERFLOW' });
@@ -153,8 +146,8 @@ test('a slow reader gets an overflow error', async () => {
 });
 
 test('in resync mode, a slow reader gets a resync and then the current entries', async () => {
-  const { cluster, a, b } = pair();
-  const watch = b.engine.watch({}, { buffer: 3, overflow: 'resync' });
+  const { cluster, a, b } = pair('prod');
+  const watch = b.watch({}, { buffer: 3, overflow: 'resync' });
   for (let i = 0; i < 5; i += 1) {
     a.engine.writer.create(at(`k${i}`), encode('v'));
     cluster.clock.runFor(50);
@@ -170,11 +163,11 @@ test('in resync mode, a slow reader gets a resync and then the current entries',
 });
 
 test('each resync delivers every entry, however fast the entries change', async () => {
-  const { cluster, a, b } = pair();
+  const { cluster, a, b } = pair('prod');
   const keys = Array.from({ length: 20 }, (_, i) => `k${i}`);
   for (const key of keys) a.engine.writer.create(at(key), encode('0'));
   cluster.clock.runFor(200);
-  const watch = b.engine.watch({}, { buffer: 3, overflow: 'resync' });
+  const watch = b.watch({}, { buffer: 3, overflow: 'resync' });
   const seen: string[] = [];
   for (let turn = 1; turn <= 50; turn += 1) {
     for (const key of keys) a.engine.writer.update(at(key), encode(String(turn)));
@@ -190,10 +183,10 @@ test('each resync delivers every entry, however fast the entries change', async 
 });
 
 test('a resync during a failure contains no entries of the failed node', async () => {
-  const { cluster, a, b } = pair();
+  const { cluster, a, b } = pair('prod');
   for (let i = 0; i < 10; i += 1) a.engine.writer.create(at(`k${i}`), encode('v'));
   cluster.clock.runFor(200);
-  const watch = b.engine.watch({}, { buffer: 4, overflow: 'resync' });
+  const watch = b.watch({}, { buffer: 4, overflow: 'resync' });
   cluster.crash(a);
   cluster.clock.runFor(3_000);
   b.engine.stop();
@@ -201,25 +194,25 @@ test('a resync during a failure contains no entries of the failed node', async (
 });
 
 test('an abort rejects the pending read with its reason and removes the watcher', async () => {
-  const { b } = pair();
+  const { b } = pair('prod');
   const controller = new AbortController();
-  const watch = b.engine.watch({}, { signal: controller.signal });
+  const watch = b.watch({}, { signal: controller.signal });
   const waiting = watch.next();
   const reason = new Error('enough');
   controller.abort(reason);
   await assert.rejects(waiting, reason);
   assert.deepEqual(await take(watch, 1), ['end']);
   assert.equal(b.engine.stats().watchers, 0);
-  const late = b.engine.watch({}, { signal: controller.signal });
+  const late = b.watch({}, { signal: controller.signal });
   await assert.rejects(late.next(), reason);
   assert.equal(b.engine.stats().watchers, 0);
 });
 
 test('breaking out of the loop ends the watch', async () => {
-  const { cluster, a, b } = pair();
+  const { cluster, a, b } = pair('prod');
   a.engine.writer.create(at('k'), encode('v'));
   cluster.clock.runFor(100);
-  for await (const change of b.engine.watch()) {
+  for await (const change of b.watch()) {
     assert.equal(change.kind, 'create');
     break;
   }
@@ -227,20 +220,20 @@ test('breaking out of the loop ends the watch', async () => {
 });
 
 test('mutating written or returned bytes does not affect stored values', async () => {
-  const { cluster, a, b } = pair();
+  const { cluster, a, b } = pair('prod');
   // A Buffer, whose slices share its memory.
   const mine = Buffer.from('v');
   a.engine.writer.create(at('k'), mine);
   mine.fill(0);
   cluster.clock.runFor(100);
-  const { value } = (await b.engine.watch().next()) as { value: Change };
+  const { value } = (await b.watch().next()) as { value: Change };
   assert.ok(value.kind === 'create');
   value.value.fill(0);
-  b.engine.get(at('k'))?.value.fill(0);
-  a.engine.get(at('k'))?.value.fill(0);
-  const { value: own } = (await a.engine.watch({}, { local: true }).next()) as { value: Change };
+  b.get(at('k'))?.value.fill(0);
+  a.get(at('k'))?.value.fill(0);
+  const { value: own } = (await a.watch({}, { local: true }).next()) as { value: Change };
   assert.ok(own.kind === 'create');
   own.value.fill(0);
-  assert.equal(decode(b.engine.get(at('k'))?.value ?? mine), 'v');
-  assert.equal(decode(a.engine.get(at('k'))?.value ?? mine), 'v');
+  assert.equal(decode(b.get(at('k'))?.value ?? mine), 'v');
+  assert.equal(decode(a.get(at('k'))?.value ?? mine), 'v');
 });

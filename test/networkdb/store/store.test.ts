@@ -8,7 +8,8 @@ import type {
   StoredEntry,
 } from '../../../src/networkdb/store/entries/entry.ts';
 import { EntryStore } from '../../../src/networkdb/store/store.ts';
-import { FrozenView } from '../../../src/networkdb/reading/table-view.ts';
+import { readBytes } from '../../../src/networkdb/reading/change.ts';
+import { TableSnapshot } from '../../../src/networkdb/reading/table-snapshot.ts';
 import { encode } from '../../support/peers/fake-membership.ts';
 
 /*
@@ -89,7 +90,7 @@ test('a retired group disappears immediately and its memory is freed incremental
   assert.equal(store.occupied, 301);
   assert.equal(store.get('n', 't', 'k5'), undefined);
   assert.deepEqual(
-    [...new FrozenView(store, 'n', 't').entries()].map((entry) => entry.key),
+    [...new TableSnapshot(store, 'n', 't', readBytes).entries()].map((entry) => entry.key),
     ['mine'],
   );
   // The owner comes back and writes while the sweep is under way.

@@ -33,7 +33,7 @@ const at = (key: string): { network: string; table: string; key: string } => ({
 const entries = (node: FakeNode): number => node.engine.stats().networks['prod']?.entries ?? 0;
 
 const ownKeys = (node: FakeNode): string[] =>
-  [...node.engine.entries('prod', 't')]
+  [...node.entries('prod', 't')]
     .filter(({ owner }) => owner === node.localName)
     .map(({ key }) => key);
 
@@ -135,10 +135,7 @@ test('a joiner receives every write of live members despite crashes and packet l
     for (const [node, keys] of written) {
       if (!node.isUp) continue;
       for (const key of keys) {
-        assert.ok(
-          late.engine.get(at(key)) !== undefined,
-          `${key} of ${node.localName}, seed ${seed}`,
-        );
+        assert.ok(late.get(at(key)) !== undefined, `${key} of ${node.localName}, seed ${seed}`);
       }
     }
     killAll(cluster);
@@ -501,7 +498,7 @@ slow('leaving with 100,000 entries hides them immediately and deletes them in sl
   a.engine.writer.delete(at('k7'));
   const before = a.engine.stats();
   a.engine.leaveNetwork('prod');
-  assert.equal([...a.engine.entries('prod', 't')].length, 0);
+  assert.equal([...a.entries('prod', 't')].length, 0);
   assert.ok(a.engine.stats().tombstones <= 128);
   // Rejoin before the leave has finished. New writes must survive.
   a.engine.joinNetwork('prod');
@@ -510,7 +507,7 @@ slow('leaving with 100,000 entries hides them immediately and deletes them in sl
   const after = a.engine.stats();
   assert.equal(after.entries, count);
   assert.equal(after.tombstones, count - 1);
-  assert.deepEqual(a.engine.get(at('k99999'))?.value, encode('again'));
+  assert.deepEqual(a.get(at('k99999'))?.value, encode('again'));
   assert.equal(after.slices.largestItems, 128);
   assert.ok(after.slices.slices - before.slices.slices >= (count - 128) / 128);
   killAll(cluster);

@@ -1,9 +1,21 @@
-import type { ClusterNode, Membership, TablesOptions } from '../../../src/networkdb/index.ts';
+import type {
+  ClusterNode,
+  Membership,
+  TablesOptions,
+  EntryAddress,
+  TableEntry,
+  WatchFilter,
+  WatchOptions,
+} from '../../../src/networkdb/index.ts';
 import {
   DEFAULT_TABLES_OPTIONS,
   encodeCapabilities,
   TableEngine,
 } from '../../../src/networkdb/index.ts';
+import type { Watch } from '../../../src/networkdb/reading/watch.ts';
+import { readBytes } from '../../../src/networkdb/reading/change.ts';
+import { readEntry, TableSnapshot } from '../../../src/networkdb/reading/table-snapshot.ts';
+import { spacesOf } from '../../../src/networkdb/store/names.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../../src/networkdb/store/capabilities.ts';
 import type { MemberSender, StandingDialler, WarningCode } from '../../../src/memberlist/index.ts';
 import type { Address, Clock, LogFields } from '../../../src/runtime/index.ts';
@@ -110,6 +122,27 @@ export class FakeNode implements Membership {
     ];
     for (const ticker of this.#tickers) ticker.start();
     this.engine.start();
+  }
+
+  /** Reads a visible entry without a table handle. */
+  get({ network, table, key }: EntryAddress): TableEntry<Uint8Array> | undefined {
+    const entry = this.engine.state.store.visible(network, table, key);
+    return entry && readEntry(entry, readBytes);
+  }
+
+  entries(network: string, table: string): Generator<TableEntry<Uint8Array>, void> {
+    return new TableSnapshot(this.engine.state.store, network, table, readBytes).entries();
+  }
+
+  tableSize(network: string, table: string): number {
+    return this.engine.state.store.visibleCount(network, table);
+  }
+
+  /** Watches the entries of the filter's network, or of all joined networks. */
+  watch(filter: WatchFilter = {}, options: WatchOptions = {}): Watch {
+    const networks = filter.network === undefined ? this.engine.networks() : [filter.network];
+    const scope = { spaces: networks.flatMap(spacesOf) };
+    return this.engine.state.watches.open({ ...filter, ...options }, readBytes, scope) as Watch;
   }
 
   asClusterNode(hasLeft = false): ClusterNode {
@@ -373,6 +406,6 @@ export const decode = (bytes: Uint8Array): string => new TextDecoder().decode(by
 /** What a node sees of a table, as text: key to value. */
 export function view(node: FakeNode, network = 'prod', table = 't'): Record<string, string> {
   const seen: Record<string, string> = {};
-  for (const entry of node.engine.entries(network, table)) seen[entry.key] = decode(entry.value);
+  for (const entry of node.entries(network, table)) seen[entry.key] = decode(entry.value);
   return seen;
 }

@@ -1,0 +1,121 @@
+import type { OwnerGroup, StoredEntry } from '../store/entries/entry.ts';
+import { compareText } from '../store/order.ts';
+import type { RadixRange, RadixSnapshot } from '../store/radix.ts';
+import type { EntryStore } from '../store/store.ts';
+import { checkOptions, FLAG, integer, TEXT } from './arguments.ts';
+import type { ValueReader } from './change.ts';
+import { ABSENT } from './change.ts';
+
+/** An entry with its value. */
+export interface TableEntry<T> {
+  readonly key: string;
+  readonly value: T;
+  /** The member that wrote it. */
+  readonly owner: string;
+  /** Lamport time of the write. */
+  readonly time: number;
+}
+
+/** A key range and direction. Omitted fields do not restrict it. */
+export interface KeyRange extends RadixRange {
+  /** Maximum number of entries, 0 or more. */
+  readonly limit?: number | undefined;
+}
+
+/**
+ * A point-in-time view of a table, unaffected by later writes, failures and leaves.
+ *
+ * Taking a snapshot has no per-entry cost. Holding it keeps replaced entries in memory.
+ */
+export class TableSnapshot<T> {
+  readonly #size: number;
+  readonly #tree: RadixSnapshot<StoredEntry> | undefined;
+  /** The owners that were present. */
+  readonly #groups: ReadonlySet<OwnerGroup>;
+  readonly #read: ValueReader<T>;
+
+  constructor(store: EntryStore, space: string, table: string, read: ValueReader<T>) {
+    this.#size = store.visibleCount(space, table);
+    this.#tree = store.frozen(space, table);
+    this.#groups = store.presentGroups(space);
+    this.#read = read;
+  }
+
+  /** Number of visible entries, including those with unreadable values. */
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Returns a key's value, or undefined if it is absent or unreadable. Linear in the key length. */
+  get(key: string): T | undefined;
+  /** The value with its owner and time. */
+  get(key: string, options: { readonly detail: true }): TableEntry<T> | undefined;
+  get(key: string, options?: { readonly detail: true }): T | TableEntry<T> | undefined {
+    const stored = this.#tree?.get(key);
+    const entry = this.#isVisible(stored) ? readEntry(stored, this.#read) : undefined;
+    return options?.detail === true ? entry : entry?.value;
+  }
+
+  /** Whether the key had a visible entry. */
+  has(key: string): boolean {
+    return this.#isVisible(this.#tree?.get(key));
+  }
+
+  /** Iterates lazily over the entries, in UTF-8 byte order of the keys. */
+  entries(range: KeyRange = {}): Generator<TableEntry<T>, void> {
+    checkRange(range);
+    const read: ValueReader<T> = (entry) => (this.#isVisible(entry) ? this.#read(entry) : ABSENT);
+    return readEntries(this.#tree?.range(range) ?? [], read, range.limit);
+  }
+
+  #isVisible(entry: StoredEntry | undefined): entry is StoredEntry {
+    return entry !== undefined && !entry.isDeleted && this.#groups.has(entry.group);
+  }
+}
+
+/** Decodes an entry, or returns undefined if it is unreadable. */
+export function readEntry<T>(entry: StoredEntry, read: ValueReader<T>): TableEntry<T> | undefined {
+  const value = read(entry);
+  if (value === ABSENT) return undefined;
+  return Object.freeze({ key: entry.key, value, owner: entry.owner, time: entry.time });
+}
+
+/** Decodes up to `limit` entries, skipping unreadable ones. */
+export function* readEntries<T>(
+  entries: Iterable<StoredEntry>,
+  read: ValueReader<T>,
+  limit: number = Infinity,
+): Generator<TableEntry<T>, void> {
+  let left = limit;
+  for (const stored of entries) {
+    if (left <= 0) return;
+    const entry = readEntry(stored, read);
+    if (entry === undefined) continue;
+    left -= 1;
+    yield entry;
+  }
+}
+
+/** Returns a group's live entries in one table, sorted by key, without scanning the whole table. */
+export function liveWithin(
+  group: OwnerGroup | undefined,
+  table: string,
+  { prefix = '', from = '', to, reverse }: RadixRange,
+): readonly StoredEntry[] {
+  const found: StoredEntry[] = [];
+  for (const entry of group?.entries ?? []) {
+    const { key } = entry;
+    if (entry.table !== table || entry.isDeleted || !key.startsWith(prefix)) continue;
+    if (compareText(key, from) < 0 || (to !== undefined && compareText(key, to) >= 0)) continue;
+    found.push(entry);
+  }
+  found.sort((a, b) => compareText(a.key, b.key));
+  return reverse === true ? found.reverse() : found;
+}
+
+const RANGE_RULES = { prefix: TEXT, from: TEXT, to: TEXT, limit: integer(0), reverse: FLAG };
+
+/** @throws StateError with `ERR_ARGUMENT_INVALID` */
+export function checkRange(range: KeyRange): void {
+  checkOptions('range', range, RANGE_RULES);
+}
