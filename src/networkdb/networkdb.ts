@@ -29,7 +29,7 @@ import { readBytes } from './reading/change.ts';
 import { SeedFollower } from './config/seed-follower.ts';
 import { seedsFromEnvironment } from './config/seeds-variable.ts';
 import type { TableStats } from './engine/stats.ts';
-import type { PresenceWatcher } from './store/presence-watcher.ts';
+import type { PresenceWatcher } from './store/nodes.ts';
 import type { StoreWatcher } from './store/store.ts';
 import type {
   BatchFilteredWatchOptions,

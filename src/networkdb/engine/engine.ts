@@ -186,7 +186,7 @@ export class TableEngine {
     const time = this.state.networkClock.increment();
     this.state.attachments.stampOwn(own, time, true);
     own.expiresAt = this.state.countdown.after(attachmentRetentionMs(this.state.options));
-    this.state.slices.start(this.state.leaveNetwork(network), () => undefined);
+    this.state.slices.start(this.state.leaveNetwork(network));
     this.clusterGossip.announceNetwork('leave', network, time);
   }
 

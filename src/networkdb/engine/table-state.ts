@@ -1,4 +1,4 @@
-import { NO_BYTES } from '../../codec/index.ts';
+import { equalBytes, NO_BYTES } from '../../codec/index.ts';
 import { Warnings } from '../../memberlist/index.ts';
 import type { Clock, Logger, Random, Timer } from '../../runtime/index.ts';
 import {
@@ -14,7 +14,7 @@ import { TablePacing } from '../gossip/table-pacing.ts';
 import type { Attachment } from '../store/attachments.ts';
 import { Attachments } from '../store/attachments.ts';
 import { featuresOf } from '../store/capabilities.ts';
-import { Countdown } from '../store/countdown.ts';
+import { Countdown, LamportClock, startOfClocks } from '../store/clocks.ts';
 import type {
   EntryAddress,
   EntryVersion,
@@ -25,15 +25,12 @@ import type {
 import { compareVersions, isVisible } from '../store/entries/entry.ts';
 import type { SavedEntry } from '../file/log-text.ts';
 import { LimitWarnings } from '../store/limits.ts';
-import { LamportClock, startOfClocks } from '../store/lamport.ts';
-import type { NodeRecord } from '../store/nodes.ts';
+import type { NodeRecord, PresenceWatcher } from '../store/nodes.ts';
 import { NodeTable } from '../store/nodes.ts';
 import type { TablesOptions } from '../config/config.ts';
 import { attachmentRetentionMs, NODE_RETENTION_MS } from '../config/config.ts';
-import type { PresenceWatcher } from '../store/presence-watcher.ts';
-import { compareBytes } from '../store/order.ts';
-import { ForgottenDeletes } from '../store/entries/forgotten-deletes.ts';
 import { isLasting, lastingExpiry, spaceOf } from '../store/names.ts';
+import { ForgottenDeletes } from '../store/entries/forgotten-deletes.ts';
 import { Slices } from '../store/slices.ts';
 import type { FrozenTable } from '../store/store.ts';
 import { EntryStore } from '../store/store.ts';
@@ -266,7 +263,7 @@ export class TableState {
   renew(record: NodeRecord, node: Pick<NodeRecord, 'address' | 'metadata'>): void {
     const previous = record.address;
     this.nodes.setAddress(record, node.address);
-    if (compareBytes(record.metadata, node.metadata) !== 0) this.attachments.refresh(record.name);
+    if (!equalBytes(record.metadata, node.metadata)) this.attachments.refresh(record.name);
     record.metadata = node.metadata;
     record.features = featuresOf(node.metadata);
     if (record.state !== 'active' || sameAddress(previous, node.address)) return;

@@ -10,7 +10,7 @@ import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
 import type { EventPath, TableGossip } from '../gossip/gossip.ts';
 import type { Writer } from './writer.ts';
 import type { StaleStateRefuter } from './refutations.ts';
-import type { LamportClock } from '../store/lamport.ts';
+import type { LamportClock } from '../store/clocks.ts';
 import { isLasting, isValidName, lastingExpiry, networkOf } from '../store/names.ts';
 import { MAX_RESIDUAL_MS } from '../config/config.ts';
 import type { OwnerNotices } from '../go/owner-notices.ts';

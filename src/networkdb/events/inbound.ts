@@ -67,10 +67,10 @@ export class Inbound {
     const { state } = this.#parts;
     if (bytes.length === 0 || state.isClosed) return;
     if (bytes.length <= MAX_INLINE_BYTES) {
-      state.slices.start(this.#read(bytes, { path: 'gossip', from }), () => undefined);
+      state.slices.start(this.#read(bytes, { path: 'gossip', from }));
     } else if (isBulkSync(bytes)) {
       // Decode the envelope now, so that chunks start in arrival order.
-      state.slices.start(this.#read(bytes, STREAM), () => undefined);
+      state.slices.start(this.#read(bytes, STREAM));
     } else this.#readStream(bytes, STREAM);
   }
 

@@ -1,4 +1,4 @@
-import { NO_BYTES } from '../../codec/index.ts';
+import { equalBytes, NO_BYTES } from '../../codec/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import { replay } from './handlers.ts';
 import type { Inbound, InboundParts } from './inbound.ts';
@@ -7,7 +7,6 @@ import type { Channels } from '../channels/channels.ts';
 import type { ClusterNode } from '../config/ports.ts';
 import { attachmentSum, localPushPull } from './attachment-exchange.ts';
 import type { NodeRecord } from '../store/nodes.ts';
-import { compareBytes } from '../store/order.ts';
 import type { SyncRounds } from '../sync/sync-rounds.ts';
 
 /*
@@ -134,5 +133,5 @@ export class MembershipHandler {
 /** Whether a returning node has restarted. Compares start IDs, or addresses if either ID is missing. */
 function isOtherProcess(gone: NodeRecord, { startId = NO_BYTES, address }: ClusterNode): boolean {
   if (gone.startId.length === 0 || startId.length === 0) return !sameAddress(gone.address, address);
-  return compareBytes(gone.startId, startId) !== 0;
+  return !equalBytes(gone.startId, startId);
 }

@@ -1,6 +1,5 @@
 import type { Timer } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
-import { copyOf } from '../store/order.ts';
 
 /*
  * Buffers events that arrive before their prerequisite: a write before its owner's attachment, or an
@@ -64,7 +63,7 @@ export class EarlyEvents {
       this.#drop(oldest);
       limits.reached('maxEarlyEvents', { node: event.node });
     }
-    const copy = { ...event, inner: copyOf(event.inner) };
+    const copy = { ...event, inner: new Uint8Array(event.inner) };
     this.#byNode.set(event.node, held.add(copy));
     this.#due.set(copy, clock.now() + EARLY_EVENT_MS);
     this.#bytes += bytes;

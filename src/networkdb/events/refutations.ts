@@ -60,7 +60,7 @@ export class StaleStateRefuter {
       const held = this.#held ?? [];
       this.#held = null;
       this.#heldBytes = 0;
-      this.#state.slices.start(stepsOf(held), () => undefined);
+      this.#state.slices.start(stepsOf(held));
     });
   }
 

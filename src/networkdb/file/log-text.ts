@@ -3,7 +3,7 @@ import { bytesOf, crc32, keepBytes, toHex } from '../../codec/index.ts';
 import { isWellFormed, utf8 } from '../../runtime/index.ts';
 import type { EntryAddress, EntryVersion } from '../store/entries/entry.ts';
 import { isValidName, networkOf, spaceOf } from '../store/names.ts';
-import { MAX_ACCEPTED_TIME } from '../store/lamport.ts';
+import { MAX_ACCEPTED_TIME } from '../store/clocks.ts';
 
 /*
  * The file format for network-owned entries:

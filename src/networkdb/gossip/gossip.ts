@@ -78,7 +78,7 @@ export class TableGossip {
     this.#state = state;
     this.#largeEvents = largeEvents;
     this.streams = new StreamSpread(state, (batch) => {
-      state.slices.run(this.#requeue(batch), () => undefined);
+      state.slices.run(this.#requeue(batch));
     });
     this.#ticker = new Ticker(state, {
       intervalMs: () => state.options.gossipIntervalMs,

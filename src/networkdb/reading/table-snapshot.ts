@@ -1,5 +1,5 @@
 import type { OwnerGroup, StoredEntry } from '../store/entries/entry.ts';
-import { compareText } from '../store/order.ts';
+import { compareText } from '../store/names.ts';
 import type { RadixRange, RadixSnapshot } from '../store/radix.ts';
 import type { EntryStore } from '../store/store.ts';
 import { checkOptions, FLAG, integer, TEXT } from './arguments.ts';

@@ -1,8 +1,8 @@
 import { StateError } from '../../runtime/index.ts';
 import type { Sum } from './entries/sums.ts';
 import { addSum, hashOf, noSum } from './entries/sums.ts';
-import { sortedTexts } from './order.ts';
-import type { PresenceWatcher } from './presence-watcher.ts';
+import { sortedTexts } from './names.ts';
+import type { PresenceWatcher } from './nodes.ts';
 
 /*
  * Tracks which nodes are on which networks. Local attachments are stored separately, and only this node

@@ -1,5 +1,3 @@
-import { copyOf } from './order.ts';
-
 /*
  * A node announces its optional features in its metadata:
  *
@@ -30,14 +28,7 @@ const MAGIC = [0xf7, 0x4e, 0x44] as const;
 const MAX_VARINT_BYTES = 5;
 
 /** Feature bits. Append only: an assigned bit must keep its meaning. */
-export const FEATURE: {
-  readonly ownOnlySync: 1;
-  readonly lastingEntries: 2;
-  readonly keyRotation: 4;
-  readonly channels: 8;
-  readonly questions: 16;
-  readonly comparison: 32;
-} = Object.freeze({
+export const FEATURE = {
   /** Reads and honours `own_only` of a bulk sync. */
   ownOnlySync: 1,
   /** Holds entries that belong to their network: see `names.ts`. */
@@ -50,16 +41,12 @@ export const FEATURE: {
   questions: 16,
   /** Compares tables by sums, and fetches what it lacks: see `comparison.ts`. */
   comparison: 32,
-});
+} as const;
 
 /** The bits that this version announces. */
-export const LOCAL_FEATURES: number =
-  FEATURE.ownOnlySync |
-  FEATURE.lastingEntries |
-  FEATURE.keyRotation |
-  FEATURE.channels |
-  FEATURE.questions |
-  FEATURE.comparison;
+export const LOCAL_FEATURES: number = Object.values<number>(FEATURE).reduce(
+  (all, bit) => all | bit,
+);
 
 /** The lowest Go NetworkDB level at which a bulk sync may carry attachments. */
 const GO_LEVEL_ATTACHMENTS = 1;
@@ -116,11 +103,16 @@ export function encodeCapabilities(
 export function decodeCapabilities(metadata: Uint8Array): Capabilities {
   const read = readFeatures(metadata);
   if (read === null) {
-    return { features: 0, goLevel: metadata[0] ?? 0, user: copyOf(metadata), isOurs: false };
+    return {
+      features: 0,
+      goLevel: metadata[0] ?? 0,
+      user: new Uint8Array(metadata),
+      isOurs: false,
+    };
   }
   const { features, startsAt, endsAt } = read;
   const goLevel = startsAt === 0 ? 0 : (metadata[0] ?? 0);
-  return { features, goLevel, user: copyOf(metadata.subarray(endsAt)), isOurs: true };
+  return { features, goLevel, user: new Uint8Array(metadata.subarray(endsAt)), isOurs: true };
 }
 
 interface ReadFeatures {

@@ -1,8 +1,7 @@
 import type { Address } from '../../runtime/index.ts';
 import { formatAddress, sharedAddressText } from '../../runtime/index.ts';
 import { takesAttachments } from './capabilities.ts';
-import { sortedTexts } from './order.ts';
-import type { PresenceWatcher } from './presence-watcher.ts';
+import { sortedTexts } from './names.ts';
 
 /*
  * The nodes of the cluster as the tables see them. A node is in exactly one of three states:
@@ -35,6 +34,26 @@ export interface NodeRecord {
   time: number | null;
   /** Reaper time at which the record is dropped; 0 while active. */
   expiresAt: number;
+}
+
+type ObservedAttachment = Readonly<{ time: number; isLeaving: boolean }>;
+
+/**
+ * Observes this node and its peers joining and leaving networks and the cluster. It is called right after
+ * each change, before any consequences. Only simulations use it. It must not throw or modify its arguments.
+ */
+export interface PresenceWatcher {
+  /** This node announced that it is, or is not, on a network. */
+  announced(network: string, attachment: ObservedAttachment): void;
+  /** This node announced that it is leaving the cluster. */
+  leaving(time: number): void;
+  /** A peer's attachment changed, or was removed (null). */
+  attachment(node: string, network: string, attachment: ObservedAttachment | null): void;
+  /** A node record changed or was removed. */
+  node(
+    record: Pick<NodeRecord, 'name' | 'address' | 'state' | 'time'>,
+    what: 'changed' | 'forgotten',
+  ): void;
 }
 
 /** Node records, indexed by name and address. */

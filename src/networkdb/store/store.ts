@@ -1,8 +1,7 @@
 import { EntryPages } from './entries/entry-pages.ts';
 import type { EntryAddress, NewVersion, OwnerGroup } from './entries/entry.ts';
 import { isVisible, OrphanEntry, StoredEntry, Tombstone } from './entries/entry.ts';
-import { compareText, sortedTexts } from './order.ts';
-import { isLasting, spaceOf, spacesOf } from './names.ts';
+import { compareText, sortedTexts, isLasting, spaceOf, spacesOf } from './names.ts';
 import type { Sum } from './entries/sums.ts';
 import { addSum, noSum } from './entries/sums.ts';
 import { Tombstones } from './entries/tombstones.ts';

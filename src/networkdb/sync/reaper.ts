@@ -1,7 +1,6 @@
 import { Ticker } from '../../runtime/index.ts';
 import type { TableGossip } from '../gossip/gossip.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
-import { expiryOf } from '../store/entries/entry.ts';
 import { NODE_RETENTION_MS } from '../config/config.ts';
 import { spaceOf } from '../store/names.ts';
 import type { TableState } from '../engine/table-state.ts';
@@ -117,7 +116,7 @@ export class Reaper {
   }
 
   #isExpired(entry: StoredEntry): boolean {
-    return this.#state.countdown.leftMs(expiryOf(entry)) <= LAST_SECOND_MS;
+    return this.#state.countdown.leftMs(entry.expiresAt) <= LAST_SECOND_MS;
   }
 
   /** Removes our expired attachments to networks that we left. */

@@ -2,7 +2,6 @@ import type { BulkSyncWriter, ComparedSpace, KeptTableEvent } from '../../codec/
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../codec/index.ts';
 import type { OwnerGroup, StoredEntry } from '../store/entries/entry.ts';
 import type { FrozenTable } from '../store/store.ts';
-import { expiryOf } from '../store/entries/entry.ts';
 import { isLasting, spaceOf } from '../store/names.ts';
 import type { TableState } from '../engine/table-state.ts';
 import { FEATURE } from '../store/capabilities.ts';
@@ -137,7 +136,7 @@ export class SyncWalk {
 /** Converts an entry to an event that carries its remaining retention. */
 export function eventOf({ countdown, options }: TableState, entry: StoredEntry): KeptTableEvent {
   const { time, owner, network, table, key, value, isDeleted } = entry;
-  const expiresAt = expiryOf(entry);
+  const { expiresAt } = entry;
   const isExpiring = (isDeleted || expiresAt > 0) && !isLasting(network);
   // Retention shrinks only on reaper ticks, so an entry passed between nodes between ticks would never
   // expire. Each hop therefore subtracts one tick.

@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 
 import { bytesOf, compareKept, keepBytes } from '../../../src/codec/index.ts';
-import { compareBytes } from '../../../src/networkdb/store/order.ts';
 
 const bytesAround = fc.oneof(
   fc.uint8Array({ maxLength: 100 }),
@@ -41,7 +40,7 @@ test('kept bytes sort bytewise in either representation', () => {
   fc.assert(
     fc.property(bytesAround, bytesAround, fc.nat(270), (a, other, shared) => {
       const b = Uint8Array.from([...a.subarray(0, shared), ...other]);
-      const expected = sign(compareBytes(a, b));
+      const expected = sign(Buffer.compare(a, b));
       for (const left of [keepBytes(a), a]) {
         for (const right of [keepBytes(b), b]) {
           assert.equal(sign(compareKept(left, right)), expected);

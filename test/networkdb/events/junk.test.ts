@@ -11,7 +11,7 @@ import {
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../src/codec/index.ts';
-import { MAX_ACCEPTED_TIME } from '../../../src/networkdb/store/lamport.ts';
+import { MAX_ACCEPTED_TIME } from '../../../src/networkdb/store/clocks.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { encode, FakeCluster } from '../../support/peers/fake-membership.ts';
 import { slow } from '../../support/slow.ts';

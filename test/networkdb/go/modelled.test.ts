@@ -11,7 +11,7 @@ import {
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../src/codec/index.ts';
-import { MAX_ACCEPTED_TIME } from '../../../src/networkdb/store/lamport.ts';
+import { MAX_ACCEPTED_TIME } from '../../../src/networkdb/store/clocks.ts';
 import { SeededRandom, Ticker } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { encode, FakeCluster, FIRST_FEATURES, view } from '../../support/peers/fake-membership.ts';

@@ -1,23 +1,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import { compareKept } from '../../../src/codec/index.ts';
 import {
   decodeCapabilities,
   encodeCapabilities,
   MAX_NAME_BYTES,
 } from '../../../src/networkdb/index.ts';
-import { Countdown } from '../../../src/networkdb/store/countdown.ts';
-import type { EntryVersion } from '../../../src/networkdb/store/entries/entry.ts';
-import { compareVersions } from '../../../src/networkdb/store/entries/entry.ts';
 import {
+  Countdown,
   LamportClock,
   MAX_ACCEPTED_TIME,
   MAX_LAMPORT_JUMP,
   MAX_LAMPORT_TIME,
   startOfClocks,
-} from '../../../src/networkdb/store/lamport.ts';
-import { checkName, isValidName } from '../../../src/networkdb/store/names.ts';
-import { compareBytes, compareText } from '../../../src/networkdb/store/order.ts';
+} from '../../../src/networkdb/store/clocks.ts';
+import type { EntryVersion } from '../../../src/networkdb/store/entries/entry.ts';
+import { compareVersions } from '../../../src/networkdb/store/entries/entry.ts';
+import { checkName, isValidName, compareText } from '../../../src/networkdb/store/names.ts';
 import {
   GO_PACKETS,
   PACKETS_PER_WINDOW,
@@ -90,7 +90,7 @@ test('text is ordered by UTF-8 bytes, not UTF-16 code units', () => {
     for (const b of texts) {
       const expected = Math.sign(Buffer.compare(Buffer.from(a), Buffer.from(b)));
       assert.equal(Math.sign(compareText(a, b)), expected, `${a} ${b}`);
-      assert.equal(Math.sign(compareBytes(encode(a), encode(b))), expected);
+      assert.equal(Math.sign(compareKept(encode(a), encode(b))), expected);
     }
     assert.equal(utf8Length(a), Buffer.byteLength(a));
   }

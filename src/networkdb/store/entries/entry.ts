@@ -1,7 +1,7 @@
 import type { BytePlace, KeptBytes } from '../../../codec/index.ts';
 import { compareKept, fitsPage, lastPage, pageText, putInPage } from '../../../codec/index.ts';
 import type { EntryPages, Paged } from './entry-pages.ts';
-import { compareText } from '../order.ts';
+import { compareText } from '../names.ts';
 import type { Leaf } from '../radix.ts';
 import { utf8Bytes, utf8Text } from '../radix.ts';
 import { hashOf } from './sums.ts';
@@ -201,11 +201,6 @@ export function compareVersions(a: EntryVersion, b: EntryVersion): number {
   if (byOwner !== 0) return byOwner;
   if (a.isDeleted !== b.isDeleted) return a.isDeleted ? -1 : 1;
   return compareKept(a.value, b.value);
-}
-
-/** Reaper time at which the entry expires in its group's current state, or 0 for never. */
-export function expiryOf(entry: StoredEntry): number {
-  return entry.expiresAt;
 }
 
 /** Whether readers and watchers see the entry. */
