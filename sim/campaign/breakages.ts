@@ -137,7 +137,7 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'watchers do not hear that a group of entries goes',
-    file: 'networkdb/reading/watch-hub.js',
+    file: 'networkdb/reading/watch.js',
     find: 'if (entry.isDeleted) return null;',
     replace: "if (entry.isDeleted || kind === 'delete') return null;",
     noticedBy: 5,
@@ -151,7 +151,7 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'witnessing a time does not move the clock',
-    file: 'networkdb/store/lamport.js',
+    file: 'networkdb/store/clocks.js',
     find: 'this.#time = Math.min(time + 1, MAX_LAMPORT_TIME);',
     replace: '',
     noticedBy: 2,

@@ -7,7 +7,7 @@ import type { TableState } from '../engine/table-state.ts';
 
 /*
  * Removes expired tombstones, failed nodes' entries, left attachments and departed nodes. Each tick counts
- * as one period, however long it really took (`countdown.ts`). Removals update the indexes, so they run
+ * as one period, however long it really took (`clocks.ts`). Removals update the indexes, so they run
  * in slices. Watchers were already notified when the entries became invisible.
  */
 
