@@ -33,10 +33,14 @@ void test('the initial sync still runs with waitForSync off', async () => {
   cluster.runFor(2_000);
   const late = await cluster.spawnDb();
   await cluster.settle(late.db.join([nodes[0]?.host ?? '']));
+  const sentSums = () =>
+    nodes.map(({ db }) => db.stats().tables.counters['tables.comparisons.bytes']);
+  const before = sentSums();
   await cluster.settle(late.db.joinNetwork('prod', { waitForSync: false }));
   cluster.runFor(1_000);
-  const { counters } = late.db.stats().tables;
-  assert.equal(counters['tables.sync.ok'], 12, 'every member was asked');
+  const copies = late.db.stats().tables.counters['tables.sync.ok'];
+  const confirmations = sentSums().filter((bytes, at) => bytes !== before[at]).length;
+  assert.deepEqual([copies, confirmations], [1, 11], 'every member was asked');
   await cluster.close();
 });
 
