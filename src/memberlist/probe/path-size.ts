@@ -1,5 +1,5 @@
 import type { Address } from '../../runtime/index.ts';
-import { sharedAddress } from '../../runtime/index.ts';
+import { sharedAddress, TokenBucket } from '../../runtime/index.ts';
 import { minPacketBytes } from '../config/config.ts';
 import type { MemberContext } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
@@ -52,12 +52,14 @@ export class PathSize {
   readonly #notified = new WeakSet<Address>();
   /** Members on a narrow path, each with the largest size that reaches it. */
   readonly #narrow = new Map<MemberRecord, number>();
+  readonly #doubts: TokenBucket;
   #search: Search | null = null;
   #measuredAt = -Infinity;
 
   constructor(context: PingContext) {
     this.#context = context;
     this.#sizes = packetSizes(context.config);
+    this.#doubts = new TokenBucket(context.ports.clock, DOUBTS);
   }
 
   /** Called when a member acks a direct probe. Starts a measurement if one is due. */
@@ -68,7 +70,10 @@ export class PathSize {
     const now = ports.clock.now();
     const isIdle = !sender.hasSentLarge && this.#narrow.size === 0;
     const pauseMs = isIdle ? IDLE_MEASURE_EVERY_MS : MEASURE_EVERY_MS;
-    const isDue = this.#due.delete(address) || now >= this.#measuredAt + pauseMs;
+    const isDoubted =
+      sender.doubtfulPaths.has(address) && (this.#narrow.size > 0 || this.#doubts.tryTake());
+    if (!isDoubted) sender.doubtfulPaths.delete(address);
+    const isDue = this.#due.delete(address) || isDoubted || now >= this.#measuredAt + pauseMs;
     const first = isDue ? 0 : this.#sizes.indexOf(sender.packetBytes);
     if (!isDue && (first === 0 || this.#notified.has(address))) return;
     if (isDue) this.#measuredAt = now;
@@ -80,7 +85,6 @@ export class PathSize {
   /** Called when a member misses a direct probe, which may have been too large. */
   unanswered({ address }: MemberRecord): void {
     if (this.#sizes.length === 1) return;
-    this.#due.add(address);
     this.#context.sender.doubtfulPaths.add(address);
   }
 
@@ -150,5 +154,10 @@ const PATH_BYTES = [8_900, 1_400, 1_232, SAFE_PACKET_BYTES];
 const LOST_IN_A_ROW = 10;
 const MEASURE_EVERY_MS = 60_000;
 const IDLE_MEASURE_EVERY_MS = 180_000;
+/**
+ * Measurements after missed probes, while no narrow path is known. Most misses are random loss, and measuring
+ * after each one triples a member's background traffic at 10% loss.
+ */
+const DOUBTS = { perSecond: 1 / 60, burst: 3 };
 /** Upper bound on the size of a ping and its envelope without padding, unless names are long. */
 const PING_BYTES = 150;

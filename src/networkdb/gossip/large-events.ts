@@ -13,7 +13,8 @@ import type { Ring } from './ring.ts';
  * and table comparison or bulk sync covers any other peer that was missed.
  *
  * A joiner that cannot compare tables may skip its initial sync. If one appears soon after a large write, the
- * writer sends it all its own entries. Without this, 5 of 100 runs of `sim -- campaign --mixed` wait for a periodic sync.
+ * writer sends it all its own entries. Without this, it waits for a periodic sync: the slowest convergence
+ * in `npm run sim -- campaign --mixed --seeds 100` then takes 531 s instead of 22 s.
  *
  * For an event from a Go node, the first non-Go member that receives it by bulk sync does the sending.
  */

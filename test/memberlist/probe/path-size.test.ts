@@ -154,6 +154,19 @@ describe('a path that drops full packets', () => {
 });
 
 describe('a padded ping', () => {
+  it('does not follow every probe that random loss takes', async () => {
+    const ring = new Ring({ lossRate: 0.1 });
+    await start(ring, 3);
+    ring.runFor(60_000);
+    let padded = 0;
+    ring.network.onPacket = (_from, _to, bytes) => {
+      if (bytes.length > 1_300) padded += 1;
+    };
+    ring.runFor(5 * 60_000);
+    assert.ok(padded <= 2 * 3 * 5, `${padded} from three members in five minutes`);
+    await ring.close();
+  });
+
   it('is sent every minute by a member that sends large packets, and otherwise every three', async () => {
     const ring = new Ring();
     const [busy, idle] = (await start(ring, 2)).nodes as [RingNode, RingNode];
