@@ -22,7 +22,7 @@ interface Intake {
 
 const intake: Intake & Record<string, Intake['take']> = {
   take: (node, message, from) => {
-    node.engine.events.message(message, from);
+    node.engine.events.onUserMessage(message, from);
   },
 };
 

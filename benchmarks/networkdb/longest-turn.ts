@@ -63,7 +63,7 @@ const settle = ({ cluster }: Scene): void => cluster.clock.runFor(20_000);
 function fill({ self }: Scene, members: number): void {
   for (let at = 0; at < members; at += 1) {
     self.engine.events.nodeJoined(memberOf(at));
-    self.engine.events.message(joinOf(`member-${at}`, NETWORK));
+    self.engine.events.onUserMessage(joinOf(`member-${at}`, NETWORK));
   }
 }
 
@@ -79,7 +79,7 @@ function fillEntries(scene: Scene, kind: 'create' | 'delete' = 'create'): void {
       };
       return wrapGossip(GOSSIP_TYPE.tableEvent, encodeTableEvent(event));
     });
-    scene.self.engine.events.message(bulkSyncOf(owner, encodeCompoundMessage(parts)));
+    scene.self.engine.events.onUserMessage(bulkSyncOf(owner, encodeCompoundMessage(parts)));
   }
   settle(scene);
 }
@@ -98,7 +98,7 @@ function fillOwn(scene: Scene): void {
 function fillNetworks({ self }: Scene, members: number, networks: number): void {
   for (let at = 0; at < members; at += 1) {
     for (let n = 0; n < networks; n += 1) {
-      self.engine.events.message(joinOf(`member-${at}`, `network-${n}`));
+      self.engine.events.onUserMessage(joinOf(`member-${at}`, `network-${n}`));
     }
   }
 }
@@ -153,7 +153,8 @@ const CASES: readonly Case[] = [
       fill(scene, 2);
       fillEntries(scene);
     },
-    run: ({ self }) => self.engine.events.message(bulkSyncOf('member-1', new Uint8Array(0), true)),
+    run: ({ self }) =>
+      self.engine.events.onUserMessage(bulkSyncOf('member-1', new Uint8Array(0), true)),
   },
   {
     name: 'a bulk sync of 50,000 entries arrives',
@@ -162,7 +163,7 @@ const CASES: readonly Case[] = [
       const [payload = new Uint8Array(0)] = packedEvents('member-0', 50_000, 50_000);
       return bulkSyncOf('member-0', payload);
     },
-    run: ({ self }, message) => self.engine.events.message(message),
+    run: ({ self }, message) => self.engine.events.onUserMessage(message),
   },
   {
     name: `${MEMBERS} members on the network, and one write`,
@@ -209,7 +210,7 @@ const CASES: readonly Case[] = [
       );
       return encodeCompoundMessage(parts);
     },
-    run: ({ self }, message) => self.engine.events.message(message),
+    run: ({ self }, message) => self.engine.events.onUserMessage(message),
   },
   {
     name: 'tell 200,000 attachments in a push/pull',
@@ -242,7 +243,7 @@ const CASES: readonly Case[] = [
       fill(scene, 2);
       scene.self.engine.refuter.hold(1_000);
       const [payload = new Uint8Array(0)] = packedEvents('self', 4_096, 4_096);
-      scene.self.engine.events.message(bulkSyncOf('member-0', payload));
+      scene.self.engine.events.onUserMessage(bulkSyncOf('member-0', payload));
       scene.cluster.clock.runFor(900);
     },
     run: () => undefined,

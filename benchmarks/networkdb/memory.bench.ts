@@ -12,7 +12,7 @@ export const memory: AnyBench = benchOf({
   name: 'memory',
   subject: {
     take: (node: FakeNode, message: Uint8Array) => {
-      node.engine.events.message(message);
+      node.engine.events.onUserMessage(message);
     },
   },
   play({ take }, { size }) {

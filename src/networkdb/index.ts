@@ -1,4 +1,3 @@
-export type { Capabilities } from './store/capabilities.ts';
 export { decodeCapabilities, encodeCapabilities, FEATURE } from './store/capabilities.ts';
 export type { ChannelMessage } from './channels/channel-feed.ts';
 export type { MessagesLost } from './channels/channels.ts';
@@ -30,9 +29,9 @@ export { bytes, json, utf8 } from './reading/codecs.ts';
 export type { WriteConflict } from './events/conflicts.ts';
 export { TableEngine } from './engine/engine.ts';
 export type { EntryAddress, OwnerGroup, StoredEntry } from './store/entries/entry.ts';
-export type { ClusterNode, Membership } from './config/ports.ts';
+export type { ClusterNode } from './events/membership-events.ts';
+export type { Membership } from './engine/membership-link.ts';
 export { MAX_NAME_BYTES } from './store/names.ts';
-export type { NetworkOptions } from './network.ts';
 export { Network } from './network.ts';
 export type {
   PresenceChanges,
@@ -44,8 +43,6 @@ export { Presence } from './presence/presence.ts';
 export type { NodeState } from './store/nodes.ts';
 export type { OversizePolicy, TableLimits, TablesOptions } from './config/config.ts';
 export { DEFAULT_TABLES_OPTIONS } from './config/config.ts';
-export type { SliceCounts } from './store/slices.ts';
-export type { PeerSyncStats } from './sync/sync-stats.ts';
 export type { NetworkStats, TableStats } from './engine/stats.ts';
 export type { Sum } from './store/entries/sums.ts';
 export type { EntryStore, StoreWatcher } from './store/store.ts';
@@ -63,7 +60,6 @@ export type {
   WatchFilter,
   WatchOptions,
 } from './reading/watch-options.ts';
-export { DEFAULT_WATCH_BUFFER } from './reading/watch-options.ts';
 export { Watch } from './reading/watch.ts';
 export type { WritersPolicy } from './events/writer.ts';
 export type { TableLifetime } from './store/names.ts';

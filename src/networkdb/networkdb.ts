@@ -21,7 +21,8 @@ import { resolveNetworkDBConfig } from './config/config.ts';
 import type { NetworkDBEventMap } from './engine/event-map.ts';
 import { checkListener, FORWARDED_EVENTS } from './engine/event-map.ts';
 import { TableEngine } from './engine/engine.ts';
-import { delegatesOf, MembershipAdapter } from './events/membership-adapter.ts';
+import { delegatesOf } from './events/membership-events.ts';
+import { MembershipLink } from './engine/membership-link.ts';
 import { openTablesFile } from './file/tables-file.ts';
 import type { TablesFile } from './file/tables-file.ts';
 import { Network } from './network.ts';
@@ -121,8 +122,8 @@ export class NetworkDB implements AsyncDisposable {
     const config = resolveNetworkDBConfig(options);
     const ports = resolvePorts(options.runtime, config.memberlist.dns);
     const nodeName = config.memberlist.nodeName ?? randomNodeName(ports.entropy);
-    const adapter = new MembershipAdapter(nodeName, ports.clock);
-    const engine = new TableEngine(ports, adapter, config.tables);
+    const link = new MembershipLink(nodeName, ports.clock);
+    const engine = new TableEngine(ports, link, config.tables);
     const abort = (error: unknown): never => {
       engine.stop();
       throw error;
@@ -134,9 +135,9 @@ export class NetworkDB implements AsyncDisposable {
     const memberlist = await Memberlist.start(
       { ...config.memberlist, nodeName },
       { runtime: ports },
-      { ...delegatesOf(engine.events, goLevel), above: tableAnswers(engine) },
+      { ...delegatesOf(engine.events, engine.channels, goLevel), above: tableAnswers(engine) },
     ).catch(abort);
-    adapter.attach(memberlist);
+    link.attach(memberlist);
     engine.start();
     const db = new NetworkDB(memberlist, engine, file, ports, config);
     const seeds = await seedsFromEnvironment(options.runtime);

@@ -107,8 +107,8 @@ async function summary(
     events: events.sort(),
     visible: visible.sort(),
     hidden,
-    failed: engine.nodes('failed'),
-    left: engine.nodes('left'),
+    failed: engine.state.nodes.names('failed'),
+    left: engine.state.nodes.names('left'),
     peers: Object.keys(like.networkNodes).map((network) => engine.peers(network).join()),
   };
   return { seen, counts: { tombstones, ...clocks } };

@@ -18,10 +18,10 @@ import { TableComparison } from '../sync/compare/comparison.ts';
 import { Reaper } from '../sync/reaper.ts';
 import { SyncRounds } from '../sync/sync-rounds.ts';
 import type { NetworkDBEventMap } from './event-map.ts';
-import { MembershipHandler } from '../events/membership-events.ts';
-import type { Membership } from '../config/ports.ts';
+import type { MembershipHandler } from '../events/membership-events.ts';
+import { membershipHandler } from '../events/membership-events.ts';
+import type { Membership } from './membership-link.ts';
 import { checkName } from '../store/names.ts';
-import type { NodeState } from '../store/nodes.ts';
 import type { TablesOptions } from '../config/config.ts';
 import { attachmentRetentionMs } from '../config/config.ts';
 import type { TableStats } from './stats.ts';
@@ -116,7 +116,7 @@ export class TableEngine {
       state.counters.add('channels.lost');
       this.listeners.emit('messagesLost', Object.freeze(loss));
     });
-    this.events = new MembershipHandler(this);
+    this.events = membershipHandler(this);
   }
 
   /** Starts the periodic tasks. */
@@ -130,7 +130,7 @@ export class TableEngine {
   /** Stops immediately without announcing a leave. Idempotent. */
   stop(): void {
     if (this.state.isClosed) return;
-    this.state.close();
+    this.state.isClosed = true;
     this.gossip.stop();
     this.largeEvents.stop();
     this.early.stop();
@@ -139,6 +139,8 @@ export class TableEngine {
     this.convergence.stop();
     this.bulkSync.stop();
     this.channels.stop();
+    // After the parts, whose last callbacks may still queue sliced work.
+    this.state.close();
     for (const finish of this.#pendingLeaves) finish(false);
   }
 
@@ -206,12 +208,6 @@ export class TableEngine {
   knownNetworks(): readonly string[] {
     this.state.assertOpen();
     return this.state.attachments.populatedNetworks();
-  }
-
-  /** Names of the nodes in a state, in byte order. */
-  nodes(state: NodeState): readonly string[] {
-    this.state.assertOpen();
-    return this.state.nodes.names(state);
   }
 
   /** Waits until peers have this node's writes to a network. See {@link flush} for errors. */

@@ -9,7 +9,7 @@ import {
   StateError,
   Waiters,
 } from '../../runtime/index.ts';
-import type { Membership } from '../config/ports.ts';
+import type { Membership } from './membership-link.ts';
 import { TablePacing } from '../gossip/table-pacing.ts';
 import type { Attachment } from '../store/attachments.ts';
 import { Attachments } from '../store/attachments.ts';

@@ -1,10 +1,11 @@
-import { equalBytes, NO_BYTES } from '../../codec/index.ts';
-import { sameAddress } from '../../runtime/index.ts';
+import { equalBytes, NO_BYTES, sharedBytes } from '../../codec/index.ts';
+import type { Address } from '../../runtime/index.ts';
+import { sameAddress, sharedAddress } from '../../runtime/index.ts';
 import { replay } from './handlers.ts';
 import type { Inbound, InboundParts } from './inbound.ts';
-import type { StandingAcceptor } from '../../memberlist/index.ts';
+import type { Member, MemberlistDelegates, UserDelegate } from '../../memberlist/index.ts';
 import type { Channels } from '../channels/channels.ts';
-import type { ClusterNode } from '../config/ports.ts';
+import { announces, encodeCapabilities, FEATURE, LOCAL_FEATURES } from '../store/capabilities.ts';
 import { attachmentSum, localPushPull } from './attachment-exchange.ts';
 import type { NodeRecord } from '../store/nodes.ts';
 import type { SyncRounds } from '../sync/sync-rounds.ts';
@@ -20,113 +21,137 @@ export interface EngineParts extends InboundParts {
   readonly rounds: SyncRounds;
 }
 
-/** The engine's entry point for the membership layer. */
-export class MembershipHandler {
-  message: Inbound['message'];
-  readonly #parts: EngineParts;
+/** A cluster node as the membership reports it. */
+export interface ClusterNode {
+  readonly name: string;
+  readonly address: Address;
+  readonly metadata: Uint8Array;
+  /** Whether the node left on purpose. Only meaningful in `nodeGone`. */
+  readonly hasLeft: boolean;
+  /** Random ID chosen when its process started. Missing or empty if unknown. */
+  readonly startId?: Uint8Array;
+}
 
-  constructor(parts: EngineParts) {
-    this.#parts = parts;
-    this.message = parts.inbound.message.bind(parts.inbound);
-  }
-
-  nodeJoined(node: ClusterNode): void {
-    const { state, early, rounds } = this.#parts;
-    if (state.isClosed) return;
-    this.#forgetFailedAt(node);
-    const known = state.nodes.get(node.name);
-    if (known !== undefined) {
-      const isRestart = isOtherProcess(known, node);
-      state.renew(known, node);
-      known.isMember = true;
-      if (known.state === 'active') return;
-      if (isRestart) state.restart(node.name);
-      state.activate(known);
-      state.logger.info({ node: node.name }, 'tables: node is back');
-      if (isRestart) rounds.nodeRestarted(node.name);
-      else rounds.nodeReturned(node.name);
-    } else {
-      if (state.nodes.size >= state.options.limits.maxNodes) {
-        state.drop('limit');
-        state.limits.reached('maxNodes', { node: node.name });
-        return;
-      }
-      state.admit(node);
-    }
-    replay(this.#parts, early.takeAttachments(node.name));
-    this.#parts.bulkSync.nodeJoined(node.name);
-    this.#parts.channels.memberBack(node.name);
-  }
-
-  nodeGone(node: ClusterNode): void {
-    const { state, bulkSync } = this.#parts;
-    const record = state.nodes.get(node.name);
-    if (state.isClosed || record === undefined || node.name === state.localName) return;
-    record.isMember = false;
-    record.startId = node.startId ?? NO_BYTES;
-    const isReplaced = state.nodes.atAddress(record.address, record.name)?.state === 'active';
-    if ((node.hasLeft || isReplaced) && record.state !== 'left') state.depart(record);
-    else if (record.state === 'active') state.fail(record);
-    state.logger.info({ node: node.name, state: record.state }, 'tables: node is gone');
-    bulkSync.peerGone(node.name);
-    this.#parts.comparison.peerGone(node.name);
-    this.#parts.gossip.streams.peerGone(node.name);
-    this.#parts.channels.memberGone(node.name);
-  }
-
-  nodeUpdated(node: ClusterNode): void {
-    const { state } = this.#parts;
-    const record = state.nodes.get(node.name);
-    if (record !== undefined) state.renew(record, node);
-  }
-
+/** The hooks that the membership layer calls. */
+export interface MembershipHandler extends Required<Omit<UserDelegate, 'localMetadata'>> {
+  nodeJoined(node: ClusterNode): void;
+  nodeGone(node: ClusterNode): void;
+  nodeUpdated(node: ClusterNode): void;
   /** Returns the payload for our ack to a node's probe. */
-  probedBy(node: string): Uint8Array {
-    return this.#parts.state.isClosed ? NO_BYTES : this.#parts.comparison.sumFor(node);
-  }
+  probedBy(node: string): Uint8Array;
+  probeAnswered(node: string, payload: Uint8Array): void;
+  mergeRemoteState(state: Uint8Array): void;
+}
 
-  probeAnswered(node: string, bytes: Uint8Array): void {
-    if (!this.#parts.state.isClosed) this.#parts.comparison.heardSum(node, bytes);
-  }
+/** Routes each hook to its part. The membership layer may still call them after the engine has stopped. */
+export function membershipHandler(parts: EngineParts): MembershipHandler {
+  const { state, clusterGossip, comparison, inbound } = parts;
+  return {
+    nodeJoined: (node) => nodeJoined(parts, node),
+    nodeGone: (node) => nodeGone(parts, node),
+    nodeUpdated: (node) => {
+      const record = state.nodes.get(node.name);
+      if (record !== undefined) state.renew(record, node);
+    },
+    probedBy: (node) => (state.isClosed ? NO_BYTES : comparison.sumFor(node)),
+    probeAnswered: (node, payload) => {
+      if (!state.isClosed) comparison.heardSum(node, payload);
+    },
+    followsKeyRotation: (metadata) => announces(metadata, FEATURE.keyRotation),
+    onUserMessage: inbound.message.bind(inbound),
+    getBroadcasts: (...room) => (state.isClosed ? [] : clusterGossip.take(...room)),
+    hasBroadcasts: () => !state.isClosed && clusterGossip.length > 0,
+    stateSum: () => attachmentSum(state),
+    localState: (join) => (state.isClosed ? NO_BYTES : localPushPull(state, join)),
+    differingState: (sum) => (state.isClosed ? NO_BYTES : localPushPull(state, false, sum)),
+    mergeRemoteState: (bytes) => {
+      if (!state.isClosed) inbound.pushPull(bytes);
+    },
+  };
+}
 
-  readonly streamOffered: StandingAcceptor = (greeting, stream) =>
-    this.#parts.channels.accept(greeting, stream);
+/** @param goLevel - the Go NetworkDB level to announce in our metadata, or null if no Go node reads it */
+export function delegatesOf(
+  events: MembershipHandler,
+  channels: Channels,
+  goLevel: number | null,
+): MemberlistDelegates {
+  return {
+    user: { ...events, localMetadata: () => encodeCapabilities(LOCAL_FEATURES, NO_BYTES, goLevel) },
+    ping: {
+      ackPayload: (asker) => events.probedBy(asker),
+      onPingComplete: ({ name }, _roundTripMs, payload) => events.probeAnswered(name, payload),
+    },
+    standing: (greeting, stream) => channels.accept(greeting, stream),
+    observer: {
+      onJoin: (member, startId) => events.nodeJoined(clusterNode(member, startId)),
+      onLeave: (member, startId) => events.nodeGone(clusterNode(member, startId)),
+      onUpdate: (member) => events.nodeUpdated(clusterNode(member)),
+    },
+  };
+}
 
-  getBroadcasts(overheadBytes: number, limitBytes: number, freshOnly: boolean): Uint8Array[] {
-    if (this.#parts.state.isClosed) return [];
-    return this.#parts.clusterGossip.take(overheadBytes, limitBytes, freshOnly);
-  }
+function clusterNode(member: Member, startId: Uint8Array = NO_BYTES): ClusterNode {
+  const { name, host, port, metadata, state } = member;
+  const address = sharedAddress(host, port);
+  return { name, address, metadata: sharedBytes(metadata), hasLeft: state === 'left', startId };
+}
 
-  hasBroadcasts(): boolean {
-    return !this.#parts.state.isClosed && this.#parts.clusterGossip.length > 0;
-  }
-
-  /** Peers with equal sums need not exchange `localState`. */
-  stateSum(): Uint8Array {
-    return attachmentSum(this.#parts.state);
-  }
-
-  localState(join: boolean, peerSum?: Uint8Array): Uint8Array {
-    return this.#parts.state.isClosed ? NO_BYTES : localPushPull(this.#parts.state, join, peerSum);
-  }
-
-  mergeRemoteState(state: Uint8Array): void {
-    if (!this.#parts.state.isClosed) this.#parts.inbound.pushPull(state);
-  }
-
-  /**
-   * Drops failed nodes at a joining node's address: they were earlier processes and will not return.
-   * An active node is left to the failure detector, because news of a crashed process can arrive after
-   * news of its successor.
-   *
-   * @remarks networkdb: node reincarnation, as of Docker 2.0.0-beta.28.
-   */
-  #forgetFailedAt(node: ClusterNode): void {
-    const { state } = this.#parts;
-    if (state.nodes.failedCount === 0) return;
-    for (const earlier of [...state.nodes.allAt(node.address)]) {
-      if (earlier.name !== node.name && earlier.state === 'failed') state.depart(earlier);
+function nodeJoined(parts: EngineParts, node: ClusterNode): void {
+  const { state, early, rounds } = parts;
+  if (state.isClosed) return;
+  forgetFailedAt(parts, node);
+  const known = state.nodes.get(node.name);
+  if (known !== undefined) {
+    const isRestart = isOtherProcess(known, node);
+    state.renew(known, node);
+    known.isMember = true;
+    if (known.state === 'active') return;
+    if (isRestart) state.restart(node.name);
+    state.activate(known);
+    state.logger.info({ node: node.name }, 'tables: node is back');
+    if (isRestart) rounds.nodeRestarted(node.name);
+    else rounds.nodeReturned(node.name);
+  } else {
+    if (state.nodes.size >= state.options.limits.maxNodes) {
+      state.drop('limit');
+      state.limits.reached('maxNodes', { node: node.name });
+      return;
     }
+    state.admit(node);
+  }
+  replay(parts, early.takeAttachments(node.name));
+  parts.bulkSync.nodeJoined(node.name);
+  parts.channels.memberBack(node.name);
+}
+
+function nodeGone(parts: EngineParts, node: ClusterNode): void {
+  const { state, bulkSync } = parts;
+  const record = state.nodes.get(node.name);
+  if (state.isClosed || record === undefined || node.name === state.localName) return;
+  record.isMember = false;
+  record.startId = node.startId ?? NO_BYTES;
+  const isReplaced = state.nodes.atAddress(record.address, record.name)?.state === 'active';
+  if ((node.hasLeft || isReplaced) && record.state !== 'left') state.depart(record);
+  else if (record.state === 'active') state.fail(record);
+  state.logger.info({ node: node.name, state: record.state }, 'tables: node is gone');
+  bulkSync.peerGone(node.name);
+  parts.comparison.peerGone(node.name);
+  parts.gossip.streams.peerGone(node.name);
+  parts.channels.memberGone(node.name);
+}
+
+/**
+ * Drops failed nodes at a joining node's address: they were earlier processes and will not return.
+ * An active node is left to the failure detector, because news of a crashed process can arrive after
+ * news of its successor.
+ *
+ * @remarks networkdb: node reincarnation, as of Docker 2.0.0-beta.28.
+ */
+function forgetFailedAt({ state }: EngineParts, node: ClusterNode): void {
+  if (state.nodes.failedCount === 0) return;
+  for (const earlier of [...state.nodes.allAt(node.address)]) {
+    if (earlier.name !== node.name && earlier.state === 'failed') state.depart(earlier);
   }
 }
 

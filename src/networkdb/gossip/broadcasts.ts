@@ -18,8 +18,8 @@ import { buildRing, SIDES } from './ring.ts';
  *   next, previous   events that a neighbour may lack: retransmitted until it sends them to us or
  *                    the limit is reached
  *
- * Table comparison is too slow to replace the last two lists. Without them, 16 of 1,000 events had not
- * reached every member after 5 s at 10% loss, and 273 at 25%. With them, all arrive within 0.8 s
+ * Table comparison is too slow to replace the last two lists. Without them, the 99th percentile of delivery
+ * is 2.7 s instead of 0.3 s at 10% loss. At 25%, 31 of 1,000 events miss a member for over 5 s instead of none
  * (`npm run sim -- delivery --nodes 25 --loss 10,25 --rows default`).
  *
  * Invariant: an event is in one of the first three lists until its first send, and only the newest

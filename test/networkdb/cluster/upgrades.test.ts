@@ -239,7 +239,7 @@ test('an ownOnly request from a peer that has not announced support gets a full 
   node.engine.events.nodeJoined({ name: 'p', address, metadata: unannounced, hasLeft: false });
   const payload = encodeCompoundMessage([]);
   const body = { time: 9, isRequest: true, node: 'p', networks: ['prod'], ownOnly: true, payload };
-  node.engine.events.message(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(body)));
+  node.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(body)));
   cluster.clock.runFor(100);
   const [answer] = syncsIn(sent);
   assert.ok(answer);

@@ -81,7 +81,7 @@ test('an event is buffered until its attachment is known, then applied', () => {
   assert.deepEqual(view(b), {});
   assert.equal(b.engine.stats().earlyEvents, 1);
   assert.ok(taken.length > 0);
-  for (const bytes of taken) b.engine.events.message(bytes);
+  for (const bytes of taken) b.engine.events.onUserMessage(bytes);
   assert.deepEqual(view(b), { k: 'v' });
   assert.equal(b.engine.stats().earlyEvents, 0);
   cluster.stream = realStream;
@@ -172,8 +172,8 @@ test('a graceful leave removes the entries of that node everywhere', () => {
   for (const node of [b, c]) {
     assert.deepEqual(view(node), {});
     assert.equal(node.engine.stats().entries, 0);
-    assert.deepEqual(node.engine.nodes('left'), ['a']);
-    assert.deepEqual(node.engine.nodes('failed'), []);
+    assert.deepEqual(node.engine.state.nodes.names('left'), ['a']);
+    assert.deepEqual(node.engine.state.nodes.names('failed'), []);
   }
 });
 
@@ -211,7 +211,7 @@ test('a new name at the address of a failed node replaces that node', () => {
   cluster.nodes.delete('a');
   cluster.join(next);
   cluster.clock.runFor(100);
-  assert.deepEqual(b.engine.nodes('left'), ['a']);
+  assert.deepEqual(b.engine.state.nodes.names('left'), ['a']);
   assert.equal(b.engine.stats().entries, 0);
 });
 

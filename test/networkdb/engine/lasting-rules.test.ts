@@ -21,8 +21,8 @@ function flagsOf({ engine }: FakeNode): Table<string> {
 function heardBy({ engine }: FakeNode): Uint8Array[] {
   const heard: Uint8Array[] = [];
   const { events } = engine;
-  const message = events.message.bind(events);
-  events.message = (bytes, from) => {
+  const message = events.onUserMessage.bind(events);
+  events.onUserMessage = (bytes, from) => {
     heard.push(bytes);
     message(bytes, from);
   };

@@ -65,7 +65,7 @@ test('a leave is sent directly to at most 128 members, once each', () => {
     const metadata = new Uint8Array(0);
     leaver.engine.events.nodeJoined({ name, address, metadata, hasLeft: false });
     const joined = encodeNetworkEvent({ kind: 'join', time: 5, node: name, network: 'prod' });
-    leaver.engine.events.message(wrapGossip(GOSSIP_TYPE.networkEvent, joined));
+    leaver.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.networkEvent, joined));
   }
   assert.equal(leaver.engine.peers('prod').length, 141);
   const told: string[] = [];

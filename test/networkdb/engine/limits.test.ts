@@ -175,7 +175,8 @@ const join = (node: string, network: string): Uint8Array =>
 
 /** How each limit is reached at `self`, which is on `prod` with `peer`. */
 const WAYS: Readonly<Record<keyof TableLimits, (self: FakeNode, cluster: FakeCluster) => void>> = {
-  maxEntries: (self) => writes('peer', 3).forEach((event) => self.engine.events.message(event)),
+  maxEntries: (self) =>
+    writes('peer', 3).forEach((event) => self.engine.events.onUserMessage(event)),
   maxTombstones: (self) => {
     for (const key of ['1', '2', '3']) {
       self.engine.writer.create(at(key), encode('v'));
@@ -183,27 +184,31 @@ const WAYS: Readonly<Record<keyof TableLimits, (self: FakeNode, cluster: FakeClu
     }
   },
   maxNetworks: (self) => {
-    for (const name of ['x', 'y']) self.engine.events.message(join('peer', name));
+    for (const name of ['x', 'y']) self.engine.events.onUserMessage(join('peer', name));
   },
   maxNetworksPerNode: (self) => {
-    for (const name of ['x', 'y']) self.engine.events.message(join('peer', name));
+    for (const name of ['x', 'y']) self.engine.events.onUserMessage(join('peer', name));
   },
   maxNodes: (_self, cluster) => void cluster.startAll(['third']),
-  maxValueBytes: (self) => writes('peer', 1).forEach((event) => self.engine.events.message(event)),
+  maxValueBytes: (self) =>
+    writes('peer', 1).forEach((event) => self.engine.events.onUserMessage(event)),
   maxQueuedEvents: (self) => {
     for (const key of ['1', '2', '3']) self.engine.writer.create(at(key), encode('v'));
   },
   maxEarlyEventsPerOwner: (self) =>
-    writes('unknown', 3).forEach((event) => self.engine.events.message(event)),
+    writes('unknown', 3).forEach((event) => self.engine.events.onUserMessage(event)),
   maxEarlyEvents: (self) =>
-    ['u', 'v', 'w'].flatMap((o) => writes(o, 1)).forEach((e) => self.engine.events.message(e)),
-  maxWaitingBytes: (self) => self.engine.events.message(encodeCompoundMessage(writes('peer', 100))),
+    ['u', 'v', 'w']
+      .flatMap((o) => writes(o, 1))
+      .forEach((e) => self.engine.events.onUserMessage(e)),
+  maxWaitingBytes: (self) =>
+    self.engine.events.onUserMessage(encodeCompoundMessage(writes('peer', 100))),
   maxWaitingAnswers: (self, cluster) => {
     const late = ['p', 'q', 'r'].map((name) => cluster.start(name));
     for (const node of late) {
       node.engine.events.nodeJoined(self.asClusterNode());
       node.known.add('self');
-      node.engine.events.message(join('self', 'prod'));
+      node.engine.events.onUserMessage(join('self', 'prod'));
       node.engine.joinNetwork('prod');
     }
     cluster.clock.runFor(200);

@@ -72,7 +72,7 @@ slow('20,000 corrupt messages throw nothing and the node keeps working', () => {
     const original = originals[randomBelow(random, originals.length)] as Uint8Array;
     const bytes = mutated(random, original);
     try {
-      a.engine.events.message(bytes);
+      a.engine.events.onUserMessage(bytes);
       a.engine.events.mergeRemoteState(bytes);
       if (i % 50 === 0) cluster.clock.runFor(20);
     } catch (error) {
@@ -95,7 +95,7 @@ test('writes still replicate after the largest accepted time was witnessed', () 
   const [a, b] = cluster.startAll(['a', 'b']);
   assert.ok(a && b);
   for (const node of [a, b]) {
-    node.engine.events.message(
+    node.engine.events.onUserMessage(
       wrapGossip(
         GOSSIP_TYPE.nodeEvent,
         encodeNodeEvent({ kind: 'join', time: MAX_ACCEPTED_TIME, node: 'x' }),

@@ -184,9 +184,9 @@ test('of many attachments, only those in buckets with different sums are sent', 
   theirs.mergeRemoteState(stateOf(entries.slice(1)));
   cluster.clock.runFor(1);
   assert.notDeepEqual(ours.stateSum(), theirs.stateSum());
-  const [whole, part] = [ours.localState(false), ours.localState(false, theirs.stateSum())];
+  const [whole, part] = [ours.localState(false), ours.differingState(theirs.stateSum())];
   assert.ok(part.length < whole.length / 8, `${part.length} of ${whole.length} bytes`);
-  assert.deepEqual(ours.localState(false, new Uint8Array(3)), whole);
+  assert.deepEqual(ours.differingState(new Uint8Array(3)), whole);
   theirs.mergeRemoteState(part);
   assert.deepEqual(ours.stateSum(), theirs.stateSum());
 });

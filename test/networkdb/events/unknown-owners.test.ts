@@ -267,7 +267,7 @@ test('an event with a huge forged owner name is not retained', () => {
   ] as const) {
     const event = { ...at('k'), kind: 'create', time: 1_000, owner: 'o'.repeat(length) } as const;
     const rest = { value: encode('forged'), residualReapSeconds: 600 };
-    a.engine.events.message(encodeTableEventMessage({ ...event, ...rest }), b.address);
+    a.engine.events.onUserMessage(encodeTableEventMessage({ ...event, ...rest }), b.address);
     cluster.clock.runFor(1_000);
     assert.equal(a.engine.stats().waitingRewrites, waiting);
   }
@@ -286,7 +286,7 @@ test('an unknown owner does not hide a write from Go, because Go cannot rewrite 
   for (const key of ['of go', 'of b']) {
     const event = { ...at(key), kind: 'create', time: 1_000, owner: 'x' } as const;
     const rest = { value: encode('of x'), residualReapSeconds: 600 };
-    a.engine.events.message(encodeTableEventMessage({ ...event, ...rest }), b.address);
+    a.engine.events.onUserMessage(encodeTableEventMessage({ ...event, ...rest }), b.address);
   }
   assert.deepEqual(view(a), { 'of go': 'v' });
 });

@@ -41,7 +41,7 @@ test('a write that overtakes the join of its owner is lost in Go but buffered he
     wrapGossip(GOSSIP_TYPE.networkEvent, join),
   ]) {
     go.message(message);
-    a.engine.events.message(message);
+    a.engine.events.onUserMessage(message);
   }
   assert.equal(go.view()['k'], undefined, 'refused: the owner was not known to be there');
   assert.deepEqual(view(a), { k: 'v' });
@@ -82,7 +82,7 @@ test('a healed partition needs at most one sync per node instead of one per pair
     const { events } = engine;
     const joined = events.nodeJoined.bind(events);
     events.nodeJoined = (node) => {
-      if (engine.nodes('failed').includes(node.name)) returns += 1;
+      if (engine.state.nodes.names('failed').includes(node.name)) returns += 1;
       joined(node);
     };
   }
@@ -141,7 +141,7 @@ test('a hostile Lamport time permanently breaks the clock in Go but is rejected 
     const message = wrapGossip(GOSSIP_TYPE.tableEvent, inner);
     const clockBefore: number = a.engine.stats().clocks.table;
     go.message(message);
-    a.engine.events.message(message);
+    a.engine.events.onUserMessage(message);
     assert.ok(go.tableClock > time - 1, 'witnessed');
     assert.equal(a.engine.stats().clocks.table, clockBefore);
   }

@@ -136,7 +136,7 @@ function twins() {
   cluster.stream = (from, to, message, done) => {
     if (from === b) {
       const copy = message.slice();
-      cluster.clock.schedule(1, () => first.isUp && first.engine.events.message(copy));
+      cluster.clock.schedule(1, () => first.isUp && first.engine.events.onUserMessage(copy));
     }
     stream(from, to, message, done);
   };

@@ -134,7 +134,7 @@ test('a writer sends its entries to late joiners of the first release two at a t
   writer.engine.clusterGossip.take = () => [];
   for (const { localName: node } of joiners) {
     const join = encodeNetworkEvent({ kind: 'join', time: 100, node, network: 'prod' });
-    writer.engine.events.message(wrapGossip(GOSSIP_TYPE.networkEvent, join));
+    writer.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.networkEvent, join));
   }
   cluster.clock.runFor(2_000);
   assert.deepEqual({ served: served.size, most: streams.most }, { served: 12, most: 2 });

@@ -153,7 +153,7 @@ test('an entry received while its owner is failed has its own retention, for tha
   cluster.clock.runFor(30_000);
   const event = { ...at(1), kind: 'create', time: 50, owner: 'a', value: encode('v') } as const;
   const inner = encodeTableEvent({ ...event, residualReapSeconds: 0 });
-  b.engine.events.message(wrapGossip(GOSSIP_TYPE.tableEvent, inner));
+  b.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.tableEvent, inner));
   assert.deepEqual([b.engine.stats().hidden, b.tableSize('n', 't')], [1, 0]);
   cluster.clock.runFor(45_000);
   assert.equal(b.engine.stats().hidden, 1);

@@ -208,7 +208,7 @@ test('unordered ranges, unknown senders and unsolicited answers change nothing',
     spaces: [{ name: 'prod', ranges: [range, range] }],
   };
   const tell = (told: Parameters<typeof encodeComparison>[0]): void => {
-    a.engine.events.message(wrapGossip(GOSSIP_TYPE.comparison, encodeComparison(told)));
+    a.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.comparison, encodeComparison(told)));
   };
   tell(message);
   assert.equal(a.engine.stats().counters['tables.dropped.malformed'], 1);
@@ -325,5 +325,6 @@ function storeLasting(nodes: readonly FakeNode[], network: string, time: number)
     value: encode('x'),
   };
   const event = encodeTableEvent({ ...write, kind: 'create', residualReapSeconds: 0 });
-  for (const { engine } of nodes) engine.events.message(wrapGossip(GOSSIP_TYPE.tableEvent, event));
+  for (const { engine } of nodes)
+    engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.tableEvent, event));
 }

@@ -164,7 +164,9 @@ test('a reply with less than was requested does not complete a sync, but one wit
     const { metadata } = self;
     self.engine.events.nodeJoined({ name, address, metadata, hasLeft: false });
     const event = { kind: 'join', time: 5, node: name, network: 'prod' } as const;
-    self.engine.events.message(wrapGossip(GOSSIP_TYPE.networkEvent, encodeNetworkEvent(event)));
+    self.engine.events.onUserMessage(
+      wrapGossip(GOSSIP_TYPE.networkEvent, encodeNetworkEvent(event)),
+    );
   }
   self.engine.joinNetwork('prod');
   cluster.clock.runFor(10);
@@ -172,7 +174,7 @@ test('a reply with less than was requested does not complete a sync, but one wit
   const answer = (node: string, ownOnly: boolean): void => {
     const base = { time: 1_000, isRequest: false, node, networks: ['prod'], payload: EMPTY };
     const inner = encodeBulkSync({ ...base, ownOnly });
-    self.engine.events.message(wrapGossip(GOSSIP_TYPE.bulkSync, inner));
+    self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, inner));
   };
   // Answer each request with the opposite scope. Only the reply that covers more is accepted.
   for (const [node, wantsOwn] of asked) answer(node, !wantsOwn);
@@ -195,7 +197,7 @@ test('each chunk of a reply restarts the sync timeout', () => {
   const address = { host: '10.1.0.2', port: 7946 };
   self.engine.events.nodeJoined({ name: 'p', address, metadata: self.metadata, hasLeft: false });
   const event = { kind: 'join', time: 5, node: 'p', network: 'prod' } as const;
-  self.engine.events.message(wrapGossip(GOSSIP_TYPE.networkEvent, encodeNetworkEvent(event)));
+  self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.networkEvent, encodeNetworkEvent(event)));
   let isDone = false;
   self.engine.joinNetwork('prod', {
     done: () => {
@@ -204,7 +206,7 @@ test('each chunk of a reply restarts the sync timeout', () => {
   });
   const send = (time: number): void => {
     const message = { time, isRequest: false, node: 'p', networks: ['prod'], payload: EMPTY };
-    self.engine.events.message(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(message)));
+    self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(message)));
   };
   for (let chunk = 0; chunk < 5; chunk += 1) {
     cluster.clock.runFor(900);
@@ -240,7 +242,7 @@ function asking(tables: Partial<TablesOptions> = {}) {
     );
     const payload = encodeCompoundMessage(parts);
     const message = { time, isRequest: false, node: 'p', networks: ['prod'], payload };
-    self.engine.events.message(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(message)));
+    self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(message)));
   };
   return { cluster, self, ends, answer };
 }
@@ -293,11 +295,11 @@ test('a reply with endless chunks times out', () => {
   const message = wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(chunk));
   for (let i = 0; i < 38; i += 1) {
     cluster.clock.runFor(500);
-    self.engine.events.message(message);
+    self.engine.events.onUserMessage(message);
   }
   assert.equal(isDone, false);
   cluster.clock.runFor(500);
-  self.engine.events.message(message);
+  self.engine.events.onUserMessage(message);
   // Less than the per-chunk timeout.
   cluster.clock.runFor(600);
   assert.equal(isDone, true);
@@ -355,15 +357,15 @@ test('a peer that joins the network right after its empty reply is asked again w
   cluster.clock.runFor(10);
   assert.deepEqual([isDone, askedForOwn], [false, [true]]);
   const event = { kind: 'join', time: 500, node: 'p', network: 'prod' } as const;
-  self.engine.events.message(wrapGossip(GOSSIP_TYPE.networkEvent, encodeNetworkEvent(event)));
+  self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.networkEvent, encodeNetworkEvent(event)));
   const answer = { time: 1_000, isRequest: false, node: 'p', networks: [], payload: EMPTY };
   const inner = encodeBulkSync({ ...answer, ownOnly: true });
-  self.engine.events.message(wrapGossip(GOSSIP_TYPE.bulkSync, inner));
+  self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, inner));
   cluster.clock.runFor(10);
   // The peer is now a known member, so it gets a full request.
   assert.deepEqual([isDone, askedForOwn], [false, [true, false]]);
   const all = { ...answer, time: 2_000, networks: ['prod'] };
-  self.engine.events.message(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(all)));
+  self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(all)));
   cluster.clock.runFor(10);
   assert.equal(isDone, true);
   killAll(cluster);
@@ -388,7 +390,7 @@ test('a repeated request during a reply is served by that same reply', () => {
   };
   const ask = (time: number): void => {
     const base = { time, isRequest: true, node: 'asker', networks: ['prod'], payload: EMPTY };
-    holder.engine.events.message(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(base)));
+    holder.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(base)));
   };
   ask(10_000);
   cluster.clock.runFor(150);
@@ -420,7 +422,9 @@ test('peers that appear while a lone node catches up are each asked once', () =>
     const address = { host: `10.1.0.${i + 2}`, port: 7946 };
     self.engine.events.nodeJoined({ name, address, metadata: self.metadata, hasLeft: false });
     const event = { kind: 'join', time: 5, node: name, network: 'prod' } as const;
-    self.engine.events.message(wrapGossip(GOSSIP_TYPE.networkEvent, encodeNetworkEvent(event)));
+    self.engine.events.onUserMessage(
+      wrapGossip(GOSSIP_TYPE.networkEvent, encodeNetworkEvent(event)),
+    );
     cluster.clock.runFor(200);
   }
   assert.deepEqual(asked, names);

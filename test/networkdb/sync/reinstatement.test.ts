@@ -14,11 +14,11 @@ test('gossip about a crashed process does not affect the node that now has its a
   cluster.clock.runFor(500);
   const crashed = { ...b.asClusterNode(), name: 'earlier' };
   a.engine.events.nodeJoined(crashed);
-  assert.deepEqual(a.engine.nodes('active'), ['a', 'b', 'earlier']);
+  assert.deepEqual(a.engine.state.nodes.names('active'), ['a', 'b', 'earlier']);
   assert.deepEqual(view(a), { k: 'v' });
   a.engine.events.nodeGone(crashed);
-  assert.deepEqual(a.engine.nodes('active'), ['a', 'b']);
-  assert.deepEqual(a.engine.nodes('left'), ['earlier'], 'it does not come back');
+  assert.deepEqual(a.engine.state.nodes.names('active'), ['a', 'b']);
+  assert.deepEqual(a.engine.state.nodes.names('left'), ['earlier'], 'it does not come back');
   assert.deepEqual(view(a), { k: 'v' });
 });
 
@@ -29,7 +29,7 @@ test('a late leave event from an earlier process is undone if the member is stil
   b.engine.writer.create(at('k'), encode('v'));
   cluster.clock.runFor(500);
   const inner = encodeNodeEvent({ kind: 'leave', time: 1_000, node: 'b' });
-  a.engine.events.message(wrapGossip(GOSSIP_TYPE.nodeEvent, inner));
+  a.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.nodeEvent, inner));
   assert.deepEqual(view(a), {});
   cluster.clock.runFor(60_000);
   assert.deepEqual(view(a), { k: 'v' });
@@ -42,6 +42,6 @@ test('a leave that the membership layer confirms is not undone', () => {
   assert.ok(a && b);
   cluster.leave(b);
   cluster.clock.runFor(60_000);
-  assert.deepEqual(a.engine.nodes('left'), ['b']);
+  assert.deepEqual(a.engine.state.nodes.names('left'), ['b']);
   assert.equal(a.engine.stats().counters['tables.strays'], undefined);
 });

@@ -35,7 +35,7 @@ test('thousands of returning members that share no network are skipped', () => {
   for (const other of others) events.nodeGone(other);
   for (const other of others) events.nodeJoined(other);
   cluster.clock.runFor(6_000);
-  assert.equal(node.engine.nodes('active').length, 9_001);
+  assert.equal(node.engine.state.nodes.names('active').length, 9_001);
   assert.equal(node.engine.stats().counters['tables.sync.failed'] ?? 0, 0);
 });
 

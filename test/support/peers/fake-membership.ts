@@ -192,7 +192,7 @@ export class FakeNode implements Membership {
 
   /** Retries one failed node a second with probability failed/known, like the real membership. */
   #reconnect(): void {
-    const lost = this.engine.nodes('failed');
+    const lost = this.engine.state.nodes.names('failed');
     if (lost.length === 0) return;
     if (randomFraction(this.#cluster.random) * this.known.size >= lost.length) return;
     const [name = ''] = sample(this.#cluster.random, lost, 1);
@@ -361,7 +361,7 @@ export class FakeCluster {
     this.clock.schedule(this.#options.delayMs ?? 1, () => {
       const peer = this.nodes.get(to);
       if (peer !== undefined && this.canReach(from, peer))
-        peer.engine.events.message(copy, from.address);
+        peer.engine.events.onUserMessage(copy, from.address);
     });
   }
 
@@ -378,7 +378,7 @@ export class FakeCluster {
         if (from.isUp) done(new StateError('ERR_DIAL_FAILED', 'nobody answers'));
         return;
       }
-      peer.engine.events.message(copy);
+      peer.engine.events.onUserMessage(copy);
       done(null);
     });
   }

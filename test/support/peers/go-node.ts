@@ -155,7 +155,7 @@ export class MixedCluster extends FakeCluster {
     node.known.add(name);
     node.engine.events.nodeJoined({ name, address, metadata, hasLeft: false });
     const join = encodeNetworkEvent({ kind: 'join', time: 1, node: name, network: 'prod' });
-    node.engine.events.message(wrapGossip(GOSSIP_TYPE.networkEvent, join));
+    node.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.networkEvent, join));
     go.attached.set(node.localName, 1);
   }
 
@@ -169,7 +169,7 @@ export class MixedCluster extends FakeCluster {
     this.clock.schedule(1, () => {
       const node = this.nodes.get(to);
       if (node?.isUp === true)
-        node.engine.events.message(message, isStream ? undefined : from.address);
+        node.engine.events.onUserMessage(message, isStream ? undefined : from.address);
       else this.goNodes.get(to)?.message(message);
     });
   }

@@ -90,7 +90,7 @@ export function applyStep(self: FakeNode, step: Step): boolean {
     else if (step.op === 'memberLeave') engine.events.nodeGone(node);
     else if (step.op === 'mergeRemoteState') engine.events.mergeRemoteState(bytes);
     else if (step.op === 'message')
-      engine.events.message(step.bulkSync === true ? asSync(bytes) : bytes);
+      engine.events.onUserMessage(step.bulkSync === true ? asSync(bytes) : bytes);
     else assert.fail(`unknown step ${step.op}`);
     return true;
   } catch (error) {
