@@ -456,7 +456,7 @@ export class TableState {
   }
 
   #isGone(owner: string): boolean {
-    return this.nodes.isFailed(owner) || (owner !== this.localName && !this.nodes.get(owner));
+    return owner !== this.localName && (this.nodes.get(owner)?.state ?? 'failed') === 'failed';
   }
 
   #retain(record: NodeRecord): void {
