@@ -16,6 +16,7 @@ const ITEMS_PER_TURN = 128;
 export const SKIPPED: unique symbol = Symbol('skipped');
 
 /** One reader's unread items. */
+// eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- subclasses fix T
 export abstract class Feed<T> {
   /** Whether no further items will be queued. */
   isEnded = false;

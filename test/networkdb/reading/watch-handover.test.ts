@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import { json, Network } from '../../../src/networkdb/index.ts';
 import type { BatchOptions, Change, Watch } from '../../../src/networkdb/index.ts';
-import { FakeCluster } from '../../support/peers/fake-membership.ts';
+import type { FakeCluster } from '../../support/peers/fake-membership.ts';
 import type { Pair } from './pair.ts';
 import { pair } from './pair.ts';
 
