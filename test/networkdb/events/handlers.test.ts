@@ -59,6 +59,9 @@ const bulk = (parts: Uint8Array[], time = 1, isRequest = false): Uint8Array =>
     }),
   );
 
+const receive = (node: FakeNode, bytes: Uint8Array): void =>
+  node.engine.events.onUserMessage(bytes);
+
 interface Bench {
   readonly cluster: FakeCluster;
   readonly self: FakeNode;
@@ -83,9 +86,7 @@ function bench(): Bench {
   cluster.clock.runFor(1);
   joined(self, 'peer', 2);
   joined(self, 'other', 3);
-  self.engine.events.onUserMessage(
-    networkEvent({ kind: 'join', time: 5, node: 'peer', network: 'prod' }),
-  );
+  receive(self, networkEvent({ kind: 'join', time: 5, node: 'peer', network: 'prod' }));
   return { cluster, self, sent };
 }
 
@@ -130,7 +131,7 @@ test('unusable table events are dropped and counted by reason', () => {
   for (const [reason, message] of cases) {
     const { cluster, self } = bench();
     const before = dropped(self, reason);
-    self.engine.events.onUserMessage(message);
+    receive(self, message);
     cluster.clock.runFor(1);
     assert.equal(dropped(self, reason) - before, 1, reason);
     assert.equal(self.engine.stats().entries, 0, reason);
@@ -140,9 +141,9 @@ test('unusable table events are dropped and counted by reason', () => {
 
 test('once synced, a large clock jump is rejected with a warning', () => {
   const { self } = bench();
-  self.engine.events.onUserMessage(bulk([], 3));
+  receive(self, bulk([], 3));
   const before = self.engine.stats().clocks.table;
-  self.engine.events.onUserMessage(tableEvent({ time: 2 ** 41 }));
+  receive(self, tableEvent({ time: 2 ** 41 }));
   assert.equal(dropped(self, 'time'), 1);
   assert.equal(self.engine.stats().clocks.table, before);
   assert.equal(self.warnings.length, 1);
@@ -166,12 +167,10 @@ test('an event is applied if and only if it beats the stored entry', () => {
     const { self } = bench();
     for (const [at, node] of ['aaa', 'zzz'].entries()) {
       joined(self, node, 10 + at);
-      self.engine.events.onUserMessage(
-        networkEvent({ kind: 'join', time: 1, node, network: 'prod' }),
-      );
+      receive(self, networkEvent({ kind: 'join', time: 1, node, network: 'prod' }));
     }
-    self.engine.events.onUserMessage(tableEvent(held));
-    self.engine.events.onUserMessage(tableEvent({ ...held, ...event }));
+    receive(self, tableEvent(held));
+    receive(self, tableEvent({ ...held, ...event }));
     assert.equal(view(self)['k'], expected, name);
     self.kill();
   }
@@ -179,9 +178,9 @@ test('an event is applied if and only if it beats the stored entry', () => {
 
 test('a live entry replaces a tombstone forged with its time and owner', () => {
   const { self } = bench();
-  self.engine.events.onUserMessage(tableEvent({ kind: 'delete', time: 10 }));
+  receive(self, tableEvent({ kind: 'delete', time: 10 }));
   assert.deepEqual(view(self), {});
-  self.engine.events.onUserMessage(tableEvent({ time: 10 }));
+  receive(self, tableEvent({ time: 10 }));
   assert.deepEqual(view(self), { k: 'v' });
   self.kill();
 });
@@ -192,8 +191,8 @@ test('a new event is relayed byte for byte, and a stale one is not relayed', () 
   // A field that this version does not know.
   const inner = new Uint8Array([...decodeGossip(event).data, 0x98, 0x06, 0x01]);
   const message = wrapGossip(GOSSIP_TYPE.tableEvent, inner);
-  self.engine.events.onUserMessage(message);
-  self.engine.events.onUserMessage(message);
+  receive(self, message);
+  receive(self, message);
   cluster.clock.runFor(6);
   const relayed = sent.filter(({ bytes }) => decodeGossip(bytes).type === GOSSIP_TYPE.tableEvent);
   assert.equal(relayed.length, 1);
@@ -213,10 +212,10 @@ test('a delete of an unknown key leaves a tombstone and is relayed only if it is
   ];
   for (const [name, message, relayed] of cases) {
     const { self } = bench();
-    self.engine.events.onUserMessage(message);
+    receive(self, message);
     assert.equal(self.engine.stats().tombstones, 1, name);
     assert.equal(self.engine.stats().queued.relay, relayed, name);
-    self.engine.events.onUserMessage(tableEvent({ time: 1 }));
+    receive(self, tableEvent({ time: 1 }));
     self.kill();
   }
 });
@@ -240,9 +239,9 @@ test('network events are ordered by time per node and network', () => {
   ];
   for (const [name, event, stays, reason] of cases) {
     const { self } = bench();
-    self.engine.events.onUserMessage(tableEvent({ time: 10 }));
+    receive(self, tableEvent({ time: 10 }));
     const before = self.engine.stats().queued.cluster;
-    self.engine.events.onUserMessage(networkEvent(event));
+    receive(self, networkEvent(event));
     assert.equal(self.engine.peers('prod').includes('peer'), stays, name);
     assert.equal(self.engine.stats().entries, stays ? 1 : 0, name);
     if (reason !== null) {
@@ -255,10 +254,8 @@ test('network events are ordered by time per node and network', () => {
 
 test('an attachment that arrives before its node is applied when the node joins', () => {
   const { self } = bench();
-  self.engine.events.onUserMessage(
-    networkEvent({ kind: 'join', time: 1, node: 'late', network: 'prod' }),
-  );
-  self.engine.events.onUserMessage(tableEvent({ owner: 'late', key: 'l' }));
+  receive(self, networkEvent({ kind: 'join', time: 1, node: 'late', network: 'prod' }));
+  receive(self, tableEvent({ owner: 'late', key: 'l' }));
   assert.deepEqual(view(self), {});
   joined(self, 'late', 9);
   assert.deepEqual(view(self), { l: 'v' });
@@ -269,13 +266,11 @@ test('an attachment that arrives before its node is applied when the node joins'
 test('early events are bounded by number and time', () => {
   const { cluster, self } = bench();
   for (let i = 0; i < 300; i += 1) {
-    self.engine.events.onUserMessage(tableEvent({ owner: 'other', key: `k${i}`, time: i + 1 }));
+    receive(self, tableEvent({ owner: 'other', key: `k${i}`, time: i + 1 }));
   }
   assert.equal(self.engine.stats().earlyEvents, 256);
   for (let i = 0; i < 1_000; i += 1) {
-    self.engine.events.onUserMessage(
-      tableEvent({ owner: `n${i % 100}`, key: `k${i}`, time: i + 1 }),
-    );
+    receive(self, tableEvent({ owner: `n${i % 100}`, key: `k${i}`, time: i + 1 }));
   }
   assert.equal(self.engine.stats().earlyEvents, 1_000);
   cluster.clock.runFor(5_001);
@@ -294,15 +289,15 @@ test('node events apply only to active remote nodes and only if newer', () => {
   ];
   for (const [name, event, left] of cases) {
     const { self } = bench();
-    self.engine.events.onUserMessage(nodeEvent(event));
+    receive(self, nodeEvent(event));
     assert.equal(self.engine.state.nodes.names('left').join(), left, name);
     self.kill();
   }
   const { self } = bench();
-  self.engine.events.onUserMessage(nodeEvent({ kind: 'join', time: 7, node: 'peer' }));
-  self.engine.events.onUserMessage(nodeEvent({ kind: 'leave', time: 7, node: 'peer' }));
+  receive(self, nodeEvent({ kind: 'join', time: 7, node: 'peer' }));
+  receive(self, nodeEvent({ kind: 'leave', time: 7, node: 'peer' }));
   assert.deepEqual(self.engine.state.nodes.names('left'), []);
-  self.engine.events.onUserMessage(nodeEvent({ kind: 'leave', time: 8, node: 'peer' }));
+  receive(self, nodeEvent({ kind: 'leave', time: 8, node: 'peer' }));
   assert.deepEqual(self.engine.state.nodes.names('left'), ['peer']);
   assert.equal(self.engine.stats().entries, 0);
   self.kill();
@@ -310,11 +305,11 @@ test('node events apply only to active remote nodes and only if newer', () => {
 
 test('events of a failed owner are stored hidden and appear when it returns', async () => {
   const { self } = bench();
-  self.engine.events.onUserMessage(tableEvent({ time: 10, key: 'old' }));
+  receive(self, tableEvent({ time: 10, key: 'old' }));
   gone(self, 'peer');
   const watch = self.watch();
-  self.engine.events.onUserMessage(tableEvent({ time: 11, key: 'new' }));
-  self.engine.events.onUserMessage(tableEvent({ kind: 'delete', time: 12, key: 'old' }));
+  receive(self, tableEvent({ time: 11, key: 'new' }));
+  receive(self, tableEvent({ kind: 'delete', time: 12, key: 'old' }));
   assert.deepEqual(view(self), {});
   assert.equal(watch.bufferedCount, 0);
   joined(self, 'peer', 2);
@@ -327,7 +322,7 @@ test('events of a failed owner are stored hidden and appear when it returns', as
 
 test('a failed node that turns out to have left loses its entries without a second delete', () => {
   const { self } = bench();
-  self.engine.events.onUserMessage(tableEvent({ time: 10 }));
+  receive(self, tableEvent({ time: 10 }));
   const watch = self.watch();
   gone(self, 'peer');
   gone(self, 'peer', true);
@@ -340,7 +335,7 @@ test('a failed node that turns out to have left loses its entries without a seco
 
 test('a hidden key can be created again, but not updated or deleted', () => {
   const { self } = bench();
-  self.engine.events.onUserMessage(tableEvent({ time: 10 }));
+  receive(self, tableEvent({ time: 10 }));
   gone(self, 'peer');
   const at = { network: 'prod', table: 't', key: 'k' };
   assert.throws(
@@ -357,17 +352,17 @@ test('a hidden key can be created again, but not updated or deleted', () => {
   );
   self.engine.writer.create(at, encode('mine'));
   joined(self, 'peer', 2);
-  self.engine.events.onUserMessage(tableEvent({ time: 10 }));
+  receive(self, tableEvent({ time: 10 }));
   assert.equal(self.get(at)?.owner, 'self');
   self.kill();
 });
 
 test('a sync reply lists attachments before entries, even for an empty request', () => {
   const { cluster, self, sent } = bench();
-  self.engine.events.onUserMessage(tableEvent({ time: 10 }));
-  self.engine.events.onUserMessage(tableEvent({ kind: 'delete', time: 11, key: 'd' }));
+  receive(self, tableEvent({ time: 10 }));
+  receive(self, tableEvent({ kind: 'delete', time: 11, key: 'd' }));
   sent.length = 0;
-  self.engine.events.onUserMessage(bulk([], 20, true));
+  receive(self, bulk([], 20, true));
   cluster.clock.runFor(2);
   const answers = sent.filter(({ bytes }) => decodeGossip(bytes).type === GOSSIP_TYPE.bulkSync);
   assert.equal(answers.length, 1);
@@ -394,9 +389,7 @@ test('a sync request from an unknown node is answered once the node joins', () =
     networkEvent({ kind: 'join', time: 4, node: 'late', network: 'prod' }),
     tableEvent({ owner: 'late', time: 8, key: 'l' }),
   ]);
-  self.engine.events.onUserMessage(
-    wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync({ ...body, payload })),
-  );
+  receive(self, wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync({ ...body, payload })));
   cluster.clock.runFor(100);
   const answers = (): number => sent.filter(({ to }) => to === 'late').length;
   assert.equal(answers(), 0);
@@ -405,7 +398,8 @@ test('a sync request from an unknown node is answered once the node joins', () =
   cluster.clock.runFor(2);
   assert.equal(answers(), 1);
   assert.deepEqual(view(self), { l: 'v' });
-  self.engine.events.onUserMessage(
+  receive(
+    self,
     wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync({ ...body, node: 'never', payload })),
   );
   cluster.clock.runFor(6_000);
@@ -416,7 +410,8 @@ test('a sync request from an unknown node is answered once the node joins', () =
 test('attachments in a sync are applied but not relayed', () => {
   const { self } = bench();
   const before = self.engine.stats().queued.cluster;
-  self.engine.events.onUserMessage(
+  receive(
+    self,
     bulk([
       networkEvent({ kind: 'join', time: 4, node: 'other', network: 'prod' }),
       tableEvent({ owner: 'other', time: 30 }),
@@ -431,11 +426,9 @@ test('compounds nest up to four levels, and a malformed part does not affect the
   const { self } = bench();
   const wrap = (depth: number, message: Uint8Array): Uint8Array =>
     depth === 0 ? message : wrap(depth - 1, encodeCompoundMessage([message]));
-  self.engine.events.onUserMessage(wrap(4, tableEvent({ key: 'four' })));
-  self.engine.events.onUserMessage(wrap(5, tableEvent({ key: 'five' })));
-  self.engine.events.onUserMessage(
-    encodeCompoundMessage([new Uint8Array([0xff]), tableEvent({ key: 'after' })]),
-  );
+  receive(self, wrap(4, tableEvent({ key: 'four' })));
+  receive(self, wrap(5, tableEvent({ key: 'five' })));
+  receive(self, encodeCompoundMessage([new Uint8Array([0xff]), tableEvent({ key: 'after' })]));
   assert.deepEqual(Object.keys(view(self)), ['after', 'four']);
   assert.equal(dropped(self, 'depth'), 1);
   assert.equal(dropped(self, 'malformed'), 1);
@@ -482,19 +475,17 @@ test('a push/pull may carry an attachment before its node is known', () => {
 test('wrong events in the name of the local node are corrected', () => {
   const { self } = bench();
   self.engine.writer.create({ network: 'prod', table: 't', key: 'mine' }, encode('now'));
-  self.engine.events.onUserMessage(tableEvent({ owner: 'self', key: 'mine', time: 70 }));
+  receive(self, tableEvent({ owner: 'self', key: 'mine', time: 70 }));
   assert.equal(view(self)['mine'], 'now');
   assert.equal(self.get({ network: 'prod', table: 't', key: 'mine' })?.time, 72);
-  self.engine.events.onUserMessage(tableEvent({ owner: 'self', key: 'ghost', time: 80 }));
+  receive(self, tableEvent({ owner: 'self', key: 'ghost', time: 80 }));
   assert.equal(self.engine.stats().tombstones, 1);
   assert.equal(self.engine.stats().clocks.table, 82);
   // Echoes of stored entries change nothing.
-  self.engine.events.onUserMessage(
-    tableEvent({ owner: 'self', key: 'mine', time: 72, value: encode('now') }),
-  );
+  receive(self, tableEvent({ owner: 'self', key: 'mine', time: 72, value: encode('now') }));
   assert.equal(self.engine.stats().clocks.table, 82);
   self.engine.refuter.suspend(Infinity);
-  self.engine.events.onUserMessage(tableEvent({ owner: 'self', key: 'ghost2', time: 90 }));
+  receive(self, tableEvent({ owner: 'self', key: 'ghost2', time: 90 }));
   assert.equal(self.engine.stats().tombstones, 1);
   self.kill();
 });
@@ -504,9 +495,7 @@ test('corrections are deferred during a join, up to 8 MiB of values, and sent af
   self.engine.refuter.hold(1_000);
   const value = new Uint8Array(1_048_576);
   for (let i = 0; i < 10; i += 1) {
-    self.engine.events.onUserMessage(
-      tableEvent({ owner: 'self', key: `k${i}`, time: 80 + i, value }),
-    );
+    receive(self, tableEvent({ owner: 'self', key: `k${i}`, time: 80 + i, value }));
   }
   // Large messages are read in slices. No correction has been sent yet.
   cluster.clock.runFor(500);
@@ -520,7 +509,7 @@ test('corrections are deferred during a join, up to 8 MiB of values, and sent af
 test('deferred corrections are dropped during a name conflict', () => {
   const { cluster, self } = bench();
   self.engine.refuter.hold(1_000);
-  self.engine.events.onUserMessage(tableEvent({ owner: 'self', key: 'twin', time: 80 }));
+  receive(self, tableEvent({ owner: 'self', key: 'twin', time: 80 }));
   self.engine.refuter.suspend(Infinity);
   cluster.clock.runFor(2_000);
   assert.equal(self.engine.stats().tombstones, 0);
@@ -531,7 +520,7 @@ test('two wrong local entries in one sync are corrected separately', () => {
   const { cluster, self } = bench();
   self.engine.refuter.hold(1_000);
   const events = ['a', 'b'].map((key) => tableEvent({ owner: 'self', key, time: 80 }));
-  self.engine.events.onUserMessage(bulk(events));
+  receive(self, bulk(events));
   cluster.clock.runFor(2_000);
   assert.equal(self.engine.stats().tombstones, 2);
   self.kill();
@@ -546,13 +535,11 @@ test('synced values survive reuse of the message buffer and updates of adjacent 
     tableEvent({ key: at(i).key, time: 10 + i, value: valueOf(i) }),
   );
   const message = bulk(events);
-  self.engine.events.onUserMessage(message);
+  receive(self, message);
   cluster.clock.runFor(100);
   message.fill(0xee);
   for (let i = 0; i < COUNT; i += 2) {
-    self.engine.events.onUserMessage(
-      tableEvent({ key: at(i).key, time: 200 + i, value: encode('new') }),
-    );
+    receive(self, tableEvent({ key: at(i).key, time: 200 + i, value: encode('new') }));
   }
   for (let i = 0; i < COUNT; i += 1) {
     const expected = i % 2 === 0 ? encode('new') : valueOf(i);
@@ -572,13 +559,11 @@ test('a false join of the local node is corrected by a leave, and a false leave 
     });
   answers();
   const event = { node: 'self', network: 'old', time: 40 } as const;
-  self.engine.events.onUserMessage(networkEvent({ ...event, kind: 'join' }));
+  receive(self, networkEvent({ ...event, kind: 'join' }));
   assert.deepEqual(answers(), ['leave old 42']);
-  self.engine.events.onUserMessage(
-    networkEvent({ ...event, network: 'prod', kind: 'leave', time: 50 }),
-  );
+  receive(self, networkEvent({ ...event, network: 'prod', kind: 'leave', time: 50 }));
   assert.deepEqual(answers(), ['join prod 52']);
-  self.engine.events.onUserMessage(networkEvent({ ...event, kind: 'leave', time: 60 }));
+  receive(self, networkEvent({ ...event, kind: 'leave', time: 60 }));
   assert.deepEqual(answers(), []);
   self.kill();
 });
@@ -594,16 +579,14 @@ test('nodes, networks and entries above the caps are rejected and counted', () =
   for (let i = 0; i < 10; i += 1) joined(self, `n${i}`, 20 + i);
   assert.equal(self.engine.state.nodes.names('active').length, 4);
   for (const network of ['prod', 'x', 'y', 'z']) {
-    self.engine.events.onUserMessage(networkEvent({ kind: 'join', time: 1, node: 'n0', network }));
+    receive(self, networkEvent({ kind: 'join', time: 1, node: 'n0', network }));
   }
   for (const key of ['1', '2', '3', '4', '5']) {
-    self.engine.events.onUserMessage(tableEvent({ owner: 'n0', key, time: 5 }));
+    receive(self, tableEvent({ owner: 'n0', key, time: 5 }));
   }
   assert.equal(self.engine.stats().entries, 3);
   assert.equal(dropped(self, 'limit'), 7 + 2 + 2);
-  self.engine.events.onUserMessage(
-    tableEvent({ owner: 'n0', key: '1', time: 6, value: encode('w') }),
-  );
+  receive(self, tableEvent({ owner: 'n0', key: '1', time: 6, value: encode('w') }));
   assert.equal(view(self)['1'], 'w');
   self.kill();
 });
