@@ -6,6 +6,8 @@ interface Entry extends Peer {
   /** Clock time of its failure. */
   readonly since: number;
   pingedAt: number;
+  /** Clock time at which it last skipped the backoff. */
+  skippedAt: number;
 }
 
 /**
@@ -22,7 +24,8 @@ interface Entry extends Peer {
  * total, at most one per member. The most overdue target goes first, so none is skipped for long.
  *
  * A packet from a lost member's address skips the backoff. A node that misses the gossip about a healed
- * partition still gets packets from the other side, and would otherwise wait up to 20 ticks.
+ * partition still gets packets from the other side, and would otherwise wait up to 20 ticks. Each member
+ * may skip once per pause, because one that we refuse to admit keeps sending.
  */
 export class LostMembers {
   readonly #random: Random;
@@ -50,7 +53,7 @@ export class LostMembers {
     // When many fail at once, the jitter makes each member start with a different target.
     const pingedAt = since - randomFraction(this.#random) * this.#tickMs;
     this.#byName.delete(name);
-    this.#byName.set(name, { name, address, since, pingedAt });
+    this.#byName.set(name, { name, address, since, pingedAt, skippedAt: -Infinity });
     const [oldest] = this.#byName.keys();
     if (oldest !== undefined && this.#byName.size > MAX_LOST) this.#byName.delete(oldest);
   }
@@ -82,7 +85,8 @@ export class LostMembers {
         continue;
       }
       const pauseMs = this.#pauseMs(now - lost.since);
-      if (lost === this.#heard && pauseMs > this.#tickMs) heard = lost;
+      const maySkip = pauseMs > this.#tickMs && now - lost.skippedAt >= pauseMs;
+      if (lost === this.#heard && maySkip) heard = lost;
       const overdue = (now - lost.pingedAt) / pauseMs;
       pingsPerTick += this.#tickMs / pauseMs;
       if (overdue <= mostOverdue) continue;
@@ -92,7 +96,10 @@ export class LostMembers {
     this.#heard = null;
     if (first === null) return null;
     this.#due += pingsPerTick / Math.max(this.#byName.size, memberCount);
-    if (this.#due < 1) return heard;
+    if (this.#due < 1) {
+      if (heard !== null) heard.skippedAt = now;
+      return heard;
+    }
     this.#due -= 1;
     first.pingedAt = now;
     return first;

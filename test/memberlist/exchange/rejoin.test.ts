@@ -145,6 +145,26 @@ describe('lost members', () => {
     await ring.close();
   });
 
+  test('keep their backoff if packets from their address never lead to a reconnect', async () => {
+    const ring = new Ring();
+    const options = { rejoin: { bootstrapIntervalMs: false } } as const;
+    let admits = true;
+    const a = await ring.spawn(options, {
+      delegates: { admission: { admitMember: () => admits } },
+    });
+    const b = await ring.spawn(options);
+    await ring.settle(b.member.join([a.host]));
+    ring.network.partition([[a.host], [b.host]]);
+    ring.runFor(1_200_000);
+    admits = false;
+    ring.network.heal();
+    const contacts = (): number => a.member.stats().counters['rejoin.contacts'] ?? 0;
+    ring.runFor(600_000);
+    assert.deepEqual([a.member.memberCount, b.member.memberCount], [1, 2]);
+    assert.ok(contacts() <= 61, `${contacts()} full exchanges in 30 pauses`);
+    await ring.close();
+  });
+
   test('are reconnected only if the node at their address has the same name', async () => {
     for (const name of ['bank-2', 'shop-2']) {
       const ring = new Ring();
