@@ -84,6 +84,10 @@ export class Inbound {
     this.#partsLeft = MAX_PARTS_PER_PACKET;
     this.#inflatedBytesLeft = MAX_INFLATED_PACKET_BYTES;
     this.#dispatchPart(opened.message, from, 0);
+    // During a rotation every packet counts, or a key that only user messages use would look unused.
+    if (opened.keyFingerprint !== null && this.#context.keyring.size > 1) {
+      this.#context.clusterKeys.heard(from, opened.keyFingerprint);
+    }
   }
 
   #dispatch(message: Uint8Array, from: Address, depth: number): void {
@@ -135,7 +139,6 @@ export class Inbound {
     // Most packets are pings and acks, whose handlers look up the sender's record anyway.
     if (message.type === 'ping') clusterKeys.heard(from, key, table.get(message.sourceNode));
     else if (message.type === 'ack') clusterKeys.heard(from, key, prober.targetOf(message.seq));
-    else clusterKeys.heard(from, key);
   }
 
   #dispatchParts(compound: Uint8Array, from: Address, depth: number): void {

@@ -8,7 +8,7 @@ export interface RingKeyInfo {
   readonly fingerprint: string;
   /** Whether this key encrypts outgoing traffic. */
   readonly isPrimary: boolean;
-  /** The number of members last heard using this key, in a probe, an ack or, with several keys, a claim. */
+  /** The number of members last heard using this key, in a probe, an ack or, with several keys, any packet. */
   readonly heardMembers: number;
   /**
    * Packets and streams that this member has encrypted with the key since it was added. On the memberlist
@@ -22,7 +22,7 @@ export interface RingKeyInfo {
  *
  * The member's `rotateKey` changes the key for the whole cluster. A manual rotation has three steps, each
  * completed on every member before the next: `add` the new key, `use` it, and `remove` the old key once
- * `list()` shows that no member still uses it.
+ * `list()` shows that every other member was heard using the new one.
  *
  * A key has 32 bytes (16, 24 or 32 on the memberlist wire). A string is `hex:…` or `base64:…`; the prefix is
  * optional if only one encoding gives a key. An invalid key throws `ERR_KEY_INVALID`, which never includes it.

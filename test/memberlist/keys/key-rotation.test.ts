@@ -103,3 +103,21 @@ test('the keyring rejects removing the primary key, using an unknown key and add
   assert.ok(Object.isFrozen(only));
   await ring.close();
 });
+
+test('during a rotation, user messages show which key a member uses', async () => {
+  const ring = new Ring();
+  const options = { encryption: { keys: [OLD] }, probe: { intervalMs: false } } as const;
+  const [a, b] = (await ring.spawnJoined(2, options)) as [RingNode, RingNode];
+  const heardAfterMessage = (): number[] => {
+    b.member.sendBestEffort(a.member.name, new Uint8Array(1));
+    ring.runFor(100);
+    return heard(a);
+  };
+  ring.runFor(10_000);
+  for (const { member } of [a, b]) member.keyring.add(NEXT);
+  a.member.keyring.use(NEXT);
+  assert.deepEqual(heardAfterMessage(), [0, 1]);
+  b.member.keyring.use(NEXT);
+  assert.deepEqual(heardAfterMessage(), [1, 0]);
+  await ring.close();
+});
