@@ -15,8 +15,10 @@ const ITEMS_PER_TURN = 128;
 /** Returned by a feed that did some work and has no item yet, so that the iterator can count the work. */
 export const SKIPPED: unique symbol = Symbol('skipped');
 
+/** An item, {@link SKIPPED}, or null if no item is available. */
+type Taken<T> = T | typeof SKIPPED | null;
+
 /** One reader's unread items. */
-// eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- subclasses fix T
 export abstract class Feed<T> {
   /** Whether no further items will be queued. */
   isEnded = false;
@@ -29,8 +31,8 @@ export abstract class Feed<T> {
 
   abstract get bufferedCount(): number;
 
-  /** Returns the next item, or null if none is available. Must not throw. */
-  abstract take(): T | typeof SKIPPED | null;
+  /** Returns the next item. Must not throw. */
+  abstract take(): Taken<T>;
 
   /** Discards the queued items. */
   abstract clear(): void;
@@ -59,6 +61,7 @@ export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, Asy
   #pause: Timer | null = null;
   #failure: { readonly reason: unknown } | null = null;
   #isFinished = false;
+  #isServing = false;
 
   /** @param clock - without it, reading never pauses */
   constructor(feed: Feed<T>, signal: AbortSignal | undefined, clock?: Clock) {
@@ -116,8 +119,19 @@ export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, Asy
 
   readonly #onAbort = (): void => this.#fail(this.#signal?.reason);
 
-  /** Resolves pending `next` calls, within this event loop turn's budget. */
   #serve(): void {
+    // Taking an item can run user code that queues another, which must not overtake it.
+    if (this.#isServing) return;
+    this.#isServing = true;
+    try {
+      this.#resolveWaiters();
+    } finally {
+      this.#isServing = false;
+    }
+  }
+
+  /** Resolves pending `next` calls, within this event loop turn's budget. */
+  #resolveWaiters(): void {
     while (this.#waiters.length > 0 && !this.#isFinished && this.#pause === null) {
       if (this.#taken >= ITEMS_PER_TURN && this.#clock !== undefined) {
         this.#pause = this.#clock.afterPendingInput(() => {

@@ -76,3 +76,15 @@ test('a key rotation reopens streams without losing or duplicating messages', as
     assert.deepEqual(second!.heard, ['n1: old key', 'n1: new key', 'n1: old key gone']);
   });
 });
+
+test('a watch that starts aborted rejects once and is not subscribed', async () => {
+  await simulate({ seed: 1, nodes: 2 }, async (world) => {
+    const [first, second] = await talkers(world);
+    const watch = second!.channel.watch({ signal: AbortSignal.abort() });
+    await first!.channel.publish('x');
+    await world.until(() => second!.heard.length === 1);
+    assert.equal(watch.bufferedCount, 0);
+    await assert.rejects(watch.next(), { name: 'AbortError' });
+    assert.equal((await watch.next()).done, true);
+  });
+});

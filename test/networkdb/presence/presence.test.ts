@@ -215,3 +215,15 @@ test('track says that the state is missing', async () => {
     });
   });
 });
+
+test('a watch that starts aborted rejects once and is not subscribed', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const [presence] = online(await joined(world));
+    presence!.track('ann', { tab: 'home' });
+    const watch = presence!.watch({ signal: AbortSignal.abort() });
+    presence!.track('bob', { tab: 'home' });
+    assert.equal(watch.bufferedCount, 0);
+    await assert.rejects(watch.next(), { name: 'AbortError' });
+    assert.equal((await watch.next()).done, true);
+  });
+});

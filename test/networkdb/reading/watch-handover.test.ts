@@ -3,6 +3,7 @@ import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 
 import { json, Network } from '../../../src/networkdb/index.ts';
+import { readBytes } from '../../../src/networkdb/reading/change.ts';
 import type { BatchOptions, Change, Watch } from '../../../src/networkdb/index.ts';
 import type { FakeCluster } from '../../support/peers/fake-membership.ts';
 import type { Pair } from './pair.ts';
@@ -210,7 +211,7 @@ test('invalid watch options are rejected', () => {
   ]) {
     assert.throws(() => theirs.watch(odd(options)), isInvalid, JSON.stringify(options));
   }
-  assert.throws(() => b.watch({ network: odd(5) }), isInvalid);
+  assert.throws(() => b.engine.state.watches.open({ network: odd(5) }, readBytes), isInvalid);
   assert.throws(() => b.watch({ table: odd(5) }), isInvalid);
   assert.equal(b.engine.stats().watchers, 0);
 });
@@ -227,4 +228,18 @@ test('a write from onUnreadable reaches other watches once, after the change tha
   const keys: string[] = [];
   for await (const change of watch) keys.push('key' in change ? change.key : change.kind);
   assert.deepEqual(keys, ['bad', 'note']);
+});
+
+test('a watch keeps its order when its own onUnreadable repairs a buffered value', async () => {
+  const { a } = pair();
+  const network = new Network(a.engine, 'other');
+  const raw = network.table('t');
+  const onUnreadable = (): void => raw.set('k', Buffer.from('2'));
+  const watch = network.table('t', json(), { onUnreadable }).watch({ local: true });
+  raw.set('k', Buffer.from('1'));
+  raw.set('k', Buffer.from('{'));
+  const reads = [watch.next(), watch.next(), watch.next()];
+  a.engine.stop();
+  const kinds = (await Promise.all(reads)).map(({ value }) => value?.kind);
+  assert.deepEqual(kinds, ['create', 'delete', 'create']);
 });
