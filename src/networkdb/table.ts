@@ -1,7 +1,7 @@
 import { StateError } from '../runtime/index.ts';
 import type { TableEngine } from './engine/engine.ts';
 import type { WritersPolicy } from './events/writer.ts';
-import { checkArgument, checkOptions, CODEC, either, FUNCTION } from './reading/arguments.ts';
+import { ANY, checkArgument, checkOptions, CODEC, either, FUNCTION } from './reading/arguments.ts';
 import type { Change, Unreadable, ValueReader } from './reading/change.ts';
 import { ABSENT, readWith } from './reading/change.ts';
 import type { TableCodec } from './reading/codecs.ts';
@@ -58,7 +58,8 @@ export interface BatchTableWatchOptions extends TableWatchOptions, BatchWatchOpt
 
 const OPTION_RULES = {
   writers: either('any', 'owner'),
-  lifetime: either('owner', 'network'),
+  // Checked separately, because its errors have other fields.
+  lifetime: ANY,
   onUnreadable: FUNCTION,
 };
 
@@ -88,8 +89,10 @@ export class Table<T> {
   ) {
     checkName('table', name);
     checkArgument('table', 'codec', codec, CODEC);
-    checkOptions('table', options, OPTION_RULES);
+    const given = (options as TableOptions | null) ?? { writers: null };
+    checkOptions('table', options, OPTION_RULES, { writers: given.writers });
     const { writers = 'any', lifetime = 'owner', onUnreadable } = options;
+    checkArgument('table', 'lifetime', lifetime, either('owner', 'network'), { writers, lifetime });
     if (writers === 'owner' && lifetime === 'network') {
       const text =
         "table: writers must be 'any' with lifetime 'network': otherwise a departed member's entries could never change";

@@ -7,6 +7,7 @@ import { checkFields, StateError } from '../../runtime/index.ts';
 /** A test, and the words that follow "must be" when a value fails it. */
 export type Rule = readonly [passes: (value: unknown) => boolean, expected: string];
 
+export const ANY: Rule = [() => true, 'anything'];
 export const TEXT: Rule = [(value) => typeof value === 'string', 'text'];
 export const FLAG: Rule = [(value) => typeof value === 'boolean', 'true or false'];
 export const FUNCTION: Rule = [(value) => typeof value === 'function', 'a function'];
@@ -34,20 +35,36 @@ export function withMethods(...names: string[]): Rule {
   ];
 }
 
-/** @param call - the name of the call, for the message */
-export function checkArgument(call: string, name: string, value: unknown, rule: Rule): void {
+type Fields = Readonly<Record<string, unknown>>;
+
+/**
+ * @param call - the name of the call, for the message
+ * @param fields - the error's fields, which are public API; by default the invalid value under its name
+ */
+export function checkArgument(
+  call: string,
+  name: string,
+  value: unknown,
+  rule: Rule,
+  fields?: Fields,
+): void {
   const [passes, expected] = rule;
   if (passes(value)) return;
   const text = `${call}: ${name} must be ${expected}`;
-  throw new StateError('ERR_ARGUMENT_INVALID', text, { [name]: value });
+  throw new StateError('ERR_ARGUMENT_INVALID', text, fields ?? { [name]: value });
 }
 
-/** Requires an object whose fields all have a rule, and pass it or are undefined. */
-export function checkOptions(call: string, options: unknown, rules: Record<string, Rule>): void {
-  checkArgument(call, 'options', options, OBJECT);
+/** Requires that every option has a rule, and passes it or is undefined. `false` counts as no options. */
+export function checkOptions(
+  call: string,
+  options: unknown,
+  rules: Record<string, Rule>,
+  fields?: Fields,
+): void {
+  if (options === null) checkArgument(call, 'options', options, OBJECT, fields);
   checkFields(call, options as object, Object.keys(rules));
   for (const [name, rule] of Object.entries(rules)) {
     const value = (options as Record<string, unknown>)[name];
-    if (value !== undefined) checkArgument(call, name, value, rule);
+    if (value !== undefined) checkArgument(call, name, value, rule, fields);
   }
 }

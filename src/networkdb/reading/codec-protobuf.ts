@@ -47,9 +47,10 @@ export function protobuf<T extends object>(
   options: ProtobufOptions = {},
 ): TableCodec<T> {
   const { maxBytes = DEFAULT_MAX_BYTES, verify = true } = options;
-  checkArgument('protobuf', 'type', type, withMethods('verify', 'encode', 'decode'));
-  checkArgument('protobuf', 'maxBytes', maxBytes, integer(1));
-  checkArgument('protobuf', 'verify', verify, FLAG);
+  const fields = { maxBytes, verify };
+  checkArgument('protobuf', 'type', type, withMethods('verify', 'encode', 'decode'), fields);
+  checkArgument('protobuf', 'maxBytes', maxBytes, integer(1), fields);
+  checkArgument('protobuf', 'verify', verify, FLAG, fields);
   const checkSize = (sizeBytes: number): void => {
     if (sizeBytes <= maxBytes) return;
     const text = `the message has ${sizeBytes} bytes, but the limit is ${maxBytes}`;

@@ -116,6 +116,7 @@ export function liveWithin(
 const RANGE_RULES = { prefix: TEXT, from: TEXT, to: TEXT, limit: integer(0), reverse: FLAG };
 
 /** @throws StateError with `ERR_ARGUMENT_INVALID` */
-export function checkRange(range: KeyRange): void {
-  checkOptions('range', range, RANGE_RULES);
+export function checkRange(range: KeyRange | null): void {
+  const { limit, reverse }: KeyRange = range ?? { limit: -1 };
+  checkOptions('range', range, RANGE_RULES, { limit, reverse });
 }

@@ -1,5 +1,5 @@
-import { checkWait } from '../../runtime/index.ts';
-import { checkOptions, either, FLAG, integer, OBJECT, TEXT } from './arguments.ts';
+import { checkFields, checkWait } from '../../runtime/index.ts';
+import { ANY, checkOptions, either, FLAG, integer, OBJECT, TEXT } from './arguments.ts';
 
 /*
  * Watch options: filtering, buffering and batching.
@@ -81,19 +81,29 @@ export type AnyWatchOptions = FilteredWatchOptions & { readonly batch?: BatchOpt
 /** Default limit on a watch's unread changes. */
 export const DEFAULT_WATCH_BUFFER = 65_536;
 
+/** Limits a watch to the entries of a network or table. The options that it overrides are ignored. */
+export interface Scope {
+  readonly spaces: readonly string[];
+  readonly table?: string;
+}
+
 /** @throws StateError with `ERR_ARGUMENT_INVALID` */
-export function checkWatch(options: AnyWatchOptions): void {
-  checkWait(options);
-  checkOptions('watch', options, {
-    network: TEXT,
-    table: TEXT,
+export function checkWatch(options: AnyWatchOptions, scope?: Scope): void {
+  const rules = {
+    network: scope === undefined ? TEXT : ANY,
+    table: scope?.table === undefined ? TEXT : ANY,
     prefix: TEXT,
     signal: OBJECT,
     buffer: integer(1),
     overflow: either('end', 'resync'),
     local: FLAG,
     batch: OBJECT,
-  });
+  };
+  // Report an unknown option first, even `timeoutMs`, which `checkWait` knows.
+  const [isObject] = OBJECT;
+  if (isObject(options)) checkFields('watch', options, Object.keys(rules));
+  checkWait(options);
+  checkOptions('watch', options, rules);
   if (options.batch === undefined) return;
   checkOptions('watch: batch', options.batch, { max: integer(1, 65_536), ms: integer(0, 60_000) });
 }

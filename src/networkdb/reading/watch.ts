@@ -9,7 +9,7 @@ import type { EntryStore, FrozenTable } from '../store/store.ts';
 import type { Change, NodeChange, Notice, ValueReader } from './change.ts';
 import { NODE_TABLE, toChange } from './change.ts';
 import { BatchFeed } from './watch-batch.ts';
-import type { AnyWatchOptions } from './watch-options.ts';
+import type { AnyWatchOptions, Scope } from './watch-options.ts';
 import { checkWatch, DEFAULT_WATCH_BUFFER } from './watch-options.ts';
 
 /*
@@ -45,12 +45,6 @@ interface WatchedState {
   readonly clock: Clock;
   readonly slices: Slices;
   assertOpen(): void;
-}
-
-/** Limits a watch to the entries of a network or table. It overrides the options. */
-interface Scope {
-  readonly spaces: readonly string[];
-  readonly table?: string;
 }
 
 type SingleOrBatched<C> = Watch<C> | Watch<readonly C[]>;
@@ -94,7 +88,7 @@ export class WatchHub {
   open<T>(options: AnyWatchOptions, read: ValueReader<T>): SingleOrBatched<Change<T> | NodeChange>;
   open<T>(options: AnyWatchOptions, read: ValueReader<T>, scope?: Scope): Watch<unknown> {
     this.state.assertOpen();
-    checkWatch(options);
+    checkWatch(options, scope);
     const { clock } = this.state;
     const changes = new WatchFeed(this, options, read, scope);
     const { batch, signal } = options;
