@@ -1,5 +1,5 @@
 import type { BulkSync as BulkSyncMessage, ComparedSpace } from '../../codec/index.ts';
-import { BulkSyncWriter } from '../../codec/index.ts';
+import { BulkSyncWriter, encodeCompoundMessage } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import {
   closedError,
@@ -49,6 +49,8 @@ const ANSWERS_AT_ONCE = 8;
 
 /** How long a request is kept when its sender is unknown or is no longer at the known address. */
 const UNKNOWN_SENDER_MS = 5_000;
+
+const EMPTY_PAYLOAD_BYTES = encodeCompoundMessage([]).length;
 
 /** Receives the result of a sync. */
 export type SyncDone = (error: GossipError | null) => void;
@@ -162,7 +164,9 @@ export class BulkSync {
     // A message that omits a wanted network of its sender answers another request.
     const isCovered = (name: string) =>
       networks.includes(name) || !attachments.isParticipant(name, peer);
-    for (const pending of this.#pendingAt(peer)) {
+    // A repair's entries name no network, like the empty answer of a non-member, but answer nothing.
+    const isRepair = networks.length === 0 && message.payload.length > EMPTY_PAYLOAD_BYTES;
+    for (const pending of isRepair ? [] : this.#pendingAt(peer)) {
       const isEnough = scope === 'all' || pending.scope === 'own';
       if (time === 0) {
         pending.chunkAt = clock.now();
@@ -368,7 +372,7 @@ export class BulkSync {
     // A push of some owners' entries carries no time, or the peer would take it for a full answer.
     const time = owners === undefined ? tableClock.increment() : 0;
     if (!isRequest) {
-      if (time > 0) this.#dropCovered(content);
+      if (time > 0 && content.entries === undefined) this.#dropCovered(content);
       return this.#write(peer, chunk.finish({ time, isRequest }), done);
     }
     this.#addSummary(content, chunk);

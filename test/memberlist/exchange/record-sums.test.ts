@@ -297,3 +297,22 @@ test('a member of the first release gets full exchanges', async (t) => {
   await ring.settle(old.close());
   await ring.close();
 });
+
+test('each side of a round chooses its state by the sum of the other', async () => {
+  const sent: number[] = [];
+  class MissingBits extends SummedBits {
+    differingState([theirs = 0]: Uint8Array): Uint8Array {
+      sent.push(this.value & ~theirs);
+      return Uint8Array.of(this.value & ~theirs);
+    }
+  }
+  const ring = new Ring();
+  const [ours, theirs] = [new MissingBits(), new MissingBits()];
+  const a = await ring.spawn(ACTIVE, { delegates: { user: ours } });
+  const b = await ring.spawn(PASSIVE, { delegates: { user: theirs } });
+  await ring.settle(b.member.join([a.host]));
+  [ours.value, theirs.value] = [0b101, 0b110];
+  runRound(ring, a);
+  assert.deepEqual([sent, ours.value, theirs.value], [[0b010, 0b001], 0b111, 0b111]);
+  await ring.close();
+});

@@ -3,6 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { BulkSyncWriter, decodeGossip, GOSSIP_TYPE } from '../../../src/codec/index.ts';
+import { comparisonBytes } from '../../../src/networkdb/sync/compare/client.ts';
+import { rangeTo, WHOLE_SPACE } from '../../../src/networkdb/sync/compare/ranges.ts';
 import { SyncWalk, summaryFor } from '../../../src/networkdb/sync/sync-content.ts';
 import type { FakeClusterOptions, FakeNode } from '../../support/peers/fake-membership.ts';
 import { encode, FakeCluster, view } from '../../support/peers/fake-membership.ts';
@@ -184,4 +186,72 @@ test('an answer reads differing entries as it goes, and includes a key that is o
   b.engine.inbound.message(chunk.finish({ time: 1, isRequest: false }));
   cluster.clock.runFor(1);
   assert.deepEqual(view(b), view(a));
+});
+
+test('repairs go on after an answer with an impossible settled time', () => {
+  const { cluster, nodes, settle } = scene(2);
+  const [a, b] = nodes;
+  store([b], 'k');
+  settle();
+  const answer = { isAnswer: true, hasEntries: true, settled: 2n ** 63n };
+  a.engine.inbound.message(comparisonBytes(b.engine.state, answer), b.address);
+  probe(a, b);
+  cluster.clock.runFor(800);
+  assert.deepEqual(view(a), { k: 'x' });
+});
+
+test('copies of a request that is still being compared take no further slots', () => {
+  const { cluster, nodes, total, settle } = scene(2);
+  const [a, b] = nodes;
+  for (let i = 0; i < 1_000; i += 1) store([a], `k${i}`);
+  settle();
+  const spaces = [{ name: 'prod', ranges: [rangeTo(WHOLE_SPACE.upTo, 'ids')] }];
+  const request = comparisonBytes(b.engine.state, { number: 99, settled: 1, spaces });
+  for (let i = 0; i < 10; i += 1) a.engine.inbound.message(request, b.address);
+  assert.deepEqual([a.engine.state.slices.length, total('refused')], [1, 0]);
+  cluster.clock.runFor(100);
+  assert.equal(total('sent'), 1_000);
+});
+
+test('the entries of a repair do not end the join of another network', () => {
+  const { cluster, nodes } = scene(2, { delayMs: 10 });
+  const [a, b] = nodes;
+  // Nothing tells `a` that `b` is on the second network.
+  cluster.packet = () => undefined;
+  cluster.partition([b.localName]);
+  b.engine.joinNetwork('second');
+  b.engine.writer.set({ ...at('k'), network: 'second' }, encode('x'));
+  cluster.clock.runFor(100);
+  cluster.heal();
+  b.engine.state.tableClock.witness(10_000);
+  store([b], 'missed');
+  const missed = b.engine.state.store.get('prod', 't', 'missed');
+  assert.ok(missed !== undefined);
+  b.engine.comparison.server.send(a.localName, [missed]);
+  const seen: unknown[] = [];
+  a.engine.joinNetwork('second', { done: () => seen.push(view(a, 'second')) });
+  cluster.clock.runFor(100);
+  assert.deepEqual(seen, [{ k: 'x' }]);
+});
+
+test('without packets, steady writes cause one comparison per member and round', () => {
+  const { cluster, nodes, total } = scene(4);
+  cluster.packet = () => undefined;
+  for (const { engine } of nodes) engine.comparison.round();
+  for (let i = 0; i < 50; i += 1) {
+    for (const node of nodes) store([node], node.localName, `${i}`);
+    cluster.clock.runFor(20);
+  }
+  assert.equal(total('begun'), nodes.length);
+});
+
+test('without packets, one round fetches an entry from a member that is behind', () => {
+  const { cluster, nodes } = scene(2);
+  const [a, b] = nodes;
+  cluster.packet = () => undefined;
+  for (let i = 0; i < 600; i += 1) store([a], `k${i}`);
+  store([b], 'rare');
+  a.engine.comparison.round();
+  cluster.clock.runFor(100);
+  assert.equal(view(a)['rare'], 'x');
 });

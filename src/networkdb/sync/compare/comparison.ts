@@ -20,7 +20,7 @@ import { Repair } from './repair.ts';
  *   a peer returns, or invites us                compare at once
  *   a repair fetched entries                     invite a few members, which may lack them too
  *   a repair fetched nothing                     back off; if it skipped ranges, repeat it thoroughly
- *   no acks arrive                               compare periodically, by stream
+ *   no acks arrive                               compare thoroughly once a round, by stream
  *
  * Fetched entries are not gossiped. Invitations spread them as fast, and each member receives them once.
  *
@@ -123,7 +123,7 @@ export class TableComparison {
     const [peer] = sample(state.random, this.#peersOn(state.attachments.joinedNetworks()), 1);
     if (peer === undefined) return;
     this.client.route = 'stream';
-    this.#begin(peer, 'mismatch');
+    this.#begin(peer, 'thorough');
   }
 
   peerGone(peer: string): void {
@@ -147,7 +147,8 @@ export class TableComparison {
     if (!this.#state.nodes.isActive(node) || !compares(this.#state, node)) return;
     this.#sampleClock();
     // Fetched entries have settled, even if their times are ahead of our samples.
-    if (message.hasEntries === true) this.#settleUpTo(Number(message.settled));
+    if (message.hasEntries === true && this.#state.tableClock.judge(message.settled) === 'ok')
+      this.#settleUpTo(Number(message.settled));
     if (isAnswer) this.client.answered(message);
     else if (spaces.length > 0) this.server.answer(message, route, this.#samples.previous);
     // An invitation. One fruitless comparison does not block it, because the peer may have fetched since.
@@ -216,7 +217,8 @@ export class TableComparison {
   #ended({ peer, isAnswered, hasDiffered, isPartial, isPeerBehind }: Repair, cause: Cause): void {
     this.#repair = null;
     if (this.#hasFetched) {
-      this.#inviteOthers(peer);
+      // Without packets every new write is fetched, so invitations would never end.
+      if (this.client.route === 'packets') this.#inviteOthers(peer);
       if (isPartial) this.#urgent.add(peer);
     } else {
       if (!isAnswered) this.#backOff(peer, SILENT_BACKOFF_MS);

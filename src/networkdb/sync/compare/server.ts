@@ -39,7 +39,8 @@ export class ComparisonServer {
   readonly #receivers = new Set<string>();
   /** By member: the request that last got entries. A resent copy must not get them again. */
   readonly #lastServed = new Map<string, number>();
-  #running = 0;
+  /** The requests being compared, by number and member. Their resent copies are ignored. */
+  readonly #running = new Set<string>();
 
   constructor(state: TableState, bulkSync: BulkSync) {
     this.#state = state;
@@ -74,14 +75,15 @@ export class ComparisonServer {
       if (!isRepair) reply(request.spaces.map(({ name }) => ({ name, ranges: [] })));
       return;
     }
-    if (isRepair && this.#lastServed.get(node) === number) return;
-    if (this.#running >= MAX_CONCURRENT_REQUESTS)
+    const id = `${number} ${node}`;
+    if (this.#running.has(id) || (isRepair && this.#lastServed.get(node) === number)) return;
+    if (this.#running.size >= MAX_CONCURRENT_REQUESTS)
       return state.counters.add('tables.comparisons.refused');
-    this.#running += 1;
+    this.#running.add(id);
     const found: Findings = { differing: [], missing: [] };
     state.slices.start(this.#compare(spaces, newest, found), () => {
       const { differing, missing } = found;
-      this.#running -= 1;
+      this.#running.delete(id);
       if (!state.nodes.isActive(node)) return;
       if (missing.length > 0) this.#lastServed.set(node, number);
       this.send(node, missing, (isSent) => reply(differing, isSent));
