@@ -14,6 +14,7 @@ import { ReplayGuard, RingTime } from './keys/replay-guard.ts';
 import { LoopHealth, observedClock } from './probe/loop-health.ts';
 import type { MemberFacts } from './members/member.ts';
 import { MemberRecord } from './members/member.ts';
+import { EndpointIndex } from './members/endpoint-index.ts';
 import { MemberTable } from './members/member-table.ts';
 import { Newcomers } from './gossip/newcomers.ts';
 import type { MemberlistConfig } from './config/config.ts';
@@ -32,6 +33,7 @@ export class MemberContext {
   readonly keyring: Keyring;
   readonly counters: Counters = new Counters();
   readonly table: MemberTable;
+  readonly endpoints: EndpointIndex;
   /** Membership claims queued for gossip. */
   readonly queue: BroadcastQueue;
   /** Newcomer announcements queued to go around the ring. */
@@ -75,6 +77,7 @@ export class MemberContext {
     this.throttle = new WarningThrottle(clock);
 
     this.table = new MemberTable(ports.random);
+    this.endpoints = new EndpointIndex(this.table);
     this.local = localRecord(config, ports);
     this.allowedNetworks = new AllowedNetworks(config.allowedNetworks);
     this.reachability = new Reachability(this);

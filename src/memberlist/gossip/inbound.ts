@@ -18,7 +18,6 @@ import type { ClaimHandler } from '../claims/claims.ts';
 import type { ClusterKeys } from '../keys/rotation/cluster-keys.ts';
 import { PADDING_SEQ } from '../probe/acks.ts';
 import type { PingContext } from '../probe/pinger.ts';
-import type { Prober } from '../probe/probe.ts';
 import type { ProbeAnswers } from '../probe/probe-answers.ts';
 import type { PathSize } from '../probe/path-size.ts';
 import type { Rejoin } from '../exchange/rejoin.ts';
@@ -28,7 +27,6 @@ type Context = PingContext & {
   readonly claims: ClaimHandler;
   readonly clusterKeys: ClusterKeys;
   readonly pathSize: PathSize;
-  readonly prober: Prober;
   readonly rejoin: Rejoin;
 };
 
@@ -45,8 +43,6 @@ export class Inbound {
   #isOpen = true;
   #partsLeft = 0;
   #inflatedBytesLeft = 0;
-  /** The fingerprint of the key that decrypted the current packet. */
-  #key: string | null = null;
   #isSenderNoted = false;
 
   /** @param role - a visitor is not a member, so it handles only acks and keys */
@@ -79,15 +75,14 @@ export class Inbound {
     if (opened.nonce !== null && !replays.admits(opened.nonce, from)) {
       return this.#refuse(REPLAYED, from);
     }
-    this.#key = opened.keyFingerprint;
     this.#isSenderNoted = false;
     this.#partsLeft = MAX_PARTS_PER_PACKET;
     this.#inflatedBytesLeft = MAX_INFLATED_PACKET_BYTES;
     this.#dispatchPart(opened.message, from, 0);
-    // During a rotation every packet counts, or a key that only user messages use would look unused.
-    if (opened.keyFingerprint !== null && this.#context.keyring.size > 1) {
-      this.#context.clusterKeys.heard(from, opened.keyFingerprint);
-    }
+    if (opened.keyFingerprint === null) return;
+    // Each member's last key tells an operator when an old key can be removed.
+    const sender = this.#context.endpoints.recordAt(from);
+    if (sender !== undefined) sender.lastKey = opened.keyFingerprint;
   }
 
   #dispatch(message: Uint8Array, from: Address, depth: number): void {
@@ -103,7 +98,8 @@ export class Inbound {
   #handle(message: PacketMessage, from: Address): void {
     const { allowedNetworks, answers, claims, counters, pathSize, pinger, ports } = this.#context;
     if (this.#isVisitor && message.type !== 'ack') return;
-    if (!this.#isSenderNoted) this.#noteSender(message, from);
+    if (!this.#isSenderNoted) this.#context.rejoin.lost.heardFrom(from);
+    this.#isSenderNoted = true;
     switch (message.type) {
       case 'ping':
         this.#partsLeft -= PING_COST;
@@ -127,18 +123,6 @@ export class Inbound {
       case 'dead':
         return claims.dead(message);
     }
-  }
-
-  /** Runs once per packet, at its first membership message. */
-  #noteSender(message: PacketMessage, from: Address): void {
-    const { clusterKeys, prober, rejoin, table } = this.#context;
-    this.#isSenderNoted = true;
-    rejoin.lost.heardFrom(from);
-    const key = this.#key;
-    if (key === null) return;
-    // Most packets are pings and acks, whose handlers look up the sender's record anyway.
-    if (message.type === 'ping') clusterKeys.heard(from, key, table.get(message.sourceNode));
-    else if (message.type === 'ack') clusterKeys.heard(from, key, prober.targetOf(message.seq));
   }
 
   #dispatchParts(compound: Uint8Array, from: Address, depth: number): void {

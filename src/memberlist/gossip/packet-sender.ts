@@ -11,7 +11,6 @@ import { StateError } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook, requireBytes } from '../member-context.ts';
 import { PADDING_SEQ } from '../probe/acks.ts';
-import { EndpointIndex } from '../members/endpoint-index.ts';
 import { PROTOCOL_VERSION } from '../config/compatibility.ts';
 
 /** Reports whether a packet was handed to the network. Null does not mean that it arrived. */
@@ -43,7 +42,6 @@ export class PacketSender {
   /** Whether a packet since the last measurement could have been too large for a narrow path. */
   hasSentLarge = false;
   readonly #context: MemberContext;
-  readonly #endpoints: EndpointIndex;
   /** At 1 or more, user broadcasts get priority in the next packet. */
   #userCredit = 0;
   /** The queues were empty at the last check, and nothing has been queued since. */
@@ -52,7 +50,6 @@ export class PacketSender {
 
   constructor(context: MemberContext) {
     this.#context = context;
-    this.#endpoints = new EndpointIndex(context.table);
     this.resize(context.config.maxPacketBytes);
     // Encryption leaves less room.
     context.keyring.onEnabled = () => this.resize(this.packetBytes);
@@ -197,7 +194,7 @@ export class PacketSender {
   /** Returns the envelope options. They depend on the recipient only on the memberlist wire. */
   #optionsFor(to: Address): PacketOptions {
     if (this.#context.config.wire !== 'memberlist') return NO_OPTIONS;
-    const peerMaxVersion = this.#endpoints.find(to)?.versions[1];
+    const peerMaxVersion = this.#context.endpoints.find(to)?.versions[1];
     return peerMaxVersion === undefined ? NO_OPTIONS : { peerMaxVersion };
   }
 

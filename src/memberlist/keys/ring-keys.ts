@@ -8,7 +8,7 @@ export interface RingKeyInfo {
   readonly fingerprint: string;
   /** Whether this key encrypts outgoing traffic. */
   readonly isPrimary: boolean;
-  /** The number of members last heard using this key, in a probe, an ack or, with several keys, any packet. */
+  /** The number of members whose latest packet used this key. */
   readonly heardMembers: number;
   /**
    * Packets and streams that this member has encrypted with the key since it was added. On the memberlist

@@ -21,11 +21,15 @@ export class EndpointIndex {
 
   /** The member that announced this endpoint; undefined when there is none. */
   find(endpoint: Address): MemberRecord | undefined {
+    const record = this.recordAt(endpoint);
+    return record !== undefined && isMember(record) ? record : undefined;
+  }
+
+  /** Like {@link find}, but the record may belong to a member that has failed or left. */
+  recordAt(endpoint: Address): MemberRecord | undefined {
     if (!this.#isKept) this.#keep();
     const record = this.#byEndpoint.get(formatAddress(endpoint));
-    const isThere =
-      record !== undefined && isMember(record) && sameAddress(record.address, endpoint);
-    return isThere ? record : undefined;
+    return record !== undefined && sameAddress(record.address, endpoint) ? record : undefined;
   }
 
   #keep(): void {

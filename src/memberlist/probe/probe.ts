@@ -111,11 +111,6 @@ export class Prober {
     if (this.#next !== undefined) this.#tick();
   }
 
-  /** Returns the target of the probe with this sequence number. */
-  targetOf(seq: number): MemberRecord | undefined {
-    return this.#current?.seq === seq ? this.#current.record : undefined;
-  }
-
   #tick(): void {
     const { config, table } = this.#context;
     this.#hasMissedTick = this.#current !== null;

@@ -2,23 +2,30 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { keyFingerprint } from '../../../src/codec/index.ts';
+import { MESSAGE_TYPE } from '../../../src/codec/index.ts';
 import { RingKeys } from '../../../src/memberlist/keys/ring-keys.ts';
 import type { MemberRecord } from '../../../src/memberlist/members/member.ts';
+import type { Address } from '../../../src/runtime/index.ts';
 import { hostToBytes } from '../../../src/runtime/index.ts';
 import { alive, dead, ClaimsBench, startId } from '../../support/claims-bench.ts';
 
 const KEYS = [1, 2].map((byte) => new Uint8Array(32).fill(byte));
-const [ONE, TWO] = KEYS.map((key) => keyFingerprint(key)) as [string, string];
+const [ONE, TWO] = KEYS as [Uint8Array, Uint8Array];
 
 /** A bench with members `m0` to `m4` at 10.0.1.0 and so on. */
-function benchOfFive(keys = KEYS) {
+function benchOfFive(keys: Uint8Array[] = KEYS) {
   const bench = new ClaimsBench({ encryption: { keys } });
   const records = [0, 1, 2, 3, 4].map((at) => {
     bench.claims.alive(alive(`m${at}`, 1, { address: hostToBytes(`10.0.1.${at}`) }));
     return bench.record(`m${at}`);
   });
-  return { bench, use: bench.parts.clusterKeys, records };
+  const peer = new ClaimsBench({ encryption: { keys } }).parts;
+  /** Delivers a packet that holds only a user message. */
+  const receive = (from: Address, key: Uint8Array): void => {
+    peer.keyring.use(key);
+    bench.parts.inbound.onPacket(peer.wire.packets.seal(Uint8Array.of(MESSAGE_TYPE.user, 1)), from);
+  };
+  return { bench, receive, records };
 }
 
 function counted({ parts }: ClaimsBench): Record<string, number> {
@@ -26,53 +33,43 @@ function counted({ parts }: ClaimsBench): Record<string, number> {
   return Object.fromEntries(heard.map((key) => [key.isPrimary ? 'one' : 'two', key.heardMembers]));
 }
 
-test('while one key is in use, each member is counted once', () => {
-  const { bench, use, records } = benchOfFive();
+test('with a single key, each member is counted once', () => {
+  const { bench, receive, records } = benchOfFive([ONE]);
   const [a, b, c] = records as [MemberRecord, MemberRecord, MemberRecord];
   assert.deepEqual(counted(bench), {});
-  use.heard(a.address, ONE, a);
-  use.heard(b.address, ONE, b);
-  use.heard({ ...b.address }, ONE, b);
-  use.heard(b.address, ONE);
-  use.heard(c.address, ONE);
+  receive(a.address, ONE);
+  receive(b.address, ONE);
+  receive({ ...b.address }, ONE);
+  receive(b.address, ONE);
+  receive(c.address, ONE);
   assert.deepEqual(counted(bench), { one: 3 });
-  // A packet is attributed to its source address, even if it names another sender.
-  use.heard(c.address, ONE, records[3]);
-  use.heard({ host: '10.9.9.9', port: 7946 }, ONE, records[4]);
+  // No member has this address.
+  receive({ host: '10.9.9.9', port: 7946 }, ONE);
   assert.deepEqual(counted(bench), { one: 3 });
   bench.claims.dead(dead('m1', 1));
   assert.deepEqual(counted(bench), { one: 2 });
 });
 
 test('with two keys, each member is counted under the key it used last', () => {
-  const { bench, use, records } = benchOfFive();
-  for (const record of records) use.heard(record.address, ONE, record);
+  const { bench, receive, records } = benchOfFive();
+  for (const record of records) receive(record.address, ONE);
   const [a, b, c] = records as [MemberRecord, MemberRecord, MemberRecord];
-  use.heard(a.address, TWO, a);
+  receive(a.address, TWO);
   assert.deepEqual(counted(bench), { one: 4, two: 1 });
-  use.heard(b.address, TWO);
-  use.heard(c.address, TWO, c);
-  use.heard(c.address, ONE, c);
+  receive(b.address, TWO);
+  receive(c.address, TWO);
+  receive(c.address, ONE);
   assert.deepEqual(counted(bench), { one: 3, two: 2 });
-  for (const record of records) use.heard(record.address, TWO, record);
+  for (const record of records) receive(record.address, TWO);
   assert.deepEqual(counted(bench), { two: 5 });
 });
 
 test('a member that moves to another address is no longer counted', () => {
-  const { bench, use, records } = benchOfFive();
-  for (const record of records) use.heard(record.address, ONE, record);
+  const { bench, receive, records } = benchOfFive();
+  for (const record of records) receive(record.address, ONE);
   bench.claims.dead(dead('m2', 1, 'm2'));
   const moved = { address: hostToBytes('10.0.2.2'), startId: startId(2) };
   bench.claims.alive(alive('m2', 5, moved));
   assert.equal(bench.record('m2').address.host, '10.0.2.2');
   assert.deepEqual(counted(bench), { one: 4 });
-});
-
-test('a keyring with one key counts only the members that probes and acks name', () => {
-  const { bench, use, records } = benchOfFive(KEYS.slice(0, 1));
-  const [a, b, c] = records as [MemberRecord, MemberRecord, MemberRecord];
-  use.heard(a.address, ONE, a);
-  use.heard(b.address, ONE);
-  use.heard(b.address, ONE, c);
-  assert.deepEqual(counted(bench), { one: 1 });
 });

@@ -1,9 +1,7 @@
 import type { Refusal } from '../../../codec/index.ts';
 import type { Address, Timer } from '../../../runtime/index.ts';
-import { sameAddress, Ticker } from '../../../runtime/index.ts';
+import { Ticker } from '../../../runtime/index.ts';
 import type { MemberContext } from '../../member-context.ts';
-import { EndpointIndex } from '../../members/endpoint-index.ts';
-import type { MemberRecord } from '../../members/member.ts';
 import { RotationDriver } from './driver.ts';
 import type { SavedKeys } from './key-file.ts';
 import { KeyFile, keySetOf } from './key-file.ts';
@@ -32,7 +30,6 @@ export class ClusterKeys {
   readonly #context: MemberContext;
   readonly #file: KeyFile | null = null;
   readonly #schedule: Ticker | null = null;
-  readonly #endpoints: EndpointIndex;
   /** Hosts whose traffic we could not decrypt, each with the timer for its warning. */
   readonly #pendingWarnings = new Map<string, Timer>();
 
@@ -48,7 +45,6 @@ export class ClusterKeys {
     });
     this.driver = new RotationDriver(context, this.shared);
     this.questions = new KeyQuestions(context, this.shared);
-    this.#endpoints = new EndpointIndex(context.table);
     if (path !== null) {
       this.#file = new KeyFile(context, { keys: this.shared, driver: this.driver, path }, saved);
     }
@@ -97,19 +93,6 @@ export class ClusterKeys {
   }
 
   /**
-   * Records the key that a member last used, so that an operator knows when to remove the old one.
-   *
-   * With one key, the pings and acks that name their sender are enough. Only a rotation pays for an index of addresses.
-   */
-  heard(from: Address, fingerprint: string, named?: MemberRecord): void {
-    if (named !== undefined && sameAddress(named.address, from)) named.lastKey = fingerprint;
-    else if (this.shared.ring.length > 1) {
-      const record = this.#endpoints.find(from);
-      if (record !== undefined) record.lastKey = fingerprint;
-    }
-  }
-
-  /**
    * Reports refused traffic. If none of our keys decrypts it and a member sent it, we may have missed a rotation.
    * After a rotation, it may be a new member with an old key. In both cases, we warn only if no key exchange follows.
    */
@@ -119,7 +102,7 @@ export class ClusterKeys {
       this.#context.ports.logger.warn({ what, code: refusal.code, ...from }, 'junk was refused');
     };
     if (refusal.code !== 'ERR_KEY_MISMATCH') return warn();
-    const isMember = this.#endpoints.find(from) !== undefined;
+    const isMember = this.#context.endpoints.find(from) !== undefined;
     if (isMember) this.questions.ask(from, () => undefined);
     else if (this.shared.state.rotation === 0) return warn();
     if (this.#pendingWarnings.has(from.host) || this.#pendingWarnings.size >= MAX_PENDING_WARNINGS)
