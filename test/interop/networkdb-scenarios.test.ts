@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { TableSnapshot } from '../../src/networkdb/index.ts';
 import { readBytes } from '../../src/networkdb/reading/change.ts';
-import type { Change, Watch } from '../../src/networkdb/index.ts';
+import type { Change, NodeChange, Watch } from '../../src/networkdb/index.ts';
 import { decode, FakeCluster } from '../support/peers/fake-membership.ts';
 import type { FakeNode } from '../support/peers/fake-membership.ts';
 import type { GoState, Step } from '../support/peers/go-scenarios.ts';
@@ -40,7 +40,7 @@ for (const { name, steps } of scenarios) {
   test(`scenario ${name} matches Go except for the listed differences`, async () => {
     const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
     const self = cluster.start('self');
-    const watch = self.watch();
+    const watch = self.engine.state.watches.open({}, readBytes) as Watch<Change | NodeChange>;
     const oursBefore: Counts = { tombstones: 0, table: 0, network: 0 };
     const theirsBefore: Counts = { tombstones: 0, table: 0, network: 0 };
     for (const step of steps) {
@@ -82,15 +82,15 @@ function movedBy(before: Counts, { counts, seen }: Summary): unknown {
 
 async function summary(
   self: FakeNode,
-  watch: Watch,
+  watch: Watch<Change | NodeChange>,
   isOk: boolean,
   like: GoState,
 ): Promise<Summary> {
   const { engine } = self;
   const events: string[] = [];
   while (watch.bufferedCount > 0) {
-    const { value } = (await watch.next()) as { value: Change };
-    if (value.kind !== 'resync') {
+    const { value } = (await watch.next()) as { value: Change | NodeChange };
+    if (value.kind === 'create' || value.kind === 'update' || value.kind === 'delete') {
       events.push(`${value.kind} ${value.network}/${value.table}/${value.key}`);
     }
   }

@@ -268,7 +268,12 @@ export class BulkSync {
   }
 
   #count(peer: string, end: PeerSyncEnd, tookMs: number | null = null): void {
-    this.#state.counters.add(`tables.sync.${end}`);
+    const { counters } = this.#state;
+    if (end === 'ok') counters.add('tables.sync.ok');
+    else if (end === 'failed') counters.add('tables.sync.failed');
+    else if (end === 'timedOut') counters.add('tables.sync.timedOut');
+    else if (end === 'answered') counters.add('tables.sync.answered');
+    else counters.add('tables.sync.answerFailed');
     this.peerSyncs.note(peer, end, tookMs);
   }
 
