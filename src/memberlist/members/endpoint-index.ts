@@ -29,7 +29,7 @@ export class EndpointIndex {
   recordAt(endpoint: Address): MemberRecord | undefined {
     if (!this.#isKept) this.#keep();
     const record = this.#byEndpoint.get(formatAddress(endpoint));
-    return record !== undefined && sameAddress(record.address, endpoint) ? record : undefined;
+    return record !== undefined && sameAddress(record.facts.address, endpoint) ? record : undefined;
   }
 
   #keep(): void {
