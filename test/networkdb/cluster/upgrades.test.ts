@@ -17,7 +17,7 @@ import {
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../src/codec/index.ts';
-import { LOCAL_FEATURES } from '../../../src/networkdb/store/capabilities.ts';
+import { FEATURE, LOCAL_FEATURES } from '../../../src/networkdb/store/capabilities.ts';
 import {
   decodeCapabilities,
   encodeCapabilities,
@@ -177,10 +177,14 @@ test('the ownOnly extension is sent only to peers that announce support', () => 
     { metadata: new Uint8Array(0), isTold: false },
     { metadata: utf8('of a user'), isTold: false },
     { metadata: encodeCapabilities(0, new Uint8Array(0)), isTold: false },
-    { metadata: encodeCapabilities(LOCAL_FEATURES, new Uint8Array(0)), isTold: true },
-    { metadata: encodeCapabilities(ALL_FEATURES, utf8('of a user')), isTold: true },
+    {
+      metadata: encodeCapabilities(LOCAL_FEATURES & ~FEATURE.comparison, new Uint8Array(0)),
+      isTold: true,
+    },
+    // Peers that compare sums confirm the first copy by packet, so they get no request.
+    { metadata: encodeCapabilities(ALL_FEATURES, utf8('of a user')), isTold: false, asked: 1 },
   ];
-  for (const { metadata, isTold } of cases) {
+  for (const { metadata, isTold, asked = 3 } of cases) {
     const cluster = new FakeCluster({ tables: { bulkSyncIntervalMs: false } });
     const names = ['a', 'b', 'c'];
     const peers = names.map((name) => {
@@ -210,7 +214,7 @@ test('the ownOnly extension is sent only to peers that announce support', () => 
     assert.deepEqual([...joiner.entries('prod', 't')].map(({ key }) => key).join(), 'a,b,c');
     const ours = sent.filter(({ from }) => from === 'joiner').map(({ message }) => message);
     const requests = syncsIn(ours).filter(({ isRequest }) => isRequest);
-    assert.equal(requests.length, 3);
+    assert.equal(requests.length, asked);
     const wishes = requests.filter(({ ownOnly }) => ownOnly === true);
     assert.equal(wishes.length, isTold ? 2 : 0);
     // Without ownOnly the field is omitted, so the bytes match Go's.
