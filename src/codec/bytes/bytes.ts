@@ -30,8 +30,9 @@ export function copyInto(
 
 /** Copies a range into a new array. */
 export function copyRange(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  if (end - start > MAX_LOOP_BYTES) return plainBytes(bytes).slice(start, end);
   const copy = new Uint8Array(end - start);
-  copyInto(copy, 0, bytes, start, end);
+  for (let i = start; i < end; i += 1) copy[i - start] = bytes[i] as number;
   return copy;
 }
 
@@ -71,13 +72,13 @@ export function toHex(bytes: Uint8Array): string {
 
 /** Reads four bytes, big-endian, as 0 to 2^32 - 1. */
 export function readUint32(bytes: Uint8Array, at: number): number {
-  return (
-    (((bytes[at] ?? 0) << 24) |
-      ((bytes[at + 1] ?? 0) << 16) |
-      ((bytes[at + 2] ?? 0) << 8) |
-      (bytes[at + 3] ?? 0)) >>>
-    0
-  );
+  return readInt32(bytes, at) >>> 0;
+}
+
+/** Like {@link readUint32}, but signed, so that V8 never has to box the result. */
+export function readInt32(bytes: Uint8Array, at: number): number {
+  const high = ((bytes[at] as number) << 24) | ((bytes[at + 1] as number) << 16);
+  return high | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number);
 }
 
 /** Writes four bytes, big-endian. */
@@ -101,23 +102,25 @@ class Slab {
   readonly #slabBytes: number;
   /** Larger pieces get their own array, because they would save little and waste much of a slab. */
   readonly #maxPieceBytes: number;
-  #slab: Uint8Array;
+  #slab = NO_BYTES;
+  /** A view of a known buffer costs half as much as `subarray`. */
+  #buffer = NO_BYTES.buffer;
   #used = 0;
 
   constructor(slabBytes: number) {
     this.#slabBytes = slabBytes;
     this.#maxPieceBytes = slabBytes / 16;
-    this.#slab = new Uint8Array(slabBytes);
   }
 
   alloc(length: number): Uint8Array {
     if (length > this.#maxPieceBytes) return new Uint8Array(length);
     // The slab's length becomes 0 if one of its pieces is transferred to a worker.
-    if (this.#used + length > this.#slab.length) {
+    if (this.#used + length >= this.#slab.length) {
       this.#slab = new Uint8Array(this.#slabBytes);
+      this.#buffer = this.#slab.buffer;
       this.#used = 0;
     }
-    const piece = this.#slab.subarray(this.#used, this.#used + length);
+    const piece = new Uint8Array(this.#buffer, this.#used, length);
     this.#used += length;
     return piece;
   }
@@ -228,6 +231,8 @@ export class ByteWriter {
   at = 0;
   /** Where the current message begins. */
   #start = 0;
+  /** The buffer of `bytes`, if this writer allocated it. As in `Slab`, it makes views cheaper. */
+  #buffer: ArrayBufferLike | null = null;
   readonly #minBytes: number;
 
   constructor(bytes: Uint8Array = new Uint8Array(32_768)) {
@@ -245,7 +250,9 @@ export class ByteWriter {
   finish(): Uint8Array {
     const start = this.#start;
     this.#start = this.at;
-    return start === this.at ? NO_BYTES : this.bytes.subarray(start, this.at);
+    if (start === this.at) return NO_BYTES;
+    if (this.#buffer === null) return this.bytes.subarray(start, this.at);
+    return new Uint8Array(this.#buffer, start, this.at - start);
   }
 
   /** Makes room for `length` more bytes. The array grows fourfold, up to `maxBytes`. */
@@ -268,11 +275,11 @@ export class ByteWriter {
   }
 
   put(value: KeptBytes): this {
+    if (typeof value === 'string') return this.#putText(value);
     const { length } = value;
     this.reserve(length);
     const { bytes, at } = this;
-    if (typeof value === 'string') byteText.latin1Write.call(bytes, value, at, length);
-    else if (length > MAX_LOOP_BYTES) bytes.set(value, at);
+    if (length > MAX_LOOP_BYTES) bytes.set(value, at);
     else for (let i = 0; i < length; i += 1) bytes[at + i] = value[i] as number;
     this.at += length;
     return this;
@@ -280,15 +287,16 @@ export class ByteWriter {
 
   /** Writes one header byte and the text. Writes nothing and returns false unless the text is ASCII. */
   ascii(header: number, text: string): boolean {
-    this.reserve(1 + text.length);
+    const { length } = text;
+    this.reserve(1 + length);
     const { bytes, at } = this;
-    for (let i = 0; i < text.length; i += 1) {
+    for (let i = 0; i < length; i += 1) {
       const code = text.charCodeAt(i);
       if (code >= 0x80) return false;
       bytes[at + 1 + i] = code;
     }
     bytes[at] = header;
-    this.at += 1 + text.length;
+    this.at += 1 + length;
     return true;
   }
 
@@ -315,10 +323,17 @@ export class ByteWriter {
     return this.varint(encoded.length).put(encoded);
   }
 
+  #putText(text: string): this {
+    this.reserve(text.length);
+    this.at += byteText.latin1Write.call(this.bytes, text, this.at, text.length);
+    return this;
+  }
+
   #move(length: number, maxBytes: number): void {
     const written = this.finish();
     const grown = Math.min(4 * written.length, maxBytes);
     this.bytes = new Uint8Array(Math.max(this.#minBytes, grown, written.length + length));
+    this.#buffer = this.bytes.buffer;
     this.bytes.set(written);
     this.#start = 0;
     this.at = written.length;

@@ -1,5 +1,5 @@
 import type { MemberFields } from '../common/field-checks.ts';
-import { copyBytes, equalBytes, readUint32 } from './bytes.ts';
+import { copyBytes, readInt32 } from './bytes.ts';
 import { decodeText } from './text.ts';
 
 /*
@@ -15,8 +15,11 @@ import { decodeText } from './text.ts';
 export const MAX_CACHED_BYTES = 256;
 const MAX_ENTRIES = 16_384;
 
+/** The key that was hashed last: its length, then its bytes in words, which compare four times as fast. */
+const words = new Int32Array(2 + MAX_CACHED_BYTES / 4);
+
 interface Entry<T> {
-  readonly key: Uint8Array;
+  readonly key: Int32Array;
   readonly value: T;
 }
 
@@ -45,15 +48,16 @@ export class DecodeCache<T> {
     if (end - start > MAX_CACHED_BYTES) return decode(bytes.subarray(start, end));
     const hash = hashOf(bytes, start, end);
     const young = this.#young.get(hash);
-    if (young?.key.length === end - start && containsAt(bytes, start, young.key))
-      return young.value;
+    if (young !== undefined && isLastHashed(young.key)) return young.value;
     return this.#load(hash, bytes.subarray(start, end), decode);
   }
 
   #load(hash: number, bytes: Uint8Array, decode: (bytes: Uint8Array) => T): T {
     const old = this.#old.get(hash);
-    const isCached = old !== undefined && equalBytes(old.key, bytes);
-    const entry = isCached ? old : { key: copyBytes(bytes), value: decode(bytes) };
+    const isCached = old !== undefined && isLastHashed(old.key);
+    // Copy the key first, because `decode` may use another cache.
+    const key = isCached ? old.key : words.slice(0, 2 + (bytes.length >> 2));
+    const entry = isCached ? old : { key, value: decode(bytes) };
     if (isCached) this.#old.delete(hash);
     this.#young.set(hash, entry);
     if (this.#young.size >= this.#generationSize) {
@@ -130,19 +134,26 @@ function isSameMember(a: MemberFields, b: MemberFields): boolean {
   );
 }
 
-/** A multiplicative hash that takes four bytes per step, cut to 30 bits to fit a V8 small integer. */
+/** A multiplicative hash, cut to 30 bits to fit a V8 small integer. It leaves the key in {@link words}. */
 export function hashOf(bytes: Uint8Array, start = 0, end: number = bytes.length): number {
   let hash = Math.imul(end - start, 0x85ebca6b);
   let at = start;
-  for (; at + 4 <= end; at += 4) {
-    hash = Math.imul(hash ^ readUint32(bytes, at), 0x9e3779b1);
+  let count = 1;
+  words[0] = end - start;
+  for (; at + 4 <= end; at += 4, count += 1) {
+    const word = readInt32(bytes, at);
+    words[count] = word;
+    hash = Math.imul(hash ^ word, 0x9e3779b1);
     hash ^= hash >>> 15;
   }
-  for (; at < end; at += 1) hash = Math.imul(hash ^ (bytes[at] as number), 0x9e3779b1);
+  let rest = 0;
+  for (; at < end; at += 1) rest = (rest << 8) | (bytes[at] as number);
+  words[count] = rest;
+  hash = Math.imul(hash ^ rest, 0x9e3779b1);
   return (hash ^ (hash >>> 16)) & 0x3fffffff;
 }
 
-function containsAt(source: Uint8Array, start: number, part: Uint8Array): boolean {
-  for (let i = 0; i < part.length; i += 1) if (source[start + i] !== part[i]) return false;
+function isLastHashed(key: Int32Array): boolean {
+  for (let i = 0; i < key.length; i += 1) if (key[i] !== words[i]) return false;
   return true;
 }

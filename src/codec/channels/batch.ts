@@ -1,4 +1,4 @@
-import { ByteWriter, NO_BYTES, slabCopy } from '../bytes/bytes.ts';
+import { ByteWriter, NO_BYTES, slabCopy, writeVarint } from '../bytes/bytes.ts';
 import { decodeName } from '../bytes/cache.ts';
 import { encodeText } from '../bytes/text.ts';
 import { limitError, malformedError, truncatedError } from '../errors.ts';
@@ -53,7 +53,11 @@ export class BatchWriter {
 
   /** Appends a copy of the message. */
   add(message: Uint8Array): void {
-    this.#out.varint(message.length).put(message);
+    const out = this.#out;
+    out.reserve(MAX_VARINT_BYTES + message.length);
+    const at = writeVarint(out.bytes, out.at, message.length);
+    out.bytes.set(message, at);
+    out.at = at + message.length;
   }
 
   /** Returns a copy of the batch and starts the next one. */

@@ -1,6 +1,6 @@
-import { copyBytes } from '../bytes/bytes.ts';
 import { MAX_PORT, MAX_UINT32 } from '../common/field-checks.ts';
-import { MsgpackReader, MsgpackWriter } from './msgpack.ts';
+import type { EncodedKey } from './msgpack.ts';
+import { encodeKey, MsgpackReader, MsgpackWriter } from './msgpack.ts';
 
 /*
  * Go encodes a struct as a msgpack map, with the keys in byte order. We pass its values as a tuple in the
@@ -28,7 +28,7 @@ type Value = FieldTypes[Kind];
 /** A field of a Go struct. */
 export interface GoField<K extends Kind = Kind> {
   readonly key: string;
-  readonly encodedKey: Uint8Array;
+  readonly encodedKey: EncodedKey;
   readonly kind: K;
   /** Go omits the field when it is zero, nil or empty text. */
   readonly isOptional: boolean;
@@ -44,8 +44,7 @@ const out = new MsgpackWriter();
 
 /** Describes a field. */
 export function goField<K extends Kind>(key: string, kind: K, use?: 'optional'): GoField<K> {
-  const encodedKey = copyBytes(out.begin().text(key).finish());
-  return { key, encodedKey, kind, isOptional: use === 'optional' };
+  return { key, encodedKey: encodeKey(key), kind, isOptional: use === 'optional' };
 }
 
 /**
@@ -59,23 +58,24 @@ export function encodeStruct<S extends GoStruct>(
   values: Values<S>,
 ): Uint8Array {
   let entries = 0;
-  out.begin();
-  if (type !== null) out.byte(type);
-  out.map(0);
+  // The header is written last, when the size of the map is known.
+  const headerBytes = type === null ? 1 : 2;
+  out.begin().reserve(headerBytes);
+  out.at += headerBytes;
   for (let i = 0; i < struct.length; i += 1) {
     const { encodedKey, isOptional } = struct[i] as GoField;
     const value = values[i] as Value;
     if (isOptional && !value) continue;
     entries += 1;
-    out.put(encodedKey);
+    out.key(encodedKey);
     if (typeof value === 'string') out.text(value);
     else if (typeof value === 'number') out.integer(value);
     else if (typeof value === 'object') out.raw(value);
     else out.boolean(value);
   }
   const bytes = out.finish();
-  // The size of the map is known only now.
-  bytes[type === null ? 0 : 1] = 0x80 + entries;
+  if (type !== null) bytes[0] = type;
+  bytes[headerBytes - 1] = 0x80 + entries;
   return bytes;
 }
 

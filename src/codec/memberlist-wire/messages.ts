@@ -2,7 +2,7 @@ import { GossipError } from '../../runtime/errors.ts';
 import { concatBytes, NO_BYTES } from '../bytes/bytes.ts';
 import { isPacketType } from '../common/datagram.ts';
 import { isProtobufBody } from '../common/detect-wire.ts';
-import { checkMessage, checkNode } from '../common/field-checks.ts';
+import { checkMessage, checkNode, MAX_UINT32 } from '../common/field-checks.ts';
 import type { MessageFormat, StreamHead } from '../common/stream-messages.ts';
 import { malformedError, otherWireError, refuseType, truncatedError } from '../errors.ts';
 import {
@@ -23,6 +23,7 @@ import { MESSAGE_TYPE, NODE_STATES } from '../messages.ts';
 import type { GoStruct } from './go-struct.ts';
 import { decodeStruct, encodeStruct, goField } from './go-struct.ts';
 import { MsgpackScanner } from './msgpack-scanner.ts';
+import { MsgpackReader } from './msgpack.ts';
 
 /*
  * SWIM messages on the memberlist wire: a type byte, then Go's structs (go-struct.ts). Stream records have
@@ -36,6 +37,7 @@ import { MsgpackScanner } from './msgpack-scanner.ts';
 
 const NODE = goField('Node', 'text');
 const SEQ = goField('SeqNo', 'uint32');
+const PAYLOAD = goField('Payload', 'bytes');
 const PORT = goField('Port', 'uint16');
 const INCARNATION = goField('Incarnation', 'uint32');
 const VERSIONS = goField('Vsn', 'bytes');
@@ -56,7 +58,7 @@ const GO = {
     ...SOURCE,
     goField('Target', 'bytes'),
   ],
-  ack: [goField('Payload', 'bytes'), SEQ],
+  ack: [PAYLOAD, SEQ],
   nack: [SEQ],
   error: [goField('Error', 'text')],
   accusation: [goField('From', 'text'), INCARNATION, NODE],
@@ -95,10 +97,9 @@ export const GO_FORMAT: MessageFormat = {
 /** Like `encodePacketMessage` of the default wire. */
 export function encodeGoPacketMessage(m: PacketMessage): Uint8Array {
   checkMessage(m);
-  const type = MESSAGE_TYPE[m.type];
   switch (m.type) {
     case 'ping':
-      return encodeStruct(type, GO.ping, [
+      return encodeStruct(MESSAGE_TYPE.ping, GO.ping, [
         m.node,
         m.seq,
         orNil(m.sourceAddress),
@@ -108,17 +109,18 @@ export function encodeGoPacketMessage(m: PacketMessage): Uint8Array {
     case 'indirectPing': {
       const source = [orNil(m.sourceAddress), m.sourceNode, m.sourcePort] as const;
       const values = [m.wantsNack, m.node, m.port, m.seq, ...source, m.target] as const;
-      return encodeStruct(type, GO.indirectPing, values);
+      return encodeStruct(MESSAGE_TYPE.indirectPing, GO.indirectPing, values);
     }
     case 'ack':
-      return encodeStruct(type, GO.ack, [orNil(m.payload), m.seq]);
+      return encodeStruct(MESSAGE_TYPE.ack, GO.ack, [orNil(m.payload), m.seq]);
     case 'nack':
-      return encodeStruct(type, GO.nack, [m.seq]);
+      return encodeStruct(MESSAGE_TYPE.nack, GO.nack, [m.seq]);
     case 'suspect':
+      return encodeStruct(MESSAGE_TYPE.suspect, GO.accusation, [m.from, m.incarnation, m.node]);
     case 'dead':
-      return encodeStruct(type, GO.accusation, [m.from, m.incarnation, m.node]);
+      return encodeStruct(MESSAGE_TYPE.dead, GO.accusation, [m.from, m.incarnation, m.node]);
     case 'alive':
-      return encodeStruct(type, GO.alive, [
+      return encodeStruct(MESSAGE_TYPE.alive, GO.alive, [
         m.address,
         m.incarnation,
         orNil(m.metadata),
@@ -131,6 +133,19 @@ export function encodeGoPacketMessage(m: PacketMessage): Uint8Array {
 
 /** Like `decodePacketMessage` of the default wire. */
 export function decodeGoPacketMessage(bytes: Uint8Array): PacketMessage {
+  return (bytes[0] === MESSAGE_TYPE.ack ? decodeFastAck(bytes) : null) ?? decodeAny(bytes);
+}
+
+/** An ack is so short that the general code would add a third. Returns null unless it has Go's layout. */
+function decodeFastAck(bytes: Uint8Array): AckMessage | null {
+  const reader = new MsgpackReader(bytes, 2);
+  if (bytes[1] !== 0x80 + GO.ack.length || !reader.accept(PAYLOAD.encodedKey)) return null;
+  const payload = reader.bytes() ?? NO_BYTES;
+  if (!reader.accept(SEQ.encodedKey)) return null;
+  return { type: 'ack', seq: reader.unsigned(MAX_UINT32), payload };
+}
+
+function decodeAny(bytes: Uint8Array): PacketMessage {
   const type = bytes[0];
   if (type === undefined) throw truncatedError('message');
   if (!isPacketType(type)) throw refuseType(type).explain();

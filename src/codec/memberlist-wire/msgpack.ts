@@ -1,5 +1,12 @@
 import type { KeptBytes } from '../bytes/bytes.ts';
-import { ByteWriter, copyRange, NO_BYTES } from '../bytes/bytes.ts';
+import {
+  ByteWriter,
+  copyRange,
+  NO_BYTES,
+  readInt32,
+  readUint32,
+  writeUint32,
+} from '../bytes/bytes.ts';
 import { decodeName } from '../bytes/cache.ts';
 import { ASCII, decodeText, encodeText, requireText } from '../bytes/text.ts';
 import { malformedError, truncatedError } from '../errors.ts';
@@ -20,11 +27,36 @@ const TRUE = 0xc3;
 /** Longer than any known key. */
 const MAX_KEY_BYTES = 16;
 
+/** An encoded map key. Keys are half of a message, so we write and compare them four bytes at a time. */
+export interface EncodedKey {
+  readonly length: number;
+  /** The bytes as big-endian words. */
+  readonly words: readonly number[];
+  /** The last four bytes, which may overlap with `words`. */
+  readonly tail: number;
+}
+
+/** Encodes a key of 3 to 16 ASCII characters. */
+export function encodeKey(key: string): EncodedKey {
+  const bytes = new MsgpackWriter(NO_BYTES).text(key).finish();
+  const words = [];
+  for (let at = 0; at + 4 < bytes.length; at += 4) words.push(readInt32(bytes, at));
+  return { length: bytes.length, words, tail: readInt32(bytes, bytes.length - 4) };
+}
+
 /** Writes consecutive values. */
 export class MsgpackWriter extends ByteWriter {
   /** The header of a map of at most 15 entries. */
   map(entries: number): this {
     return this.byte(0x80 + entries);
+  }
+
+  key({ length, words, tail }: EncodedKey): void {
+    this.reserve(length);
+    const { bytes, at } = this;
+    for (let i = 0; i < words.length; i += 1) writeUint32(bytes, at + 4 * i, words[i] as number);
+    writeUint32(bytes, at + length - 4, tail);
+    this.at += length;
   }
 
   /** @throws CodecError `ERR_CODEC_MALFORMED` for text that has no UTF-8 form */
@@ -54,9 +86,14 @@ export class MsgpackWriter extends ByteWriter {
     return value < 0x1_0000 ? this.#sized(0xcd, value, 2) : this.#sized(0xce, value, 4);
   }
 
-  #sized(first: number, value: number, size: number): this {
-    this.byte(first);
-    for (let shift = 8 * (size - 1); shift >= 0; shift -= 8) this.byte(value >>> shift);
+  #sized(first: number, value: number, size: 1 | 2 | 4): this {
+    this.reserve(1 + size);
+    const { bytes, at } = this;
+    bytes[at] = first;
+    if (size === 4) writeUint32(bytes, at + 1, value);
+    else if (size === 2) bytes[at + 1] = value >>> 8;
+    bytes[at + size] = value;
+    this.at += 1 + size;
     return this;
   }
 }
@@ -88,12 +125,15 @@ export class MsgpackReader {
     return bytes.length > MAX_KEY_BYTES ? null : String.fromCharCode(...bytes);
   }
 
-  /** Moves past the given bytes if they come next. */
-  accept(wanted: Uint8Array): boolean {
+  /** Moves past the key if it comes next. */
+  accept({ length, words, tail }: EncodedKey): boolean {
     const source = this.#source;
     const at = this.position;
-    for (let i = 0; i < wanted.length; i += 1) if (source[at + i] !== wanted[i]) return false;
-    this.position += wanted.length;
+    if (at + length > source.length || readInt32(source, at + length - 4) !== tail) return false;
+    for (let i = 0; i < words.length; i += 1) {
+      if (readInt32(source, at + 4 * i) !== words[i]) return false;
+    }
+    this.position += length;
     return true;
   }
 
@@ -140,6 +180,7 @@ export class MsgpackReader {
   integer(): number {
     const first = this.#next();
     if (first < 0x80) return first;
+    if (first >= 0xcc && first <= 0xce) return this.#unsigned(1 << (first & 3));
     if (first >= 0xe0) return first - 0x100;
     if (first === NIL) return 0;
     if (first < 0xcc || first > 0xd3) throw unexpected('an integer', first);
@@ -169,7 +210,10 @@ export class MsgpackReader {
   }
 
   #next(): number {
-    return this.#source[this.#pass(1)] as number;
+    const byte = this.#source[this.position];
+    if (byte === undefined) throw truncatedError('msgpack value');
+    this.position += 1;
+    return byte;
   }
 
   /** Moves past `length` bytes. @returns where they begin */
@@ -180,10 +224,13 @@ export class MsgpackReader {
     return start;
   }
 
+  /** @param size - 1, 2 or 4 */
   #unsigned(size: number): number {
-    let value = 0;
-    for (let i = 0; i < size; i += 1) value = value * 256 + this.#next();
-    return value;
+    const source = this.#source;
+    const at = this.#pass(size);
+    if (size === 4) return readUint32(source, at);
+    const first = source[at] as number;
+    return size === 1 ? first : (first << 8) | (source[at + 1] as number);
   }
 }
 

@@ -107,13 +107,12 @@ interface Cipher {
 
 export const lowlevel: Cipher = (nacl as unknown as { readonly lowlevel: Cipher }).lowlevel;
 
-/** Grows the buffers to `length` bytes and clears their prefixes. Frames and packets need about 64 KiB. */
-function prepareBuffers(length: number): void {
+/** Grows the buffers to `length` bytes. Frames and packets need about 64 KiB. */
+function growBuffers(length: number): void {
   if (length > plain.length) {
     plain = new Uint8Array(2 * length);
     sealed = new Uint8Array(2 * length);
   }
-  for (let i = 0; i < FRONT_BYTES; i += 1) plain[i] = sealed[i] = 0;
 }
 
 /** Seals a message into the last `message.length + 16` bytes of `out`. */
@@ -124,8 +123,8 @@ export function sealBox(
   key: Uint8Array,
 ): void {
   const length = FRONT_BYTES + message.length;
-  prepareBuffers(length);
-  plain.set(message, FRONT_BYTES);
+  growBuffers(length);
+  plain.fill(0, 0, FRONT_BYTES).set(message, FRONT_BYTES);
   lowlevel.crypto_secretbox(sealed, plain, length, nonce, key);
   copyInto(out, out.length - (length - BOX_AT), sealed, BOX_AT, length);
 }
@@ -138,7 +137,8 @@ export function openBox(box: Uint8Array, nonce: Uint8Array, key: Uint8Array): Ui
 /** Decrypts the box from `at` to the end into `plain`. Returns false if key, nonce or bytes are wrong. */
 function decryptBox(bytes: Uint8Array, at: number, nonce: Uint8Array, key: Uint8Array): boolean {
   const length = BOX_AT + bytes.length - at;
-  prepareBuffers(length);
+  growBuffers(length);
+  sealed.fill(0, 0, FRONT_BYTES);
   if (bytes.length - at > MAX_ONE_PASS_BYTES) {
     copyInto(sealed, BOX_AT, bytes, at, bytes.length);
     return lowlevel.crypto_secretbox_open(plain, sealed, length, nonce, key) === 0;

@@ -116,19 +116,14 @@ export function writeGossipHeader(out: ByteWriter, type: number, bodyBytes: numb
   return out.numberField(TYPE_TAG, type).numberField(DATA_TAG, bodyBytes);
 }
 
-/** Allocates a message of the exact size and writes its header. */
-function beginGossip(type: number, bodyBytes: number): ByteWriter {
-  const out = new ByteWriter(slabAlloc(gossipBytes(type, bodyBytes)));
-  return writeGossipHeader(out, type, bodyBytes);
-}
-
 /**
  * Wraps a message body in its envelope. The result is a view; see `slabAlloc`.
  *
  * @param type - one of {@link GOSSIP_TYPE}, or another type that the peer advertises
  */
 export function wrapGossip(type: number, inner: Uint8Array): Uint8Array {
-  return beginGossip(type, inner.length).put(inner).bytes;
+  const out = new ByteWriter(slabAlloc(gossipBytes(type, inner.length)));
+  return writeGossipHeader(out, type, inner.length).put(inner).bytes;
 }
 
 /**
@@ -175,7 +170,8 @@ export function encodeCompoundMessage(parts: readonly Uint8Array[]): Uint8Array 
 
 /** Writes what precedes a part in a compound. */
 export function writePartHeader(out: ByteWriter, partLength: number): ByteWriter {
-  return out.byte(PART_TAG).varint(fieldBytes(partLength)).numberField(PART_TAG, partLength);
+  if (partLength === 0) return out.byte(PART_TAG).byte(0);
+  return out.numberField(PART_TAG, fieldBytes(partLength)).numberField(PART_TAG, partLength);
 }
 
 /**
@@ -268,16 +264,20 @@ export function encodeTableEvent(event: TableEvent): Uint8Array {
 }
 
 /**
- * Encodes a table event in its envelope, ready to send. The result is a view; see `slabAlloc`.
+ * Encodes a table event in its envelope, ready to send. The result is a view; see `ByteWriter`.
  *
  * @throws as {@link encodeTableEvent}
  */
 export function encodeTableEventMessage(event: KeptTableEvent): Uint8Array {
-  return writeTableEvent(event, beginEvent).bytes;
+  return writeTableEvent(event, beginEvent).finish();
 }
 
-const beginEvent = (bodyBytes: number): ByteWriter =>
-  beginGossip(GOSSIP_TYPE.tableEvent, bodyBytes);
+const eventWriter = new ByteWriter();
+
+function beginEvent(bodyBytes: number): ByteWriter {
+  eventWriter.begin().reserve(gossipBytes(GOSSIP_TYPE.tableEvent, bodyBytes));
+  return writeGossipHeader(eventWriter, GOSSIP_TYPE.tableEvent, bodyBytes);
+}
 
 /** Consecutive events mostly have the same names, so the last ones stay encoded. */
 let names = { owner: '', network: '', table: '', fields: NO_BYTES };
@@ -338,7 +338,7 @@ function encodeUnusual(event: KeptTableEvent): Uint8Array {
  * @throws CodecError for invalid input
  */
 export function decodeTableEvent(data: Uint8Array): TableEvent {
-  const reader = new TableEventReader().read(plainBytes(data), 0, data.length);
+  const reader = sharedReader.read(plainBytes(data), 0, data.length);
   const { kind, time, owner, network, table, key, residualReapSeconds } = reader;
   const { bytes, start, end } = reader.valuePlace;
   const value = slabCopy(bytes, start, end);
@@ -422,6 +422,8 @@ export class TableEventReader implements ReadTableEvent {
     return this;
   }
 }
+
+const sharedReader = new TableEventReader();
 
 function readTime(reader: $protobuf.Reader): WireTime {
   const start = reader.pos;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { DecodeCache, hashOf } from '../../../src/codec/bytes/cache.ts';
+import { DecodeCache, hashOf, MAX_CACHED_BYTES } from '../../../src/codec/bytes/cache.ts';
 import { utf8 } from '../../../src/runtime/index.ts';
 
 test('the decode cache hits only on identical bytes', () => {
@@ -50,5 +50,18 @@ test('keys with the same hash get their own values', () => {
   for (const maxEntries of [2, 8]) {
     const cache = new DecodeCache<string>(maxEntries);
     for (const bytes of [key, other, key]) assert.equal(cache.read(bytes, String), String(bytes));
+  }
+});
+
+test('a decoder may use another cache, and keys of every length stay apart', () => {
+  const outer = new DecodeCache<{ text: string }>();
+  const inner = new DecodeCache<string>();
+  const decode = (bytes: Uint8Array) => ({ text: inner.read(utf8('x'), String) + String(bytes) });
+  for (let length = 0; length <= MAX_CACHED_BYTES; length += 1) {
+    for (const key of [new Uint8Array(length), new Uint8Array(length).fill(0xff, -1)]) {
+      const first = outer.read(key, decode);
+      assert.deepEqual(first, decode(key));
+      assert.equal(outer.read(key, decode), first);
+    }
   }
 });
