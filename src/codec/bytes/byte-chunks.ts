@@ -66,6 +66,18 @@ export class ByteChunks {
     return concatBytes([...this.slices(from, to, Infinity)]);
   }
 
+  /** Removes up to `maxBytes` from the front and returns a copy of them. */
+  take(maxBytes: number): Uint8Array {
+    const taken = this.copy(0, maxBytes);
+    this.#length -= taken.length;
+    for (let left = taken.length; left > 0;) {
+      const first = this.#chunks.shift() as Uint8Array;
+      if (first.length > left) this.#chunks.unshift(first.subarray(left));
+      left -= first.length;
+    }
+    return taken;
+  }
+
   /** Drops the given number of bytes from the end. */
   dropLast(bytes: number): void {
     let left = Math.min(bytes, this.#length);

@@ -49,14 +49,11 @@ export function refusesPlain({ keyring, verifyIncoming }: EnvelopeOptions): bool
 
 /** Opens datagrams. Each wire adds its cipher. */
 export abstract class DatagramCodec {
-  protected readonly label: Uint8Array;
-  protected readonly header: Uint8Array;
+  readonly #label: Uint8Array;
   readonly #isLabelStripped: boolean;
 
-  /** @throws CodecError `ERR_CODEC_LIMIT` for a label of more than 255 bytes */
   constructor(options: EnvelopeOptions) {
-    this.label = copyBytes(options.label);
-    this.header = labelHeader(this.label);
+    this.#label = copyBytes(options.label);
     this.#isLabelStripped = options.skipInboundLabelCheck === true;
   }
 
@@ -91,11 +88,11 @@ export abstract class DatagramCodec {
   protected abstract decrypt(bytes: Uint8Array): ReadPacket | Refusal | null;
 
   #takeLabel(bytes: Uint8Array): Uint8Array | Refusal {
-    if (this.label.length === 0 && bytes[0] !== MESSAGE_TYPE.label) return bytes;
+    if (this.#label.length === 0 && bytes[0] !== MESSAGE_TYPE.label) return bytes;
     const split = readLabel(bytes);
     if (split instanceof Refusal) return split;
     if (this.#isLabelStripped) return split.label.length === 0 ? bytes : MISPLACED_LABEL;
-    return equalBytes(split.label, this.label) ? split.rest : otherLabel(split.label, this.label);
+    return equalBytes(split.label, this.#label) ? split.rest : otherLabel(split.label, this.#label);
   }
 }
 

@@ -1,9 +1,10 @@
-import { concatBytes } from '../bytes/bytes.ts';
+import { concatBytes, copyBytes } from '../bytes/bytes.ts';
 import {
   addChecksum,
   CHECKSUM_HEADER_BYTES,
   DatagramCodec,
   isPacketType,
+  labelHeader,
   SEALED_MARK,
   sealingKey,
   takeChecksum,
@@ -46,11 +47,15 @@ const scratchNonce = new Uint8Array(AES_NONCE_BYTES);
 /** Seals and opens datagrams as Go memberlist does. */
 export class GoPacketCodec extends DatagramCodec implements PacketEnvelope {
   readonly #options: StreamEnvelopeOptions;
+  readonly #label: Uint8Array;
+  readonly #header: Uint8Array;
   readonly #version: EnvelopeVersion;
 
   constructor(options: StreamEnvelopeOptions) {
     super(options);
     this.#options = options;
+    this.#label = copyBytes(options.label);
+    this.#header = labelHeader(options.label);
     this.#version = envelopeVersionOf(options);
   }
 
@@ -58,7 +63,7 @@ export class GoPacketCodec extends DatagramCodec implements PacketEnvelope {
   overheadBytes(options: PacketOptions = {}): number {
     const checksum = hasChecksum(options) ? CHECKSUM_HEADER_BYTES : 0;
     const envelope = sealingKey(this.#options) !== null ? envelopeOverheadBytes(this.#version) : 0;
-    return this.header.length + envelope + checksum;
+    return this.#header.length + envelope + checksum;
   }
 
   /** Wraps a message in a datagram. */
@@ -69,13 +74,13 @@ export class GoPacketCodec extends DatagramCodec implements PacketEnvelope {
     const key = sealingKey(this.#options);
     if (key !== null) {
       entropy.fill(scratchNonce);
-      const secret = { key: key.bytes, nonce: scratchNonce, bound: this.label };
+      const secret = { key: key.bytes, nonce: scratchNonce, bound: this.#label };
       bytes = sealEnvelope(this.#version, bytes, secret);
       keyring.countSealed(key);
     }
     // Each step above returns a new array, so no further copy is needed.
-    if (this.header.length === 0 && bytes !== message) return bytes;
-    return concatBytes([this.header, bytes]);
+    if (this.#header.length === 0 && bytes !== message) return bytes;
+    return concatBytes([this.#header, bytes]);
   }
 
   /** @internal */
@@ -95,7 +100,7 @@ export class GoPacketCodec extends DatagramCodec implements PacketEnvelope {
     if (fault !== null) return fault;
     const { keyring } = this.#options;
     for (const { bytes: key, fingerprint } of keyring.entries()) {
-      const message = openEnvelope(bytes, key, this.label);
+      const message = openEnvelope(bytes, key, this.#label);
       if (message instanceof Refusal) return message;
       const nonce = bytes.subarray(1, 1 + AES_NONCE_BYTES);
       if (message !== null) return { message, keyFingerprint: fingerprint, nonce };

@@ -262,11 +262,13 @@ class GoStreamOpener extends BaseStreamOpener {
     }
     const inflater = inflateStream(new ByteQueue(), MAX_GO_STREAM_BYTES, this.pieces);
     inflater.next();
-    for (let at = 1; at < message.length; at += INFLATE_STEP_BYTES) {
-      if (at > 1) yield 'pause';
-      let step = inflater.next(message.copy(at, at + INFLATE_STEP_BYTES));
+    message.take(1);
+    // Free the input as the output grows, because both can be megabytes.
+    while (message.length > 0) {
+      let step = inflater.next(message.take(INFLATE_STEP_BYTES));
       for (; step.value === 'pause'; step = inflater.next(NO_BYTES)) yield 'pause';
       if (step.done === true) return;
+      if (message.length > 0) yield 'pause';
     }
     throw truncatedError('compressed message of a stream');
   }

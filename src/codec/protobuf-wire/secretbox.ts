@@ -2,6 +2,7 @@ import nacl from 'tweetnacl';
 
 import {
   concatBytes,
+  copyBytes,
   copyInto,
   NO_BYTES,
   readUint32,
@@ -13,6 +14,7 @@ import {
   addChecksum,
   CHECKSUM_HEADER_BYTES,
   DatagramCodec,
+  labelHeader,
   SEALED_MARK,
   sealingKey,
 } from '../common/datagram.ts';
@@ -218,23 +220,26 @@ const GO_PACKET = new Refusal('ERR_CODEC_OTHER_WIRE', () => otherWireError('pack
 /** Seals and opens datagrams with secretbox. */
 export class PacketCodec extends DatagramCodec implements PacketEnvelope {
   readonly #options: EnvelopeOptions;
-  readonly #keyOf = keyDeriver('packet', this.label);
+  readonly #header: Uint8Array;
+  readonly #keyOf: (key: RingKey) => Uint8Array;
 
   /** @throws CodecError `ERR_CODEC_LIMIT` for a label of more than 255 bytes */
   constructor(options: EnvelopeOptions) {
     super(options);
     this.#options = options;
+    this.#header = labelHeader(options.label);
+    this.#keyOf = keyDeriver('packet', copyBytes(options.label));
   }
 
   /** Returns the exact number of bytes that {@link seal} currently adds to a message. */
   overheadBytes(): number {
     const isSealed = sealingKey(this.#options) !== null;
-    return this.header.length + (isSealed ? SEALED_PACKET_BYTES : CHECKSUM_HEADER_BYTES);
+    return this.#header.length + (isSealed ? SEALED_PACKET_BYTES : CHECKSUM_HEADER_BYTES);
   }
 
   /** Wraps a message in a datagram. */
   seal(message: Uint8Array): Uint8Array {
-    const { header } = this;
+    const header = this.#header;
     const key = sealingKey(this.#options);
     if (key === null) {
       const checked = addChecksum(message);

@@ -16,3 +16,13 @@ test('bytes that arrive in tiny pieces are stored in few chunks', () => {
     assert.deepEqual(chunks.copy(0, chunks.length), bytes);
   }
 });
+
+test('taking from the front returns the bytes in order and removes them', () => {
+  const chunks = new ByteChunks();
+  for (const chunk of [[1, 2], [3], [4, 5, 6]]) chunks.pushOwned(Uint8Array.from(chunk));
+  assert.deepEqual([...chunks.take(1)], [1]);
+  assert.deepEqual([...chunks.take(3)], [2, 3, 4]);
+  assert.equal(chunks.length, 2);
+  assert.deepEqual([...chunks.take(9)], [5, 6]);
+  assert.equal(chunks.length, 0);
+});

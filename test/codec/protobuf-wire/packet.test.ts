@@ -220,3 +220,7 @@ test('createWire returns working codecs and rejects an unknown wire', () => {
     code: 'ERR_CODEC_UNSUPPORTED',
   });
 });
+
+test('the codec has no properties that the fields of a subclass could overwrite', () => {
+  assert.deepEqual(Object.keys(codecOf({ label: 'blue' }).codec), []);
+});
