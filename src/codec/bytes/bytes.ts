@@ -203,6 +203,9 @@ function byteAt(kept: KeptBytes, at: number): number {
   return typeof kept === 'string' ? kept.charCodeAt(at) : (kept[at] as number);
 }
 
+/** Enough for 53 bits. */
+const MAX_VARINT_BYTES = 8;
+
 /** Bytes that `value` (0 to 2^53 - 1) takes as a varint. */
 export function varintBytes(value: number): number {
   if (value < 0x80) return 1;
@@ -303,7 +306,8 @@ export class ByteWriter {
   /** Writes a protobuf number, or the length of a nested message. Protobuf omits zero. */
   numberField(tag: number, value: number): this {
     if (value === 0) return this;
-    this.reserve(1 + varintBytes(value));
+    // Measure the number only near the end of the array.
+    if (this.at + MAX_VARINT_BYTES >= this.bytes.length) this.reserve(1 + varintBytes(value));
     this.bytes[this.at] = tag;
     this.at = writeVarint(this.bytes, this.at + 1, value);
     return this;

@@ -136,7 +136,7 @@ export function decodeGossip(bytes: Uint8Array): GossipMessage {
   const message = { type: 0, data: NO_BYTES };
   try {
     while (reader.pos < reader.len) {
-      const tag = reader.tag();
+      const tag = shortVarint(reader) ?? reader.tag();
       if (tag === TYPE_TAG) message.type = reader.int32();
       else if (tag === DATA_TAG) message.data = reader.bytes();
       else skipField(reader, tag);
@@ -242,7 +242,7 @@ export class CompoundReader {
   #findPart(): boolean {
     const reader = this.#reader;
     while (reader.pos < reader.len) {
-      const tag = reader.tag();
+      const tag = shortVarint(reader) ?? reader.tag();
       if (tag === PART_TAG) {
         this.start = passBytes(reader);
         this.end = reader.pos;
@@ -338,11 +338,15 @@ function encodeUnusual(event: KeptTableEvent): Uint8Array {
  * @throws CodecError for invalid input
  */
 export function decodeTableEvent(data: Uint8Array): TableEvent {
-  const reader = sharedReader.read(plainBytes(data), 0, data.length);
-  const { kind, time, owner, network, table, key, residualReapSeconds } = reader;
-  const { bytes, start, end } = reader.valuePlace;
-  const value = slabCopy(bytes, start, end);
-  return { kind, time, owner, network, table, key, value, residualReapSeconds };
+  try {
+    const reader = sharedReader.read(plainBytes(data), 0, data.length);
+    const { kind, time, owner, network, table, key, residualReapSeconds } = reader;
+    const { bytes, start, end } = reader.valuePlace;
+    const value = slabCopy(bytes, start, end);
+    return { kind, time, owner, network, table, key, value, residualReapSeconds };
+  } finally {
+    sharedReader.releaseInput();
+  }
 }
 
 /** A reusable decoder whose fields describe the last event it read. */
@@ -381,6 +385,11 @@ export class TableEventReader implements ReadTableEvent {
     return keepBytes(this.#value.bytes, this.#value.start, this.#value.end);
   }
 
+  /** Lets the garbage collector have the input. The value is unusable afterwards. */
+  releaseInput(): void {
+    this.#reader.buf = this.#value.bytes = NO_BYTES;
+  }
+
   /** Returns a standalone copy of the event, which the caller can keep. */
   toEvent(): ReadTableEvent {
     const { kind, isDeleted, time, owner, network, table, key, value, residualReapSeconds } = this;
@@ -403,7 +412,7 @@ export class TableEventReader implements ReadTableEvent {
     this.owner = this.network = this.table = this.key = '';
     try {
       while (reader.pos < end) {
-        const tag = reader.tag();
+        const tag = shortVarint(reader) ?? reader.tag();
         if (tag === KIND_TAG) this.kind = TABLE_KINDS[reader.uint32()] ?? 'invalid';
         else if (tag === TIME_TAG) this.time = readTime(reader);
         else if (tag === OWNER_TAG) this.owner = readName(reader, owner);
@@ -454,8 +463,16 @@ function readKey(reader: $protobuf.Reader): string {
 
 /** Moves past length-prefixed bytes without creating a view. @returns where they begin */
 function passBytes(reader: $protobuf.Reader): number {
-  const length = reader.size();
+  const length = shortVarint(reader) ?? reader.size();
   return reader.skip(length).pos - length;
+}
+
+/** Reads a varint if it has one byte. Unlike the methods of the reader, this is small enough to inline. */
+function shortVarint(reader: $protobuf.Reader): number | null {
+  const byte = reader.pos < reader.len ? (reader.buf[reader.pos] as number) : 0x80;
+  if (byte >= 0x80) return null;
+  reader.pos += 1;
+  return byte;
 }
 
 function varintAt(bytes: Uint8Array, start: number, end: number): number {
