@@ -144,6 +144,10 @@ export class TableComparison {
     if (!spaces.every(({ ranges }) => isInOrder(ranges))) {
       throw new CodecError('ERR_CODEC_MALFORMED', 'ranges of a comparison are not in order');
     }
+    // Each repeat of a space could ask for another copy of its entries.
+    if (new Set(spaces.map(({ name }) => name)).size < spaces.length) {
+      throw new CodecError('ERR_CODEC_MALFORMED', 'a comparison names a space twice');
+    }
     if (!this.#state.nodes.isActive(node) || !compares(this.#state, node)) return;
     this.#sampleClock();
     // Fetched entries have settled, even if their times are ahead of our samples.

@@ -158,10 +158,11 @@ export function* boundsOf(ranges: readonly ComparedRange[]): Generator<Bounded, 
   }
 }
 
-/** Whether each range ends after the one before it. */
+/** Whether each range ends after the one before it, and at a time that an entry can have. */
 export function isInOrder(ranges: readonly ComparedRange[]): boolean {
   for (const { within } of boundsOf(ranges)) {
     if (compareSpacePlaces(within.after, within.upTo) >= 0) return false;
+    if (within.upTo.time > LAST_PLACE.time) return false;
   }
   return true;
 }
