@@ -32,6 +32,9 @@ import type { TableState } from '../engine/table-state.ts';
  * it as done. The timeout is per chunk: large tables on a slow link can outlast any fixed timeout, and
  * a retry would send them twice.
  *
+ * An answer does not name its request, and omits the networks that its sender is not on. So if we do not know
+ * yet that a peer is on a network, its answer about another network can end our request early.
+ *
  * Each side sends all entries of the networks, or only its own if the request says so. That flag is our
  * extension, and is sent only to peers that announce support for it.
  */
@@ -50,7 +53,7 @@ const ANSWERS_AT_ONCE = 8;
 /** How long a request is kept when its sender is unknown or is no longer at the known address. */
 const UNKNOWN_SENDER_MS = 5_000;
 
-const EMPTY_PAYLOAD_BYTES = encodeCompoundMessage([]).length;
+const EMPTY_PAYLOAD = encodeCompoundMessage([]);
 
 /** Receives the result of a sync. */
 export type SyncDone = (error: GossipError | null) => void;
@@ -65,6 +68,8 @@ interface RecentAnswer {
 /** A request that awaits its answer. */
 interface Pending extends SyncContent {
   readonly time: number;
+  /** The networks that the peer was not known to be on. Its answer may omit them. */
+  readonly uncertain: readonly string[];
   readonly done: SyncDone;
   /** The timeout and the overall deadline start once the request has been sent. */
   timer?: Timer;
@@ -162,17 +167,21 @@ export class BulkSync {
     this.#failPredecessors(peer);
     if (time > 0) tableClock.settle();
     // A message that omits a wanted network of its sender answers another request.
-    const isCovered = (name: string) =>
-      networks.includes(name) || !attachments.isParticipant(name, peer);
+    // Only an answer shows that its sender is not on an uncertain network.
+    const isCovered = ({ networks: wanted, uncertain }: Pending) =>
+      wanted.every(
+        (name) =>
+          networks.includes(name) ||
+          (uncertain.includes(name) ? !message.isRequest : !attachments.isParticipant(name, peer)),
+      );
     // A repair's entries name no network, like the empty answer of a non-member, but answer nothing.
-    const isRepair = networks.length === 0 && message.payload.length > EMPTY_PAYLOAD_BYTES;
+    const isRepair = networks.length === 0 && message.payload.length > EMPTY_PAYLOAD.length;
     for (const pending of isRepair ? [] : this.#pendingAt(peer)) {
       const isEnough = scope === 'all' || pending.scope === 'own';
       if (time === 0) {
         pending.chunkAt = clock.now();
         if (pending.timer !== undefined) this.#restartTimeout(pending);
-      } else if (pending.time < time && isEnough && pending.networks.every(isCovered))
-        this.#finish(pending, null);
+      } else if (pending.time < time && isEnough && isCovered(pending)) this.#finish(pending, null);
     }
     if (!message.isRequest) return;
     for (const network of networks) {
@@ -377,13 +386,14 @@ export class BulkSync {
     // A push of some owners' entries carries no time, or the peer would take it for a full answer.
     const time = owners === undefined ? tableClock.increment() : 0;
     if (!isRequest) {
-      if (time > 0 && content.entries === undefined) this.#dropCovered(content);
+      // An empty part keeps a repair's last chunk from looking like the answer of a non-member.
+      if (content.entries !== undefined) chunk.add(EMPTY_PAYLOAD);
+      else if (time > 0) this.#dropCovered(content);
       return this.#write(peer, chunk.finish({ time, isRequest }), done);
     }
     this.#addSummary(content, chunk);
-    // The answer may omit networks that the peer is not known to be on.
-    const networks = content.networks.filter((name) => attachments.isParticipant(name, peer));
-    const pending: Pending = { ...content, networks, time, done };
+    const uncertain = content.networks.filter((name) => !attachments.isParticipant(name, peer));
+    const pending: Pending = { ...content, uncertain, time, done };
     this.#pending.set(peer, (this.#pending.get(peer) ?? new Set<Pending>()).add(pending));
     this.#write(peer, chunk.finish({ time, isRequest }), (error) => {
       if (error === null) this.#restartTimeout(pending);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { decodeBulkSync, decodeGossip } from '../../../src/codec/index.ts';
-import type { FakeNode } from '../../support/peers/fake-membership.ts';
+import type { FakeClusterOptions, FakeNode } from '../../support/peers/fake-membership.ts';
 import { encode, FakeCluster, FIRST_FEATURES, view } from '../../support/peers/fake-membership.ts';
 
 /* A message that leaves out entries must not complete a sync that needs them. */
@@ -52,3 +52,52 @@ test('an answer that is repeated for a restarted joiner ignores the sums of the 
     ['b', true],
   ]);
 });
+
+/** `b` has written to a second network, and nothing tells `a` that `b` is on it. */
+function unknownMember(options: FakeClusterOptions = {}) {
+  const cluster = new FakeCluster({ ...options, tables, delayMs: 10 });
+  const [a, b] = cluster.startOn('prod', ['a', 'b']) as [FakeNode, FakeNode];
+  cluster.packet = () => undefined;
+  cluster.partition(['b']);
+  b.engine.joinNetwork('second');
+  b.engine.writer.set({ ...at('k'), network: 'second' }, encode('x'));
+  cluster.clock.runFor(100);
+  cluster.heal();
+  b.engine.state.tableClock.witness(10_000);
+  /** Returns what `a` sees at the moment when its join ends. */
+  const join = (network = 'second'): unknown => {
+    let seen: unknown;
+    a.engine.joinNetwork(network, { done: () => (seen = view(a, network)) });
+    cluster.clock.runFor(100);
+    return seen;
+  };
+  return { cluster, a, b, join };
+}
+
+test('a repair whose last chunk has no entries does not end the join of another network', () => {
+  const { cluster, a, b, join } = unknownMember();
+  const { comparison, state } = b.engine;
+  // The last of these entries fills the first chunk.
+  const entries = ['1', '2', '3', '4', '5'].flatMap((key) => {
+    const version = { time: state.tableClock.increment(), owner: 'b', isDeleted: false };
+    state.write(at(key), { ...version, value: 'x'.repeat(60_000) }, 0, 'remote');
+    return state.store.get('prod', 't', key) ?? [];
+  });
+  comparison.server.send('a', entries);
+  cluster.clock.runFor(5);
+  assert.deepEqual(join(), { k: 'x' });
+  assert.equal(a.engine.state.counters.get('tables.dropped.malformed'), 0);
+});
+
+for (const [release, options] of [
+  ['this release', {}],
+  ['the first release', { features: FIRST_FEATURES }],
+] as const) {
+  test(`a request for another network does not end a join, with the features of ${release}`, () => {
+    const { b, join } = unknownMember(options);
+    b.engine.joinNetwork('third');
+    assert.deepEqual(join(), { k: 'x' });
+    b.engine.joinNetwork('fourth');
+    assert.deepEqual(join('empty'), {});
+  });
+}
