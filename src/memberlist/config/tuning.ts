@@ -260,7 +260,7 @@ export interface DnsOptions {
    *
    * @defaultValue true
    */
-  readonly tcp: boolean;
+  readonly tcp?: boolean;
   /** The former name of `tcp`. */
   readonly tcpFirst?: boolean;
   /**
@@ -305,7 +305,7 @@ function checkDnsTimeouts(
   { tcp, tcpTimeoutMs, timeoutMs }: DnsOptions,
   validator: Validator,
 ): void {
-  if (!tcp || !validator.passed('dns.tcp', 'dns.tcpTimeoutMs', 'dns.timeoutMs')) return;
+  if (tcp === false || !validator.passed('dns.tcp', 'dns.tcpTimeoutMs', 'dns.timeoutMs')) return;
   const text = `below dns.timeoutMs, which is ${timeoutMs}`;
   validator.check(tcpTimeoutMs < timeoutMs, 'dns.tcpTimeoutMs', tcpTimeoutMs, text);
 }

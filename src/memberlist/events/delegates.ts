@@ -57,12 +57,15 @@ export interface UserDelegate {
  */
 export interface MemberObserver {
   /** A node that was unknown, dead or left is now alive. Also called for the local node at startup. */
-  onJoin?(member: Member, startId: Uint8Array): void;
+  onJoin?(member: Member, ...startId: Passed<Uint8Array>): void;
   /** A member that was alive or suspect is gone; `state` says whether it is dead or left. */
-  onLeave?(member: Member, startId: Uint8Array): void;
+  onLeave?(member: Member, ...startId: Passed<Uint8Array>): void;
   /** A member's metadata changed. A move to another endpoint is reported as a leave and a join. */
   onUpdate?(member: Member): void;
 }
+
+/** One argument that the library always passes. A program that calls a hook itself may omit it. */
+type Passed<T> = T[];
 
 /** Decides which nodes may be members. Hooks are called inline, and throwing counts as a rejection. */
 export interface AdmissionDelegate {
@@ -89,7 +92,7 @@ export interface PingDelegate {
    *
    * @param asker - the sender's name, as given in the ping
    */
-  ackPayload?(asker: string): Uint8Array;
+  ackPayload?(...asker: Passed<string>): Uint8Array;
   /** Called when a member acks our direct probe. @param roundTripMs - milliseconds */
   onPingComplete?(member: Member, roundTripMs: number, payload: Uint8Array): void;
 }

@@ -64,7 +64,7 @@ function resolverOptions(dns: DnsOptions | undefined): NodeResolverOptions {
   if (dns === undefined) return {};
   return {
     timeoutMs: dns.timeoutMs,
-    dnsConfigPath: dns.tcp ? dns.configPath : false,
+    dnsConfigPath: dns.tcp === false ? false : dns.configPath,
     dnsTimeoutMs: dns.tcpTimeoutMs,
   };
 }

@@ -137,11 +137,11 @@ export interface TableTimings {
    *
    * @defaultValue null: the entries last as long as any member of the network runs
    */
-  readonly file: string | null;
+  readonly file?: string | null;
 }
 
 /** The intervals are those of Go's NetworkDB. */
-function timingsRule({ pushPull }: MemberlistConfig): rule.Rule<TableTimings> {
+function timingsRule({ pushPull }: MemberlistConfig): rule.Rule<Required<TableTimings>> {
   const rules = {
     bulkSyncIntervalMs: rule.durationOrOff(pushPull.intervalMs),
     bulkSyncTimeoutMs: rule.duration(30_000),
@@ -150,7 +150,7 @@ function timingsRule({ pushPull }: MemberlistConfig): rule.Rule<TableTimings> {
     oversize: rule.oneOf('reliable', ['reliable', 'bulk-only', 'reject']),
     file: rule.optionalFile(),
   };
-  return rule.group<TableTimings>(rules, ({ reapEntryMs, reapPeriodMs }, validator) => {
+  return rule.group<Required<TableTimings>>(rules, ({ reapEntryMs, reapPeriodMs }, validator) => {
     if (!validator.passed('tables.reapEntryMs', 'tables.reapPeriodMs')) return;
     const text = 'at least twice tables.reapPeriodMs';
     validator.check(reapEntryMs >= 2 * reapPeriodMs, 'tables.reapEntryMs', reapEntryMs, text);
@@ -164,7 +164,7 @@ export interface NetworkDBOptions extends Omit<MemberlistOptions, 'limits'> {
 }
 
 /** Options of the table engine. */
-export interface TablesOptions extends TableTimings {
+export interface TablesOptions extends Required<TableTimings> {
   /** Milliseconds between retransmissions. */
   readonly gossipIntervalMs: number;
   /** Number of random peers per send. */
