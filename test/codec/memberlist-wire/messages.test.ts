@@ -74,18 +74,27 @@ function outcome<T>(run: () => T): unknown {
 }
 
 slow('a message survives the round trip, or fails as on the default wire', () => {
+  let encoded = 0;
   fc.assert(
     fc.property(message, (original) => {
       assert.deepEqual(
         outcome(() => encodePacketMessage(decodeGoPacketMessage(encodeGoPacketMessage(original)))),
         outcome(() => encodePacketMessage(original)),
       );
+      // The encoder must refuse an invalid message itself, and not leave that to the receiver.
+      decodesOrRefuses(() => {
+        const bytes = encodeGoPacketMessage(original);
+        assert.doesNotThrow(() => decodeGoPacketMessage(bytes));
+        encoded += 1;
+      });
     }),
     { numRuns: 1_000 },
   );
+  assert.ok(encoded > 100 && encoded < 900, `${encoded} messages were encoded`);
 });
 
 slow('corrupt and truncated input is refused, or gives a message that can be relayed', () => {
+  let accepted = 0;
   const flips = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 2 });
   fc.assert(
     fc.property(message, flips, fc.nat(), fc.boolean(), (original, changes, cut, isBuffer) => {
@@ -101,9 +110,15 @@ slow('corrupt and truncated input is refused, or gives a message that can be rel
       const read: PacketMessage[] = [];
       decodesOrRefuses(() => read.push(decodeGoPacketMessage(given)));
       assert.deepEqual(read.map(encodeGoPacketMessage).map(decodeGoPacketMessage), read);
+      assert.deepEqual(
+        outcome(() => decodeGoPacketMessage(given)),
+        outcome(() => decodeGoPacketMessage(bytes)),
+      );
+      accepted += read.length;
     }),
     { numRuns: 2_000 },
   );
+  assert.ok(accepted > 100 && accepted < 1_900, `${accepted} inputs were accepted`);
 });
 
 test('messages from either Go codec are decoded', () => {

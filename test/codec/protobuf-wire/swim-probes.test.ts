@@ -75,6 +75,15 @@ test('mutated probes that are accepted decode as with the plain reader', () => {
       const whole = encodePacketMessage(message).slice(0, cut < 70 ? undefined : cut);
       const body = whole.subarray(1);
       for (const { at, byte } of changed) if (at < body.length) body[at] = byte;
+      const decodeFast = message.type === 'ping' ? decodeFastPing : decodeFastAck;
+      // A leading unknown field forces the general decoder. Both must accept the same probes.
+      const extended = Uint8Array.of(MESSAGE_TYPE[message.type], 15 << 3, 0, ...body);
+      assert.equal(decodeFast(extended, 1), null);
+      const fast: unknown[] = [];
+      const general: unknown[] = [];
+      decodesOrRefuses(() => fast.push(decodeFast(body)));
+      decodesOrRefuses(() => general.push(decodePacketMessage(extended)));
+      if (fast[0] !== null) assert.deepEqual(fast, general);
       decodesOrRefuses(() => {
         const { type, ...fields } = decodePacketMessage(whole);
         const plain = (type === 'ping' ? schema.Ping : schema.Ack).decode(readerOf(body));

@@ -11,6 +11,7 @@ import { alive, dead, ClaimsBench, startId } from '../../support/claims-bench.ts
 
 const KEYS = [1, 2].map((byte) => new Uint8Array(32).fill(byte));
 const [ONE, TWO] = KEYS as [Uint8Array, Uint8Array];
+const USER_MESSAGE: Uint8Array = Uint8Array.of(MESSAGE_TYPE.user, 1);
 
 /** A bench with members `m0` to `m4` at 10.0.1.0 and so on. */
 function benchOfFive(keys: Uint8Array[] = KEYS) {
@@ -20,10 +21,10 @@ function benchOfFive(keys: Uint8Array[] = KEYS) {
     return bench.record(`m${at}`);
   });
   const peer = new ClaimsBench({ encryption: { keys } }).parts;
-  /** Delivers a packet that holds only a user message. */
-  const receive = (from: Address, key: Uint8Array): void => {
+  /** Delivers a packet with one message, by default a user message. */
+  const receive = (from: Address, key: Uint8Array, message = USER_MESSAGE): void => {
     peer.keyring.use(key);
-    bench.parts.inbound.onPacket(peer.wire.packets.seal(Uint8Array.of(MESSAGE_TYPE.user, 1)), from);
+    bench.parts.inbound.onPacket(peer.wire.packets.seal(message), from);
   };
   return { bench, receive, records };
 }
@@ -43,8 +44,17 @@ test('with a single key, each member is counted once', () => {
   receive(b.address, ONE);
   receive(c.address, ONE);
   assert.deepEqual(counted(bench), { one: 3 });
-  // No member has this address.
-  receive({ host: '10.9.9.9', port: 7946 }, ONE);
+  // A packet is attributed to its source address, even if it names another sender.
+  const ping = bench.parts.wire.encodePacketMessage({
+    type: 'ping',
+    seq: 1,
+    node: 'me',
+    sourceNode: 'm3',
+    sourceAddress: hostToBytes('10.0.1.3'),
+    sourcePort: 7946,
+  });
+  receive(c.address, ONE, ping);
+  receive({ host: '10.9.9.9', port: 7946 }, ONE, ping);
   assert.deepEqual(counted(bench), { one: 3 });
   bench.claims.dead(dead('m1', 1));
   assert.deepEqual(counted(bench), { one: 2 });
