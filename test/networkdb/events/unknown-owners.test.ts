@@ -244,7 +244,7 @@ test('a delete by a failed node also applies on a member that never knew that no
   assert.deepEqual(views(nodes), [{}, {}, {}]);
 });
 
-test('an overwrite by a failed node hides the key until it returns, even where it was never known', () => {
+test('a key overwritten by a failed node stays hidden until that node returns, even on members that never knew the node', () => {
   const { cluster, failed, nodes } = strangers('sets');
   cluster.clock.runFor(90_000);
   assert.deepEqual(views(nodes), [{}, {}, {}]);

@@ -143,7 +143,7 @@ test('the newest lasting entries survive a full cluster crash, in any restart or
   }
 });
 
-test('an entry counts as deleted if a newer file lacks it and has a later cutoff time', async () => {
+test('an old file cannot bring back an entry that a newer file has dropped', async () => {
   const kept = line('kept', '1', 6);
   const older = [line('old', 'x', 5), kept, line('after', '2', 45)];
   const newer = [kept, line('new', '3', 50), recordLine('prod\0', 40)];
