@@ -1,6 +1,7 @@
 import { createSocket } from 'node:dgram';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { MemberlistOptions } from '../../src/memberlist/public.ts';
 import { Memberlist } from '../../src/memberlist/public.ts';
@@ -75,7 +76,7 @@ function ours(port: number, kind: Kind): Member {
         faulty.push(name);
         show();
       });
-      if (seed !== null) await member.join([seed]);
+      if (seed !== null) await joinSeed(member, seed);
       show();
     },
     async setMetadata(fresh) {
@@ -83,6 +84,17 @@ function ours(port: number, kind: Kind): Member {
       await member?.updateNode();
     },
   };
+}
+
+/** All processes start at once, so the seed may not be listening yet. */
+async function joinSeed(member: Memberlist, seed: string, retries = 500): Promise<void> {
+  try {
+    await member.join([seed]);
+  } catch (error) {
+    if (retries === 0) throw error;
+    await sleep(10);
+    await joinSeed(member, seed, retries - 1);
+  }
 }
 
 function swimOf(port: number, folder: string): Member {
