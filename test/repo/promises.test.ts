@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { readFiles } from '../support/repo/source-files.ts';
 
 /*
- * Each documented guarantee names the tests that show it, and those tests must exist.
+ * Each documented guarantee links to the tests that show it. A link's title is the test's name, which must exist.
  */
 
 const docs = readFiles(['docs/guarantees.md', 'SECURITY.md'], ['.md']);
@@ -20,7 +20,7 @@ function promisesOf(text: string): Promised[] {
   const tables = text.split('\n\n').filter((part) => /^\|.*\| shown by +\|\n/.test(part));
   const rows = tables.flatMap((table) => table.trimEnd().split('\n').slice(2));
   return rows.map((row) => {
-    const named = row.matchAll(/`([\w/.-]+\.test\.ts)`: _([^_]+)_/g);
+    const named = row.matchAll(/\[test\]\((?:\.\.\/)?test\/(\S+) ['"](.+?)['"]\)/g);
     return { row, shownBy: [...named].map(([, file = '', name = '']) => ({ file, name })) };
   });
 }
@@ -48,7 +48,7 @@ test('every promise and every claim names tests that exist', () => {
 
 test('a promise without a test, or with one that is gone, is found', () => {
   const found = promisesOf(
-    '| promise | shown by |\n| --- | --- |\n| a | b |\n| a | `x.test.ts`: _y_; `z.test.ts`: _w_ |\n\n| need | use |\n| --- | --- |\n| a | b |',
+    '| promise | shown by |\n| --- | --- |\n| a | b |\n| a | [test](test/x.test.ts "y"), [test](../test/z.test.ts "w") |\n\n| need | use |\n| --- | --- |\n| a | b |',
   );
   assert.deepEqual(
     found.map(({ shownBy }) => shownBy),

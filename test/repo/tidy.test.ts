@@ -167,10 +167,10 @@ test('a missing, unknown, duplicate or incomplete error entry is found', () => {
   assert.equal(check('| `ERR_A` | | unchanged | no |').length, 1);
 });
 
-test('the coverage tables name files that exist', () => {
-  const named = readFiles(['docs'], ['.md'])
-    .filter(({ path }) => path.startsWith('docs/internals/coverage-'))
-    .flatMap(({ text }) => text.match(/(?<=`)[\w/-]+(\.test)?\.ts(?=`)/g) ?? []);
+test('the source map names files that exist', () => {
+  const named = readFiles(['docs/internals/source-map.md'], ['.md']).flatMap(
+    ({ text }) => text.match(/(?<=`)[\w/-]+(\.test)?\.ts(?=`)/g) ?? [],
+  );
   assert.ok(named.length > 50);
   const isThere = (path: string): boolean =>
     existsSync(`src/${path}`) || existsSync(`test/${path}`);
