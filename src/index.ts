@@ -9,6 +9,7 @@ export type {
 } from './memberlist/index.ts';
 export type {
   DnsOptions,
+  EncryptionInput,
   EncryptionOptions,
   JoinTarget,
   KeyRotationResult,

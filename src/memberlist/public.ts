@@ -34,7 +34,12 @@ export type {
   SuspicionOptions,
 } from './config/tuning.ts';
 export type { DelegateVersion } from './config/compatibility.ts';
-export type { EncryptionOptions, MemberlistOptions, RuntimeOptions } from './config/config.ts';
+export type {
+  EncryptionInput,
+  EncryptionOptions,
+  MemberlistOptions,
+  RuntimeOptions,
+} from './config/config.ts';
 export type { WireName } from '../codec/index.ts';
 export type { RingKeyInfo, RingKeys } from './keys/ring-keys.ts';
 export type { KeyRotationResult } from './keys/rotation/driver.ts';

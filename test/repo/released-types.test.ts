@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { DnsOptions, Member, TableTimings } from '../../src/index.ts';
+import type { DnsOptions, EncryptionOptions, Member, TableTimings } from '../../src/index.ts';
 import type { MemberObserver, PingDelegate } from '../../src/memberlist/public.ts';
 import { resolveNetworkDBConfig } from '../../src/networkdb/config/config.ts';
 
@@ -26,4 +26,12 @@ test('a program can call hooks with the arguments of the first release', () => {
   observer.onJoin?.({} as Member);
   observer.onLeave?.({} as Member);
   assert.deepEqual(ping.ackPayload?.(), Uint8Array.of(2));
+});
+
+test('a program reads keys and tcpFirst with the types of the first release', () => {
+  const encryption: EncryptionOptions = { keys: [new Uint8Array(32)] };
+  const dns: DnsOptions = { tcpFirst: false, configPath: 'a', tcpTimeoutMs: 1, timeoutMs: 2 };
+  const read: [readonly Uint8Array[], boolean] = [encryption.keys, dns.tcpFirst];
+  const { memberlist } = resolveNetworkDBConfig({ encryption, dns });
+  assert.deepEqual([memberlist.encryption.keys, memberlist.dns.tcp], read);
 });

@@ -114,7 +114,7 @@ export interface MemberlistOptions {
   readonly userMessageOrder?: 'fifo' | 'lifo';
   /** Timing preset; individual options override it. Default `lan`. */
   readonly profile?: tuning.Profile;
-  readonly encryption?: EncryptionOptions;
+  readonly encryption?: EncryptionInput;
   readonly probe?: Partial<tuning.ProbeOptions>;
   readonly suspicion?: Partial<tuning.SuspicionOptions>;
   readonly awareness?: Partial<tuning.AwarenessOptions>;
@@ -134,8 +134,8 @@ interface Converted {
   readonly advertisePort: number | null;
   readonly label: Uint8Array;
   readonly allowedNetworks: readonly string[] | null;
-  readonly encryption: Required<EncryptionOptions> & { readonly keys: readonly Uint8Array[] };
-  readonly dns: tuning.DnsOptions;
+  readonly encryption: Required<EncryptionOptions>;
+  readonly dns: tuning.DnsConfig;
 }
 
 type Filled<T> = { readonly [Name in keyof T]-?: Required<NonNullable<T[Name]>> };
@@ -256,8 +256,13 @@ export function minPacketBytes({ label, nodeName, wire }: MemberlistConfig): num
 /** Size of an indirect ping without its two names: other fields, encryption overhead and label header. */
 const MESSAGE_OVERHEAD_BYTES = { protobuf: 112, memberlist: 176 };
 
+/** A value for the `encryption` option that has its keys as bytes. */
+export interface EncryptionOptions extends EncryptionInput {
+  readonly keys: readonly Uint8Array[];
+}
+
 /** Encryption of all traffic. */
-export interface EncryptionOptions {
+export interface EncryptionInput {
   /**
    * Keys of 32 bytes (16, 24 or 32 on the memberlist wire). The first encrypts; all of them decrypt. A string is
    * `hex:…` or `base64:…`; the prefix is optional if only one encoding gives a key. Required unless `keyFile` exists.
@@ -291,7 +296,7 @@ export interface EncryptionOptions {
   readonly keyLogFile?: string | null;
 }
 
-function encryptionRule(wire: WireName): Rule<Converted['encryption']> {
+function encryptionRule(wire: WireName): Rule<Required<EncryptionOptions>> {
   const rules = {
     keys: keysRule(wire),
     keyFile: rule.optionalFile(),
@@ -300,7 +305,7 @@ function encryptionRule(wire: WireName): Rule<Converted['encryption']> {
     verifyOutgoing: rule.boolean(true),
     keyLogFile: rule.optionalFile(),
   };
-  return rule.group<Converted['encryption']>(rules, (encryption, validator) => {
+  return rule.group<Required<EncryptionOptions>>(rules, (encryption, validator) => {
     const { keys, keyFile, rotateEveryMs, verifyIncoming, verifyOutgoing } = encryption;
     if (keyFile === null && validator.passed('encryption.keys')) {
       validator.checkSecret(keys.length > 0, 'encryption.keys', undefined, KEYS_TEXT);

@@ -1,6 +1,5 @@
 import type { WireName } from '../../codec/index.ts';
 import { wireStreamLimits } from '../../codec/index.ts';
-import type { Validator } from '../../runtime/index.ts';
 import type { Rule } from './rule.ts';
 import * as rule from './rule.ts';
 
@@ -262,7 +261,7 @@ export interface DnsOptions {
    */
   readonly tcp?: boolean;
   /** The former name of `tcp`. */
-  readonly tcpFirst?: boolean;
+  readonly tcpFirst: boolean;
   /**
    * The resolv.conf that names the server, optionally with a port (`nameserver 10.0.0.2:5353`). If this is
    * not the system's file, its server is also queried for names that the system cannot resolve.
@@ -285,29 +284,27 @@ export interface DnsOptions {
   readonly timeoutMs: number;
 }
 
-export const dnsRule: Rule<DnsOptions> = (given, path, validator) => {
+export type DnsConfig = Omit<DnsOptions, 'tcpFirst'>;
+
+export const dnsRule: Rule<DnsConfig> = (given, path, validator) => {
   const rules = {
     tcp: rule.boolean(true),
     configPath: rule.where('/etc/resolv.conf', 'a path', rule.isPath),
     tcpTimeoutMs: rule.duration(2000),
     timeoutMs: rule.duration(5000),
   };
-  return rule.group<DnsOptions>(rules, checkDnsTimeouts)(renameTcpFirst(given), path, validator);
+  const read = rule.group<DnsConfig>(rules, ({ tcp, tcpTimeoutMs, timeoutMs }) => {
+    if (tcp === false || !validator.passed('dns.tcp', 'dns.tcpTimeoutMs', 'dns.timeoutMs')) return;
+    const text = `below dns.timeoutMs, which is ${timeoutMs}`;
+    validator.check(tcpTimeoutMs < timeoutMs, 'dns.tcpTimeoutMs', tcpTimeoutMs, text);
+  });
+  return read(renameTcpFirst(given), path, validator);
 };
 
 function renameTcpFirst(dns: unknown): unknown {
   if (!rule.isGroup(dns)) return dns;
   const { tcpFirst, tcp = tcpFirst, ...others } = dns;
   return { tcp, ...others };
-}
-
-function checkDnsTimeouts(
-  { tcp, tcpTimeoutMs, timeoutMs }: DnsOptions,
-  validator: Validator,
-): void {
-  if (tcp === false || !validator.passed('dns.tcp', 'dns.tcpTimeoutMs', 'dns.timeoutMs')) return;
-  const text = `below dns.timeoutMs, which is ${timeoutMs}`;
-  validator.check(tcpTimeoutMs < timeoutMs, 'dns.tcpTimeoutMs', tcpTimeoutMs, text);
 }
 
 /** Limits on the memory and work that peers can demand. `docs/limits.md` says what happens at each. */
