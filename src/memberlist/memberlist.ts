@@ -93,7 +93,8 @@ export class Memberlist implements AsyncDisposable {
     delegates: MemberlistDelegates,
   ): Promise<Memberlist> {
     const ports = resolvePorts(options.runtime, config.dns);
-    const saved = config.encryption.keyFile === null ? null : await openKeyFile(config, ports);
+    const { keyFile } = config.encryption;
+    const saved = keyFile === null ? null : await openKeyFile(keyFile, { config, ports });
     const parts = new Parts(config, ports, delegates, saved);
     const memberlist = new Memberlist(parts);
     try {

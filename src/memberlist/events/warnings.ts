@@ -382,7 +382,7 @@ function percent({ size, limit }: StateSize): number {
   return Math.floor((100 * size) / limit);
 }
 
-function messageOf(error: unknown): string {
+export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 

@@ -8,34 +8,28 @@ import type { MemberContext } from '../member-context.ts';
  *
  * The initial keys are written at startup, and later keys are appended as they are added. A failed
  * write raises a warning and is retried with the next key. Nothing blocks on a write.
+ *
+ * @returns the function to call at startup and after each change to the keyring
  */
-export class KeyLog {
-  readonly #context: MemberContext;
-  #waiting = '';
-  #isWriting = false;
-
-  constructor(context: MemberContext) {
-    this.#context = context;
-  }
-
-  /** Logs keys that were added to the keyring, if `encryption.keyLogFile` is set. */
-  note(keys: readonly RingKey[]): void {
-    const path = this.#context.config.encryption.keyLogFile;
-    if (path === null || keys.length === 0) return;
-    for (const { bytes } of keys) this.#waiting += `${toHex(bytes)}\n`;
-    this.#write(path);
-  }
-
-  #write(path: string): void {
-    if (this.#isWriting || this.#waiting === '') return;
-    const text = this.#waiting;
-    this.#waiting = '';
-    this.#isWriting = true;
-    this.#context.ports.files.append(path, text, (error) => {
-      this.#isWriting = false;
-      if (error === null) return this.#write(path);
-      this.#waiting = text + this.#waiting;
-      this.#context.warn.keyLog(path, error);
+export function keyLog({ keyring, ports, warn }: MemberContext, path: string): () => void {
+  let known: readonly RingKey[] = [];
+  let unwritten = '';
+  let isWriting = false;
+  const write = (): void => {
+    if (isWriting || unwritten === '') return;
+    const { length } = unwritten;
+    isWriting = true;
+    ports.files.append(path, unwritten, (error) => {
+      isWriting = false;
+      if (error !== null) return warn.keyLog(path, error);
+      unwritten = unwritten.slice(length);
+      write();
     });
-  }
+  };
+  return () => {
+    const added = keyring.entries().filter((key) => !known.includes(key));
+    known = keyring.entries();
+    for (const { bytes } of added) unwritten += `${toHex(bytes)}\n`;
+    if (added.length > 0) write();
+  };
 }

@@ -45,23 +45,24 @@ export class StreamClient {
     options: ExchangeOptions,
     done: ExchangeCallback,
   ): () => void {
-    let cancelKeyRequest: (() => void) | null = null;
-    let cancelRetry: (() => void) | null = null;
+    let isCancelled = false;
     const retry = (): void => {
-      cancelRetry = this.#attempt(to, request, options, done);
+      abandon = this.#attempt(to, request, options, done);
     };
-    const cancelFirst = this.#attempt(to, request, options, (error, reply) => {
+    let abandon = this.#attempt(to, request, options, (error, reply) => {
       // The rejection carried the peer's time, so a retry will have a valid timestamp.
       if (error?.code === 'ERR_REPLAYED') return retry();
       if (error === null || !isOtherKey(error)) return done(error, reply);
       // We may have missed a key rotation, so ask the peer for the current keys.
-      cancelKeyRequest = this.#context.clusterKeys.questions.ask(to, (isAnswered) => {
+      this.#context.clusterKeys.questions.ask(to, (isAnswered) => {
+        if (isCancelled) return;
         if (isAnswered) retry();
         else done(error, null);
       });
     });
     return () => {
-      for (const cancel of [cancelFirst, cancelKeyRequest, cancelRetry]) cancel?.();
+      isCancelled = true;
+      abandon();
     };
   }
 

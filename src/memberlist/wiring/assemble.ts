@@ -64,7 +64,7 @@ export class Parts extends MemberContext {
     savedKeys: SavedKeys | null = null,
   ) {
     const { keys } = config.encryption;
-    super(config, ports, delegates, savedKeys?.content.ring.map(({ bytes }) => bytes) ?? keys);
+    super(config, ports, delegates, savedKeys?.keys.ring.map(({ bytes }) => bytes) ?? keys);
     this.clusterKeys = new ClusterKeys(this, savedKeys);
   }
 

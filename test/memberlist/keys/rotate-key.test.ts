@@ -204,3 +204,14 @@ test('an invalid rotation is rejected up front without revealing the key', async
   await assert.rejects(plain.rotateKey(), { code: 'ERR_ROTATION_BLOCKED' });
   await ring.close();
 });
+
+test('a rotation whose signal is already aborted rejects with the reason and keeps the key', async () => {
+  const ring = new Ring();
+  const nodes = await ring.spawnJoined(2, SEALED);
+  const before = ringsOf(nodes);
+  const reason = new Error('not now');
+  await assert.rejects(nodes[0]!.member.rotateKey({ signal: AbortSignal.abort(reason) }), reason);
+  ring.runFor(5000);
+  assert.deepEqual(ringsOf(nodes), before);
+  await ring.close();
+});

@@ -2,9 +2,10 @@ import type { Refusal } from '../../../codec/index.ts';
 import type { Address, Timer } from '../../../runtime/index.ts';
 import { Ticker } from '../../../runtime/index.ts';
 import type { MemberContext } from '../../member-context.ts';
+import { keyLog } from '../key-log.ts';
 import { RotationDriver } from './driver.ts';
 import type { SavedKeys } from './key-file.ts';
-import { KeyFile, keySetOf } from './key-file.ts';
+import { KeyFile } from './key-file.ts';
 import { compareKeyStates } from './key-state.ts';
 import { FIRST_QUESTION, KeyQuestions } from './key-questions.ts';
 import { SharedKeys } from './shared-keys.ts';
@@ -28,26 +29,24 @@ export class ClusterKeys {
   readonly driver: RotationDriver;
   readonly questions: KeyQuestions;
   readonly #context: MemberContext;
-  readonly #file: KeyFile | null = null;
+  readonly #file: KeyFile | null;
+  readonly #logKeys: (() => void) | null;
   readonly #schedule: Ticker | null = null;
   /** Hosts whose traffic we could not decrypt, each with the timer for its warning. */
   readonly #pendingWarnings = new Map<string, Timer>();
 
   constructor(context: MemberContext, saved: SavedKeys | null) {
     this.#context = context;
-    const { keyFile: path, rotateEveryMs } = context.config.encryption;
-    const now = context.ports.clock.wallTime?.();
-    const known =
-      saved === null || saved.content.state === null ? null : keySetOf(saved.content, now);
-    this.shared = new SharedKeys(context, known, () => {
+    const { keyFile, keyLogFile, rotateEveryMs } = context.config.encryption;
+    this.#logKeys = keyLogFile === null ? null : keyLog(context, keyLogFile);
+    this.shared = new SharedKeys(context, saved?.keys ?? null, () => {
+      this.#logKeys?.();
       this.driver.changed();
       this.#file?.save();
     });
     this.driver = new RotationDriver(context, this.shared);
     this.questions = new KeyQuestions(context, this.shared);
-    if (path !== null) {
-      this.#file = new KeyFile(context, { keys: this.shared, driver: this.driver, path }, saved);
-    }
+    this.#file = keyFile === null ? null : new KeyFile(context, this, keyFile, saved);
     if (rotateEveryMs === false) return;
     this.#schedule = new Ticker(context.ports, {
       intervalMs: () => Math.min(MAX_CHECK_MS, rotateEveryMs / 20),
@@ -60,7 +59,7 @@ export class ClusterKeys {
     this.#schedule?.start();
     // Resume a rotation that a restart interrupted.
     if (this.shared.isRotating) this.driver.changed();
-    this.shared.log.note(this.shared.ring);
+    this.#logKeys?.();
   }
 
   /** Cancels all timers. @param done - called once the last change is saved to the key file */
@@ -69,7 +68,6 @@ export class ClusterKeys {
     this.questions.stop();
     this.#schedule?.stop();
     for (const timer of this.#pendingWarnings.values()) timer.cancel();
-    this.#pendingWarnings.clear();
     if (this.#file === null) done();
     else this.#file.stop(done);
   }
@@ -82,14 +80,10 @@ export class ClusterKeys {
     this.#pendingWarnings.get(from.host)?.cancel();
     this.#pendingWarnings.delete(from.host);
     if (this.shared.follow(message)) this.driver.overtaken();
-    if (message.wantsAnswer) {
-      const answer = this.shared.seal(key, { token: message.token, wantsAnswer: false });
-      this.#context.ports.transport.sendPacket(from, answer);
-    }
-    if (!message.wantsAnswer && message.token >= FIRST_QUESTION)
-      this.questions.answered(message.token);
-    else if (compareKeyStates(message.state, this.shared.state) === 0)
-      this.driver.onSameState(message);
+    const { state, token, wantsAnswer } = message;
+    if (wantsAnswer) this.shared.send(from, key, token, 'answer');
+    if (!wantsAnswer && token >= FIRST_QUESTION) this.questions.end(token, true);
+    else if (compareKeyStates(state, this.shared.state) === 0) this.driver.onSameState(message);
   }
 
   /**
@@ -103,7 +97,7 @@ export class ClusterKeys {
     };
     if (refusal.code !== 'ERR_KEY_MISMATCH') return warn();
     const isMember = this.#context.endpoints.find(from) !== undefined;
-    if (isMember) this.questions.ask(from, () => undefined);
+    if (isMember) this.questions.ask(from);
     else if (this.shared.state.rotation === 0) return warn();
     if (this.#pendingWarnings.has(from.host) || this.#pendingWarnings.size >= MAX_PENDING_WARNINGS)
       return;

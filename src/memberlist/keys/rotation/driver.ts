@@ -20,25 +20,14 @@ export interface KeyRotationResult {
   readonly missing: readonly string[];
 }
 
-/** Called when a rotation ends. */
-export type RotationEnd = (error: GossipError | null, result: KeyRotationResult | null) => void;
-
 /** A rotation requested on this node. */
 interface Order extends NewRotation {
   readonly newKey: string;
-  readonly done: RotationEnd;
+  readonly done: (error: GossipError | null) => void;
   /** The rotation number; null before it starts, or after it lost to a concurrent rotation. */
   rotation: number | null;
   /** Whether the new key is now the primary. */
   isUsed: boolean;
-}
-
-/** A handle to a requested rotation. */
-export interface OrderedRotation {
-  /** Stops waiting, and aborts the rotation if the key is not in use yet. @returns the result so far, or null */
-  readonly cancel: () => KeyRotationResult | null;
-  /** Returns the names of the members that the rotation is waiting for. */
-  readonly missing: () => readonly string[];
 }
 
 /**
@@ -55,7 +44,7 @@ export interface OrderedRotation {
 export class RotationDriver {
   readonly #context: MemberContext;
   readonly #keys: SharedKeys;
-  readonly #orders: Order[] = [];
+  readonly #orders = new Set<Order>();
   /** Every member seen while driving, with the token that identifies its replies. */
   readonly #tokens = new Map<MemberRecord, number>();
   /** Tokens of the members that have reached our state. */
@@ -79,18 +68,23 @@ export class RotationDriver {
   }
 
   /** Queues a rotation behind any that are in progress. */
-  order(rotation: NewRotation, done: RotationEnd): OrderedRotation {
+  order(rotation: NewRotation, done: Order['done']): Order {
     const newKey = keyFingerprint(rotation.key);
     const order: Order = { ...rotation, newKey, done, rotation: null, isUsed: false };
-    this.#orders.push(order);
+    this.#orders.add(order);
     this.#scheduleTurn(0);
-    const cancel = (): KeyRotationResult | null => {
-      this.#remove(order);
-      if (order.isUsed) return this.#resultOf(order);
-      if (this.#isOurs(order)) this.#stopRotation();
-      return null;
-    };
-    return { cancel, missing: () => namesOf(this.#late()) };
+    return order;
+  }
+
+  /** Stops waiting, and aborts the rotation if its key is not in use yet. */
+  cancel(order: Order): void {
+    this.#orders.delete(order);
+    if (this.#isOurs(order)) this.#stopRotation();
+  }
+
+  /** Returns the result so far. */
+  resultOf({ newKey }: Order): KeyRotationResult {
+    return Object.freeze({ fingerprint: newKey, missing: Object.freeze(namesOf(this.#late())) });
   }
 
   /** Called after the keys change, locally or through a peer's message. */
@@ -104,7 +98,7 @@ export class RotationDriver {
     this.#round = [];
     this.#rounds = 0;
     const { step } = this.#keys.state;
-    for (const order of [...this.#orders]) {
+    for (const order of this.#orders) {
       const isGoingOn = this.#isOurs(order) && step !== 'stopped';
       if (isGoingOn) order.isUsed = step !== 'added';
       else if (order.isUsed || order.source === 'schedule') this.#finish(order);
@@ -127,17 +121,15 @@ export class RotationDriver {
 
   stop(): void {
     this.#timer?.cancel();
-    this.#orders.length = 0;
+    this.#orders.clear();
     this.#hasTakenOver = false;
   }
 
   /** Schedules a turn if there is work to do. */
   #scheduleTurn(delayMs: number): void {
     this.#timer?.cancel();
-    if (this.#orders.length === 0 && !this.#keys.isRotating && !this.#hasTakenOver) return;
-    this.#timer = this.#context.ports.clock.schedule(delayMs, () => {
-      this.#turn();
-    });
+    if (this.#orders.size === 0 && !this.#keys.isRotating && !this.#hasTakenOver) return;
+    this.#timer = this.#context.ports.clock.schedule(delayMs, () => this.#turn());
   }
 
   #turn(): void {
@@ -151,7 +143,7 @@ export class RotationDriver {
 
   /** We drive rotations requested here, and those whose driver has gone silent. */
   #isDriving(): boolean {
-    if (this.#orders.some((order) => this.#isOurs(order))) return true;
+    if ([...this.#orders].some((order) => this.#isOurs(order))) return true;
     const silenceMs = this.#context.ports.clock.now() - this.#driverSeenAt;
     const isAbandoned = silenceMs > 3 * this.#takeoverJitter * this.#scaled(FULL_ROUND_MS);
     if (isAbandoned && this.#keys.isRotating) this.#hasTakenOver = true;
@@ -168,28 +160,25 @@ export class RotationDriver {
 
   #drive(): void {
     const { isByFile, step } = this.#keys.state;
-    const members = this.#context.table
-      .all()
-      .filter((record) => isMember(record) && !record.isLocal);
+    const members = this.#peers();
     for (const record of members) {
       if (!this.#tokens.has(record)) this.#tokens.set(record, this.#tokens.size);
     }
     const unable = this.#unable();
-    if (step === 'added' && unable.length > 0 && !isByFile) return this.#refuse(unable);
+    const isBlocked = step === 'added' && unable.length > 0;
+    if (isBlocked && !isByFile) return this.#refuse(unable);
     const able = members.filter((record) => !unable.includes(record));
     const late = able.filter((record) => this.#isLate(record));
-    const isBlocked = step === 'added' && unable.length > 0;
     if (late.length > 0 || isBlocked) return this.#sendState(able, late);
     if (this.#keys.isRotating) return this.#keys.advance();
     this.#hasTakenOver = false;
-    for (const order of [...this.#orders]) if (this.#isOurs(order)) this.#finish(order);
+    for (const order of this.#orders) if (this.#isOurs(order)) this.#finish(order);
     this.#tokens.clear();
   }
 
   /** Sends our state to lagging members, and periodically to all so that none of them takes over. */
   #sendState(members: readonly MemberRecord[], late: readonly MemberRecord[]): void {
-    const { clock, transport } = this.#context.ports;
-    const now = clock.now();
+    const now = this.#context.ports.clock.now();
     if (this.#round.length === 0) {
       if (now - this.#sentAt < this.#scaled(ROUND_MS)) return;
       const isForAll = now - this.#sentToAllAt >= this.#scaled(FULL_ROUND_MS);
@@ -206,8 +195,7 @@ export class RotationDriver {
     }
     const key = this.#commonKey();
     for (const record of this.#round.splice(0, BATCH_MEMBERS)) {
-      const token = this.#tokens.get(record) ?? 0;
-      transport.sendPacket(record.address, this.#keys.seal(key, { token, wantsAnswer: true }));
+      this.#keys.send(record.address, key, this.#tokens.get(record) ?? 0, 'request');
     }
   }
 
@@ -224,9 +212,8 @@ export class RotationDriver {
     const members = namesOf(unable);
     const text = `${listed(members)} cannot follow a key rotation (older version, or another program), so the old key stays`;
     this.#stopRotation();
-    for (const order of this.#orders.splice(0)) {
-      order.done(new StateError('ERR_ROTATION_BLOCKED', text, { members }), null);
-    }
+    const error = new StateError('ERR_ROTATION_BLOCKED', text, { members });
+    for (const order of this.#orders) this.#finish(order, error);
   }
 
   /** Aborts the rotation and notifies all members, so that none of them resumes it. */
@@ -236,20 +223,9 @@ export class RotationDriver {
     this.#keys.stop();
   }
 
-  #finish(order: Order): void {
-    const result = this.#resultOf(order);
-    this.#remove(order);
-    order.done(null, result);
-  }
-
-  #remove(order: Order): void {
-    const at = this.#orders.indexOf(order);
-    if (at >= 0) this.#orders.splice(at, 1);
-  }
-
-  #resultOf(order: Order): KeyRotationResult {
-    const missing = Object.freeze(namesOf(this.#late()));
-    return Object.freeze({ fingerprint: order.newKey, missing });
+  #finish(order: Order, error: GossipError | null = null): void {
+    this.#orders.delete(order);
+    order.done(error);
   }
 
   /** Returns the members seen while driving that have not reached our state, including dead ones. */
@@ -264,10 +240,12 @@ export class RotationDriver {
 
   /** Returns the members that do not support rotation. */
   #unable(): readonly MemberRecord[] {
-    const { delegates, table } = this.#context;
-    const isUnable = ({ isLocal, metadata }: MemberRecord): boolean =>
-      !isLocal && delegates.user?.followsKeyRotation?.(metadata) === false;
-    return table.all().filter((record) => isMember(record) && isUnable(record));
+    const { user } = this.#context.delegates;
+    return this.#peers().filter(({ metadata }) => user?.followsKeyRotation?.(metadata) === false);
+  }
+
+  #peers(): readonly MemberRecord[] {
+    return this.#context.table.all().filter((record) => isMember(record) && !record.isLocal);
   }
 
   #isOurs(order: Order): boolean {

@@ -35,18 +35,17 @@ export interface KeyFileRules {
 }
 
 /** Formats a key file. */
-export function keyFileText(keys: KeySet, label: string, usedAt: number | null): string {
+export function keyFileText(keys: KeySet<RingKey>, label: string, usedAt: number | null): string {
   const { rotation, step, newKey, isByFile, isRevoking } = keys.state;
   const marks = `${isByFile ? ' by-file' : ''}${isRevoking ? ' revoking' : ''}`;
-  const shown = (key: RingKey | null): string => `hex:${key === null ? '' : toHex(key.bytes)}`;
   const lines = [
     '# Keys of a networkdb cluster. The first one encrypts, all of them decrypt: keep this file secret.',
     '# It is written when the keys change, and read when somebody else has changed it.',
     `${VERSION_WORD} ${VERSION}`,
     ...(label === '' ? [] : [`cluster ${JSON.stringify(label)}`]),
     ...(rotation === 0 ? [] : [`rotation ${rotation} ${step} ${newKey} ${usedAt ?? '-'}${marks}`]),
-    ...keys.ring.map(shown),
-    ...keys.admitting.map((key) => `admits ${shown(key)}`),
+    ...keys.ring.map(({ bytes }) => `hex:${toHex(bytes)}`),
+    ...keys.admitting.map(({ bytes }) => `admits hex:${toHex(bytes)}`),
   ];
   return `${lines.join('\n')}\n`;
 }
@@ -101,30 +100,19 @@ function readRotation(written: string): Pick<KeyFileContent, 'state' | 'usedAt'>
       'is not a valid rotation: remove the line to treat the keys as hand-written',
     );
   }
-  return {
-    state: {
-      rotation: Number(rotation),
-      step,
-      newKey,
-      isByFile: byFile !== undefined,
-      isRevoking: revoking !== undefined,
-    },
-    usedAt: usedAt === '-' ? null : Number(usedAt),
-  };
+  const marks = { isByFile: byFile !== undefined, isRevoking: revoking !== undefined };
+  const state = { rotation: Number(rotation), step, newKey, ...marks };
+  return { state, usedAt: usedAt === '-' ? null : Number(usedAt) };
 }
 
 /** Parses the keys on a line, separated by commas or whitespace. Also accepts Serf's JSON array. */
 function keysOf(written: string, lengths: readonly number[]): RingKey[] {
-  const texts = written.replace(/(hex|base64):\s+/gi, '$1:').split(/[\s,[\]]+/);
-  return texts
-    .filter((each) => each !== '')
-    .map((each) => {
-      const { bytes, rule } = readKey(each.replace(/^(["'])(.*)\1$/, '$2'), lengths);
-      if (bytes !== null) return ringKeyOf(bytes);
-      throw new SyntaxError(
-        `is not a key: it must be ${rule.replace('a Uint8Array, or text', 'text')}`,
-      );
-    });
+  const texts = written.replace(/(hex|base64):\s+/gi, '$1:').match(/[^\s,[\]]+/g) ?? [];
+  return texts.map((text) => {
+    const { bytes, rule } = readKey(text.replace(/^(["'])(.*)\1$/, '$2'), lengths);
+    if (bytes !== null) return ringKeyOf(bytes);
+    throw new SyntaxError(`is not a key: it must be ${rule.replace('a Uint8Array, or ', '')}`);
+  });
 }
 
 /** Matches a line up to its comment. Inside the quoted label, `#` and `;` start no comment. */

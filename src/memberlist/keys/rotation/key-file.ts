@@ -1,18 +1,21 @@
+import type { RingKey } from '../../../codec/index.ts';
 import { wireKeyLengths } from '../../../codec/index.ts';
 import { GossipError, Ticker } from '../../../runtime/index.ts';
-import type { MemberlistConfig } from '../../config/config.ts';
+import { messageOf } from '../../events/warnings.ts';
 import type { MemberContext } from '../../member-context.ts';
-import type { Ports } from '../../wiring/ports.ts';
 import type { RotationDriver } from './driver.ts';
-import type { KeyFileContent } from './key-file-text.ts';
 import { keyFileText, parseKeyFile } from './key-file-text.ts';
 import type { KeySet } from './key-state.ts';
 import { compareKeyStates, NO_ROTATION } from './key-state.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
+/** A hand-written file has the state `NO_ROTATION`. */
+type FileKeys = KeySet<RingKey>;
+type Owner = Pick<MemberContext, 'config' | 'ports'>;
+
 /** The key file as it was read at startup. */
 export interface SavedKeys {
-  readonly content: KeyFileContent;
+  readonly keys: FileKeys;
   readonly text: string;
   /** A warning about the file, if any. */
   readonly warning: string | null;
@@ -23,19 +26,14 @@ export interface SavedKeys {
  *
  * @throws GossipError with `ERR_FILE`, also when there is neither a file nor a key
  */
-export async function openKeyFile(
-  config: MemberlistConfig,
-  { files }: Ports,
-): Promise<SavedKeys | null> {
-  const { keyFile: path, keys } = config.encryption;
-  if (path === null) return null;
+export async function openKeyFile(path: string, member: Owner): Promise<SavedKeys | null> {
   return new Promise((resolve, reject) => {
-    files.read(path, (error, text, warning) => {
+    member.ports.files.read(path, (error, text, warning) => {
       if (error !== null) return reject(error);
-      if (text === null && keys.length > 0) return resolve(null);
+      if (text === null && member.config.encryption.keys.length > 0) return resolve(null);
       try {
         if (text === null) throw new Error('it does not exist, and encryption.keys is empty');
-        resolve({ content: parse(text, config), text, warning: warning ?? null });
+        resolve({ keys: parse(text, member), text, warning: warning ?? null });
       } catch (cause) {
         reject(fault(path, cause));
       }
@@ -64,20 +62,19 @@ export class KeyFile {
 
   constructor(
     context: MemberContext,
-    o: { readonly keys: SharedKeys; readonly driver: RotationDriver; readonly path: string },
+    { shared, driver }: { readonly shared: SharedKeys; readonly driver: RotationDriver },
+    path: string,
     saved: SavedKeys | null,
   ) {
     this.#context = context;
-    this.#keys = o.keys;
-    this.#driver = o.driver;
-    this.#path = o.path;
+    this.#keys = shared;
+    this.#driver = driver;
+    this.#path = path;
     this.#known = saved?.text ?? null;
     this.#startupWarning = saved?.warning ?? null;
     this.#ticker = new Ticker(context.ports, {
       intervalMs: () => POLL_MS,
-      onTick: () => {
-        this.#poll();
-      },
+      onTick: () => this.#poll(),
     });
   }
 
@@ -103,11 +100,9 @@ export class KeyFile {
     this.#known = null;
     if (this.#isWriting) return;
     const { config, ports } = this.#context;
-    const { admitting, ageMs, ring, state } = this.#keys;
     const date = ports.clock.wallTime?.();
-    const usedAt = date === undefined ? null : Math.max(0, Math.round(date - ageMs));
-    const label = new TextDecoder().decode(config.label);
-    const text = keyFileText({ ring, admitting, state, ageMs }, label, usedAt);
+    const usedAt = date === undefined ? null : Math.max(0, Math.round(date - this.#keys.ageMs));
+    const text = keyFileText(this.#keys, new TextDecoder().decode(config.label), usedAt);
     this.#isWriting = true;
     this.#known = text;
     ports.files.write(this.#path, text, (error) => {
@@ -133,7 +128,7 @@ export class KeyFile {
       if (error !== null) return this.#context.warn.keyFile(this.#path, error.message);
       if (text === null) return this.save();
       try {
-        const content = parse(text, this.#context.config);
+        const content = parse(text, this.#context);
         this.#known = text;
         this.#apply(content);
       } catch (cause) {
@@ -142,20 +137,16 @@ export class KeyFile {
     });
   }
 
-  #apply(content: KeyFileContent): void {
-    const { state } = this.#keys;
-    const difference = content.state === null ? 0 : compareKeyStates(content.state, state);
-    if (difference > 0)
-      this.#keys.follow(keySetOf(content, this.#context.ports.clock.wallTime?.()));
-    else if (difference < 0) this.save();
-    else this.#applyEdited(content);
+  #apply(read: FileKeys): void {
+    const lead = read.state === NO_ROTATION ? 0 : compareKeyStates(read.state, this.#keys.state);
+    if (lead > 0) this.#keys.follow(read);
+    else if (lead < 0) this.save();
+    else this.#applyEdited(read);
   }
 
-  /** Applies a manual edit. */
-  #applyEdited({ ring }: KeyFileContent): void {
+  #applyEdited({ ring }: FileKeys): void {
     const keys = this.#keys;
-    const [first] = ring;
-    if (first === undefined) return;
+    const first = ring[0] as RingKey;
     const isUnderWay = keys.isRotating && first.fingerprint === keys.state.newKey;
     if (first.fingerprint !== keys.ring[0]?.fingerprint && !isUnderWay) {
       this.#driver.order({ key: first.bytes, source: 'file', isRevoking: true }, (error) => {
@@ -175,20 +166,16 @@ export class KeyFile {
   }
 }
 
-/** Converts file contents to the key set that a peer would send. @param now - milliseconds since 1970 */
-export function keySetOf({ usedAt, ...content }: KeyFileContent, now: number | undefined): KeySet {
-  const ageMs = usedAt === null || now === undefined ? 0 : Math.max(0, now - usedAt);
-  return { ...content, state: content.state ?? NO_ROTATION, ageMs };
-}
-
-function parse(text: string, { label, wire }: MemberlistConfig): KeyFileContent {
-  const lengths = wireKeyLengths(wire);
-  return parseKeyFile(text, { label: new TextDecoder().decode(label), lengths });
+function parse(text: string, { config, ports }: Owner): FileKeys {
+  const label = new TextDecoder().decode(config.label);
+  const lengths = wireKeyLengths(config.wire);
+  const { admitting, ring, state, usedAt } = parseKeyFile(text, { label, lengths });
+  const ageMs = usedAt === null ? 0 : Math.max(0, (ports.clock.wallTime?.() ?? 0) - usedAt);
+  return { admitting, ring, state: state ?? NO_ROTATION, ageMs };
 }
 
 function fault(path: string, cause: unknown): GossipError {
-  const reason = cause instanceof Error ? cause.message : String(cause);
-  return new GossipError('ERR_FILE', `the key file ${path}: ${reason}`, { path });
+  return new GossipError('ERR_FILE', `the key file ${path}: ${messageOf(cause)}`, { path });
 }
 
 const POLL_MS = 2000;

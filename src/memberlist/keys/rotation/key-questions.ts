@@ -1,18 +1,12 @@
-import type { RingKey } from '../../../codec/index.ts';
 import type { Address, Timer } from '../../../runtime/index.ts';
-import { formatAddress } from '../../../runtime/index.ts';
+import { sameAddress } from '../../../runtime/index.ts';
 import type { MemberContext } from '../../member-context.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
-/** Called with whether the peer sent its keys. */
-export type KeyAnswer = (isAnswered: boolean) => void;
-
 interface Question {
   readonly to: Address;
-  readonly token: number;
-  readonly waiting: Set<KeyAnswer>;
-  attempts: number;
-  timer: Timer | null;
+  readonly waiting: ((isAnswered: boolean) => void)[];
+  timer?: Timer;
 }
 
 /**
@@ -24,7 +18,8 @@ interface Question {
 export class KeyQuestions {
   readonly #context: MemberContext;
   readonly #keys: SharedKeys;
-  readonly #open = new Map<string, Question>();
+  /** By token. */
+  readonly #open = new Map<number, Question>();
   #nextToken = FIRST_QUESTION;
 
   constructor(context: MemberContext, keys: SharedKeys) {
@@ -32,24 +27,21 @@ export class KeyQuestions {
     this.#keys = keys;
   }
 
-  /** @returns a function that cancels the request without calling `done` */
-  ask(to: Address, done: KeyAnswer): () => void {
-    const where = formatAddress(to);
-    const open = this.#open.get(where);
-    if (open === undefined && (this.#open.size >= MAX_OPEN || this.#keys.ring.length === 0)) {
-      done(false);
-      return () => undefined;
-    }
-    const question = open ?? this.#begin(to, where);
-    question.waiting.add(done);
-    return () => question.waiting.delete(done);
+  /** @param done - called with whether the peer sent its keys */
+  ask(to: Address, done?: (isAnswered: boolean) => void): void {
+    const waiting = done === undefined ? [] : [done];
+    const open = [...this.#open.values()].find((question) => sameAddress(question.to, to));
+    if (open !== undefined) open.waiting.push(...waiting);
+    else if (this.#open.size >= MAX_OPEN || this.#keys.ring.length === 0) done?.(false);
+    else this.#begin({ to, waiting });
   }
 
   /** Completes the request with this token. Unknown tokens are ignored. */
-  answered(token: number): void {
-    for (const question of this.#open.values()) {
-      if (question.token === token) return this.#end(question, true);
-    }
+  end(token: number, isAnswered: boolean): void {
+    const question = this.#open.get(token);
+    this.#open.delete(token);
+    question?.timer?.cancel();
+    for (const done of question?.waiting ?? []) done(isAnswered);
   }
 
   /** Cancels all requests without calling their callbacks. */
@@ -58,40 +50,20 @@ export class KeyQuestions {
     this.#open.clear();
   }
 
-  #begin(to: Address, where: string): Question {
+  #begin(question: Question): void {
     const token = this.#nextToken;
     this.#nextToken = token === MAX_TOKEN ? FIRST_QUESTION : token + 1;
-    const question: Question = { to, token, waiting: new Set(), attempts: 0, timer: null };
-    this.#open.set(where, question);
+    this.#open.set(token, question);
     this.#context.counters.add('keys.asked');
-    this.#send(question);
-    return question;
-  }
-
-  #send(question: Question): void {
-    if (question.attempts === MAX_ATTEMPTS) return this.#end(question, false);
-    question.attempts += 1;
-    const { clock, transport } = this.#context.ports;
-    for (const key of this.#candidates()) {
-      const { to, token } = question;
-      transport.sendPacket(to, this.#keys.seal(key, { token, wantsAnswer: true }));
-    }
-    question.timer = clock.schedule(RETRY_MS, () => {
-      this.#send(question);
-    });
-  }
-
-  /** Returns the distinct keys to try: keyring keys first, then admission keys. */
-  #candidates(): readonly RingKey[] {
-    const all = [...this.#keys.ring, ...this.#keys.admitting];
-    const byName = new Map(all.map((key) => [key.fingerprint, key]));
-    return [...byName.values()].slice(0, MAX_CANDIDATES);
-  }
-
-  #end(question: Question, isAnswered: boolean): void {
-    question.timer?.cancel();
-    this.#open.delete(formatAddress(question.to));
-    for (const done of question.waiting) done(isAnswered);
+    const send = (attempts: number): void => {
+      if (attempts === MAX_ATTEMPTS) return this.end(token, false);
+      const { admitting, ring } = this.#keys;
+      const distinct = new Map([...ring, ...admitting].map((key) => [key.fingerprint, key]));
+      const candidates = [...distinct.values()].slice(0, MAX_CANDIDATES);
+      for (const key of candidates) this.#keys.send(question.to, key, token, 'request');
+      question.timer = this.#context.ports.clock.schedule(RETRY_MS, () => send(attempts + 1));
+    };
+    send(0);
   }
 }
 

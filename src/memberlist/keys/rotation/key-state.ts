@@ -16,14 +16,12 @@ import { KEY_BODY_BYTES, ringKeyOf, toHex } from '../../../codec/index.ts';
 
 /** The steps of a rotation, in their order. They are numbers on the wire and words in key files. */
 export const KEY_STEPS = ['added', 'stopped', 'used', 'removed'] as const;
-/** A step of a rotation. */
-export type KeyStep = (typeof KEY_STEPS)[number];
 
 /** The cluster's rotation state. */
 export interface KeyState {
   /** The number of rotations ever started in this cluster. */
   readonly rotation: number;
-  readonly step: KeyStep;
+  readonly step: (typeof KEY_STEPS)[number];
   /** Fingerprint of this rotation's new key; empty before the first rotation. */
   readonly newKey: string;
   /** Whether the new key is distributed by file and never sent. */
@@ -49,12 +47,12 @@ export function compareKeyStates(a: KeyState, b: KeyState): number {
 }
 
 /** A cluster's keys, from a datagram or a file. Null stands for a new key that is distributed by file. */
-export interface KeySet {
+export interface KeySet<Key = RingKey | null> {
   readonly state: KeyState;
   /** The keyring, primary first. */
-  readonly ring: readonly (RingKey | null)[];
+  readonly ring: readonly Key[];
   /** Admission keys. They decrypt only key datagrams, so that a new member can request the keyring. */
-  readonly admitting: readonly (RingKey | null)[];
+  readonly admitting: readonly Key[];
   /** How long the first key has been in use. */
   readonly ageMs: number;
 }

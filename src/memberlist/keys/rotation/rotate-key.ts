@@ -8,7 +8,7 @@ import {
   TimeoutError,
 } from '../../../runtime/index.ts';
 import type { KeysContext } from './cluster-keys.ts';
-import type { KeyRotationResult, OrderedRotation } from './driver.ts';
+import type { KeyRotationResult } from './driver.ts';
 import type { NewRotation } from './shared-keys.ts';
 import { listed } from '../../events/warnings.ts';
 
@@ -41,28 +41,22 @@ export async function rotateKey(
   checkWait(options);
   checkFields('rotateKey', options, ['key', 'revoke', 'signal', 'timeoutMs']);
   const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
-  const rotation = newRotation(context, options);
-  let ordered: OrderedRotation | null = null;
-  const waiter = waiters.create<KeyRotationResult>('a key rotation', { signal }, () => {
-    timer.cancel();
-    ordered?.cancel();
+  const { driver } = context.clusterKeys;
+  const order = driver.order(newRotation(context, options), (error) => {
+    if (error === null) waiter.resolve(driver.resultOf(order));
+    else waiter.reject(error);
   });
   const timer = context.ports.clock.schedule(timeoutMs, () => {
-    const missing = ordered?.missing() ?? [];
-    const result = ordered?.cancel() ?? null;
-    if (result !== null) return waiter.resolve(result);
+    if (order.isUsed) return waiter.resolve(driver.resultOf(order));
+    const { missing } = driver.resultOf(order);
     const who =
       missing.length === 0 ? 'another rotation is under way' : `${listed(missing)} did not follow`;
     const text = `the key was not rotated within ${timeoutMs} ms: ${who}; the old key stays in use`;
     waiter.reject(new TimeoutError('ERR_TIMEOUT', text, { timeoutMs, missing }));
   });
-  if (!waiter.isOpen) {
+  const waiter = waiters.create<KeyRotationResult>('a key rotation', { signal }, () => {
     timer.cancel();
-    return waiter.promise;
-  }
-  ordered = context.clusterKeys.driver.order(rotation, (error, result) => {
-    if (result === null) waiter.reject(error);
-    else waiter.resolve(result);
+    driver.cancel(order);
   });
   return waiter.promise;
 }

@@ -1,7 +1,7 @@
 import type { Keyring, RingKey } from '../../../codec/index.ts';
 import { KeyMessageCodec, ringKeyOf, wireKeyLengths } from '../../../codec/index.ts';
+import type { Address } from '../../../runtime/index.ts';
 import type { MemberContext } from '../../member-context.ts';
-import { KeyLog } from '../key-log.ts';
 import type { KeySet, KeyState, KeyMessage } from './key-state.ts';
 import {
   compareKeyStates,
@@ -31,24 +31,21 @@ export interface NewRotation {
  */
 export class SharedKeys {
   readonly #context: MemberContext;
-  readonly log: KeyLog;
   readonly #codec: KeyMessageCodec;
-  readonly #lengths: readonly number[];
   #state: KeyState;
   #admitting: readonly RingKey[];
   #usedSince: number;
   readonly #onChange: () => void;
 
   /** @param onChange - runs after every change to the keyring, the state or the admission keys */
-  constructor(context: MemberContext, saved: KeySet | null, onChange: () => void) {
+  constructor(context: MemberContext, saved: KeySet<RingKey> | null, onChange: () => void) {
     const { config, ports } = context;
     this.#context = context;
     this.#onChange = onChange;
-    this.log = new KeyLog(context);
     this.#codec = new KeyMessageCodec({ label: config.label, entropy: ports.entropy });
-    this.#lengths = wireKeyLengths(config.wire);
     this.#state = saved?.state ?? NO_ROTATION;
-    this.#admitting = withinCap(saved?.admitting.filter((key) => key !== null) ?? this.ring);
+    const isFresh = saved === null || saved.state === NO_ROTATION;
+    this.#admitting = withinCap(isFresh ? this.ring : saved.admitting);
     this.#usedSince = ports.clock.now() - (saved?.ageMs ?? 0);
   }
 
@@ -79,28 +76,27 @@ export class SharedKeys {
   /** Decrypts a datagram with any known key. Returns null if it is invalid. */
   open(datagram: Uint8Array): { readonly message: KeyMessage; readonly key: RingKey } | null {
     const opened = this.#codec.open(datagram, [...this.ring, ...this.#admitting]);
-    const message = opened === null ? null : decodeKeys(opened.body, this.#lengths);
+    const message = opened && decodeKeys(opened.body, wireKeyLengths(this.#context.config.wire));
     return opened === null || message === null ? null : { message, key: opened.key };
   }
 
-  /** Builds a datagram with our keys and state. @param key - any key that the recipient has */
-  seal(key: RingKey, o: { readonly token: number; readonly wantsAnswer: boolean }): Uint8Array {
+  /** Sends our keys and state. @param key - any key that the recipient has */
+  send(to: Address, key: RingKey, token: number, kind: 'request' | 'answer'): void {
     const { isByFile, newKey } = this.#state;
     const shown = (each: RingKey): RingKey | null =>
       isByFile && each.fingerprint === newKey ? null : each;
     const ring = this.ring.slice(0, MAX_RING_KEYS).map(shown);
     const admitting = this.#admitting.map(shown);
-    const message = { state: this.#state, ring, admitting, ageMs: this.ageMs, ...o };
-    return this.#codec.seal(encodeKeys(message), key);
+    const keys = { state: this.#state, ring, admitting, ageMs: this.ageMs };
+    const body = encodeKeys({ ...keys, token, wantsAnswer: kind === 'request' });
+    this.#context.ports.transport.sendPacket(to, this.#codec.seal(body, key));
   }
 
   /** Adopts a key set from a peer or a file if it is newer. @returns whether it was adopted */
   follow(message: KeySet): boolean {
     const difference = compareKeyStates(message.state, this.#state);
-    if (difference === 0) {
-      const since = this.#context.ports.clock.now() - message.ageMs;
-      this.#usedSince = Math.min(this.#usedSince, since);
-    }
+    const usedSince = this.#context.ports.clock.now() - message.ageMs;
+    if (difference === 0) this.#usedSince = Math.min(this.#usedSince, usedSince);
     if (difference <= 0) return false;
     const own = (key: RingKey | null): RingKey | undefined =>
       key ?? this.#find(message.state.newKey);
@@ -110,7 +106,7 @@ export class SharedKeys {
     if (primary === undefined || ring.includes(undefined)) return false;
     this.#replace(ring as RingKey[], primary);
     this.#admitting = message.admitting.map(own).filter((key) => key !== undefined);
-    this.#usedSince = this.#context.ports.clock.now() - message.ageMs;
+    this.#usedSince = usedSince;
     this.#enter(message.state);
     return true;
   }
@@ -138,34 +134,29 @@ export class SharedKeys {
   advance(): void {
     const { newKey, step, isRevoking } = this.#state;
     const next = this.#find(newKey);
-    if (!this.isRotating) return;
     // The new key was removed manually.
-    if (next === undefined) {
-      return this.#enter({ ...this.#state, step: step === 'added' ? 'stopped' : 'removed' });
-    }
+    if (next === undefined) return this.#enter({ step: step === 'added' ? 'stopped' : 'removed' });
     if (step === 'added') {
       this.#context.keyring.use(next.bytes);
       this.#usedSince = this.#context.ports.clock.now();
-      this.#enter({ ...this.#state, step: 'used' });
-      return;
+      return this.#enter({ step: 'used' });
     }
     this.#replace([next], next);
     if (isRevoking) this.#admitting = this.#admitting.filter((key) => isSame(key, next));
-    this.#enter({ ...this.#state, step: 'removed', isRevoking: false });
+    this.#enter({ step: 'removed', isRevoking: false });
   }
 
   /** Aborts a rotation whose key is not in use yet. */
   stop(): void {
-    const { newKey, step } = this.#state;
+    const { newKey } = this.#state;
     const others = this.ring.filter(({ fingerprint }) => fingerprint !== newKey);
     const [primary] = others;
-    if (step !== 'added') return;
     // A rotation to the current key may leave no other key to fall back to.
     if (primary !== undefined) {
       this.#replace(others, primary);
       this.#admitting = this.#admitting.filter(({ fingerprint }) => fingerprint !== newKey);
     }
-    this.#enter({ ...this.#state, step: 'stopped', isRevoking: false });
+    this.#enter({ step: 'stopped', isRevoking: false });
   }
 
   /** Applies a manual change to the local keyring. A removed key also stops admitting new members. */
@@ -173,7 +164,6 @@ export class SharedKeys {
     const before = this.ring;
     change(this.#context.keyring);
     const added = this.ring.filter((key) => !before.includes(key));
-    this.log.note(added);
     if (before.some((key) => !this.ring.includes(key))) {
       this.#admitting = this.#admitting.filter((key) => this.#find(key.fingerprint) !== undefined);
     }
@@ -182,18 +172,16 @@ export class SharedKeys {
     this.#onChange();
   }
 
-  #enter(state: KeyState): void {
-    this.#state = Object.freeze(state);
-    const { rotation, step, newKey } = state;
+  #enter(change: Partial<KeyState>): void {
+    this.#state = { ...this.#state, ...change };
+    const { rotation, step, newKey } = this.#state;
     this.#context.ports.logger.info({ rotation, step, key: newKey }, 'the cluster keys changed');
     this.#onChange();
   }
 
   #replace(keys: readonly RingKey[], primary: RingKey): void {
-    const before = this.ring;
     const bytes = keys.map((key) => key.bytes);
     this.#context.keyring.replace(bytes, primary.bytes);
-    this.log.note(this.ring.filter((key) => !before.includes(key)));
   }
 
   #admit(keys: readonly RingKey[]): void {
