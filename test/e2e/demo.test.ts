@@ -129,3 +129,10 @@ void test('an unknown option prints the help and exits with 2', async () => {
   assert.deepEqual([code, stdout], [2, '']);
   assert.match(stderr, /--unknown[^]*Usage:/);
 });
+
+slow('the demo tells its whole story in at most 30 lines', async () => {
+  const { code, stdout } = await startDemo([]).ended;
+  assert.equal(code, 0, stdout);
+  assert.match(stdout, /all \d+ checks passed/);
+  assert.ok(stdout.trimEnd().split('\n').length <= 30, stdout);
+});
