@@ -9,6 +9,8 @@ import { creates } from './networkdb/creates.bench.ts';
 import { bulkEvents, gossipEvents } from './networkdb/events.bench.ts';
 import { get } from './networkdb/get.bench.ts';
 import { memory } from './networkdb/memory.bench.ts';
+import { writes } from './networkdb/writes.bench.ts';
+import { TODAY } from './networkdb/engine.ts';
 import { idle, killed } from './rings/quiet.bench.ts';
 import { besideRedis, besideRedisAdapter } from './redis/beside-redis.bench.ts';
 import { manyCreates, oneCreate } from './rings/spread.bench.ts';
@@ -28,7 +30,14 @@ export const CODEC_BENCHES: readonly AnyBench[] = [
 ];
 
 /** Table operations in one process. */
-export const TABLE_BENCHES: readonly AnyBench[] = [creates, gossipEvents, bulkEvents, get, memory];
+export const TABLE_BENCHES: readonly AnyBench[] = [
+  creates,
+  gossipEvents,
+  bulkEvents,
+  writes(TODAY),
+  get(TODAY),
+  memory,
+];
 
 /** Clusters on loopback. */
 export const RING_BENCHES: readonly AnyBench[] = [

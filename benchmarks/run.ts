@@ -9,27 +9,30 @@ import { commitHere } from '../sim/framework/save.ts';
 import type { Figures } from './framework/bench.ts';
 import { compareText } from './framework/compare.ts';
 import type { Side } from './framework/programs.ts';
-import { buildGo, fetchSwim, findRedis, OURS, play } from './framework/programs.ts';
+import { buildGo, buildReleased, fetchSwim, findRedis, OURS, play } from './framework/programs.ts';
 import { REDIS_ROWS } from './redis/rows.ts';
 import type { BenchReport } from './framework/report.ts';
 import { failuresText, growthTable, rowsTable } from './framework/report.ts';
 import type { Failure, PairOfRuns } from './framework/results.ts';
 import { growthOf, resultOf } from './framework/results.ts';
 import type { Row } from './rows.ts';
-import { ROWS } from './rows.ts';
+import { RELEASED_ROWS, ROWS } from './rows.ts';
 import { SWIM_ROWS } from './swim/rows.ts';
 
 /**
- * `npm run bench`: measures this library, optionally against Go, the npm package swim, or Redis. Every benchmark runs
+ * `npm run bench`: measures this library, optionally against another program or its first release. Every benchmark runs
  * in its own process. The two sides alternate, so that other load on the machine affects both.
  */
 
 const BENCH: Command = {
   name: 'bench',
-  summary: 'Measures time, memory and traffic, optionally against Go, swim or Redis.',
+  summary:
+    'Measures time, memory and traffic, optionally against Go, swim, Redis or the first release.',
   help: `  --against go    compare with Go's memberlist and NetworkDB; builds benchmarks/go, needs Go
   --against swim  compare process clusters with the npm package swim, which it downloads
   --against redis compare channels and the socket.io adapter with Redis; starts a redis-server on loopback
+  --against released
+                  compare the codec and tables with the first release, which it builds from git
   --rows WORDS    comma-separated rows to run: part of a row name, a benchmark (lzw),
                   or a benchmark and size (creates:10000)
   --runs N        runs per benchmark and side (default 1 to 5, fewer for slow benchmarks)
@@ -91,12 +94,13 @@ const PEERS: ReadonlyMap<unknown, Peer> = new Map([
   ['go', { rows: ROWS, prepare: buildGo }],
   ['swim', { rows: SWIM_ROWS, prepare: fetchSwim }],
   ['redis', { rows: REDIS_ROWS, prepare: findRedis }],
+  ['released', { rows: RELEASED_ROWS, prepare: async () => Promise.resolve(buildReleased()) }],
 ]);
 
 function peerOf({ against }: CommandValues): Peer {
   const peer = against === undefined ? NO_PEER : PEERS.get(against);
   if (peer !== undefined) return peer;
-  throw new UsageError('--against must be go, swim or redis');
+  throw new UsageError('--against must be go, swim, redis or released');
 }
 
 /** Checks the output file before the long run starts. @throws UsageError if it cannot be written */

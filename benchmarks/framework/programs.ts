@@ -2,6 +2,8 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
+import { UsageError } from '../../sim/framework/command.ts';
+import { buildReleasedBenchmarks, COMMIT } from '../../test/support/released.ts';
 import type { Extent, Figures } from './bench.ts';
 import { outputOf, temporaryFolder } from './output.ts';
 import { redisVersion } from '../redis/server.ts';
@@ -14,6 +16,8 @@ export interface Side {
   readonly name: string;
   readonly program: string;
   readonly args: readonly string[];
+  /** Replaces `args` for some benchmarks, by name. */
+  readonly argsOf?: Readonly<Record<string, readonly string[]>>;
 }
 
 const PLAY_LIMIT_MS = 600_000;
@@ -67,10 +71,31 @@ export async function findRedis(): Promise<{ readonly side: Side; readonly versi
   return { side: { name: 'redis', program: process.execPath, args: [player] }, version };
 }
 
+/**
+ * Builds the first release from git history. It runs its own benchmarks, except that it has no `writes` and its `get`
+ * bypasses the table handle.
+ *
+ * @throws UsageError if its commit is missing
+ */
+export function buildReleased(): { readonly side: Side; readonly version: string } {
+  const folder = buildReleasedBenchmarks();
+  if (folder === null)
+    throw new UsageError(`this checkout lacks commit ${COMMIT}: run git fetch --unshallow`);
+  const args = [join(folder, 'benchmarks', 'player.js')];
+  const todays = [fileURLToPath(new URL('./released-player.js', import.meta.url)), folder];
+  const side = {
+    name: 'released',
+    program: process.execPath,
+    args,
+    argsOf: { get: todays, writes: todays },
+  };
+  return { side, version: `released ${COMMIT}` };
+}
+
 /** Runs a benchmark on one side. @throws Error when its check failed */
 export async function play(side: Side, bench: string, extent: Extent): Promise<Figures> {
   const { size, budgetMs } = extent;
-  const args = [...side.args, bench, `${size}`, `${budgetMs}`];
+  const args = [...(side.argsOf?.[bench] ?? side.args), bench, `${size}`, `${budgetMs}`];
   const text = await outputOf(side.program, args, { timeout: PLAY_LIMIT_MS });
   const line: unknown = JSON.parse(text.trim().split('\n').at(-1) ?? '');
   return (line as { readonly figures: Figures }).figures;

@@ -11,7 +11,7 @@ export interface BenchReport {
   readonly cpu: string;
   /** The load average at the start, and the number of CPUs. */
   readonly load: readonly [loadAverage: number, processors: number];
-  /** The version of Go, swim or Redis. Null without `--against`. */
+  /** The version of Go, swim, Redis or the release. Null without `--against`. */
   readonly peer: string | null;
   readonly rows: readonly RowResult[];
   readonly growth: readonly Growth[];
@@ -41,13 +41,13 @@ export function rowsTable({ rows, peer }: BenchReport): ReportTable {
 }
 
 const peerName = (peer: string | null): string =>
-  ['swim', 'Redis'].find((name) => peer?.startsWith(name)) ?? 'Go';
+  ['swim', 'Redis', 'released'].find((name) => peer?.startsWith(name)) ?? 'Go';
 
 /** How figures scale with input size. */
-export function growthTable({ growth }: BenchReport): ReportTable {
+export function growthTable({ growth, peer: version }: BenchReport): ReportTable {
   return {
     title: 'Growth',
-    columns: ['benchmark', 'figure', 'sizes', 'exponent, ours', 'exponent, Go'],
+    columns: ['benchmark', 'figure', 'sizes', 'exponent, ours', `exponent, ${peerName(version)}`],
     rows: growth.map(({ bench, figure, from, to, ours, peer }) => {
       return [bench, figure, `${from} to ${to}`, ours, peer];
     }),

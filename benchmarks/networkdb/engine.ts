@@ -8,9 +8,12 @@ import {
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../src/codec/index.ts';
+import type { Table } from '../../src/networkdb/index.ts';
+import { Network } from '../../src/networkdb/index.ts';
+import type { Address } from '../../src/runtime/index.ts';
 import { FakeCluster } from '../../test/support/peers/fake-membership.ts';
 import type { FakeNode } from '../../test/support/peers/fake-membership.ts';
-import { eventOf, NETWORK, nodeName } from '../framework/workload.ts';
+import { eventOf, NETWORK, nodeName, TABLE } from '../framework/workload.ts';
 
 /** Two nodes on one network without sockets, to measure only the table layer. */
 
@@ -28,15 +31,46 @@ export function pairOnNetwork(): Pair {
   return { cluster, node, other };
 }
 
+/** What the benchmarks need from one version of the library. */
+export interface Version {
+  readonly pairOnNetwork: () => Pair;
+  readonly Network: typeof Network;
+  /** Hands a received message to a node. */
+  readonly take: (node: FakeNode, message: Uint8Array, from?: Address) => void;
+}
+
+export const TODAY: Version = {
+  pairOnNetwork,
+  Network,
+  take: (node, message, from) => {
+    node.engine.events.onUserMessage(message, from);
+  },
+};
+
+/** Opens an empty table on a network of two nodes. */
+export function openTable(version: Version): Table<Uint8Array> {
+  const { cluster, node, other } = version.pairOnNetwork();
+  // Only joining gives a handle, so this needs a second network.
+  const name = NETWORK.toUpperCase();
+  other.engine.joinNetwork(name);
+  const network = new version.Network(node.engine, name);
+  cluster.clock.runFor(2_000);
+  return network.table(TABLE);
+}
+
+/** Maps the numbers below `size` to themselves, in scattered order. */
+export const scattered = (at: number, size: number): number => (at * 7919) % size;
+
 /** A node's events, `perMessage` to a message. */
 export function* packedEvents(
   owner: string,
   size: number,
   perMessage: number,
+  eventAt: typeof eventOf = eventOf,
 ): Generator<Uint8Array, void> {
   let parts: Uint8Array[] = [];
   for (let at = 0; at < size; at += 1) {
-    parts.push(wrapGossip(GOSSIP_TYPE.tableEvent, encodeTableEvent(eventOf(at, owner))));
+    parts.push(wrapGossip(GOSSIP_TYPE.tableEvent, encodeTableEvent(eventAt(at, owner))));
     if (parts.length < perMessage && at < size - 1) continue;
     yield encodeCompoundMessage(parts);
     parts = [];

@@ -1,10 +1,9 @@
-import type { Address } from '../../src/runtime/index.ts';
 import type { FakeNode } from '../../test/support/peers/fake-membership.ts';
 import type { AnyBench, Figures } from '../framework/bench.ts';
 import { benchOf, check, checkSame } from '../framework/bench.ts';
 import { cpuMs } from '../framework/timing.ts';
 import { keyOf, NETWORK, nodeName, TABLE, valueOf } from '../framework/workload.ts';
-import { bulkSyncOf, packedEvents, pairOnNetwork } from './engine.ts';
+import { bulkSyncOf, packedEvents, pairOnNetwork, TODAY } from './engine.ts';
 
 /**
  * CPU time to apply `size` events from another node, received by bulk sync or by gossip. Gossiped events are also
@@ -16,15 +15,7 @@ const PER_PACKET = 5;
 const WARM_UP = 5_000;
 const SLICES_MS = 60_000;
 
-interface Intake {
-  readonly take: (node: FakeNode, message: Uint8Array, from?: Address) => void;
-}
-
-const intake: Intake & Record<string, Intake['take']> = {
-  take: (node, message, from) => {
-    node.engine.events.onUserMessage(message, from);
-  },
-};
+const intake = { take: TODAY.take };
 
 const sizeOf = (node: FakeNode): number => node.engine.stats().networks[NETWORK]?.entries ?? 0;
 
@@ -34,7 +25,7 @@ function checkEntries(node: FakeNode, size: number): void {
   checkSame(last?.value, valueOf(size - 1), 'last value');
 }
 
-type Take = Intake['take'];
+type Take = typeof TODAY.take;
 
 function takeBulk(take: Take, size: number): Figures {
   const { cluster, node, other } = pairOnNetwork();

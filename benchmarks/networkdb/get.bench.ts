@@ -1,27 +1,28 @@
-import { bytes, Table } from '../../src/networkdb/index.ts';
+import type { Table } from '../../src/networkdb/index.ts';
 import type { AnyBench } from '../framework/bench.ts';
 import { benchOf, checkSame } from '../framework/bench.ts';
 import { nanosPer } from '../framework/timing.ts';
-import { keyOf, NETWORK, TABLE, valueOf } from '../framework/workload.ts';
-import { pairOnNetwork } from './engine.ts';
+import { keyOf, valueOf } from '../framework/workload.ts';
+import type { Version } from './engine.ts';
+import { openTable, scattered } from './engine.ts';
 
 /** Looks up one key among `size` entries. */
-export const get: AnyBench = benchOf({
-  name: 'get',
-  subject: {
-    get: (table: Table<Uint8Array>, key: string) => table.get(key),
-  },
-  play({ get: read }, { size, budgetMs }) {
-    const { engine } = pairOnNetwork().node;
-    const table = new Table(engine, NETWORK, TABLE, bytes, {});
-    for (let at = 0; at < size; at += 1) table.create(keyOf(at), valueOf(at));
-    checkSame(read(table, keyOf(size - 1)), valueOf(size - 1), 'value');
-    const keys = Array.from({ length: size }, (_, at) => keyOf((at * 7919) % size));
-    let at = 0;
-    const next = (): unknown => {
-      at = at + 1 < size ? at + 1 : 0;
-      return read(table, keys[at] ?? '');
-    };
-    return { get: nanosPer(budgetMs, next) };
-  },
-});
+export const get = (version: Version): AnyBench =>
+  benchOf({
+    name: 'get',
+    subject: {
+      get: (table: Table<Uint8Array>, key: string) => table.get(key),
+    },
+    play({ get: read }, { size, budgetMs }) {
+      const table = openTable(version);
+      for (let at = 0; at < size; at += 1) table.create(keyOf(at), valueOf(at));
+      checkSame(read(table, keyOf(size - 1)), valueOf(size - 1), 'value');
+      const keys = Array.from({ length: size }, (_, at) => keyOf(scattered(at, size)));
+      let at = 0;
+      const next = (): unknown => {
+        at = at + 1 < size ? at + 1 : 0;
+        return read(table, keys[at] ?? '');
+      };
+      return { get: nanosPer(budgetMs, next) };
+    },
+  });

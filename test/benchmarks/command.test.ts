@@ -20,7 +20,10 @@ slow('invalid arguments give a one-line error before any benchmark runs', (t) =>
     [['--rows', 'get:10000,nope'], /no row matches nope/],
     [['--rows', 'get:10000', '--runs', '0'], /--runs must be an integer from 1 to 1000, not 0/],
     [['--rows', 'get:10000', '--out', join(folder, 'none', 'x')], /cannot write to .*ENOENT/],
-    [['--against', 'nobody', '--rows', 'get:10000'], /--against must be go, swim or redis/],
+    [
+      ['--against', 'nobody', '--rows', 'get:10000'],
+      /--against must be go, swim, redis or released/,
+    ],
     [['compare', kept, kept], /kept\.json is not a report: commit or rows is missing/],
   ];
   for (const [args, says] of cases) {
