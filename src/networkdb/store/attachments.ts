@@ -142,6 +142,7 @@ export class Attachments {
 
   setPeer(node: string, network: string, attachment: Attachment): void {
     this.#take(node, network);
+    this.#encoded.delete(node);
     const into = attachment.isLeaving ? this.#left : this.#peers;
     const networks = into.get(node) ?? new Map<string, Attachment>();
     into.set(node, networks.set(network, attachment));

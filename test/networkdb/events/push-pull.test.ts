@@ -190,3 +190,12 @@ test('of many attachments, only those in buckets with different sums are sent', 
   theirs.mergeRemoteState(part);
   assert.deepEqual(ours.stateSum(), theirs.stateSum());
 });
+
+test('a push/pull includes a network that a peer joined after the previous push/pull', () => {
+  const cluster = new FakeCluster();
+  const [self, peer] = cluster.startOn('first', ['self', 'peer']) as [FakeNode, FakeNode];
+  assert.equal(told(self).length, 2);
+  peer.engine.joinNetwork('second');
+  cluster.clock.runFor(1_000);
+  assert.equal(told(self).length, 3);
+});
