@@ -9,7 +9,7 @@ import { join, resolve } from 'node:path';
 
 export type Family = 'memberlist' | 'networkdb';
 
-/** Generation of NetworkDB: `docs/internals/interop-tests.md`. */
+/** Generations of NetworkDB, oldest first: Docker 28, Docker 29 up to 29.6.0, and later versions. */
 export type Generation = 'G23' | 'G29' | 'G26';
 
 /** One build of a Go program. */
