@@ -272,7 +272,7 @@ export function bucketOf(node: string): number {
 }
 
 function hashAttachment(node: string, network: string, time: number): Sum {
-  return hashOf({ owner: node, network, table: '', text: '', time, isDeleted: false }, '');
+  return hashOf({ owner: node, network, table: '', key: '', time, isDeleted: false }, '');
 }
 
 function takeFrom(from: Map<string, ByNetwork>, node: string, network: string): boolean {

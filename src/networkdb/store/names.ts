@@ -1,4 +1,4 @@
-import { StateError, utf8Length } from '../../runtime/index.ts';
+import { isWellFormed, StateError, utf8Length } from '../../runtime/index.ts';
 
 /*
  * Names of networks, tables, channels and keys. They are sent as UTF-8 and matched exactly, so they
@@ -15,10 +15,6 @@ export const MAX_NAME_BYTES: Readonly<Record<NameKind, number>> = Object.freeze(
   channel: 255,
   key: 1024,
 });
-
-/** A cheap pre-check. Only names that contain surrogates need `LONE_SURROGATE`. */
-const ANY_SURROGATE = /[\ud800-\udfff]/;
-const LONE_SURROGATE = /\p{Surrogate}/u;
 
 /** Whether a received name is valid. */
 export function isValidName(kind: NameKind, name: string): boolean {
@@ -51,9 +47,7 @@ function problemOf(kind: NameKind, name: string, allowSlash = true): string | nu
   if (kind === 'network' && isLasting(name)) return 'must not end with a zero byte';
   if (!allowSlash && name.includes('/'))
     return 'must not contain a slash in a cluster with Go nodes';
-  if (ANY_SURROGATE.test(name) && LONE_SURROGATE.test(name)) {
-    return 'must be well-formed text, without lone surrogates';
-  }
+  if (!isWellFormed(name)) return 'must be well-formed text, without lone surrogates';
   return null;
 }
 
@@ -66,13 +60,9 @@ function problemOf(kind: NameKind, name: string, allowSlash = true): string | nu
 /** Compares well-formed texts as their UTF-8 bytes would compare: negative, zero or positive. */
 export function compareText(a: string, b: string): number {
   if (a === b) return 0;
-  const shared = Math.min(a.length, b.length);
-  for (let i = 0; i < shared; i += 1) {
-    const left = a.charCodeAt(i);
-    const right = b.charCodeAt(i);
-    if (left !== right) return byCodePoint(left) - byCodePoint(right);
-  }
-  return a.length - b.length;
+  let at = 0;
+  while (rankAt(a, at) === rankAt(b, at)) at += 1;
+  return rankAt(a, at) - rankAt(b, at);
 }
 
 /** Returns a new array of the strings in UTF-8 byte order. */
@@ -80,9 +70,10 @@ export function sortedTexts(texts: Iterable<string>): string[] {
   return [...texts].sort(compareText);
 }
 
-/** Moves surrogates above the rest of the plane, where their code points belong. */
-function byCodePoint(unit: number): number {
-  return unit >= 0xd800 && unit < 0xe000 ? unit + 0x10000 : unit;
+/** The rank of a UTF-16 unit in that order, which puts surrogates last. 0 after the end of the text. */
+export function rankAt(text: string, at: number): number {
+  const unit = at < text.length ? text.charCodeAt(at) : -1;
+  return unit >= 0xd800 && unit < 0xe000 ? unit + 0x10000 : unit + 1;
 }
 
 /*
@@ -116,7 +107,7 @@ export function spacesOf(network: string): readonly string[] {
 
 /** Whether the entries of a space belong to the network. */
 export function isLasting(space: string): boolean {
-  return space.endsWith(LASTING_END);
+  return space.charCodeAt(space.length - 1) === 0;
 }
 
 /** Returns the name of the network that a space belongs to. */

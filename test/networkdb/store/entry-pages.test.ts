@@ -112,7 +112,7 @@ test('the hash covers owner, table, key, time, kind and value, but not how the v
     network: 'n',
     owner: 'a',
     table: 't',
-    text: 'k',
+    key: 'k',
     time: 2 ** 40 + 1,
     isDeleted: false,
   };
@@ -123,7 +123,7 @@ test('the hash covers owner, table, key, time, kind and value, but not how the v
     hashOf(one, 'v'),
     hashOf({ ...one, owner: 'b' }, 'v'),
     hashOf({ ...one, owner: 'at', table: '' }, 'v'),
-    hashOf({ ...one, text: 'kv' }, ''),
+    hashOf({ ...one, key: 'kv' }, ''),
     hashOf({ ...one, time: 1 }, 'v'),
     hashOf({ ...one, isDeleted: true }, 'v'),
     hashOf(one, 'w'),
@@ -139,17 +139,19 @@ test('the hash covers owner, table, key, time, kind and value, but not how the v
 });
 
 test('hashes keep their values, because members of different versions compare them', () => {
-  const one = { network: 'n', owner: 'é', table: 't', text: 'k', time: 2 ** 40, isDeleted: false };
+  const one = { network: 'n', owner: 'é', table: 't', key: 'k', time: 2 ** 40, isDeleted: false };
   const hashes = [
     hashOf(one, 'value'),
     hashOf(one, new Uint8Array(301).fill(9)),
     hashOf(one, new Uint8Array(5)),
     hashOf({ ...one, table: 'u' }, ''),
+    hashOf({ ...one, key: 'é😀' }, ''),
   ];
   assert.deepEqual(hashes, [
     { hashA: -69703272, hashB: 1737038496 },
     { hashA: -2037836398, hashB: -1676082648 },
     { hashA: 2024319905, hashB: 1574922088 },
     { hashA: -113415286, hashB: -1601680155 },
+    { hashA: -271947167, hashB: 1537169896 },
   ]);
 });

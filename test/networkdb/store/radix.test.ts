@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { RadixTree, utf8Bytes, utf8Text } from '../../../src/networkdb/store/radix.ts';
+import { RadixTree } from '../../../src/networkdb/store/radix.ts';
 import type { Pair, Reader } from './radix-map.ts';
 import { pairsOf, put } from './radix-map.ts';
 import { slow } from '../../support/slow.ts';
@@ -109,7 +109,7 @@ test('multi-byte characters that share leading bytes are kept apart', () => {
   assert.deepEqual(keysOf(tree, '\u{1f600}'), ['\u{1f600}\u{1f601}', '\u{1f600}\u{1f602}']);
 });
 
-test('text round-trips through its UTF-8 bytes', () => {
+test('keys at the limits of each UTF-8 length come back unchanged and in order', () => {
   const samples = [
     '',
     'plain',
@@ -118,11 +118,8 @@ test('text round-trips through its UTF-8 bytes', () => {
     '\ud7ff\ue000\uffff',
     '\u{10000}x\u{10ffff}',
   ];
-  for (const text of samples) {
-    assert.equal(utf8Bytes(text), Buffer.from(text, 'utf8').toString('latin1'));
-    assert.equal(utf8Text(utf8Bytes(text)), text);
-  }
-  assert.equal(utf8Text(utf8Bytes('a\ud83dz')), 'a\ud83dz');
+  assert.deepEqual(keysOf(treeOf(...samples.toReversed())), samples);
+  assert.deepEqual(keysOf(treeOf('a\ud83dz')), ['a\ud83dz']);
 });
 
 test('a snapshot is unaffected by adds, updates and deletes', () => {
@@ -158,7 +155,7 @@ test('a snapshot is reused until the next write', () => {
 test('iteration sees the tree as it was when the iteration began', () => {
   const tree = treeOf('a', 'b', 'c', 'd');
   const seen: string[] = [];
-  for (const { text: key } of tree.snapshot().range()) {
+  for (const { key } of tree.snapshot().range()) {
     seen.push(key);
     tree.delete(key);
     put(tree, `${key}${key}`, 'added');

@@ -17,7 +17,9 @@ export interface Place {
 /** An item of {@link EntryPages}. */
 export interface Paged extends Place, Readonly<Sum> {
   readonly table: string;
-  readonly text: string;
+  readonly key: string;
+  /** The page that holds it. Searching for it would cost an overwrite a dozen cache misses. */
+  page: Page<this> | null;
   /** Whether it is included in the sums. */
   readonly isCounted: boolean;
   /** Marks it as excluded from the sums. Only tombstones can be. */
@@ -43,11 +45,11 @@ export interface Span {
   readonly upTo: Place;
 }
 
-/** A page with more entries is split in two. */
-const PAGE_ENTRIES = 256;
+/** Appends fill a page up to this size. It is split at twice the size, and merged at a quarter. */
+const PAGE_ENTRIES = 128;
 
 /** Consecutive entries, at least one. */
-interface Page<T> {
+export interface Page<T> {
   readonly entries: T[];
   /** Sum of the counted entries. */
   readonly sum: Sum;
@@ -67,39 +69,43 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
   }
 
   add(entry: T): void {
-    if (this.#size === 0) this.#pages = [pageOf<T>([])];
-    const last = this.#pages.length - 1;
-    const newest = this.#pages[last]?.entries.at(-1);
-    const isNewest = newest === undefined || precedes(newest, entry);
-    const found = isNewest ? null : this.#seek((other) => precedes(other, entry));
-    const at = found?.at ?? last;
-    const { entries } = this.#pages[at] as Page<T>;
-    if (found === null) entries.push(entry);
-    else entries.splice(found.index, 0, entry);
+    const last = this.#pages.at(-1);
     this.#size += 1;
-    this.#count(at, entry, 1);
-    if (entries.length <= PAGE_ENTRIES) return;
-    const half = PAGE_ENTRIES / 2;
-    this.#pages.splice(at, 1, pageOf(entries.slice(0, half)), pageOf(entries.slice(half)));
+    if (last === undefined || precedes(lastOf(last), entry)) {
+      const page = last !== undefined && last.entries.length < PAGE_ENTRIES ? last : pageOf<T>([]);
+      // Most owners have one page, and `push` would reserve room for 16 more.
+      if (last === undefined) this.#pages = [page];
+      else if (page !== last) this.#pages.push(page);
+      page.entries.push(entry);
+      entry.page = page;
+      return this.#count(entry, 1);
+    }
+    const { at, index, entries } = this.#seek((other) => precedes(other, entry));
+    entries.splice(index, 0, entry);
+    entry.page = this.#pages[at] as Page<T>;
+    this.#count(entry, 1);
+    if (entries.length > 2 * PAGE_ENTRIES) this.#repack(at, 1);
   }
 
-  /** @returns false if the entry is not present */
+  /** @returns false if the entry was deleted before */
   delete(entry: T): boolean {
-    const { at, index, entries } = this.#seek((other) => precedes(other, entry));
-    if (entries[index] !== entry) return false;
-    entries.splice(index, 1);
+    const { page } = entry;
+    if (page === null) return false;
+    const { entries } = page;
+    entries.splice(entries.indexOf(entry), 1);
     this.#size -= 1;
-    this.#count(at, entry, -1);
-    if (entries.length === 0) this.#pages.splice(at, 1);
-    else if (entries.length < PAGE_ENTRIES / 8) this.#join(at);
+    this.#count(entry, -1);
+    entry.page = null;
+    if (page === this.#pages.at(-1)) {
+      if (entries.length === 0) this.#pages.pop();
+    } else if (entries.length < PAGE_ENTRIES / 4) this.#repack(this.#pages.indexOf(page), 2);
     return true;
   }
 
   /** Excludes a stored tombstone from the sums. */
   uncount(entry: T): void {
-    const { at, index, entries } = this.#seek((other) => precedes(other, entry));
-    if (entries[index] !== entry || entry.leaveSums === undefined) return;
-    this.#count(at, entry, -1);
+    if (entry.leaveSums === undefined) return;
+    this.#count(entry, -1);
     entry.leaveSums();
   }
 
@@ -183,20 +189,23 @@ export class EntryPages<T extends Paged> implements Iterable<T> {
     return pages.filter(({ entries }) => entries.length > 0);
   }
 
-  #count(at: number, entry: T, sign: 1 | -1): void {
-    if (!entry.isCounted) return;
-    addSum((this.#pages[at] as Page<T>).sum, entry, sign);
+  #count(entry: T, sign: 1 | -1): void {
+    if (entry.page === null || !entry.isCounted) return;
+    addSum(entry.page.sum, entry, sign);
     addSum(this.sum, entry, sign);
     this.timeTotal = (this.timeTotal + sign * (entry.time | 0)) | 0;
   }
 
-  /** Merges a sparse page with a neighbour if both fit. */
-  #join(at: number): void {
-    const from = Math.min(at, this.#pages.length - 2);
-    if (from < 0) return;
-    const [one, other] = this.#pages.slice(from, from + 2) as [Page<T>, Page<T>];
-    if (one.entries.length + other.entries.length > (7 / 8) * PAGE_ENTRIES) return;
-    this.#pages.splice(from, 2, pageOf(one.entries.concat(other.entries)));
+  /** Replaces `count` pages with one, or with two if that would be too large. */
+  #repack(at: number, count: 1 | 2): void {
+    const all = ([] as T[]).concat(
+      ...this.#pages.slice(at, at + count).map((page) => page.entries),
+    );
+    const pages = (all.length > 2 * PAGE_ENTRIES ? [all.splice(0, PAGE_ENTRIES), all] : [all]).map(
+      pageOf,
+    );
+    for (const page of pages) for (const entry of page.entries) entry.page = page;
+    this.#pages.splice(at, count, ...pages);
   }
 }
 
@@ -214,7 +223,7 @@ function lastOf<T>({ entries }: Page<T>): T {
 function precedes(a: Paged, b: Paged): boolean {
   if (a.time !== b.time) return a.time < b.time;
   if (a.hash !== b.hash) return a.hash < b.hash;
-  return a.table === b.table ? a.text < b.text : a.table < b.table;
+  return a.table === b.table ? a.key < b.key : a.table < b.table;
 }
 
 function isTied(entry: Place, next: Place | undefined): boolean {

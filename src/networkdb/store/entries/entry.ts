@@ -1,9 +1,7 @@
 import type { BytePlace, KeptBytes } from '../../../codec/index.ts';
 import { compareKept, fitsPage, lastPage, pageText, putInPage } from '../../../codec/index.ts';
-import type { EntryPages, Paged } from './entry-pages.ts';
+import type { EntryPages, Page, Paged } from './entry-pages.ts';
 import { compareText } from '../names.ts';
-import type { Leaf } from '../radix.ts';
-import { utf8Bytes, utf8Text } from '../radix.ts';
 import { hashOf } from './sums.ts';
 
 /*
@@ -64,15 +62,15 @@ const NO_PAGE = -1;
  * A stored entry. The garbage collector may have to copy a hundred thousand of these, so each entry is
  * its own tree leaf, reads shared fields from its group and leaves rare fields to its subclasses.
  */
-export class StoredEntry implements EntryVersion, EntryAddress, Leaf, Paged {
+export class StoredEntry implements EntryVersion, EntryAddress, Paged {
   readonly group: OwnerGroup;
   readonly table: string;
-  /** The key in the tree's encoding. ASCII keys are unchanged. */
-  readonly text: string;
+  readonly key: string;
   readonly time: number;
   /** The entry's contribution to a sum. */
   readonly hashA: number;
   readonly hashB: number;
+  page: Page<this> | null = null;
   /** The value, or the page that it is in. */
   readonly #bytes: KeptBytes;
   /** The value's position in the page, or {@link NO_PAGE} for a standalone value. */
@@ -87,10 +85,12 @@ export class StoredEntry implements EntryVersion, EntryAddress, Leaf, Paged {
     const { time, isDeleted, valuePlace } = version;
     this.group = group;
     this.table = table;
-    this.text = utf8Bytes(key);
+    this.key = key;
     this.time = time;
-    const hashed = { network, owner, table, text: this.text, time, isDeleted };
-    const hash = hashOf(hashed, valuePlace ?? version.value);
+    const hash = hashOf(
+      { network, owner, table, key, time, isDeleted },
+      valuePlace ?? version.value,
+    );
     this.hashA = hash.hashA;
     this.hashB = hash.hashB;
     if (valuePlace !== undefined && fitsPage(valuePlace.end - valuePlace.start)) {
@@ -100,10 +100,6 @@ export class StoredEntry implements EntryVersion, EntryAddress, Leaf, Paged {
       this.#pagePlace = NO_PAGE;
       this.#bytes = version.value;
     }
-  }
-
-  get key(): string {
-    return utf8Text(this.text);
   }
 
   /** A paged value is copied on every access. */

@@ -1,5 +1,6 @@
 import type { BytePlace, KeptBytes } from '../../../codec/index.ts';
 import { MAX_TEXT_BYTES } from '../../../codec/index.ts';
+import { utf8 } from '../../../runtime/index.ts';
 
 /*
  * A set's checksum is the sum of its entries' hashes, in two halves modulo 2^32. Members with equal sums
@@ -43,8 +44,7 @@ export interface Hashed {
   readonly network: string;
   readonly owner: string;
   readonly table: string;
-  /** The key in the tree's encoding. */
-  readonly text: string;
+  readonly key: string;
   readonly time: number;
   readonly isDeleted: boolean;
 }
@@ -66,7 +66,12 @@ export function hashOf(entry: Hashed, value: KeptBytes | BytePlace): Sum {
     names = { network, owner, table, left, right };
   }
   ({ left, right } = names);
-  mixText(entry.text);
+  // The key is hashed as UTF-8. Most are ASCII, and need no encoding.
+  if (!mixText(entry.key)) {
+    ({ left, right } = names);
+    const bytes = utf8(entry.key);
+    mixBytes(bytes, 0, bytes.length);
+  }
   mix(entry.time | 0);
   mix((entry.time / 0x1_0000_0000) | 0);
   mix(entry.isDeleted ? 1 : 2);
@@ -91,15 +96,19 @@ function mix(value: number, a = left, b = right): void {
 }
 
 // The two loops copy the state into local variables, which stay in registers.
-function mixText(text: string): void {
+/** @returns whether the text is ASCII */
+function mixText(text: string): boolean {
+  let allBits = 0;
   let a = left | 0;
   let b = right | 0;
   for (let i = 0; i < text.length; i += 1) {
     const unit = text.charCodeAt(i);
+    allBits |= unit;
     a = nextLeft(a, unit);
     b = nextRight(b, unit);
   }
   mix(-1 - text.length, a, b);
+  return allBits < 0x80;
 }
 
 function mixBytes(bytes: Uint8Array, start: number, end: number): void {
@@ -113,7 +122,7 @@ function mixBytes(bytes: Uint8Array, start: number, end: number): void {
 }
 
 function mixValue(value: KeptBytes | BytePlace): void {
-  if (typeof value === 'string') return mixText(value);
+  if (typeof value === 'string') return void mixText(value);
   const { bytes, start, end } =
     value instanceof Uint8Array ? { bytes: value, start: 0, end: value.length } : value;
   if (end - start <= MAX_TEXT_BYTES) return mixBytes(bytes, start, end);
