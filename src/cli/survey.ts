@@ -53,7 +53,7 @@ async function visit({ visitor }: Session, node: PushPullNode, endsAt: number): 
   if (!isMember || address.host === '') return { ...known, roundTripMs: null };
   if (visitor.now() > endsAt) return { ...known, roundTripMs: null, queryError: NOT_ASKED };
   // Take the faster of two pings: the first may be lost or delayed by our own work.
-  const place = { name, endpoint: address };
+  const place = { name, address };
   const pings = [await visitor.ping(place, PING_MS), await visitor.ping(place, PING_MS)];
   const answered = pings.filter((pingMs) => pingMs !== null);
   const roundTripMs = answered.length === 0 ? null : Math.min(...answered);

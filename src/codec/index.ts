@@ -11,6 +11,7 @@ export { ringKeyOf } from './keys/keyring.ts';
 export {
   bytesOf,
   compareKept,
+  concatBytes,
   equalBytes,
   keepBytes,
   MAX_TEXT_BYTES,

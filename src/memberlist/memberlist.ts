@@ -61,10 +61,7 @@ export class Memberlist implements AsyncDisposable {
     this.#parts = parts;
     this.sender = parts.sender;
     this.#waiters = new Waiters(parts.ports.clock);
-    const assertOpen = (): void => {
-      this.#assertOpen();
-    };
-    this.keyring = new RingKeys(parts, assertOpen);
+    this.keyring = new RingKeys(parts, () => this.#assertOpen());
     this.standing = parts.standing;
   }
 

@@ -60,7 +60,7 @@ async function findGone({ visitor }: Session, surveyed: readonly Surveyed[]): Pr
   return Promise.all(
     gone.map(async ({ name, address }) => {
       const where = `${name} at ${formatAddress(address)}`;
-      const outcome = await visitor.streamPing({ name, endpoint: address }, TIMEOUT_MS);
+      const outcome = await visitor.streamPing({ name, address }, TIMEOUT_MS);
       if (outcome === 'answered') {
         return {
           problem: `${where} is dead to the others, and answers this machine`,

@@ -3,6 +3,8 @@ import { hostToBytes, isLinkLocalV6, isLocalScope, isPrivateHost } from '../../r
 import type { MemberContext } from '../member-context.ts';
 import { isMember } from '../members/member.ts';
 
+type Interfaces = readonly InterfaceAddress[];
+
 interface Context extends MemberContext {
   readonly claims: { announce(metadata: Uint8Array): unknown };
 }
@@ -38,11 +40,11 @@ export class OwnAddress {
     const { config, ports } = this.#context;
     const interfaces = ports.transport.interfaceAddresses();
     this.#bound = bound;
-    const { host, concern } = chooseAdvertiseHost(bound, config.advertiseAddress, interfaces);
+    const host = config.advertiseAddress ?? chooseAdvertiseHost(bound, interfaces);
     this.#take(host, interfaces);
     // These warnings wait until the caller can attach a listener.
     this.#warning = ports.clock.afterPendingInput(() => {
-      if (concern === 'loopback' && !this.#isFixed) this.#context.warn.loopback(host);
+      if (isLocalScope(host) && !this.#isFixed) this.#context.warn.loopback(host);
       this.#warnIfExposed();
     });
   }
@@ -57,17 +59,14 @@ export class OwnAddress {
     if (this.#bound === null || this.#found === null || !isMember(local)) return;
     const { host: former } = local.address;
     const interfaces = ports.transport.interfaceAddresses();
-    if (interfaces.length === 0 || interfaces.some(({ host }) => host === former)) return;
-    if (this.#isFixed)
-      return this.#context.warn.addressLost(
-        former,
-        interfaces.map(({ host }) => host),
-      );
-    const { host, concern } = chooseAdvertiseHost(this.#bound, null, interfaces);
+    const hosts = interfaces.map(({ host }) => host);
+    if (hosts.length === 0 || hosts.includes(former)) return;
+    if (this.#isFixed) return this.#context.warn.addressLost(former, hosts);
+    const host = chooseAdvertiseHost(this.#bound, interfaces);
     const next = interfaces.find((each) => each.host === host);
     // While switching networks, a machine has only loopback and perhaps a container bridge.
     const isRoutable = next?.hasDefaultRoute === true || this.#found.hasDefaultRoute !== true;
-    if (concern !== 'loopback' && isRoutable) this.#move(former, host, interfaces);
+    if (!isLocalScope(host) && isRoutable) this.#move(former, host, interfaces);
   }
 
   /** Returns a member's current address. A member at one of our old addresses shares this machine and moved too. */
@@ -75,7 +74,7 @@ export class OwnAddress {
     return { host: this.#formerHosts.has(host) ? this.#context.local.address.host : host, port };
   }
 
-  #move(former: string, host: string, interfaces: readonly InterfaceAddress[]): void {
+  #move(former: string, host: string, interfaces: Interfaces): void {
     const { local, ports } = this.#context;
     const startId = new Uint8Array(local.startId.length);
     ports.entropy.fill(startId);
@@ -99,7 +98,7 @@ export class OwnAddress {
       (name) => !config.encryption[name],
     );
     const missing = keyring.isEnabled ? off : 'keys';
-    if (missing === undefined || concernOf(host) !== 'public') return;
+    if (missing === undefined || isLocalScope(host) || isPrivateHost(host)) return;
     this.#warning = ports.clock.schedule(HOUR_MS, () => this.#warnIfExposed());
     warn.unencrypted(host, missing);
   }
@@ -108,7 +107,7 @@ export class OwnAddress {
     return !isWildcard(this.#bound?.host) || this.#context.config.advertiseAddress !== null;
   }
 
-  #take(host: string, interfaces: readonly InterfaceAddress[]): void {
+  #take(host: string, interfaces: Interfaces): void {
     const { config, local } = this.#context;
     const port = config.advertisePort ?? this.#bound?.port ?? local.address.port;
     this.#found = interfaces.find((each) => each.host === host) ?? null;
@@ -116,22 +115,12 @@ export class OwnAddress {
   }
 }
 
-/** The address to advertise, and any reason to warn about it. */
-export interface AdvertiseChoice {
-  readonly host: string;
-  /** `loopback`: no other machine can reach it; `public`: it lies outside the private blocks. */
-  readonly concern: 'none' | 'loopback' | 'public';
-}
-
 /**
  * Chooses the default bind address: all of IPv4, or both families if peers will use IPv6.
  *
  * @param explicitHost - the address to advertise, or null if it has not been chosen yet
  */
-export function chooseBindHost(
-  explicitHost: string | null,
-  interfaces: readonly InterfaceAddress[],
-): string {
+export function chooseBindHost(explicitHost: string | null, interfaces: Interfaces): string {
   if (explicitHost !== null) return isV6(explicitHost) ? '::' : '0.0.0.0';
   const routable = interfaces.filter(({ host }) => !isLocalScope(host));
   return routable.length > 0 && routable.every(({ host }) => isV6(host)) ? '::' : '0.0.0.0';
@@ -140,7 +129,7 @@ export function chooseBindHost(
 /**
  * Chooses the address that this node advertises.
  *
- * An explicit address or a specific bind address is used as is. For a wildcard, private addresses come
+ * A specific bind address is used as is. For a wildcard, private addresses come
  * first, then other routable ones, then loopback. Ties prefer an interface with a default route (container
  * bridges have none), then IPv4 (IPv6 when bound to `::`), then the larger network. String order
  * decides the rest, so that every start makes the same choice.
@@ -148,13 +137,8 @@ export function chooseBindHost(
  * @remarks memberlist finalAdvertiseAddr, with a fallback instead of a failure on hosts that have no
  * private address
  */
-export function chooseAdvertiseHost(
-  bound: Address,
-  explicitHost: string | null,
-  interfaces: readonly InterfaceAddress[],
-): AdvertiseChoice {
-  if (explicitHost !== null) return { host: explicitHost, concern: concernOf(explicitHost) };
-  if (!isWildcard(bound.host)) return { host: bound.host, concern: concernOf(bound.host) };
+export function chooseAdvertiseHost(bound: Address, interfaces: Interfaces): string {
+  if (!isWildcard(bound.host)) return bound.host;
   const prefersV6 = bound.host === '::';
   const rank = (address: InterfaceAddress): number => {
     const scope = isPrivateHost(address.host) ? 0 : isLocalScope(address.host) ? 2 : 1;
@@ -164,11 +148,10 @@ export function chooseAdvertiseHost(
   const usable = interfaces.filter(({ host }) => {
     return !isV6(host) || (prefersV6 && !isLinkLocalV6(host));
   });
-  const [best] = [...usable].sort(
+  const [best] = usable.sort(
     (a, b) => rank(a) - rank(b) || a.prefixBits - b.prefixBits || (a.host < b.host ? -1 : 1),
   );
-  const host = best?.host ?? (prefersV6 ? '::1' : '127.0.0.1');
-  return { host, concern: concernOf(host) };
+  return best?.host ?? (prefersV6 ? '::1' : '127.0.0.1');
 }
 
 /** Whether a bind address stands for all interfaces. */
@@ -178,12 +161,6 @@ function isWildcard(host: string | undefined): boolean {
 
 function isV6(host: string): boolean {
   return host.includes(':');
-}
-
-/** Returns the reason, if any, to warn about an advertised address. */
-function concernOf(host: string): AdvertiseChoice['concern'] {
-  if (isLocalScope(host)) return 'loopback';
-  return isPrivateHost(host) ? 'none' : 'public';
 }
 
 const HOUR_MS = 3_600_000;

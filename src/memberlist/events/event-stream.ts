@@ -47,7 +47,13 @@ export class EventStream<Events extends { [Name in keyof Events]: unknown[] }> e
    * @throws StateError with `ERR_ARGUMENT_INVALID`
    */
   constructor(source: EventSource, options: EventStreamOptions, onLost: () => void) {
-    const { signal, buffer = DEFAULT_EVENT_BUFFER } = checked(options);
+    const given: unknown = options;
+    checkWait(typeof given === 'object' && given !== null ? { signal: options.signal } : given);
+    const { signal, buffer = DEFAULT_EVENT_BUFFER } = options;
+    if (!Number.isSafeInteger(buffer) || buffer < 1) {
+      const text = 'buffer must be an integer of 1 or more';
+      throw new StateError('ERR_ARGUMENT_INVALID', text, { buffer });
+    }
     const feed = new EventFeed<EventItem<Events>>(buffer, onLost);
     source.tap(feed);
     feed.onEnd = () => source.untap(feed);
@@ -90,16 +96,6 @@ class EventFeed<Item> extends Feed<Item> implements EventTap {
   clear(): void {
     this.#items.clear();
   }
-}
-
-function checked(options: EventStreamOptions): EventStreamOptions {
-  const given: unknown = options;
-  const isObject = typeof given === 'object' && given !== null;
-  checkWait(isObject ? { signal: options.signal } : given);
-  const { buffer } = options;
-  if (buffer === undefined || (Number.isSafeInteger(buffer) && buffer > 0)) return options;
-  const text = 'buffer must be an integer of 1 or more';
-  throw new StateError('ERR_ARGUMENT_INVALID', text, { buffer });
 }
 
 const DEFAULT_EVENT_BUFFER = 1024;

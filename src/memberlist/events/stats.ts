@@ -28,13 +28,7 @@ export interface MemberlistStats {
 }
 
 /** The cumulative limits. The others apply to a single message or call. */
-export type CountedMemberLimit =
-  | 'maxMembers'
-  | 'maxQueuedBroadcasts'
-  | 'maxInboundStreams'
-  | 'maxConcurrentPushPulls'
-  | 'maxRelayedProbes'
-  | 'maxWaitingUserMessages';
+type CountedMemberLimit = Exclude<keyof MemberlistLimits, `${string}Bytes` | 'streamTimeoutMs'>;
 
 /** The usage of one limit. */
 export interface LimitUse {
@@ -54,52 +48,33 @@ export interface StatsContext extends MemberContext {
 
 /** Returns the current sizes and counters. */
 export function collectStats(context: StatsContext): MemberlistStats {
-  const { awareness, loopHealth, newcomers, queue, table, userQueue } = context;
+  const { claims, config, counters, loopHealth, ports, table, userQueue } = context;
+  const states = table.countStates();
+  const suspects = states.suspect > 0 ? table.all().filter(({ state }) => state === 'suspect') : [];
+  const queuedBroadcasts = context.queue.length + context.newcomers.length;
+  const use = (name: CountedMemberLimit, used: number) => ({ used, allowed: config.limits[name] });
+  const counts = Object.entries(counters.snapshot());
+  for (const [name, count] of Object.entries(ports.transport.counters?.() ?? {})) {
+    counts.push([`transport.${name}`, count]);
+  }
   return {
     members: table.memberCount(),
     knownNodes: table.size,
-    states: table.countStates(),
-    suspects: suspectsOf(context),
-    healthScore: awareness.score,
-    queuedBroadcasts: queue.length + newcomers.length,
+    states,
+    suspects: Object.fromEntries(suspects.map(({ name }) => [name, claims.accusersOf(name)])),
+    healthScore: context.awareness.score,
+    queuedBroadcasts,
     queuedUserBroadcasts: userQueue.length,
     stalledMs: loopHealth.lostMs,
     longestStallMs: loopHealth.stalls.longestMs,
-    limits: limitsOf(context),
-    counters: allCounters(context),
+    limits: {
+      maxMembers: use('maxMembers', table.size),
+      maxQueuedBroadcasts: use('maxQueuedBroadcasts', Math.max(queuedBroadcasts, userQueue.length)),
+      maxInboundStreams: use('maxInboundStreams', context.server.openCount),
+      maxConcurrentPushPulls: use('maxConcurrentPushPulls', context.pushPull.servedCount),
+      maxRelayedProbes: use('maxRelayedProbes', context.answers.relayedCount),
+      maxWaitingUserMessages: use('maxWaitingUserMessages', context.inbound.waitingUserMessages),
+    },
+    counters: Object.fromEntries(counts.sort(([a], [b]) => (a < b ? -1 : 1))),
   };
-}
-
-function suspectsOf({ claims, table }: StatsContext): MemberlistStats['suspects'] {
-  if (table.countStates().suspect === 0) return {};
-  const suspects = table.all().filter(({ state }) => state === 'suspect');
-  return Object.fromEntries(suspects.map(({ name }) => [name, claims.accusersOf(name)]));
-}
-
-/** Returns the current usage of each limit. */
-export function limitsOf(context: StatsContext): MemberlistStats['limits'] {
-  const { answers, config, inbound, newcomers, pushPull, queue, server, table, userQueue } =
-    context;
-  const use = (limit: keyof MemberlistLimits, used: number): LimitUse => {
-    return { used, allowed: config.limits[limit] };
-  };
-  const queued = Math.max(queue.length + newcomers.length, userQueue.length);
-  return {
-    maxMembers: use('maxMembers', table.size),
-    maxQueuedBroadcasts: use('maxQueuedBroadcasts', queued),
-    maxInboundStreams: use('maxInboundStreams', server.openCount),
-    maxConcurrentPushPulls: use('maxConcurrentPushPulls', pushPull.servedCount),
-    maxRelayedProbes: use('maxRelayedProbes', answers.relayedCount),
-    maxWaitingUserMessages: use('maxWaitingUserMessages', inbound.waitingUserMessages),
-  };
-}
-
-/** Returns all counters, sorted by name. Transport counters get the prefix `transport.`. */
-function allCounters({ counters, ports }: MemberContext): Record<string, number> {
-  const ofTransport = Object.entries(ports.transport.counters?.() ?? {});
-  const entries = [
-    ...Object.entries(counters.snapshot()),
-    ...ofTransport.map(([name, count]): [string, number] => [`transport.${name}`, count]),
-  ];
-  return Object.fromEntries(entries.sort(([a], [b]) => (a < b ? -1 : 1)));
 }

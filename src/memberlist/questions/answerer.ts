@@ -1,27 +1,21 @@
 import { keyFingerprint } from '../../codec/index.ts';
+import { sleep } from '../../runtime/index.ts';
 import type { KeysContext } from '../keys/rotation/cluster-keys.ts';
 import { newRotation } from '../keys/rotation/rotate-key.ts';
 import { probePaths } from './probes.ts';
 import type { Answerer, AnswerLine } from './question.ts';
 import type { StatusContext } from './status.ts';
-import { Status } from './status.ts';
+import { statusReporter } from './status.ts';
 
 /** Answers membership queries and passes all others to the layer above. */
 export function createAnswerer(context: StatusContext & KeysContext): Answerer {
-  const status = new Status(context);
-  const { above } = context.delegates;
+  const status = statusReporter(context);
   return (question, signal) => {
-    switch (question.ask) {
-      case 'status':
-        return status.report();
-      case 'probe': {
-        const { members } = question;
-        return probePaths(context, Array.isArray(members) ? members : []);
-      }
-      case 'rotate':
-        return rotate(context);
-    }
-    return above?.answer(question, signal) ?? null;
+    const { ask, members } = question;
+    if (ask === 'status') return status();
+    if (ask === 'probe') return probePaths(context, Array.isArray(members) ? members : []);
+    if (ask === 'rotate') return rotate(context);
+    return context.delegates.above?.answer(question, signal) ?? null;
   };
 }
 
@@ -32,9 +26,7 @@ export function createAnswerer(context: StatusContext & KeysContext): Answerer {
 async function* rotate(context: KeysContext): AsyncGenerator<AnswerLine, void> {
   const rotation = newRotation(context, {});
   yield { fingerprint: keyFingerprint(rotation.key) };
-  await new Promise<void>((resolve) => {
-    context.ports.clock.schedule(READ_GRACE_MS, resolve);
-  });
+  await sleep(context.ports.clock, READ_GRACE_MS);
   await new Promise<void>((resolve, reject) => {
     context.clusterKeys.driver.order(rotation, (error) => {
       if (error === null) resolve();

@@ -40,12 +40,8 @@ async function probePath(context: PingContext, record: MemberRecord): Promise<An
   });
   const udpMs = await ping(null);
   let packetBytes: number | null = null;
-  if (udpMs !== null) {
-    for (const size of packetSizes(context.config)) {
-      if ((await ping(size)) === null) continue;
-      packetBytes = size;
-      break;
-    }
+  for (const size of udpMs === null ? [] : packetSizes(context.config)) {
+    if (packetBytes === null && (await ping(size)) !== null) packetBytes = size;
   }
   return { to: record.name, udpMs, tcp: await stream, packetBytes, maxPacketBytes };
 }

@@ -1,4 +1,4 @@
-import { CodecError, utf8 } from '../../runtime/index.ts';
+import { CodecError } from '../../runtime/index.ts';
 
 /*
  * Operator queries to one member, over a long-lived stream (`streams/standing-streams.ts`). The query is the
@@ -35,11 +35,6 @@ export interface AnswersAbove {
   /** Returns extra lines for the member's status. */
   status(): Iterable<AnswerLine>;
   readonly answer: Answerer;
-}
-
-/** Encodes a query as a stream greeting. */
-export function encodeQuestion(question: Question): Uint8Array {
-  return utf8(JSON.stringify(question));
 }
 
 /** Whether the greeting of a stream is a question. */

@@ -1,8 +1,8 @@
-import type { Clock, Timer } from '../../runtime/index.ts';
 import { utf8 } from '../../runtime/index.ts';
+import { messageOf } from '../events/warnings.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
-import type { AcceptedStream, StandingHandlers, StandingStream } from '../streams/standing.ts';
+import type { AcceptedStream, StandingStream } from '../streams/standing.ts';
 import type { Answer, Answerer, AnswerLine } from './question.ts';
 import { readQuestion } from './question.ts';
 
@@ -23,7 +23,8 @@ export interface Asker {
 export class Questions {
   readonly #context: MemberContext;
   readonly #answer: Answerer;
-  readonly #open = new Set<AnswerWriter>();
+  /** For each open stream, the function that ends it, and whether its query was accepted. */
+  readonly #open = new Map<() => void, boolean>();
 
   constructor(context: MemberContext, answer: Answerer) {
     this.#context = context;
@@ -32,25 +33,19 @@ export class Questions {
 
   /** Accepts or rejects a query. */
   accept(greeting: Uint8Array, stream: StandingStream, asker: Asker): AcceptedStream {
-    const { counters, ports } = this.#context;
     const over = new AbortController();
     const refusal = this.#refusalOf(asker);
     const question = refusal === null ? readQuestion(greeting) : null;
-    const answer =
-      question === null
-        ? null
-        : callHook(this.#context, 'answer', () => this.#answer(question, over.signal), null);
-    const writer = new AnswerWriter(ports.clock, stream, answer, over);
-    this.#open.add(writer);
-    over.signal.addEventListener('abort', () => this.#open.delete(writer));
-    counters.add(answer === null ? 'questions.refused' : 'questions.answered');
+    const ask = () => question && this.#answer(question, over.signal);
+    const answer = callHook(this.#context, 'answer', ask, null);
+    this.#context.counters.add(answer === null ? 'questions.refused' : 'questions.answered');
     const reply = answer === null ? { refused: refusal ?? UNKNOWN } : {};
-    return { answer: utf8(JSON.stringify(reply)), handlers: writer };
+    return { answer: utf8(JSON.stringify(reply)), handlers: this.#serve(stream, answer, over) };
   }
 
   /** Aborts all answers in progress. */
   stop(): void {
-    for (const writer of [...this.#open]) writer.stop();
+    for (const stop of this.#open.keys()) stop();
   }
 
   #refusalOf({ host, isSealed }: Asker): string | null {
@@ -59,96 +54,60 @@ export class Questions {
       const isHere = host === '::1' || host.startsWith('127.');
       if (!isHere) return 'the cluster has no key, so only processes of the same machine may ask';
     }
-    const answered = [...this.#open].filter(({ isRefused }) => !isRefused);
+    const answered = [...this.#open.values()].filter((isAccepted) => isAccepted);
     return answered.length < MAX_OPEN_QUESTIONS ? null : 'too many questions are being answered';
+  }
+
+  /** Each record from the client is a keepalive, and the first one starts the answer. */
+  #serve(stream: StandingStream, answer: ReturnType<Answerer>, over: AbortController) {
+    const { clock } = this.#context.ports;
+    let drained: (() => void) | undefined;
+    let writing: Promise<void> | undefined;
+    const stop = (): void => {
+      this.#open.delete(stop);
+      stream.close();
+      silence.cancel();
+      over.abort();
+      drained?.();
+    };
+    const write = async (lines: Answer | Promise<Answer>): Promise<void> => {
+      for await (const bytes of piecesOf(lines)) {
+        for (let at = 0; at < bytes.length; at += RECORD_BYTES) {
+          if (over.signal.aborted) return;
+          const hasRoom = stream.write([bytes.subarray(at, at + RECORD_BYTES)]);
+          await new Promise<void>((resolve) => {
+            if (hasRoom) clock.afterPendingInput(resolve);
+            else drained = resolve;
+          });
+        }
+      }
+    };
+    const onRecord = (): void => {
+      if (answer === null) return;
+      silence.cancel();
+      silence = clock.schedule(SILENCE_MS, stop);
+      writing ??= write(answer).catch(stop);
+    };
+    let silence = clock.schedule(answer === null ? REFUSED_MS : SILENCE_MS, stop);
+    this.#open.set(stop, answer !== null);
+    return { onRecord, onDrain: () => drained?.(), onClose: stop };
   }
 }
 
-/** An answer in progress. */
-class AnswerWriter implements StandingHandlers {
-  readonly #clock: Clock;
-  readonly #stream: StandingStream;
-  readonly #over: AbortController;
-  /** The answer to send once the client acknowledges the initial reply. */
-  #answer: ReturnType<Answerer>;
-  /** Whether the query was rejected, so that the client gets only a short time to read the reason. */
-  readonly isRefused: boolean;
-  #silence: Timer;
-  #drained: (() => void) | null = null;
-
-  constructor(
-    clock: Clock,
-    stream: StandingStream,
-    answer: ReturnType<Answerer>,
-    over: AbortController,
-  ) {
-    this.#clock = clock;
-    this.#stream = stream;
-    this.#over = over;
-    this.#answer = answer;
-    this.isRefused = answer === null;
-    this.#silence = this.#awaitKeepalive();
-  }
-
-  /** Handles a keepalive from the client. The first one starts the answer. */
-  onRecord(): void {
-    if (this.isRefused) return;
-    this.#silence.cancel();
-    this.#silence = this.#awaitKeepalive();
-    const answer = this.#answer;
-    this.#answer = null;
-    if (answer === null) return;
-    this.#writeAll(answer).catch((error: unknown) => {
-      const failed = error instanceof Error ? error.message : String(error);
-      return this.#write(lineOf({ failed }));
-    });
-  }
-
-  onDrain(): void {
-    this.#drained?.();
-  }
-
-  onClose(): void {
-    this.#silence.cancel();
-    this.#over.abort();
-    this.#drained?.();
-  }
-
-  stop(): void {
-    this.#stream.close();
-    this.onClose();
-  }
-
-  async #writeAll(promised: Answer | Promise<Answer>): Promise<void> {
+/** Encodes an answer. Its last line says that it ended or failed. */
+async function* piecesOf(promised: Answer | Promise<Answer>): AsyncGenerator<Uint8Array, void> {
+  try {
     const answer = await promised;
-    const isReady = Symbol.iterator in answer;
     let text = '';
     for await (const line of answer) {
-      if (this.#over.signal.aborted) return;
       text += lineOf(line);
-      if (isReady && text.length < PIECE_LENGTH) continue;
-      await this.#write(text);
+      if (Symbol.iterator in answer && text.length < PIECE_LENGTH) continue;
+      yield utf8(text);
       text = '';
     }
-    await this.#write(text + lineOf({ end: true }));
-  }
-
-  async #write(text: string): Promise<void> {
-    const bytes = utf8(text);
-    for (let at = 0; at < bytes.length; at += RECORD_BYTES) {
-      if (this.#over.signal.aborted) return;
-      const hasRoom = this.#stream.write([bytes.subarray(at, at + RECORD_BYTES)]);
-      await new Promise<void>((resolve) => {
-        if (hasRoom) this.#clock.afterPendingInput(resolve);
-        else this.#drained = resolve;
-      });
-    }
-  }
-
-  #awaitKeepalive(): Timer {
-    return this.#clock.schedule(this.isRefused ? REFUSED_MS : SILENCE_MS, () => {
-      this.stop();
-    });
+    yield utf8(text + lineOf({ end: true }));
+  } catch (error) {
+    yield utf8(lineOf({ failed: messageOf(error) }));
   }
 }
 
@@ -164,4 +123,5 @@ const PIECE_LENGTH = 32_768;
 const RECORD_BYTES = 65_536;
 /** Idle timeout. Clients send a keepalive every 10 s. */
 const SILENCE_MS = 30_000;
+/** Time for a rejected client to read the reason. */
 const REFUSED_MS = 2_000;

@@ -1,22 +1,18 @@
 import type { PushPullNode } from '../../codec/index.ts';
-import type { Address, Clock, Timer } from '../../runtime/index.ts';
-import { formatAddress, GossipError, StateError } from '../../runtime/index.ts';
+import type { Address, Timer } from '../../runtime/index.ts';
+import { formatAddress, GossipError, sleep, StateError, utf8 } from '../../runtime/index.ts';
 import { Parts } from '../wiring/assemble.ts';
 import { resolvePorts } from '../wiring/ports.ts';
 import { resolveMemberlistConfig } from '../config/config.ts';
 import type { MemberlistOptions } from '../config/config.ts';
 import { Inbound } from '../gossip/inbound.ts';
 import type { StreamOutcome } from '../probe/pinger.ts';
-import type { StandingDialler, StandingHandlers, StandingStream } from '../streams/standing.ts';
+import type { StandingHandlers, StandingStream } from '../streams/standing.ts';
 import type { AnswerLine, Question } from './question.ts';
-import { encodeQuestion, LineReader, readLine } from './question.ts';
+import { LineReader, readLine } from './question.ts';
 
-/** A member's name and endpoint. */
-export interface VisitedNode {
-  /** Empty to match any node at the endpoint. */
-  readonly name: string;
-  readonly endpoint: Address;
-}
+/** An empty name matches any node at the address. */
+type Peer = { readonly name: string; readonly address: Address };
 
 /**
  * A client that talks to members without joining the cluster.
@@ -63,17 +59,13 @@ export class Visitor {
   }
 
   /** Returns the UDP round-trip time in milliseconds, or null on timeout. */
-  async ping({ name, endpoint }: VisitedNode, timeoutMs: number): Promise<number | null> {
-    return new Promise((resolve) => {
-      this.#parts.pinger.ping({ name, address: endpoint }, timeoutMs, resolve);
-    });
+  async ping(peer: Peer, timeoutMs: number): Promise<number | null> {
+    return new Promise((resolve) => this.#parts.pinger.ping(peer, timeoutMs, resolve));
   }
 
   /** Pings the member over a stream. */
-  async streamPing({ name, endpoint }: VisitedNode, timeoutMs: number): Promise<StreamOutcome> {
-    return new Promise((resolve) => {
-      this.#parts.pinger.streamPing({ name, address: endpoint }, timeoutMs, resolve);
-    });
+  async streamPing(peer: Peer, timeoutMs: number): Promise<StreamOutcome> {
+    return new Promise((resolve) => this.#parts.pinger.streamPing(peer, timeoutMs, resolve));
   }
 
   /**
@@ -88,15 +80,60 @@ export class Visitor {
     question: Question,
     timeoutMs: number | null = ANSWER_MS,
   ): AsyncGenerator<AnswerLine, void> {
-    const { clock } = this.#parts.ports;
-    const answer = new ArrivingAnswer(clock, formatAddress(at), timeoutMs);
-    const greeting = encodeQuestion(question);
-    const cancel = this.#parts.standing.dial({ node: null, endpoint: at }, greeting, answer);
+    const { ports, standing } = this.#parts;
+    const address = formatAddress(at);
+    const fault = (what: string) => new StateError('ERR_REMOTE', `${address} ${what}`, { address });
+    // An error waits behind the lines that arrived before it.
+    const arrived: (AnswerLine | GossipError)[] = [];
+    let wake: (() => void) | undefined;
+    let stream: StandingStream | undefined;
+    let keepalive: Timer | undefined;
+    const put = (item: AnswerLine | GossipError): void => {
+      arrived.push(item);
+      wake?.();
+    };
+    // The member answers after the first keepalive, and disconnects after 30 s without one.
+    const sendKeepalive = (): void => {
+      stream?.write([new Uint8Array(1)]);
+      keepalive = ports.clock.schedule(KEEPALIVE_MS, sendKeepalive);
+    };
+    const reader = new LineReader();
+    const onRecord = (record: Uint8Array): void => {
+      reader.push(record).forEach(put);
+      if (arrived.length <= MAX_WAITING_LINES) return;
+      stream?.close();
+      onClose(fault('sends lines faster than they can be shown'));
+    };
+    const onClose = (error: GossipError | null): void => {
+      keepalive?.cancel();
+      put(error ?? fault('closed the stream before its answer was complete'));
+    };
+    const onAnswer = (reply: Uint8Array, opened: StandingStream): StandingHandlers => {
+      stream = opened;
+      const { refused } = readLine(new TextDecoder().decode(reply));
+      if (refused === undefined) sendKeepalive();
+      else put(fault(`refuses to answer: ${JSON.stringify(refused)}`));
+      return { onRecord, onClose };
+    };
+    const onTimeout = (): void => put(fault('did not answer in time'));
+    const timeout = timeoutMs === null ? null : ports.clock.schedule(timeoutMs, onTimeout);
+    const greeting = utf8(JSON.stringify(question));
+    const cancel = standing.dial({ endpoint: at }, greeting, { onAnswer, onFailed: put });
     try {
-      yield* answer.lines();
+      for (;;) {
+        if (arrived.length === 0) await new Promise<void>((resolve) => (wake = resolve));
+        for (const line of arrived.splice(0)) {
+          if (line instanceof GossipError) throw line;
+          if ('failed' in line) throw fault(`failed to answer: ${JSON.stringify(line['failed'])}`);
+          if (line['end'] === true) return;
+          yield line;
+        }
+      }
     } finally {
       cancel();
-      answer.end();
+      timeout?.cancel();
+      keepalive?.cancel();
+      stream?.close();
     }
   }
 
@@ -107,9 +144,7 @@ export class Visitor {
 
   /** Sleeps on the visitor's clock. */
   async pause(ms: number): Promise<void> {
-    return new Promise((resolve) => {
-      this.#parts.ports.clock.schedule(ms, resolve);
-    });
+    return sleep(this.#parts.ports.clock, ms);
   }
 
   /** Closes its port and every stream. */
@@ -137,88 +172,6 @@ export class Visitor {
         if (error === null) resolve();
         else reject(error);
       });
-    });
-  }
-}
-
-/** Buffers the lines of an incoming answer. */
-class ArrivingAnswer implements StandingDialler, StandingHandlers {
-  readonly #clock: Clock;
-  readonly #from: string;
-  readonly #reader = new LineReader();
-  readonly #timeout: Timer | null = null;
-  readonly #lines: AnswerLine[] = [];
-  #error: GossipError | null = null;
-  #isOver = false;
-  #stream: StandingStream | null = null;
-  #keepalive: Timer | null = null;
-  #wake: (() => void) | null = null;
-
-  constructor(clock: Clock, from: string, timeoutMs: number | null) {
-    this.#clock = clock;
-    this.#from = from;
-    if (timeoutMs === null) return;
-    this.#timeout = clock.schedule(timeoutMs, () => this.#fail('did not answer in time'));
-  }
-
-  onFailed(error: GossipError): void {
-    this.onClose(error);
-  }
-
-  onAnswer(reply: Uint8Array, stream: StandingStream): this {
-    this.#stream = stream;
-    const { refused } = readLine(new TextDecoder().decode(reply));
-    if (refused === undefined) this.#sendKeepalive();
-    else this.#fail(`refuses to answer: ${JSON.stringify(refused)}`);
-    return this;
-  }
-
-  onRecord(record: Uint8Array): void {
-    for (const line of this.#reader.push(record)) {
-      if (line['failed'] !== undefined)
-        this.#fail(`failed to answer: ${JSON.stringify(line['failed'])}`);
-      else if (line['end'] === true) this.#isOver = true;
-      else this.#lines.push(line);
-    }
-    if (this.#lines.length > MAX_WAITING_LINES)
-      this.#fail('sends lines faster than they can be shown');
-    else this.#wake?.();
-  }
-
-  onClose(error: GossipError | null): void {
-    if (!this.#isOver && error !== null) this.#error ??= error;
-    else if (!this.#isOver) this.#fail('closed the stream before its answer was complete');
-    this.#isOver = true;
-    this.#keepalive?.cancel();
-    this.#wake?.();
-  }
-
-  /** Yields the lines that arrived, even if an error follows them. */
-  async *lines(): AsyncGenerator<AnswerLine, void> {
-    while (this.#lines.length > 0 || !this.#isOver) {
-      if (this.#lines.length > 0) yield* this.#lines.splice(0);
-      else await new Promise<void>((resolve) => (this.#wake = resolve));
-    }
-    if (this.#error !== null) throw this.#error;
-  }
-
-  end(): void {
-    this.#timeout?.cancel();
-    this.#keepalive?.cancel();
-    this.#stream?.close();
-  }
-
-  #fail(what: string): void {
-    this.#error ??= new StateError('ERR_REMOTE', `${this.#from} ${what}`, { address: this.#from });
-    this.#isOver = true;
-    this.#wake?.();
-  }
-
-  /** Sends keepalives. The member answers after the first, and disconnects after 30 s without one. */
-  #sendKeepalive(): void {
-    this.#stream?.write([new Uint8Array(1)]);
-    this.#keepalive = this.#clock.schedule(KEEPALIVE_MS, () => {
-      this.#sendKeepalive();
     });
   }
 }

@@ -1,14 +1,22 @@
 import type { StreamMessage, StreamOpener, StreamReader, StreamSealer } from '../../codec/index.ts';
-import { MAX_PUSH_PULL_NODES } from '../../codec/index.ts';
+import { hasStreamEnded, MAX_PUSH_PULL_NODES, MESSAGE_TYPE, NO_BYTES } from '../../codec/index.ts';
 import type { GossipError, StreamConnection, StreamHandlers, Timer } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import type { IntakeEvents } from './stream-intake.ts';
-import { StreamIntake } from './stream-intake.ts';
+import type { Steps } from './task.ts';
+import { Task } from './task.ts';
 
 /** What a stream reports to the client or the server. */
-export interface MessageStreamEvents extends IntakeEvents {
+export interface MessageStreamEvents {
   /** Called with the total received so far, before it is read. May call `stopReading`. */
   readonly onArrived?: (totalBytes: number) => void;
+  /** Called with the size of each plaintext chunk. If it throws, the error goes to `onFailed`. */
+  readonly onRead?: (bytes: number) => void;
+  /** Called once when the stream is complete. Check the reader to see whether the message is complete too. */
+  readonly onWhole: () => void;
+  /** The stream ended or broke before it was complete. No further calls follow. */
+  readonly onCut: () => void;
+  /** The stream could not be decoded. No further calls follow. */
+  readonly onFailed: (error: GossipError) => void;
   readonly onTimeout: () => void;
   readonly onClose: (error: GossipError | null) => void;
 }
@@ -26,11 +34,12 @@ export class MessageStream {
   readonly handlers: StreamHandlers;
   receivedBytes = 0;
   readonly #context: MemberContext;
-  readonly #intake: StreamIntake;
+  /** Received bytes that are not decrypted yet. Null marks the end of the stream. */
+  readonly #arrived: (Uint8Array | null)[] = [];
+  readonly #reading: Task;
+  #writing: Task | null = null;
   #sentBytes = 0;
   #deadline: Timer;
-  #nextWrite: Timer | null = null;
-  #afterDrain: (() => void) | null = null;
   #standing: StreamHandlers | null = null;
   #isStopped = false;
 
@@ -47,23 +56,32 @@ export class MessageStream {
       // Records that cannot fit in our table are not worth reading, but a peer may have a higher member limit.
       maxNodes: Math.min(MAX_PUSH_PULL_NODES, Math.max(2 * config.limits.maxMembers, 4096)),
     });
-    this.#intake = new StreamIntake(ports.clock, { opener, reader: this.reader, ...events });
+    this.#reading = new Task(ports.clock, this.#read(opener, events), (error) => {
+      this.stopReading();
+      if (error !== null) events.onFailed(error);
+      else if (hasStreamEnded(opener, this.reader)) events.onWhole();
+      else events.onCut();
+    });
+    const arrive = (bytes: Uint8Array | null): void => {
+      if (!this.#reading.isOver) this.#arrived.push(bytes);
+      this.#reading.resume();
+    };
     this.#deadline = this.#armDeadline(ports.clock.now() + timeoutMs, events.onTimeout);
     this.handlers = {
       onData: (bytes) => {
         if (this.#standing !== null) return this.#standing.onData(bytes);
-        if (this.#intake.isOver) return;
+        if (this.#reading.isOver) return;
         this.receivedBytes += bytes.length;
         counters.add('streams.receivedBytes', bytes.length);
         events.onArrived?.(this.receivedBytes);
-        this.#intake.push(bytes);
+        arrive(bytes);
       },
       onDrain: () => {
-        this.#afterDrain?.();
+        this.#writing?.resume();
         this.#standing?.onDrain?.();
       },
       onEnd: () => {
-        this.#intake.end();
+        arrive(null);
         this.#standing?.onEnd?.();
       },
       onClose: (error) => {
@@ -90,39 +108,73 @@ export class MessageStream {
     message: StreamMessage,
     done: (error: GossipError | null) => void,
   ): void {
-    const { counters, ports, wire } = this.#context;
-    const steps = sealInSteps(wire.encodeStreamMessage(message), sealer);
-    const writeNext = (): void => {
-      this.#afterDrain = null;
-      if (this.#isStopped) return;
-      try {
-        const step = steps.next();
-        if (step.done === true) return done(null);
-        let hasRoom = true;
-        for (const chunk of step.value) {
-          hasRoom = connection.write(chunk);
-          this.#sentBytes += chunk.length;
-          counters.add('streams.sentBytes', chunk.length);
-        }
-        if (hasRoom) this.#nextWrite = ports.clock.afterPendingInput(writeNext);
-        else this.#afterDrain = writeNext;
-      } catch (error) {
-        done(error as GossipError);
-      }
-    };
-    writeNext();
+    const { ports, wire } = this.#context;
+    const chunks = sealInSteps(wire.encodeStreamMessage(message), sealer);
+    this.#writing = new Task(ports.clock, this.#write(connection, chunks), done);
+    if (!this.#isStopped) this.#writing.resume();
   }
 
   stopReading(): void {
-    this.#intake.stop();
+    this.#reading.stop();
+    this.#arrived.length = 0;
   }
 
   /** Ends reading, writing and the deadline. The connection stays as it is. */
   stop(): void {
     this.#isStopped = true;
     this.#deadline.cancel();
-    this.#intake.stop();
-    this.#nextWrite?.cancel();
+    this.stopReading();
+    this.#writing?.stop();
+  }
+
+  /**
+   * A compressed frame can expand a hundredfold and hold thousands of records, and Node delivers up to 2 MB of a
+   * stream in one turn. So a turn decrypts about 64 KiB and parses one piece. Small chunks share a turn.
+   */
+  *#read(opener: StreamOpener, { onRead }: MessageStreamEvents): Steps {
+    let pieceBytes = 0;
+    let turnBytes = 0;
+    for (;;) {
+      while (opener.hasMore !== true && this.#arrived.length === 0) yield 'resume';
+      const bytes = opener.hasMore === true ? NO_BYTES : (this.#arrived.shift() ?? null);
+      if (bytes === null) return;
+      const plaintexts = opener.push(bytes);
+      for (const { length } of plaintexts) onRead?.(length);
+      turnBytes += bytes.length;
+      let parsedBytes = 0;
+      for (const plaintext of plaintexts) {
+        pieceBytes ||= plaintext[0] === MESSAGE_TYPE.pushPull ? RECORDS_PIECE_BYTES : TURN_BYTES;
+        for (let at = 0; at < plaintext.length;) {
+          if (parsedBytes === pieceBytes) {
+            yield 'nextTurn';
+            parsedBytes = turnBytes = 0;
+          }
+          const piece = plaintext.subarray(at, at + pieceBytes - parsedBytes);
+          this.reader.push(piece);
+          at += piece.length;
+          parsedBytes += piece.length;
+        }
+        // The reader has copied the data, so the buffer can be reused.
+        opener.release?.(plaintext);
+      }
+      if (opener.hasMore !== true && hasStreamEnded(opener, this.reader)) return;
+      turnBytes += parsedBytes;
+      if (opener.hasMore !== true && turnBytes < TURN_BYTES) continue;
+      yield 'nextTurn';
+      turnBytes = 0;
+    }
+  }
+
+  *#write(connection: StreamConnection, steps: Iterable<readonly Uint8Array[]>): Steps {
+    for (const chunks of steps) {
+      let hasRoom = true;
+      for (const chunk of chunks) {
+        hasRoom = connection.write(chunk);
+        this.#sentBytes += chunk.length;
+        this.#context.counters.add('streams.sentBytes', chunk.length);
+      }
+      yield hasRoom ? 'nextTurn' : 'resume';
+    }
   }
 
   #armDeadline(baseAt: number, onTimeout: () => void): Timer {
@@ -146,3 +198,6 @@ function* sealInSteps(
 }
 
 const MS_PER_BYTE = 1000 / 2 ** 20;
+/** A few hundred records, or about two milliseconds of work. Other bytes are only copied. */
+const RECORDS_PIECE_BYTES = 16_384;
+const TURN_BYTES = 65_536;

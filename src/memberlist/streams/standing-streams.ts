@@ -1,4 +1,5 @@
 import {
+  concatBytes,
   RecordOpener,
   RecordSealer,
   STANDING_SECRET_BYTES,
@@ -11,12 +12,7 @@ import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
 import { isQuestion } from '../questions/question.ts';
 import type { Questions } from '../questions/questions.ts';
-import type {
-  StandingAcceptor,
-  StandingDialler,
-  StandingHandlers,
-  StandingStream,
-} from './standing.ts';
+import type { StandingDialler, StandingHandlers, StandingStream } from './standing.ts';
 import type { ServedStream } from './stream-server.ts';
 import type { StreamClient } from './stream-client.ts';
 
@@ -42,7 +38,7 @@ interface Context extends MemberContext {
 /** Manages a member's long-lived streams. */
 export class StandingStreams {
   readonly #context: Context;
-  readonly #open = new Set<SealedEnd>();
+  readonly #open = new Set<StandingStream>();
 
   constructor(context: Context) {
     this.#context = context;
@@ -54,25 +50,22 @@ export class StandingStreams {
   }
 
   /**
-   * Opens a stream to a member, or to a bare address if `node` is null.
+   * Opens a stream to a member, or to a bare address if `node` is omitted.
    *
    * @returns a function that cancels a pending dial without notifying the dialler
    */
   dial(
-    { node, endpoint }: { readonly node: string | null; readonly endpoint: Address },
+    { node, endpoint }: { readonly node?: string; readonly endpoint: Address },
     greeting: Uint8Array,
     dialler: StandingDialler,
   ): () => void {
     const secret = this.#newSecret();
-    const request = { type: 'standing', payload: joined(secret, greeting) } as const;
+    const request = { type: 'standing', payload: concatBytes([secret, greeting]) } as const;
     const keepOpen = (reply: StandingMessage, connection: StreamConnection): StreamHandlers => {
       const [theirs, answer] = splitSecret(reply.payload);
       const keys = standingKeys(secret, theirs);
-      const end = this.#enter(connection, keys.ofDialler, keys.ofAcceptor);
-      return end.connectionHandlers(dialler.onAnswer(answer, end), () => {
-        // A stream that closes unexpectedly is an early sign of a dead member.
-        if (node !== null) this.#context.prober.probeSoon(node);
-      });
+      const { end, attach } = this.#seal(connection, keys.ofDialler, keys.ofAcceptor, node);
+      return attach(dialler.onAnswer(answer, end));
     };
     const options = { wantsReply: true, timeoutMs: DIAL_TIMEOUT_MS, keepOpen };
     return this.#context.client.exchange(endpoint, request, options, (error) => {
@@ -84,18 +77,22 @@ export class StandingStreams {
   serve({ payload }: StandingMessage, stream: ServedStream): StandingMessage | null {
     if (payload.length < STANDING_SECRET_BYTES) return null;
     const [theirs, greeting] = splitSecret(payload);
-    const accept = this.#acceptorOf(greeting, stream);
-    if (accept === undefined) return null;
+    const { delegates, questions } = this.#context;
     const secret = this.#newSecret();
     const keys = standingKeys(theirs, secret);
-    const end = this.#enter(stream.connection, keys.ofAcceptor, keys.ofDialler);
-    const accepted = callHook(this.#context, 'standing', () => accept(greeting, end), null);
-    if (accepted === null) {
+    const { end, attach } = this.#seal(stream.connection, keys.ofAcceptor, keys.ofDialler);
+    const asker = { host: stream.connection.remote.host, isSealed: stream.isSealed };
+    const accept = () =>
+      isQuestion(greeting)
+        ? questions.accept(greeting, end, asker)
+        : delegates.standing?.(greeting, end);
+    const accepted = callHook(this.#context, 'standing', accept, null);
+    if (!accepted) {
       this.#open.delete(end);
       return null;
     }
-    stream.keepOpen(end.connectionHandlers(accepted.handlers));
-    return { type: 'standing', payload: joined(secret, accepted.answer) };
+    stream.keepOpen(attach(accepted.handlers));
+    return { type: 'standing', payload: concatBytes([secret, accepted.answer]) };
   }
 
   /** Closes all streams without calling their handlers. */
@@ -103,17 +100,64 @@ export class StandingStreams {
     for (const end of [...this.#open]) end.close();
   }
 
-  /** Operator queries are handled here. Other streams go to the layer above. */
-  #acceptorOf(greeting: Uint8Array, stream: ServedStream): StandingAcceptor | undefined {
-    if (!isQuestion(greeting)) return this.#context.delegates.standing;
-    const asker = { host: stream.connection.remote.host, isSealed: stream.isSealed };
-    return (question, end) => this.#context.questions.accept(question, end, asker);
-  }
-
-  #enter(connection: StreamConnection, sealKey: Uint8Array, openKey: Uint8Array): SealedEnd {
-    const end = new SealedEnd(this.#context, connection, sealKey, openKey, this.#open);
+  /** Returns our end of the stream, and a function that makes the connection's handlers from those for records. */
+  #seal(connection: StreamConnection, sealKey: Uint8Array, openKey: Uint8Array, node?: string) {
+    const { counters, keyring, ports, prober } = this.#context;
+    const sealer = new RecordSealer(sealKey);
+    const opener = new RecordOpener(openKey);
+    // Each change to the keyring makes a new list.
+    const ringKeys = keyring.entries();
+    const mayCarry = (): boolean => {
+      if (!this.#open.has(end)) return false;
+      if (keyring.entries() === ringKeys) return true;
+      // Unlike `close`, this notifies the layer above.
+      connection.destroy();
+      return false;
+    };
+    const end: StandingStream = {
+      write: (record) => {
+        if (!mayCarry()) return false;
+        const sealed = sealer.seal(record);
+        counters.add('streams.sentBytes', sealed.length);
+        return connection.write(sealed);
+      },
+      close: () => {
+        if (this.#open.delete(end)) connection.destroy();
+      },
+    };
+    const receive = (bytes: Uint8Array, handlers: StandingHandlers): void => {
+      counters.add('streams.receivedBytes', bytes.length);
+      if (!mayCarry()) return;
+      try {
+        for (const record of opener.push(bytes)) {
+          // The handler of the previous record may have closed the stream.
+          if (!this.#open.has(end)) return;
+          handlers.onRecord(record);
+        }
+      } catch (error) {
+        counters.add('streams.rejected.record');
+        ports.logger.warn({ ...connection.remote, error }, 'a stream was dropped');
+        connection.destroy();
+      }
+    };
+    const attach = (handlers: StandingHandlers): StreamHandlers => {
+      connection.keepOpen?.();
+      return {
+        onData: (bytes) => receive(bytes, handlers),
+        onDrain: () => {
+          if (this.#open.has(end)) handlers.onDrain?.();
+        },
+        onEnd: () => connection.end(),
+        onClose: (error) => {
+          if (!this.#open.delete(end)) return;
+          // A stream that closes unexpectedly is an early sign of a dead member.
+          if (node !== undefined) prober.probeSoon(node);
+          handlers.onClose(error);
+        },
+      };
+    };
     this.#open.add(end);
-    return end;
+    return { end, attach };
   }
 
   #newSecret(): Uint8Array {
@@ -123,101 +167,8 @@ export class StandingStreams {
   }
 }
 
-/** Sends and receives encrypted records over a connection. */
-class SealedEnd implements StandingStream {
-  readonly #context: MemberContext;
-  readonly #connection: StreamConnection;
-  readonly #sealer: RecordSealer;
-  readonly #opener: RecordOpener;
-  /** The key list when the stream was opened. Each change makes a new list. */
-  readonly #ringKeys: object;
-  /** The stream is open while it is in this set. */
-  readonly #open: Set<SealedEnd>;
-
-  constructor(
-    context: MemberContext,
-    connection: StreamConnection,
-    sealKey: Uint8Array,
-    openKey: Uint8Array,
-    open: Set<SealedEnd>,
-  ) {
-    this.#context = context;
-    this.#connection = connection;
-    this.#sealer = new RecordSealer(sealKey);
-    this.#opener = new RecordOpener(openKey);
-    this.#ringKeys = context.keyring.entries();
-    this.#open = open;
-  }
-
-  write(record: readonly Uint8Array[]): boolean {
-    if (!this.#mayCarry()) return false;
-    const sealed = this.#sealer.seal(record);
-    this.#context.counters.add('streams.sentBytes', sealed.length);
-    return this.#connection.write(sealed);
-  }
-
-  close(): void {
-    if (this.#open.delete(this)) this.#connection.destroy();
-  }
-
-  /** If the keyring has changed, destroys the connection, which notifies the layer above. */
-  #mayCarry(): boolean {
-    if (!this.#open.has(this)) return false;
-    if (this.#context.keyring.entries() === this.#ringKeys) return true;
-    this.#connection.destroy();
-    return false;
-  }
-
-  /** Returns the connection handlers that feed `handlers`. */
-  connectionHandlers(handlers: StandingHandlers, onBroken?: () => void): StreamHandlers {
-    this.#connection.keepOpen?.();
-    return {
-      onData: (bytes) => {
-        this.#context.counters.add('streams.receivedBytes', bytes.length);
-        this.#take(bytes, handlers);
-      },
-      onDrain: () => {
-        if (this.#open.has(this)) handlers.onDrain?.();
-      },
-      onEnd: () => {
-        this.#connection.end();
-      },
-      onClose: (error) => {
-        if (!this.#open.delete(this)) return;
-        onBroken?.();
-        handlers.onClose(error);
-      },
-    };
-  }
-
-  #take(bytes: Uint8Array, handlers: StandingHandlers): void {
-    if (!this.#mayCarry()) return;
-    try {
-      for (const record of this.#opener.push(bytes)) {
-        // The handler of the previous record may have closed the stream.
-        if (!this.#open.has(this)) return;
-        handlers.onRecord(record);
-      }
-    } catch (error) {
-      this.#context.counters.add('streams.rejected.record');
-      this.#context.ports.logger.warn(
-        { ...this.#connection.remote, error },
-        'a stream was dropped',
-      );
-      this.#connection.destroy();
-    }
-  }
-}
-
 /** Covers connecting and the handshake: two small round trips. */
 const DIAL_TIMEOUT_MS = 5_000;
-
-function joined(secret: Uint8Array, rest: Uint8Array): Uint8Array {
-  const payload = new Uint8Array(secret.length + rest.length);
-  payload.set(secret);
-  payload.set(rest, secret.length);
-  return payload;
-}
 
 function splitSecret(payload: Uint8Array): [secret: Uint8Array, rest: Uint8Array] {
   if (payload.length < STANDING_SECRET_BYTES) {

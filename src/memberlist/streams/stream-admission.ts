@@ -9,11 +9,6 @@ export interface StreamAdmissionLimits {
   readonly maxBytes: number;
 }
 
-interface Usage {
-  readBytes: number;
-  heldBytes: number;
-}
-
 /**
  * Admission control for inbound streams.
  *
@@ -23,7 +18,8 @@ interface Usage {
  */
 export class StreamAdmission<Stream> {
   readonly #limits: StreamAdmissionLimits;
-  readonly #usage = new Map<Stream, Usage>();
+  /** The bytes that each open stream adds to `heldBytes`. */
+  readonly #usage = new Map<Stream, number>();
   /** Streams without a valid frame so far, oldest first. */
   readonly #unproven = new Set<Stream>();
   #heldBytes = 0;
@@ -39,7 +35,7 @@ export class StreamAdmission<Stream> {
 
   /** Registers a new stream. @returns the stream to evict, or null */
   enter(stream: Stream): Stream | null {
-    this.#usage.set(stream, { readBytes: 0, heldBytes: 0 });
+    this.#usage.set(stream, 0);
     this.#unproven.add(stream);
     if (this.#usage.size <= this.#limits.maxStreams) return null;
     const [oldest = stream] = this.#unproven;
@@ -53,38 +49,26 @@ export class StreamAdmission<Stream> {
     this.#unproven.delete(stream);
   }
 
-  /** Adds to the stream's count of plaintext bytes. */
-  read(stream: Stream, bytes: number): void {
-    const usage = this.#usage.get(stream);
-    if (usage === undefined) return;
-    usage.readBytes += bytes;
-    this.#raise(usage, usage.readBytes);
-  }
-
   /**
-   * Records the total bytes received on a stream. The first {@link ADMITTED_BYTES} are always allowed. On the
+   * Charges a stream the largest size reported. The first {@link ADMITTED_BYTES} are always allowed. On the
    * memberlist wire a stream is authenticated only once it is complete, so a few large unfinished
    * streams could otherwise block every join.
    *
    * @returns whether there is room for them
    */
-  hold(stream: Stream, arrivedBytes: number): boolean {
-    const usage = this.#usage.get(stream);
-    if (usage !== undefined) this.#raise(usage, arrivedBytes);
-    return arrivedBytes <= ADMITTED_BYTES || this.#heldBytes <= this.#limits.maxBytes;
+  hold(stream: Stream, sizeBytes: number): boolean {
+    const growth = sizeBytes - ADMITTED_BYTES - (this.#usage.get(stream) ?? Infinity);
+    if (growth > 0) {
+      this.#usage.set(stream, sizeBytes - ADMITTED_BYTES);
+      this.#heldBytes += growth;
+    }
+    return sizeBytes <= ADMITTED_BYTES || this.#heldBytes <= this.#limits.maxBytes;
   }
 
   /** Releases a closed stream. */
   leave(stream: Stream): void {
-    this.#heldBytes -= this.#usage.get(stream)?.heldBytes ?? 0;
+    this.#heldBytes -= this.#usage.get(stream) ?? 0;
     this.#usage.delete(stream);
     this.#unproven.delete(stream);
-  }
-
-  #raise(usage: Usage, bytes: number): void {
-    const heldBytes = bytes - ADMITTED_BYTES;
-    if (heldBytes <= usage.heldBytes) return;
-    this.#heldBytes += heldBytes - usage.heldBytes;
-    usage.heldBytes = heldBytes;
   }
 }

@@ -78,6 +78,7 @@ export class StreamClient {
     done: ExchangeCallback,
   ): () => void {
     const { counters, ports, reachability, replays, warn, wire } = this.#context;
+    const address = formatAddress(to);
     counters.add('streams.dialled');
     const abandon = (): void => {
       if (!this.#open.delete(abandon)) return;
@@ -94,10 +95,10 @@ export class StreamClient {
     };
     const onReply = (reply: StreamMessage | null): void => {
       if (codec.reply.nonce !== null) replays.followAnswer(codec.reply.nonce, to);
-      if (reply === null) return settle(truncated(to));
-      if (reply.type === 'error') return settle(refusal(reply.reason, reply.text, to));
+      if (reply === null) return settle(truncated(address));
+      if (reply.type === 'error') return settle(refusal(reply.reason, reply.text, address));
       if (reply.type !== 'standing') return settle(null, reply);
-      if (keepOpen === undefined || connection === null) return settle(truncated(to));
+      if (keepOpen === undefined || connection === null) return settle(truncated(address));
       try {
         stream.keepOpen(keepOpen(reply, connection));
       } catch (error) {
@@ -111,13 +112,13 @@ export class StreamClient {
     const codec = wire.streams.initiate();
     const stream: MessageStream = new MessageStream(this.#context, codec.reply, timeoutMs, {
       onWhole: () => onReply(stream.reader.message),
-      onCut: () => (wantsReply ? settle(closedEarly(stream, to, null)) : connection?.end()),
-      onFailed: (error) => settle(explain(error, to)),
-      onTimeout: () => settle(timedOut(to, timeoutMs)),
+      onCut: () => (wantsReply ? settle(closedEarly(stream, address)) : connection?.end()),
+      onFailed: (error) => settle(explain(error, address)),
+      onTimeout: () => settle(timedOut(address, timeoutMs)),
       onClose: (error) => {
         if (!this.#open.has(abandon)) return;
         const isSent = error === null && !wantsReply;
-        settle(unwritable ?? (isSent ? null : closedEarly(stream, to, error)));
+        settle(unwritable ?? (isSent ? null : closedEarly(stream, address, error ?? undefined)));
       },
     });
     this.#open.add(abandon);
@@ -131,23 +132,19 @@ export class StreamClient {
   }
 }
 
-function timedOut(to: Address, timeoutMs: number): GossipError {
-  const address = formatAddress(to);
+function timedOut(address: string, timeoutMs: number): GossipError {
   const text = `the exchange with ${address} timed out`;
   return new TimeoutError('ERR_TIMEOUT', text, { address, timeoutMs });
 }
 
-function closedEarly(stream: MessageStream, to: Address, error: GossipError | null): GossipError {
-  if (error !== null && error.code !== 'ERR_STREAM_CLOSED') return error;
-  const where = formatAddress(to);
+function closedEarly(stream: MessageStream, address: string, cause?: GossipError): GossipError {
+  if (cause !== undefined && cause.code !== 'ERR_STREAM_CLOSED') return cause;
   const why =
     stream.receivedBytes > 0
       ? 'before its answer was complete'
       : 'without an answer; another label or another wire may be in use there';
-  return new TransportError('ERR_STREAM_CLOSED', `${where} closed the stream ${why}`, {
-    address: where,
-    ...(error === null ? {} : { reason: error.fields['reason'], cause: error }),
-  });
+  const fields = { address, ...(cause && { reason: cause.fields['reason'], cause }) };
+  return new TransportError('ERR_STREAM_CLOSED', `${address} closed the stream ${why}`, fields);
 }
 
 /** Whether the peer shares no key with us. The memberlist wire reports this only in the error text. */
@@ -155,43 +152,40 @@ function isOtherKey({ code, fields }: GossipError): boolean {
   return code === 'ERR_KEY_MISMATCH' || fields['remoteText'] === 'ERR_KEY_MISMATCH';
 }
 
-function truncated(from: Address): GossipError {
-  const where = formatAddress(from);
-  const text = `the reply from ${where} is truncated`;
-  return new CodecError('ERR_CODEC_TRUNCATED', text, { address: where });
+function truncated(address: string): GossipError {
+  const text = `the reply from ${address} is truncated`;
+  return new CodecError('ERR_CODEC_TRUNCATED', text, { address });
 }
 
 /** Converts a peer's refusal to a typed error. */
-function refusal(reason: RefusalReason, text: string, from: Address): GossipError {
-  const where = formatAddress(from);
-  const fields = { address: where, reason, remoteText: text };
+function refusal(reason: RefusalReason, text: string, address: string): GossipError {
+  const fields = { address, reason, remoteText: text };
   switch (reason) {
     case 'label':
-      return new CryptoError('ERR_LABEL_MISMATCH', `${where} uses another label`, fields);
+      return new CryptoError('ERR_LABEL_MISMATCH', `${address} uses another label`, fields);
     case 'key':
-      return new CryptoError('ERR_KEY_MISMATCH', `${where} shares no key with this node`, fields);
+      return new CryptoError('ERR_KEY_MISMATCH', `${address} shares no key with this node`, fields);
     case 'unknown':
       // Go nodes send only text, without a reason code.
-      return new GossipError('ERR_REMOTE', `${where} refused: ${JSON.stringify(text)}`, fields);
+      return new GossipError('ERR_REMOTE', `${address} refused: ${JSON.stringify(text)}`, fields);
     case 'refused':
     case 'malformed':
     case 'busy':
       if (text === 'ERR_REPLAYED') {
-        const took = `${where} rejected a request as a replay; its clock and ours differ`;
+        const took = `${address} rejected a request as a replay; its clock and ours differ`;
         return new CryptoError('ERR_REPLAYED', took, fields);
       }
-      return new GossipError('ERR_REMOTE', `${where} refused: ${reason}`, fields);
+      return new GossipError('ERR_REMOTE', `${address} refused: ${reason}`, fields);
   }
 }
 
 /** An unsealed refusal of a sealed request is only a hint, but the best explanation there is. */
-function explain(error: GossipError, from: Address): GossipError {
+function explain(error: GossipError, address: string): GossipError {
   const hint = error.fields['hint'] as { reason?: unknown; text?: unknown } | undefined;
   const reason = REFUSAL_REASONS.find((known) => known === hint?.reason);
   const text = typeof hint?.text === 'string' ? hint.text : '';
   if (reason === undefined) return error;
-  if (reason !== 'unknown') return refusal(reason, text, from);
-  const where = formatAddress(from);
-  const summary = `${where} answered without encryption: ${JSON.stringify(text)}`;
-  return new CryptoError('ERR_NOT_SEALED', summary, { address: where, remoteText: text });
+  if (reason !== 'unknown') return refusal(reason, text, address);
+  const summary = `${address} answered without encryption: ${JSON.stringify(text)}`;
+  return new CryptoError('ERR_NOT_SEALED', summary, { address, remoteText: text });
 }

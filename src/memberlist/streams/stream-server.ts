@@ -13,8 +13,6 @@ import { StreamAdmission } from './stream-admission.ts';
 
 /** The stream that a request came over. */
 export interface ServedStream {
-  /** Closes the stream immediately. */
-  destroy(): void;
   /** Registers a callback that runs once when the stream closes for any reason. */
   whenClosed(run: () => void): void;
   readonly connection: StreamConnection;
@@ -52,8 +50,11 @@ export class StreamServer {
 
   /** Handles a new inbound stream. */
   accept(connection: StreamConnection): StreamHandlers {
-    if (!this.#isOpen) return reject(connection);
-    const { config, counters, ports, reachability, replays, wire } = this.#context;
+    if (!this.#isOpen) {
+      connection.destroy();
+      return { onData: () => undefined, onClose: () => undefined };
+    }
+    const { clusterKeys, config, counters, ports, reachability, replays, wire } = this.#context;
     counters.add('streams.accepted');
     ports.logger.debug({ ...connection.remote }, 'a stream was opened');
     const codec = wire.streams.accept();
@@ -68,11 +69,7 @@ export class StreamServer {
       const { code } = error;
       stream.stopReading();
       counters.add(`streams.rejected.${code}`);
-      this.#context.clusterKeys.refused(
-        'streams',
-        connection.remote,
-        new Refusal(code, () => error),
-      );
+      clusterKeys.refused('streams', connection.remote, new Refusal(code, () => error));
       const reply = { type: 'error', reason: REASONS[code] ?? 'malformed', text: code } as const;
       for (const chunk of codec.refuse(reply)) connection.write(chunk);
       connection.end();
@@ -82,7 +79,6 @@ export class StreamServer {
       const reply = this.#handle(request, {
         connection,
         isSealed: codec.request.keyFingerprint !== null,
-        destroy: () => connection.destroy(),
         whenClosed: (run) => closers.push(run),
         keepOpen: (handlers) => stream.keepOpen(handlers),
       });
@@ -96,6 +92,7 @@ export class StreamServer {
       });
     };
     let isNonceChecked = false;
+    let readBytes = 0;
     const stream = new MessageStream(this.#context, codec.request, config.limits.streamTimeoutMs, {
       onArrived: (totalBytes) => {
         if (this.#admission.hold(connection, totalBytes)) return;
@@ -109,7 +106,8 @@ export class StreamServer {
         }
         isNonceChecked = true;
         this.#admission.proved(connection);
-        this.#admission.read(connection, bytes);
+        readBytes += bytes;
+        this.#admission.hold(connection, readBytes);
       },
       onWhole: () => {
         const { droppedRecords, message } = stream.reader;
@@ -162,8 +160,3 @@ const REASONS: { readonly [Code in ErrorCode]?: RefusalReason } = {
 const SPARE_SHARE = 16;
 /** How many maximum-size messages may be arriving at once. */
 const LARGEST_AT_ONCE = 4;
-
-function reject(connection: StreamConnection): StreamHandlers {
-  connection.destroy();
-  return { onData: () => undefined, onClose: () => undefined };
-}

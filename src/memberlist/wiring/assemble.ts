@@ -147,7 +147,7 @@ export class Parts extends MemberContext {
       case 'ack':
       case 'error':
         this.counters.add('streams.rejected.ERR_CODEC_UNSUPPORTED');
-        stream.destroy();
+        stream.connection.destroy();
         return null;
     }
   }

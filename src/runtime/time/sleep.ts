@@ -6,17 +6,17 @@ import { addAbortListener, removeAbortListener } from './waiters.ts';
  *
  * @throws the signal's reason
  */
-export function sleep(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
+export function sleep(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => {
       timer.cancel();
-      reject(signal.reason as Error);
+      reject(signal?.reason as Error);
     };
     const timer = clock.schedule(ms, () => {
       removeAbortListener(signal, onAbort);
       resolve();
     });
-    if (signal.aborted) onAbort();
+    if (signal?.aborted === true) onAbort();
     else addAbortListener(signal, onAbort);
   });
 }

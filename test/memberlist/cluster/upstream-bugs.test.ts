@@ -187,8 +187,7 @@ test('a wildcard bind advertises a real address, and an invalid bind address is 
   const interfaces = ['fe80::1', '10.0.0.7', 'fd00::7', '127.0.0.1'].map((host) => {
     return { host, prefixBits: 24, isInternal: host === '127.0.0.1' };
   });
-  const told = (host: string): string =>
-    chooseAdvertiseHost({ host, port: 7946 }, null, interfaces).host;
+  const told = (host: string): string => chooseAdvertiseHost({ host, port: 7946 }, interfaces);
   assert.equal(told('::'), 'fd00::7');
   assert.equal(told('0.0.0.0'), '10.0.0.7');
   for (const bindAddress of ['[::', 'eth0', '0.0.0', '']) {
@@ -201,7 +200,7 @@ test('the address with the default route is preferred over a container bridge', 
   const card = { host: '192.168.7.5', prefixBits: 24, isInternal: false };
   const told = (hasDefaultRoute: boolean): string => {
     const interfaces = [bridge, { ...card, hasDefaultRoute }];
-    return chooseAdvertiseHost({ host: '0.0.0.0', port: 7946 }, null, interfaces).host;
+    return chooseAdvertiseHost({ host: '0.0.0.0', port: 7946 }, interfaces);
   };
   assert.equal(told(true), card.host);
   assert.equal(told(false), bridge.host, 'where no route is known the larger network');

@@ -28,9 +28,9 @@ test('a stream is charged the larger of its received and inflated size until it 
   room.enter('a');
   room.enter('b');
   assert.equal(room.hold('a', ADMITTED_BYTES + 40), true);
-  room.read('a', ADMITTED_BYTES + 30);
+  room.hold('a', ADMITTED_BYTES + 30);
   assert.equal(room.heldBytes, 40);
-  room.read('a', 30);
+  room.hold('a', ADMITTED_BYTES + 60);
   assert.equal(room.heldBytes, 60);
   assert.equal(room.hold('b', ADMITTED_BYTES + 40), true);
   assert.equal(room.hold('b', ADMITTED_BYTES + 41), false);

@@ -3,10 +3,11 @@ import { test } from 'node:test';
 
 import type { StreamMessage, WireName } from '../../../src/codec/index.ts';
 import { createWire, Keyring } from '../../../src/codec/index.ts';
-import { StreamIntake } from '../../../src/memberlist/streams/stream-intake.ts';
+import { MessageStream } from '../../../src/memberlist/streams/message-stream.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
-import { seededEntropy, VirtualClock } from '../../../src/simulator/index.ts';
+import { seededEntropy } from '../../../src/simulator/index.ts';
 import { joinBytes, nodeOf, noise } from '../../codec/support.ts';
+import { ClaimsBench } from '../../support/claims-bench.ts';
 
 function wire(name: WireName = 'protobuf') {
   return createWire(name, {
@@ -26,35 +27,32 @@ function sealed(message: StreamMessage, name: WireName = 'protobuf'): Uint8Array
   return joinBytes([...chunks, ...request.finish()]);
 }
 
-/** Creates an intake that records its callbacks and the most bytes read in one turn. */
+/** Creates a stream that records its callbacks and the most bytes read in one turn. */
 function bench(name: WireName = 'protobuf') {
-  const clock = new VirtualClock();
-  const reader = wire(name).createStreamReader();
+  const { clock, parts } = new ClaimsBench({ wire: name });
   const told: string[] = [];
   let inTurn = 0;
   let largest = 0;
   const { request } = wire(name).streams.accept();
-  const intake = new StreamIntake(clock, {
-    opener: request,
-    reader: {
-      get message() {
-        return reader.message;
-      },
-      droppedRecords: 0,
-      push: (bytes) => {
-        inTurn += bytes.length;
-        largest = Math.max(largest, inTurn);
-        reader.push(bytes);
-      },
-    },
-    onRead: () => undefined,
+  const stream: MessageStream = new MessageStream(parts, request, 60_000, {
+    onTimeout: () => undefined,
+    onClose: () => undefined,
     onWhole: () => told.push(reader.message === null ? 'cut message' : reader.message.type),
     onCut: () => told.push('cut'),
     onFailed: (error) => told.push(error.code),
   });
+  const { handlers, reader } = stream;
+  const parse = reader.push.bind(reader);
+  reader.push = (bytes) => {
+    inTurn += bytes.length;
+    largest = Math.max(largest, inTurn);
+    parse(bytes);
+  };
+  const intake = { push: handlers.onData, end: handlers.onEnd!, stop: () => stream.stop() };
   const turn = (): boolean => {
     inTurn = 0;
-    return clock.runNext();
+    // The deadline is no turn of reading.
+    return clock.runNext() && clock.now() < 60_000;
   };
   return { intake, told, turn, largestBytes: () => largest };
 }
