@@ -37,6 +37,11 @@ function withOwnRoot(text) {
   return text.replace(/^const \$root = .*$/m, 'const $root = {};');
 }
 
+/** An absent bytes field would be a Node Buffer, which our decoders never return. */
+function withPlainBytes(text) {
+  return text.replaceAll('$util.newBuffer([])', 'new Uint8Array(0)');
+}
+
 /** `long` is a dependency of protobufjs, not of ours: its shape is enough. */
 function withoutLongImport(text) {
   return text.replace(
@@ -54,7 +59,10 @@ try {
   for (const name of SCHEMAS) {
     const made = await generate(name, folder);
     const outputs = [
-      [`${name}.js`, withOwnRoot(withoutDocComments(readFileSync(made.script, 'utf8')))],
+      [
+        `${name}.js`,
+        withPlainBytes(withOwnRoot(withoutDocComments(readFileSync(made.script, 'utf8')))),
+      ],
       [`${name}.d.ts`, withoutLongImport(readFileSync(made.types, 'utf8'))],
     ];
     for (const [file, body] of outputs) {

@@ -1,31 +1,34 @@
 import $protobuf from 'protobufjs/minimal.js';
 
 import { asCodecError } from '../errors.ts';
-import { copyBytes, plainBytes } from './bytes.ts';
+import { copyBytes, copyRange, FieldReader } from './bytes.ts';
+import { decodeName } from './cache.ts';
 import { requireText } from './text.ts';
 
-/*
- * Wraps protobufjs and converts its decoding errors to CodecError. Readers work on plain arrays, so the
- * fields that they read are never Node Buffers. Text is strict UTF-8 in both directions.
- */
+/* Runs the generated code. Text is strict UTF-8 in both directions. */
 
-/** A reader over all of `bytes`. */
-export function readerOf(bytes: Uint8Array): $protobuf.Reader {
-  return new $protobuf.Reader(plainBytes(bytes));
+/** Copies bytes and interns names, so that a decoded message shares no memory with its input. */
+export class CopyingReader extends FieldReader {
+  override bytes(): Uint8Array {
+    return copyRange(this.buf, this.pass(), this.pos);
+  }
+
+  override stringVerify(): string {
+    return decodeName(this.buf, this.pass(), this.pos);
+  }
 }
 
-/** Skips the value of an unknown field. */
-export function skipField(reader: $protobuf.Reader, tag: number): void {
-  reader.skipType(tag & 7, 0, tag >>> 3);
-}
-
-/** Runs a decoder, and turns whatever it throws into a CodecError about `what`. */
-export function decodeGuarded<T>(what: string, decode: () => T): T {
+/** Decodes a message. @throws CodecError about `what` */
+export function decodeBody<T>(what: string, type: Decoder<T>, bytes: Uint8Array): T {
   try {
-    return decode();
+    return type.decode(new CopyingReader(bytes));
   } catch (error) {
     throw asCodecError(what, error);
   }
+}
+
+interface Decoder<T> {
+  decode(reader: CopyingReader): T;
 }
 
 /** Rejects lone surrogates, which protobufjs would replace. */
@@ -35,19 +38,18 @@ class StrictWriter extends $protobuf.Writer {
   }
 }
 
-/** Encoding functions as protobufjs generates them. */
-export interface GeneratedEncoder<P> {
+interface Encoder<P> {
   encode(properties: P, writer?: $protobuf.Writer): $protobuf.Writer;
 }
 
 /** Encodes a message into a new array. */
-export function encodeBody<P>(encoder: GeneratedEncoder<P>, properties: P): Uint8Array {
+export function encodeBody<P>(encoder: Encoder<P>, properties: P): Uint8Array {
   return copyBytes(encoder.encode(properties, new StrictWriter()).finish(true));
 }
 
 const scratch = new StrictWriter();
 
 /** Encodes a small message. @returns a view, valid until the next call */
-export function encodeView<P>(encoder: GeneratedEncoder<P>, properties: P): Uint8Array {
+export function encodeView<P>(encoder: Encoder<P>, properties: P): Uint8Array {
   return encoder.encode(properties, scratch.reset()).finish(true);
 }

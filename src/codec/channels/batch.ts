@@ -1,7 +1,7 @@
-import { ByteWriter, NO_BYTES, slabCopy, writeVarint } from '../bytes/bytes.ts';
-import { decodeName } from '../bytes/cache.ts';
+import { ByteWriter, FieldReader, NO_BYTES, slabCopy, writeVarint } from '../bytes/bytes.ts';
+import { CopyingReader } from '../bytes/protobuf.ts';
 import { encodeText } from '../bytes/text.ts';
-import { limitError, malformedError, truncatedError } from '../errors.ts';
+import { asCodecError, malformedError } from '../errors.ts';
 
 /*
  * A batch of channel messages is one record on a persistent stream:
@@ -104,60 +104,27 @@ export interface MessageReader {
 
 /** Decodes a batch and validates all its lengths. @throws CodecError */
 export function decodeBatch(record: Uint8Array): ChannelBatch {
-  const reader = new BatchReader(record, 1);
-  const network = reader.name();
-  const channel = reader.name();
-  if (record[0] === PIECE) {
-    const messageBytes = reader.length();
-    return { network, channel, kind: 'piece', messageBytes, piece: record.subarray(reader.at) };
+  try {
+    const reader = new CopyingReader(record);
+    const network = reader.skip(1).stringVerify();
+    const channel = reader.stringVerify();
+    if (record[0] === PIECE) {
+      const messageBytes = reader.size();
+      return { network, channel, kind: 'piece', messageBytes, piece: record.subarray(reader.pos) };
+    }
+    if (record[0] !== WHOLE) throw malformedError('unknown kind of channel batch');
+    const start = reader.pos;
+    let count = 0;
+    for (; reader.pos < reader.len; count += 1) reader.pass();
+    const open = (): MessageReader => new BatchReader(record).reset(record, start);
+    return { network, channel, kind: 'whole', messages: { count, sizeBytes: record.length, open } };
+  } catch (error) {
+    throw asCodecError('channel batch', error);
   }
-  if (record[0] !== WHOLE) throw malformedError('unknown kind of channel batch');
-  const startsAt = reader.at;
-  let count = 0;
-  for (; reader.at < record.length; count += 1) reader.skip();
-  const open = (): MessageReader => new BatchReader(record, startsAt);
-  const messages = { count, sizeBytes: record.length, open };
-  return { network, channel, kind: 'whole', messages };
 }
 
-/** Reads length-prefixed fields. */
-class BatchReader implements MessageReader {
-  readonly #bytes: Uint8Array;
-  at: number;
-
-  constructor(bytes: Uint8Array, at: number) {
-    this.#bytes = bytes;
-    this.at = at;
-  }
-
-  name(): string {
-    const length = this.skip();
-    return decodeName(this.#bytes, this.at - length, this.at);
-  }
-
+class BatchReader extends FieldReader implements MessageReader {
   next(): Uint8Array | null {
-    if (this.at === this.#bytes.length) return null;
-    const length = this.skip();
-    return this.#bytes.subarray(this.at - length, this.at);
-  }
-
-  /** Skips the next field. @returns its length */
-  skip(): number {
-    const length = this.length();
-    this.at += length;
-    if (this.at > this.#bytes.length) throw truncatedError('channel batch');
-    return length;
-  }
-
-  length(): number {
-    let value = 0;
-    for (let i = 0; i < MAX_VARINT_BYTES; i += 1) {
-      const byte = this.#bytes[this.at];
-      if (byte === undefined) throw truncatedError('channel batch');
-      this.at += 1;
-      value += (byte & 0x7f) * (1 << (7 * i));
-      if (byte < 0x80) return value;
-    }
-    throw limitError('length in a channel batch', value, 2 ** 32);
+    return this.pos === this.len ? null : this.buf.subarray(this.pass(), this.pos);
   }
 }

@@ -1,5 +1,4 @@
-import { copyBytes } from '../bytes/bytes.ts';
-import { decodeGuarded, encodeBody, readerOf } from '../bytes/protobuf.ts';
+import { decodeBody, encodeBody } from '../bytes/protobuf.ts';
 import { requireName } from '../common/field-checks.ts';
 import { malformedError } from '../errors.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
@@ -33,30 +32,24 @@ export interface ChannelReceipt {
   readonly isFull: boolean;
 }
 
-/** Encodes a greeting. */
 export function encodeChannelGreeting(greeting: ChannelGreeting): Uint8Array {
   return encodeBody(schema.ChannelGreeting, greeting);
 }
 
 /** Reads a greeting. @throws CodecError */
 export function decodeChannelGreeting(bytes: Uint8Array): ChannelGreeting {
-  return decodeGuarded('channel greeting', () => {
-    const m = schema.ChannelGreeting.decode(readerOf(bytes));
-    if (m.process.length !== PROCESS_ID_BYTES) throw malformedError('a process id must be 8 bytes');
-    const [from, to] = [requireName(m.from), requireName(m.to)];
-    return { from, to, process: copyBytes(m.process), session: m.session, arrived: m.arrived };
-  });
+  const greeting = decodeBody('channel greeting', schema.ChannelGreeting, bytes);
+  const { from, to, process, session, arrived } = greeting;
+  if (process.length !== PROCESS_ID_BYTES) throw malformedError('a process id must be 8 bytes');
+  return { from: requireName(from), to: requireName(to), process, session, arrived };
 }
 
-/** Encodes a receipt. */
 export function encodeChannelReceipt(receipt: ChannelReceipt): Uint8Array {
   return encodeBody(schema.ChannelReceipt, receipt);
 }
 
 /** Reads a receipt. @throws CodecError */
 export function decodeChannelReceipt(bytes: Uint8Array): ChannelReceipt {
-  return decodeGuarded('channel receipt', () => {
-    const { arrived, isFull } = schema.ChannelReceipt.decode(readerOf(bytes));
-    return { arrived, isFull };
-  });
+  const { arrived, isFull } = decodeBody('channel receipt', schema.ChannelReceipt, bytes);
+  return { arrived, isFull };
 }

@@ -112,14 +112,14 @@ export namespace networkdb {
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** NodeEvent type. */
-        type: number;
+        /** NodeEvent kind. */
+        kind: number;
 
-        /** NodeEvent lTime. */
-        lTime: (number|Long);
+        /** NodeEvent time. */
+        time: (number|Long);
 
-        /** NodeEvent nodeName. */
-        nodeName: string;
+        /** NodeEvent node. */
+        node: string;
 
         /**
          * Encodes the specified NodeEvent message. Does not implicitly {@link networkdb.NodeEvent.verify|verify} messages.
@@ -145,14 +145,14 @@ export namespace networkdb {
         /** Properties of a NodeEvent. */
         interface $Properties {
 
-            /** NodeEvent type */
-            type?: (number|null);
+            /** NodeEvent kind */
+            kind?: (number|null);
 
-            /** NodeEvent lTime */
-            lTime?: (number|Long|null);
+            /** NodeEvent time */
+            time?: (number|Long|null);
 
-            /** NodeEvent nodeName */
-            nodeName?: (string|null);
+            /** NodeEvent node */
+            node?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -181,17 +181,17 @@ export namespace networkdb {
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** NetworkEvent type. */
-        type: number;
+        /** NetworkEvent kind. */
+        kind: number;
 
-        /** NetworkEvent lTime. */
-        lTime: (number|Long);
+        /** NetworkEvent time. */
+        time: (number|Long);
 
-        /** NetworkEvent nodeName. */
-        nodeName: string;
+        /** NetworkEvent node. */
+        node: string;
 
-        /** NetworkEvent networkId. */
-        networkId: string;
+        /** NetworkEvent network. */
+        network: string;
 
         /**
          * Encodes the specified NetworkEvent message. Does not implicitly {@link networkdb.NetworkEvent.verify|verify} messages.
@@ -217,17 +217,17 @@ export namespace networkdb {
         /** Properties of a NetworkEvent. */
         interface $Properties {
 
-            /** NetworkEvent type */
-            type?: (number|null);
+            /** NetworkEvent kind */
+            kind?: (number|null);
 
-            /** NetworkEvent lTime */
-            lTime?: (number|Long|null);
+            /** NetworkEvent time */
+            time?: (number|Long|null);
 
-            /** NetworkEvent nodeName */
-            nodeName?: (string|null);
+            /** NetworkEvent node */
+            node?: (string|null);
 
-            /** NetworkEvent networkId */
-            networkId?: (string|null);
+            /** NetworkEvent network */
+            network?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -256,17 +256,17 @@ export namespace networkdb {
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** NetworkEntry networkId. */
-        networkId: string;
+        /** NetworkEntry network. */
+        network: string;
 
-        /** NetworkEntry lTime. */
-        lTime: (number|Long);
+        /** NetworkEntry time. */
+        time: (number|Long);
 
-        /** NetworkEntry nodeName. */
-        nodeName: string;
+        /** NetworkEntry node. */
+        node: string;
 
-        /** NetworkEntry leaving. */
-        leaving: boolean;
+        /** NetworkEntry isLeaving. */
+        isLeaving: boolean;
 
         /**
          * Encodes the specified NetworkEntry message. Does not implicitly {@link networkdb.NetworkEntry.verify|verify} messages.
@@ -292,17 +292,17 @@ export namespace networkdb {
         /** Properties of a NetworkEntry. */
         interface $Properties {
 
-            /** NetworkEntry networkId */
-            networkId?: (string|null);
+            /** NetworkEntry network */
+            network?: (string|null);
 
-            /** NetworkEntry lTime */
-            lTime?: (number|Long|null);
+            /** NetworkEntry time */
+            time?: (number|Long|null);
 
-            /** NetworkEntry nodeName */
-            nodeName?: (string|null);
+            /** NetworkEntry node */
+            node?: (string|null);
 
-            /** NetworkEntry leaving */
-            leaving?: (boolean|null);
+            /** NetworkEntry isLeaving */
+            isLeaving?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -331,14 +331,14 @@ export namespace networkdb {
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** NetworkPushPull lTime. */
-        lTime: (number|Long);
+        /** NetworkPushPull time. */
+        time: (number|Long);
 
         /** NetworkPushPull networks. */
         networks: networkdb.NetworkEntry.$Properties[];
 
-        /** NetworkPushPull nodeName. */
-        nodeName: string;
+        /** NetworkPushPull node. */
+        node: string;
 
         /**
          * Encodes the specified NetworkPushPull message. Does not implicitly {@link networkdb.NetworkPushPull.verify|verify} messages.
@@ -364,14 +364,14 @@ export namespace networkdb {
         /** Properties of a NetworkPushPull. */
         interface $Properties {
 
-            /** NetworkPushPull lTime */
-            lTime?: (number|Long|null);
+            /** NetworkPushPull time */
+            time?: (number|Long|null);
 
             /** NetworkPushPull networks */
             networks?: (networkdb.NetworkEntry.$Properties[]|null);
 
-            /** NetworkPushPull nodeName */
-            nodeName?: (string|null);
+            /** NetworkPushPull node */
+            node?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -400,20 +400,20 @@ export namespace networkdb {
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** TableEvent type. */
-        type: number;
+        /** TableEvent kind. */
+        kind: number;
 
-        /** TableEvent lTime. */
-        lTime: (number|Long);
+        /** TableEvent time. */
+        time: (number|Long);
 
-        /** TableEvent nodeName. */
-        nodeName: string;
+        /** TableEvent owner. */
+        owner: string;
 
-        /** TableEvent networkId. */
-        networkId: string;
+        /** TableEvent network. */
+        network: string;
 
-        /** TableEvent tableName. */
-        tableName: string;
+        /** TableEvent table. */
+        table: string;
 
         /** TableEvent key. */
         key: string;
@@ -421,8 +421,8 @@ export namespace networkdb {
         /** TableEvent value. */
         value: Uint8Array;
 
-        /** TableEvent residualReapTime. */
-        residualReapTime: number;
+        /** TableEvent residualReapSeconds. */
+        residualReapSeconds: number;
 
         /**
          * Encodes the specified TableEvent message. Does not implicitly {@link networkdb.TableEvent.verify|verify} messages.
@@ -448,20 +448,20 @@ export namespace networkdb {
         /** Properties of a TableEvent. */
         interface $Properties {
 
-            /** TableEvent type */
-            type?: (number|null);
+            /** TableEvent kind */
+            kind?: (number|null);
 
-            /** TableEvent lTime */
-            lTime?: (number|Long|null);
+            /** TableEvent time */
+            time?: (number|Long|null);
 
-            /** TableEvent nodeName */
-            nodeName?: (string|null);
+            /** TableEvent owner */
+            owner?: (string|null);
 
-            /** TableEvent networkId */
-            networkId?: (string|null);
+            /** TableEvent network */
+            network?: (string|null);
 
-            /** TableEvent tableName */
-            tableName?: (string|null);
+            /** TableEvent table */
+            table?: (string|null);
 
             /** TableEvent key */
             key?: (string|null);
@@ -469,8 +469,8 @@ export namespace networkdb {
             /** TableEvent value */
             value?: (Uint8Array|null);
 
-            /** TableEvent residualReapTime */
-            residualReapTime?: (number|null);
+            /** TableEvent residualReapSeconds */
+            residualReapSeconds?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -499,14 +499,14 @@ export namespace networkdb {
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** BulkSyncMessage lTime. */
-        lTime: (number|Long);
+        /** BulkSyncMessage time. */
+        time: (number|Long);
 
-        /** BulkSyncMessage unsolicited. */
-        unsolicited: boolean;
+        /** BulkSyncMessage isRequest. */
+        isRequest: boolean;
 
-        /** BulkSyncMessage nodeName. */
-        nodeName: string;
+        /** BulkSyncMessage node. */
+        node: string;
 
         /** BulkSyncMessage networks. */
         networks: string[];
@@ -541,14 +541,14 @@ export namespace networkdb {
         /** Properties of a BulkSyncMessage. */
         interface $Properties {
 
-            /** BulkSyncMessage lTime */
-            lTime?: (number|Long|null);
+            /** BulkSyncMessage time */
+            time?: (number|Long|null);
 
-            /** BulkSyncMessage unsolicited */
-            unsolicited?: (boolean|null);
+            /** BulkSyncMessage isRequest */
+            isRequest?: (boolean|null);
 
-            /** BulkSyncMessage nodeName */
-            nodeName?: (string|null);
+            /** BulkSyncMessage node */
+            node?: (string|null);
 
             /** BulkSyncMessage networks */
             networks?: (string[]|null);

@@ -36,7 +36,7 @@ export const networkdb = $root.networkdb = (() => {
 
         GossipMessage.prototype.type = 0;
 
-        GossipMessage.prototype.data = $util.newBuffer([]);
+        GossipMessage.prototype.data = new Uint8Array(0);
 
         GossipMessage.encode = function (message, writer, _depth) {
             if (!writer)
@@ -129,11 +129,11 @@ export const networkdb = $root.networkdb = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        NodeEvent.prototype.type = 0;
+        NodeEvent.prototype.kind = 0;
 
-        NodeEvent.prototype.lTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        NodeEvent.prototype.time = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
-        NodeEvent.prototype.nodeName = "";
+        NodeEvent.prototype.node = "";
 
         NodeEvent.encode = function (message, writer, _depth) {
             if (!writer)
@@ -142,12 +142,12 @@ export const networkdb = $root.networkdb = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.type != null && $Object.hasOwnProperty.call(message, "type") && message.type !== 0)
-                writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.type);
-            if (message.lTime != null && $Object.hasOwnProperty.call(message, "lTime") && (typeof message.lTime === "object" ? message.lTime.low || message.lTime.high : message.lTime !== 0))
-                writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.lTime);
-            if (message.nodeName != null && $Object.hasOwnProperty.call(message, "nodeName") && message.nodeName !== "")
-                writer.uint32(/* id 3, wireType 2 =*/26).string(message.nodeName);
+            if (message.kind != null && $Object.hasOwnProperty.call(message, "kind") && message.kind !== 0)
+                writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.kind);
+            if (message.time != null && $Object.hasOwnProperty.call(message, "time") && (typeof message.time === "object" ? message.time.low || message.time.high : message.time !== 0))
+                writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.time);
+            if (message.node != null && $Object.hasOwnProperty.call(message, "node") && message.node !== "")
+                writer.uint32(/* id 3, wireType 2 =*/26).string(message.node);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -185,27 +185,27 @@ export const networkdb = $root.networkdb = (() => {
                         if (wireType !== 0)
                             break;
                         if (value = reader.uint32())
-                            message.type = value;
+                            message.kind = value;
                         else
-                            delete message.type;
+                            delete message.kind;
                         continue;
                     }
                 case 2: {
                         if (wireType !== 0)
                             break;
                         if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.lTime = value;
+                            message.time = value;
                         else
-                            delete message.lTime;
+                            delete message.time;
                         continue;
                     }
                 case 3: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.nodeName = value;
+                            message.node = value;
                         else
-                            delete message.nodeName;
+                            delete message.node;
                         continue;
                     }
                 }
@@ -237,13 +237,13 @@ export const networkdb = $root.networkdb = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        NetworkEvent.prototype.type = 0;
+        NetworkEvent.prototype.kind = 0;
 
-        NetworkEvent.prototype.lTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        NetworkEvent.prototype.time = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
-        NetworkEvent.prototype.nodeName = "";
+        NetworkEvent.prototype.node = "";
 
-        NetworkEvent.prototype.networkId = "";
+        NetworkEvent.prototype.network = "";
 
         NetworkEvent.encode = function (message, writer, _depth) {
             if (!writer)
@@ -252,14 +252,14 @@ export const networkdb = $root.networkdb = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.type != null && $Object.hasOwnProperty.call(message, "type") && message.type !== 0)
-                writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.type);
-            if (message.lTime != null && $Object.hasOwnProperty.call(message, "lTime") && (typeof message.lTime === "object" ? message.lTime.low || message.lTime.high : message.lTime !== 0))
-                writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.lTime);
-            if (message.nodeName != null && $Object.hasOwnProperty.call(message, "nodeName") && message.nodeName !== "")
-                writer.uint32(/* id 3, wireType 2 =*/26).string(message.nodeName);
-            if (message.networkId != null && $Object.hasOwnProperty.call(message, "networkId") && message.networkId !== "")
-                writer.uint32(/* id 4, wireType 2 =*/34).string(message.networkId);
+            if (message.kind != null && $Object.hasOwnProperty.call(message, "kind") && message.kind !== 0)
+                writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.kind);
+            if (message.time != null && $Object.hasOwnProperty.call(message, "time") && (typeof message.time === "object" ? message.time.low || message.time.high : message.time !== 0))
+                writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.time);
+            if (message.node != null && $Object.hasOwnProperty.call(message, "node") && message.node !== "")
+                writer.uint32(/* id 3, wireType 2 =*/26).string(message.node);
+            if (message.network != null && $Object.hasOwnProperty.call(message, "network") && message.network !== "")
+                writer.uint32(/* id 4, wireType 2 =*/34).string(message.network);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -297,36 +297,36 @@ export const networkdb = $root.networkdb = (() => {
                         if (wireType !== 0)
                             break;
                         if (value = reader.uint32())
-                            message.type = value;
+                            message.kind = value;
                         else
-                            delete message.type;
+                            delete message.kind;
                         continue;
                     }
                 case 2: {
                         if (wireType !== 0)
                             break;
                         if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.lTime = value;
+                            message.time = value;
                         else
-                            delete message.lTime;
+                            delete message.time;
                         continue;
                     }
                 case 3: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.nodeName = value;
+                            message.node = value;
                         else
-                            delete message.nodeName;
+                            delete message.node;
                         continue;
                     }
                 case 4: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.networkId = value;
+                            message.network = value;
                         else
-                            delete message.networkId;
+                            delete message.network;
                         continue;
                     }
                 }
@@ -358,13 +358,13 @@ export const networkdb = $root.networkdb = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        NetworkEntry.prototype.networkId = "";
+        NetworkEntry.prototype.network = "";
 
-        NetworkEntry.prototype.lTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        NetworkEntry.prototype.time = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
-        NetworkEntry.prototype.nodeName = "";
+        NetworkEntry.prototype.node = "";
 
-        NetworkEntry.prototype.leaving = false;
+        NetworkEntry.prototype.isLeaving = false;
 
         NetworkEntry.encode = function (message, writer, _depth) {
             if (!writer)
@@ -373,14 +373,14 @@ export const networkdb = $root.networkdb = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.networkId != null && $Object.hasOwnProperty.call(message, "networkId") && message.networkId !== "")
-                writer.uint32(/* id 1, wireType 2 =*/10).string(message.networkId);
-            if (message.lTime != null && $Object.hasOwnProperty.call(message, "lTime") && (typeof message.lTime === "object" ? message.lTime.low || message.lTime.high : message.lTime !== 0))
-                writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.lTime);
-            if (message.nodeName != null && $Object.hasOwnProperty.call(message, "nodeName") && message.nodeName !== "")
-                writer.uint32(/* id 3, wireType 2 =*/26).string(message.nodeName);
-            if (message.leaving != null && $Object.hasOwnProperty.call(message, "leaving") && message.leaving !== false)
-                writer.uint32(/* id 4, wireType 0 =*/32).bool(message.leaving);
+            if (message.network != null && $Object.hasOwnProperty.call(message, "network") && message.network !== "")
+                writer.uint32(/* id 1, wireType 2 =*/10).string(message.network);
+            if (message.time != null && $Object.hasOwnProperty.call(message, "time") && (typeof message.time === "object" ? message.time.low || message.time.high : message.time !== 0))
+                writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.time);
+            if (message.node != null && $Object.hasOwnProperty.call(message, "node") && message.node !== "")
+                writer.uint32(/* id 3, wireType 2 =*/26).string(message.node);
+            if (message.isLeaving != null && $Object.hasOwnProperty.call(message, "isLeaving") && message.isLeaving !== false)
+                writer.uint32(/* id 4, wireType 0 =*/32).bool(message.isLeaving);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -418,36 +418,36 @@ export const networkdb = $root.networkdb = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.networkId = value;
+                            message.network = value;
                         else
-                            delete message.networkId;
+                            delete message.network;
                         continue;
                     }
                 case 2: {
                         if (wireType !== 0)
                             break;
                         if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.lTime = value;
+                            message.time = value;
                         else
-                            delete message.lTime;
+                            delete message.time;
                         continue;
                     }
                 case 3: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.nodeName = value;
+                            message.node = value;
                         else
-                            delete message.nodeName;
+                            delete message.node;
                         continue;
                     }
                 case 4: {
                         if (wireType !== 0)
                             break;
                         if (value = reader.bool())
-                            message.leaving = value;
+                            message.isLeaving = value;
                         else
-                            delete message.leaving;
+                            delete message.isLeaving;
                         continue;
                     }
                 }
@@ -480,11 +480,11 @@ export const networkdb = $root.networkdb = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        NetworkPushPull.prototype.lTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        NetworkPushPull.prototype.time = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
         NetworkPushPull.prototype.networks = $util.emptyArray;
 
-        NetworkPushPull.prototype.nodeName = "";
+        NetworkPushPull.prototype.node = "";
 
         NetworkPushPull.encode = function (message, writer, _depth) {
             if (!writer)
@@ -493,13 +493,13 @@ export const networkdb = $root.networkdb = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.lTime != null && $Object.hasOwnProperty.call(message, "lTime") && (typeof message.lTime === "object" ? message.lTime.low || message.lTime.high : message.lTime !== 0))
-                writer.uint32(/* id 1, wireType 0 =*/8).uint64(message.lTime);
+            if (message.time != null && $Object.hasOwnProperty.call(message, "time") && (typeof message.time === "object" ? message.time.low || message.time.high : message.time !== 0))
+                writer.uint32(/* id 1, wireType 0 =*/8).uint64(message.time);
             if (message.networks != null && message.networks.length)
                 for (let i = 0; i < message.networks.length; ++i)
                     $root.networkdb.NetworkEntry.encode(message.networks[i], writer.uint32(/* id 2, wireType 2 =*/18).fork(), _depth + 1).ldelim();
-            if (message.nodeName != null && $Object.hasOwnProperty.call(message, "nodeName") && message.nodeName !== "")
-                writer.uint32(/* id 3, wireType 2 =*/26).string(message.nodeName);
+            if (message.node != null && $Object.hasOwnProperty.call(message, "node") && message.node !== "")
+                writer.uint32(/* id 3, wireType 2 =*/26).string(message.node);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -537,9 +537,9 @@ export const networkdb = $root.networkdb = (() => {
                         if (wireType !== 0)
                             break;
                         if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.lTime = value;
+                            message.time = value;
                         else
-                            delete message.lTime;
+                            delete message.time;
                         continue;
                     }
                 case 2: {
@@ -554,9 +554,9 @@ export const networkdb = $root.networkdb = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.nodeName = value;
+                            message.node = value;
                         else
-                            delete message.nodeName;
+                            delete message.node;
                         continue;
                     }
                 }
@@ -588,21 +588,21 @@ export const networkdb = $root.networkdb = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        TableEvent.prototype.type = 0;
+        TableEvent.prototype.kind = 0;
 
-        TableEvent.prototype.lTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        TableEvent.prototype.time = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
-        TableEvent.prototype.nodeName = "";
+        TableEvent.prototype.owner = "";
 
-        TableEvent.prototype.networkId = "";
+        TableEvent.prototype.network = "";
 
-        TableEvent.prototype.tableName = "";
+        TableEvent.prototype.table = "";
 
         TableEvent.prototype.key = "";
 
-        TableEvent.prototype.value = $util.newBuffer([]);
+        TableEvent.prototype.value = new Uint8Array(0);
 
-        TableEvent.prototype.residualReapTime = 0;
+        TableEvent.prototype.residualReapSeconds = 0;
 
         TableEvent.encode = function (message, writer, _depth) {
             if (!writer)
@@ -611,22 +611,22 @@ export const networkdb = $root.networkdb = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.type != null && $Object.hasOwnProperty.call(message, "type") && message.type !== 0)
-                writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.type);
-            if (message.lTime != null && $Object.hasOwnProperty.call(message, "lTime") && (typeof message.lTime === "object" ? message.lTime.low || message.lTime.high : message.lTime !== 0))
-                writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.lTime);
-            if (message.nodeName != null && $Object.hasOwnProperty.call(message, "nodeName") && message.nodeName !== "")
-                writer.uint32(/* id 3, wireType 2 =*/26).string(message.nodeName);
-            if (message.networkId != null && $Object.hasOwnProperty.call(message, "networkId") && message.networkId !== "")
-                writer.uint32(/* id 4, wireType 2 =*/34).string(message.networkId);
-            if (message.tableName != null && $Object.hasOwnProperty.call(message, "tableName") && message.tableName !== "")
-                writer.uint32(/* id 5, wireType 2 =*/42).string(message.tableName);
+            if (message.kind != null && $Object.hasOwnProperty.call(message, "kind") && message.kind !== 0)
+                writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.kind);
+            if (message.time != null && $Object.hasOwnProperty.call(message, "time") && (typeof message.time === "object" ? message.time.low || message.time.high : message.time !== 0))
+                writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.time);
+            if (message.owner != null && $Object.hasOwnProperty.call(message, "owner") && message.owner !== "")
+                writer.uint32(/* id 3, wireType 2 =*/26).string(message.owner);
+            if (message.network != null && $Object.hasOwnProperty.call(message, "network") && message.network !== "")
+                writer.uint32(/* id 4, wireType 2 =*/34).string(message.network);
+            if (message.table != null && $Object.hasOwnProperty.call(message, "table") && message.table !== "")
+                writer.uint32(/* id 5, wireType 2 =*/42).string(message.table);
             if (message.key != null && $Object.hasOwnProperty.call(message, "key") && message.key !== "")
                 writer.uint32(/* id 6, wireType 2 =*/50).string(message.key);
             if (message.value != null && $Object.hasOwnProperty.call(message, "value") && message.value.length)
                 writer.uint32(/* id 7, wireType 2 =*/58).bytes(message.value);
-            if (message.residualReapTime != null && $Object.hasOwnProperty.call(message, "residualReapTime") && message.residualReapTime !== 0)
-                writer.uint32(/* id 8, wireType 0 =*/64).int32(message.residualReapTime);
+            if (message.residualReapSeconds != null && $Object.hasOwnProperty.call(message, "residualReapSeconds") && message.residualReapSeconds !== 0)
+                writer.uint32(/* id 8, wireType 0 =*/64).int32(message.residualReapSeconds);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -664,45 +664,45 @@ export const networkdb = $root.networkdb = (() => {
                         if (wireType !== 0)
                             break;
                         if (value = reader.uint32())
-                            message.type = value;
+                            message.kind = value;
                         else
-                            delete message.type;
+                            delete message.kind;
                         continue;
                     }
                 case 2: {
                         if (wireType !== 0)
                             break;
                         if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.lTime = value;
+                            message.time = value;
                         else
-                            delete message.lTime;
+                            delete message.time;
                         continue;
                     }
                 case 3: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.nodeName = value;
+                            message.owner = value;
                         else
-                            delete message.nodeName;
+                            delete message.owner;
                         continue;
                     }
                 case 4: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.networkId = value;
+                            message.network = value;
                         else
-                            delete message.networkId;
+                            delete message.network;
                         continue;
                     }
                 case 5: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.tableName = value;
+                            message.table = value;
                         else
-                            delete message.tableName;
+                            delete message.table;
                         continue;
                     }
                 case 6: {
@@ -727,9 +727,9 @@ export const networkdb = $root.networkdb = (() => {
                         if (wireType !== 0)
                             break;
                         if (value = reader.int32())
-                            message.residualReapTime = value;
+                            message.residualReapSeconds = value;
                         else
-                            delete message.residualReapTime;
+                            delete message.residualReapSeconds;
                         continue;
                     }
                 }
@@ -762,15 +762,15 @@ export const networkdb = $root.networkdb = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        BulkSyncMessage.prototype.lTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        BulkSyncMessage.prototype.time = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
-        BulkSyncMessage.prototype.unsolicited = false;
+        BulkSyncMessage.prototype.isRequest = false;
 
-        BulkSyncMessage.prototype.nodeName = "";
+        BulkSyncMessage.prototype.node = "";
 
         BulkSyncMessage.prototype.networks = $util.emptyArray;
 
-        BulkSyncMessage.prototype.payload = $util.newBuffer([]);
+        BulkSyncMessage.prototype.payload = new Uint8Array(0);
 
         BulkSyncMessage.prototype.ownOnly = false;
 
@@ -781,12 +781,12 @@ export const networkdb = $root.networkdb = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.lTime != null && $Object.hasOwnProperty.call(message, "lTime") && (typeof message.lTime === "object" ? message.lTime.low || message.lTime.high : message.lTime !== 0))
-                writer.uint32(/* id 1, wireType 0 =*/8).uint64(message.lTime);
-            if (message.unsolicited != null && $Object.hasOwnProperty.call(message, "unsolicited") && message.unsolicited !== false)
-                writer.uint32(/* id 2, wireType 0 =*/16).bool(message.unsolicited);
-            if (message.nodeName != null && $Object.hasOwnProperty.call(message, "nodeName") && message.nodeName !== "")
-                writer.uint32(/* id 3, wireType 2 =*/26).string(message.nodeName);
+            if (message.time != null && $Object.hasOwnProperty.call(message, "time") && (typeof message.time === "object" ? message.time.low || message.time.high : message.time !== 0))
+                writer.uint32(/* id 1, wireType 0 =*/8).uint64(message.time);
+            if (message.isRequest != null && $Object.hasOwnProperty.call(message, "isRequest") && message.isRequest !== false)
+                writer.uint32(/* id 2, wireType 0 =*/16).bool(message.isRequest);
+            if (message.node != null && $Object.hasOwnProperty.call(message, "node") && message.node !== "")
+                writer.uint32(/* id 3, wireType 2 =*/26).string(message.node);
             if (message.networks != null && message.networks.length)
                 for (let i = 0; i < message.networks.length; ++i)
                     writer.uint32(/* id 4, wireType 2 =*/34).string(message.networks[i]);
@@ -831,27 +831,27 @@ export const networkdb = $root.networkdb = (() => {
                         if (wireType !== 0)
                             break;
                         if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.lTime = value;
+                            message.time = value;
                         else
-                            delete message.lTime;
+                            delete message.time;
                         continue;
                     }
                 case 2: {
                         if (wireType !== 0)
                             break;
                         if (value = reader.bool())
-                            message.unsolicited = value;
+                            message.isRequest = value;
                         else
-                            delete message.unsolicited;
+                            delete message.isRequest;
                         continue;
                     }
                 case 3: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.nodeName = value;
+                            message.node = value;
                         else
-                            delete message.nodeName;
+                            delete message.node;
                         continue;
                     }
                 case 4: {
@@ -989,7 +989,7 @@ export const networkdb = $root.networkdb = (() => {
                             this[keys[i]] = properties[keys[i]];
             };
 
-            SimpleMessage.prototype.payload = $util.newBuffer([]);
+            SimpleMessage.prototype.payload = new Uint8Array(0);
 
             SimpleMessage.encode = function (message, writer, _depth) {
                 if (!writer)
@@ -1078,7 +1078,7 @@ export const networkdb = $root.networkdb = (() => {
 
         ChannelGreeting.prototype.to = "";
 
-        ChannelGreeting.prototype.process = $util.newBuffer([]);
+        ChannelGreeting.prototype.process = new Uint8Array(0);
 
         ChannelGreeting.prototype.session = 0;
 
@@ -1592,9 +1592,9 @@ export const networkdb = $root.networkdb = (() => {
             if (message.kind != null && $Object.hasOwnProperty.call(message, "kind") && message.kind !== 0)
                 writer.uint32(/* id 4, wireType 0 =*/32).uint32(message.kind);
             if (message.hashes != null && message.hashes.length)
-                writer.uint32(/* id 5, wireType 2 =*/42).fixed32s(message.hashes);
+                writer.uint32(/* id 5, wireType 2 =*/42).sfixed32s(message.hashes);
             if (message.late != null && message.late.length)
-                writer.uint32(/* id 6, wireType 2 =*/50).fixed32s(message.late);
+                writer.uint32(/* id 6, wireType 2 =*/50).sfixed32s(message.late);
             if (message.count != null && $Object.hasOwnProperty.call(message, "count") && message.count !== 0)
                 writer.uint32(/* id 7, wireType 0 =*/56).uint32(message.count);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -1670,28 +1670,28 @@ export const networkdb = $root.networkdb = (() => {
                         if (wireType === 2) {
                             if (!(message.hashes && message.hashes.length))
                                 message.hashes = [];
-                            reader.fixed32s(message.hashes);
+                            reader.sfixed32s(message.hashes);
                             continue;
                         }
                         if (wireType !== 5)
                             break;
                         if (!(message.hashes && message.hashes.length))
                             message.hashes = [];
-                        message.hashes.push(reader.fixed32());
+                        message.hashes.push(reader.sfixed32());
                         continue;
                     }
                 case 6: {
                         if (wireType === 2) {
                             if (!(message.late && message.late.length))
                                 message.late = [];
-                            reader.fixed32s(message.late);
+                            reader.sfixed32s(message.late);
                             continue;
                         }
                         if (wireType !== 5)
                             break;
                         if (!(message.late && message.late.length))
                             message.late = [];
-                        message.late.push(reader.fixed32());
+                        message.late.push(reader.sfixed32());
                         continue;
                     }
                 case 7: {

@@ -26,7 +26,7 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
 
         Ping.prototype.node = "";
 
-        Ping.prototype.sourceAddress = $util.newBuffer([]);
+        Ping.prototype.sourceAddress = new Uint8Array(0);
 
         Ping.prototype.sourcePort = 0;
 
@@ -160,13 +160,13 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
 
         IndirectPing.prototype.node = "";
 
-        IndirectPing.prototype.sourceAddress = $util.newBuffer([]);
+        IndirectPing.prototype.sourceAddress = new Uint8Array(0);
 
         IndirectPing.prototype.sourcePort = 0;
 
         IndirectPing.prototype.sourceNode = "";
 
-        IndirectPing.prototype.target = $util.newBuffer([]);
+        IndirectPing.prototype.target = new Uint8Array(0);
 
         IndirectPing.prototype.port = 0;
 
@@ -331,7 +331,7 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
 
         Ack.prototype.seq = 0;
 
-        Ack.prototype.payload = $util.newBuffer([]);
+        Ack.prototype.payload = new Uint8Array(0);
 
         Ack.encode = function (message, writer, _depth) {
             if (!writer)
@@ -618,15 +618,15 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
 
         Alive.prototype.node = "";
 
-        Alive.prototype.address = $util.newBuffer([]);
+        Alive.prototype.address = new Uint8Array(0);
 
         Alive.prototype.port = 0;
 
-        Alive.prototype.metadata = $util.newBuffer([]);
+        Alive.prototype.metadata = new Uint8Array(0);
 
-        Alive.prototype.versions = $util.newBuffer([]);
+        Alive.prototype.versions = new Uint8Array(0);
 
-        Alive.prototype.startId = $util.newBuffer([]);
+        Alive.prototype.startId = new Uint8Array(0);
 
         Alive.encode = function (message, writer, _depth) {
             if (!writer)
@@ -892,9 +892,9 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        PushPullSums.prototype.records = $util.newBuffer([]);
+        PushPullSums.prototype.records = new Uint8Array(0);
 
-        PushPullSums.prototype.state = $util.newBuffer([]);
+        PushPullSums.prototype.state = new Uint8Array(0);
 
         PushPullSums.encode = function (message, writer, _depth) {
             if (!writer)
@@ -989,17 +989,17 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
 
         PushPullNode.prototype.incarnation = 0;
 
-        PushPullNode.prototype.name = "";
+        PushPullNode.prototype.node = "";
 
-        PushPullNode.prototype.address = $util.newBuffer([]);
+        PushPullNode.prototype.address = new Uint8Array(0);
 
         PushPullNode.prototype.port = 0;
 
-        PushPullNode.prototype.metadata = $util.newBuffer([]);
+        PushPullNode.prototype.metadata = new Uint8Array(0);
 
-        PushPullNode.prototype.versions = $util.newBuffer([]);
+        PushPullNode.prototype.versions = new Uint8Array(0);
 
-        PushPullNode.prototype.startId = $util.newBuffer([]);
+        PushPullNode.prototype.startId = new Uint8Array(0);
 
         PushPullNode.prototype.state = 0;
 
@@ -1012,8 +1012,8 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
                 throw $Error("max depth exceeded");
             if (message.incarnation != null && $Object.hasOwnProperty.call(message, "incarnation") && message.incarnation !== 0)
                 writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.incarnation);
-            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
-                writer.uint32(/* id 2, wireType 2 =*/18).string(message.name);
+            if (message.node != null && $Object.hasOwnProperty.call(message, "node") && message.node !== "")
+                writer.uint32(/* id 2, wireType 2 =*/18).string(message.node);
             if (message.address != null && $Object.hasOwnProperty.call(message, "address") && message.address.length)
                 writer.uint32(/* id 3, wireType 2 =*/26).bytes(message.address);
             if (message.port != null && $Object.hasOwnProperty.call(message, "port") && message.port !== 0)
@@ -1072,9 +1072,9 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.name = value;
+                            message.node = value;
                         else
-                            delete message.name;
+                            delete message.node;
                         continue;
                     }
                 case 3: {

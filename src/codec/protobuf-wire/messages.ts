@@ -1,9 +1,6 @@
-import $protobuf from 'protobufjs/minimal.js';
-
 import type { ByteQueue } from '../bytes/byte-queue.ts';
-import { ByteWriter, copyBytes, copyRange, equalBytes, NO_BYTES } from '../bytes/bytes.ts';
-import { decodeName } from '../bytes/cache.ts';
-import { encodeView } from '../bytes/protobuf.ts';
+import { ByteWriter, copyBytes, equalBytes, NO_BYTES } from '../bytes/bytes.ts';
+import { CopyingReader, encodeView } from '../bytes/protobuf.ts';
 import { isPacketType } from '../common/datagram.ts';
 import { isMsgpackBody } from '../common/detect-wire.ts';
 import type { MemberFields } from '../common/field-checks.ts';
@@ -44,7 +41,6 @@ import type {
   StreamMessage,
 } from '../messages.ts';
 import { MESSAGE_TYPE, NODE_STATES, REFUSAL_REASONS } from '../messages.ts';
-import { decodeFastAck, decodeFastPing, encodeFastAck, encodeFastPing } from './fast-probes.ts';
 import { networkdb_swim as schema } from '../generated/swim.js';
 
 /*
@@ -52,12 +48,17 @@ import { networkdb_swim as schema } from '../generated/swim.js';
  * self-delimiting, so each record on a stream has a varint length prefix.
  *
  * An invalid field rejects the whole message (field-checks.ts). Unknown fields are skipped.
+ *
+ * Pings and acks are nearly all the traffic of an idle cluster. They avoid the generated code, which would
+ * add a tenth to the cost of sending and receiving one.
  */
 
 const START_ID_BYTES = 4;
 /** The vector that alive messages omit: protocol 1 to 5, currently 2, and no delegate versions. */
 const DEFAULT_VERSIONS = Uint8Array.of(1, 5, 2, 0, 0, 0);
+const TAG = { seq: 0x08, node: 0x12, payload: 0x12, address: 0x1a, port: 0x20, source: 0x2a };
 const out = new ByteWriter();
+const reader = new CopyingReader(NO_BYTES);
 
 /** The largest messages that our own nodes send. */
 export const DEFAULT_STREAM_READER_LIMITS: StreamReaderLimits = Object.freeze({
@@ -83,35 +84,33 @@ export const PROTOBUF_FORMAT: MessageFormat = {
  *
  * @throws CodecError `ERR_CODEC_MALFORMED` for an invalid message, `ERR_CODEC_LIMIT` for too much metadata
  */
-export function encodePacketMessage(message: PacketMessage): Uint8Array {
-  if (message.type === 'ping') return encodeFastPing(message) ?? encodeAny(message);
-  if (message.type === 'ack') return encodeFastAck(message) ?? encodeAny(message);
-  return encodeAny(message);
-}
-
-function encodeAny(message: PacketMessage): Uint8Array {
-  checkMessage(message);
-  return out.begin().byte(MESSAGE_TYPE[message.type]).put(bodyOf(message)).finish();
-}
-
-function bodyOf(m: PacketMessage): Uint8Array {
+export function encodePacketMessage(m: PacketMessage): Uint8Array {
+  checkMessage(m);
+  out.begin();
   switch (m.type) {
     case 'ping':
-      return encodeView(schema.Ping, pingOf(m));
-    case 'indirectPing':
-      return encodeView(schema.IndirectPing, indirectPingOf(m));
+      out.byte(MESSAGE_TYPE.ping).numberField(TAG.seq, m.seq).textField(TAG.node, m.node);
+      out.bytesField(TAG.address, m.sourceAddress).numberField(TAG.port, m.sourcePort);
+      return out.textField(TAG.source, m.sourceNode).finish();
     case 'ack':
-      return encodeView(schema.Ack, { seq: m.seq, payload: m.payload });
+      out.byte(MESSAGE_TYPE.ack).numberField(TAG.seq, m.seq);
+      return out.bytesField(TAG.payload, m.payload).finish();
     case 'nack':
-      return encodeView(schema.Nack, { seq: m.seq });
+      return out.byte(MESSAGE_TYPE.nack).numberField(TAG.seq, m.seq).finish();
+    case 'indirectPing':
+      return withType(m, encodeView(schema.IndirectPing, indirectPingOf(m)));
     case 'suspect':
     case 'dead': {
       const { incarnation, node, from } = m;
-      return encodeView(schema.Accusation, { incarnation, node, from });
+      return withType(m, encodeView(schema.Accusation, { incarnation, node, from }));
     }
     case 'alive':
-      return encodeView(schema.Alive, { node: m.node, ...memberFields(m) });
+      return withType(m, encodeView(schema.Alive, memberFields(m.node, m)));
   }
+}
+
+function withType({ type }: PacketMessage, body: Uint8Array): Uint8Array {
+  return out.byte(MESSAGE_TYPE[type]).put(body).finish();
 }
 
 /**
@@ -124,8 +123,6 @@ function bodyOf(m: PacketMessage): Uint8Array {
 export function decodePacketMessage(bytes: Uint8Array): PacketMessage {
   const type = bytes[0];
   if (type === undefined) throw truncatedError('message');
-  if (type === MESSAGE_TYPE.ping) return decodeFastPing(bytes, 1) ?? decodeMessage(type, bytes, 1);
-  if (type === MESSAGE_TYPE.ack) return decodeFastAck(bytes, 1) ?? decodeMessage(type, bytes, 1);
   if (!isPacketType(type)) throw refuseType(type).explain();
   return decodeMessage(type, bytes, 1);
 }
@@ -133,7 +130,8 @@ export function decodePacketMessage(bytes: Uint8Array): PacketMessage {
 function decodeMessage(type: number, bytes: Uint8Array, at: number): PacketMessage {
   if (isMsgpackBody(bytes, at)) throw otherWireError('message', 'memberlist', { type });
   try {
-    const message = readBody(type, new CopyingReader(bytes).skip(at));
+    reader.reset(bytes, at);
+    const message = type === MESSAGE_TYPE.ack ? readAck() : readBody(type);
     checkMessage(message);
     return message;
   } catch (error) {
@@ -141,22 +139,18 @@ function decodeMessage(type: number, bytes: Uint8Array, at: number): PacketMessa
   }
 }
 
-function readBody(type: number, reader: $protobuf.Reader): PacketMessage {
+function readBody(type: number): PacketMessage {
   switch (type) {
     case MESSAGE_TYPE.ping:
-      return pingOf(schema.Ping.decode(reader));
+      return readPing();
     case MESSAGE_TYPE.indirectPing:
       return indirectPingOf(schema.IndirectPing.decode(reader));
-    case MESSAGE_TYPE.ack: {
-      const { seq, payload } = schema.Ack.decode(reader);
-      return { type: 'ack', seq, payload: orEmpty(payload) };
-    }
     case MESSAGE_TYPE.nack:
       return { type: 'nack', seq: schema.Nack.decode(reader).seq };
     case MESSAGE_TYPE.alive: {
       const m = schema.Alive.decode(reader);
-      const { incarnation, address, port, metadata, versions, startId } = memberOf(m);
-      const { node } = m;
+      const { incarnation, node, address, port, metadata } = m;
+      const [versions, startId] = [versionsOf(m), requireStartId(m.startId)];
       return { type: 'alive', incarnation, node, address, port, metadata, versions, startId };
     }
     default: {
@@ -164,6 +158,31 @@ function readBody(type: number, reader: $protobuf.Reader): PacketMessage {
       return { type: type === MESSAGE_TYPE.dead ? 'dead' : 'suspect', incarnation, node, from };
     }
   }
+}
+
+function readPing(): PingMessage {
+  let [seq, node, sourceAddress, sourcePort, sourceNode] = [0, '', NO_BYTES, 0, ''];
+  while (reader.pos < reader.len) {
+    const tag = reader.tag();
+    if (tag === TAG.seq) seq = reader.uint32();
+    else if (tag === TAG.node) node = reader.stringVerify();
+    else if (tag === TAG.address) sourceAddress = reader.bytes();
+    else if (tag === TAG.port) sourcePort = reader.uint32();
+    else if (tag === TAG.source) sourceNode = reader.stringVerify();
+    else reader.skipField(tag);
+  }
+  return { type: 'ping', seq, node, sourceAddress, sourcePort, sourceNode };
+}
+
+function readAck(): AckMessage {
+  const ack = { type: 'ack' as const, seq: 0, payload: NO_BYTES };
+  while (reader.pos < reader.len) {
+    const tag = reader.tag();
+    if (tag === TAG.seq) ack.seq = reader.uint32();
+    else if (tag === TAG.payload) ack.payload = reader.bytes();
+    else reader.skipField(tag);
+  }
+  return ack;
 }
 
 /**
@@ -215,7 +234,7 @@ function encodeHead(m: StreamMessage): Uint8Array {
 }
 
 function decodeHead(type: StreamMessage['type'], record: Uint8Array): StreamHead {
-  const reader = new CopyingReader(record);
+  reader.reset(record);
   switch (type) {
     case 'pushPull': {
       const { nodes, userStateBytes: rawBytes, join, sums } = schema.PushPullHeader.decode(reader);
@@ -237,17 +256,17 @@ function decodeHead(type: StreamMessage['type'], record: Uint8Array): StreamHead
 }
 
 function encodeNode(node: PushPullNode): Uint8Array {
-  const { name, state } = checkNode(node);
-  const fields = { name, state: NODE_STATES.indexOf(state), ...memberFields(node) };
+  const fields = memberFields(node.name, checkNode(node), NODE_STATES.indexOf(node.state));
   return withLength(encodeView(schema.PushPullNode, fields));
 }
 
 /** Skips a record with an unknown state. */
 function decodeNode(record: Uint8Array): PushPullNode | null {
-  const m = schema.PushPullNode.decode(new CopyingReader(record));
-  const [name, state] = [m.name, NODE_STATES[m.state]];
+  const m = schema.PushPullNode.decode(reader.reset(record));
+  const state = NODE_STATES[m.state];
   if (state === undefined) return null;
-  const { incarnation, address, port, metadata, versions, startId } = memberOf(m);
+  const { incarnation, node: name, address, port, metadata } = m;
+  const [versions, startId] = [versionsOf(m), requireStartId(m.startId)];
   return checkNode({ name, address, port, metadata, incarnation, state, versions, startId });
 }
 
@@ -274,51 +293,22 @@ function takeRecord(queue: ByteQueue): Uint8Array | null {
   return queue.take(length);
 }
 
-/** Copies bytes and interns names, so that a decoded message shares no memory with its packet. */
-class CopyingReader extends $protobuf.Reader {
-  override raw(start: number, end: number): Uint8Array {
-    return copyRange(this.buf, start, end);
-  }
-
-  override stringVerify(): string {
-    const length = this.size();
-    this.skip(length);
-    return decodeName(this.buf, this.pos - length, this.pos);
-  }
-}
-
-/** The generated code returns an empty Node Buffer for an absent field. */
-function orEmpty(bytes?: Uint8Array | null): Uint8Array {
-  return bytes?.length ? bytes : NO_BYTES;
-}
-
-function pingOf(m: Omit<PingMessage, 'type'>): PingMessage {
-  const { seq, node, sourceAddress, sourcePort, sourceNode } = m;
-  return { type: 'ping', seq, node, sourceAddress: orEmpty(sourceAddress), sourcePort, sourceNode };
-}
-
 function indirectPingOf(m: Omit<IndirectPingMessage, 'type'>): IndirectPingMessage {
-  const { target, port, wantsNack } = m;
-  return { target, port, wantsNack, ...pingOf(m), type: 'indirectPing' };
+  const { seq, node, target, port, wantsNack, sourceAddress, sourcePort, sourceNode } = m;
+  const source = { sourceAddress, sourcePort, sourceNode };
+  return { type: 'indirectPing', seq, node, target, port, wantsNack, ...source };
 }
 
-/** Prepares a member's fields for encoding. */
-function memberFields(m: MemberFields): MemberFields {
+/** Prepares an alive message or a push/pull record for encoding. */
+function memberFields(node: string, m: MemberFields, state = 0): schema.PushPullNode.$Properties {
   const { incarnation, address, port, metadata } = m;
   const versions = equalBytes(m.versions, DEFAULT_VERSIONS) ? NO_BYTES : m.versions;
-  return { incarnation, address, port, metadata, versions, startId: requireStartId(m.startId) };
+  const startId = requireStartId(m.startId);
+  return { incarnation, node, address, port, metadata, versions, startId, state };
 }
 
-/** Fills in the fields that a decoded member omits. */
-function memberOf(m: MemberFields): MemberFields {
-  return {
-    incarnation: m.incarnation,
-    address: orEmpty(m.address),
-    port: m.port,
-    metadata: orEmpty(m.metadata),
-    versions: m.versions.length === 0 ? copyBytes(DEFAULT_VERSIONS) : m.versions,
-    startId: requireStartId(orEmpty(m.startId)),
-  };
+function versionsOf({ versions }: MemberFields): Uint8Array {
+  return versions.length === 0 ? copyBytes(DEFAULT_VERSIONS) : versions;
 }
 
 function requireStartId(startId: Uint8Array): Uint8Array {
@@ -327,8 +317,7 @@ function requireStartId(startId: Uint8Array): Uint8Array {
 }
 
 function requireSums(sums: schema.PushPullSums.$Properties): PushPullSums {
-  const records = orEmpty(sums.records);
-  const state = orEmpty(sums.state);
+  const { records, state } = sums as PushPullSums;
   const { length } = records;
   requireWithin('record sums', length, MAX_RECORD_BUCKETS * RECORD_SUM_BYTES);
   requireWithin('state sum', state.length, MAX_STATE_SUM_BYTES);

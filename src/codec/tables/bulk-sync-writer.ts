@@ -1,4 +1,4 @@
-import { ByteWriter } from '../bytes/bytes.ts';
+import { ByteWriter, NO_BYTES } from '../bytes/bytes.ts';
 import type { KeptTableEvent } from './gossip.ts';
 import {
   compoundMessageBytes,
@@ -11,7 +11,7 @@ import {
   writeTableEvent,
 } from './gossip.ts';
 import type { BulkSync } from './messages.ts';
-import { BULK_SYNC_PAYLOAD, bulkSyncFields, bulkSyncTail } from './messages.ts';
+import { encodeBulkSync, OWN_ONLY_TAG, PAYLOAD_TAG } from './messages.ts';
 
 /*
  * Builds a bulk sync message by encoding entries directly into the outgoing buffer:
@@ -28,7 +28,6 @@ const FIRST_BYTES = 4_096;
 const HEADERS_BYTES = 32;
 /** Allowance for part headers, relative to the messages. Typical entries need a fortieth. */
 const HEADERS_SHARE = 1 / 16;
-const LATEST = Number.MAX_SAFE_INTEGER;
 
 /** The bulk sync fields that are known before its entries are written. */
 export type BulkSyncHead = Pick<BulkSync, 'node' | 'networks' | 'ownOnly'>;
@@ -40,8 +39,6 @@ export class BulkSyncWriter {
   /** Where the parts begin. */
   readonly #start: number;
   readonly #out: ByteWriter;
-  /** Size of the last message that was added. */
-  #messageBytes = 0;
 
   /**
    * @param contentBytes - estimated content size; allocated up front if `isLikely` is true
@@ -53,7 +50,7 @@ export class BulkSyncWriter {
   ) {
     const { atMost, isLikely } = contentBytes;
     this.#head = head;
-    this.#start = bulkSyncFields({ ...head, time: LATEST, isRequest: true }).length + HEADERS_BYTES;
+    this.#start = this.#fields(Number.MAX_SAFE_INTEGER, true).length + HEADERS_BYTES;
     this.#maxBytes = this.#start + Math.ceil(atMost * (1 + HEADERS_SHARE)) + FIRST_BYTES;
     const firstBytes = isLikely ? this.#maxBytes : this.#start + FIRST_BYTES;
     this.#out = new ByteWriter(new Uint8Array(firstBytes));
@@ -72,8 +69,12 @@ export class BulkSyncWriter {
    * @throws as `encodeTableEvent`
    */
   addTableEvent(event: KeptTableEvent): number {
-    writeTableEvent(event, this.#beginEvent);
-    return this.#messageBytes;
+    let messageBytes = 0;
+    writeTableEvent(event, (bodyBytes) => {
+      messageBytes = gossipBytes(GOSSIP_TYPE.tableEvent, bodyBytes);
+      return writeGossipHeader(this.#beginPart(messageBytes), GOSSIP_TYPE.tableEvent, bodyBytes);
+    });
+    return messageBytes;
   }
 
   /**
@@ -82,28 +83,25 @@ export class BulkSyncWriter {
    * @param time - set on the last chunk; 0 on earlier chunks
    */
   finish({ time, isRequest }: Pick<BulkSync, 'time' | 'isRequest'>): Uint8Array {
-    const fields = bulkSyncFields({ ...this.#head, time, isRequest });
-    const tail = bulkSyncTail(this.#head);
-    const partsBytes = this.#out.at - this.#start;
+    const out = this.#out;
+    const fields = this.#fields(time, isRequest);
+    const partsBytes = out.at - this.#start;
     const payloadBytes = compoundMessageBytes(partsBytes);
-    const bodyBytes = fields.length + fieldBytes(payloadBytes) + tail.length;
-    const out = this.#reserve(tail.length).put(tail);
+    if (this.#head.ownOnly === true) this.#reserve(3).varint(OWN_ONLY_TAG).byte(1);
+    const tailBytes = out.at - this.#start - partsBytes;
+    const bodyBytes = fields.length + fieldBytes(payloadBytes) + tailBytes;
     const end = out.at;
     const start = end - gossipBytes(GOSSIP_TYPE.bulkSync, bodyBytes);
     out.at = start;
     writeGossipHeader(out, GOSSIP_TYPE.bulkSync, bodyBytes);
-    out.put(fields).numberField(BULK_SYNC_PAYLOAD, payloadBytes);
+    out.put(fields).numberField(PAYLOAD_TAG, payloadBytes);
     return writeGossipHeader(out, GOSSIP_TYPE.compound, partsBytes).bytes.subarray(start, end);
   }
 
-  readonly #beginEvent = (bodyBytes: number): ByteWriter => {
-    this.#messageBytes = gossipBytes(GOSSIP_TYPE.tableEvent, bodyBytes);
-    return writeGossipHeader(
-      this.#beginPart(this.#messageBytes),
-      GOSSIP_TYPE.tableEvent,
-      bodyBytes,
-    );
-  };
+  /** Encodes the fields before the payload. */
+  #fields(time: BulkSync['time'], isRequest: boolean): Uint8Array {
+    return encodeBulkSync({ ...this.#head, time, isRequest, payload: NO_BYTES, ownOnly: false });
+  }
 
   #beginPart(messageBytes: number): ByteWriter {
     return writePartHeader(this.#reserve(compoundPartBytes(messageBytes)), messageBytes);

@@ -1,4 +1,4 @@
-import { decodeGuarded, encodeBody, readerOf } from '../bytes/protobuf.ts';
+import { decodeBody, encodeBody } from '../bytes/protobuf.ts';
 import type { WireTime } from '../bytes/wire-time.ts';
 import { fromWireTime, toWireTime } from '../bytes/wire-time.ts';
 import { requireName } from '../common/field-checks.ts';
@@ -71,36 +71,25 @@ export function encodeComparison({ settled, spaces, ...message }: Comparison): U
 
 /** Decodes a comparison. @throws CodecError for invalid input, `ERR_CODEC_LIMIT` for too many ranges */
 export function decodeComparison(data: Uint8Array): Comparison {
-  return decodeGuarded('comparison', () => {
-    const m = schema.Comparison.decode(readerOf(data));
-    let count = 0;
-    const spaces = (m.spaces as readonly ReadSpace[]).map(({ name, ranges, timeTotal }) => {
-      count += Math.max(1, ranges.length);
-      requireWithin('ranges of a comparison', count, MAX_COMPARED_RANGES);
-      return {
-        name: requireName(name),
-        ranges: ranges.map(rangeOf),
-        ...(timeTotal > 0 && { timeTotal }),
-      };
-    });
-    const [node, settled] = [requireName(m.node), fromWireTime(m.settled)];
-    const { isAnswer, number, hasEntries } = m;
-    return { node, isAnswer, number, settled, spaces, ...(hasEntries && { hasEntries }) };
+  const m = decodeBody('comparison', schema.Comparison, data);
+  let count = 0;
+  // Decoding fills in every field of a nested message, which the generated types do not say.
+  const spaces = (m.spaces as schema.ComparedSpace[]).map(({ name, ranges, timeTotal }) => {
+    count += Math.max(1, ranges.length);
+    requireWithin('ranges of a comparison', count, MAX_COMPARED_RANGES);
+    return {
+      name: requireName(name),
+      ranges: (ranges as schema.ComparedRange[]).map(rangeOf),
+      ...(timeTotal > 0 && { timeTotal }),
+    };
   });
+  const [node, settled] = [requireName(m.node), fromWireTime(m.settled)];
+  const { isAnswer, number, hasEntries } = m;
+  return { node, isAnswer, number, settled, spaces, ...(hasEntries && { hasEntries }) };
 }
 
-/** Decoding fills in every field, which the generated types do not say. */
-interface ReadSpace {
-  readonly name: string;
-  readonly ranges: readonly ReadRange[];
-  readonly timeTotal: number;
-}
-
-type ReadRange = Pick<schema.ComparedRange, keyof ComparedRange>;
-
-function rangeOf(m: ReadRange): ComparedRange {
-  const { owner, hash, count } = m;
-  const [hashes, late] = [m.hashes.map(toInt32), m.late.map(toInt32)];
+function rangeOf(m: schema.ComparedRange): ComparedRange {
+  const { owner, hash, count, hashes, late } = m;
   const kind = KINDS[m.kind];
   if (kind === undefined) throw malformedError('a comparison range has an unknown kind');
   const ids = Math.max(hashes.length, late.length) / 2;
@@ -111,8 +100,4 @@ function rangeOf(m: ReadRange): ComparedRange {
   }
   const time = fromWireTime(m.time);
   return { owner, time, hash, kind, hashes, late, ...(count > 0 && { count }) };
-}
-
-function toInt32(value: number): number {
-  return value | 0;
 }

@@ -1,20 +1,18 @@
-import $protobuf from 'protobufjs/minimal.js';
-
 import type { KeptBytes } from '../bytes/bytes.ts';
 import {
   bytesOf,
   ByteWriter,
+  FieldReader,
   keepBytes,
   NO_BYTES,
   plainBytes,
-  slabAlloc,
   slabCopy,
   textAt,
   varintBytes,
 } from '../bytes/bytes.ts';
 import { decodeName } from '../bytes/cache.ts';
 import type { BytePlace } from '../bytes/kept-pages.ts';
-import { encodeBody, skipField } from '../bytes/protobuf.ts';
+import { encodeBody } from '../bytes/protobuf.ts';
 import { ASCII, decodeText } from '../bytes/text.ts';
 import type { WireTime } from '../bytes/wire-time.ts';
 import { fromWireTime, toWireTime } from '../bytes/wire-time.ts';
@@ -94,6 +92,7 @@ const KEY_TAG = 0x32;
 const VALUE_TAG = 0x3a;
 const RESIDUAL_TAG = 0x40;
 
+const MAX_SHARED_BYTES = 2_048;
 const TABLE_KINDS = ['invalid', 'create', 'update', 'delete'] as const;
 
 /** Size of a number field. */
@@ -117,13 +116,22 @@ export function writeGossipHeader(out: ByteWriter, type: number, bodyBytes: numb
 }
 
 /**
- * Wraps a message body in its envelope. The result is a view; see `slabAlloc`.
+ * Wraps a message body in its envelope. The result is a view; see `ByteWriter`.
  *
  * @param type - one of {@link GOSSIP_TYPE}, or another type that the peer advertises
  */
 export function wrapGossip(type: number, inner: Uint8Array): Uint8Array {
-  const out = new ByteWriter(slabAlloc(gossipBytes(type, inner.length)));
-  return writeGossipHeader(out, type, inner.length).put(inner).bytes;
+  return beginGossip(type, inner.length).put(inner).finish();
+}
+
+const sharedWriter = new ByteWriter();
+
+/** Starts a message. A large one gets its own array, which the shared writer would keep alive. */
+function beginGossip(type: number, bodyBytes: number): ByteWriter {
+  const size = gossipBytes(type, bodyBytes);
+  const out = size > MAX_SHARED_BYTES ? new ByteWriter(NO_BYTES) : sharedWriter.begin();
+  out.reserve(size);
+  return writeGossipHeader(out, type, bodyBytes);
 }
 
 /**
@@ -132,14 +140,14 @@ export function wrapGossip(type: number, inner: Uint8Array): Uint8Array {
  * @throws CodecError for invalid input
  */
 export function decodeGossip(bytes: Uint8Array): GossipMessage {
-  const reader = new $protobuf.Reader(plainBytes(bytes));
+  const reader = new FieldReader(plainBytes(bytes));
   const message = { type: 0, data: NO_BYTES };
   try {
     while (reader.pos < reader.len) {
-      const tag = shortVarint(reader) ?? reader.tag();
+      const tag = reader.tag();
       if (tag === TYPE_TAG) message.type = reader.int32();
       else if (tag === DATA_TAG) message.data = reader.bytes();
-      else skipField(reader, tag);
+      else reader.skipField(tag);
     }
   } catch (error) {
     throw asCodecError('gossip message', error);
@@ -158,14 +166,13 @@ export function compoundMessageBytes(sumOfPartBytes: number): number {
   return gossipBytes(GOSSIP_TYPE.compound, sumOfPartBytes);
 }
 
-/** Packs zero or more messages, each already in its envelope, into a compound. */
+/** Packs zero or more messages, each already in its envelope, into a compound. The result is a view. */
 export function encodeCompoundMessage(parts: readonly Uint8Array[]): Uint8Array {
   let sum = 0;
   for (const part of parts) sum += compoundPartBytes(part.length);
-  const out = new ByteWriter(new Uint8Array(compoundMessageBytes(sum)));
-  writeGossipHeader(out, GOSSIP_TYPE.compound, sum);
+  const out = beginGossip(GOSSIP_TYPE.compound, sum);
   for (const part of parts) writePartHeader(out, part.length).put(part);
-  return out.bytes;
+  return out.finish();
 }
 
 /** Writes what precedes a part in a compound. */
@@ -190,12 +197,12 @@ export class CompoundReader {
   readonly bytes: Uint8Array;
   start = 0;
   end = 0;
-  readonly #reader: $protobuf.Reader;
+  readonly #reader: FieldReader;
 
   /** @param data - as for {@link compoundParts} */
   constructor(data: Uint8Array) {
     this.bytes = plainBytes(data);
-    this.#reader = new $protobuf.Reader(this.bytes);
+    this.#reader = new FieldReader(this.bytes);
   }
 
   /** Goes to the next part. @returns whether there is one @throws as {@link compoundParts} */
@@ -205,8 +212,7 @@ export class CompoundReader {
       reader.len = this.bytes.length;
       if (!this.#findPart()) return false;
       // The part is wrapped in a message with one field. As usual in protobuf, the last value wins.
-      reader.pos = this.start;
-      reader.len = this.end;
+      reader.reset(this.bytes, this.start, this.end);
       this.start = this.end;
       while (this.#findPart());
       return true;
@@ -242,13 +248,13 @@ export class CompoundReader {
   #findPart(): boolean {
     const reader = this.#reader;
     while (reader.pos < reader.len) {
-      const tag = shortVarint(reader) ?? reader.tag();
+      const tag = reader.tag();
       if (tag === PART_TAG) {
-        this.start = passBytes(reader);
+        this.start = reader.pass();
         this.end = reader.pos;
         return true;
       }
-      skipField(reader, tag);
+      reader.skipField(tag);
     }
     return false;
   }
@@ -272,12 +278,7 @@ export function encodeTableEventMessage(event: KeptTableEvent): Uint8Array {
   return writeTableEvent(event, beginEvent).finish();
 }
 
-const eventWriter = new ByteWriter();
-
-function beginEvent(bodyBytes: number): ByteWriter {
-  eventWriter.begin().reserve(gossipBytes(GOSSIP_TYPE.tableEvent, bodyBytes));
-  return writeGossipHeader(eventWriter, GOSSIP_TYPE.tableEvent, bodyBytes);
-}
+const beginEvent = (bodyBytes: number) => beginGossip(GOSSIP_TYPE.tableEvent, bodyBytes);
 
 /** Consecutive events mostly have the same names, so the last ones stay encoded. */
 let names = { owner: '', network: '', table: '', fields: NO_BYTES };
@@ -316,19 +317,14 @@ export function writeTableEvent(
 
 /** Uses the generated code, for 64-bit numbers and for keys beyond ASCII. */
 function encodeUnusual(event: KeptTableEvent): Uint8Array {
-  if (event.residualReapSeconds !== (event.residualReapSeconds | 0)) {
+  const { owner, network, table, key, residualReapSeconds } = event;
+  if (residualReapSeconds !== (residualReapSeconds | 0)) {
     throw malformedError('the residual reap time must be a 32-bit integer');
   }
-  return encodeBody(schema.TableEvent, {
-    type: TABLE_KINDS.indexOf(event.kind),
-    lTime: toWireTime(event.time),
-    nodeName: event.owner,
-    networkId: event.network,
-    tableName: event.table,
-    key: event.key,
-    value: typeof event.value === 'string' ? bytesOf(event.value) : event.value,
-    residualReapTime: event.residualReapSeconds,
-  });
+  const [kind, time] = [TABLE_KINDS.indexOf(event.kind), toWireTime(event.time)];
+  const value = typeof event.value === 'string' ? bytesOf(event.value) : event.value;
+  const fields = { kind, time, owner, network, table, key, value, residualReapSeconds };
+  return encodeBody(schema.TableEvent, fields);
 }
 
 /**
@@ -359,7 +355,7 @@ export class TableEventReader implements ReadTableEvent {
   key = '';
   residualReapSeconds = 0;
   readonly #value = { bytes: NO_BYTES, start: 0, end: 0 };
-  readonly #reader = new $protobuf.Reader(NO_BYTES);
+  readonly #reader = new FieldReader(NO_BYTES);
   #start = 0;
 
   /** Returns the encoded event without copying. Made on demand, because most bulk sync events need no view. */
@@ -412,7 +408,7 @@ export class TableEventReader implements ReadTableEvent {
     this.owner = this.network = this.table = this.key = '';
     try {
       while (reader.pos < end) {
-        const tag = shortVarint(reader) ?? reader.tag();
+        const tag = reader.tag();
         if (tag === KIND_TAG) this.kind = TABLE_KINDS[reader.uint32()] ?? 'invalid';
         else if (tag === TIME_TAG) this.time = readTime(reader);
         else if (tag === OWNER_TAG) this.owner = readName(reader, owner);
@@ -421,9 +417,9 @@ export class TableEventReader implements ReadTableEvent {
         else if (tag === KEY_TAG) this.key = readKey(reader);
         else if (tag === RESIDUAL_TAG) this.residualReapSeconds = reader.int32();
         else if (tag === VALUE_TAG) {
-          this.#value.start = passBytes(reader);
+          this.#value.start = reader.pass();
           this.#value.end = reader.pos;
-        } else skipField(reader, tag);
+        } else reader.skipField(tag);
       }
     } catch (error) {
       throw asCodecError('table event', error);
@@ -434,7 +430,7 @@ export class TableEventReader implements ReadTableEvent {
 
 const sharedReader = new TableEventReader();
 
-function readTime(reader: $protobuf.Reader): WireTime {
+function readTime(reader: FieldReader): WireTime {
   const start = reader.pos;
   // Seven bytes hold 49 bits, which need no Long.
   if (reader.skip().pos - start <= 7) return varintAt(reader.buf, start, reader.pos);
@@ -443,8 +439,8 @@ function readTime(reader: $protobuf.Reader): WireTime {
 }
 
 /** A name is usually that of the last event, and comparing with it is cheaper than the cache. */
-function readName(reader: $protobuf.Reader, last: string): string {
-  const start = passBytes(reader);
+function readName(reader: FieldReader, last: string): string {
+  const start = reader.pass();
   const { buf, pos } = reader;
   let isSame = pos - start === last.length;
   for (let i = last.length - 1; isSame && i >= 0; i -= 1) {
@@ -455,24 +451,10 @@ function readName(reader: $protobuf.Reader, last: string): string {
 }
 
 /** Keys rarely repeat, so they bypass the cache. */
-function readKey(reader: $protobuf.Reader): string {
-  const start = passBytes(reader);
+function readKey(reader: FieldReader): string {
+  const start = reader.pass();
   const text = textAt(reader.buf, start, reader.pos);
   return ASCII.test(text) ? text : decodeText(reader.buf.subarray(start, reader.pos));
-}
-
-/** Moves past length-prefixed bytes without creating a view. @returns where they begin */
-function passBytes(reader: $protobuf.Reader): number {
-  const length = shortVarint(reader) ?? reader.size();
-  return reader.skip(length).pos - length;
-}
-
-/** Reads a varint if it has one byte. Unlike the methods of the reader, this is small enough to inline. */
-function shortVarint(reader: $protobuf.Reader): number | null {
-  const byte = reader.pos < reader.len ? (reader.buf[reader.pos] as number) : 0x80;
-  if (byte >= 0x80) return null;
-  reader.pos += 1;
-  return byte;
 }
 
 function varintAt(bytes: Uint8Array, start: number, end: number): number {

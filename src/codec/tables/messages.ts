@@ -1,10 +1,8 @@
-import type $protobuf from 'protobufjs/minimal.js';
-
-import { concatBytes } from '../bytes/bytes.ts';
-import { decodeGuarded, encodeBody, readerOf, skipField } from '../bytes/protobuf.ts';
+import { concatBytes, copyBytes, FieldReader, NO_BYTES, plainBytes } from '../bytes/bytes.ts';
+import { CopyingReader, decodeBody, encodeBody, encodeView } from '../bytes/protobuf.ts';
 import type { WireTime } from '../bytes/wire-time.ts';
 import { fromWireTime, toWireTime } from '../bytes/wire-time.ts';
-import { requireWithin } from '../errors.ts';
+import { asCodecError, requireWithin } from '../errors.ts';
 import { MAX_ATTACHMENTS, MAX_BULK_SYNC_NETWORKS } from '../limits.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
 
@@ -12,7 +10,6 @@ import { networkdb as schema } from '../generated/networkdb.js';
  * NetworkDB message bodies, byte-compatible with Docker's NetworkDB: fields are in ascending order, and
  * zero or empty fields are omitted. `gossip.ts` has table events, compounds and the envelope.
  *
- * Lamport times have 64 bits and convert losslessly: to a number up to 2^53 - 1, and to a bigint above.
  * Names must be valid UTF-8, because lenient decoding would alter them. A relay forwards the body it
  * received instead of re-encoding it.
  */
@@ -61,22 +58,15 @@ export interface BulkSync {
 const NODE_KINDS = ['invalid', 'join', 'leave'] as const;
 
 /** Encodes the body of a node event. */
-export function encodeNodeEvent(event: NodeEvent): Uint8Array {
-  return encodeBody(schema.NodeEvent, {
-    type: NODE_KINDS.indexOf(event.kind),
-    lTime: toWireTime(event.time),
-    nodeName: event.node,
-  });
+export function encodeNodeEvent({ kind, time, node }: NodeEvent): Uint8Array {
+  // The two events differ only in the network, and protobuf omits an empty field.
+  return encodeNetworkEvent({ kind, time, node, network: '' });
 }
 
 /** Encodes the body of a network event. */
-export function encodeNetworkEvent(event: NetworkEvent): Uint8Array {
-  return encodeBody(schema.NetworkEvent, {
-    type: NODE_KINDS.indexOf(event.kind),
-    lTime: toWireTime(event.time),
-    nodeName: event.node,
-    networkId: event.network,
-  });
+export function encodeNetworkEvent({ kind, time, node, network }: NetworkEvent): Uint8Array {
+  const fields = { kind: NODE_KINDS.indexOf(kind), time: toWireTime(time), node, network };
+  return copyBytes(encodeView(schema.NetworkEvent, fields));
 }
 
 /**
@@ -91,14 +81,10 @@ export function encodeNetworkPushPull(message: NetworkPushPull): Uint8Array {
 
 /** Encodes a run of push/pull attachments, which can be cached and joined with other runs. */
 export function encodeAttachments(attachments: readonly AttachmentEntry[]): Uint8Array {
-  return encodeBody(schema.NetworkPushPull, {
-    networks: attachments.map((entry) => ({
-      networkId: entry.network,
-      lTime: toWireTime(entry.time),
-      nodeName: entry.node,
-      leaving: entry.isLeaving,
-    })),
+  const networks = attachments.map(({ network, time, node, isLeaving }) => {
+    return { network, time: toWireTime(time), node, isLeaving };
   });
+  return encodeBody(schema.NetworkPushPull, { networks });
 }
 
 /** Builds the body of a push/pull from encoded runs of attachments. */
@@ -107,9 +93,9 @@ export function joinNetworkPushPull(
   runs: readonly Uint8Array[],
 ): Uint8Array {
   return concatBytes([
-    encodeBody(schema.NetworkPushPull, { lTime: toWireTime(time) }),
+    encodeBody(schema.NetworkPushPull, { time: toWireTime(time) }),
     ...runs,
-    encodeBody(schema.NetworkPushPull, { nodeName: node }),
+    encodeBody(schema.NetworkPushPull, { node }),
   ]);
 }
 
@@ -119,63 +105,32 @@ export function joinNetworkPushPull(
  * @throws CodecError `ERR_CODEC_LIMIT` for more networks than a peer accepts
  */
 export function encodeBulkSync(message: BulkSync): Uint8Array {
-  return concatBytes([
-    bulkSyncFields(message),
-    encodeBody(schema.BulkSyncMessage, { payload: message.payload }),
-    bulkSyncTail(message),
-  ]);
-}
-
-/** Encodes the bulk sync fields before the payload. @throws as {@link encodeBulkSync} */
-export function bulkSyncFields(
-  message: Pick<BulkSync, 'time' | 'isRequest' | 'node' | 'networks'>,
-): Uint8Array {
-  requireWithin('networks of a bulk sync', message.networks.length, MAX_BULK_SYNC_NETWORKS);
-  return encodeBody(schema.BulkSyncMessage, {
-    lTime: toWireTime(message.time),
-    unsolicited: message.isRequest,
-    nodeName: message.node,
-    networks: [...message.networks],
-  });
-}
-
-/** Encodes the bulk sync fields after the payload. */
-export function bulkSyncTail({ ownOnly }: Pick<BulkSync, 'ownOnly'>): Uint8Array {
-  return encodeBody(schema.BulkSyncMessage, { ownOnly: ownOnly === true });
+  const { time, isRequest, node, networks, payload, ownOnly = false } = message;
+  requireWithin('networks of a bulk sync', networks.length, MAX_BULK_SYNC_NETWORKS);
+  const head = { time: toWireTime(time), isRequest, node, networks: [...networks] };
+  return encodeBody(schema.BulkSyncMessage, { ...head, payload, ownOnly });
 }
 
 /** Decodes a node event. @throws CodecError for invalid input */
 export function decodeNodeEvent(data: Uint8Array): NodeEvent {
-  return decodeGuarded('node event', () => {
-    const m = schema.NodeEvent.decode(readerOf(data));
-    return { kind: NODE_KINDS[m.type] ?? 'invalid', time: fromWireTime(m.lTime), node: m.nodeName };
-  });
+  const { kind, time, node } = decodeBody('node event', schema.NodeEvent, data);
+  return { kind: NODE_KINDS[kind] ?? 'invalid', time: fromWireTime(time), node };
 }
 
 /** Decodes a network event. @throws CodecError for invalid input */
 export function decodeNetworkEvent(data: Uint8Array): NetworkEvent {
-  return decodeGuarded('network event', () => {
-    const m = schema.NetworkEvent.decode(readerOf(data));
-    return {
-      kind: NODE_KINDS[m.type] ?? 'invalid',
-      time: fromWireTime(m.lTime),
-      node: m.nodeName,
-      network: m.networkId,
-    };
-  });
+  const { kind, time, node, network } = decodeBody('network event', schema.NetworkEvent, data);
+  return { kind: NODE_KINDS[kind] ?? 'invalid', time: fromWireTime(time), node, network };
 }
 
-const LENGTH_DELIMITED = 2;
-const VARINT = 0;
-
-/** Tag of a field as protobuf writes it. */
-function tagOf(field: number, wireType: number): number {
-  return (field << 3) | wireType;
-}
-
-const PUSH_PULL_TIME = tagOf(1, VARINT);
-const PUSH_PULL_NETWORKS = tagOf(2, LENGTH_DELIMITED);
-const PUSH_PULL_NODE = tagOf(3, LENGTH_DELIMITED);
+/* The generated code would build a whole list before we could check its length, so we read by tag. */
+const TIME_TAG = 0x08;
+const REQUEST_TAG = 0x10;
+const ATTACHMENT_TAG = 0x12;
+const NODE_TAG = 0x1a;
+const NETWORK_TAG = 0x22;
+export const PAYLOAD_TAG = 0x2a;
+export const OWN_ONLY_TAG = 0x80;
 
 /**
  * Decodes a whole push/pull.
@@ -201,43 +156,27 @@ export function decodeNetworkPushPull(data: Uint8Array): NetworkPushPull {
 export function* networkPushPullEntries(
   data: Uint8Array,
 ): Generator<AttachmentEntry, Pick<NetworkPushPull, 'time' | 'node'>, void> {
-  const reader = readerOf(data);
+  const reader = new CopyingReader(data);
+  const sender = { time: 0 as WireTime, node: '' };
   let count = 0;
-  let time: WireTime = 0;
-  let node = '';
-  while (reader.pos < reader.len) {
-    const entry = decodeGuarded('network push/pull', () => {
+  try {
+    while (reader.pos < reader.len) {
       const tag = reader.tag();
-      if (tag === PUSH_PULL_NETWORKS) return decodeAttachment(reader);
-      if (tag === PUSH_PULL_TIME) time = fromWireTime(reader.uint64());
-      else if (tag === PUSH_PULL_NODE) node = reader.stringVerify();
-      else skipField(reader, tag);
-      return null;
-    });
-    if (entry === null) continue;
-    count += 1;
-    requireWithin('attachments', count, MAX_ATTACHMENTS);
-    yield entry;
+      if (tag === TIME_TAG) sender.time = fromWireTime(reader.uint64());
+      else if (tag === NODE_TAG) sender.node = reader.stringVerify();
+      else if (tag === ATTACHMENT_TAG) {
+        const m = schema.NetworkEntry.decode(reader, reader.uint32());
+        const { network, node, isLeaving } = m;
+        count += 1;
+        requireWithin('attachments', count, MAX_ATTACHMENTS);
+        yield { network, time: fromWireTime(m.time), node, isLeaving };
+      } else reader.skipField(tag);
+    }
+  } catch (error) {
+    throw asCodecError('network push/pull', error);
   }
-  return { time, node };
+  return sender;
 }
-
-function decodeAttachment(reader: $protobuf.Reader): AttachmentEntry {
-  const m = schema.NetworkEntry.decode(reader, reader.uint32());
-  return {
-    network: m.networkId,
-    time: fromWireTime(m.lTime),
-    node: m.nodeName,
-    isLeaving: m.leaving,
-  };
-}
-
-const BULK_SYNC_TIME = tagOf(1, VARINT);
-const BULK_SYNC_UNSOLICITED = tagOf(2, VARINT);
-const BULK_SYNC_NODE = tagOf(3, LENGTH_DELIMITED);
-const BULK_SYNC_NETWORKS = tagOf(4, LENGTH_DELIMITED);
-export const BULK_SYNC_PAYLOAD: number = tagOf(5, LENGTH_DELIMITED);
-const BULK_SYNC_OWN_ONLY = tagOf(16, VARINT);
 
 /**
  * Decodes a bulk sync. The payload is a view, to be iterated with `compoundParts`.
@@ -245,27 +184,24 @@ const BULK_SYNC_OWN_ONLY = tagOf(16, VARINT);
  * @throws CodecError for invalid input, `ERR_CODEC_LIMIT` for too many networks
  */
 export function decodeBulkSync(data: Uint8Array): BulkSync {
-  return decodeGuarded('bulk sync', () => {
-    const reader = readerOf(data);
-    const networks: string[] = [];
-    let time: WireTime = 0;
-    let isRequest = false;
-    let node = '';
-    let payload: Uint8Array = new Uint8Array(0);
-    let ownOnly = false;
+  const reader = new FieldReader(plainBytes(data));
+  const networks: string[] = [];
+  const sync = { time: 0 as WireTime, isRequest: false, node: '', networks, payload: NO_BYTES };
+  let ownOnly = false;
+  try {
     while (reader.pos < reader.len) {
       const tag = reader.tag();
-      if (tag === BULK_SYNC_TIME) time = fromWireTime(reader.uint64());
-      else if (tag === BULK_SYNC_UNSOLICITED) isRequest = reader.bool();
-      else if (tag === BULK_SYNC_NODE) node = reader.stringVerify();
-      else if (tag === BULK_SYNC_PAYLOAD) payload = reader.bytes();
-      else if (tag === BULK_SYNC_OWN_ONLY) ownOnly = reader.bool();
-      else if (tag === BULK_SYNC_NETWORKS) {
-        requireWithin('networks of a bulk sync', networks.length + 1, MAX_BULK_SYNC_NETWORKS);
-        networks.push(reader.stringVerify());
-      } else skipField(reader, tag);
+      if (tag === TIME_TAG) sync.time = fromWireTime(reader.uint64());
+      else if (tag === REQUEST_TAG) sync.isRequest = reader.bool();
+      else if (tag === NODE_TAG) sync.node = reader.stringVerify();
+      else if (tag === NETWORK_TAG) networks.push(reader.stringVerify());
+      else if (tag === PAYLOAD_TAG) sync.payload = reader.bytes();
+      else if (tag === OWN_ONLY_TAG) ownOnly = reader.bool();
+      else reader.skipField(tag);
+      requireWithin('networks of a bulk sync', networks.length, MAX_BULK_SYNC_NETWORKS);
     }
-    const message = { time, isRequest, node, networks, payload };
-    return ownOnly ? { ...message, ownOnly } : message;
-  });
+  } catch (error) {
+    throw asCodecError('bulk sync', error);
+  }
+  return ownOnly ? { ...sync, ownOnly } : sync;
 }

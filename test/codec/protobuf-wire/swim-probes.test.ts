@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import fc from 'fast-check';
+import $protobuf from 'protobufjs/minimal.js';
 
-import { readerOf } from '../../../src/codec/bytes/protobuf.ts';
+import { isMsgpackBody } from '../../../src/codec/common/detect-wire.ts';
 import { networkdb_swim as schema } from '../../../src/codec/generated/swim.js';
 import type { AckMessage, PacketMessage, PingMessage } from '../../../src/codec/index.ts';
 import {
@@ -12,12 +13,6 @@ import {
   encodePacketMessage,
   MESSAGE_TYPE,
 } from '../../../src/codec/index.ts';
-import {
-  decodeFastAck,
-  decodeFastPing,
-  encodeFastAck,
-  encodeFastPing,
-} from '../../../src/codec/protobuf-wire/fast-probes.ts';
 import { decodesOrRefuses } from '../support.ts';
 
 const RUNS = { numRuns: 500 };
@@ -37,14 +32,6 @@ const acks: fc.Arbitrary<AckMessage> = fc.record({
   type: fc.constant('ack'),
   seq: numbers,
   payload: fc.uint8Array({ maxLength: 200 }),
-});
-
-test('typical pings and acks take the fast path', () => {
-  const source = { sourceAddress: Uint8Array.of(10, 0, 0, 1), sourcePort: 7946, sourceNode: 'n17' };
-  const ping: PingMessage = { type: 'ping', seq: 4_000_000_000, node: 'n4', ...source };
-  const ack: AckMessage = { type: 'ack', seq: 4_000_000_000, payload: new Uint8Array(0) };
-  assert.deepEqual(decodeFastPing(encodeFastPing(ping)!, 1), ping);
-  assert.deepEqual(decodeFastAck(encodeFastAck(ack)!, 1), ack);
 });
 
 test('probes encode to the same bytes as with the generated code, and decode again', () => {
@@ -75,18 +62,18 @@ test('mutated probes that are accepted decode as with the plain reader', () => {
       const whole = encodePacketMessage(message).slice(0, cut < 70 ? undefined : cut);
       const body = whole.subarray(1);
       for (const { at, byte } of changed) if (at < body.length) body[at] = byte;
-      const decodeFast = message.type === 'ping' ? decodeFastPing : decodeFastAck;
-      // A leading unknown field forces the general decoder. Both must accept the same probes.
+      // A leading unknown field must make no difference.
       const extended = Uint8Array.of(MESSAGE_TYPE[message.type], 15 << 3, 0, ...body);
-      assert.equal(decodeFast(extended, 1), null);
-      const fast: unknown[] = [];
-      const general: unknown[] = [];
-      decodesOrRefuses(() => fast.push(decodeFast(body)));
-      decodesOrRefuses(() => general.push(decodePacketMessage(extended)));
-      if (fast[0] !== null) assert.deepEqual(fast, general);
+      const bare: unknown[] = [];
+      const prefixed: unknown[] = [];
+      decodesOrRefuses(() => bare.push(decodePacketMessage(whole)));
+      decodesOrRefuses(() => prefixed.push(decodePacketMessage(extended)));
+      if (!isMsgpackBody(body)) assert.deepEqual(bare, prefixed);
       decodesOrRefuses(() => {
         const { type, ...fields } = decodePacketMessage(whole);
-        const plain = (type === 'ping' ? schema.Ping : schema.Ack).decode(readerOf(body));
+        const plain = (type === 'ping' ? schema.Ping : schema.Ack).decode(
+          new $protobuf.Reader(body),
+        );
         for (const [name, value] of Object.entries(fields)) {
           const wanted: unknown = Reflect.get(plain, name);
           assert.deepEqual(value, wanted instanceof Uint8Array ? new Uint8Array(wanted) : wanted);

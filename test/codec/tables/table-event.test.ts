@@ -6,6 +6,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
 import fc from 'fast-check';
+import $protobuf from 'protobufjs/minimal.js';
 
 import type { TableEvent, WireTime } from '../../../src/codec/index.ts';
 import {
@@ -17,7 +18,6 @@ import {
   wrapGossip,
 } from '../../../src/codec/index.ts';
 import { networkdb as schema } from '../../../src/codec/generated/networkdb.js';
-import { readerOf } from '../../../src/codec/bytes/protobuf.ts';
 import { slabAlloc } from '../../../src/codec/bytes/bytes.ts';
 import { TableEventReader } from '../../../src/codec/tables/gossip.ts';
 import { fromWireTime, toWireTime } from '../../../src/codec/bytes/wire-time.ts';
@@ -30,14 +30,14 @@ function generated(event: TableEvent): Uint8Array {
   const { kind, time, owner, network, table, key, value, residualReapSeconds } = event;
   return new Uint8Array(
     schema.TableEvent.encode({
-      type: KINDS.indexOf(kind),
-      lTime: toWireTime(time),
-      nodeName: owner,
-      networkId: network,
-      tableName: table,
+      kind: KINDS.indexOf(kind),
+      time: toWireTime(time),
+      owner,
+      network,
+      table,
       key,
       value,
-      residualReapTime: residualReapSeconds,
+      residualReapSeconds,
     }).finish(),
   );
 }
@@ -45,16 +45,16 @@ function generated(event: TableEvent): Uint8Array {
 /** Decodes with the generated code. Returns null if it throws. */
 function readGenerated(bytes: Uint8Array): TableEvent | null {
   try {
-    const m = schema.TableEvent.decode(readerOf(bytes));
+    const m = schema.TableEvent.decode(new $protobuf.Reader(bytes));
     return {
-      kind: KINDS[m.type] ?? 'invalid',
-      time: fromWireTime(m.lTime),
-      owner: m.nodeName,
-      network: m.networkId,
-      table: m.tableName,
+      kind: KINDS[m.kind] ?? 'invalid',
+      time: fromWireTime(m.time),
+      owner: m.owner,
+      network: m.network,
+      table: m.table,
       key: m.key,
       value: new Uint8Array(m.value),
-      residualReapSeconds: m.residualReapTime,
+      residualReapSeconds: m.residualReapSeconds,
     };
   } catch {
     return null;
