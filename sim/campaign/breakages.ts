@@ -68,8 +68,8 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'members given up for a late farewell stay given up',
     file: 'networkdb/sync/reaper.js',
-    find: '#reinstate() {',
-    replace: '#reinstate() { return;',
+    find: '#reinstate(record) {',
+    replace: '#reinstate(record) { return;',
     noticedBy: 'networkdb/sync/reinstatement',
   },
   {
@@ -89,8 +89,8 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'joining a network does not wait for the exchange',
     file: 'networkdb/sync/sync-rounds.js',
-    find: 'join.start(members',
-    replace: 'done(null); join.start(members',
+    find: 'join.start(asksOthers);',
+    replace: '{ done(null); join.start(asksOthers); }',
     noticedBy: 111,
   },
   {

@@ -1,14 +1,10 @@
-/*
- * A bounded record of recent actions, oldest first, used to avoid repeating them too soon.
- */
-
 /** Milliseconds that an id is remembered. */
 const RECENT_MS = 30_000;
 
 /** Maximum number of ids remembered. */
 export const MAX_RECENT = 4_096;
 
-/** The ids of the last 30 s. */
+/** A bounded record of recent actions, oldest first, used to avoid repeating them too soon. */
 export class Cooldown {
   readonly #doneAt = new Map<string, number>();
 

@@ -2,6 +2,7 @@ import { randomFraction } from '../../runtime/index.ts';
 import { placeKey, tupleKey } from '../store/names.ts';
 import type { Writer } from '../events/writer.ts';
 import type { EntryAddress, EntryVersion } from '../store/entries/entry.ts';
+import { othersOn } from '../sync/peers.ts';
 import type { OwnerNotices } from './owner-notices.ts';
 import type { Reassertions } from './reassertions.ts';
 import type { TableState } from '../engine/table-state.ts';
@@ -44,35 +45,19 @@ export class Collisions {
   }
 
   /** Handles a collision, which may have been seen before. */
-  met(collision: Collision): void {
-    const { address, winner, loser } = collision;
+  met({ address, winner, loser }: Collision): void {
     const { localName, nodes } = this.#state;
-    if (!this.#hasForeignMember(address.network)) return;
-    if (winner.owner === loser.owner) {
-      this.#forward(collision, false);
-      return;
-    }
-    const isForeignWinner = nodes.isForeign(winner.owner);
-    if (winner.owner === localName) this.#plan(address, winner);
-    else if (loser.owner !== localName) this.#forward(collision, isForeignWinner);
-    else if (isForeignWinner) this.#plan(address, loser);
-  }
-
-  #hasForeignMember(network: string): boolean {
-    const { attachments, nodes, localName } = this.#state;
-    return attachments
-      .participants(network)
-      .some((name) => name !== localName && nodes.isForeign(name));
-  }
-
-  /** Forwards the other write to the owner that must rewrite, which may not have seen it. */
-  #forward({ address, winner, loser }: Collision, isForeignWinner: boolean): void {
-    const actor = isForeignWinner ? loser.owner : winner.owner;
+    if (!othersOn(this.#state, address.network).some((name) => nodes.isForeign(name))) return;
+    const isOneOwner = winner.owner === loser.owner;
+    const isForeignWinner = winner.owner !== localName && nodes.isForeign(winner.owner);
+    const [rewritten, other] = isForeignWinner ? [loser, winner] : [winner, loser];
+    if (!isOneOwner && rewritten.owner === localName) return this.#plan(address, rewritten);
+    if (!isOneOwner && other.owner === localName) return;
+    // The owner that must rewrite may not have seen the other write.
     const owners = tupleKey(winner.owner, loser.owner);
     const id = tupleKey(placeKey(address), tupleKey(`${winner.time}`, owners));
-    const news = isForeignWinner ? winner : loser;
-    const kind = news.isDeleted ? 'delete' : 'create';
-    this.#notices.send(actor, id, () => this.#writer.encode(kind, address, news));
+    const kind = other.isDeleted ? 'delete' : 'create';
+    this.#notices.send(rewritten.owner, id, () => this.#writer.encode(kind, address, other));
   }
 
   #plan(address: EntryAddress, mine: EntryVersion): void {

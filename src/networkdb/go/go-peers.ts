@@ -1,4 +1,5 @@
 import type { BulkSync } from '../sync/bulk-sync.ts';
+import type { SyncContent } from '../sync/sync-content.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
@@ -17,20 +18,13 @@ import type { TableState } from '../engine/table-state.ts';
 const SETTLE_MS = 1_500;
 
 /** Maximum number of queued reminders. */
-export const MAX_REMINDERS = 256;
-
-interface Reminder {
-  readonly peer: string;
-  readonly networks: readonly string[];
-  /** The nodes whose entries and attachments are sent. */
-  readonly owners: readonly string[];
-}
+const MAX_REMINDERS = 256;
 
 /** Serves the Go nodes assigned to this node. */
 export class GoPeers {
   readonly #state: TableState;
   readonly #bulkSync: BulkSync;
-  readonly #waiting: Reminder[] = [];
+  readonly #waiting: Omit<SyncContent, 'scope'>[] = [];
   /** Visits in progress. On a slow link one may span rounds, and a second would send everything twice. */
   readonly #visited = new Set<string>();
   #isSending = false;

@@ -50,20 +50,15 @@ export class OwnerNotices {
     if (!state.nodes.isActive(owner) || state.nodes.isForeign(owner)) return;
     const now = state.clock.now();
     if (now < this.#sent.freeAt(id)) return;
-    if (!this.#sent.hasRoom(now) || !this.#limit.tryTake()) {
-      state.counters.add('tables.rewrites.skipped');
-      return;
-    }
+    const skip = (): void => state.counters.add('tables.rewrites.skipped');
+    if (!this.#sent.hasRoom(now) || !this.#limit.tryTake()) return skip();
     const message = encode();
     if (message.length <= this.#gossip.eventRoomBytes)
       state.membership.sender.sendToMembers([owner], message);
     else if (state.pacer.hasCredit()) {
       state.pacer.spend(message.length);
       state.membership.sendStream(owner, message, () => undefined);
-    } else {
-      state.counters.add('tables.rewrites.skipped');
-      return;
-    }
+    } else return skip();
     this.#sent.add(id, now);
     state.counters.add('tables.rewrites.forwarded');
   }

@@ -12,8 +12,6 @@ import type { TableState } from '../engine/table-state.ts';
  * next bulk sync finds the disagreement again.
  */
 
-/** Keys rewritten per event loop turn. */
-const SLICE = 128;
 /** Cap on the size of queued values. */
 const MAX_WAITING_BYTES = 8_388_608;
 
@@ -27,20 +25,14 @@ export interface Rewrite {
   readonly isNeeded: (held: StoredEntry) => boolean;
 }
 
-interface Waiting extends Omit<Rewrite, 'delayMs'> {
-  readonly dueAt: number;
-}
-
 /** Schedules and performs rewrites of local entries. */
 export class Reassertions {
   readonly #state: TableState;
   readonly #writer: Writer;
-  readonly #waiting = new Map<string, Waiting>();
+  readonly #waiting = new Map<string, { readonly mine: EntryVersion; readonly timer: Timer }>();
   /** Recently rewritten keys. */
   readonly #done = new Cooldown();
   #waitingBytes = 0;
-  #timer: Timer | null = null;
-  #armedFor = Infinity;
 
   constructor(state: TableState, writer: Writer) {
     this.#state = state;
@@ -65,49 +57,33 @@ export class Reassertions {
       this.#state.counters.add('tables.rewrites.skipped');
       return;
     }
-    const dueAt = Math.max(now + delayMs, this.#done.freeAt(place));
+    // The caller's address may be a reader that is reused.
     const { network, table, key } = address;
-    this.#waiting.set(place, { address: { network, table, key }, mine, dueAt, isNeeded });
-    this.#waitingBytes = bytes;
-    this.#arm(dueAt);
-  }
-
-  #arm(dueAt: number): void {
-    if (dueAt >= this.#armedFor) return;
-    this.#timer?.cancel();
-    this.#armedFor = dueAt;
-    this.#timer = this.#state.after(Math.max(0, dueAt - this.#state.clock.now()), () => {
-      this.#timer = null;
-      this.#armedFor = Infinity;
-      this.#arm(this.#runDue());
+    const steps = this.#rewrite(place, {
+      address: { network, table, key },
+      mine,
+      delayMs,
+      isNeeded,
     });
+    const waitMs = Math.max(delayMs, this.#done.freeAt(place) - now);
+    const timer = this.#state.after(waitMs, () => this.#state.slices.run(steps));
+    earlier?.timer.cancel();
+    this.#waiting.set(place, { mine, timer });
+    this.#waitingBytes = bytes;
   }
 
-  /** Performs up to one slice of due rewrites. @returns when to run again */
-  #runDue(): number {
-    const now = this.#state.clock.now();
-    let soonest = Infinity;
-    let room = SLICE;
-    for (const [place, waiting] of this.#waiting) {
-      if (waiting.dueAt > now || room === 0) {
-        soonest = Math.min(soonest, waiting.dueAt);
-        continue;
-      }
-      room -= 1;
-      this.#waiting.delete(place);
-      this.#waitingBytes -= waiting.mine.value.length;
-      if (!this.#isNeeded(waiting)) continue;
-      this.#done.add(place, now);
-      this.#writer.rewrite(waiting.address, waiting.mine);
-      this.#state.counters.add('tables.rewrites.written');
+  /** A job of one step, so that rewrites that are due together run in slices. */
+  *#rewrite(place: string, { address, mine, isNeeded }: Rewrite): Generator<number, void> {
+    const { attachments, clock, counters, store } = this.#state;
+    if (this.#waiting.get(place)?.mine !== mine) return;
+    this.#waiting.delete(place);
+    this.#waitingBytes -= mine.value.length;
+    const held = store.get(address.network, address.table, address.key);
+    if (attachments.joined(address.network) !== undefined && held !== undefined && isNeeded(held)) {
+      this.#done.add(place, clock.now());
+      this.#writer.rewrite(address, mine);
+      counters.add('tables.rewrites.written');
     }
-    return soonest;
-  }
-
-  #isNeeded({ address: { network, table, key }, isNeeded }: Waiting): boolean {
-    const { attachments, store } = this.#state;
-    if (attachments.joined(network) === undefined) return false;
-    const held = store.get(network, table, key);
-    return held !== undefined && isNeeded(held);
+    yield mine.value.length;
   }
 }

@@ -1,5 +1,5 @@
 import type { BulkSync as BulkSyncMessage, ComparedSpace } from '../../codec/index.ts';
-import { BulkSyncWriter, encodeCompoundMessage } from '../../codec/index.ts';
+import { BulkSyncWriter } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import {
   closedError,
@@ -9,11 +9,11 @@ import {
   TimeoutError,
 } from '../../runtime/index.ts';
 import { FEATURE } from '../store/capabilities.ts';
+import { isValidName } from '../store/names.ts';
 import { comparisonBytes } from './compare/client.ts';
+import { isInOrder, PARTS } from './compare/ranges.ts';
 import { InOrder } from './in-order.ts';
 import { compares } from './peers.ts';
-import { isInOrder, PARTS } from './compare/ranges.ts';
-import type { PeerSyncEnd } from './sync-stats.ts';
 import { PeerSyncs } from './sync-stats.ts';
 import type { SyncContent, SyncScope } from './sync-content.ts';
 import { summaryFor, SyncWalk } from './sync-content.ts';
@@ -32,18 +32,19 @@ import type { TableState } from '../engine/table-state.ts';
  * it as done. The timeout is per chunk: large tables on a slow link can outlast any fixed timeout, and
  * a retry would send them twice.
  *
- * An answer does not name its request, and omits the networks that its sender is not on. So if we do not know
- * yet that a peer is on a network, its answer about another network can end our request early.
- *
  * Each side sends all entries of the networks, or only its own if the request says so. That flag is our
  * extension, and is sent only to peers that announce support for it.
+ *
+ * An answer does not name its request, so only its networks tell concurrent requests apart. That is why an
+ * answer to the scope `own` also names the requested networks that its sender is not on. The first release
+ * omits them. If its answer could belong to another request, we wait briefly for a second one.
  */
 
 /** Size of the first chunk. The peer applies it while the next one is in transit. */
 const FIRST_CHUNK_BYTES = 262_144;
 
 /** Later chunks double in size up to this, because each costs a round trip or two. */
-export const CHUNK_BYTES = 4_194_304;
+const CHUNK_BYTES = 4_194_304;
 
 /** Overall deadline for an answer, as a multiple of the chunk timeout. */
 const LONGEST_ANSWER_CHUNKS = 20;
@@ -53,23 +54,22 @@ const ANSWERS_AT_ONCE = 8;
 /** How long a request is kept when its sender is unknown or is no longer at the known address. */
 const UNKNOWN_SENDER_MS = 5_000;
 
-const EMPTY_PAYLOAD = encodeCompoundMessage([]);
+const SECOND_ANSWER_MS = 250;
+
+/** Maximum number of networks that a queued answer names although we are not on them. */
+const MAX_ABSENT = 1_024;
 
 /** Receives the result of a sync. */
 export type SyncDone = (error: GossipError | null) => void;
 
-/** A recently started answer and its destination. */
-interface RecentAnswer {
-  readonly wanted: SyncContent;
-  readonly address: Address;
-  readonly at: number;
-}
+/** An answer to an unknown node waits until its expiry. A joiner's stream often overtakes the news of it. */
+type QueuedAnswer = SyncContent & { expiry?: Timer };
 
 /** A request that awaits its answer. */
 interface Pending extends SyncContent {
   readonly time: number;
-  /** The networks that the peer was not known to be on. Its answer may omit them. */
-  readonly uncertain: readonly string[];
+  /** Whether the peer was known to be on any of the networks. */
+  readonly isToMember: boolean;
   readonly done: SyncDone;
   /** The timeout and the overall deadline start once the request has been sent. */
   timer?: Timer;
@@ -86,13 +86,9 @@ export class BulkSync {
   readonly incoming: InOrder = new InOrder();
   readonly #state: TableState;
   readonly #pending = new Map<string, Set<Pending>>();
-  readonly #answers = new Map<string, SyncContent>();
-  readonly #unknownSenders = new Map<
-    string,
-    { readonly wanted: SyncContent; readonly timer: Timer }
-  >();
-  /** By peer, oldest first. */
-  readonly #recent = new Map<string, RecentAnswer>();
+  readonly #answers = new Map<string, QueuedAnswer>();
+  /** The latest answer to each peer, oldest first. */
+  readonly #recent = new Map<string, { wanted: SyncContent; address: Address; at: number }>();
   /** Peers that are being answered. */
   readonly #answering = new Set<string>();
 
@@ -102,14 +98,12 @@ export class BulkSync {
 
   /** Number of peers waiting for our answer. */
   get waitingAnswers(): number {
-    return this.#answers.size + this.#unknownSenders.size;
+    return this.#answers.size;
   }
 
   /** Number of our requests awaiting an answer. */
   get pendingCount(): number {
-    let count = 0;
-    for (const pending of this.#pending.values()) count += pending.size;
-    return count;
+    return [...this.#pending.values()].reduce((count, { size }) => count + size, 0);
   }
 
   /**
@@ -119,11 +113,13 @@ export class BulkSync {
    * @param done - called once and never synchronously, when the answer has been applied or the sync has failed
    */
   request(peer: string, networks: readonly string[], scope: SyncScope, done?: SyncDone): void {
-    const { clock } = this.#state;
+    const { clock, counters } = this.#state;
     const startedAt = clock.now();
     this.#send({ peer, networks, scope, isRequest: true }, (error) => {
-      if (error === null) this.#count(peer, 'ok', clock.now() - startedAt);
-      else this.#count(peer, error.code === 'ERR_TIMEOUT' ? 'timedOut' : 'failed');
+      const end = error === null ? 'ok' : error.code === 'ERR_TIMEOUT' ? 'timedOut' : 'failed';
+      if (end === 'timedOut') counters.add('tables.sync.timedOut');
+      else counters.add(error === null ? 'tables.sync.ok' : 'tables.sync.failed');
+      this.peerSyncs.note(peer, end, error === null ? clock.now() - startedAt : null);
       done?.(error);
     });
   }
@@ -162,27 +158,14 @@ export class BulkSync {
   /** Handles a fully applied message, which may answer our requests and may itself be a request. */
   applied(message: BulkSyncMessage, time: number, summary: readonly ComparedSpace[] = []): void {
     const scope = message.ownOnly === true ? 'own' : 'all';
-    const { attachments, clock, tableClock } = this.#state;
+    const { attachments, nodes, tableClock } = this.#state;
     const { node: peer, networks } = message;
-    this.#failPredecessors(peer);
+    // Earlier nodes at this peer's address will never answer under their names.
+    const address = nodes.get(peer)?.address;
+    if (address !== undefined)
+      for (const { name } of nodes.allAt(address)) if (name !== peer) this.peerGone(name);
     if (time > 0) tableClock.settle();
-    // A message that omits a wanted network of its sender answers another request.
-    // Only an answer shows that its sender is not on an uncertain network.
-    const isCovered = ({ networks: wanted, uncertain }: Pending) =>
-      wanted.every(
-        (name) =>
-          networks.includes(name) ||
-          (uncertain.includes(name) ? !message.isRequest : !attachments.isParticipant(name, peer)),
-      );
-    // A repair's entries name no network, like the empty answer of a non-member, but answer nothing.
-    const isRepair = networks.length === 0 && message.payload.length > EMPTY_PAYLOAD.length;
-    for (const pending of isRepair ? [] : this.#pendingAt(peer)) {
-      const isEnough = scope === 'all' || pending.scope === 'own';
-      if (time === 0) {
-        pending.chunkAt = clock.now();
-        if (pending.timer !== undefined) this.#restartTimeout(pending);
-      } else if (pending.time < time && isEnough && isCovered(pending)) this.#finish(pending, null);
-    }
+    this.#matchRequests(message, time);
     if (!message.isRequest) return;
     for (const network of networks) {
       const own = attachments.joined(network);
@@ -190,7 +173,9 @@ export class BulkSync {
       const isAlone = attachments.participants(network).length <= 2;
       if (own !== undefined && isAlone) own.hasMetPeers = true;
     }
-    this.#queueAnswer({ peer, networks, scope, summary: isUsable(summary) ? summary : [] });
+    // A summary is checked in one event loop turn, so it may be no larger than `summaryFor` makes it.
+    const usable = summary.filter(({ ranges }) => ranges.length <= PARTS + 2 && isInOrder(ranges));
+    this.#queueAnswer({ peer, networks, scope, summary: usable.slice(0, 2) });
   }
 
   /** Fails our requests to a peer after one of its messages was dropped from a full queue. */
@@ -210,37 +195,46 @@ export class BulkSync {
    * repeats a recent answer that went to the old one.
    */
   nodeJoined(node: string): void {
-    const deferred = this.#unknownSenders.get(node);
-    const recent = this.#recent.get(node);
-    const address = this.#state.nodes.get(node)?.address;
-    if (deferred !== undefined) {
-      deferred.timer.cancel();
-      this.#unknownSenders.delete(node);
-      this.#queueAnswer(deferred.wanted);
-    } else if (recent !== undefined && address !== undefined) {
-      const isRecent = this.#state.clock.now() - recent.at < UNKNOWN_SENDER_MS;
-      if (!isRecent || sameAddress(recent.address, address)) return;
-      this.#answering.delete(node);
-      // The summary may describe an earlier process.
-      this.#queueAnswer({ ...recent.wanted, summary: [] });
-    }
+    const { clock, nodes } = this.#state;
+    const queued = this.#answers.get(node);
+    if (queued?.expiry !== undefined) return this.#queueAnswer(queued);
+    const [recent, record] = [this.#recent.get(node), nodes.get(node)];
+    if (recent === undefined || clock.now() - recent.at >= UNKNOWN_SENDER_MS) return;
+    if (record === undefined || sameAddress(recent.address, record.address)) return;
+    this.#answering.delete(node);
+    // The summary may describe an earlier process.
+    this.#queueAnswer({ ...recent.wanted, summary: [] });
   }
 
   /** Stops syncing and fails all pending requests. */
   stop(): void {
     this.#answers.clear();
-    this.#unknownSenders.clear();
     this.#recent.clear();
     const closed = new StateError('ERR_CLOSED', 'the node was closed during a bulk sync');
     for (const peer of [...this.#pending.keys()]) this.#failAll(peer, closed);
   }
 
-  /** Fails requests to earlier nodes at this peer's address, which will never answer under those names. */
-  #failPredecessors(peer: string): void {
-    const { nodes } = this.#state;
-    const address = nodes.get(peer)?.address;
-    if (address === undefined || this.#pending.size === 0) return;
-    for (const { name } of nodes.allAt(address)) if (name !== peer) this.peerGone(name);
+  /** Ends the requests that a message answers. An earlier chunk restarts their timeouts. */
+  #matchRequests({ node, networks, ownOnly, isRequest }: BulkSyncMessage, time: number): void {
+    const { attachments, clock } = this.#state;
+    const requests = this.#pendingAt(node);
+    for (const pending of requests) {
+      // A repair's chunks name no network.
+      if (time === 0 && networks.length > 0) {
+        pending.chunkAt = clock.now();
+        if (pending.timer !== undefined) this.#restartTimeout(pending);
+      }
+      if (time <= pending.time || (ownOnly === true && pending.scope === 'all')) continue;
+      const omitted = pending.networks.filter((name) => !networks.includes(name));
+      if (pending.isToMember || omitted.length === 0) {
+        const isCovered = !omitted.some((name) => attachments.isParticipant(name, node));
+        if (isCovered) this.#finish(pending, null);
+      } else if (!isRequest && !(pending.scope === 'own' && compares(this.#state, node))) {
+        pending.timer?.cancel();
+        if (requests.length === 1) this.#finish(pending, null);
+        else pending.timer = clock.schedule(SECOND_ANSWER_MS, () => this.#finish(pending, null));
+      }
+    }
   }
 
   #pendingAt(peer: string): Pending[] {
@@ -276,90 +270,80 @@ export class BulkSync {
     });
   }
 
-  #count(peer: string, end: PeerSyncEnd, tookMs: number | null = null): void {
-    const { counters } = this.#state;
-    if (end === 'ok') counters.add('tables.sync.ok');
-    else if (end === 'failed') counters.add('tables.sync.failed');
-    else if (end === 'timedOut') counters.add('tables.sync.timedOut');
-    else if (end === 'answered') counters.add('tables.sync.answered');
-    else counters.add('tables.sync.answerFailed');
-    this.peerSyncs.note(peer, end, tookMs);
-  }
-
-  #queueAnswer(request: SyncContent): void {
-    const { counters, limits, nodes, options } = this.#state;
-    const { peer } = request;
+  /** Merges a peer's requests, since one answer with a later time satisfies all. Only the last summary is current. */
+  #queueAnswer({ peer, networks, scope, summary = [], absent = [] }: SyncContent): void {
+    const { attachments, counters, limits, nodes, options } = this.#state;
     const queued = this.#answers.get(peer);
-    if (queued === undefined && this.waitingAnswers >= options.limits.maxWaitingAnswers) {
+    if (queued === undefined && this.#answers.size >= options.limits.maxWaitingAnswers) {
       counters.add('tables.sync.unanswered');
-      limits.reached('maxWaitingAnswers', { node: peer });
-      return;
+      return limits.reached('maxWaitingAnswers', { node: peer });
     }
-    if (nodes.get(peer) === undefined) return this.#deferRequest(request);
-    this.#answers.set(peer, this.#merge(queued, request));
-    this.#pumpAnswers();
-  }
-
-  /** Merges a peer's requests. One answer with a later time satisfies both. Only the later summary is current. */
-  #merge(earlier: SyncContent | undefined, later: SyncContent): SyncContent {
-    const joined = later.networks.filter((name) => this.#state.attachments.joined(name));
-    const networks = [...new Set([...(earlier?.networks ?? []), ...joined])];
-    return { ...later, networks, scope: earlier?.scope === 'all' ? 'all' : later.scope };
-  }
-
-  /** Holds a request from an unknown node. A joiner's stream often arrives before the gossip about it. */
-  #deferRequest(request: SyncContent): void {
-    const earlier = this.#unknownSenders.get(request.peer);
-    const wanted = this.#merge(earlier?.wanted, request);
-    earlier?.timer.cancel();
-    const timer = this.#state.after(UNKNOWN_SENDER_MS, () => {
-      this.#unknownSenders.delete(wanted.peer);
-      this.#state.counters.add('tables.sync.unanswered');
+    queued?.expiry?.cancel();
+    const [on, off] = [new Set(queued?.networks), new Set(queued?.absent ?? absent)];
+    for (const name of networks) {
+      if (attachments.joined(name) !== undefined) on.add(name);
+      else if (scope === 'own' && off.size < MAX_ABSENT && isValidName('network', name))
+        off.add(name);
+    }
+    const merged = queued?.scope === 'all' ? 'all' : scope;
+    const wanted: QueuedAnswer = {
+      peer,
+      networks: [...on],
+      absent: [...off],
+      scope: merged,
+      summary,
+    };
+    this.#answers.set(peer, wanted);
+    if (nodes.get(peer) !== undefined) return this.#pumpAnswers();
+    wanted.expiry = this.#state.after(UNKNOWN_SENDER_MS, () => {
+      this.#answers.delete(peer);
+      counters.add('tables.sync.unanswered');
     });
-    this.#unknownSenders.set(wanted.peer, { wanted, timer });
   }
 
   /** Starts queued answers, one per peer at a time. */
   #pumpAnswers(): void {
+    const { counters, nodes } = this.#state;
     for (const [peer, wanted] of this.#answers) {
       if (this.#answering.size >= ANSWERS_AT_ONCE) return;
-      if (this.#answering.has(peer)) continue;
+      if (this.#answering.has(peer) || wanted.expiry !== undefined) continue;
       this.#answers.delete(peer);
       this.#answering.add(peer);
-      this.#recordAnswer(wanted);
+      const record = nodes.get(peer);
+      if (record !== undefined) this.#remember(wanted, record.address);
       const isOwn = wanted.scope === 'own' && this.ownScope(peer) === 'own';
       this.#send(isOwn ? wanted : { ...wanted, scope: 'all', summary: [] }, (error) => {
         this.#answering.delete(peer);
-        this.#count(peer, error === null ? 'answered' : 'answerFailed');
+        counters.add(error === null ? 'tables.sync.answered' : 'tables.sync.answerFailed');
+        this.peerSyncs.note(peer, error === null ? 'answered' : 'answerFailed', null);
         this.#pumpAnswers();
       });
     }
   }
 
+  #remember(wanted: SyncContent, address: Address): void {
+    const now = this.#state.clock.now();
+    const { maxWaitingAnswers } = this.#state.options.limits;
+    this.#recent.delete(wanted.peer);
+    for (const [name, { at }] of this.#recent) {
+      if (now - at < UNKNOWN_SENDER_MS && this.#recent.size < maxWaitingAnswers) break;
+      this.#recent.delete(name);
+    }
+    this.#recent.set(wanted.peer, { wanted, address, at: now });
+  }
+
   /** Drops a queued request that this answer covers. The last chunk's time is later, so it answers both. */
   #dropCovered({ peer, networks, scope, summary = [] }: SyncContent): void {
     const queued = this.#answers.get(peer);
-    if (queued === undefined || summary.length > 0 || (scope === 'own' && queued.scope === 'all'))
-      return;
+    if (queued?.absent?.length !== 0 || summary.length > 0) return;
+    if (scope === 'own' && queued.scope === 'all') return;
     if (queued.networks.every((name) => networks.includes(name))) this.#answers.delete(peer);
-  }
-
-  #recordAnswer(wanted: SyncContent): void {
-    const { clock, nodes, options } = this.#state;
-    const now = clock.now();
-    for (const [name, { at }] of this.#recent) {
-      if (now - at < UNKNOWN_SENDER_MS && this.#recent.size < options.limits.maxWaitingAnswers)
-        break;
-      this.#recent.delete(name);
-    }
-    const address = nodes.get(wanted.peer)?.address;
-    this.#recent.delete(wanted.peer);
-    if (address !== undefined) this.#recent.set(wanted.peer, { wanted, address, at: now });
   }
 
   #send(content: SyncContent, done: SyncDone): void {
     const state = this.#state;
-    const { peer, networks, scope } = content;
+    const { peer, scope, absent = [] } = content;
+    const networks = [...content.networks, ...(compares(state, peer) ? absent : [])];
     if ((state.nodes.get(peer)?.state ?? 'left') === 'left') {
       const error = new StateError('ERR_MEMBER_UNKNOWN', `cannot sync with ${peer}`, { peer });
       state.after(0, () => done(error));
@@ -382,30 +366,24 @@ export class BulkSync {
 
   #sendLast(content: SyncContent, chunk: BulkSyncWriter, done: SyncDone): void {
     const { attachments, tableClock } = this.#state;
-    const { peer, owners, isRequest = false } = content;
+    const { peer, networks, scope, owners, entries, isRequest = false } = content;
     // A push of some owners' entries carries no time, or the peer would take it for a full answer.
     const time = owners === undefined ? tableClock.increment() : 0;
     if (!isRequest) {
-      // An empty part keeps a repair's last chunk from looking like the answer of a non-member.
-      if (content.entries !== undefined) chunk.add(EMPTY_PAYLOAD);
-      else if (time > 0) this.#dropCovered(content);
+      if (time > 0 && entries === undefined) this.#dropCovered(content);
       return this.#write(peer, chunk.finish({ time, isRequest }), done);
     }
-    this.#addSummary(content, chunk);
-    const uncertain = content.networks.filter((name) => !attachments.isParticipant(name, peer));
-    const pending: Pending = { ...content, uncertain, time, done };
+    if (scope === 'own' && networks.length === 1 && compares(this.#state, peer)) {
+      const spaces = networks.flatMap((network) => summaryFor(this.#state, peer, network));
+      if (spaces.length > 0) chunk.add(comparisonBytes(this.#state, { spaces }));
+    }
+    const isToMember = networks.some((name) => attachments.isParticipant(name, peer));
+    const pending: Pending = { ...content, isToMember, time, done };
     this.#pending.set(peer, (this.#pending.get(peer) ?? new Set<Pending>()).add(pending));
     this.#write(peer, chunk.finish({ time, isRequest }), (error) => {
-      if (error === null) this.#restartTimeout(pending);
-      else this.#finish(pending, error);
+      if (error !== null) this.#finish(pending, error);
+      else if (pending.timer === undefined) this.#restartTimeout(pending);
     });
-  }
-
-  /** Adds the sums of what we already hold to a request for a peer's own entries in one network. */
-  #addSummary({ peer, networks, scope }: SyncContent, chunk: BulkSyncWriter): void {
-    if (scope !== 'own' || networks.length !== 1 || !compares(this.#state, peer)) return;
-    const spaces = networks.flatMap((network) => summaryFor(this.#state, peer, network));
-    if (spaces.length > 0) chunk.add(comparisonBytes(this.#state, { spaces }));
   }
 
   #write(peer: string, message: Uint8Array, done: SyncDone): void {
@@ -413,21 +391,12 @@ export class BulkSync {
     counters.add('tables.sync.bytes', message.length);
     const record = nodes.get(peer);
     membership.sendStream(record?.state === 'failed' ? record.address : peer, message, (error) => {
-      if (error !== null) done(asGossipError(error));
-      else done(this.#state.isClosed ? closedError() : null);
+      if (error === null) done(this.#state.isClosed ? closedError() : null);
+      else if (error instanceof GossipError) done(error);
+      else
+        done(
+          new StateError('ERR_STREAM_CLOSED', 'a bulk sync could not be sent', { cause: error }),
+        );
     });
   }
-}
-
-/** Whether a summary is no larger than `summaryFor` makes it. It is checked in one event loop turn. */
-function isUsable(summary: readonly ComparedSpace[]): boolean {
-  return (
-    summary.length <= 2 &&
-    summary.every(({ ranges }) => ranges.length <= PARTS + 2 && isInOrder(ranges))
-  );
-}
-
-function asGossipError(error: Error): GossipError {
-  if (error instanceof GossipError) return error;
-  return new StateError('ERR_STREAM_CLOSED', 'a bulk sync could not be sent', { cause: error });
 }

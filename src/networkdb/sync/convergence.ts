@@ -4,7 +4,7 @@ import type { Sum } from '../store/entries/sums.ts';
 import { isSameSum } from '../store/entries/sums.ts';
 import { spacesOf } from '../store/names.ts';
 import type { ComparisonClient, Request } from './compare/client.ts';
-import { compares, othersOn } from './peers.ts';
+import { compares, comparingOn, othersOn } from './peers.ts';
 import { sumOfNetworks, summarizeSpace } from './compare/ranges.ts';
 
 /*
@@ -35,14 +35,10 @@ interface Poll {
   readonly sum: Sum;
   /** `Attachments` returns the same array until the members change. */
   readonly members: readonly string[];
-  readonly result: Converged;
-  /** Members that have yet to confirm, each with its latest request. */
-  readonly waiting: Map<string, Request | null>;
-  /** Members that the current attempt has yet to ask. */
-  queue: string[];
-  backoffMs: number;
-  retryAt: number;
-  isReported: boolean;
+  readonly request: Request;
+  /** Members that have yet to confirm, each with the number of attempts and the time of the next one. */
+  readonly waiting: Map<string, { attempts: number; dueAt: number }>;
+  isReported?: true;
 }
 
 /** Reports each network once per state that all its members share. */
@@ -74,74 +70,55 @@ export class ConvergenceMonitor {
   }
 
   #tick(report: (event: Converged) => void): void {
-    const { attachments } = this.#state;
+    const state = this.#state;
     let budget = REQUESTS_PER_TICK;
     for (const [network, poll] of [...this.#polls]) {
-      if (!this.#isCurrent(network, poll)) this.#discard(network);
+      const isCurrent =
+        state.attachments.joined(network)?.isSynced === true &&
+        state.attachments.participants(network) === poll.members &&
+        isSameSum(poll.sum, sumOfNetworks(state.store, [network]));
+      if (!isCurrent) this.#discard(network);
       else if (poll.waiting.size > 0) budget -= this.#ask(network, poll, budget);
-      else if (!poll.isReported) {
+      else if (poll.isReported !== true) {
         poll.isReported = true;
-        report(poll.result);
+        const unverified = othersOn(state, network).filter((name) => !compares(state, name));
+        report(Object.freeze({ network, confirmed: comparingOn(state, [network]), unverified }));
         if (!this.#polls.has(network)) return; // The listener has stopped the monitor.
       }
     }
-    for (const network of attachments.joinedNetworks()) {
-      if (!this.#polls.has(network)) this.#open(network);
-    }
-  }
-
-  #isCurrent(network: string, { sum, members }: Poll): boolean {
-    const { attachments, store } = this.#state;
-    return (
-      attachments.joined(network)?.isSynced === true &&
-      attachments.participants(network) === members &&
-      isSameSum(sum, sumOfNetworks(store, [network]))
-    );
+    for (const name of state.attachments.joinedNetworks())
+      if (!this.#polls.has(name)) this.#open(name);
   }
 
   #open(network: string): void {
-    const state = this.#state;
-    const members = state.attachments.participants(network);
-    const others = othersOn(state, network);
-    const confirmed = others.filter((name) => compares(state, name));
-    const unverified = others.filter((name) => !compares(state, name));
-    this.#polls.set(network, {
-      sum: sumOfNetworks(state.store, [network]),
-      members,
-      result: Object.freeze({ network, confirmed, unverified }),
-      waiting: new Map(confirmed.map((name) => [name, null])),
-      queue: [],
-      backoffMs: TICK_MS,
-      retryAt: 0,
-      isReported: false,
+    const { attachments, store } = this.#state;
+    const peers = comparingOn(this.#state, [network]);
+    const waiting = new Map(peers.map((name) => [name, { attempts: 0, dueAt: 0 }]));
+    const request = this.#client.open(({ node, spaces }) => {
+      if (spaces.length === 0) waiting.delete(node);
     });
+    const sum = sumOfNetworks(store, [network]);
+    this.#polls.set(network, { sum, members: attachments.participants(network), request, waiting });
   }
 
   /** @returns the number of requests sent, at most `budget` */
   #ask(network: string, poll: Poll, budget: number): number {
-    const state = this.#state;
-    if (poll.queue.length === 0 && state.clock.now() >= poll.retryAt) {
-      poll.queue = [...poll.waiting.keys()];
-      poll.backoffMs = Math.min(2 * poll.backoffMs, MAX_BACKOFF_MS);
+    const { clock, store } = this.#state;
+    const due = [...poll.waiting].filter(([, { dueAt }]) => dueAt <= clock.now()).slice(0, budget);
+    if (due.length === 0) return 0;
+    const sums = spacesOf(network).map((space) => summarizeSpace(store, space));
+    for (const [peer, retry] of due) {
+      retry.attempts += 1;
+      retry.dueAt = clock.now() + Math.min(TICK_MS * 2 ** retry.attempts, MAX_BACKOFF_MS);
+      poll.request.send(peer, sums);
     }
-    const peers = poll.queue.splice(0, budget).filter((peer) => poll.waiting.has(peer));
-    if (peers.length === 0) return 0;
-    const spaces = spacesOf(network).map((space) => summarizeSpace(state.store, space));
-    for (const peer of peers) {
-      poll.waiting.get(peer)?.cancel();
-      const request = this.#client.verify(peer, spaces, (isMatch) => {
-        if (isMatch) poll.waiting.delete(peer);
-      });
-      poll.waiting.set(peer, request);
-    }
-    poll.retryAt = state.clock.now() + poll.backoffMs;
     this.#polls.delete(network);
     this.#polls.set(network, poll);
-    return peers.length;
+    return due.length;
   }
 
   #discard(network: string): void {
-    for (const request of this.#polls.get(network)?.waiting.values() ?? []) request?.cancel();
+    this.#polls.get(network)?.request.cancel();
     this.#polls.delete(network);
   }
 }

@@ -2,7 +2,7 @@ import type { Timer, WaitOptions } from '../../runtime/index.ts';
 import { checkFields, checkWait, StateError, TimeoutError } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
 import { spacesOf } from '../store/names.ts';
-import type { ComparisonClient, Request } from './compare/client.ts';
+import type { ComparisonClient } from './compare/client.ts';
 import { compares, othersOn } from './peers.ts';
 import { summarizeOwners } from './compare/ranges.ts';
 
@@ -49,49 +49,42 @@ export async function flush(
   network: string,
   options: FlushOptions = {},
 ): Promise<FlushResult> {
-  checkOptions(options);
+  checkWait(options);
+  checkFields('flush', options, ['members', 'signal', 'timeoutMs']);
   const { members = 'all', signal, timeoutMs = TIMEOUT_MS } = options;
+  if (members !== 'all' && members !== 'majority' && !(Number.isInteger(members) && members > 0)) {
+    const text = "members must be 'all', 'majority' or an integer of 1 or more";
+    throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'members', value: members });
+  }
   const { attachments, clock, localName, store, waiters } = state;
   attachments.requireJoined(network);
   const startedAt = clock.now();
   const { time } = state.tableClock;
   const confirmed = new Set<string>();
-  const requests: Request[] = [];
-  let backoffMs = MIN_BACKOFF_MS;
   let timer: Timer | null = null;
 
   const result = (): FlushResult => {
     const others = othersOn(state, network);
-    const isHolder = (name: string): boolean => confirmed.has(name);
-    return Object.freeze({
-      holders: others.filter(isHolder),
-      missing: others.filter((name) => !isHolder(name)),
-      tookMs: clock.now() - startedAt,
-    });
+    const holders = others.filter((name) => confirmed.has(name));
+    const missing = others.filter((name) => !confirmed.has(name));
+    return Object.freeze({ holders, missing, tookMs: clock.now() - startedAt });
   };
   const isEnough = ({ holders, missing }: FlushResult): boolean => {
     if (members === 'all') return !missing.some((name) => compares(state, name));
     const others = holders.length + missing.length;
     return holders.length >= (members === 'majority' ? Math.floor((others + 1) / 2) : members);
   };
-  const ask = (): void => {
+  const request = client.open(({ node, spaces }) => {
+    if (spaces.length === 0) confirmed.add(node);
+    const now = result();
+    if (isEnough(now)) waiter.resolve(now);
+  });
+  const ask = (backoffMs: number): void => {
     const now = result();
     if (isEnough(now)) return waiter.resolve(now);
-    for (const request of requests.splice(0)) request.cancel();
-    const spaces = spacesOf(network).map((space) =>
-      summarizeOwners(store, space, [localName], time),
-    );
-    for (const peer of now.missing.filter((name) => compares(state, name))) {
-      const request = client.verify(peer, spaces, (isMatch) => {
-        if (!isMatch) return;
-        confirmed.add(peer);
-        const then = result();
-        if (isEnough(then)) waiter.resolve(then);
-      });
-      requests.push(request);
-    }
-    timer = clock.schedule(backoffMs, ask);
-    backoffMs = Math.min(2 * backoffMs, MAX_BACKOFF_MS);
+    const sums = spacesOf(network).map((space) => summarizeOwners(store, space, [localName], time));
+    for (const peer of now.missing) if (compares(state, peer)) request.send(peer, sums);
+    timer = clock.schedule(backoffMs, () => ask(Math.min(2 * backoffMs, MAX_BACKOFF_MS)));
   };
   const limit = clock.schedule(timeoutMs, () => {
     const { holders, missing } = result();
@@ -101,18 +94,8 @@ export async function flush(
   const waiter = waiters.create<FlushResult>(`a flush of ${network}`, { signal }, () => {
     limit.cancel();
     timer?.cancel();
-    for (const request of requests.splice(0)) request.cancel();
+    request.cancel();
   });
-  if (waiter.isOpen) ask();
+  if (waiter.isOpen) ask(MIN_BACKOFF_MS);
   return waiter.promise;
-}
-
-function checkOptions(options: FlushOptions): void {
-  checkWait(options);
-  checkFields('flush', options, ['members', 'signal', 'timeoutMs']);
-  const { members = 'all' } = options;
-  if (members === 'all' || members === 'majority') return;
-  if (Number.isInteger(members) && members > 0) return;
-  const text = "members must be 'all', 'majority' or an integer of 1 or more";
-  throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'members', value: members });
 }

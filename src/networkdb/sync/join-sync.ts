@@ -1,12 +1,11 @@
 import type { Timer } from '../../runtime/index.ts';
+import { shuffle } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
 import type { BulkSync } from './bulk-sync.ts';
 import { spaceOf } from '../store/names.ts';
-import type { ComparisonClient } from './compare/client.ts';
 import type { TableComparison } from './compare/comparison.ts';
-import { compares } from './peers.ts';
+import { compares, othersOn } from './peers.ts';
 import { summarizeOwners, summarizeSpace } from './compare/ranges.ts';
-import type { SyncScope } from './sync-content.ts';
 
 /*
  * The initial sync of a network. One member sends all its entries. Each of the others then confirms, by
@@ -24,6 +23,9 @@ import type { SyncScope } from './sync-content.ts';
  * We may not know yet that a node has just joined the network. So the other cluster nodes are asked too,
  * and non-members immediately send an empty answer. If there are too many to ask, the sync instead waits
  * briefly for join announcements and asks those nodes.
+ *
+ * One copy and later repairs are not enough. When 12 members join in turn and each writes at once, 110 of 110
+ * joins then end without an earlier write. With this sync none does.
  */
 
 const SYNCS_AT_ONCE = 8;
@@ -48,106 +50,94 @@ export interface SyncParts {
   readonly state: TableState;
   readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
+  readonly inbound: { whenMerged(run: () => void): void };
 }
 
 /** The initial sync of one network. */
 export class JoinSync {
-  readonly #state: TableState;
-  readonly #bulkSync: BulkSync;
-  readonly #client: ComparisonClient;
+  readonly #parts: SyncParts;
   readonly #network: string;
   readonly #done: () => void;
-  readonly #unasked: string[] = [];
+  /** Null before the start and after the end. */
+  #unasked: string[] | null = null;
   readonly #asked = new Set<string>();
-  readonly #running = new Set<string>();
+  /** The peers whose answer is pending, and whether each was asked for a full copy. */
+  readonly #running = new Map<string, boolean>();
   /** Members that sent their own entries and could be asked for a full copy. */
   readonly #answered: string[] = [];
-  /** Pending requests for a full copy. */
-  #wholesAsked = 0;
-  #hasWhole = false;
-  /** Members that are asked once the full copy has arrived, failed or stalled. */
-  readonly #deferred: string[] = [];
+  #hasCopy = false;
+  /** Active until the full copy has arrived, failed or stalled. Confirmations wait for it. */
   #copyTimer: Timer | null = null;
   /** Active while we wait for nodes that may not be members. */
   #othersTimer: Timer | null = null;
   #awaitsNews = false;
   #othersLeft = MAX_OTHERS;
-  #isStarted = false;
   /** Timeout for a confirmation. 0 without a full copy, and after a timeout, since packets may be blocked. */
   #confirmMs = 0;
-  #isOver = false;
 
-  /** @param done - called once, when every member has answered or failed to */
-  constructor({ state, bulkSync, comparison }: SyncParts, network: string, done: () => void) {
-    this.#state = state;
-    this.#bulkSync = bulkSync;
-    this.#client = comparison.client;
+  /** @param done - called when every member has answered or failed to, and must call `abandon` */
+  constructor(parts: SyncParts, network: string, done: () => void) {
+    this.#parts = parts;
     this.#network = network;
     this.#done = done;
   }
 
-  /**
-   * Starts sending requests. Finishes immediately if there are no nodes to ask.
-   *
-   * @param members - those known to be on the network, in the order in which they are asked
-   * @param others - nodes that may be on it
-   */
-  start(members: readonly string[], others: readonly string[]): void {
+  /** Starts sending requests. Finishes immediately if there are no nodes to ask. */
+  start(asksOthers: boolean): void {
+    const { state } = this.#parts;
+    const others = (asksOthers ? state.nodes.names('active') : []).filter(
+      (name) => name !== state.localName && !this.#isMember(name) && !state.nodes.isForeign(name),
+    );
     this.#awaitsNews = others.length > MAX_OTHERS;
-    this.#unasked.push(...members, ...(this.#awaitsNews ? [] : others));
+    const members = shuffle(state.random, othersOn(state, this.#network));
+    this.#unasked = [...members, ...(this.#awaitsNews ? [] : others)];
     if (others.length > 0) {
-      const timeoutMs = this.#awaitsNews ? NEWS_MS : OTHERS_MS;
-      this.#othersTimer = this.#state.after(timeoutMs, () => {
+      this.#othersTimer = state.after(this.#awaitsNews ? NEWS_MS : OTHERS_MS, () => {
         this.#othersTimer = null;
+        this.#awaitsNews = false;
         this.#run();
       });
     }
-    this.#isStarted = true;
     this.#run();
   }
 
   /** Includes a newly discovered member. */
   add(member: string): void {
-    if (!this.#isStarted || this.#asked.has(member) || this.#othersLeft === 0) return;
+    if (this.#unasked === null || this.#asked.has(member) || this.#othersLeft === 0) return;
     this.#othersLeft -= 1;
-    this.#unasked.unshift(member);
+    this.#unasked.push(member);
     this.#run();
   }
 
   /** Stops sending requests, without calling `done`. */
   abandon(): void {
-    this.#isOver = true;
+    this.#unasked = null;
     this.#othersTimer?.cancel();
     this.#copyTimer?.cancel();
   }
 
   #run(): void {
-    for (let peer = this.#next(); peer !== undefined; peer = this.#next()) this.#ask(peer);
-    const isOpen = (this.#awaitsNews && this.#othersTimer !== null) || this.#deferred.length > 0;
-    if (this.#isOver || isOpen || this.#awaitedCount() > 0) return;
-    this.abandon();
-    this.#done();
-  }
-
-  #next(): string | undefined {
-    if (this.#isOver || this.#awaitedCount() >= SYNCS_AT_ONCE) return undefined;
-    for (let peer = this.#unasked.shift(); peer !== undefined; peer = this.#unasked.shift()) {
+    if (this.#unasked === null) return;
+    const awaited = () => [...this.#running.keys()].filter((peer) => this.#isAwaited(peer)).length;
+    const deferred: string[] = [];
+    while (awaited() < SYNCS_AT_ONCE) {
+      const peer = this.#unasked.shift();
+      if (peer === undefined) break;
       if (this.#asked.has(peer) || !this.#isAwaited(peer)) continue;
-      if (this.#copyTimer === null || !this.#canConfirm(peer)) return peer;
-      this.#deferred.push(peer);
+      const canConfirm = compares(this.#parts.state, peer) && this.#isMember(peer);
+      if (canConfirm && this.#copyTimer !== null) deferred.push(peer);
+      else if (canConfirm && this.#confirmMs > 0) this.#confirm(peer);
+      else this.#request(peer);
     }
-    // Every node has been asked. If the full copy is still missing, ask a member that answered.
-    return this.#needsWhole ? this.#answered.shift() : undefined;
+    // If every node has been asked and the full copy is still missing, ask a member that answered.
+    while (awaited() < SYNCS_AT_ONCE && this.#needsCopy && this.#answered.length > 0)
+      this.#request(this.#answered.shift() as string);
+    this.#unasked.unshift(...deferred);
+    if (!this.#awaitsNews && deferred.length === 0 && awaited() === 0) this.#done();
   }
 
-  get #needsWhole(): boolean {
-    return !this.#hasWhole && this.#wholesAsked === 0;
-  }
-
-  #awaitedCount(): number {
-    let count = 0;
-    for (const peer of this.#running) if (this.#isAwaited(peer)) count += 1;
-    return count;
+  get #needsCopy(): boolean {
+    return !this.#hasCopy && ![...this.#running.values()].includes(true);
   }
 
   #isAwaited(peer: string): boolean {
@@ -155,80 +145,67 @@ export class JoinSync {
   }
 
   #isMember(peer: string): boolean {
-    return this.#state.attachments.isParticipant(this.#network, peer);
-  }
-
-  #canConfirm(peer: string): boolean {
-    return compares(this.#state, peer) && this.#isMember(peer);
-  }
-
-  #ask(peer: string): void {
-    this.#asked.add(peer);
-    this.#running.add(peer);
-    if (this.#confirmMs > 0 && this.#canConfirm(peer)) this.#confirm(peer);
-    else this.#request(peer);
+    return this.#parts.state.attachments.isParticipant(this.#network, peer);
   }
 
   /** Checks the sums of everything that a request for the peer's own entries would move, in both directions. */
   #confirm(peer: string): void {
-    const { localName, store } = this.#state;
-    const spaces = [
-      summarizeOwners(store, this.#network, [peer, localName]),
-      summarizeSpace(store, spaceOf(this.#network, 'network')),
-    ];
+    const { comparison, state } = this.#parts;
+    this.#asked.add(peer);
+    this.#running.set(peer, false);
     const end = (isMatch: boolean): void => {
       timer.cancel();
       request.cancel();
-      if (!isMatch && !this.#isOver && this.#isMember(peer)) return this.#request(peer);
+      if (!isMatch && this.#unasked !== null && this.#isMember(peer)) return this.#request(peer);
       this.#running.delete(peer);
       this.#run();
     };
-    const timer = this.#state.after(this.#confirmMs, () => {
+    const timer = state.after(this.#confirmMs, () => {
       this.#confirmMs = 0;
       end(false);
     });
-    const request = this.#client.verify(peer, spaces, end);
+    const request = comparison.client.open(({ spaces }) => end(spaces.length === 0));
+    request.send(peer, [
+      summarizeOwners(state.store, this.#network, [peer, state.localName]),
+      summarizeSpace(state.store, spaceOf(this.#network, 'network')),
+    ]);
   }
 
   #request(peer: string): void {
-    const { clock } = this.#state;
-    const startedAt = clock.now();
+    const { bulkSync, state } = this.#parts;
+    const startedAt = state.clock.now();
     // Only a known member can supply the full copy.
-    const isCopy = this.#needsWhole && this.#isMember(peer);
-    const scope = isCopy ? 'all' : this.#bulkSync.ownScope(peer);
-    if (scope === 'all') this.#wholesAsked += 1;
+    const isCopy = this.#needsCopy && this.#isMember(peer);
+    const scope = isCopy ? 'all' : bulkSync.ownScope(peer);
+    this.#asked.add(peer);
+    this.#running.set(peer, scope === 'all');
     if (isCopy) this.#awaitCopy(peer);
-    this.#bulkSync.request(peer, [this.#network], scope, (error) => {
+    bulkSync.request(peer, [this.#network], scope, (error) => {
       this.#running.delete(peer);
-      if (scope === 'all') this.#wholesAsked -= 1;
       if (error !== null) this.#asked.delete(peer);
-      else if (this.#isMember(peer)) this.#memberAnswered(peer, scope);
-      if (isCopy) this.#releaseDeferred();
-      if (isCopy && this.#hasWhole)
-        this.#confirmMs = Math.min(2 * (clock.now() - startedAt), CONFIRM_MAX_MS);
+      else if (this.#isMember(peer)) {
+        const own = state.attachments.joined(this.#network);
+        if (own !== undefined) own.hasMetPeers = true;
+        if (scope === 'all') this.#hasCopy = true;
+        else this.#answered.push(peer);
+      }
+      if (isCopy) {
+        this.#copyTimer?.cancel();
+        this.#copyTimer = null;
+        const tookMs = state.clock.now() - startedAt;
+        if (this.#hasCopy) this.#confirmMs = Math.min(2 * tookMs, CONFIRM_MAX_MS);
+      }
       this.#run();
     });
   }
 
   #awaitCopy(peer: string): void {
-    const since = this.#state.clock.now();
-    this.#copyTimer = this.#state.after(COPY_STALL_MS, () => {
-      if (this.#bulkSync.hasProgressed(peer, since)) this.#awaitCopy(peer);
-      else this.#releaseDeferred();
+    const { bulkSync, state } = this.#parts;
+    const since = state.clock.now();
+    this.#copyTimer = state.after(COPY_STALL_MS, () => {
+      if (bulkSync.hasProgressed(peer, since)) this.#awaitCopy(peer);
+      else this.#copyTimer = null;
       this.#run();
     });
-  }
-
-  #releaseDeferred(): void {
-    this.#copyTimer?.cancel();
-    this.#copyTimer = null;
-    this.#unasked.unshift(...this.#deferred.splice(0));
-  }
-
-  #memberAnswered(peer: string, scope: SyncScope): void {
-    const own = this.#state.attachments.joined(this.#network);
-    if (own !== undefined) own.hasMetPeers = true;
-    if (scope === 'all') this.#hasWhole = true;
-    else this.#answered.push(peer);
   }
 }

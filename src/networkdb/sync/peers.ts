@@ -11,13 +11,18 @@ export function othersOn({ attachments, localName }: TableState, network: string
   return attachments.participants(network).filter((name) => name !== localName);
 }
 
+/** The other members of some networks that support comparisons. */
+export function comparingOn(state: TableState, networks: readonly string[]): string[] {
+  const others = new Set(networks.flatMap((network) => othersOn(state, network)));
+  return [...others].filter((name) => compares(state, name));
+}
+
 /** The networks that this node and a peer are both on. */
 export function sharedNetworks({ attachments }: TableState, peer: string): string[] {
-  return attachments
+  const theirs = attachments
     .networksOf(peer)
-    .filter(
-      (name) => attachments.joined(name) !== undefined && attachments.isParticipant(name, peer),
-    );
+    .filter((name) => attachments.isParticipant(name, peer));
+  return theirs.filter((name) => attachments.joined(name) !== undefined);
 }
 
 /** The shared networks whose initial sync has ended. Only those are compared. */

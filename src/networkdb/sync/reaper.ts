@@ -3,6 +3,7 @@ import type { TableGossip } from '../gossip/gossip.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import { NODE_RETENTION_MS } from '../config/config.ts';
 import { spaceOf } from '../store/names.ts';
+import type { NodeRecord } from '../store/nodes.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
@@ -58,47 +59,42 @@ export class Reaper {
     const state = this.#state;
     state.countdown.advance(state.options.reapPeriodMs);
     this.#reapOwn();
-    this.#reapNodes();
     this.#settleForgotten();
-    this.#reinstate();
+    for (const record of [...state.nodes.inactive()]) {
+      if (state.countdown.leftMs(record.expiresAt) > 0) this.#reinstate(record);
+      else {
+        if (record.state === 'failed') state.forgetState(record.name);
+        state.nodes.remove(record.name);
+      }
+    }
     if (this.#isReaping) return;
     this.#isReaping = true;
-    state.slices.run(this.#reapSteps(), () => {
-      this.#isReaping = false;
-    });
+    state.slices.run(this.#reapSteps());
   }
 
   /** Frees the entries of retired groups, in slices. */
   sweep(): void {
     if (this.#isSweeping) return;
     this.#isSweeping = true;
-    this.#state.slices.run(this.#sweepSteps(), () => {
-      this.#isSweeping = false;
-    });
+    this.#state.slices.run(this.#sweepSteps());
   }
 
   *#sweepSteps(): Generator<number, void> {
     const steps = this.#state.store.sweep();
     while (steps.next().done !== true) yield REMOVAL_BYTES;
+    this.#isSweeping = false;
   }
 
   *#reapSteps(): Generator<number, void> {
     yield* this.#reapAttachments();
-    yield* this.#reapEntries();
-  }
-
-  *#reapEntries(): Generator<number, void> {
     const { countdown, counters, options, store } = this.#state;
     const reap = (entry: StoredEntry): number => {
       store.remove(entry);
       counters.add('tables.reaped');
       return REMOVAL_BYTES;
     };
-    for (;;) {
-      const { firstTombstone } = store;
-      if (firstTombstone === undefined || !this.#isExpired(firstTombstone)) break;
-      yield reap(firstTombstone);
-    }
+    while (store.firstTombstone !== undefined && this.#isExpired(store.firstTombstone))
+      yield reap(store.firstTombstone);
     for (const tombstone of store.nearExpiry(countdown.after(options.reapEntryMs / 6))) {
       tombstone.group.entries.uncount(tombstone);
       yield REMOVAL_BYTES;
@@ -113,6 +109,7 @@ export class Reaper {
         else if (looked % LOOKED_AT_ONCE === 0) yield REMOVAL_BYTES;
       }
     }
+    this.#isReaping = false;
   }
 
   #isExpired(entry: StoredEntry): boolean {
@@ -153,27 +150,16 @@ export class Reaper {
   }
 
   /**
-   * Reactivates nodes that were wrongly marked as left. A leave event may be a late one from the node's
+   * Reactivates a node that was wrongly marked as left. A leave event may be a late one from the node's
    * previous process. The tables apply it immediately because it is usually right, but the membership
    * layer probes the node and has the final say.
    */
-  #reinstate(): void {
+  #reinstate(record: NodeRecord): void {
     const state = this.#state;
-    for (const record of [...state.nodes.inactive()]) {
-      const goneMs = NODE_RETENTION_MS - state.countdown.leftMs(record.expiresAt);
-      if (record.state !== 'left' || !record.isMember || goneMs < REINSTATE_MS) continue;
-      state.activate(record);
-      state.counters.add('tables.strays');
-      this.#onReinstated(record.name);
-    }
-  }
-
-  #reapNodes(): void {
-    const state = this.#state;
-    for (const record of [...state.nodes.inactive()]) {
-      if (state.countdown.leftMs(record.expiresAt) > 0) continue;
-      if (record.state === 'failed') state.forgetState(record.name);
-      state.nodes.remove(record.name);
-    }
+    const goneMs = NODE_RETENTION_MS - state.countdown.leftMs(record.expiresAt);
+    if (record.state !== 'left' || !record.isMember || goneMs < REINSTATE_MS) return;
+    state.activate(record);
+    state.counters.add('tables.strays');
+    this.#onReinstated(record.name);
   }
 }

@@ -1,7 +1,6 @@
 import type { BulkSyncWriter, ComparedSpace, KeptTableEvent } from '../../codec/index.ts';
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../codec/index.ts';
 import type { OwnerGroup, StoredEntry } from '../store/entries/entry.ts';
-import type { FrozenTable } from '../store/store.ts';
 import { isLasting, spaceOf } from '../store/names.ts';
 import type { TableState } from '../engine/table-state.ts';
 import { FEATURE } from '../store/capabilities.ts';
@@ -44,6 +43,8 @@ export interface SyncContent {
   readonly networks: readonly string[];
   readonly scope: SyncScope;
   readonly isRequest?: boolean;
+  /** In an answer: the requested networks that we are not on. */
+  readonly absent?: readonly string[];
   /** Overrides `scope`: only these owners' attachments and entries. */
   readonly owners?: readonly string[];
   /** Overrides `scope`: only these entries. */
@@ -57,10 +58,8 @@ export function summaryFor({ store }: TableState, peer: string, network: string)
   const summary: ComparedSpace[] = [];
   if (store.findGroup(network, peer) !== undefined) {
     const range = rangeOfOwner(peer);
-    summary.push({
-      name: network,
-      ranges: [rangeTo(range.after, 'same'), ...split(store, network, range)],
-    });
+    const ranges = [rangeTo(range.after, 'same'), ...split(store, network, range)];
+    summary.push({ name: network, ranges });
   }
   if (store.lastingCount([network]) > 0)
     summary.push(summarizeSpace(store, spaceOf(network, 'network')));
@@ -135,8 +134,7 @@ export class SyncWalk {
 
 /** Converts an entry to an event that carries its remaining retention. */
 export function eventOf({ countdown, options }: TableState, entry: StoredEntry): KeptTableEvent {
-  const { time, owner, network, table, key, value, isDeleted } = entry;
-  const { expiresAt } = entry;
+  const { time, owner, network, table, key, value, isDeleted, expiresAt } = entry;
   const isExpiring = (isDeleted || expiresAt > 0) && !isLasting(network);
   // Retention shrinks only on reaper ticks, so an entry passed between nodes between ticks would never
   // expire. Each hop therefore subtracts one tick.
@@ -163,28 +161,25 @@ function select(state: TableState, content: SyncContent): Iterable<StoredEntry>[
   // Entries are immutable, so a copy of a list is a snapshot.
   const ofOwner = (space: string, owner: string) =>
     store.findGroup(space, owner)?.entries.toArray() ?? [];
-  const ofAll = (network: string) => entriesOf(store.snapshot({ network }));
+  const ofAll = (network: string) =>
+    store.snapshot({ network }).map(({ entries }) => entries.range());
   const sumsOf = (space: string) => summary.find(({ name }) => name === space);
   if (entries !== undefined) return [entries];
   if (owners !== undefined)
     return networks.flatMap((network) => owners.map((owner) => ofOwner(network, owner)));
-  const parts = networks.map((network): Iterable<StoredEntry> => {
+  const parts = networks.flatMap((network): Iterable<StoredEntry>[] => {
     if (scope === 'all') return ofAll(network);
     const sums = sumsOf(network);
-    return sums === undefined ? ofOwner(network, localName) : differingEntries(state, sums);
+    return [sums === undefined ? ofOwner(network, localName) : differingEntries(state, sums)];
   });
   if (!nodes.announces(peer, FEATURE.lastingEntries)) return parts;
   const isFew = !isRequest && store.lastingCount(networks) <= MAX_LASTING_IN_EVERY_ANSWER;
   for (const space of networks.map((network) => spaceOf(network, 'network'))) {
     const theirs = sumsOf(space)?.ranges[0];
     if (theirs !== undefined && hasSum(theirs, store.sumOf(space))) continue;
-    parts.push(isFew || scope === 'all' ? ofAll(space) : ofOwner(space, localName));
+    parts.push(isFew || scope === 'all' ? concat(ofAll(space)) : ofOwner(space, localName));
   }
   return parts;
-}
-
-function* entriesOf(tables: readonly FrozenTable[]): Generator<StoredEntry, void> {
-  for (const { entries } of tables) yield* entries.range();
 }
 
 /** Our own entries, without the ranges that a peer's sums show to be equal. Reads them as it goes. */

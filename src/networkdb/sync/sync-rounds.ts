@@ -33,14 +33,9 @@ const RETURN_DELAY_MAX_MS = 5_000;
  */
 const REST_FACTOR = 9;
 
-/** A join also waits until `inbound` has merged the attachments that it has received. */
-export interface RoundsParts extends SyncParts {
-  readonly inbound: { whenMerged(run: () => void): void };
-}
-
 /** Schedules bulk syncs. */
 export class SyncRounds {
-  readonly #parts: RoundsParts;
+  readonly #parts: SyncParts;
   readonly #goPeers: GoPeers;
   #ticker: Ticker | null = null;
   readonly #returned = new Set<string>();
@@ -53,7 +48,7 @@ export class SyncRounds {
   #restsUntil = 0;
   #isRoundRunning = false;
 
-  constructor(parts: RoundsParts) {
+  constructor(parts: SyncParts) {
     this.#parts = parts;
     this.#goPeers = new GoPeers(parts.state, parts.bulkSync);
   }
@@ -97,16 +92,14 @@ export class SyncRounds {
       done(reason);
     };
     const onAbort = (): void => finish(signal?.reason);
-    const { inbound, state } = this.#parts;
     const join = new JoinSync(this.#parts, network, () => finish(null));
     this.#joins.add(finish);
     if (signal?.aborted === true) return onAbort();
     signal?.addEventListener('abort', onAbort, { once: true });
     this.#exchanges.set(network, join);
-    inbound.whenMerged(() => {
-      if (!this.#joins.has(finish)) return;
-      const members = shuffle(state.random, othersOn(state, network));
-      join.start(members, asksOthers ? this.#oursOff(network) : []);
+    // Received attachments may name further members.
+    this.#parts.inbound.whenMerged(() => {
+      if (this.#joins.has(finish)) join.start(asksOthers);
     });
   }
 
@@ -116,8 +109,16 @@ export class SyncRounds {
     const own = state.attachments.joined(network);
     if (own === undefined || node === state.localName) return;
     const running = this.#exchanges.get(network);
-    if (running !== undefined) running.add(node);
-    else if (!own.hasMetPeers && !this.#catchUps.has(network)) this.#armCatchUp(network);
+    if (running !== undefined) return running.add(node);
+    if (own.hasMetPeers || this.#catchUps.has(network)) return;
+    const entries = state.store.sizeOf(network);
+    const holdingMs = CATCH_UP_HOLDING_MS + entries / CATCH_UP_ENTRIES_PER_MS;
+    this.#catchUps.add(network);
+    state.after(entries === 0 ? CATCH_UP_EMPTY_MS : Math.min(holdingMs, CATCH_UP_MAX_MS), () => {
+      this.#catchUps.delete(network);
+      if (state.attachments.joined(network)?.hasMetPeers !== false) return;
+      this.joinSync(network, undefined, () => undefined, false);
+    });
   }
 
   /**
@@ -146,19 +147,6 @@ export class SyncRounds {
       const older = returned.filter((name) => !compares(state, name));
       // Sync first, so that reminders to Go nodes include the writes made during the outage.
       this.#syncWithOne(shuffle(state.random, older), () => this.#goPeers.returned(returned));
-    });
-  }
-
-  #armCatchUp(network: string): void {
-    const { state } = this.#parts;
-    const entries = state.store.sizeOf(network);
-    const holdingMs = CATCH_UP_HOLDING_MS + entries / CATCH_UP_ENTRIES_PER_MS;
-    const delayMs = entries === 0 ? CATCH_UP_EMPTY_MS : Math.min(holdingMs, CATCH_UP_MAX_MS);
-    this.#catchUps.add(network);
-    state.after(delayMs, () => {
-      this.#catchUps.delete(network);
-      if (state.attachments.joined(network)?.hasMetPeers !== false) return;
-      this.joinSync(network, undefined, () => undefined, false);
     });
   }
 
@@ -205,21 +193,11 @@ export class SyncRounds {
     bulkSync.request(peer, networks, 'all', (error) => {
       if (state.isClosed) return;
       const now = state.clock.now();
-      const restMs = Math.min(
-        REST_FACTOR * (now - startedAt),
-        state.options.bulkSyncIntervalMs || 0,
-      );
+      const longestMs = state.options.bulkSyncIntervalMs || 0;
+      const restMs = Math.min(REST_FACTOR * (now - startedAt), longestMs);
       this.#restsUntil = Math.max(this.#restsUntil, now + restMs);
       if (error === null) done(networks, peer);
       else this.#syncWithOne(peers.slice(at + 1), done);
     });
-  }
-
-  /** Active non-Go nodes that are not known to be on the network. */
-  #oursOff(network: string): readonly string[] {
-    const { attachments, localName, nodes } = this.#parts.state;
-    const isOff = (name: string): boolean =>
-      name !== localName && !attachments.isParticipant(network, name) && !nodes.isForeign(name);
-    return nodes.names('active').filter(isOff);
   }
 }

@@ -358,13 +358,13 @@ test('a peer that joins the network right after its empty reply is asked again w
   assert.deepEqual([isDone, askedForOwn], [false, [true]]);
   const event = { kind: 'join', time: 500, node: 'p', network: 'prod' } as const;
   self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.networkEvent, encodeNetworkEvent(event)));
-  const answer = { time: 1_000, isRequest: false, node: 'p', networks: [], payload: EMPTY };
+  const answer = { time: 1_000, isRequest: false, node: 'p', networks: ['prod'], payload: EMPTY };
   const inner = encodeBulkSync({ ...answer, ownOnly: true });
   self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, inner));
   cluster.clock.runFor(10);
   // The peer is now a known member, so it gets a full request.
   assert.deepEqual([isDone, askedForOwn], [false, [true, false]]);
-  const all = { ...answer, time: 2_000, networks: ['prod'] };
+  const all = { ...answer, time: 2_000 };
   self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(all)));
   cluster.clock.runFor(10);
   assert.equal(isDone, true);

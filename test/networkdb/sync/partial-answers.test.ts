@@ -100,4 +100,29 @@ for (const [release, options] of [
     b.engine.joinNetwork('fourth');
     assert.deepEqual(join('empty'), {});
   });
+
+  test(`an answer about another network does not end a join, with the features of ${release}`, () => {
+    for (const isOnThird of [false, true]) {
+      const { cluster, a, b } = unknownMember(options);
+      if (isOnThird) b.engine.joinNetwork('third');
+      cluster.clock.runFor(100);
+      const seen: Record<string, unknown> = {};
+      for (const network of ['third', 'second', 'empty'])
+        a.engine.joinNetwork(network, { done: () => (seen[network] = view(a, network)) });
+      b.engine.state.tableClock.witness(20_000);
+      cluster.clock.runFor(500);
+      assert.deepEqual(seen, { third: {}, second: { k: 'x' }, empty: {} });
+    }
+  });
 }
+
+test('a join waits for a slow answer that follows the answer about another network', () => {
+  const { cluster, a, b } = unknownMember();
+  const send = b.sendStream.bind(b);
+  b.sendStream = (...message) => void cluster.clock.schedule(600, () => send(...message));
+  let seen: unknown;
+  a.engine.joinNetwork('empty');
+  a.engine.joinNetwork('second', { done: () => (seen = view(a, 'second')) });
+  cluster.clock.runFor(3_000);
+  assert.deepEqual(seen, { k: 'x' });
+});

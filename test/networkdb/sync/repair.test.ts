@@ -255,3 +255,29 @@ test('without packets, one round fetches an entry from a member that is behind',
   cluster.clock.runFor(100);
   assert.equal(view(a)['rare'], 'x');
 });
+
+test('the sum of empty tables takes one byte, and still reveals a difference', () => {
+  const { cluster, nodes, settle } = scene(2);
+  const [a, b] = nodes;
+  assert.equal(a.engine.events.probedBy(b.localName).length, 1);
+  store([b], 'k');
+  settle();
+  probe(a, b);
+  cluster.clock.runFor(800);
+  assert.deepEqual(view(a), { k: 'x' });
+});
+
+test('during writes, only the second differing sum starts a comparison', () => {
+  const { cluster, nodes, total, settle } = scene(2);
+  const [a, b] = nodes;
+  store([b], 'missed');
+  settle();
+  for (const begun of [0, 1]) {
+    probe(a, b);
+    store(nodes, `written ${begun}`);
+    cluster.clock.runFor(500);
+    assert.equal(total('begun'), begun);
+    cluster.clock.runFor(500);
+  }
+  assert.equal(view(a)['missed'], 'x');
+});

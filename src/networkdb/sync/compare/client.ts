@@ -1,14 +1,18 @@
-import type { ComparedSpace, Comparison } from '../../../codec/index.ts';
+import type { Comparison } from '../../../codec/index.ts';
 import { encodeComparison, GOSSIP_TYPE, wrapGossip } from '../../../codec/index.ts';
 import type { TableState } from '../../engine/table-state.ts';
 
 /** An answer uses the request's transport, because the path may be dropping all packets. */
 export type Route = 'packets' | 'stream';
 
-/** A request that awaits its answer. */
+/** A request that may go to several peers, and may be repeated. It has no timeout, so its owner must cancel it. */
 export interface Request {
-  /** Sends it again if it went by packet. */
-  resend(): void;
+  /**
+   * Without `settled`, the peer only checks the sums, and an answer without spaces means that they match.
+   *
+   * @returns whether it went by packet
+   */
+  send(peer: string, spaces: Comparison['spaces'], settled?: number): boolean;
   cancel(): void;
 }
 
@@ -42,35 +46,28 @@ export class ComparisonClient {
   route: Route = 'packets';
   readonly #state: TableState;
   /** By request number. */
-  readonly #pending = new Map<number, { readonly peer: string; readonly onAnswer: OnAnswer }>();
+  readonly #pending = new Map<
+    number,
+    { readonly asked: Set<string>; readonly onAnswer: OnAnswer }
+  >();
   #number = 0;
 
   constructor(state: TableState) {
     this.#state = state;
   }
 
-  /** Sends a request. It has no timeout, so the caller must cancel it if no answer comes. */
-  ask(peer: string, fields: Pick<Comparison, 'settled' | 'spaces'>, onAnswer: OnAnswer): Request {
+  /** Creates a request, and sends nothing yet. */
+  open(onAnswer: OnAnswer): Request {
     const number = (this.#number = (this.#number + 1) >>> 0);
-    this.#pending.set(number, { peer, onAnswer });
-    const send = (): boolean =>
-      sendComparison(this.#state, peer, this.route, { ...fields, number });
-    const isPacket = send();
+    const asked = new Set<string>();
+    this.#pending.set(number, { asked, onAnswer });
     return {
-      resend: () => {
-        if (isPacket && this.#pending.has(number)) send();
+      send: (peer, spaces, settled = 0) => {
+        asked.add(peer);
+        return sendComparison(this.#state, peer, this.route, { number, settled, spaces });
       },
       cancel: () => this.#pending.delete(number),
     };
-  }
-
-  /** Asks a member whether its sums match ours in some ranges of one network. Transfers no entries. */
-  verify(
-    peer: string,
-    spaces: readonly ComparedSpace[],
-    done: (isMatch: boolean) => void,
-  ): Request {
-    return this.ask(peer, { settled: 0, spaces }, (answer) => done(answer.spaces.length === 0));
   }
 
   /** Invites a peer to compare with us, because we probably hold entries that it lacks. */
@@ -81,8 +78,6 @@ export class ComparisonClient {
   /** Handles an answer. Ignores one that no request awaits. */
   answered(answer: Comparison): void {
     const pending = this.#pending.get(answer.number);
-    if (pending?.peer !== answer.node) return;
-    this.#pending.delete(answer.number);
-    pending.onAnswer(answer);
+    if (pending?.asked.has(answer.node) === true) pending.onAnswer(answer);
   }
 }

@@ -1,4 +1,4 @@
-import { decodeComparison, NO_BYTES } from '../../../codec/index.ts';
+import { decodeComparison, equalBytes, NO_BYTES } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import { CodecError, sample } from '../../../runtime/index.ts';
 import type { TableState } from '../../engine/table-state.ts';
@@ -8,7 +8,7 @@ import type { BulkSync } from '../bulk-sync.ts';
 import type { Route } from './client.ts';
 import { ComparisonClient } from './client.ts';
 import { ComparisonServer } from './server.ts';
-import { comparedNetworks, compares, othersOn } from '../peers.ts';
+import { comparedNetworks, compares, comparingOn } from '../peers.ts';
 import { isInOrder, sumOfNetworks } from './ranges.ts';
 import { Repair } from './repair.ts';
 
@@ -16,7 +16,7 @@ import { Repair } from './repair.ts';
  * Decides when to compare tables, and with which peer. A node runs one repair (`repair.ts`) at a time,
  * so it receives nothing twice.
  *
- *   the sum in a peer's ack differs from ours    compare half a second later
+ *   the sum in a peer's ack differs from ours    compare half a second later; during writes, await a second one
  *   a peer returns, or invites us                compare at once
  *   a repair fetched entries                     invite a few members, which may lack them too
  *   a repair fetched nothing                     back off; if it skipped ranges, repeat it thoroughly
@@ -24,9 +24,10 @@ import { Repair } from './repair.ts';
  *
  * Fetched entries are not gossiped. Invitations spread them as fast, and each member receives them once.
  *
- * Sums exclude failed owners' entries, which later members never get, and tombstones in the last sixth of
- * their retention, which members reap at different times. If such an entry beats one that we fetched, we
- * send it back to the peer.
+ * Sums exclude failed owners' entries, and tombstones in the last sixth of their retention, which members reap
+ * at different times. If such an entry beats one that we fetched, we send it back to the peer. Counting failed
+ * owners would make each joiner fetch entries that nobody can read: 530 KB instead of 480 KB for 2,000 entries
+ * after one of 10 members has crashed. The crash itself causes no comparison either way.
  */
 
 /** Delay before rechecking a mismatched sum. Most in-flight writes arrive by then. */
@@ -46,7 +47,7 @@ const MAX_BACKOFF_MS = 30_000;
 /** The upper bound for a peer that does not answer, and may well hold something new. */
 const SILENT_BACKOFF_MS = 4_000;
 
-/** How often the table clock is sampled. Writes older than the previous sample should have spread. */
+/** How often the table clock is sampled. */
 const SETTLING_MS = 1_000;
 
 /** Random members invited after a repair, besides its peer and the next member by name. */
@@ -54,6 +55,9 @@ const RANDOM_INVITATIONS = 3;
 
 /** They are drawn from at most this many networks, which bounds the work. */
 const INVITED_NETWORKS = 8;
+
+/** The short sum of empty tables. An ack without bytes has no sum at all. */
+const EMPTY_SUM = Uint8Array.of(0);
 
 type Cause = 'mismatch' | 'urgent' | 'thorough';
 
@@ -76,9 +80,12 @@ export class TableComparison {
   #refusedBefore: number | null = null;
   /** The peer named in the warning about refused entries, until our sums match or it is gone. */
   #divergedFrom: string | null = null;
-  #hasReceivedSums = false;
-  /** The last two samples of the table clock. */
-  #samples = { previous: 0, latest: 0, at: 0 };
+  /** Whether the latest sum in an ack matched ours. Null if none has arrived in this round. */
+  #hasMatched: boolean | null = null;
+  /** Writes up to this Lamport time should have spread. */
+  #settled = 0;
+  /** The latest sample of the table clock. It counts as settled at the next sample. */
+  #sample = { time: 0, at: 0 };
 
   constructor(state: TableState, bulkSync: BulkSync) {
     this.#state = state;
@@ -91,36 +98,42 @@ export class TableComparison {
     const state = this.#state;
     if (!compares(state, peer)) return NO_BYTES;
     this.#sampleClock();
-    return encodeSum(sumOfNetworks(state.store, comparedNetworks(state, peer)));
+    const sum = sumOfNetworks(state.store, comparedNetworks(state, peer));
+    return sum.hashA === 0 && sum.hashB === 0 ? EMPTY_SUM : encodeSum(sum);
   }
 
   /** Handles the checksum in a peer's ack. */
   heardSum(peer: string, theirs: Uint8Array): void {
     const ours = this.sumFor(peer);
-    if (ours.length === 0 || theirs.length !== ours.length) return;
-    this.#hasReceivedSums = true;
+    if (ours.length === 0 || theirs.length === 0) return;
+    const isFirstMismatch = this.#hasMatched === true && !this.#backoffs.has(peer);
+    this.#hasMatched = equalBytes(ours, theirs);
     this.client.route = 'packets';
-    const isMatch = ours.every((byte, at) => byte === theirs[at]);
     if (comparedNetworks(this.#state, peer).length === 0) this.server.lag.forget(peer);
-    else if (isMatch) this.server.lag.record(peer, 0);
-    if (isMatch) this.#forgive(peer);
-    else if (this.#isIdle && this.#backoffMs(peer) === 0) this.#plan(RECHECK_MS, 'mismatch', peer);
+    else if (this.#hasMatched) this.server.lag.record(peer, 0);
+    if (this.#hasMatched) return this.#forgive(peer);
+    if (!this.#isIdle || this.#backoffMs(peer) > 0) return;
+    this.#plan(RECHECK_MS, () => {
+      // A write in flight explains one mismatch. A lost write shows again in the next ack.
+      if (isFirstMismatch && !equalBytes(ours, this.sumFor(peer))) this.#backOff(peer, 0);
+      else this.#begin(peer, 'mismatch');
+    });
   }
 
   /** Compares soon with a peer that probably holds entries that we lack, such as one that has returned. */
   hurry(peer: string): void {
     if (!compares(this.#state, peer)) return;
-    if (this.#urgent.size === 0 && this.#repair === null) this.#plan(GATHER_MS, 'urgent', peer);
+    if (this.#urgent.size === 0 && this.#repair === null) this.#planUrgent();
     this.#urgent.add(peer);
   }
 
   /** Runs periodically. If no ack has carried a sum since the last round, compares with one peer by stream. */
   round(): void {
     const state = this.#state;
-    const hasReceivedSums = this.#hasReceivedSums;
-    this.#hasReceivedSums = false;
+    const hasReceivedSums = this.#hasMatched !== null;
+    this.#hasMatched = null;
     if (hasReceivedSums || !this.#isIdle) return;
-    const [peer] = sample(state.random, this.#peersOn(state.attachments.joinedNetworks()), 1);
+    const [peer] = sample(state.random, comparingOn(state, state.attachments.joinedNetworks()), 1);
     if (peer === undefined) return;
     this.client.route = 'stream';
     this.#begin(peer, 'thorough');
@@ -151,10 +164,12 @@ export class TableComparison {
     if (!this.#state.nodes.isActive(node) || !compares(this.#state, node)) return;
     this.#sampleClock();
     // Fetched entries have settled, even if their times are ahead of our samples.
-    if (message.hasEntries === true && this.#state.tableClock.judge(message.settled) === 'ok')
-      this.#settleUpTo(Number(message.settled));
+    if (message.hasEntries === true && this.#state.tableClock.judge(message.settled) === 'ok') {
+      this.#settled = Math.max(this.#settled, Number(message.settled));
+      this.#sample.time = Math.max(this.#sample.time, this.#settled);
+    }
     if (isAnswer) this.client.answered(message);
-    else if (spaces.length > 0) this.server.answer(message, route, this.#samples.previous);
+    else if (spaces.length > 0) this.server.answer(message, route, this.#settled);
     // An invitation. One fruitless comparison does not block it, because the peer may have fetched since.
     else if (this.#backoffMs(node) <= MIN_BACKOFF_MS) this.hurry(node);
   }
@@ -192,25 +207,31 @@ export class TableComparison {
     return counters.get('tables.dropped.limit') + counters.get('tables.dropped.value');
   }
 
-  /** Replaces the planned repair. An urgent member takes the place of `peer`. */
-  #plan(delayMs: number, cause: Cause, peer: string): void {
+  /** Replaces the planned repair. */
+  #plan(delayMs: number, begin: () => void): void {
     this.#timer?.cancel();
     this.#timer = this.#state.after(delayMs, () => {
       this.#timer = null;
-      const [chosen = peer, ...later] = sample(this.#state.random, [...this.#urgent], MAX_URGENT);
+      begin();
+    });
+  }
+
+  #planUrgent(): void {
+    this.#plan(GATHER_MS, () => {
+      const [peer, ...later] = sample(this.#state.random, [...this.#urgent], MAX_URGENT);
       this.#urgent = new Set(later);
-      this.#begin(chosen, cause);
+      if (peer !== undefined) this.#begin(peer, 'urgent');
     });
   }
 
   #begin(peer: string, cause: Cause): void {
     this.#fetchedBefore = this.#state.counters.get('tables.comparisons.fetched');
     this.#refusedBefore = this.#refusedCount;
-    // Without packets no gossip is in flight. A time of 0 would mark a request from `verify`.
+    // Without packets no gossip is in flight. A time of 0 would only ask for a check of the sums.
     const hasGossip = this.client.route === 'packets';
     const repair = new Repair(this.#state, this.client, {
       peer,
-      settled: hasGossip ? Math.max(1, this.#samples.previous) : Number.MAX_SAFE_INTEGER,
+      settled: hasGossip ? Math.max(1, this.#settled) : Number.MAX_SAFE_INTEGER,
       isThorough: cause === 'thorough',
       done: () => this.#ended(repair, cause),
     });
@@ -228,26 +249,21 @@ export class TableComparison {
       if (!isAnswered) this.#backOff(peer, SILENT_BACKOFF_MS);
       else if (hasDiffered || cause === 'mismatch') this.#backOff(peer, MAX_BACKOFF_MS);
       if (isPeerBehind) this.client.invite(peer);
-      if (isPartial && cause !== 'thorough') this.#plan(CATCH_UP_MS, 'thorough', peer);
+      if (isPartial && cause !== 'thorough')
+        this.#plan(CATCH_UP_MS, () => this.#begin(peer, 'thorough'));
     }
-    if (this.#urgent.size > 0) this.#plan(GATHER_MS, 'urgent', peer);
+    if (this.#urgent.size > 0) this.#planUrgent();
   }
 
   /** Random members spread a repair quickly. The next member by name covers those that chance leaves out. */
   #inviteOthers(peer: string): void {
     const { localName, random } = this.#state;
     const networks = sample(random, comparedNetworks(this.#state, peer), INVITED_NETWORKS);
-    const peers = this.#peersOn(networks).sort();
+    const peers = comparingOn(this.#state, networks).sort();
     const next = peers.find((name) => name > localName) ?? peers[0];
     if (next === undefined) return;
     for (const name of new Set([peer, next, ...sample(random, peers, RANDOM_INVITATIONS)]))
       this.client.invite(name);
-  }
-
-  #peersOn(networks: readonly string[]): string[] {
-    const state = this.#state;
-    const others = new Set(networks.flatMap((network) => othersOn(state, network)));
-    return [...others].filter((name) => compares(state, name));
   }
 
   /** The full length of a peer's running backoff, or 0. */
@@ -258,8 +274,8 @@ export class TableComparison {
 
   #backOff(peer: string, maxMs: number): void {
     if (!this.#state.nodes.isActive(peer)) return;
-    const last = this.#backoffs.get(peer);
-    const lengthMs = last === undefined ? MIN_BACKOFF_MS : Math.min(2 * last.lengthMs, maxMs);
+    const doubledMs = 2 * (this.#backoffs.get(peer)?.lengthMs ?? 0);
+    const lengthMs = Math.min(Math.max(MIN_BACKOFF_MS, doubledMs), maxMs);
     this.#backoffs.set(peer, { lengthMs, endsAt: this.#state.clock.now() + lengthMs });
   }
 
@@ -268,14 +284,10 @@ export class TableComparison {
     if (this.#divergedFrom === peer) this.#divergedFrom = null;
   }
 
-  #settleUpTo(time: number): void {
-    const { previous, latest, at } = this.#samples;
-    this.#samples = { previous: Math.max(previous, time), latest: Math.max(latest, time), at };
-  }
-
   #sampleClock(): void {
     const { clock, tableClock } = this.#state;
-    if (clock.now() - this.#samples.at < SETTLING_MS) return;
-    this.#samples = { previous: this.#samples.latest, latest: tableClock.time, at: clock.now() };
+    if (clock.now() - this.#sample.at < SETTLING_MS) return;
+    this.#settled = this.#sample.time;
+    this.#sample = { time: tableClock.time, at: clock.now() };
   }
 }

@@ -19,16 +19,10 @@ export interface MemberLag {
   readonly checkedAgoMs: number;
 }
 
-interface Check {
-  readonly missingEntries: number;
-  readonly behindSince: number;
-  readonly at: number;
-}
-
 /** The latest check of each active member. */
 export class LagTracker {
   readonly #clock: Clock;
-  readonly #checks = new Map<string, Check>();
+  readonly #checks = new Map<string, { missingEntries: number; behindMs: number; at: number }>();
   /** Missing entries found so far by each member's running comparison. */
   readonly #running = new Map<string, number>();
 
@@ -41,15 +35,12 @@ export class LagTracker {
     const at = this.#clock.now();
     const last = this.#checks.get(member);
     const isStillBehind = missingEntries > 0 && last !== undefined && last.missingEntries > 0;
-    const behindSince = isStillBehind ? last.behindSince : at;
-    this.#checks.set(member, { missingEntries, behindSince, at });
+    const behindMs = isStillBehind ? last.behindMs + at - last.at : 0;
+    this.#checks.set(member, { missingEntries, behindMs, at });
   }
 
   /** Adds one round of a comparison. The last round finishes the check. */
-  addRound(
-    member: string,
-    round: { readonly missing: number; readonly isFirst: boolean; readonly isLast: boolean },
-  ): void {
+  addRound(member: string, round: { missing: number; isFirst: boolean; isLast: boolean }): void {
     const earlier = round.isFirst ? 0 : this.#running.get(member);
     if (earlier === undefined) return;
     this.#running.delete(member);
@@ -66,10 +57,7 @@ export class LagTracker {
   snapshot(): Readonly<Record<string, MemberLag>> {
     const now = this.#clock.now();
     return Object.fromEntries(
-      Array.from(this.#checks, ([member, { missingEntries, behindSince, at }]) => [
-        member,
-        { missingEntries, behindMs: at - behindSince, checkedAgoMs: now - at },
-      ]),
+      [...this.#checks].map(([name, { at, ...lag }]) => [name, { ...lag, checkedAgoMs: now - at }]),
     );
   }
 }

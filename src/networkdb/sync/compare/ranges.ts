@@ -2,7 +2,12 @@ import type { ComparedRange, ComparedSpace } from '../../../codec/index.ts';
 import { MAX_COMPARED_IDS } from '../../../codec/index.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entries/entry.ts';
 import type { Place, Span } from '../../store/entries/entry-pages.ts';
-import { comparePlaces, FIRST_PLACE, LAST_PLACE } from '../../store/entries/entry-pages.ts';
+import {
+  comparePlaces,
+  countLeading,
+  FIRST_PLACE,
+  LAST_PLACE,
+} from '../../store/entries/entry-pages.ts';
 import { compareText, spacesOf } from '../../store/names.ts';
 import type { EntryStore } from '../../store/store.ts';
 import type { Sum } from '../../store/entries/sums.ts';
@@ -51,7 +56,7 @@ export function measure(
   store: EntryStore,
   space: string,
   range: Range,
-): { readonly size: number; readonly sum: Sum } {
+): { size: number; sum: Sum } {
   const sum = noSum();
   let size = 0;
   for (const { group, span } of partsOf(store, space, range)) {
@@ -124,7 +129,10 @@ export function split(store: EntryStore, space: string, range: Range): ComparedR
     [count, sum] = [0, noSum()];
   };
   for (const { group, span } of partsOf(store, space, range)) {
-    for (const end of endsOf(group, span, partSize)) {
+    const { entries } = group;
+    const whole = { upTo: LAST_PLACE, size: entries.size, sum: entries.sum };
+    const isSmall = isAll(span) && entries.size <= partSize;
+    for (const end of isSmall ? [whole] : entries.ends(span, partSize)) {
       count += end.size;
       addSum(sum, end.sum);
       if (count >= partSize)
@@ -143,13 +151,10 @@ export function skipTo(ranges: ComparedRange[], end: SpacePlace): void {
   ranges.push(rangeTo(end, 'same'));
 }
 
-interface Bounded {
-  readonly range: ComparedRange;
-  readonly within: Range;
-}
-
 /** Ranges with both ends: each begins where the one before it ends. */
-export function* boundsOf(ranges: readonly ComparedRange[]): Generator<Bounded, void> {
+export function* boundsOf(
+  ranges: readonly ComparedRange[],
+): Generator<{ range: ComparedRange; within: Range }, void> {
   let after = SPACE_START;
   for (const range of ranges) {
     const upTo = { owner: range.owner, time: Number(range.time), hash: range.hash };
@@ -188,20 +193,12 @@ export function listOf(store: EntryStore, space: string, range: Range): Compared
   return { ...rangeTo(range.upTo, 'ids'), ...lists };
 }
 
-function endsOf(
-  { entries }: OwnerGroup,
-  span: Span,
-  partSize: number,
-): Iterable<{ readonly upTo: Place; readonly size: number; readonly sum: Readonly<Sum> }> {
-  const isSmall = isAll(span) && entries.size <= partSize;
-  return isSmall
-    ? [{ upTo: LAST_PLACE, size: entries.size, sum: entries.sum }]
-    : entries.ends(span, partSize);
-}
-
 function isAll({ after, upTo }: Span): boolean {
   return after === FIRST_PLACE && upTo === LAST_PLACE;
 }
+
+/** Caches each immutable set of groups, sorted by owner. */
+const ordered = new WeakMap<ReadonlySet<OwnerGroup>, readonly OwnerGroup[]>();
 
 /** Splits a range into one span per owner. */
 function* partsOf(
@@ -209,41 +206,16 @@ function* partsOf(
   space: string,
   { after, upTo }: Range,
 ): Generator<{ readonly group: OwnerGroup; readonly span: Span }, void> {
-  const groups = orderedGroups(store.presentGroups(space));
-  for (let at = firstAt(groups, after.owner); at < groups.length; at += 1) {
-    const group = groups[at] as OwnerGroup;
-    if (compareOwners(group.owner, upTo.owner) > 0) return;
-    yield {
-      group,
-      span: {
-        after: group.owner === after.owner ? after : FIRST_PLACE,
-        upTo: group.owner === upTo.owner ? upTo : LAST_PLACE,
-      },
-    };
+  const present = store.presentGroups(space);
+  const groups =
+    ordered.get(present) ?? [...present].sort((a, b) => compareOwners(a.owner, b.owner));
+  ordered.set(present, groups);
+  const start = countLeading(groups, ({ owner }) => compareOwners(owner, after.owner) < 0);
+  const end = countLeading(groups, ({ owner }) => compareOwners(owner, upTo.owner) <= 0);
+  for (const group of groups.slice(start, end)) {
+    const from = group.owner === after.owner ? after : FIRST_PLACE;
+    yield { group, span: { after: from, upTo: group.owner === upTo.owner ? upTo : LAST_PLACE } };
   }
-}
-
-/** Index of the first group whose owner sorts at or after `owner`. */
-function firstAt(groups: readonly OwnerGroup[], owner: string): number {
-  let [low, high] = [0, groups.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (compareOwners((groups[middle] as OwnerGroup).owner, owner) < 0) low = middle + 1;
-    else high = middle;
-  }
-  return low;
-}
-
-/** Caches each immutable set of groups, sorted by owner. */
-const ordered = new WeakMap<ReadonlySet<OwnerGroup>, readonly OwnerGroup[]>();
-
-function orderedGroups(groups: ReadonlySet<OwnerGroup>): readonly OwnerGroup[] {
-  let sorted = ordered.get(groups);
-  if (sorted === undefined) {
-    sorted = [...groups].sort((a, b) => compareOwners(a.owner, b.owner));
-    ordered.set(groups, sorted);
-  }
-  return sorted;
 }
 
 function compareOwners(a: string, b: string): number {

@@ -78,6 +78,7 @@ export class Repair {
   #rounds = 0;
   /** The current round ends when its answer and the entries that it announces have both arrived. */
   #round: { readonly request: Request; answer?: Comparison; hasEntries?: boolean } | null = null;
+  #resend: (() => void) | null = null;
   #timer: Timer | null = null;
   #hasAskedWhole = false;
   #isOver = false;
@@ -118,13 +119,15 @@ export class Repair {
     if (this.#isOver) return;
     if (spaces.length === 0 || this.#rounds === MAX_ROUNDS) return this.finish();
     this.#rounds += 1;
-    const { settled } = this.#options;
-    const request = this.#client.ask(this.peer, { settled, spaces }, (answer) => {
+    const request = this.#client.open((answer) => {
       this.isAnswered = true;
-      if (this.#round !== null) this.#round.answer = answer;
+      if (this.#round !== null) this.#round.answer ??= answer;
       this.#proceed();
     });
     this.#round = { request };
+    const send = (): boolean => request.send(this.peer, spaces, this.#options.settled);
+    const isPacket = send();
+    this.#resend = isPacket ? send : null;
     this.#wait(TIMEOUT_MS);
   }
 
@@ -135,7 +138,7 @@ export class Repair {
       const isAnswerLost = this.#round?.hasEntries === true;
       this.isPartial ||= isAnswerLost;
       if (isAnswerLost || leftMs <= RESEND_MS) return this.finish();
-      this.#round?.request.resend();
+      if (this.#round?.answer === undefined) this.#resend?.();
       this.#wait(leftMs - RESEND_MS);
     });
   }

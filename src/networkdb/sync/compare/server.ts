@@ -24,12 +24,6 @@ const MAX_CONCURRENT_REQUESTS = 8;
 /** Slice budget charged per entry examined. */
 const ENTRY_BYTES = 64;
 
-/** What a request has revealed. */
-interface Findings {
-  readonly differing: ComparedSpace[];
-  readonly missing: StoredEntry[];
-}
-
 /** Answers comparison requests: names the ranges whose sums differ, and sends the entries that lists lack. */
 export class ComparisonServer {
   readonly lag: LagTracker;
@@ -59,14 +53,10 @@ export class ComparisonServer {
     const { node, number } = request;
     const newest = Math.max(Number(request.settled), settled);
     const reply = (spaces: readonly ComparedSpace[], hasEntries = false): void => {
-      sendComparison(state, node, route, {
-        isAnswer: true,
-        number,
-        spaces,
-        ...(hasEntries && { hasEntries, settled }),
-      });
+      const answer = { isAnswer: true, number, spaces, ...(hasEntries && { hasEntries, settled }) };
+      sendComparison(state, node, route, answer);
     };
-    // A request from `verify` has no settled time.
+    // A mere check of sums has no settled time.
     const isRepair = Number(request.settled) > 0;
     const shared = new Set((isRepair ? comparedNetworks : sharedNetworks)(state, node));
     const spaces = request.spaces.filter(({ name }) => shared.has(networkOf(name)));
@@ -80,9 +70,9 @@ export class ComparisonServer {
     if (this.#running.size >= MAX_CONCURRENT_REQUESTS)
       return state.counters.add('tables.comparisons.refused');
     this.#running.add(id);
-    const found: Findings = { differing: [], missing: [] };
-    state.slices.start(this.#compare(spaces, newest, found), () => {
-      const { differing, missing } = found;
+    const differing: ComparedSpace[] = [];
+    const missing: StoredEntry[] = [];
+    state.slices.start(this.#compare(spaces, newest, differing, missing), () => {
       this.#running.delete(id);
       if (!state.nodes.isActive(node)) return;
       if (missing.length > 0) this.#lastServed.set(node, number);
@@ -109,7 +99,8 @@ export class ComparisonServer {
   *#compare(
     spaces: readonly ComparedSpace[],
     newest: number,
-    { differing, missing }: Findings,
+    differing: ComparedSpace[],
+    missing: StoredEntry[],
   ): Generator<number, void> {
     const { store } = this.#state;
     for (const { name, ranges: theirs } of spaces) {
@@ -129,11 +120,8 @@ export class ComparisonServer {
         }
       }
       if (ranges.every(({ kind }) => kind === 'same')) continue;
-      differing.push({
-        name,
-        ranges,
-        timeTotal: theirs.length === 1 ? timeTotalOf(store, name) : 0,
-      });
+      const timeTotal = theirs.length === 1 ? timeTotalOf(store, name) : 0;
+      differing.push({ name, ranges, timeTotal });
     }
   }
 }
