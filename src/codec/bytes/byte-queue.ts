@@ -37,6 +37,12 @@ export class ByteQueue {
     while (this.length < length) this.push(yield);
   }
 
+  /** Waits for `length` bytes and takes them. */
+  *read(length: number): Parser<Uint8Array> {
+    yield* this.need(length);
+    return this.take(length);
+  }
+
   /** Returns the byte at `offset`, which must be in the queue. */
   byteAt(offset: number): number {
     return this.#buffer[this.#start + offset] ?? 0;
@@ -52,12 +58,6 @@ export class ByteQueue {
     const view = this.peek(length);
     this.#start += length;
     return view;
-  }
-
-  clear(): void {
-    this.#buffer = NO_BYTES;
-    this.#start = 0;
-    this.#end = 0;
   }
 
   #makeRoom(needed: number): void {

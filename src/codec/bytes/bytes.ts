@@ -43,11 +43,18 @@ export function plainBytes(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
+export function totalBytes(parts: readonly Uint8Array[]): number {
+  return parts.reduce((sum, part) => sum + part.length, 0);
+}
+
+/** Yields consecutive views of at most `maxBytes` each. */
+export function* slicesOf(bytes: Uint8Array, maxBytes: number): Generator<Uint8Array, void, void> {
+  for (let at = 0; at < bytes.length; at += maxBytes) yield bytes.subarray(at, at + maxBytes);
+}
+
 /** Joins the parts into a new array. */
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
-  let length = 0;
-  for (const part of parts) length += part.length;
-  const whole = new Uint8Array(length);
+  const whole = new Uint8Array(totalBytes(parts));
   let at = 0;
   for (const part of parts) {
     whole.set(part, at);
@@ -66,9 +73,15 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
 
 /** Lower-case hexadecimal text of the bytes. */
 export function toHex(bytes: Uint8Array): string {
-  let text = '';
-  for (const byte of bytes) text += byte.toString(16).padStart(2, '0');
-  return text;
+  return byteText.hexSlice.call(bytes);
+}
+
+/** Decodes lower-case hex or unpadded base64url. Returns null for an invalid digit or an incomplete byte. */
+export function fromDigits(digits: string, encoding: 'hex' | 'base64url'): Uint8Array | null {
+  // Keys must stay out of the pool that `Buffer.from` shares with the process.
+  const bytes = Buffer.alloc(Buffer.byteLength(digits, encoding));
+  bytes.write(digits, encoding);
+  return bytes.toString(encoding) === digits ? copyBytes(bytes) : null;
 }
 
 /** Reads four bytes, big-endian, as 0 to 2^32 - 1. */
@@ -91,58 +104,6 @@ export function writeUint32(bytes: Uint8Array, at: number, value: number): void 
 }
 
 /*
- * A slab allocator for small messages and values. Allocating a small array costs several times more
- * than filling it, so small arrays are cut from larger ones.
- *
- * Invariant: pieces never overlap and are never reused. A piece keeps its whole slab alive, so short-lived
- * messages use large slabs and values that may be retained use small ones. Measured by `table-event` and
- * `creates` in benchmarks/.
- */
-
-class Slab {
-  readonly #slabBytes: number;
-  /** Larger pieces get their own array, because they would save little and waste much of a slab. */
-  readonly #maxPieceBytes: number;
-  #slab = NO_BYTES;
-  /** A view of a known buffer costs half as much as `subarray`. */
-  #buffer = NO_BYTES.buffer;
-  #used = 0;
-
-  constructor(slabBytes: number) {
-    this.#slabBytes = slabBytes;
-    this.#maxPieceBytes = slabBytes / 16;
-  }
-
-  alloc(length: number): Uint8Array {
-    if (length > this.#maxPieceBytes) return new Uint8Array(length);
-    // The slab's length becomes 0 if one of its pieces is transferred to a worker.
-    if (this.#used + length >= this.#slab.length) {
-      this.#slab = new Uint8Array(this.#slabBytes);
-      this.#buffer = this.#slab.buffer;
-      this.#used = 0;
-    }
-    const piece = new Uint8Array(this.#buffer, this.#used, length);
-    this.#used += length;
-    return piece;
-  }
-}
-
-const messages = new Slab(32_768);
-const values = new Slab(4_096);
-
-/** Allocates zeroed bytes for a message that will be sent soon. */
-export function slabAlloc(length: number): Uint8Array {
-  return messages.alloc(length);
-}
-
-/** Copies a range for a caller that may retain it. The copy keeps up to 4 KiB alive. */
-export function slabCopy(bytes: Uint8Array, start: number, end: number): Uint8Array {
-  const copy = values.alloc(end - start);
-  copy.set(bytes.subarray(start, end));
-  return copy;
-}
-
-/*
  * Compact storage for large numbers of byte values, such as table values. On Node 20, a 100-byte array
  * costs 1 us, 300 bytes of overhead and three objects for the garbage collector to trace. The same bytes
  * as a string cost a tenth of the time, 16 bytes and one leaf object. GC pauses grow with the surviving
@@ -160,6 +121,7 @@ export const MAX_TEXT_BYTES = 256;
 
 /** `Buffer` methods that work on any Uint8Array but are missing from its type declarations. */
 interface ByteText {
+  hexSlice(this: Uint8Array): string;
   latin1Slice(this: Uint8Array, start: number, end: number): string;
   latin1Write(this: Uint8Array, text: string, at: number, length: number): number;
 }
@@ -192,16 +154,12 @@ export function bytesOf(kept: KeptBytes): Uint8Array {
 /** Compares lexicographically and returns a negative number, zero or a positive number. */
 export function compareKept(a: KeptBytes, b: KeptBytes): number {
   if (typeof a === 'string' && typeof b === 'string') return a < b ? -1 : a > b ? 1 : 0;
-  const shared = Math.min(a.length, b.length);
-  for (let i = 0; i < shared; i += 1) {
-    const difference = byteAt(a, i) - byteAt(b, i);
-    if (difference !== 0) return difference;
-  }
-  return a.length - b.length;
+  return Buffer.compare(arrayOf(a), arrayOf(b));
 }
 
-function byteAt(kept: KeptBytes, at: number): number {
-  return typeof kept === 'string' ? kept.charCodeAt(at) : (kept[at] as number);
+/** Like {@link bytesOf}, but returns a stored array itself. */
+export function arrayOf(kept: KeptBytes): Uint8Array {
+  return typeof kept === 'string' ? bytesOf(kept) : kept;
 }
 
 /** Enough for 53 bits. */
@@ -235,7 +193,7 @@ export class ByteWriter {
   at = 0;
   /** Where the current message begins. */
   #start = 0;
-  /** The buffer of `bytes`, if this writer allocated it. As in `Slab`, it makes views cheaper. */
+  /** The buffer of `bytes`, if this writer allocated it. A view of it costs half as much as `subarray`. */
   #buffer: ArrayBufferLike | null = null;
   readonly #minBytes: number;
 
@@ -257,6 +215,14 @@ export class ByteWriter {
     if (start === this.at) return NO_BYTES;
     if (this.#buffer === null) return this.bytes.subarray(start, this.at);
     return new Uint8Array(this.#buffer, start, this.at - start);
+  }
+
+  /** Returns a message for the caller to fill. A large one would waste much of the array, so it gets its own. */
+  alloc(length: number): Uint8Array {
+    if (16 * length > this.#minBytes) return new Uint8Array(length);
+    this.reserve(length);
+    this.at += length;
+    return this.finish();
   }
 
   /** Makes room for `length` more bytes. The array grows fourfold, up to `maxBytes`. */
@@ -343,6 +309,30 @@ export class ByteWriter {
     this.#start = 0;
     this.at = written.length;
   }
+}
+
+/*
+ * A slab allocator for small messages and values. Allocating a small array costs several times more
+ * than filling it, so small arrays are cut from larger ones.
+ *
+ * Invariant: pieces never overlap and are never reused. A piece keeps its whole slab alive, so short-lived
+ * messages use large slabs and values that may be retained use small ones. Measured by `table-event` and
+ * `creates` in benchmarks/.
+ */
+
+const messages = new ByteWriter();
+const values = new ByteWriter(new Uint8Array(4_096));
+
+/** Allocates zeroed bytes for a message that will be sent soon. */
+export function slabAlloc(length: number): Uint8Array {
+  return messages.alloc(length);
+}
+
+/** Copies a range for a caller that may retain it. The copy keeps up to 4 KiB alive. */
+export function slabCopy(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  const copy = values.alloc(end - start);
+  copy.set(bytes.subarray(start, end));
+  return copy;
 }
 
 /**

@@ -31,3 +31,9 @@ export function decodeText(bytes: Uint8Array): string {
     throw malformedError('text is not UTF-8');
   }
 }
+
+/** Cuts text to at most `maxBytes` of UTF-8, and replaces lone surrogates. */
+export function fitText(text: string, maxBytes: number): string {
+  const bytes = new Uint8Array(maxBytes);
+  return decodeText(bytes.subarray(0, encoder.encodeInto(text, bytes).written));
+}

@@ -1,4 +1,11 @@
-import { ByteWriter, FieldReader, NO_BYTES, slabCopy, writeVarint } from '../bytes/bytes.ts';
+import {
+  ByteWriter,
+  FieldReader,
+  NO_BYTES,
+  slabCopy,
+  slicesOf,
+  writeVarint,
+} from '../bytes/bytes.ts';
 import { CopyingReader } from '../bytes/protobuf.ts';
 import { encodeText } from '../bytes/text.ts';
 import { asCodecError, malformedError } from '../errors.ts';
@@ -71,11 +78,7 @@ export class BatchWriter {
 /** Splits a large message into batches, each a header and a view of the message. */
 export function pieceBatches(id: Uint8Array, message: Uint8Array): Uint8Array[][] {
   const head = new ByteWriter(NO_BYTES).byte(PIECE).put(id).varint(message.length).finish();
-  const batches: Uint8Array[][] = [];
-  for (let at = 0; at < message.length; at += MAX_BATCH_BYTES) {
-    batches.push([head, message.subarray(at, at + MAX_BATCH_BYTES)]);
-  }
-  return batches;
+  return Array.from(slicesOf(message, MAX_BATCH_BYTES), (piece) => [head, piece]);
 }
 
 /** A decoded batch. */

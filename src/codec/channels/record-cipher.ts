@@ -1,11 +1,21 @@
-import { createCipheriv, createDecipheriv, createHash } from 'node:crypto';
+import { createCipheriv, createHash } from 'node:crypto';
 
 import { CryptoError } from '../../runtime/errors.ts';
 import { ByteQueue } from '../bytes/byte-queue.ts';
-import { plainBytes, readUint32, slabAlloc, writeUint32 } from '../bytes/bytes.ts';
+import {
+  concatBytes,
+  NO_BYTES,
+  plainBytes,
+  readUint32,
+  slabAlloc,
+  slabCopy,
+  totalBytes,
+  writeUint32,
+} from '../bytes/bytes.ts';
 import { encodeText } from '../bytes/text.ts';
 import { requireWithin } from '../errors.ts';
-import { KeyStream, MAX_SMALL_RECORD_BYTES, RECORD_KEY_BYTES, TAG_BYTES } from './stream-cipher.ts';
+import { decryptFrom, encryptInto, TAG_BYTES } from '../memberlist-wire/aes-gcm.ts';
+import { lowlevel } from '../protobuf-wire/secretbox.ts';
 
 /*
  * After its handshake, a persistent stream carries records in each direction:
@@ -13,13 +23,16 @@ import { KeyStream, MAX_SMALL_RECORD_BYTES, RECORD_KEY_BYTES, TAG_BYTES } from '
  *   length (4 bytes, big-endian) | sealed record | tag (16)
  *
  * Each side sends a secret in the handshake, which the cluster key encrypts. Each direction has its own
- * key stream (`stream-cipher.ts`), with the key
+ * AES-256-CTR key stream, with the key
  *
  *   SHA-256(domain | 00 | secret of the dialler | secret of the acceptor)
  *
- * The acceptor's secret is always fresh, so a recorded stream cannot be replayed. Records up to 1 KiB are
- * encrypted with the key stream itself. Each larger one takes a key from it for AES-256-GCM, which costs
- * ten times as much to set up.
+ * The acceptor's secret is always fresh, so a recorded stream cannot be replayed. No byte of the key
+ * stream is used twice, so reordered records fail authentication.
+ *
+ * Each record takes 32 bytes of the key stream as its key. Above 1 KiB, that is a key for AES-256-GCM,
+ * which costs ten times as much to set up. A small record is XORed with
+ * the bytes after the key, and Poly1305 authenticates the result, as in NaCl's secretbox.
  */
 
 /** Size of each side's random secret. */
@@ -28,8 +41,11 @@ export const STANDING_SECRET_BYTES = 32;
 export const MAX_RECORD_BYTES = 69_632;
 
 const LENGTH_BYTES = 4;
-const CIPHER = 'aes-256-gcm';
-const OPTIONS = { authTagLength: TAG_BYTES };
+const KEY_BYTES = 32;
+const MAX_SMALL_BYTES = 1_024;
+/** Encrypting zeros yields the next chunk of the key stream. */
+const ZEROS = new Uint8Array(4_096);
+const expectedTag = new Uint8Array(TAG_BYTES);
 /** A fixed nonce is safe because each key encrypts only one record. */
 const NONCE = new Uint8Array(12);
 
@@ -64,23 +80,18 @@ export class RecordSealer {
    * @throws CodecError `ERR_CODEC_LIMIT`
    */
   seal(parts: readonly Uint8Array[]): Uint8Array {
-    let length = 0;
-    for (const part of parts) length += part.length;
+    const length = totalBytes(parts);
     requireWithin('stream record', length, MAX_RECORD_BYTES);
     const out = slabAlloc(LENGTH_BYTES + length + TAG_BYTES);
     writeUint32(out, 0, length);
-    const key = length > MAX_SMALL_RECORD_BYTES ? this.#stream.take(RECORD_KEY_BYTES) : null;
-    const cipher = key === null ? null : createCipheriv(CIPHER, key, NONCE, OPTIONS);
-    let at = LENGTH_BYTES;
-    for (const part of parts) {
-      out.set(cipher?.update(part) ?? part, at);
-      at += part.length;
+    const key = this.#stream.next(length);
+    if (length > MAX_SMALL_BYTES) {
+      encryptInto(out, LENGTH_BYTES, parts, { key, nonce: NONCE, bound: NO_BYTES });
+      return out;
     }
-    if (cipher === null) this.#stream.seal(out, LENGTH_BYTES, length);
-    else {
-      cipher.final();
-      out.set(cipher.getAuthTag(), at);
-    }
+    out.set(parts.length === 1 ? (parts[0] as Uint8Array) : concatBytes(parts), LENGTH_BYTES);
+    xor(out, LENGTH_BYTES, length, key);
+    lowlevel.crypto_onetimeauth(out, LENGTH_BYTES + length, out, LENGTH_BYTES, length, key);
     return out;
   }
 }
@@ -122,30 +133,52 @@ export class RecordOpener {
       const start = at + LENGTH_BYTES;
       const end = start + length + TAG_BYTES;
       if (end > bytes.length) break;
-      const record =
-        length <= MAX_SMALL_RECORD_BYTES
-          ? this.#stream.open(bytes, start, length)
-          : this.#openLarge(bytes.subarray(start, end), length);
-      if (record === null) throw decryptionError();
+      const record = this.#open(bytes, start, length);
+      if (record === null)
+        throw new CryptoError('ERR_KEY_MISMATCH', 'cannot decrypt a stream record');
       records.push(record);
       at = end;
     }
     return at;
   }
 
-  #openLarge(sealed: Uint8Array, length: number): Uint8Array {
-    const decipher = createDecipheriv(CIPHER, this.#stream.take(RECORD_KEY_BYTES), NONCE, OPTIONS);
-    decipher.setAuthTag(sealed.subarray(length));
-    const record = plainBytes(decipher.update(sealed.subarray(0, length)));
-    try {
-      decipher.final();
-    } catch (cause) {
-      throw decryptionError(cause);
+  #open(bytes: Uint8Array, at: number, length: number): Uint8Array | null {
+    const key = this.#stream.next(length);
+    if (length > MAX_SMALL_BYTES) {
+      const sealed = bytes.subarray(at, at + length + TAG_BYTES);
+      return decryptFrom(sealed, 0, { key, nonce: NONCE, bound: NO_BYTES });
     }
+    lowlevel.crypto_onetimeauth(expectedTag, 0, bytes, at, length, key);
+    if (lowlevel.crypto_verify_16(expectedTag, 0, bytes, at + length) !== 0) return null;
+    const record = slabCopy(bytes, at, at + length);
+    xor(record, 0, length, key);
     return record;
   }
 }
 
-function decryptionError(cause?: unknown): CryptoError {
-  return new CryptoError('ERR_KEY_MISMATCH', 'cannot decrypt a stream record', { cause });
+class KeyStream {
+  readonly #cipher: ReturnType<typeof createCipheriv>;
+  #chunk: Uint8Array = ZEROS;
+  #at = ZEROS.length;
+
+  constructor(key: Uint8Array) {
+    this.#cipher = createCipheriv('aes-256-ctr', key, new Uint8Array(16));
+  }
+
+  /** Returns a view of the bytes for the next record. Skips the rest of a chunk that is too short. */
+  next(recordBytes: number): Uint8Array {
+    const length = KEY_BYTES + (recordBytes > MAX_SMALL_BYTES ? 0 : recordBytes);
+    if (this.#at + length > ZEROS.length) {
+      this.#chunk = plainBytes(this.#cipher.update(ZEROS));
+      this.#at = 0;
+    }
+    this.#at += length;
+    return this.#chunk.subarray(this.#at - length, this.#at);
+  }
+}
+
+function xor(bytes: Uint8Array, at: number, length: number, key: Uint8Array): void {
+  for (let i = 0; i < length; i += 1) {
+    bytes[at + i] = (bytes[at + i] as number) ^ (key[KEY_BYTES + i] as number);
+  }
 }

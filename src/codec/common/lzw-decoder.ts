@@ -1,5 +1,5 @@
 import { malformedError, requireWithin, truncatedError } from '../errors.ts';
-import { LZW_CLEAR, LZW_END, LZW_FIRST_WIDTH, LZW_MAX_CODE } from './lzw-encoder.ts';
+import { codeWidth, LZW_CLEAR, LZW_END, LZW_MAX_CODE } from './lzw-encoder.ts';
 
 /*
  * An incremental decoder for the format in lzw-encoder.ts, from any writer. It pauses when the input
@@ -8,8 +8,6 @@ import { LZW_CLEAR, LZW_END, LZW_FIRST_WIDTH, LZW_MAX_CODE } from './lzw-encoder
  * It stores each code's prefix, last byte and length, so it can write an expansion in place, back to front.
  * Reused tables need no clearing, because a code is only read after it has been defined.
  */
-
-const MAX_WIDTH = 12;
 
 /** Why a step stopped: the input ran out, the output is full, or the end code was read. */
 export type LzwStop = 'needsInput' | 'full' | 'ended';
@@ -66,11 +64,8 @@ export class LzwDecoder {
   readonly #codes: LzwCodes;
   #bits = 0;
   #bitCount = 0;
-  #width = LZW_FIRST_WIDTH;
   #highest = LZW_END;
   #last = -1;
-  /** A code whose expansion did not fit in the output, or -1. */
-  #waiting = -1;
 
   /** @param codes - must not be used by another decoder until this one is done */
   constructor(codes: LzwCodes = new LzwCodes()) {
@@ -88,36 +83,22 @@ export class LzwDecoder {
     const { prefixes, suffixes, lengths } = this.#codes;
     let bits = this.#bits;
     let bitCount = this.#bitCount;
-    let width = this.#width;
-    let limit = 1 << width;
     let highest = this.#highest;
     let last = this.#last;
-    let code = this.#waiting;
     let inAt = inFrom;
     let outAt = outFrom;
-    let stop: LzwStop | null = null;
-    this.#waiting = -1;
-    for (;;) {
-      if (code < 0) {
-        while (bitCount < width && inAt < input.length) {
-          bits |= (input[inAt] as number) << bitCount;
-          inAt += 1;
-          bitCount += 8;
-        }
-        if (bitCount < width) {
-          stop = 'needsInput';
-          break;
-        }
-        code = bits & ((1 << width) - 1);
-        bits >>>= width;
-        bitCount -= width;
+    let stop: LzwStop = 'needsInput';
+    // A code leaves `bits` only after its round, so one that does not fit is read again next time.
+    for (let width: number; ; bits >>= width, bitCount -= width) {
+      width = codeWidth(highest);
+      for (; bitCount < width && inAt < input.length; inAt += 1, bitCount += 8) {
+        bits |= (input[inAt] as number) << bitCount;
       }
+      if (bitCount < width) break;
+      const code = bits & ((1 << width) - 1);
       if (code === LZW_CLEAR) {
-        width = LZW_FIRST_WIDTH;
-        limit = 1 << LZW_FIRST_WIDTH;
         highest = LZW_END;
         last = -1;
-        code = -1;
         continue;
       }
       if (code === LZW_END) {
@@ -131,20 +112,16 @@ export class LzwDecoder {
       const source = repeats ? last : code;
       const length = (lengths[source] as number) + (repeats ? 1 : 0);
       if (outAt + length > out.length) {
-        this.#waiting = code;
         this.neededBytes = length;
         stop = 'full';
         break;
       }
-      let at = outAt + length - 1;
-      if (repeats) at -= 1;
       let step = source;
-      while (step > LZW_END) {
+      for (let at = outAt + length - (repeats ? 2 : 1); step > LZW_END; at -= 1) {
         out[at] = suffixes[step] as number;
-        at -= 1;
         step = prefixes[step] as number;
       }
-      out[at] = step;
+      out[outAt] = step;
       if (repeats) out[outAt + length - 1] = step;
       outAt += length;
 
@@ -153,22 +130,12 @@ export class LzwDecoder {
         suffixes[highest] = step;
         lengths[highest] = (lengths[last] as number) + 1;
       }
-      last = code;
-      code = -1;
-      highest += 1;
-      if (highest === limit) {
-        if (width === MAX_WIDTH) {
-          last = -1;
-          highest -= 1;
-        } else {
-          width += 1;
-          limit *= 2;
-        }
-      }
+      // A full table takes no more codes until it is cleared.
+      last = highest < LZW_MAX_CODE ? code : -1;
+      if (last >= 0) highest += 1;
     }
     this.#bits = bits;
     this.#bitCount = bitCount;
-    this.#width = width;
     this.#highest = highest;
     this.#last = last;
     this.inAt = inAt;

@@ -1,7 +1,7 @@
 import { CodecError } from '../../runtime/errors.ts';
 import type { Parser } from '../bytes/byte-queue.ts';
 import { ByteQueue } from '../bytes/byte-queue.ts';
-import { concatBytes, NO_BYTES } from '../bytes/bytes.ts';
+import { concatBytes, NO_BYTES, slicesOf } from '../bytes/bytes.ts';
 import { GrowingBytes } from '../bytes/growing-bytes.ts';
 import type { StreamOpener } from '../envelope.ts';
 import { asCodecError, malformedError, requireWithin } from '../errors.ts';
@@ -112,20 +112,14 @@ export function* streamPieces(format: MessageFormat, message: StreamMessage): Pi
     const record = encodeNode(node);
     requireWithin('node record', record.length, MAX_STREAM_RECORD_BYTES);
     if (size + record.length > MAX_STREAM_PIECE_BYTES) {
-      yield* slicesOf(concatBytes(gathered.splice(0)));
+      yield* slicesOf(concatBytes(gathered.splice(0)), MAX_STREAM_PIECE_BYTES);
       size = 0;
     }
     gathered.push(record);
     size += record.length;
   }
-  yield* slicesOf(concatBytes(gathered));
-  yield* slicesOf(raw);
-}
-
-function* slicesOf(bytes: Uint8Array): Pieces {
-  for (let at = 0; at < bytes.length; at += MAX_STREAM_PIECE_BYTES) {
-    yield bytes.subarray(at, at + MAX_STREAM_PIECE_BYTES);
-  }
+  yield* slicesOf(concatBytes(gathered), MAX_STREAM_PIECE_BYTES);
+  yield* slicesOf(raw, MAX_STREAM_PIECE_BYTES);
 }
 
 const STREAM_TYPES = ['pushPull', 'user', 'standing', 'ping', 'ack', 'error'] as const;
@@ -158,9 +152,8 @@ export class StreamMessageReader implements StreamReader {
 
   *#read(format: MessageFormat, queue: ByteQueue): Parser<StreamMessage> {
     const { maxNodes, maxUserStateBytes, maxUserMessageBytes } = this.#limits;
-    yield* queue.need(1);
+    const type = streamTypeOf((yield* queue.read(1))[0] as number);
     this.#count(1);
-    const type = streamTypeOf(queue.take(1)[0] as number);
     const takeRecord = format.recordsOf(queue);
     const nextRecord = (): Uint8Array | null => {
       const before = queue.length;

@@ -57,8 +57,7 @@ export function* readStreamLabel(queue: ByteQueue, expected: Uint8Array | null):
   else if (expected === null) throw MISPLACED_LABEL.explain();
   else {
     yield* queue.need(2);
-    yield* queue.need(2 + queue.byteAt(1));
-    requireLabel(splitLabel(queue.take(2 + queue.byteAt(1))).label, expected);
+    requireLabel(splitLabel(yield* queue.read(2 + queue.byteAt(1))).label, expected);
   }
 }
 

@@ -1,12 +1,11 @@
+import { fromDigits } from '../bytes/bytes.ts';
+
 /*
  * Parses user-supplied keys: bytes, or hex or base64 text from a variable, a file or a secret store.
  *
  * A `hex:` or `base64:` prefix selects the encoding. Without it, exactly one encoding must yield a valid key.
  * For example, 32 hex digits are ambiguous: 16 bytes as hex, 24 as base64, and AES accepts both.
  */
-
-const HEX_DIGITS = '0123456789abcdef';
-const BASE64_DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
 
 /** The key's bytes, or the rule it breaks, worded to follow "must be". */
 export type ReadKey =
@@ -34,32 +33,11 @@ export function readKey(given: unknown, lengths: readonly number[]): ReadKey {
 
 function keysInText(given: string): (Uint8Array | null)[] {
   const [, form, digits = ''] = /^(?:(hex|base64):)?(.*)$/is.exec(given.trim()) ?? [];
-  const hex = (): Uint8Array | null => bytesOf(digits.toLowerCase(), HEX_DIGITS);
-  const base64 = (): Uint8Array | null => {
-    const usual = digits.replaceAll('-', '+').replaceAll('_', '/');
-    return bytesOf(usual.replace(/={1,2}$/, ''), BASE64_DIGITS);
-  };
-  if (form === undefined) return [hex(), base64()];
-  return [form.toLowerCase() === 'hex' ? hex() : base64()];
-}
-
-/** Decodes digits. Returns null for an invalid digit or an incomplete final byte. */
-function bytesOf(digits: string, alphabet: string): Uint8Array | null {
-  const digitBits = Math.log2(alphabet.length);
-  const bytes: number[] = [];
-  let held = 0;
-  let heldBits = 0;
-  for (const digit of digits) {
-    const value = alphabet.indexOf(digit);
-    if (value < 0) return null;
-    held = (held << digitBits) | value;
-    heldBits += digitBits;
-    if (heldBits < 8) continue;
-    heldBits -= 8;
-    bytes.push(held >> heldBits);
-    held &= (1 << heldBits) - 1;
-  }
-  return held === 0 && heldBits < digitBits ? Uint8Array.from(bytes) : null;
+  const hex = fromDigits(digits.toLowerCase(), 'hex');
+  const urlSafe = digits.replaceAll('+', '-').replaceAll('/', '_');
+  const base64 = fromDigits(urlSafe.replace(/={1,2}$/, ''), 'base64url');
+  if (form === undefined) return [hex, base64];
+  return [form.toLowerCase() === 'hex' ? hex : base64];
 }
 
 function keyRule(lengths: readonly number[]): string {

@@ -41,11 +41,6 @@ export function ringKeyOf(bytes: Uint8Array): RingKey {
   return Object.freeze({ bytes: copyBytes(bytes), fingerprint: keyFingerprint(bytes) });
 }
 
-interface SealedCount {
-  readonly of: RingKey;
-  messages: number;
-}
-
 /** Called when a key encrypts messages, with the total since the key was added. */
 export type SealedObserver = (key: RingKey, sealedMessages: number) => void;
 
@@ -63,9 +58,7 @@ export class Keyring {
   readonly #allowedLengths: readonly number[];
   readonly #onSealed: SealedObserver | null;
   /** Messages sealed with each key since it was added. */
-  readonly #sealed = new WeakMap<RingKey, SealedCount>();
-  /** The most recently updated count. */
-  #counting: SealedCount | null = null;
+  readonly #sealed = new WeakMap<RingKey, number>();
   #entries: readonly RingKey[] = Object.freeze([]);
 
   /**
@@ -112,14 +105,9 @@ export class Keyring {
 
   /** For the codec: records that a key has encrypted messages. */
   countSealed(key: RingKey, messages = 1): void {
-    let counting = this.#counting;
-    if (counting?.of !== key) {
-      counting = this.#sealed.get(key) ?? { of: key, messages: 0 };
-      this.#sealed.set(key, counting);
-      this.#counting = counting;
-    }
-    counting.messages += messages;
-    this.#onSealed?.(key, counting.messages);
+    const total = (this.#sealed.get(key) ?? 0) + messages;
+    this.#sealed.set(key, total);
+    this.#onSealed?.(key, total);
   }
 
   /** Lists the keys without their secrets, the primary first. */
@@ -127,7 +115,7 @@ export class Keyring {
     return this.#entries.map((entry, at) => ({
       fingerprint: entry.fingerprint,
       isPrimary: at === 0,
-      sealedMessages: this.#sealed.get(entry)?.messages ?? 0,
+      sealedMessages: this.#sealed.get(entry) ?? 0,
     }));
   }
 
@@ -217,12 +205,7 @@ export class Keyring {
 function requireKey(key: Uint8Array | string, allowedLengths: readonly number[]): Uint8Array {
   const { bytes, rule } = readKey(key, allowedLengths);
   if (bytes !== null) return bytes;
-  throw new CryptoError(
-    'ERR_KEY_INVALID',
-    `the key must be ${rule} (got ${String(withheld(key))})`,
-    {
-      sizeBytes: (key as unknown) instanceof Uint8Array ? key.length : null,
-      allowedLengths,
-    },
-  );
+  const text = `the key must be ${rule} (got ${String(withheld(key))})`;
+  const sizeBytes = (key as unknown) instanceof Uint8Array ? key.length : null;
+  throw new CryptoError('ERR_KEY_INVALID', text, { sizeBytes, allowedLengths });
 }

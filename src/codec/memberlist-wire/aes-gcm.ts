@@ -1,9 +1,16 @@
 import { createCipheriv, createDecipheriv } from 'node:crypto';
 
 import { CodecError } from '../../runtime/errors.ts';
-import { ByteChunks } from '../bytes/byte-chunks.ts';
-import { concatBytes, NO_BYTES, plainBytes, slabAlloc } from '../bytes/bytes.ts';
-import { Refusal, refuseMalformed, refuseTruncated } from '../errors.ts';
+import type { ByteQueue, Parser } from '../bytes/byte-queue.ts';
+import { copyBytes, plainBytes, slabAlloc, totalBytes } from '../bytes/bytes.ts';
+import {
+  accepted,
+  keyMismatchError,
+  Refusal,
+  refuseMalformed,
+  refuseTruncated,
+} from '../errors.ts';
+import type { Keyring, RingKey } from '../keys/keyring.ts';
 
 /*
  * Go memberlist's envelope: AES-GCM with a key of 16, 24 or 32 bytes.
@@ -21,11 +28,12 @@ export const AES_KEY_LENGTHS: readonly number[] = Object.freeze([16, 24, 32]);
 export const AES_NONCE_BYTES = 12;
 
 const BODY_AT = 1 + AES_NONCE_BYTES;
-const TAG_BYTES = 16;
+export const TAG_BYTES = 16;
 const OPTIONS = { authTagLength: TAG_BYTES };
 const BLOCK_BYTES = 16;
-/** Bytes processed per event loop turn, which takes a fraction of a millisecond. */
-const AES_STEP_BYTES = 262_144;
+/** Streams are decrypted in pieces of whole blocks. A step takes a fraction of a millisecond. */
+const PIECE_BYTES = 65_536;
+const PIECES_PER_STEP = 4;
 
 /** Version of an envelope: 0 with padding, 1 without. */
 export type EnvelopeVersion = 0 | 1;
@@ -49,73 +57,94 @@ export interface EnvelopeSecret {
   readonly bound: Uint8Array;
 }
 
+/** Encrypts the parts to offset `start` of `out`, and writes the tag after them. */
+export function encryptInto(
+  out: Uint8Array,
+  start: number,
+  parts: readonly Uint8Array[],
+  secret: EnvelopeSecret,
+): void {
+  const cipher = cipherOf(secret);
+  let at = start;
+  for (const part of parts) {
+    out.set(cipher.update(part), at);
+    at += part.length;
+  }
+  cipher.final();
+  out.set(cipher.getAuthTag(), at);
+}
+
+/** Decrypts from offset `start` to the tag at the end. Returns null unless the bytes are authentic. */
+export function decryptFrom(
+  sealed: Uint8Array,
+  start: number,
+  secret: EnvelopeSecret,
+): Uint8Array | null {
+  const decipher = decipherOf(secret);
+  const plaintext = decipher.update(sealed.subarray(start, -TAG_BYTES));
+  return isAuthentic(decipher, sealed.subarray(-TAG_BYTES)) ? plainBytes(plaintext) : null;
+}
+
 /** Seals a plaintext. The result is a view; see `slabAlloc`. */
 export function sealEnvelope(
   version: EnvelopeVersion,
   plaintext: Uint8Array,
-  { key, nonce, bound }: EnvelopeSecret,
+  secret: EnvelopeSecret,
 ): Uint8Array {
-  const cipher = createCipheriv(algorithmOf(key), key, nonce, OPTIONS);
-  if (bound.length > 0) cipher.setAAD(bound);
   const out = slabAlloc(envelopeBytes(version, plaintext.length));
   out[0] = version;
-  out.set(nonce, 1);
-  out.set(cipher.update(plaintext), BODY_AT);
-  if (version === 0)
-    out.set(cipher.update(paddingOf(plaintext.length)), BODY_AT + plaintext.length);
-  cipher.final();
-  out.set(cipher.getAuthTag(), out.length - TAG_BYTES);
+  out.set(secret.nonce, 1);
+  encryptInto(out, BODY_AT, padded(version, [plaintext]), secret);
   return out;
 }
 
-/**
- * Encrypts pieces that total `plaintextBytes`. Output is generated lazily, so the caller can yield to
- * the event loop between pieces.
- */
+/** Like {@link sealEnvelope}, but lazily, so that the caller can yield to the event loop between pieces. */
 export function* sealEnvelopeInPieces(
   version: EnvelopeVersion,
-  pieces: Iterable<Uint8Array>,
-  plaintextBytes: number,
-  { key, nonce, bound }: EnvelopeSecret,
+  pieces: Uint8Array[],
+  secret: EnvelopeSecret,
 ): Generator<Uint8Array, void, void> {
-  const cipher = createCipheriv(algorithmOf(key), key, nonce, OPTIONS);
-  cipher.setAAD(bound);
-  yield concatBytes([Uint8Array.of(version), nonce]);
-  for (const piece of pieces) yield plainBytes(cipher.update(piece));
-  const last = version === 0 ? cipher.update(paddingOf(plaintextBytes)) : NO_BYTES;
+  const cipher = cipherOf(secret);
+  yield Uint8Array.of(version, ...secret.nonce);
+  for (const piece of padded(version, pieces)) yield plainBytes(cipher.update(piece));
   cipher.final();
-  yield concatBytes([last, cipher.getAuthTag()]);
+  yield plainBytes(cipher.getAuthTag());
 }
 
 /**
- * Decrypts an envelope that passed {@link findEnvelopeFault}, in steps of about 256 KiB. It verifies
- * the trailing tag before returning any plaintext.
+ * Reads an envelope from a stream and tries each key. The envelope stays in pieces, because joining
+ * megabytes would block the event loop. Their size is fixed, because a stranger can send single bytes.
  *
- * @returns as {@link openEnvelope}, in pieces
- * @throws CodecError `ERR_CODEC_MALFORMED` if it decrypts but has invalid padding
+ * @throws CodecError for an invalid version, size or padding, CryptoError `ERR_KEY_MISMATCH`
  */
-export function* openEnvelopeInSteps(
-  envelope: ByteChunks,
-  key: Uint8Array,
+export function* readEnvelope(
+  queue: ByteQueue,
+  sizeBytes: number,
+  keyring: Keyring,
   bound: Uint8Array,
-): Generator<'pause', ByteChunks | null, unknown> {
-  const tagAt = envelope.length - TAG_BYTES;
-  const decipher = createDecipheriv(algorithmOf(key), key, envelope.copy(1, BODY_AT), OPTIONS);
-  decipher.setAAD(bound);
-  decipher.setAuthTag(envelope.copy(tagAt, envelope.length));
-  const plaintext = new ByteChunks();
-  let stepBytes = 0;
-  for (const slice of envelope.slices(BODY_AT, tagAt, AES_STEP_BYTES)) {
-    if (stepBytes >= AES_STEP_BYTES) {
-      stepBytes = 0;
-      yield 'pause';
-    }
-    plaintext.pushOwned(plainBytes(decipher.update(slice)));
-    stepBytes += slice.length;
+): Parser<{ plaintext: Uint8Array[]; key: RingKey; nonce: Uint8Array }> {
+  const head = yield* queue.read(Math.min(sizeBytes, BODY_AT));
+  const [version, nonce] = [head[0], head.slice(1)];
+  accepted(findEnvelopeFault(version, sizeBytes));
+  const pieces: Uint8Array[] = [];
+  for (let left = sizeBytes - BODY_AT - TAG_BYTES; left > 0; left -= PIECE_BYTES) {
+    pieces.push(copyBytes(yield* queue.read(Math.min(left, PIECE_BYTES))));
   }
-  if (!isAuthentic(decipher)) return null;
-  if (envelope.copy(0, 1)[0] === 0) dropPadding(plaintext);
-  return plaintext;
+  const tag = yield* queue.read(TAG_BYTES);
+  for (const key of keyring.entries()) {
+    const decipher = decipherOf({ key: key.bytes, nonce, bound });
+    const plaintext: Uint8Array[] = [];
+    for (const piece of pieces) {
+      plaintext.push(plainBytes(decipher.update(piece)));
+      if (plaintext.length % PIECES_PER_STEP === 0) yield 'pause';
+    }
+    if (!isAuthentic(decipher, tag)) continue;
+    if (version === 0) plaintext.push(accepted(unpadded(plaintext.pop() as Uint8Array)));
+    // A finished generator still holds its buffers.
+    pieces.length = 0;
+    return { plaintext, key, nonce };
+  }
+  throw keyMismatchError('stream', { sizeBytes, keys: keyring.size });
 }
 
 /** Checks an envelope's version and size, which needs no key. Returns null if both are valid. */
@@ -142,51 +171,52 @@ export function openEnvelope(
   bound: Uint8Array,
 ): Uint8Array | Refusal | null {
   const nonce = envelope.subarray(1, BODY_AT);
-  const tagAt = envelope.length - TAG_BYTES;
-  const decipher = createDecipheriv(algorithmOf(key), key, nonce, OPTIONS);
-  if (bound.length > 0) decipher.setAAD(bound);
-  decipher.setAuthTag(envelope.subarray(tagAt));
-  const plaintext = plainBytes(decipher.update(envelope.subarray(BODY_AT, tagAt)));
-  if (!isAuthentic(decipher)) return null;
-  if (envelope[0] !== 0) return plaintext;
-  const padding = readPadding(plaintext, plaintext.length);
-  return padding === null ? WRONG_PADDING : plaintext.subarray(0, plaintext.length - padding);
+  const plaintext = decryptFrom(envelope, BODY_AT, { key, nonce, bound });
+  return plaintext !== null && envelope[0] === 0 ? unpadded(plaintext) : plaintext;
 }
 
-/**
- * Verifies the tag. Node reports a wrong tag only by throwing, and outsiders decide how often that
- * happens, so the error gets no stack trace. `Reflect.set` does not throw if `Error` is frozen.
- */
-function isAuthentic(decipher: { final(): unknown }): boolean {
+function cipherOf({ key, nonce, bound }: EnvelopeSecret) {
+  const cipher = createCipheriv(algorithmOf(key), key, nonce, OPTIONS);
+  return bound.length > 0 ? cipher.setAAD(bound) : cipher;
+}
+
+function decipherOf({ key, nonce, bound }: EnvelopeSecret) {
+  const decipher = createDecipheriv(algorithmOf(key), key, nonce, OPTIONS);
+  return bound.length > 0 ? decipher.setAAD(bound) : decipher;
+}
+
+/** Node reports a wrong tag only by throwing. Outsiders decide how often, so the error gets no stack trace. */
+function isAuthentic(decipher: ReturnType<typeof decipherOf>, tag: Uint8Array): boolean {
   const limit = Error.stackTraceLimit;
-  Reflect.set(Error, 'stackTraceLimit', 0);
+  limitStacks(0);
   try {
-    decipher.final();
+    decipher.setAuthTag(tag).final();
     return true;
   } catch {
     return false;
   } finally {
-    Reflect.set(Error, 'stackTraceLimit', limit);
+    limitStacks(limit);
   }
 }
 
-function dropPadding(padded: ByteChunks): void {
-  const lastBlock = padded.copy(Math.max(0, padded.length - BLOCK_BYTES), padded.length);
-  const padding = readPadding(lastBlock, padded.length);
-  if (padding === null) throw WRONG_PADDING.explain();
-  padded.dropLast(padding);
+function limitStacks(frames: number): void {
+  try {
+    Error.stackTraceLimit = frames;
+  } catch {
+    // `Error` is frozen. `Reflect.set` would not throw, but it slows down every packet.
+  }
 }
 
-/** Returns the length of the padding, or null if it is invalid. `tail` holds at least the last block. */
-function readPadding(tail: Uint8Array, sizeBytes: number): number | null {
-  const padding = tail.at(-1) ?? 0;
-  if (sizeBytes % BLOCK_BYTES !== 0 || padding < 1 || padding > BLOCK_BYTES) return null;
-  return tail.subarray(-padding).every((byte) => byte === padding) ? padding : null;
+function padded(version: EnvelopeVersion, pieces: Uint8Array[]): Uint8Array[] {
+  const length = paddingBytes(version, totalBytes(pieces));
+  return length === 0 ? pieces : [...pieces, new Uint8Array(length).fill(length)];
 }
 
-function paddingOf(plaintextBytes: number): Uint8Array {
-  const length = paddingBytes(0, plaintextBytes);
-  return new Uint8Array(length).fill(length);
+function unpadded(blocks: Uint8Array): Uint8Array | Refusal {
+  const length = blocks.at(-1) ?? 0;
+  if (blocks.length % BLOCK_BYTES !== 0 || length < 1 || length > BLOCK_BYTES) return WRONG_PADDING;
+  const isUniform = blocks.subarray(-length).every((byte) => byte === length);
+  return isUniform ? blocks.subarray(0, -length) : WRONG_PADDING;
 }
 
 function paddingBytes(version: EnvelopeVersion, plaintextBytes: number): number {

@@ -139,9 +139,7 @@ function* inflateCodes(queue: ByteQueue, maxBytes: number, pieces: Uint8Array[])
 /** Waits for the first byte of a value and its length field. */
 function* readHeader(queue: ByteQueue): Parser<MsgpackReader> {
   yield* queue.need(1);
-  const length = 1 + lengthBytesOf(queue.byteAt(0));
-  yield* queue.need(length);
-  return new MsgpackReader(queue.take(length));
+  return new MsgpackReader(yield* queue.read(1 + lengthBytesOf(queue.byteAt(0))));
 }
 
 /** Waits for a whole value. */

@@ -1,8 +1,17 @@
 import { StateError } from '../../runtime/errors.ts';
-import { ByteChunks } from '../bytes/byte-chunks.ts';
 import type { Parser } from '../bytes/byte-queue.ts';
 import { ByteQueue } from '../bytes/byte-queue.ts';
-import { concatBytes, copyBytes, NO_BYTES, readUint32, writeUint32 } from '../bytes/bytes.ts';
+import {
+  ByteWriter,
+  concatBytes,
+  copyBytes,
+  NO_BYTES,
+  readUint32,
+  slicesOf,
+  totalBytes,
+  writeUint32,
+} from '../bytes/bytes.ts';
+import { fitText } from '../bytes/text.ts';
 import { labelHeader, refusesPlain, SEALED_MARK, sealingKey } from '../common/datagram.ts';
 import { LzwEncoder } from '../common/lzw-encoder.ts';
 import { StreamMessageReader } from '../common/stream-messages.ts';
@@ -15,8 +24,6 @@ import type {
   StreamSealer,
 } from '../envelope.ts';
 import {
-  accepted,
-  keyMismatchError,
   notSealedError,
   otherWireError,
   requireWithin,
@@ -33,14 +40,8 @@ import {
 import type { ErrorMessage, StreamMessage } from '../messages.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
 import type { EnvelopeVersion } from './aes-gcm.ts';
-import {
-  AES_NONCE_BYTES,
-  envelopeBytes,
-  findEnvelopeFault,
-  openEnvelopeInSteps,
-  sealEnvelopeInPieces,
-} from './aes-gcm.ts';
-import { compressedHeader, INFLATE_STEP_BYTES, inflateStream } from './compressed-message.ts';
+import { AES_NONCE_BYTES, envelopeBytes, readEnvelope, sealEnvelopeInPieces } from './aes-gcm.ts';
+import { compressedHeader, inflateStream } from './compressed-message.ts';
 import { GO_FORMAT } from './messages.ts';
 import { envelopeVersionOf } from './packet.ts';
 
@@ -88,8 +89,7 @@ export class GoStreamCodec implements StreamEnvelope {
   /** Like Go, closes a stream with the wrong label without replying. */
   #refuse(error: ErrorMessage): Uint8Array[] {
     if (error.reason === 'label') return [];
-    // Truncate first, because truncation can split a surrogate pair.
-    const text = error.text.slice(0, MAX_REFUSAL_BYTES >> 2).replace(/\p{Surrogate}/gu, '\ufffd');
+    const text = fitText(error.text.slice(0, MAX_REFUSAL_BYTES >> 2), MAX_REFUSAL_BYTES);
     const sealer = new GoStreamSealer(this.#options, NO_BYTES);
     return [...sealer.push(GO_FORMAT.encodeHead({ ...error, text })), ...sealer.finish()];
   }
@@ -105,8 +105,9 @@ class GoStreamSealer implements StreamSealer {
   readonly #options: StreamEnvelopeOptions;
   readonly #header: Uint8Array;
   /** The uncompressed message, kept if it may have to be sent that way. */
-  readonly #gathered = new ByteChunks();
-  readonly #compressed = new ByteChunks();
+  readonly #gathered: Uint8Array[] = [];
+  readonly #compressed: Uint8Array[] = [];
+  readonly #codes = new ByteWriter(NO_BYTES);
   #encoder: LzwEncoder | null = null;
   #messageBytes = 0;
   #key: RingKey | null = null;
@@ -123,8 +124,12 @@ class GoStreamSealer implements StreamSealer {
     if (this.#key === null && this.#encoder === null) return [...ready, copyBytes(plaintext)];
     this.#messageBytes += plaintext.length;
     requireWithin('message of a stream', this.#messageBytes, MAX_GO_STREAM_BYTES);
-    if (this.#encoder !== null) this.#compressed.pushOwned(this.#encoder.push(plaintext));
-    if (this.#key !== null) this.#gathered.push(plaintext);
+    if (this.#key !== null) this.#gathered.push(copyBytes(plaintext));
+    if (this.#encoder !== null) {
+      this.#encoder.write(plaintext);
+      this.#compressed.push(this.#codes.bytes.slice(0, this.#codes.at));
+      this.#codes.at = 0;
+    }
     return ready;
   }
 
@@ -140,11 +145,11 @@ class GoStreamSealer implements StreamSealer {
       return;
     }
     const version = envelopeVersionOf(this.#options);
-    const message = this.#pack(version);
-    let pieces = message.slices(0, message.length, MAX_STREAM_PIECE_BYTES);
+    const message = this.#pack(version).flatMap((p) => [...slicesOf(p, MAX_STREAM_PIECE_BYTES)]);
+    let pieces: Iterable<Uint8Array> = message;
     if (this.#key !== null) {
       const { entropy, keyring, label } = this.#options;
-      const sizeBytes = envelopeBytes(version, message.length);
+      const sizeBytes = envelopeBytes(version, totalBytes(message));
       requireWithin('sealed message of a stream', sizeBytes, MAX_GO_SEALED_BYTES);
       const header = new Uint8Array(SEAL_HEADER_BYTES);
       header[0] = MESSAGE_TYPE.sealed;
@@ -154,7 +159,7 @@ class GoStreamSealer implements StreamSealer {
       entropy.fill(nonce);
       keyring.countSealed(this.#key);
       const secret = { key: this.#key.bytes, nonce, bound: concatBytes([header, label]) };
-      pieces = sealEnvelopeInPieces(version, pieces, message.length, secret);
+      pieces = sealEnvelopeInPieces(version, message, secret);
     }
     for (const piece of pieces) yield [...ready.splice(0), piece];
   }
@@ -164,19 +169,19 @@ class GoStreamSealer implements StreamSealer {
     if (this.#hasBegun) return [];
     this.#hasBegun = true;
     this.#key = sealingKey(this.#options);
-    if (this.#options.compression) this.#encoder = new LzwEncoder();
+    if (this.#options.compression) this.#encoder = new LzwEncoder(this.#codes);
     return this.#header.length === 0 ? [] : [this.#header];
   }
 
-  #pack(version: EnvelopeVersion): ByteChunks {
+  #pack(version: EnvelopeVersion): Uint8Array[] {
     if (this.#encoder === null) return this.#gathered;
-    const message = this.#compressed;
-    message.pushOwned(this.#encoder.finish());
-    message.prepend(compressedHeader(message.length));
+    this.#encoder.end();
+    const codes = [...this.#compressed, this.#codes.finish()];
+    const message = [compressedHeader(totalBytes(codes)), ...codes];
     // Random data grows when compressed, and that must not push it over the peer's limit.
-    const fits = envelopeBytes(version, message.length) <= MAX_GO_SEALED_BYTES;
+    const fits = envelopeBytes(version, totalBytes(message)) <= MAX_GO_SEALED_BYTES;
     if (!fits && this.#key !== null) return this.#gathered;
-    this.#gathered.clear();
+    this.#gathered.length = 0;
     return message;
   }
 }
@@ -224,7 +229,7 @@ class GoStreamOpener extends BaseStreamOpener {
     }
   }
 
-  *#decrypt(queue: ByteQueue): Parser<ByteChunks> {
+  *#decrypt(queue: ByteQueue): Parser<Uint8Array[]> {
     const { keyring } = this.#options;
     yield* queue.need(2);
     // As a length this would be far above the limit.
@@ -234,38 +239,25 @@ class GoStreamOpener extends BaseStreamOpener {
     const bound = concatBytes([queue.take(SEAL_HEADER_BYTES), this.#label]);
     const sizeBytes = readUint32(bound, 1);
     requireWithin('sealed message of a stream', sizeBytes, MAX_GO_SEALED_BYTES);
-    // The body can be megabytes, so it bypasses the queue and stays in chunks.
-    const envelope = new ByteChunks();
-    envelope.push(queue.take());
-    queue.clear();
-    while (envelope.length < sizeBytes) envelope.push(yield);
-    envelope.dropLast(envelope.length - sizeBytes);
-    accepted(findEnvelopeFault(envelope.copy(0, 1)[0], sizeBytes));
-    const keys = keyring.entries();
-    for (const key of keys) {
-      const plaintext = yield* openEnvelopeInSteps(envelope, key.bytes, bound);
-      if (plaintext === null) continue;
-      this.keyFingerprint = key.fingerprint;
-      this.nonce = envelope.copy(1, 1 + AES_NONCE_BYTES);
-      envelope.clear();
-      return plaintext;
-    }
-    throw keyMismatchError('stream', { sizeBytes, keys: keys.length });
+    const { plaintext, key, nonce } = yield* readEnvelope(queue, sizeBytes, keyring, bound);
+    this.keyFingerprint = key.fingerprint;
+    this.nonce = nonce;
+    return plaintext;
   }
 
   /** Returns a decrypted message to the caller, decompressing it if necessary. */
-  *#unpack(message: ByteChunks): Parser {
-    if (message.length === 0) throw truncatedError('sealed message of a stream');
-    if (message.copy(0, 1)[0] !== MESSAGE_TYPE.compress) {
-      for (const piece of message.slices(0, message.length, Infinity)) this.pieces.push(piece);
+  *#unpack(message: Uint8Array[]): Parser {
+    if (!message[0]?.length) throw truncatedError('sealed message of a stream');
+    if (message[0][0] !== MESSAGE_TYPE.compress) {
+      this.pieces.push(...message.filter((piece) => piece.length > 0));
       return;
     }
     const inflater = inflateStream(new ByteQueue(), MAX_GO_STREAM_BYTES, this.pieces);
     inflater.next();
-    message.take(1);
+    message[0] = message[0].subarray(1);
     // Free the input as the output grows, because both can be megabytes.
     while (message.length > 0) {
-      let step = inflater.next(message.take(INFLATE_STEP_BYTES));
+      let step = inflater.next(message.shift() as Uint8Array);
       for (; step.value === 'pause'; step = inflater.next(NO_BYTES)) yield 'pause';
       if (step.done === true) return;
       if (message.length > 0) yield 'pause';

@@ -10,7 +10,7 @@ import {
 } from '../bytes/bytes.ts';
 import { SEALED_MARK } from '../common/datagram.ts';
 import { decompressLzw, decompressLzwInto } from '../common/lzw-decoder.ts';
-import { compressLzwInto, ROOM_FOR_END } from '../common/lzw-encoder.ts';
+import { LzwEncoder } from '../common/lzw-encoder.ts';
 import { BaseStreamOpener, plainReplyError, readStreamLabel } from '../common/stream-opener.ts';
 import type { StreamSealer } from '../envelope.ts';
 import {
@@ -48,7 +48,7 @@ const FLAG_RAW = 0;
 const FLAG_LZW = 1;
 const SMALL_FRAME_BYTES = 1_024;
 
-const packed = new Uint8Array(1 + MAX_FRAME_BYTES + ROOM_FOR_END);
+const packed = new ByteWriter(NO_BYTES);
 
 /** The derived key and the salt for one direction of a stream. */
 export interface FrameSecret {
@@ -191,10 +191,7 @@ export class FrameOpener extends BaseStreamOpener {
     yield* readStreamLabel(queue, this.#role.label);
     yield* refuseGoStream(queue);
     const mark = queue.take(1)[0] as number;
-    if (mark === MESSAGE_TYPE.sealed) {
-      yield* queue.need(1 + SALT_BYTES);
-      return queue.take(1 + SALT_BYTES).slice(1);
-    }
+    if (mark === MESSAGE_TYPE.sealed) return (yield* queue.read(1 + SALT_BYTES)).slice(1);
     if (mark !== MESSAGE_TYPE.framed) throw malformedError(`a stream begins with byte ${mark}`);
     const rule = this.#role.plain();
     if (rule === 'accept') return null;
@@ -251,8 +248,7 @@ function* refuseGoStream(queue: ByteQueue): Parser {
 }
 
 function* readLength(queue: ByteQueue): Parser<{ length: number; isLast: boolean }> {
-  yield* queue.need(LENGTH_BYTES);
-  const marked = readUint32(queue.take(LENGTH_BYTES), 0);
+  const marked = readUint32(yield* queue.read(LENGTH_BYTES), 0);
   return { length: marked & ~LAST_FRAME_BIT, isLast: marked >= LAST_FRAME_BIT };
 }
 
@@ -260,9 +256,8 @@ function* readLength(queue: ByteQueue): Parser<{ length: number; isLast: boolean
 function* readHint(queue: ByteQueue): Parser<StreamMessage | null> {
   const { length, isLast } = yield* readLength(queue);
   if (!isLast || length > 1 + MAX_REFUSAL_BYTES) return null;
-  yield* queue.need(length);
   try {
-    const data = unpack(queue.take(length), null);
+    const data = unpack(yield* queue.read(length), null);
     const reader = createStreamReader();
     if (data.length <= MAX_REFUSAL_BYTES) reader.push(data);
     return reader.message;
@@ -273,11 +268,10 @@ function* readHint(queue: ByteQueue): Parser<StreamMessage | null> {
 
 /** Returns the plaintext of a frame, as a view that is valid until the next call. */
 function pack(data: Uint8Array, compression: boolean): Uint8Array {
-  const isWorthIt = compression && data.length > 0;
-  const length = isWorthIt ? compressLzwInto(packed.subarray(1), data, data.length) : -1;
-  packed[0] = length < 0 ? FLAG_RAW : FLAG_LZW;
-  if (length < 0) packed.set(data, 1);
-  return packed.subarray(0, 1 + (length < 0 ? data.length : length));
+  packed.begin().byte(FLAG_LZW);
+  if (compression) new LzwEncoder(packed).write(data, 1 + data.length).end();
+  if (!compression || packed.at > data.length) packed.begin().byte(FLAG_RAW).put(data);
+  return packed.bytes.subarray(0, packed.at);
 }
 
 /** Copies the data of a frame's plaintext into `room`, which has 64 KiB, or else into a new array. */

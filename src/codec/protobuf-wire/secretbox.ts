@@ -64,15 +64,9 @@ export function deriveKey(
 /** Returns a function that derives each key once, and remembers it while the ring key exists. */
 export function keyDeriver(use: KeyUse, label: Uint8Array): (key: RingKey) => Uint8Array {
   const known = new WeakMap<RingKey, Uint8Array>();
-  // The last key is usually needed again, and comparing it is cheaper than a lookup.
-  let last: RingKey | null = null;
-  let derived = NO_BYTES;
   return (key) => {
-    if (key === last) return derived;
-    last = key;
-    derived = known.get(key) ?? deriveKey(use, label, key);
-    known.set(key, derived);
-    return derived;
+    if (!known.has(key)) known.set(key, deriveKey(use, label, key));
+    return known.get(key) as Uint8Array;
   };
 }
 
@@ -95,9 +89,7 @@ const tag = new Uint8Array(BOX_OVERHEAD_BYTES);
 /** Low-level tweetnacl functions missing from its types. Lengths include {@link FRONT_BYTES}. */
 interface Cipher {
   crypto_secretbox(c: Uint8Array, m: Uint8Array, d: number, n: Uint8Array, k: Uint8Array): number;
-  crypto_secretbox_open(
-    ...args: [m: Uint8Array, c: Uint8Array, d: number, n: Uint8Array, k: Uint8Array]
-  ): number;
+  crypto_secretbox_open: Cipher['crypto_secretbox'];
   crypto_stream_xor(
     ...args: [c: Uint8Array, at: 0, m: Uint8Array, from: 0, d: number, n: Uint8Array, k: Uint8Array]
   ): number;

@@ -1,5 +1,6 @@
 import { CryptoError, StateError } from '../../runtime/errors.ts';
-import { concatBytes, copyBytes, NO_BYTES } from '../bytes/bytes.ts';
+import { copyBytes, NO_BYTES } from '../bytes/bytes.ts';
+import { fitText } from '../bytes/text.ts';
 import { labelHeader, refusesPlain, sealingKey } from '../common/datagram.ts';
 import type {
   AcceptedStream,
@@ -13,7 +14,7 @@ import { MAX_REFUSAL_BYTES } from '../limits.ts';
 import type { ErrorMessage } from '../messages.ts';
 import type { FrameSecret } from './frames.ts';
 import { FrameOpener, FrameSealer, SALT_BYTES } from './frames.ts';
-import { encodeStreamMessage } from './messages.ts';
+import { PROTOBUF_FORMAT } from './messages.ts';
 import { deriveKey, keyDeriver } from './secretbox.ts';
 
 /*
@@ -28,6 +29,9 @@ import { deriveKey, keyDeriver } from './secretbox.ts';
  * request decrypts. An acceptor that cannot decrypt a request may send a plaintext refusal, which the
  * dialler treats only as a hint.
  */
+
+/** The most that an encoded refusal adds to its text. */
+const REFUSAL_HEADER_BYTES = 8;
 
 /** Frames streams, and seals them with secretbox. */
 export class StreamCodec implements StreamEnvelope {
@@ -87,7 +91,8 @@ export class StreamCodec implements StreamEnvelope {
     };
     const refuse = (error: ErrorMessage): Uint8Array[] => {
       const sealer = new FrameSealer(NO_BYTES, replySecret, false);
-      return [...sealer.push(encodeRefusal(error)), ...sealer.finish()];
+      const text = fitText(error.text, MAX_REFUSAL_BYTES - REFUSAL_HEADER_BYTES);
+      return [...sealer.push(PROTOBUF_FORMAT.encodeHead({ ...error, text })), ...sealer.finish()];
     };
     return { request, reply: new FrameSealer(NO_BYTES, beginReply, compression), refuse };
   }
@@ -103,18 +108,4 @@ export class StreamCodec implements StreamEnvelope {
     this.#options.keyring.countSealed(ringKey);
     return { key, salt };
   }
-}
-
-/** Encodes a refusal, replacing lone surrogates and truncating the text to fit. */
-function encodeRefusal(error: ErrorMessage): Uint8Array {
-  const wellFormed = error.text.replace(/\p{Surrogate}/gu, '\ufffd');
-  let characters = Array.from(
-    wellFormed.slice(0, MAX_REFUSAL_BYTES).replace(/\p{Surrogate}$/u, ''),
-  );
-  let message: Uint8Array;
-  do {
-    message = concatBytes([...encodeStreamMessage({ ...error, text: characters.join('') })]);
-    characters = characters.slice(0, characters.length >>> 1);
-  } while (message.length > MAX_REFUSAL_BYTES);
-  return message;
 }

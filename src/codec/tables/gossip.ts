@@ -1,6 +1,6 @@
 import type { KeptBytes } from '../bytes/bytes.ts';
 import {
-  bytesOf,
+  arrayOf,
   ByteWriter,
   FieldReader,
   keepBytes,
@@ -322,7 +322,7 @@ function encodeUnusual(event: KeptTableEvent): Uint8Array {
     throw malformedError('the residual reap time must be a 32-bit integer');
   }
   const [kind, time] = [TABLE_KINDS.indexOf(event.kind), toWireTime(event.time)];
-  const value = typeof event.value === 'string' ? bytesOf(event.value) : event.value;
+  const value = arrayOf(event.value);
   const fields = { kind, time, owner, network, table, key, value, residualReapSeconds };
   return encodeBody(schema.TableEvent, fields);
 }

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 
 import fc from 'fast-check';
 
-import { ByteChunks } from '../../../src/codec/bytes/byte-chunks.ts';
+import { ByteWriter } from '../../../src/codec/bytes/bytes.ts';
 import {
   compressedHeader,
   compressMessage,
@@ -38,6 +38,14 @@ function cut(bytes: Uint8Array, sizes: readonly number[]): Uint8Array[] {
     at += size;
   }
   return pieces;
+}
+
+function compressPieces(pieces: Uint8Array[]): Uint8Array {
+  const out = new ByteWriter(NO_BYTES);
+  const encoder = new LzwEncoder(out);
+  for (const piece of pieces) encoder.write(piece);
+  encoder.end();
+  return out.finish();
 }
 
 /** Decompresses a body that arrives in pieces. */
@@ -76,9 +84,7 @@ test('incremental LZW encodes and decodes the same as a single pass', () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 9000 }), fc.nat(255), sizes, (bytes, mask, cuts) => {
       const input = bytes.map((byte) => byte & mask);
-      const encoder = new LzwEncoder();
-      const pieces = cut(input, cuts).map((piece) => encoder.push(piece));
-      const packed = joinBytes([...pieces, encoder.finish()]);
+      const packed = compressPieces(cut(input, cuts));
       assert.deepEqual(packed, compressLzw(input));
       const body = joinBytes([compressedHeader(packed.length).subarray(1), packed]);
       if (input.length > 0) assert.deepEqual(inflate(cut(body, cuts)), input);
@@ -89,9 +95,7 @@ test('incremental LZW encodes and decodes the same as a single pass', () => {
 
 test('the full table is cleared at the same place however the input is split', () => {
   const input = noise(300_000);
-  const encoder = new LzwEncoder();
-  const pieces = cut(input, [65_536]).map((piece) => encoder.push(piece));
-  const packed = joinBytes([...pieces, encoder.finish()]);
+  const packed = compressPieces(cut(input, [65_536]));
   assert.deepEqual(packed, compressLzw(input));
   const decoder = new LzwDecoder();
   const out = new Uint8Array(input.length);
@@ -275,27 +279,19 @@ test('a sealed message that ends inside its compressed data is truncated', () =>
   assert.throws(() => [...openAll(opener, joinBytes(sealed))], { code: 'ERR_CODEC_TRUNCATED' });
 });
 
-test('ByteChunks slices, copies and shrinks like a single array', () => {
-  const bytes = noise(100);
-  const chunks = new ByteChunks();
-  for (const piece of cut(bytes, [7, 1, 30])) chunks.pushOwned(piece);
-  assert.equal(chunks.length, 100);
-  for (const [from, to, size] of [
-    [0, 100, 9],
-    [5, 8, 100],
-    [7, 8, 1],
-    [50, 50, 4],
-  ] as const) {
-    const slices = [...chunks.slices(from, to, size)];
-    assert.ok(slices.every(({ length }) => length > 0 && length <= size));
-    assert.deepEqual(joinBytes(slices), bytes.slice(from, to));
-    assert.deepEqual(chunks.copy(from, to), bytes.slice(from, to));
+test('a sealed stream that arrives in tiny chunks is decrypted in few pieces', () => {
+  for (const protocolVersion of [1, 2]) {
+    const { streams } = wireOf({ compression: false, protocolVersion });
+    for (const length of [65_535, 65_536, 65_537]) {
+      const message = text(length);
+      const { request } = streams.initiate();
+      const sealed = joinBytes([...request.push(message), ...request.finish()]);
+      const opener = streams.accept().request;
+      const pieces = cut(sealed, [1, 7, 30]).flatMap((chunk) => opener.push(chunk));
+      assert.equal(pieces.length, Math.ceil(length / 65_536));
+      assert.deepEqual(joinBytes(pieces), message);
+    }
   }
-  chunks.dropLast(31);
-  assert.deepEqual(joinBytes(chunks.slices(0, 69, 1000)), bytes.slice(0, 69));
-  chunks.prepend(Uint8Array.of(9));
-  assert.deepEqual(chunks.copy(0, 2), Uint8Array.of(9, bytes[0]!));
-  assert.equal(chunks.length, 70);
 });
 
 test('fields named like properties of Object are skipped like any unknown field', () => {

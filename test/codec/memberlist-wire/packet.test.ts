@@ -5,13 +5,13 @@ import { test } from 'node:test';
 
 import fc from 'fast-check';
 
-import { ByteChunks } from '../../../src/codec/bytes/byte-chunks.ts';
+import { ByteQueue } from '../../../src/codec/bytes/byte-queue.ts';
 import type { StreamEnvelopeOptions } from '../../../src/codec/index.ts';
 import { createWire, encodeCompound, Keyring, wireKeyLengths } from '../../../src/codec/index.ts';
 import {
   findEnvelopeFault,
   openEnvelope,
-  openEnvelopeInSteps,
+  readEnvelope,
   sealEnvelope,
 } from '../../../src/codec/memberlist-wire/aes-gcm.ts';
 import {
@@ -152,9 +152,10 @@ test('every byte of the padding is checked, and so is the block size', () => {
     const envelope = sealEnvelope(1, plaintext, secret).fill(0, 0, 1);
     const malformed = { code: 'ERR_CODEC_MALFORMED' };
     assert.throws(() => packets([secret.key]).open(envelope), malformed);
-    const chunks = new ByteChunks();
-    chunks.pushOwned(envelope);
-    assert.throws(() => [...openEnvelopeInSteps(chunks, secret.key, secret.bound)], malformed);
+    const queue = new ByteQueue();
+    queue.push(envelope);
+    const keyring = new Keyring([secret.key], [16]);
+    assert.throws(() => readEnvelope(queue, queue.length, keyring, secret.bound).next(), malformed);
   }
 });
 
