@@ -37,7 +37,8 @@ export class Rejoin {
   #targets: readonly JoinTarget[] = [];
   #saved: readonly Address[] = [];
   #search: Joiner | null = null;
-  #isPinging = false;
+  /** The pending ping to a lost member. */
+  #ping: { readonly startedAt: number; readonly cancel: () => void } | null = null;
   #isOpen = false;
   #first: Timer | null = null;
 
@@ -127,21 +128,25 @@ export class Rejoin {
     return ticker;
   }
 
+  /** An unanswered dial stays open until the next attempt, so TCP's own retries cover the pause between them. */
   #pingLost(): void {
     const { config, counters, ownAddress, pinger, ports, table } = this.#context;
-    if (this.#isPinging) return;
-    const lost = this.lost.next(table.memberCount(), ports.clock.now());
+    const now = ports.clock.now();
+    if (this.#ping !== null && now < this.#ping.startedAt + 2 * config.probe.timeoutMs) return;
+    const lost = this.lost.next(table.memberCount(), now);
     if (lost === null) return;
+    ownAddress.review();
     const address = ownAddress.currentAddress(lost.address);
     // Skip the address if another member now uses it.
     if (withoutMembers(table, [address]).length === 0) return;
     counters.add('rejoin.attempts');
-    this.#isPinging = true;
-    pinger.streamPing({ name: lost.name, address }, 2 * config.probe.timeoutMs, (outcome) => {
-      this.#isPinging = false;
-      if (outcome !== 'answered') ownAddress.review();
-      else if (this.#isOpen) this.#exchange(address);
+    this.#ping?.cancel();
+    const peer = { name: lost.name, address };
+    const cancel = pinger.streamPing(peer, config.limits.streamTimeoutMs, (outcome) => {
+      this.#ping = null;
+      if (outcome === 'answered' && this.#isOpen) this.#exchange(address);
     });
+    this.#ping = { startedAt: now, cancel };
   }
 
   /** Contacts seeds that are not members and, if this node is alone, the saved peers. */

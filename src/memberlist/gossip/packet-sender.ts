@@ -39,8 +39,8 @@ export class PacketSender {
   gossipRoomBytes = 0;
   /** Addresses whose pings and acks stay small until `path-size.ts` has measured the path. */
   readonly doubtfulPaths: WeakSet<Address> = new WeakSet();
-  /** Whether a packet since the last measurement could have been too large for a narrow path. */
-  hasSentLarge = false;
+  /** Bytes beyond the safe size in the packets sent since the last measurement. Infinite before the first. */
+  bytesAtRisk: number = Infinity;
   readonly #context: MemberContext;
   /** At 1 or more, user broadcasts get priority in the next packet. */
   #userCredit = 0;
@@ -97,8 +97,8 @@ export class PacketSender {
     }
   }
 
-  /** Sends one message and piggybacks as much gossip as fits. */
-  sendWithGossip(to: Address, message: PacketMessage, done?: SendCallback): void {
+  /** Sends one message and piggybacks as much gossip as fits. @returns the size of the packet */
+  sendWithGossip(to: Address, message: PacketMessage, done?: SendCallback): number {
     const encoded = this.#context.wire.encodePacketMessage(message);
     let parts = [encoded];
     if (this.mayHaveBroadcasts()) {
@@ -107,7 +107,7 @@ export class PacketSender {
       const leftBytes = packetBytes - this.#overheadBytes(to) - usedBytes;
       parts = parts.concat(this.takeBroadcasts(leftBytes, false));
     } else this.#giveCredit(0);
-    this.sendParts([to], parts, done);
+    return this.sendParts([to], parts, done);
   }
 
   /** Sends messages together, without piggybacked gossip. */
@@ -167,7 +167,7 @@ export class PacketSender {
         sealedFor = options.peerMaxVersion;
       }
       sentBytes += datagram.length;
-      this.hasSentLarge ||= datagram.length > SAFE_PACKET_BYTES;
+      this.bytesAtRisk += Math.max(0, datagram.length - SAFE_PACKET_BYTES);
       counters.add('packets.sent');
       counters.add('packets.sentBytes', datagram.length);
       ports.transport.sendPacket(address, datagram, (error) => {

@@ -1,7 +1,6 @@
 import type {
   AliveMessage,
   NodeState,
-  PingMessage,
   SuspectMessage,
   VersionVector,
 } from '../../codec/index.ts';
@@ -152,12 +151,6 @@ export function suspectClaim(
   accuser: MemberRecord,
 ): SuspectMessage {
   return { type: 'suspect', incarnation, node: name, from: accuser.name };
-}
-
-/** Builds a ping that tells `node` to send its ack to `source`. */
-export function pingMessage(source: MemberRecord, seq: number, node: string): PingMessage {
-  const { addressBytes: sourceAddress, address, name: sourceNode } = source.facts;
-  return { type: 'ping', seq, node, sourceAddress, sourcePort: address.port, sourceNode };
 }
 
 /** Converts address bytes and a port to an endpoint. Returns null if either is invalid. */

@@ -32,7 +32,7 @@ export function scheduleDeadline(clock: Clock, delayMs: number, run: () => void)
  * Pings that are waiting for an ack, by sequence number.
  *
  * Every entry has a deadline, so none can leak. Sequence numbers start at a random value, to make blind
- * forgery harder, and wrap at 32 bits.
+ * forgery harder.
  */
 export class AckTable {
   readonly #clock: Clock;
@@ -40,11 +40,11 @@ export class AckTable {
   readonly #maxSeq: number;
   #lastSeq: number;
 
-  /** @param maxSeq - the last sequence number before they wrap; tests lower it */
+  /** @param maxSeq - the last sequence number before they wrap */
   constructor(ports: { readonly clock: Clock; readonly random: Random }, maxSeq = 0xffff_ffff) {
     this.#maxSeq = maxSeq;
     this.#clock = ports.clock;
-    this.#lastSeq = ports.random.uint32();
+    this.#lastSeq = ports.random.uint32() % maxSeq;
   }
 
   /** The number of pending pings. */

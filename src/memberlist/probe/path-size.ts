@@ -7,17 +7,6 @@ import { isMember } from '../members/member.ts';
 import { SAFE_PACKET_BYTES, USER_TYPE_BYTES } from '../gossip/packet-sender.ts';
 import type { PingContext } from './pinger.ts';
 
-/** A measurement of the path to one member. */
-interface Search {
-  readonly record: MemberRecord;
-  readonly address: Address;
-  /** Indexes of the first size tried and of the current size. */
-  readonly first: number;
-  at: number;
-  /** Consecutive losses at the current size. */
-  lost: number;
-}
-
 /**
  * Discovers the path MTU to members and keeps packets within it.
  *
@@ -34,11 +23,11 @@ interface Search {
  * the odds of that happening by chance are below one in a million. All packets use the size of the narrowest
  * path, since gossip is sealed once for all recipients. Going from 1400 to 1232 bytes costs an eighth.
  *
- * A member sends one padded ping a minute. That would be 24 of an idle member's 83 bytes per second, so it waits
- * three minutes if all its packets were small. A peer is also measured after it pads to less than our packet size,
- * or misses a direct probe. Piggybacked gossip may have caused that miss, so pings and acks to the peer stay small
- * until the measurement ends. A member that finds a narrow path sends each peer one padded ping, which prompts the
- * peer to measure the return path.
+ * A member measures once after it starts. Padding every minute would add half to an idle member's traffic, so it
+ * measures again, at most once a minute, only if it knows a narrow path or has sent a packet's worth of bytes
+ * beyond the safe size. A peer is also measured after it pads to less than our packet size, or misses a probe
+ * that gossip had made large. Pings and acks to that peer then stay small until the measurement ends. A member
+ * that finds a narrow path sends each peer one padded ping, which prompts the peer to measure the return path.
  *
  * The padding is an unsolicited ack, which Go nodes and members of every version ignore. Go nodes and
  * older members do not measure their own outgoing paths.
@@ -53,7 +42,7 @@ export class PathSize {
   /** Members on a narrow path, each with the largest size that reaches it. */
   readonly #narrow = new Map<MemberRecord, number>();
   readonly #doubts: TokenBucket;
-  #search: Search | null = null;
+  #isMeasuring = false;
   #measuredAt = -Infinity;
 
   constructor(context: PingContext) {
@@ -64,28 +53,30 @@ export class PathSize {
 
   /** Called when a member acks a direct probe. Starts a measurement if one is due. */
   answered(record: MemberRecord): void {
-    if (this.#search !== null || this.#sizes.length === 1) return;
+    if (this.#isMeasuring || this.#sizes.length === 1) return;
     const { ports, sender } = this.#context;
     const { address } = record;
     const now = ports.clock.now();
-    const isIdle = !sender.hasSentLarge && this.#narrow.size === 0;
-    const pauseMs = isIdle ? IDLE_MEASURE_EVERY_MS : MEASURE_EVERY_MS;
+    const isAtRisk = sender.bytesAtRisk >= sender.packetBytes || this.#narrow.size > 0;
+    const isTime = isAtRisk && now >= this.#measuredAt + MEASURE_EVERY_MS;
     const isDoubted =
       sender.doubtfulPaths.has(address) && (this.#narrow.size > 0 || this.#doubts.tryTake());
     if (!isDoubted) sender.doubtfulPaths.delete(address);
-    const isDue = this.#due.delete(address) || isDoubted || now >= this.#measuredAt + pauseMs;
+    const isDue = this.#due.delete(address) || isDoubted || isTime;
     const first = isDue ? 0 : this.#sizes.indexOf(sender.packetBytes);
     if (!isDue && (first === 0 || this.#notified.has(address))) return;
     if (isDue) this.#measuredAt = now;
     else this.#notified.add(address);
-    this.#search = { record, address, first, at: first, lost: 0 };
-    this.#try(this.#search);
-  }
-
-  /** Called when a member misses a direct probe, which may have been too large. */
-  unanswered({ address }: MemberRecord): void {
-    if (this.#sizes.length === 1) return;
-    this.#context.sender.doubtfulPaths.add(address);
+    this.#isMeasuring = true;
+    this.#measure(record, first, 0, (size) => {
+      this.#isMeasuring = false;
+      sender.doubtfulPaths.delete(address);
+      if (size === null) return;
+      sender.bytesAtRisk = 0;
+      if (size === this.#sizes[0]) this.#narrow.delete(record);
+      else if (size !== this.#sizes[first]) this.#narrow.set(record, size);
+      this.#resize(record);
+    });
   }
 
   /** Called when a peer measures its path to us with `paddingBytes` of padding. */
@@ -95,39 +86,23 @@ export class PathSize {
     }
   }
 
-  #try(search: Search): void {
-    const size = this.#sizes[search.at];
-    if (size === undefined) return this.#end(search.address);
-    this.#ping(search.record, size, (answered) => {
-      if (answered) return this.#found(search, size);
-      this.#ping(search.record, null, (answersSmall) => {
-        if (!answersSmall || search.record.address !== search.address)
-          return this.#end(search.address);
-        search.lost += 1;
-        if (search.lost === LOST_IN_A_ROW) {
-          search.at += 1;
-          search.lost = 0;
-        }
-        this.#try(search);
-      });
-    });
-  }
-
-  #ping(record: MemberRecord, packetBytes: number | null, done: (answered: boolean) => void): void {
+  /** @param done - gets the largest size that passes, from index `first` on, or null if the member is silent */
+  #measure(record: MemberRecord, first: number, lost: number, done: (size: number | null) => void): void {
     const { config, pinger } = this.#context;
-    pinger.ping(record, config.probe.timeoutMs, (ms) => done(ms !== null), packetBytes);
+    const { address } = record;
+    const size = this.#sizes[first + Math.floor(lost / LOST_IN_A_ROW)];
+    if (size === undefined) return done(null);
+    const afterPadded = (roundTripMs: number | null): void => {
+      if (roundTripMs !== null) return done(size);
+      pinger.ping(record, config.probe.timeoutMs, (smallMs) => {
+        if (smallMs === null || record.address !== address) done(null);
+        else this.#measure(record, first, lost + 1, done);
+      });
+    };
+    pinger.ping(record, config.probe.timeoutMs, afterPadded, size);
   }
 
-  #end(address: Address): void {
-    this.#context.sender.doubtfulPaths.delete(address);
-    this.#context.sender.hasSentLarge = false;
-    this.#search = null;
-  }
-
-  #found({ record, address, first, at }: Search, size: number): void {
-    this.#end(address);
-    if (at === 0) this.#narrow.delete(record);
-    else if (at > first) this.#narrow.set(record, size);
+  #resize(record: MemberRecord): void {
     const { config, queue, sender, userQueue } = this.#context;
     for (const known of this.#narrow.keys()) if (!isMember(known)) this.#narrow.delete(known);
     const former = sender.packetBytes;
@@ -153,7 +128,6 @@ export function packetSizes(config: MemberContext['config']): readonly number[] 
 const PATH_BYTES = [8_900, 1_400, 1_232, SAFE_PACKET_BYTES];
 const LOST_IN_A_ROW = 10;
 const MEASURE_EVERY_MS = 60_000;
-const IDLE_MEASURE_EVERY_MS = 180_000;
 /**
  * Measurements after missed probes, while no narrow path is known. Most misses are random loss, and measuring
  * after each one triples a member's background traffic at 10% loss.

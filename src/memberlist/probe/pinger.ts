@@ -1,9 +1,11 @@
+import type { PingMessage } from '../../codec/index.ts';
+import { NO_BYTES } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { PacketSender } from '../gossip/packet-sender.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
-import { pingMessage, suspectClaim } from '../members/member.ts';
+import { suspectClaim } from '../members/member.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
 import { AckTable } from './acks.ts';
 
@@ -30,7 +32,20 @@ export class Pinger {
 
   constructor(context: Context) {
     this.#context = context;
-    this.acks = new AckTable(context.ports);
+    this.acks = new AckTable(context.ports, context.config.wire === 'protobuf' ? MAX_SHORT_SEQ : undefined);
+  }
+
+  /**
+   * Builds a ping for `node`. Our endpoint is a third of its size, and without one every version replies to the
+   * packet's source. So only Go's wire and a configured address, which suggests NAT, need the endpoint.
+   */
+  message(seq: number, node: string): PingMessage {
+    const { config, local } = this.#context;
+    const { advertiseAddress, advertisePort, wire } = config;
+    const isImplied = wire === 'protobuf' && advertiseAddress === null && advertisePort === null;
+    const sourceAddress = isImplied ? NO_BYTES : local.addressBytes;
+    const sourcePort = isImplied ? 0 : local.address.port;
+    return { type: 'ping', seq, node, sourceAddress, sourcePort, sourceNode: local.name };
   }
 
   /**
@@ -44,13 +59,13 @@ export class Pinger {
     done: (roundTripMs: number | null) => void,
     packetBytes: number | null = null,
   ): () => void {
-    const { local, ports, sender } = this.#context;
+    const { ports, sender } = this.#context;
     const sentAt = ports.clock.now();
     const seq = this.acks.register(timeoutMs, {
       onAck: () => done(ports.clock.now() - sentAt),
       onExpire: () => done(null),
     });
-    const ping = pingMessage(local, seq, name);
+    const ping = this.message(seq, name);
     if (packetBytes === null) sender.sendTogether(address, [ping]);
     else sender.sendPadded(address, ping, packetBytes);
     return () => this.acks.forget(seq);
@@ -72,7 +87,7 @@ export class Pinger {
     counters.add('suspicions.asked');
     const { timeoutMs } = config.probe;
     const ask = (): void => {
-      const ping = pingMessage(local, seq, record.name);
+      const ping = this.message(seq, record.name);
       sender.sendTogether(record.address, [suspectClaim(record, local), ping]);
     };
     const seq = this.acks.register(2 * timeoutMs, {
@@ -93,10 +108,11 @@ export class Pinger {
     };
   }
 
-  streamPing(peer: Peer, timeoutMs: number, done: (outcome: StreamOutcome) => void): void {
-    const { client, local, ports } = this.#context;
-    const ping = pingMessage(local, ports.random.uint32(), peer.name);
-    client.exchange(peer.address, ping, { wantsReply: true, timeoutMs }, (error, reply) => {
+  /** @returns a function that cancels the ping without calling `done` */
+  streamPing(peer: Peer, timeoutMs: number, done: (outcome: StreamOutcome) => void): () => void {
+    const { client, ports } = this.#context;
+    const ping = this.message(ports.random.uint32(), peer.name);
+    return client.exchange(peer.address, ping, { wantsReply: true, timeoutMs }, (error, reply) => {
       if (reply?.type === 'ack' && reply.seq === ping.seq) done('answered');
       else done(error?.fields['reason'] === 'refused' ? 'refused' : 'silent');
     });
@@ -117,3 +133,5 @@ export const STREAM_PING_SHARE = 0.25;
 const STREAM_PING_VERSION = 3;
 /** Maximum concurrent pings to suspects. If half of a large cluster fails, the suspicions expire together. */
 const MAX_FINAL_PROBES = 32;
+/** The largest number that protobuf encodes in three bytes. At one probe a second, it lasts 24 days. */
+const MAX_SHORT_SEQ = 2 ** 21 - 1;

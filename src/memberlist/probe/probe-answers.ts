@@ -4,15 +4,14 @@ import type {
   PacketMessage,
   PingMessage,
 } from '../../codec/index.ts';
-import { equalBytes, NO_BYTES } from '../../codec/index.ts';
+import { NO_BYTES } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import { isReachableHost, sameAddress } from '../../runtime/index.ts';
 import { scheduleDeadline } from './acks.ts';
 import type { PingContext } from './pinger.ts';
 import { STREAM_PING_SHARE } from './pinger.ts';
 import { callHook, peerPort, requireBytes } from '../member-context.ts';
-import type { MemberRecord } from '../members/member.ts';
-import { endpointOf, isMember, pingMessage, suspectClaim } from '../members/member.ts';
+import { endpointOf, isMember, suspectClaim } from '../members/member.ts';
 
 /**
  * Answers pings and runs indirect probes for peers.
@@ -38,7 +37,7 @@ export class ProbeAnswers {
 
   /** Answers a ping with an ack. */
   onPing(ping: PingMessage, from: Address): void {
-    const { counters, local, ports, sender, table } = this.#context;
+    const { counters, local, ports } = this.#context;
     if (ping.node !== '' && ping.node !== local.name) {
       counters.add('pings.wrongName');
       return ports.logger.warn({ node: ping.node, ...from }, 'a probe was meant for another name');
@@ -47,12 +46,7 @@ export class ProbeAnswers {
     counters.add('pings.answered');
     if (ping.sourceNode !== local.name) this.#context.reachability.reached('packets');
     const ack = { type: 'ack', seq: ping.seq, payload: this.#ackPayload(ping.sourceNode) } as const;
-    // The sender's endpoint usually matches its record, which saves decoding the address.
-    const record = table.get(ping.sourceNode);
-    const isKnownSource = record !== undefined && matchesSource(ping, record);
-    if (isKnownSource && isReachableHost(record.address.host)) {
-      sender.sendWithGossip(record.address, ack);
-    } else this.#send(ping.sourceNode, answerTo(ping, from), ack);
+    this.#send(ping.sourceNode, answerTo(ping, from), ack);
   }
 
   #ackPayload(asker: string): Uint8Array {
@@ -84,7 +78,7 @@ export class ProbeAnswers {
   }
 
   #relay(request: IndirectPingMessage, target: Address, requester: Address): void {
-    const { config, local, pinger, ports } = this.#context;
+    const { config, pinger, ports } = this.#context;
     const { timeoutMs } = config.probe;
     const reply = (message: PacketMessage): void => {
       if (this.#relays.has(seq)) this.#send(request.sourceNode, requester, message);
@@ -109,7 +103,7 @@ export class ProbeAnswers {
       },
     });
     this.#relays.set(seq, nackTimer);
-    this.#send(request.node, target, pingMessage(local, seq, request.node));
+    this.#send(request.node, target, pinger.message(seq, request.node));
   }
 
   /** If a silent target refuses our connection or we consider it dead, tells the requester at once. */
@@ -137,15 +131,9 @@ export class ProbeAnswers {
   #send(name: string, to: Address, message: PacketMessage): void {
     const record = this.#context.table.get(name);
     const isKnown = record !== undefined && sameAddress(record.address, to);
-    if (isKnown) this.#context.sender.sendWithGossip(to, message);
+    if (isKnown) this.#context.sender.sendWithGossip(record.address, message);
     else this.#context.sender.sendTogether(to, [message]);
   }
-}
-
-/** Whether the source endpoint in a message matches the sender's record. */
-function matchesSource(source: MessageSource, { address, addressBytes }: MemberRecord): boolean {
-  const isPort = source.sourcePort !== 0 && source.sourcePort === address.port;
-  return isPort && equalBytes(source.sourceAddress, addressBytes);
 }
 
 /** Returns the reply address: the sender's advertised endpoint if usable, otherwise the packet's source. */

@@ -2,10 +2,11 @@ import { equalBytes } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import { sameAddress, Ticker } from '../../runtime/index.ts';
 import { callHook } from '../member-context.ts';
-import { isGone, pingMessage, suspectClaim, toMember } from '../members/member.ts';
+import { isGone, suspectClaim, toMember } from '../members/member.ts';
 import type { MemberRecord } from '../members/member.ts';
 import type { ClaimHandler } from '../claims/claims.ts';
 import type { OwnAddress } from '../config/own-address.ts';
+import { SAFE_PACKET_BYTES } from '../gossip/packet-sender.ts';
 import type { PathSize } from './path-size.ts';
 import { scheduleDeadline } from './acks.ts';
 import type { PingContext, StreamOutcome } from './pinger.ts';
@@ -37,6 +38,7 @@ interface Probe {
   nacks: number;
   /** The state of the stream ping. */
   stream: 'untried' | 'unwanted' | 'pending' | StreamOutcome;
+  sentBytes: number;
   hasExpired: boolean;
   isIndirect: boolean;
 }
@@ -165,6 +167,7 @@ export class Prober {
       expectedNacks: 0,
       nacks: 0,
       stream: 'untried',
+      sentBytes: 0,
       hasExpired: false,
       isIndirect: false,
     };
@@ -174,8 +177,8 @@ export class Prober {
 
   #sendDirect(probe: Probe): void {
     const { record } = probe;
-    const { config, local, sender } = this.#context;
-    const ping = pingMessage(local, probe.seq, record.name);
+    const { config, local, pinger, sender } = this.#context;
+    const ping = pinger.message(probe.seq, record.name);
     const onSent = (error: unknown): void => {
       if (error === null || this.#current !== probe) return;
       probe.successDelta = 0;
@@ -184,7 +187,7 @@ export class Prober {
     if (record.state === 'suspect' && config.suspicion.buddySystem) {
       sender.sendTogether(record.address, [ping, suspectClaim(record, local)], onSent);
     } else {
-      sender.sendWithGossip(record.address, ping, onSent);
+      probe.sentBytes = sender.sendWithGossip(record.address, ping, onSent);
     }
   }
 
@@ -200,10 +203,10 @@ export class Prober {
   #askHelpers(probe: Probe): void {
     if (this.#current !== probe || probe.isIndirect) return;
     probe.isIndirect = true;
-    const { config, counters, local, ownAddress, pathSize, ports, sender, table } = this.#context;
+    const { config, counters, ownAddress, pinger, ports, sender, table } = this.#context;
     const { record } = probe;
     counters.add('probes.indirect');
-    pathSize.unanswered(record);
+    if (probe.sentBytes > SAFE_PACKET_BYTES) sender.doubtfulPaths.add(record.address);
     ownAddress.review();
     ports.logger.debug({ node: record.name }, 'no direct answer to a probe');
     const helpers = table.pick(config.probe.indirectChecks, (candidate) => {
@@ -213,7 +216,7 @@ export class Prober {
       const wantsNack = config.probe.nacks && (helper.versions[1] ?? 0) >= NACK_VERSION;
       if (wantsNack) probe.expectedNacks += 1;
       sender.sendWithGossip(helper.address, {
-        ...pingMessage(local, probe.seq, record.name),
+        ...pinger.message(probe.seq, record.name),
         type: 'indirectPing',
         target: record.addressBytes,
         port: record.address.port,

@@ -41,6 +41,18 @@ describe('a partition', () => {
     });
   }
 
+  test('heals in the pause between two attempts, through the dial that is still open', async () => {
+    const ring = new Ring();
+    const nodes = await ring.spawnJoined(2, { rejoin: { bootstrapIntervalMs: false } });
+    for (let round = 0; round < 4; round += 1) {
+      ring.network.partition(nodes.map(({ host }) => [host]));
+      ring.runFor(500_000);
+      ring.network.heal();
+      assert.ok(ring.runUntil(() => isWhole(nodes), 1_000));
+    }
+    await ring.close();
+  });
+
   test('never heals when rejoining is off, as in Go', async () => {
     const ring = new Ring();
     const off = { rejoin: { reconnectIntervalMs: false, bootstrapIntervalMs: false } } as const;

@@ -45,6 +45,10 @@ function rooms(nodes: readonly RingNode[]): number[] {
   return nodes.map(({ member }) => member.packetRoomBytes());
 }
 
+function sendLarge(from: RingNode, to: RingNode): void {
+  for (let i = 0; i < 2; i += 1) from.member.sendBestEffort(to.member.name, new Uint8Array(1_250));
+}
+
 describe('a path that drops full packets', () => {
   it('makes each member shrink its packets and warn once with the option to set', async () => {
     for (const wire of ['protobuf', 'memberlist'] as const) {
@@ -102,7 +106,10 @@ describe('a path that drops full packets', () => {
     const link = { maxPacketBytes: 1_000 };
     ring.network.setLink(a.host, narrow.host, link);
     ring.network.setLink(b.host, narrow.host, link);
-    ring.runFor(20 * 60_000);
+    for (let minute = 0; minute < 20; minute += 1) {
+      for (const node of [a, b, c]) sendLarge(node, narrow);
+      ring.runFor(60_000);
+    }
     const least = before - (1_400 - 512);
     assert.deepEqual(rooms([a, b, c, narrow]), [least, least, before, before]);
     ring.network.setLink(a.host, narrow.host, { maxPacketBytes: 65_507 });
@@ -134,6 +141,7 @@ describe('a path that drops full packets', () => {
       const ring = new Ring({ lossRate, jitterMs: 50 });
       const { nodes, warnings } = await start(ring, 5, { suspicion: { mult: 10 } });
       for (let minute = 0; minute < 15; minute += 1) {
+        for (const node of nodes) sendLarge(node, nodes[0]!);
         nodes[minute % 5]!.runtime.pause(2_000);
         ring.runFor(60_000);
       }
@@ -163,11 +171,11 @@ describe('a padded ping', () => {
       if (bytes.length > 1_300) padded += 1;
     };
     ring.runFor(5 * 60_000);
-    assert.ok(padded <= 2 * 3 * 5, `${padded} from three members in five minutes`);
+    assert.ok(padded <= 3, `${padded} from three members in five minutes`);
     await ring.close();
   });
 
-  it('is sent every minute by a member that sends large packets, and otherwise every three', async () => {
+  it('is sent every minute by a member that sends large packets, and never by an idle one', async () => {
     const ring = new Ring();
     const [busy, idle] = (await start(ring, 2)).nodes as [RingNode, RingNode];
     ring.runFor(30_000);
@@ -176,11 +184,11 @@ describe('a padded ping', () => {
       if (bytes.length > 1_300) senders.push(from.host);
     };
     for (let minute = 0; minute < 6; minute += 1) {
-      busy.member.sendBestEffort(idle.member.name, new Uint8Array(600));
+      sendLarge(busy, idle);
       ring.runFor(60_000);
     }
     const counts = [busy, idle].map(({ host }) => senders.filter((each) => each === host).length);
-    assert.deepEqual(counts, [6, 2]);
+    assert.deepEqual(counts, [6, 0]);
     await ring.close();
   });
 
