@@ -358,7 +358,6 @@ export class ClaimHandler {
     const { name: node, address: former } = record;
     if (!sameAddress(former, facts.address)) {
       ports.logger.info({ node, ...facts.address, former }, 'member is at another address');
-      record.lastKey = null;
     }
     const hasChanged = !equalBytes(record.metadata, claim.metadata);
     if (!equalBytes(record.startId, claim.startId)) this.#falsePositives.forget(record);

@@ -66,7 +66,7 @@ export class Inbound {
   /** Handles one datagram. */
   onPacket(datagram: Uint8Array, from: Address): void {
     if (!this.#isOpen) return;
-    const { wire, counters, replays } = this.#context;
+    const { counters, endpoints, replays, wire } = this.#context;
     counters.add('packets.received');
     counters.add('packets.receivedBytes', datagram.length);
     if (isKeyMessage(datagram)) return this.#context.clusterKeys.receive(datagram, from);
@@ -79,10 +79,7 @@ export class Inbound {
     this.#partsLeft = MAX_PARTS_PER_PACKET;
     this.#inflatedBytesLeft = MAX_INFLATED_PACKET_BYTES;
     this.#dispatchPart(opened.message, from, 0);
-    if (opened.keyFingerprint === null) return;
-    // Each member's last key tells an operator when an old key can be removed.
-    const sender = this.#context.endpoints.recordAt(from);
-    if (sender !== undefined) sender.lastKey = opened.keyFingerprint;
+    if (opened.keyFingerprint !== null) endpoints.noteKey(from, opened.keyFingerprint);
   }
 
   #dispatch(message: Uint8Array, from: Address, depth: number): void {

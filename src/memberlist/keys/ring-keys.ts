@@ -82,10 +82,11 @@ export class RingKeys {
   /** Lists the keys, primary first. */
   list(): readonly RingKeyInfo[] {
     this.#assertOpen();
-    const { keyring, table } = this.#context;
+    const { endpoints, keyring, table } = this.#context;
     const peers = table.all().filter((record) => isMember(record) && !record.isLocal);
+    const lastKeys = peers.map(({ address }) => endpoints.lastKey(address));
     return keyring.list().map((key) => {
-      const heardMembers = peers.filter(({ lastKey }) => lastKey === key.fingerprint).length;
+      const heardMembers = lastKeys.filter((lastKey) => lastKey === key.fingerprint).length;
       return Object.freeze({ ...key, heardMembers });
     });
   }

@@ -5,50 +5,51 @@ import { isMember } from './member.ts';
 import type { MemberTable } from './member-table.ts';
 
 /**
- * Looks up members by endpoint.
+ * Tracks which member uses an endpoint, and which key the endpoint used last.
  *
- * The index is built at the first lookup and then follows table changes. Entries are validated on use,
- * so stale ones can stay until there are too many.
+ * Stale entries stay until there are too many. Members are indexed only from the first lookup on,
+ * because most nodes never need one.
  */
 export class EndpointIndex {
   readonly #table: MemberTable;
-  readonly #byEndpoint = new Map<string, MemberRecord>();
-  #isKept = false;
+  #members: Map<string, MemberRecord> | null = null;
+  readonly #lastKeys = new Map<string, string>();
 
   constructor(table: MemberTable) {
     this.#table = table;
-  }
-
-  /** The member that announced this endpoint; undefined when there is none. */
-  find(endpoint: Address): MemberRecord | undefined {
-    const record = this.recordAt(endpoint);
-    return record !== undefined && isMember(record) ? record : undefined;
-  }
-
-  /** Like {@link find}, but the record may belong to a member that has failed or left. */
-  recordAt(endpoint: Address): MemberRecord | undefined {
-    if (!this.#isKept) this.#keep();
-    const record = this.#byEndpoint.get(formatAddress(endpoint));
-    return record !== undefined && sameAddress(record.facts.address, endpoint) ? record : undefined;
-  }
-
-  #keep(): void {
-    this.#isKept = true;
-    this.#addAll();
-    this.#table.watch((record, what) => {
-      if (what === 'forgotten' || !isMember(record)) return;
-      this.#add(record);
-      if (this.#byEndpoint.size > 2 * this.#table.size + SPARE_ENTRIES) this.#addAll();
+    table.watch((record) => {
+      if (this.#members === null || !isMember(record)) return;
+      this.#members.set(sharedAddressText(record.address), record);
+      if (this.#isOvergrown(this.#members)) this.#members = null;
     });
   }
 
-  #addAll(): void {
-    this.#byEndpoint.clear();
-    for (const record of this.#table.all()) if (isMember(record)) this.#add(record);
+  /** Returns the member that announced this endpoint. */
+  find(endpoint: Address): MemberRecord | undefined {
+    const record = (this.#members ??= this.#index()).get(formatAddress(endpoint));
+    return record && isMember(record) && sameAddress(record.address, endpoint) ? record : undefined;
   }
 
-  #add(record: MemberRecord): void {
-    this.#byEndpoint.set(sharedAddressText(record.address), record);
+  /** Returns the fingerprint of an endpoint's last key. It tells an operator when an old key can be removed. */
+  lastKey(endpoint: Address): string | undefined {
+    return this.#lastKeys.get(formatAddress(endpoint));
+  }
+
+  noteKey(from: Address, fingerprint: string): void {
+    if (this.lastKey(from) === fingerprint) return;
+    this.#lastKeys.set(sharedAddressText(from), fingerprint);
+    if (!this.#isOvergrown(this.#lastKeys)) return;
+    const members = this.#index();
+    for (const text of this.#lastKeys.keys()) if (!members.has(text)) this.#lastKeys.delete(text);
+  }
+
+  #index(): Map<string, MemberRecord> {
+    const members = this.#table.all().filter(isMember);
+    return new Map(members.map((record) => [sharedAddressText(record.address), record]));
+  }
+
+  #isOvergrown({ size }: ReadonlyMap<string, unknown>): boolean {
+    return size > 2 * this.#table.size + SPARE_ENTRIES;
   }
 }
 

@@ -1,9 +1,4 @@
-import type {
-  AliveMessage,
-  NodeState,
-  SuspectMessage,
-  VersionVector,
-} from '../../codec/index.ts';
+import type { AliveMessage, NodeState, SuspectMessage, VersionVector } from '../../codec/index.ts';
 import { equalBytes, NO_BYTES } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { hostFromBytes, sharedAddress } from '../../runtime/index.ts';
@@ -51,8 +46,6 @@ export class MemberRecord {
   state: NodeState;
   /** Clock time of the last state change. Whole milliseconds, because V8 would box a fraction. */
   stateChangedAt: number;
-  /** Fingerprint of the key that the member last used at this address. */
-  lastKey: string | null = null;
 
   /** @param now - clock time; may be fractional */
   constructor(facts: MemberFacts, incarnation: number, state: NodeState, now: number) {

@@ -42,6 +42,7 @@ export class PathSize {
   /** Members on a narrow path, each with the largest size that reaches it. */
   readonly #narrow = new Map<MemberRecord, number>();
   readonly #doubts: TokenBucket;
+  readonly #startedAt: number;
   #isMeasuring = false;
   #measuredAt = -Infinity;
 
@@ -49,16 +50,18 @@ export class PathSize {
     this.#context = context;
     this.#sizes = packetSizes(context.config);
     this.#doubts = new TokenBucket(context.ports.clock, DOUBTS);
+    this.#startedAt = context.ports.clock.now();
   }
 
   /** Called when a member acks a direct probe. Starts a measurement if one is due. */
   answered(record: MemberRecord): void {
     if (this.#isMeasuring || this.#sizes.length === 1) return;
-    const { ports, sender } = this.#context;
+    const { newcomers, ports, sender } = this.#context;
     const { address } = record;
     const now = ports.clock.now();
     const isAtRisk = sender.bytesAtRisk >= sender.packetBytes || this.#narrow.size > 0;
-    const isTime = isAtRisk && now >= this.#measuredAt + MEASURE_EVERY_MS;
+    const isStarting = newcomers.length > 0 && now < this.#startedAt + MAX_START_MS;
+    const isTime = isAtRisk && !isStarting && now >= this.#measuredAt + MEASURE_EVERY_MS;
     const isDoubted =
       sender.doubtfulPaths.has(address) && (this.#narrow.size > 0 || this.#doubts.tryTake());
     if (!isDoubted) sender.doubtfulPaths.delete(address);
@@ -87,7 +90,12 @@ export class PathSize {
   }
 
   /** @param done - gets the largest size that passes, from index `first` on, or null if the member is silent */
-  #measure(record: MemberRecord, first: number, lost: number, done: (size: number | null) => void): void {
+  #measure(
+    record: MemberRecord,
+    first: number,
+    lost: number,
+    done: (size: number | null) => void,
+  ): void {
     const { config, pinger } = this.#context;
     const { address } = record;
     const size = this.#sizes[first + Math.floor(lost / LOST_IN_A_ROW)];
@@ -128,6 +136,8 @@ export function packetSizes(config: MemberContext['config']): readonly number[] 
 const PATH_BYTES = [8_900, 1_400, 1_232, SAFE_PACKET_BYTES];
 const LOST_IN_A_ROW = 10;
 const MEASURE_EVERY_MS = 60_000;
+/** The first measurement waits up to this long for join gossip to end, so as not to add to that peak. */
+const MAX_START_MS = 5_000;
 /**
  * Measurements after missed probes, while no narrow path is known. Most misses are random loss, and measuring
  * after each one triples a member's background traffic at 10% loss.

@@ -4,6 +4,7 @@ import type { Address } from '../../runtime/index.ts';
 import type { PacketSender } from '../gossip/packet-sender.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
+import { probeIntervalMs } from '../members/formulas.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { suspectClaim } from '../members/member.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
@@ -26,23 +27,32 @@ export type StreamOutcome = 'answered' | 'silent' | 'refused';
 /** Sends single pings by packet or stream. They have no effect on membership. */
 export class Pinger {
   readonly acks: AckTable;
+  /** Clock time of the last ping from a peer, which showed that our advertised address works. */
+  pingedAt: number = -Infinity;
   readonly #context: Context;
   /** Sequence numbers of pending pings to suspects. */
   readonly #finalProbes = new Set<number>();
 
   constructor(context: Context) {
     this.#context = context;
-    this.acks = new AckTable(context.ports, context.config.wire === 'protobuf' ? MAX_SHORT_SEQ : undefined);
+    this.acks = new AckTable(
+      context.ports,
+      context.config.wire === 'protobuf' ? MAX_SHORT_SEQ : undefined,
+    );
   }
 
   /**
    * Builds a ping for `node`. Our endpoint is a third of its size, and without one every version replies to the
-   * packet's source. So only Go's wire and a configured address, which suggests NAT, need the endpoint.
+   * packet's source. Go's wire always carries it, and so does a node with a configured address, which suggests NAT.
+   * If peers stop pinging us, we send it too: should our address have changed, the missing acks reveal that.
    */
   message(seq: number, node: string): PingMessage {
-    const { config, local } = this.#context;
+    const { config, local, ports } = this.#context;
     const { advertiseAddress, advertisePort, wire } = config;
-    const isImplied = wire === 'protobuf' && advertiseAddress === null && advertisePort === null;
+    const isReached =
+      ports.clock.now() - this.pingedAt < REACHED_INTERVALS * probeIntervalMs(config);
+    const isImplied =
+      isReached && wire === 'protobuf' && advertiseAddress === null && advertisePort === null;
     const sourceAddress = isImplied ? NO_BYTES : local.addressBytes;
     const sourcePort = isImplied ? 0 : local.address.port;
     return { type: 'ping', seq, node, sourceAddress, sourcePort, sourceNode: local.name };
@@ -135,3 +145,5 @@ const STREAM_PING_VERSION = 3;
 const MAX_FINAL_PROBES = 32;
 /** The largest number that protobuf encodes in three bytes. At one probe a second, it lasts 24 days. */
 const MAX_SHORT_SEQ = 2 ** 21 - 1;
+/** A reachable node is pinged within this many probe intervals, 19 times out of 20. */
+const REACHED_INTERVALS = 3;

@@ -4,7 +4,7 @@ import type {
   PacketMessage,
   PingMessage,
 } from '../../codec/index.ts';
-import { NO_BYTES } from '../../codec/index.ts';
+import { equalBytes, NO_BYTES } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import { isReachableHost, sameAddress } from '../../runtime/index.ts';
 import { scheduleDeadline } from './acks.ts';
@@ -44,9 +44,12 @@ export class ProbeAnswers {
     }
     if (this.#lacksName(ping.sourceNode)) return counters.add('pings.unnamed');
     counters.add('pings.answered');
-    if (ping.sourceNode !== local.name) this.#context.reachability.reached('packets');
+    if (ping.sourceNode !== local.name) {
+      this.#context.reachability.reached('packets');
+      this.#context.pinger.pingedAt = ports.clock.now();
+    }
     const ack = { type: 'ack', seq: ping.seq, payload: this.#ackPayload(ping.sourceNode) } as const;
-    this.#send(ping.sourceNode, answerTo(ping, from), ack);
+    this.#send(ping.sourceNode, this.#replyAddress(ping, from), ack);
   }
 
   #ackPayload(asker: string): Uint8Array {
@@ -74,7 +77,7 @@ export class ProbeAnswers {
       return this.#context.warn.relaysFull(maxRelayedProbes);
     }
     counters.add('pings.relayed');
-    this.#relay(request, target, answerTo(request, from));
+    this.#relay(request, target, this.#replyAddress(request, from));
   }
 
   #relay(request: IndirectPingMessage, target: Address, requester: Address): void {
@@ -120,6 +123,16 @@ export class ProbeAnswers {
     });
   }
 
+  /** Returns the sender's advertised endpoint if it gave a usable one, otherwise the packet's source. */
+  #replyAddress({ sourceAddress, sourceNode, sourcePort }: MessageSource, from: Address): Address {
+    // The endpoint usually matches the sender's record, which saves decoding the address.
+    const record = this.#context.table.get(sourceNode);
+    const isKnown =
+      record?.address.port === sourcePort && equalBytes(record.addressBytes, sourceAddress);
+    const given = isKnown ? record.address : endpointOf(sourceAddress, sourcePort);
+    return given !== null && isReachableHost(given.host) ? given : from;
+  }
+
   #lacksName(name: string): boolean {
     return name === '' && this.#context.config.requireNodeNames;
   }
@@ -134,12 +147,6 @@ export class ProbeAnswers {
     if (isKnown) this.#context.sender.sendWithGossip(record.address, message);
     else this.#context.sender.sendTogether(to, [message]);
   }
-}
-
-/** Returns the reply address: the sender's advertised endpoint if usable, otherwise the packet's source. */
-function answerTo(source: MessageSource, from: Address): Address {
-  const given = endpointOf(source.sourceAddress, source.sourcePort);
-  return given !== null && isReachableHost(given.host) ? given : from;
 }
 
 /** A larger payload would crowd out piggybacked gossip. */

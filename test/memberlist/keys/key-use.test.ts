@@ -83,3 +83,11 @@ test('a member that moves to another address is no longer counted', () => {
   assert.equal(bench.record('m2').address.host, '10.0.2.2');
   assert.deepEqual(counted(bench), { one: 4 });
 });
+
+test('the keys of strangers are forgotten, and those of members are kept', () => {
+  const { bench, receive, records } = benchOfFive();
+  for (const record of records) receive(record.address, ONE);
+  for (let port = 1; port <= 50; port += 1) receive({ host: '10.9.9.9', port }, TWO);
+  assert.equal(bench.parts.endpoints.lastKey({ host: '10.9.9.9', port: 1 }), undefined);
+  assert.deepEqual(counted(bench), { one: 5 });
+});

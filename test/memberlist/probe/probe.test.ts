@@ -75,6 +75,22 @@ test('a ping identifies its sender, and a timely ack ends the probe', async () =
   await s.close();
 });
 
+test('a ping omits the endpoint only while peers reach an address that was not configured', async () => {
+  for (const [options, port] of [
+    [{}, 0],
+    [{ advertiseAddress: '10.0.0.1' }, 7946],
+  ] as const) {
+    const s = await scene(0, options);
+    s.target.answerPings();
+    s.target.send(s.node, { ...untilPinged(s), node: '', sourceNode: 'target', sourcePort: 0 });
+    s.ring.runFor(10);
+    assert.equal(untilPinged(s).sourcePort, port);
+    s.ring.runFor(3_000);
+    assert.equal(untilPinged(s).sourcePort, 7946);
+    await s.close();
+  }
+});
+
 test('after the direct timeout, all indirect pings are sent at once', async () => {
   const s = await scene(5);
   const ping = untilPinged(s);
