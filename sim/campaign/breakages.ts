@@ -54,15 +54,15 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'entries of failed members are not hidden',
     file: 'networkdb/engine/table-state.js',
-    find: 'this.store.hide(group, hiddenUntil);',
-    replace: '',
+    find: 'this.store.setState(group, state);',
+    replace: "if (state !== 'hidden') this.store.setState(group, state);",
     noticedBy: 8,
   },
   {
     name: 'entries of returned members stay hidden',
     file: 'networkdb/engine/table-state.js',
-    find: "this.store.restore(group); this.watches.notifyGroup(group, 'create');",
-    replace: '',
+    find: 'group.hiddenUntil = hiddenUntil;',
+    replace: "if (state === 'present') return; group.hiddenUntil = hiddenUntil;",
     noticedBy: 9,
   },
   {
@@ -117,7 +117,7 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'what a member wrote stays when it leaves the network',
     file: 'networkdb/engine/table-state.js',
-    find: 'if (group !== undefined) this.#retire(group);',
+    find: "if (group !== undefined) this.#setGroup(group, 'gone');",
     replace: '',
     noticedBy: 5,
   },
@@ -201,8 +201,8 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'entries of failed members are dropped at once',
     file: 'networkdb/engine/table-state.js',
-    find: 'this.store.hide(group, hiddenUntil);',
-    replace: 'this.store.retire(group);',
+    find: 'this.store.setState(group, state);',
+    replace: "this.store.setState(group, state === 'hidden' ? 'gone' : state);",
     noticedBy: 8,
   },
   {

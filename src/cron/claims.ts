@@ -41,8 +41,8 @@ export class Claims {
   #isOver = false;
 
   constructor(network: Network) {
-    this.#localName = network.localName;
-    this.#clock = network.clock;
+    this.#localName = network.node.localName;
+    this.#clock = network.node.clock;
     this.#table = network.table('cron', json(checkClaim));
     for (const { owner, value } of this.#table.entries()) this.#note(owner, value);
     void this.#follow();

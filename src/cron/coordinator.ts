@@ -57,7 +57,7 @@ export class CronCoordinator {
   /** Use {@link cronCoordinator}. @internal */
   constructor(network: Network, { stepMs = 500, majorityOf }: CronOptions) {
     this.#network = network;
-    this.#clock = network.clock;
+    this.#clock = network.node.clock;
     this.#claims = new Claims(network);
     this.#stepMs = stepMs;
     this.#majorityOf = majorityOf;
@@ -123,7 +123,7 @@ export class CronCoordinator {
   async #isOurs(run: Run): Promise<boolean> {
     const isLate = this.#now() - run.dueAt > this.#stepMs / 2;
     if (await this.#isTaken(run, 0)) return false;
-    const { localName } = this.#network;
+    const { localName } = this.#network.node;
     const holder = this.#claims.holder(run.task);
     if (holder === localName && !isLate) return this.#members(run).includes(localName);
     // Recompute ranks each turn, because membership changes. A member that missed its turn gets another.

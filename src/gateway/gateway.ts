@@ -126,7 +126,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
    */
   constructor(network: Network, options: GatewayOptions<State, Request>, onClose: () => void) {
     const { authorize, tables, onRequest, leader, weight = 1, heartbeatMs = 20_000 } = options;
-    const { clock, random, logger, localName } = network;
+    const { clock, random, logger, localName } = network.node;
     const [counters, { signal }] = [this.#counters, this.#end];
     this.#network = network;
     this.#onClose = onClose;
@@ -216,7 +216,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
       validator.throwIfAny();
     }
     this.#directory.setWeight(0);
-    const { clock } = this.#network;
+    const { clock } = this.#network.node;
     const signal = AbortSignal.any([this.#end.signal, ...(options.signal ? [options.signal] : [])]);
     // Let the new gateway list reach the agents first.
     await sleep(clock, LIST_PUSH_MS, signal);
@@ -263,7 +263,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
       await task;
     } catch (error) {
       if (!this.#end.signal.aborted) {
-        this.#network.logger.error({ error }, 'gateway: closing because a table watch failed');
+        this.#network.node.logger.error({ error }, 'gateway: closing because a table watch failed');
       }
     }
     this.close();
@@ -275,7 +275,8 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
   ): Promise<void> {
     for await (const { joins, updates } of presence.watch({ signal })) {
       for (const { id, member, status } of [...joins, ...updates]) {
-        if (status === 'up' && member !== this.#network.localName) this.#sessions.noteDuplicate(id);
+        if (status === 'up' && member !== this.#network.node.localName)
+          this.#sessions.noteDuplicate(id);
       }
     }
   }
@@ -285,7 +286,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
       this.#sessions.sendGatewayList(id);
       if (at % SLICE !== SLICE - 1) continue;
       await new Promise<void>((resolve) => {
-        this.#network.clock.afterPendingInput(resolve);
+        this.#network.node.clock.afterPendingInput(resolve);
       });
     }
   }

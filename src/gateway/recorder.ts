@@ -69,7 +69,7 @@ export class Recorder {
       await task;
     } catch (error) {
       if (this.#signal.aborted) return;
-      this.#parts.network.logger.error({ error }, 'gateway: stopped recording agents');
+      this.#parts.network.node.logger.error({ error }, 'gateway: stopped recording agents');
     }
   }
 
@@ -97,7 +97,7 @@ export class Recorder {
     this.#pending.delete(id);
     if (this.#hasOverflowed) return;
     this.#hasOverflowed = true;
-    this.#parts.network.logger.warn(
+    this.#parts.network.node.logger.warn(
       { limit: MAX_PENDING },
       'gateway: too many unwritten agent records',
     );
@@ -105,9 +105,9 @@ export class Recorder {
 
   #isResponsible(id: string, status: 'up' | 'down', gateway: string): boolean {
     const { network } = this.#parts;
-    if (gateway === network.localName) return true;
+    if (gateway === network.node.localName) return true;
     const isGone = status === 'down' && !network.peers().includes(gateway);
-    return isGone && network.membersFor(id, { count: 1 })[0] === network.localName;
+    return isGone && network.membersFor(id, { count: 1 })[0] === network.node.localName;
   }
 
   #add(recording: AgentRecording): void {
@@ -121,14 +121,14 @@ export class Recorder {
     const { store, network } = this.#parts;
     let pauseMs = BATCH_MS;
     while (this.#pending.size > 0) {
-      await sleep(network.clock, pauseMs, this.#signal);
+      await sleep(network.node.clock, pauseMs, this.#signal);
       const batch = [...this.#pending.values()].slice(0, MAX_BATCH);
       try {
         await store.recordAgents(batch, { signal: this.#signal });
         pauseMs = BATCH_MS;
       } catch (error) {
         this.#signal.throwIfAborted();
-        network.logger.warn({ error }, 'gateway: failed to record agents, retrying');
+        network.node.logger.warn({ error }, 'gateway: failed to record agents, retrying');
         pauseMs = Math.min(2 * pauseMs, MAX_PAUSE_MS);
         continue;
       }
@@ -145,7 +145,7 @@ export class Recorder {
   async #expireOrphans(): Promise<void> {
     const { store, network, agents, graceMs } = this.#parts;
     for (let pauseMs = graceMs; ; pauseMs = MAX_PAUSE_MS) {
-      await sleep(network.clock, pauseMs, this.#signal);
+      await sleep(network.node.clock, pauseMs, this.#signal);
       try {
         for (const { name: id, role, status, gateway = '' } of await store.nodes()) {
           const isOrphan = role === 'agent' && status !== 'down' && agents.get(id) === undefined;
@@ -155,7 +155,7 @@ export class Recorder {
         return;
       } catch (error) {
         this.#signal.throwIfAborted();
-        network.logger.warn({ error }, 'gateway: failed to read the recorded agents');
+        network.node.logger.warn({ error }, 'gateway: failed to read the recorded agents');
       }
     }
   }

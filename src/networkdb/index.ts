@@ -27,6 +27,7 @@ export type { Schema } from './reading/codec-schema.ts';
 export type { TableCodec } from './reading/codecs.ts';
 export { bytes, json, utf8 } from './reading/codecs.ts';
 export type { WriteConflict } from './events/conflicts.ts';
+export type { NetworkDBEventMap } from './engine/event-map.ts';
 export { TableEngine } from './engine/engine.ts';
 export type { EntryAddress, OwnerGroup, StoredEntry } from './store/entries/entry.ts';
 export type { ClusterNode } from './events/membership-events.ts';
@@ -66,10 +67,5 @@ export type { TableLifetime } from './store/names.ts';
 export { isLasting, networkOf } from './store/names.ts';
 export type { NetworkDBConfig, NetworkDBOptions, TableTimings } from './config/config.ts';
 export { resolveNetworkDBConfig } from './config/config.ts';
-export type {
-  JoinNetworkWait,
-  NetworkDBEventMap,
-  NetworkDBStats,
-  NodeWatcher,
-} from './networkdb.ts';
+export type { JoinNetworkWait, NetworkDBStats, NodeWatcher } from './networkdb.ts';
 export { NetworkDB } from './networkdb.ts';

@@ -1,4 +1,4 @@
-import type { Clock, Logger, Random } from '../runtime/index.ts';
+import type { TableState } from './engine/table-state.ts';
 import { Channel } from './channels/channel.ts';
 import type { Change } from './reading/change.ts';
 import type { TableCodec } from './reading/codecs.ts';
@@ -20,6 +20,7 @@ import type {
 import type { Watch } from './reading/watch.ts';
 import { checkFields, StateError, Validator } from '../runtime/index.ts';
 import type { FlushOptions, FlushResult } from './sync/flush.ts';
+import { flush } from './sync/flush.ts';
 import type { TableLifetime } from './store/names.ts';
 import { spaceOf, spacesOf } from './store/names.ts';
 
@@ -28,19 +29,11 @@ import { spaceOf, spacesOf } from './store/names.ts';
  * entries from peers.
  */
 
-/** How to join a network. */
-export interface NetworkOptions {
-  /** Aborts waiting for the initial sync. The network stays joined. */
-  readonly signal?: AbortSignal | undefined;
-  /** Called when the handle has left the network. */
-  readonly onLeave?: (() => void) | undefined;
-}
-
 /** Handle of a joined network. */
 export class Network {
   readonly name: string;
   /**
-   * Resolves when the initial sync ends, or rejects with the signal's reason if it is aborted.
+   * Resolves when the initial sync ends, or rejects with `ERR_CLOSED` if the node closes first.
    * Unreachable members do not fail it: later sync rounds fetch their entries.
    */
   readonly synced: Promise<void>;
@@ -57,23 +50,21 @@ export class Network {
    *
    * @throws StateError `ERR_NETWORK_JOINED`, `ERR_NAME_INVALID`, `ERR_CLOSED`
    */
-  constructor(engine: TableEngine, name: string, options: NetworkOptions = {}) {
+  constructor(engine: TableEngine, name: string, onLeave?: () => void) {
     this.name = name;
     this.#engine = engine;
-    this.#onLeave = options.onLeave;
+    this.#onLeave = onLeave;
     let settle: (reason: unknown) => void = () => undefined;
     this.synced = new Promise<void>((resolve, reject) => {
       settle = (reason) => {
         this.#isSynced = true;
         if (reason === null) resolve();
-        // Pass on the signal's reason unchanged, even if it is not an Error.
-        // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
-        else reject(reason);
+        else reject(reason as Error);
       };
     });
     // Avoid an unhandled rejection if the caller never awaits it.
     this.synced.catch(() => undefined);
-    engine.joinNetwork(name, { signal: options.signal, done: settle });
+    engine.joinNetwork(name, { done: settle });
   }
 
   /** Whether the initial sync with the network's members has ended. */
@@ -81,34 +72,12 @@ export class Network {
     return this.#isSynced;
   }
 
-  /** Name of this node. @internal */
-  get localName(): string {
-    return this.#engine.state.localName;
-  }
-
-  /** The clock of this node, for parts that are built on networks. @internal */
-  get clock(): Clock {
-    return this.#engine.state.clock;
-  }
-
-  /** This node's random source. @internal */
-  get random(): Random {
-    return this.#engine.state.random;
-  }
-
-  /** This node's logger. @internal */
-  get logger(): Logger {
-    return this.#engine.state.logger;
-  }
-
-  /** Whether a member is suspected of failure and can still refute it. @internal */
-  isSuspect(member: string): boolean {
-    return this.#engine.state.membership.isSuspect(member);
-  }
-
-  /** Warns that a feature built on networks has reached a limit. Rate-limited. @internal */
-  warnOfLimit(message: string, fields: Readonly<Record<string, unknown>>): void {
-    this.#engine.state.warn.featureLimit(message, fields);
+  /** This node's name and ports, for parts that are built on networks. @internal */
+  get node(): Pick<
+    TableState,
+    'localName' | 'clock' | 'random' | 'logger' | 'warn' | 'membership'
+  > {
+    return this.#engine.state;
   }
 
   /**
@@ -215,7 +184,8 @@ export class Network {
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
    */
   async flush(options: FlushOptions = {}): Promise<FlushResult> {
-    return this.#engine.flush(this.name, options);
+    this.#engine.state.assertOpen();
+    return flush(this.#engine.state, this.#engine.comparison.client, this.name, options);
   }
 
   /** Names of the active members, this node included, in byte order. */

@@ -34,12 +34,10 @@ import type { PresenceWatcher } from './store/nodes.ts';
 import type { StoreWatcher } from './store/store.ts';
 import type {
   BatchFilteredWatchOptions,
-  BatchOptions,
+  AnyWatchOptions,
   FilteredWatchOptions,
 } from './reading/watch-options.ts';
 import type { Watch } from './reading/watch.ts';
-
-export type { NetworkDBEventMap };
 
 /** The result of {@link NetworkDB.stats}. */
 export interface NetworkDBStats {
@@ -286,7 +284,8 @@ export class NetworkDB implements AsyncDisposable {
    * @throws StateError with `ERR_CLOSED`
    */
   knownNetworks(): readonly string[] {
-    return this.#engine.knownNetworks();
+    this.#engine.state.assertOpen();
+    return this.#engine.state.attachments.populatedNetworks();
   }
 
   /**
@@ -302,9 +301,7 @@ export class NetworkDB implements AsyncDisposable {
     const waiter = this.#waiters.create<Network>(`the first exchange of ${name}`, wait);
     if (!waiter.isOpen) return waiter.promise;
     try {
-      const network = new Network(this.#engine, name, {
-        onLeave: () => this.#networks.delete(name),
-      });
+      const network = new Network(this.#engine, name, () => this.#networks.delete(name));
       this.#networks.set(name, network);
       const isReady = (): void => {
         waiter.resolve(network);
@@ -342,9 +339,7 @@ export class NetworkDB implements AsyncDisposable {
    */
   watch(options: BatchFilteredWatchOptions): Watch<readonly ClusterChange[]>;
   watch(options?: FilteredWatchOptions): Watch<ClusterChange>;
-  watch(
-    options: FilteredWatchOptions & { readonly batch?: BatchOptions } = {},
-  ): Watch<ClusterChange> | Watch<readonly ClusterChange[]> {
+  watch(options: AnyWatchOptions = {}): Watch<ClusterChange> | Watch<readonly ClusterChange[]> {
     return this.#engine.state.watches.open(options, readBytes);
   }
 
@@ -432,12 +427,14 @@ export class NetworkDB implements AsyncDisposable {
 
   /**
    * Reports the current member records, then every change to records and entries. Simulations use it to
-   * check invariants. @internal
+   * check invariants, from before the node joins anything. @internal
    */
   watchState(watcher: NodeWatcher): void {
     this.#memberlist.watchRecords(watcher.record);
-    this.#engine.state.watchPresence(watcher.presence);
-    this.#engine.state.store.watch(watcher.store);
+    const { attachments, nodes, store } = this.#engine.state;
+    attachments.watcher = watcher.presence;
+    nodes.watch(watcher.presence);
+    store.watch(watcher.store);
   }
 
   /** The sums that a push/pull compares. For simulations. @internal */
@@ -472,7 +469,8 @@ export class NetworkDB implements AsyncDisposable {
    * from `death`. Nothing is sent or emitted. @internal
    */
   abandon(death: () => StateError): void {
-    this.#engine.abandon(death);
+    this.#engine.state.death = death;
+    this.#engine.state.waiters.abandonAll(death());
     this.#memberlist.abandon(death);
     this.#waiters.abandonAll(death());
   }

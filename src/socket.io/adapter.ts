@@ -49,11 +49,11 @@ export class NamespaceAdapter extends ClusterAdapter implements NamespaceListene
       throw new ConfigError([{ path: 'connectionStateRecovery', value, rule }]);
     }
     const processId = this.uid;
-    this.uid = network.localName;
+    this.uid = network.node.localName;
     this.server = server;
     this.#name = name;
     this.#servers = servers;
-    this.#requests = new Requests(network, processId);
+    this.#requests = new Requests(network.node, processId);
     servers.open(name, this, processId);
   }
 

@@ -9,10 +9,10 @@ import { TimeoutError } from '../runtime/index.ts';
  *             └───> times out                          ──> an error, unless its member is suspect
  */
 
-/** The parts of `Network` that requests use. */
+/** The parts of `Network.node` that requests use. */
 export interface NodeView {
   readonly clock: Clock;
-  isSuspect(member: string): boolean;
+  readonly membership: { isSuspect(member: string): boolean };
 }
 
 /** The result of a request. */
@@ -134,7 +134,7 @@ export class Requests {
 
   /** Returns null if every missing server is suspect. */
   #timeoutError({ asked, waiting }: Request): TimeoutError | null {
-    const missing = [...waiting].filter((server) => !this.#node.isSuspect(server));
+    const missing = [...waiting].filter((server) => !this.#node.membership.isSuspect(server));
     if (missing.length === 0) return null;
     const count = asked.size - waiting.size;
     // The wording of the other adapters.

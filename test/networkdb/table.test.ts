@@ -5,6 +5,7 @@ import type { TableCodec, Unreadable } from '../../src/networkdb/index.ts';
 import { bytes, json, Network, utf8 } from '../../src/networkdb/index.ts';
 import type { FakeNode } from '../support/peers/fake-membership.ts';
 import { encode, FakeCluster } from '../support/peers/fake-membership.ts';
+import { simulate } from '../../src/simulator/index.ts';
 
 /*
  * The public handles: networks and typed tables.
@@ -142,19 +143,19 @@ test('after leaving a network, writes fail and peers drop the entries', async ()
 });
 
 test('an aborted join rejects, and the network stays joined', async () => {
-  const cluster = new FakeCluster();
-  const [a] = cluster.startOn('prod', ['a', 'b']);
-  assert.ok(a);
-  const late = cluster.start('late');
-  cluster.join(late);
-  const controller = new AbortController();
-  const network = new Network(late.engine, 'prod', { signal: controller.signal });
-  const reason = new Error('no patience');
-  controller.abort(reason);
-  await assert.rejects(network.synced, reason);
-  network.table('t', utf8()).set('k', 'v');
-  cluster.clock.runFor(1_000);
-  assert.ok(a.get({ network: 'prod', table: 't', key: 'k' }) !== undefined);
+  await simulate({ seed: 1, nodes: 2 }, async (world) => {
+    const [a, late] = world.nodes;
+    assert.ok(a && late);
+    const theirs = (await a.db.joinNetwork('prod')).table('t', utf8());
+    const controller = new AbortController();
+    const joining = late.db.joinNetwork('prod', { signal: controller.signal });
+    const reason = new Error('no patience');
+    controller.abort(reason);
+    await assert.rejects(joining, reason);
+    late.db.network('prod')?.table('t', utf8()).set('k', 'v');
+    await world.sleep(1_000);
+    assert.equal(theirs.get('k'), 'v');
+  });
 });
 
 test('a pending join rejects when the node closes', async () => {

@@ -27,8 +27,6 @@ import { attachmentRetentionMs } from '../config/config.ts';
 import type { TableStats } from './stats.ts';
 import { collectStats } from './stats.ts';
 import { ConvergenceMonitor } from '../sync/convergence.ts';
-import type { FlushOptions, FlushResult } from '../sync/flush.ts';
-import { flush } from '../sync/flush.ts';
 import type { EnginePorts } from './table-state.ts';
 import { TableState } from './table-state.ts';
 
@@ -40,14 +38,6 @@ import { TableState } from './table-state.ts';
 
 /** Timeout for announcing a leave. */
 const LEAVE_TIMEOUT_MS = 5_000;
-
-/** How to join a network. */
-export interface JoinNetworkOptions {
-  /** Aborts the initial sync. The network stays joined. */
-  readonly signal?: AbortSignal | undefined;
-  /** Called once when the initial sync ends, with null or the abort reason. */
-  readonly done?: ((reason: unknown) => void) | undefined;
-}
 
 /** The table engine of one node. */
 export class TableEngine {
@@ -72,8 +62,6 @@ export class TableEngine {
   readonly channels: Channels;
   /** Handlers that the membership layer calls. */
   readonly events: MembershipHandler;
-  /** Pending leave announcements. Each ends by its timeout or when the engine stops. */
-  readonly #pendingLeaves = new Set<(isSent: boolean) => void>();
 
   constructor(ports: EnginePorts, membership: Membership, options: TablesOptions) {
     const state = new TableState(ports, membership, options, {
@@ -141,15 +129,15 @@ export class TableEngine {
     this.channels.stop();
     // After the parts, whose last callbacks may still queue sliced work.
     this.state.close();
-    for (const finish of this.#pendingLeaves) finish(false);
   }
 
   /**
    * Joins a network: announces it to the cluster and syncs tables with all members.
    *
+   * @param options - `done` is called once when the initial sync ends, with null or the reason for an early end
    * @throws StateError `ERR_NETWORK_JOINED`, `ERR_NAME_INVALID`, `ERR_CLOSED`
    */
-  joinNetwork(network: string, options: JoinNetworkOptions = {}): void {
+  joinNetwork(network: string, options: { done?: (reason: unknown) => void } = {}): void {
     this.state.assertOpen();
     checkName('network', network, this.state.options.allowSlash);
     const { attachments, networkClock } = this.state;
@@ -170,7 +158,7 @@ export class TableEngine {
     attachments.setOwn(own);
     this.state.joinNetwork(network);
     this.clusterGossip.announceNetwork('join', network, time);
-    this.rounds.joinSync(network, options.signal, (reason) => {
+    this.rounds.joinSync(network, undefined, (reason) => {
       own.isSynced = true;
       options.done?.(reason);
     });
@@ -204,18 +192,6 @@ export class TableEngine {
     return this.state.attachments.joinedNetworks();
   }
 
-  /** Names of the networks that any active node is on, in byte order. */
-  knownNetworks(): readonly string[] {
-    this.state.assertOpen();
-    return this.state.attachments.populatedNetworks();
-  }
-
-  /** Waits until peers have this node's writes to a network. See {@link flush} for errors. */
-  async flush(network: string, options: FlushOptions): Promise<FlushResult> {
-    this.state.assertOpen();
-    return flush(this.state, this.comparison.client, network, options);
-  }
-
   /** Announces this node to the cluster. This only advances the peers' clocks. */
   announceJoin(): void {
     this.state.assertOpen();
@@ -225,40 +201,20 @@ export class TableEngine {
   /**
    * Announces that this node is leaving, so that peers do not mark it as failed.
    *
-   * @param done - called once, with true if all retransmissions were sent within 5 seconds and before
-   * the engine stopped
+   * @param done - called when all retransmissions are sent, or after 5 seconds. It may be called again later
    */
-  announceLeave(done: (isSent: boolean) => void): void {
+  announceLeave(done: () => void): void {
     this.state.assertOpen();
     this.state.hasLeft = true;
     const time = this.state.networkClock.increment();
     this.state.nodes.watcher?.leaving(time);
-    if (this.state.nodes.activeCount <= 1) {
-      done(true);
-      return;
-    }
-    const finish = (isSent: boolean): void => {
-      if (!this.#pendingLeaves.delete(finish)) return;
-      timer.cancel();
-      done(isSent);
-    };
-    this.#pendingLeaves.add(finish);
-    const timer = this.state.clock.schedule(LEAVE_TIMEOUT_MS, () => {
-      finish(false);
-    });
-    this.clusterGossip.announceNode('leave', time, () => {
-      finish(true);
-    });
+    if (this.state.nodes.activeCount <= 1) return done();
+    this.state.after(LEAVE_TIMEOUT_MS, done);
+    this.clusterGossip.announceNode('leave', time, done);
   }
 
   /** Sizes and counters, as a plain object. */
   stats(): TableStats {
     return collectStats(this, this.largeEvents);
-  }
-
-  /** Marks the simulated process as dead: every later call throws and has no effect. @internal */
-  abandon(death: () => StateError): void {
-    this.state.death = death;
-    this.state.waiters.abandonAll(death());
   }
 }

@@ -4,6 +4,7 @@ import type { LargeEventSender } from '../gossip/large-events.ts';
 import type { MemberLag } from '../sync/compare/lag.ts';
 import type { PeerSyncStats } from '../sync/sync-stats.ts';
 import type { TableLimits } from '../config/config.ts';
+import { spacesOf } from '../store/names.ts';
 import type { SliceCounts } from '../store/slices.ts';
 
 /** Sizes and counters of the tables of one node. */
@@ -71,7 +72,7 @@ export function collectStats(parts: EngineParts, largeEvents: LargeEventSender):
     longestQueue = Math.max(longestQueue, queue.longest);
   }
   const statsOf = (network: string): NetworkStats => ({
-    entries: store.sizeOf(network),
+    entries: store.sizeOf(spacesOf(network)),
     peers: attachments.participantCount(network),
     own: gossip.queues.get(network)?.lists.own.length ?? 0,
     relay: gossip.queues.get(network)?.relayLength ?? 0,

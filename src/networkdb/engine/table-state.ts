@@ -11,7 +11,6 @@ import {
 } from '../../runtime/index.ts';
 import type { Membership } from './membership-link.ts';
 import { TablePacing } from '../gossip/table-pacing.ts';
-import type { Attachment } from '../store/attachments.ts';
 import { Attachments } from '../store/attachments.ts';
 import { featuresOf } from '../store/capabilities.ts';
 import { Countdown, LamportClock, startOfClocks } from '../store/clocks.ts';
@@ -25,7 +24,7 @@ import type {
 import { compareVersions, isVisible } from '../store/entries/entry.ts';
 import type { SavedEntry } from '../file/log-text.ts';
 import { LimitWarnings } from '../store/limits.ts';
-import type { NodeRecord, PresenceWatcher } from '../store/nodes.ts';
+import type { NodeRecord } from '../store/nodes.ts';
 import { NodeTable } from '../store/nodes.ts';
 import type { TablesOptions } from '../config/config.ts';
 import { attachmentRetentionMs, NODE_RETENTION_MS } from '../config/config.ts';
@@ -136,8 +135,7 @@ export class TableState {
     hooks: StateHooks,
   ) {
     const { clock } = ports;
-    const { localName } = membership;
-    this.localName = localName;
+    this.localName = membership.localName;
     this.options = options;
     this.clock = clock;
     this.random = ports.random;
@@ -215,9 +213,8 @@ export class TableState {
     const held = known === undefined ? this.store.get(network, table, key) : (known ?? undefined);
     const previous = isVisible(held) ? held : undefined;
     const isHidden = !isLasting(network) && this.#isGone(version.owner);
-    const state = isHidden ? 'hidden' : 'present';
-    const group = this.store.group(network, version.owner, state);
-    if (state === 'hidden' && group.hiddenUntil === 0) {
+    const group = this.store.group(network, version.owner, isHidden ? 'hidden' : 'present');
+    if (isHidden && group.hiddenUntil === 0) {
       group.hiddenUntil = this.countdown.after(this.options.reapEntryMs);
     }
     const entry = this.#put(group, address, version, expiresAt);
@@ -256,7 +253,7 @@ export class TableState {
     };
     this.nodes.add(record);
     this.watches.notifyNode('nodeJoin', record);
-    for (const group of this.store.groupsOfOwner(name)) this.#retire(group); // as in `activate`
+    this.#dropEntriesOf(name); // as in `activate`
   }
 
   /** Updates a node's address and metadata. */
@@ -272,10 +269,9 @@ export class TableState {
 
   /** Reactivates a node that had failed or left. */
   activate(record: NodeRecord): void {
-    const wasAway = record.state !== 'active';
-    if (wasAway) this.nodes.setState(record, 'active');
+    this.nodes.setState(record, 'active');
     record.expiresAt = 0;
-    if (wasAway) this.watches.notifyNode('nodeJoin', record);
+    this.watches.notifyNode('nodeJoin', record);
     for (const network of this.attachments.networksOf(record.name)) {
       const attachment = this.attachments.peer(record.name, network);
       if (attachment?.isLeaving === false) this.addParticipant(network, record.name);
@@ -283,50 +279,37 @@ export class TableState {
     for (const group of this.store.groupsOfOwner(record.name)) {
       if (group.state !== 'hidden') continue;
       // Drop entries that peers reported while it was away (`unknown-owners.ts`). It will send its current ones.
-      if (this.attachments.peer(record.name, group.network) === undefined) {
-        this.#retire(group);
-        continue;
-      }
-      this.#show(group);
+      const isAttached = this.attachments.peer(record.name, group.network) !== undefined;
+      this.#setGroup(group, isAttached ? 'present' : 'gone');
     }
   }
 
   /** Marks an active node as failed and hides its entries. */
   fail(record: NodeRecord): void {
-    this.nodes.setState(record, 'failed');
-    this.#retain(record);
-    this.watches.notifyNode('nodeGone', record);
-    for (const network of this.attachments.networksOf(record.name)) {
-      this.attachments.removeParticipant(network, record.name);
-    }
+    this.#deactivate(record, 'failed');
     const hiddenUntil = this.countdown.after(this.options.reapEntryMs);
     for (const group of this.store.groupsOfOwner(record.name)) {
-      if (group.state === 'present') this.#hide(group, hiddenUntil);
+      if (group.state === 'present') this.#setGroup(group, 'hidden', hiddenUntil);
     }
   }
 
   /** Marks an active or failed node as left and drops its state. */
   depart(record: NodeRecord): void {
-    const wasActive = record.state === 'active';
-    this.nodes.setState(record, 'left');
-    this.#retain(record);
-    if (wasActive) this.watches.notifyNode('nodeGone', record);
+    this.#deactivate(record, 'left');
     this.forgetState(record.name);
   }
 
-  /** Drops all attachments and entries of a node. */
+  /** Drops all attachments and entries of a node that has failed or left. */
   forgetState(name: string): void {
-    for (const network of this.attachments.networksOf(name)) {
-      this.attachments.removeParticipant(network, name);
+    for (const network of this.attachments.networksOf(name))
       this.attachments.dropPeer(name, network);
-    }
-    for (const group of this.store.groupsOfOwner(name)) this.#retire(group);
+    this.#dropEntriesOf(name);
   }
 
   /** Drops the entries of a restarted node's previous process. */
   restart(name: string): void {
     const tables = this.store.groupsOfOwner(name).flatMap((group) => this.store.snapshot(group));
-    for (const group of this.store.groupsOfOwner(name)) this.#retire(group);
+    this.#dropEntriesOf(name);
     if (tables.length === 0) return;
     this.formerEntries.get(name)?.expiry.cancel();
     const expiry = this.after(FORMER_ENTRIES_MS, () => this.formerEntries.delete(name));
@@ -342,12 +325,8 @@ export class TableState {
   /** A peer has left a network where it was attached. */
   detach(node: string, network: string, time: number): void {
     const { maxNetworksPerNode } = this.options.limits;
-    const attachment: Attachment = {
-      time,
-      isLeaving: true,
-      expiresAt: this.countdown.after(attachmentRetentionMs(this.options)),
-    };
-    this.attachments.setPeer(node, network, attachment);
+    const expiresAt = this.countdown.after(attachmentRetentionMs(this.options));
+    this.attachments.setPeer(node, network, { time, isLeaving: true, expiresAt });
     const left = this.attachments.leftBy(node);
     const [longestLeft] = left.keys();
     if (longestLeft !== undefined && left.size > maxNetworksPerNode) {
@@ -355,7 +334,7 @@ export class TableState {
     }
     this.attachments.removeParticipant(network, node);
     const group = this.store.findGroup(network, node);
-    if (group !== undefined) this.#retire(group);
+    if (group !== undefined) this.#setGroup(group, 'gone');
   }
 
   addParticipant(network: string, node: string): void {
@@ -367,7 +346,8 @@ export class TableState {
   /** Joins a network and reveals its entries restored from the file. */
   joinNetwork(network: string): void {
     this.addParticipant(network, this.localName);
-    for (const group of this.store.groupsOf(spaceOf(network, 'network'))) this.#show(group);
+    for (const group of this.store.groupsOf(spaceOf(network, 'network')))
+      this.#setGroup(group, 'present');
     // Warn if this node is on more networks than its peers will accept.
     const networks = this.attachments.joinedCount;
     if (networks <= this.options.limits.maxNetworksPerNode) return;
@@ -386,31 +366,13 @@ export class TableState {
     const own = this.store.findGroup(network, this.localName);
     // Copied, since entries leave the group while it is swept.
     const entries = own?.entries.toArray() ?? [];
-    for (const group of this.store.groupsOf(network)) this.#retire(group);
+    for (const group of this.store.groupsOf(network)) this.#setGroup(group, 'gone');
     if (this.options.file === null) this.forgotten.drop(spaceOf(network, 'network'));
     for (const group of this.store.groupsOf(spaceOf(network, 'network'))) {
-      if (this.options.file === null) this.#retire(group);
-      else this.#hide(group, lastingExpiry(0));
+      if (this.options.file === null) this.#setGroup(group, 'gone');
+      else this.#setGroup(group, 'hidden', lastingExpiry(0));
     }
     return this.#writeTombstones(entries, this.countdown.after(this.options.reapEntryMs));
-  }
-
-  /** Reports the current nodes and attachments to the watcher, then every change. */
-  watchPresence(watcher: PresenceWatcher): void {
-    const { attachments, nodes } = this;
-    for (const state of ['active', 'failed', 'left'] as const) {
-      for (const name of nodes.names(state)) {
-        watcher.node(nodes.get(name) as NodeRecord, 'changed');
-      }
-    }
-    for (const own of attachments.ownList()) watcher.announced(own.network, own);
-    for (const node of attachments.peers()) {
-      for (const network of attachments.networksOf(node)) {
-        watcher.attachment(node, network, attachments.peer(node, network) ?? null);
-      }
-    }
-    attachments.watcher = watcher;
-    nodes.watcher = watcher;
   }
 
   *#writeTombstones(entries: readonly StoredEntry[], expiresAt: number): Generator<number, void> {
@@ -427,15 +389,10 @@ export class TableState {
   }
 
   /** Stores a write. If there are too many tombstones, evicts the next one to expire. */
-  #put(
-    group: OwnerGroup,
-    address: EntryAddress,
-    version: NewVersion,
-    expiresAt: number,
-  ): StoredEntry {
+  #put(...write: Parameters<EntryStore['put']>): StoredEntry {
     const { store } = this;
-    const entry = store.put(group, address, version, expiresAt);
-    if (!version.isDeleted) return entry;
+    const entry = store.put(...write);
+    if (!entry.isDeleted) return entry;
     const isFull = store.tombstoneCount > this.options.limits.maxTombstones;
     if (isFull) this.limits.reached('maxTombstones');
     const next = isFull ? store.firstTombstone : store.surplusTombstone;
@@ -445,29 +402,33 @@ export class TableState {
     return entry;
   }
 
-  #hide(group: OwnerGroup, hiddenUntil: number): void {
-    this.store.hide(group, hiddenUntil);
-    this.watches.notifyGroup(group, 'delete');
-  }
-
-  #show(group: OwnerGroup): void {
-    this.store.restore(group);
-    this.watches.notifyGroup(group, 'create');
-  }
-
   #isGone(owner: string): boolean {
     return owner !== this.localName && (this.nodes.get(owner)?.state ?? 'failed') === 'failed';
   }
 
-  #retain(record: NodeRecord): void {
-    if (record.expiresAt === 0) record.expiresAt = this.countdown.after(NODE_RETENTION_MS);
+  /** Changes the state of all of a group's entries, and tells the watchers if they appear or disappear. */
+  #setGroup(group: OwnerGroup, state: OwnerGroup['state'], hiddenUntil = 0): void {
+    const wasPresent = group.state === 'present';
+    group.hiddenUntil = hiddenUntil;
+    this.store.setState(group, state);
+    // A dropped group keeps its entries for the watchers, because the sweep runs in a later turn.
+    if (state === 'gone') this.#hooks.retired();
+    if (state === 'present') this.watches.notifyGroup(group, 'create');
+    else if (wasPresent) this.watches.notifyGroup(group, 'delete');
   }
 
-  #retire(group: OwnerGroup): void {
-    const wasPresent = group.state === 'present';
-    this.store.retire(group);
-    this.#hooks.retired();
-    // The group still has its entries, because the sweep runs in a later turn.
-    if (wasPresent) this.watches.notifyGroup(group, 'delete');
+  #dropEntriesOf(owner: string): void {
+    for (const group of this.store.groupsOfOwner(owner)) this.#setGroup(group, 'gone');
+  }
+
+  #deactivate(record: NodeRecord, state: 'failed' | 'left'): void {
+    const wasActive = record.state === 'active';
+    this.nodes.setState(record, state);
+    if (!wasActive) return;
+    record.expiresAt = this.countdown.after(NODE_RETENTION_MS);
+    this.watches.notifyNode('nodeGone', record);
+    for (const network of this.attachments.networksOf(record.name)) {
+      this.attachments.removeParticipant(network, record.name);
+    }
   }
 }

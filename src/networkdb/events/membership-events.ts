@@ -131,7 +131,9 @@ function nodeGone(parts: EngineParts, node: ClusterNode): void {
   if (state.isClosed || record === undefined || node.name === state.localName) return;
   record.isMember = false;
   record.startId = node.startId ?? NO_BYTES;
-  const isReplaced = state.nodes.atAddress(record.address, record.name)?.state === 'active';
+  const isReplaced = state.nodes
+    .allAt(record.address)
+    .some((other) => other !== record && other.state === 'active');
   if ((node.hasLeft || isReplaced) && record.state !== 'left') state.depart(record);
   else if (record.state === 'active') state.fail(record);
   state.logger.info({ node: node.name, state: record.state }, 'tables: node is gone');
@@ -150,7 +152,7 @@ function nodeGone(parts: EngineParts, node: ClusterNode): void {
  */
 function forgetFailedAt({ state }: EngineParts, node: ClusterNode): void {
   if (state.nodes.failedCount === 0) return;
-  for (const earlier of [...state.nodes.allAt(node.address)]) {
+  for (const earlier of state.nodes.allAt(node.address)) {
     if (earlier.name !== node.name && earlier.state === 'failed') state.depart(earlier);
   }
 }

@@ -14,15 +14,9 @@ export function tableAnswers(engine: TableEngine): AnswersAbove {
   return {
     status: () => statusLines(engine),
     answer: (question, signal) => {
-      switch (question.ask) {
-        case 'tables':
-          return tableLines(engine);
-        case 'entries':
-          return entryLines(engine, question);
-        case 'watch':
-          return changeLines(engine, question, signal);
-      }
-      return null;
+      if (question.ask === 'tables') return tableLines(engine);
+      if (question.ask === 'entries') return entryLines(engine, question);
+      return question.ask === 'watch' ? changeLines(engine, question, signal) : null;
     },
   };
 }

@@ -1,4 +1,4 @@
-import { StateError } from '../../runtime/index.ts';
+import { StateError, utf8 as encodeUtf8 } from '../../runtime/index.ts';
 import type { Schema } from './codec-schema.ts';
 import { checkOf } from './codec-schema.ts';
 
@@ -27,25 +27,21 @@ export const bytes: TableCodec<Uint8Array> = Object.freeze({
   decode: (value: Uint8Array): Uint8Array => value,
 });
 
+const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+
 // Codecs without parameters are created once, so that `Table.readsLike` can compare them.
-const UTF8 = createUtf8();
 const PLAIN_JSON = createJson();
+const UTF8: TableCodec<string> = Object.freeze({
+  encode: (value: string): Uint8Array => {
+    if (typeof value === 'string') return encodeUtf8(value);
+    throw new StateError('ERR_TABLE_CODEC', 'a value of a text table must be text');
+  },
+  decode: (value: Uint8Array): string => decoder.decode(value),
+});
 
 /** Returns the codec for UTF-8 strings. */
 export function utf8(): TableCodec<string> {
   return UTF8;
-}
-
-function createUtf8(): TableCodec<string> {
-  const encoder = new TextEncoder();
-  const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-  return Object.freeze({
-    encode: (value: string): Uint8Array => {
-      if (typeof value === 'string') return encoder.encode(value);
-      throw new StateError('ERR_TABLE_CODEC', 'a value of a text table must be text');
-    },
-    decode: (value: Uint8Array): string => decoder.decode(value),
-  });
 }
 
 /**
@@ -56,50 +52,47 @@ function createUtf8(): TableCodec<string> {
  * @throws StateError `ERR_ARGUMENT_INVALID` if the schema has an unsupported form
  */
 export function json<T>(schema?: Schema<T>): TableCodec<T> {
-  return schema === undefined ? (PLAIN_JSON as TableCodec<T>) : createJson(schema);
+  return schema === undefined ? (PLAIN_JSON as TableCodec<T>) : createJson(checkOf(schema));
 }
 
-function createJson<T>(schema?: Schema<T>): TableCodec<T> {
-  const text = utf8();
-  const check = schema === undefined ? null : checkOf(schema);
-  const parse = (encoded: string): T => {
-    const parsed: unknown = JSON.parse(encoded);
-    return check === null ? (parsed as T) : check(parsed);
-  };
+function createJson<T>(check?: (value: unknown) => T): TableCodec<T> {
   return Object.freeze({
     encode: (value: T): Uint8Array => {
       const encoded = JSON.stringify(value) as string | undefined;
       if (encoded === undefined) {
         throw new StateError('ERR_TABLE_CODEC', 'the value cannot be serialized as JSON');
       }
-      if (check !== null) parse(encoded);
-      return text.encode(encoded);
+      check?.(JSON.parse(encoded));
+      return encodeUtf8(encoded);
     },
-    decode: (value: Uint8Array): T => parse(text.decode(value)),
+    decode: (value: Uint8Array): T => {
+      const parsed: unknown = JSON.parse(decoder.decode(value));
+      return check === undefined ? (parsed as T) : check(parsed);
+    },
   });
 }
 
 /** Encodes with the codec. @throws StateError `ERR_TABLE_CODEC`, caused by the codec's error */
 export function encodeValue<T>(codec: TableCodec<T>, value: T): Uint8Array {
-  return guarded('encode', () => {
+  try {
     const encoded: unknown = codec.encode(value);
     if (encoded instanceof Uint8Array) return encoded;
     throw new TypeError(`a codec's encode must return a Uint8Array, got ${typeof encoded}`);
-  });
+  } catch (error) {
+    throw codecError('encode', error);
+  }
 }
 
 /** Decodes with the codec. @throws StateError `ERR_TABLE_CODEC`, caused by the codec's error */
 export function decodeValue<T>(codec: TableCodec<T>, value: Uint8Array): T {
-  return guarded('decode', () => codec.decode(value));
+  try {
+    return codec.decode(value);
+  } catch (error) {
+    throw codecError('decode', error);
+  }
 }
 
-function guarded<R>(what: 'encode' | 'decode', run: () => R): R {
-  try {
-    return run();
-  } catch (error) {
-    if (error instanceof StateError && error.code === 'ERR_TABLE_CODEC') throw error;
-    throw new StateError('ERR_TABLE_CODEC', `the codec could not ${what} a value`, {
-      cause: error,
-    });
-  }
+function codecError(what: 'encode' | 'decode', cause: unknown): StateError {
+  if (cause instanceof StateError && cause.code === 'ERR_TABLE_CODEC') return cause;
+  return new StateError('ERR_TABLE_CODEC', `the codec could not ${what} a value`, { cause });
 }

@@ -1,7 +1,6 @@
-import type { OwnerGroup, StoredEntry } from '../store/entries/entry.ts';
-import { compareText } from '../store/names.ts';
-import type { RadixRange, RadixSnapshot } from '../store/radix.ts';
-import type { EntryStore } from '../store/store.ts';
+import type { StoredEntry } from '../store/entries/entry.ts';
+import type { RadixRange } from '../store/radix.ts';
+import type { EntryStore, FrozenTable } from '../store/store.ts';
 import { checkOptions, FLAG, integer, TEXT } from './arguments.ts';
 import type { ValueReader } from './change.ts';
 import { ABSENT } from './change.ts';
@@ -29,15 +28,12 @@ export interface KeyRange extends RadixRange {
  */
 export class TableSnapshot<T> {
   readonly #size: number;
-  readonly #tree: RadixSnapshot<StoredEntry> | undefined;
-  /** The owners that were present. */
-  readonly #groups: ReadonlySet<OwnerGroup>;
+  readonly #table: FrozenTable | undefined;
   readonly #read: ValueReader<T>;
 
   constructor(store: EntryStore, space: string, table: string, read: ValueReader<T>) {
     this.#size = store.visibleCount(space, table);
-    this.#tree = store.frozen(space, table);
-    this.#groups = store.presentGroups(space);
+    this.#table = store.frozen(space, table);
     this.#read = read;
   }
 
@@ -51,25 +47,27 @@ export class TableSnapshot<T> {
   /** The value with its owner and time. */
   get(key: string, options: { readonly detail: true }): TableEntry<T> | undefined;
   get(key: string, options?: { readonly detail: true }): T | TableEntry<T> | undefined {
-    const stored = this.#tree?.get(key);
-    const entry = this.#isVisible(stored) ? readEntry(stored, this.#read) : undefined;
+    const stored = this.#visible(key);
+    const entry = stored && readEntry(stored, this.#read);
     return options?.detail === true ? entry : entry?.value;
   }
 
   /** Whether the key had a visible entry. */
   has(key: string): boolean {
-    return this.#isVisible(this.#tree?.get(key));
+    return this.#visible(key) !== undefined;
   }
 
   /** Iterates lazily over the entries, in UTF-8 byte order of the keys. */
   entries(range: KeyRange = {}): Generator<TableEntry<T>, void> {
     checkRange(range);
-    const read: ValueReader<T> = (entry) => (this.#isVisible(entry) ? this.#read(entry) : ABSENT);
-    return readEntries(this.#tree?.range(range) ?? [], read, range.limit);
+    const read: ValueReader<T> = (entry) =>
+      this.#table?.wasVisible(entry) === true ? this.#read(entry) : ABSENT;
+    return readEntries(this.#table?.entries.range(range) ?? [], read, range.limit);
   }
 
-  #isVisible(entry: StoredEntry | undefined): entry is StoredEntry {
-    return entry !== undefined && !entry.isDeleted && this.#groups.has(entry.group);
+  #visible(key: string): StoredEntry | undefined {
+    const entry = this.#table?.entries.get(key);
+    return entry && this.#table?.wasVisible(entry) === true ? entry : undefined;
   }
 }
 
@@ -94,23 +92,6 @@ export function* readEntries<T>(
     left -= 1;
     yield entry;
   }
-}
-
-/** Returns a group's live entries in one table, sorted by key, without scanning the whole table. */
-export function liveWithin(
-  group: OwnerGroup | undefined,
-  table: string,
-  { prefix = '', from = '', to, reverse }: RadixRange,
-): readonly StoredEntry[] {
-  const found: StoredEntry[] = [];
-  for (const entry of group?.entries ?? []) {
-    const { key } = entry;
-    if (entry.table !== table || entry.isDeleted || !key.startsWith(prefix)) continue;
-    if (compareText(key, from) < 0 || (to !== undefined && compareText(key, to) >= 0)) continue;
-    found.push(entry);
-  }
-  found.sort((a, b) => compareText(a.key, b.key));
-  return reverse === true ? found.reverse() : found;
 }
 
 const RANGE_RULES = { prefix: TEXT, from: TEXT, to: TEXT, limit: integer(0), reverse: FLAG };

@@ -103,7 +103,7 @@ export class WatchHub {
     origin: Origin,
   ): void {
     const entry = current ?? previous;
-    if (entry === undefined) return;
+    if (entry === undefined || this.feeds.size === 0) return;
     const kind = current === undefined ? 'delete' : previous === undefined ? 'create' : 'update';
     this.#enqueue(origin, 1, () => ({ kind, entry, previous }));
   }
@@ -269,10 +269,9 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
       const { address } = nodes.get(node) as NodeRecord;
       if (local || node !== localName) first.push({ kind: 'nodeJoin', node, address });
     }
-    const tables = (this.#spaces ?? [undefined])
-      .flatMap((network) => store.snapshot({ network, table }))
-      // Record the present owners now, because they can fail while the snapshot is read.
-      .map((frozen) => ({ ...frozen, groups: store.presentGroups(frozen.network) }));
+    const tables = (this.#spaces ?? [undefined]).flatMap((network) =>
+      store.snapshot({ network, table }),
+    );
     this.#snapshot = this.#replay(first, tables);
     this.#startsAfter = this.#hub.sequence;
     this.#isStale = false;
@@ -281,15 +280,15 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
 
   *#replay(
     first: readonly Notice[],
-    tables: readonly (FrozenTable & { readonly groups: ReadonlySet<OwnerGroup> })[],
+    tables: readonly FrozenTable[],
   ): Generator<Notice | typeof SKIPPED, undefined> {
     yield* first;
     const { prefix, local = false } = this.#options;
     let skipped = 0;
-    for (const { network, entries, groups } of tables) {
+    for (const { network, entries, wasVisible } of tables) {
       const omitted = local || isLasting(network) ? null : this.#hub.state.localName;
       for (const entry of entries.range({ prefix })) {
-        if (entry.owner !== omitted && !entry.isDeleted && groups.has(entry.group)) {
+        if (entry.owner !== omitted && wasVisible(entry)) {
           yield { kind: 'create', entry };
         } else if ((skipped += 1) % SKIPS_PER_READ === 0) yield SKIPPED;
       }

@@ -142,7 +142,6 @@ export class Attachments {
 
   setPeer(node: string, network: string, attachment: Attachment): void {
     this.#take(node, network);
-    this.#encoded.delete(node);
     const into = attachment.isLeaving ? this.#left : this.#peers;
     const networks = into.get(node) ?? new Map<string, Attachment>();
     into.set(node, networks.set(network, attachment));
@@ -175,8 +174,9 @@ export class Attachments {
   ): Uint8Array {
     const kept = this.#encoded.get(node);
     if (kept !== undefined) return kept;
-    const bytes = encode(this.#attachmentsOf(node));
-    this.#encoded.set(node, bytes);
+    const bytes = encode([...(this.#peers.get(node) ?? NONE), ...this.leftBy(node)]);
+    // A push/pull can name any node, and nothing would remove an unknown one.
+    if (bytes.length > 0) this.#encoded.set(node, bytes);
     return bytes;
   }
 
@@ -245,18 +245,11 @@ export class Attachments {
     addSum(bucket, hashAttachment(node, network, attachment.time), sign);
   }
 
-  *#attachmentsOf(node: string): Generator<[string, Attachment], void> {
-    yield* this.#peers.get(node) ?? NONE;
-    yield* this.#left.get(node) ?? NONE;
-  }
-
   /** Removes a peer's attachment to a network. @returns whether it had one */
   #take(node: string, network: string): boolean {
     this.#count(node, network, -1);
-    const wasOn = takeFrom(this.#peers, node, network);
-    if (!wasOn && !takeFrom(this.#left, node, network)) return false;
     this.#encoded.delete(node);
-    if (!wasOn) return true;
+    if (!takeFrom(this.#peers, node, network)) return takeFrom(this.#left, node, network);
     const uses = (this.#networkUses.get(network) ?? 1) - 1;
     if (uses === 0) this.#networkUses.delete(network);
     else this.#networkUses.set(network, uses);

@@ -1,3 +1,5 @@
+import { writeVarint } from '../../codec/index.ts';
+
 /*
  * A node announces its optional features in its metadata:
  *
@@ -48,30 +50,17 @@ export const LOCAL_FEATURES: number = Object.values<number>(FEATURE).reduce(
   (all, bit) => all | bit,
 );
 
-/** The lowest Go NetworkDB level at which a bulk sync may carry attachments. */
-const GO_LEVEL_ATTACHMENTS = 1;
-
-/** The level that this version announces to Go nodes. */
-export const LOCAL_GO_LEVEL: number = GO_LEVEL_ATTACHMENTS;
+/** The Go NetworkDB level that we announce. From this level on, a bulk sync may carry attachments. */
+export const LOCAL_GO_LEVEL = 1;
 
 /** Returns the announced feature bits, or null if the metadata does not come from this library. */
 export function featuresOf(metadata: Uint8Array): number | null {
   return readFeatures(metadata)?.features ?? null;
 }
 
-/**
- * Whether metadata announces a feature.
- *
- * @param feature - a bit of {@link FEATURE}
- */
+/** Whether metadata announces a feature, a bit of {@link FEATURE}. */
 export function announces(metadata: Uint8Array, feature: number): boolean {
-  const read = readFeatures(metadata);
-  return read !== null && (read.features & feature) !== 0;
-}
-
-/** Whether a bulk sync to a node with such metadata may carry attachments. */
-export function takesAttachments(metadata: Uint8Array): boolean {
-  return featuresOf(metadata) !== null || (metadata[0] ?? 0) >= GO_LEVEL_ATTACHMENTS;
+  return ((featuresOf(metadata) ?? 0) & feature) !== 0;
 }
 
 /**
@@ -86,42 +75,22 @@ export function encodeCapabilities(
   user: Uint8Array,
   goLevel: number | null = null,
 ): Uint8Array {
-  const head: number[] = goLevel === null ? [...MAGIC] : [goLevel, ...MAGIC];
-  let left = features >>> 0;
-  while (left >= 0x80) {
-    head.push((left & 0x7f) | 0x80);
-    left >>>= 7;
-  }
-  head.push(left);
-  const metadata = new Uint8Array(head.length + user.length);
-  metadata.set(head);
-  metadata.set(user, head.length);
-  return metadata;
+  const bits = new Uint8Array(MAX_VARINT_BYTES);
+  const varint = bits.subarray(0, writeVarint(bits, 0, features >>> 0));
+  return Uint8Array.from([...(goLevel === null ? [] : [goLevel]), ...MAGIC, ...varint, ...user]);
 }
 
 /** Decodes any metadata. Never throws. */
 export function decodeCapabilities(metadata: Uint8Array): Capabilities {
   const read = readFeatures(metadata);
-  if (read === null) {
-    return {
-      features: 0,
-      goLevel: metadata[0] ?? 0,
-      user: new Uint8Array(metadata),
-      isOurs: false,
-    };
-  }
-  const { features, startsAt, endsAt } = read;
-  const goLevel = startsAt === 0 ? 0 : (metadata[0] ?? 0);
-  return { features, goLevel, user: new Uint8Array(metadata.subarray(endsAt)), isOurs: true };
+  const goLevel = read?.startsAt === 0 ? 0 : (metadata[0] ?? 0);
+  const user = new Uint8Array(metadata.subarray(read?.endsAt));
+  return { features: read?.features ?? 0, goLevel, user, isOurs: read !== null };
 }
 
-interface ReadFeatures {
-  readonly features: number;
-  readonly startsAt: number;
-  readonly endsAt: number;
-}
-
-function readFeatures(metadata: Uint8Array): ReadFeatures | null {
+function readFeatures(
+  metadata: Uint8Array,
+): { features: number; startsAt: number; endsAt: number } | null {
   const startsAt = [0, 1].find((start) => MAGIC.every((byte, i) => metadata[start + i] === byte));
   if (startsAt === undefined) return null;
   let features = 0;

@@ -1,6 +1,6 @@
 import type { Address } from '../../runtime/index.ts';
 import { formatAddress, sharedAddressText } from '../../runtime/index.ts';
-import { takesAttachments } from './capabilities.ts';
+import { LOCAL_GO_LEVEL } from './capabilities.ts';
 import { sortedTexts } from './names.ts';
 
 /*
@@ -80,6 +80,12 @@ export class NodeTable {
     return this.#counts.failed;
   }
 
+  /** Reports the current records to the watcher, then every change. */
+  watch(watcher: PresenceWatcher): void {
+    for (const record of this.#records.values()) watcher.node(record, 'changed');
+    this.watcher = watcher;
+  }
+
   get(name: string): NodeRecord | undefined {
     return this.#records.get(name);
   }
@@ -105,7 +111,10 @@ export class NodeTable {
   /** Whether a bulk sync to the node may carry attachments. */
   takesAttachments(name: string): boolean {
     const record = this.#records.get(name);
-    return record !== undefined && takesAttachments(record.metadata);
+    return (
+      record !== undefined &&
+      (record.features !== null || (record.metadata[0] ?? 0) >= LOCAL_GO_LEVEL)
+    );
   }
 
   add(record: NodeRecord): void {
@@ -141,28 +150,16 @@ export class NodeTable {
 
   /** Names in one state, in name order. */
   names(state: NodeState): readonly string[] {
-    const names: string[] = [];
-    for (const record of this.#records.values())
-      if (record.state === state) names.push(record.name);
-    return sortedTexts(names);
-  }
-
-  /** Another node at the address: an active one first, then a failed, then a left one. */
-  atAddress(address: Address, exceptName: string): NodeRecord | undefined {
-    let found: NodeRecord | undefined;
-    for (const record of this.allAt(address)) {
-      if (record.name === exceptName) continue;
-      if (found === undefined || RANK[record.state] < RANK[found.state]) found = record;
-    }
-    return found;
+    const records = [...this.#records.values()].filter((record) => record.state === state);
+    return sortedTexts(records.map(({ name }) => name));
   }
 
   /** All nodes that are, or were, at an address. */
-  allAt(address: Address): Iterable<NodeRecord> {
+  allAt(address: Address): NodeRecord[] {
     this.#buildIndex();
     const there = this.#byAddress.get(formatAddress(address));
     if (there === undefined) return [];
-    return there instanceof Set ? there : [there];
+    return there instanceof Set ? [...there] : [there];
   }
 
   /** Records of failed and left nodes. */
@@ -194,6 +191,5 @@ export class NodeTable {
   }
 }
 
-const RANK: Readonly<Record<NodeState, number>> = { active: 0, failed: 1, left: 2 };
 /** Indexing more records at once would block the event loop. */
 const MAX_UNINDEXED = 2_048;

@@ -1,7 +1,6 @@
-import { EntryPages } from './entries/entry-pages.ts';
-import type { EntryAddress, NewVersion, OwnerGroup } from './entries/entry.ts';
-import { isVisible, OrphanEntry, StoredEntry, Tombstone } from './entries/entry.ts';
-import { compareText, sortedTexts, isLasting, spaceOf, spacesOf } from './names.ts';
+import type { NewVersion, TableKey } from './entries/entry.ts';
+import { isVisible, OrphanEntry, OwnerGroup, StoredEntry, Tombstone } from './entries/entry.ts';
+import { compareText, sortedTexts, isLasting, spacesOf } from './names.ts';
 import type { Sum } from './entries/sums.ts';
 import { addSum, noSum } from './entries/sums.ts';
 import { Tombstones } from './entries/tombstones.ts';
@@ -27,11 +26,13 @@ interface Space {
 /** Cap on permanent tombstones. `forgotten-deletes.ts` covers older ones. */
 const MAX_LASTING_TOMBSTONES = 100_000;
 
-/** A snapshot of one table. */
+/** A snapshot of one table, including its invisible entries. */
 export interface FrozenTable {
   readonly network: string;
   readonly table: string;
   readonly entries: RadixSnapshot<StoredEntry>;
+  /** Whether readers saw an entry at that time. Its owner may have failed or returned since. */
+  readonly wasVisible: (entry: StoredEntry) => boolean;
 }
 
 /**
@@ -62,15 +63,7 @@ export class EntryStore {
   readonly #tombstones = new Tombstones();
   /** Tombstones of network-owned entries, which never expire. */
   readonly #lastingTombstones = new Tombstones();
-  #size = 0;
-  /** Tombstones included in `#size`. */
-  #heldTombstones = 0;
   #occupied = 0;
-
-  /** Entries held: live, hidden and tombstones. */
-  get size(): number {
-    return this.#size;
-  }
 
   /** Live entries in memory, including hidden ones and those awaiting the sweep. */
   get occupied(): number {
@@ -122,16 +115,7 @@ export class EntryStore {
     const space = this.#space(network);
     let group = space.groups.get(owner);
     if (group === undefined) {
-      group = {
-        network,
-        owner,
-        state,
-        failureCount: state === 'hidden' ? 1 : 0,
-        hiddenUntil: 0,
-        entries: new EntryPages(),
-        tombstoneCount: 0,
-        liveCounts: new Map(),
-      };
+      group = new OwnerGroup(network, owner, state);
       space.groups.set(owner, group);
       space.present = null;
     }
@@ -158,22 +142,20 @@ export class EntryStore {
     return groups;
   }
 
-  /** Hides a group's entries, for example while its owner is failed. */
-  hide(group: OwnerGroup, hiddenUntil: number): void {
-    group.failureCount += 1;
-    group.hiddenUntil = hiddenUntil;
-    this.#setState(group, 'hidden');
+  /** Shows, hides or drops all entries of a group at once. {@link EntryStore.sweep} frees dropped ones later. */
+  setState(group: OwnerGroup, state: OwnerGroup['state']): void {
+    if (group.state === 'gone') return;
+    group.state = state;
+    this.#space(group.network).present = null;
+    if (state === 'hidden') group.failureCount += 1;
+    if (state === 'gone') {
+      this.#dropGroup(group);
+      this.#retired.add(group);
+    }
+    for (const watcher of this.watchers) watcher.groupChanged?.(group);
   }
 
-  /** Makes a hidden group visible again. */
-  restore(group: OwnerGroup): void {
-    this.#setState(group, 'present');
-  }
-
-  /**
-   * Returns a network's visible groups. The set is never modified, so together with a frozen table it
-   * forms a snapshot of the visible entries.
-   */
+  /** Returns a network's visible groups. The set is never modified, so snapshots can keep it. */
   presentGroups(network: string): ReadonlySet<OwnerGroup> {
     const space = this.#spaces.get(network);
     if (space === undefined) return new Set();
@@ -186,12 +168,7 @@ export class EntryStore {
    *
    * @param expiresAt - reaper time, or 0 for never
    */
-  put(
-    group: OwnerGroup,
-    address: Pick<EntryAddress, 'table' | 'key'>,
-    version: NewVersion,
-    expiresAt: number,
-  ): StoredEntry {
+  put(group: OwnerGroup, address: TableKey, version: NewVersion, expiresAt: number): StoredEntry {
     let entry: StoredEntry;
     if (version.isDeleted) entry = new Tombstone(expiresAt, group, address, version);
     else if (expiresAt > 0) entry = new OrphanEntry(expiresAt, group, address, version);
@@ -224,16 +201,6 @@ export class EntryStore {
     if (group.state !== 'gone') for (const watcher of this.watchers) watcher.removed?.(entry);
   }
 
-  /** Marks a group as gone immediately. {@link EntryStore.sweep} frees its memory later. */
-  retire(group: OwnerGroup): void {
-    if (group.state === 'gone') return;
-    this.#dropGroup(group);
-    this.#size -= group.entries.size;
-    this.#heldTombstones -= group.tombstoneCount;
-    if (group.entries.size > 0) this.#retired.add(group);
-    this.#setState(group, 'gone');
-  }
-
   /** Frees the entries of retired groups, one per step. */
   *sweep(): Generator<undefined, void> {
     for (const group of this.#retired) {
@@ -249,12 +216,9 @@ export class EntryStore {
   snapshot(filter: { network?: string | undefined; table?: string | undefined }): FrozenTable[] {
     const networks = filter.network === undefined ? this.#spaces.keys() : [filter.network];
     return sortedTexts(networks).flatMap((network) => {
-      const tables =
-        filter.table === undefined ? this.#spaces.get(network)?.tables.keys() : [filter.table];
-      return sortedTexts(tables ?? []).flatMap((table) => {
-        const entries = this.frozen(network, table);
-        return entries === undefined ? [] : { network, table, entries };
-      });
+      const tables = this.#spaces.get(network)?.tables;
+      const names = filter.table === undefined ? sortedTexts(tables?.keys() ?? []) : [filter.table];
+      return names.flatMap((table) => this.frozen(network, table) ?? []);
     });
   }
 
@@ -263,11 +227,6 @@ export class EntryStore {
     const sum = noSum();
     for (const { entries } of this.presentGroups(space)) addSum(sum, entries.sum);
     return sum;
-  }
-
-  /** Counts network-owned entries, including tombstones. Linear in the number of writers. */
-  lastingCount(networks: readonly string[]): number {
-    return this.#sizeOfSpaces(networks.map((network) => spaceOf(network, 'network')));
   }
 
   /** Returns a snapshot of all network-owned entries, including hidden and deleted ones. */
@@ -281,9 +240,12 @@ export class EntryStore {
     })();
   }
 
-  /** Returns a snapshot of a table, including invisible entries, or undefined if it is empty. */
-  frozen(network: string, table: string): RadixSnapshot<StoredEntry> | undefined {
-    return this.#spaces.get(network)?.tables.get(table)?.snapshot();
+  /** Returns a snapshot of a table, or undefined if it is empty. */
+  frozen(network: string, table: string): FrozenTable | undefined {
+    const entries = this.#spaces.get(network)?.tables.get(table)?.snapshot();
+    const groups = this.presentGroups(network);
+    const wasVisible = (entry: StoredEntry): boolean => !entry.isDeleted && groups.has(entry.group);
+    return entries && { network, table, entries, wasVisible };
   }
 
   /** Counts a table's visible entries. Linear in the number of owners in the network. */
@@ -306,9 +268,15 @@ export class EntryStore {
 
   /** Counts over all groups. */
   counts(): { entries: number; tombstones: number; hidden: number } {
-    let hidden = 0;
-    for (const group of this.hiddenGroups()) hidden += group.entries.size - group.tombstoneCount;
-    return { entries: this.#size, tombstones: this.#heldTombstones, hidden };
+    const counts = { entries: 0, tombstones: 0, hidden: 0 };
+    for (const { groups } of this.#spaces.values()) {
+      for (const { entries, state, tombstoneCount } of groups.values()) {
+        counts.entries += entries.size;
+        counts.tombstones += tombstoneCount;
+        if (state === 'hidden') counts.hidden += entries.size - tombstoneCount;
+      }
+    }
+    return counts;
   }
 
   /** Groups of failed owners. */
@@ -318,12 +286,8 @@ export class EntryStore {
     }
   }
 
-  /** Entries of one network: live, hidden and tombstones. */
-  sizeOf(network: string): number {
-    return this.#sizeOfSpaces(spacesOf(network));
-  }
-
-  #sizeOfSpaces(spaces: readonly string[]): number {
+  /** Entries in some spaces: live, hidden and tombstones. Linear in the number of owners. */
+  sizeOf(spaces: readonly string[]): number {
     let size = 0;
     for (const space of spaces)
       for (const { entries } of this.groupsOf(space)) size += entries.size;
@@ -339,24 +303,14 @@ export class EntryStore {
     return space;
   }
 
-  #setState(group: OwnerGroup, state: OwnerGroup['state']): void {
-    group.state = state;
-    const space = this.#spaces.get(group.network);
-    if (space !== undefined) space.present = null;
-    for (const watcher of this.watchers) watcher.groupChanged?.(group);
-  }
-
   /** Updates the counts and the tombstone index for an entry that enters or leaves its group. */
   #count(entry: StoredEntry, change: 1 | -1): void {
     const { group, table } = entry;
-    const isGone = group.state === 'gone';
-    if (!isGone) this.#size += change;
     if (entry instanceof Tombstone) {
       const tombstones = isLasting(group.network) ? this.#lastingTombstones : this.#tombstones;
       if (change > 0) tombstones.add(entry);
       else tombstones.delete(entry);
       group.tombstoneCount += change;
-      if (!isGone) this.#heldTombstones += change;
     } else {
       const count = (group.liveCounts.get(table) ?? 0) + change;
       if (count > 0) group.liveCounts.set(table, count);

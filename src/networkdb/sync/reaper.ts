@@ -124,7 +124,7 @@ export class Reaper {
       if (!own.isLeaving || countdown.leftMs(own.expiresAt) > 0) continue;
       attachments.dropOwn(own.network);
       this.#gossip.closeNetwork(own.network);
-      for (const group of state.store.groupsOf(own.network)) state.store.retire(group);
+      for (const group of state.store.groupsOf(own.network)) state.store.setState(group, 'gone');
       this.sweep();
     }
   }

@@ -61,7 +61,7 @@ export function summaryFor({ store }: TableState, peer: string, network: string)
     const ranges = [rangeTo(range.after, 'same'), ...split(store, network, range)];
     summary.push({ name: network, ranges });
   }
-  if (store.lastingCount([network]) > 0)
+  if (store.sizeOf([spaceOf(network, 'network')]) > 0)
     summary.push(summarizeSpace(store, spaceOf(network, 'network')));
   return summary;
 }
@@ -173,7 +173,9 @@ function select(state: TableState, content: SyncContent): Iterable<StoredEntry>[
     return [sums === undefined ? ofOwner(network, localName) : differingEntries(state, sums)];
   });
   if (!nodes.announces(peer, FEATURE.lastingEntries)) return parts;
-  const isFew = !isRequest && store.lastingCount(networks) <= MAX_LASTING_IN_EVERY_ANSWER;
+  const isFew =
+    !isRequest &&
+    store.sizeOf(networks.map((name) => spaceOf(name, 'network'))) <= MAX_LASTING_IN_EVERY_ANSWER;
   for (const space of networks.map((network) => spaceOf(network, 'network'))) {
     const theirs = sumsOf(space)?.ranges[0];
     if (theirs !== undefined && hasSum(theirs, store.sumOf(space))) continue;

@@ -4,6 +4,7 @@ import { GoPeers } from '../go/go-peers.ts';
 import { compares, othersOn, sharedNetworks } from './peers.ts';
 import type { SyncParts } from './join-sync.ts';
 import { JoinSync } from './join-sync.ts';
+import { spacesOf } from '../store/names.ts';
 
 /*
  * Schedules bulk syncs:
@@ -111,7 +112,7 @@ export class SyncRounds {
     const running = this.#exchanges.get(network);
     if (running !== undefined) return running.add(node);
     if (own.hasMetPeers || this.#catchUps.has(network)) return;
-    const entries = state.store.sizeOf(network);
+    const entries = state.store.sizeOf(spacesOf(network));
     const holdingMs = CATCH_UP_HOLDING_MS + entries / CATCH_UP_ENTRIES_PER_MS;
     this.#catchUps.add(network);
     state.after(entries === 0 ? CATCH_UP_EMPTY_MS : Math.min(holdingMs, CATCH_UP_MAX_MS), () => {

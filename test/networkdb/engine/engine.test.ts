@@ -435,16 +435,16 @@ test('a leave announcement completes once sent, or immediately without peers', (
   const [a] = cluster.startOn('prod', ['a', 'b']);
   assert.ok(a);
   let isTold: boolean | null = null;
-  a.engine.announceLeave((told) => {
-    isTold = told;
+  a.engine.announceLeave(() => {
+    isTold = true;
   });
   assert.equal(isTold, null);
   cluster.clock.runFor(3_000);
   assert.equal(isTold, true);
   const alone = cluster.start('alone');
   let isAloneTold = false;
-  alone.engine.announceLeave((told) => {
-    isAloneTold = told;
+  alone.engine.announceLeave(() => {
+    isAloneTold = true;
   });
   assert.ok(isAloneTold);
 });

@@ -128,14 +128,14 @@ test('networks that a node has left do not count towards its limits', () => {
   for (let i = 0; i < 20; i += 1) {
     a.engine.joinNetwork(`room${i}`);
     cluster.clock.runFor(50);
-    assert.ok(b.engine.knownNetworks().includes(`room${i}`));
+    assert.ok(b.engine.state.attachments.populatedNetworks().includes(`room${i}`));
     a.engine.leaveNetwork(`room${i}`);
     cluster.clock.runFor(50);
   }
   assert.deepEqual([...warnedOf(a), ...warnedOf(b)], []);
   for (const name of ['x', 'y', 'z']) a.engine.joinNetwork(name);
   cluster.clock.runFor(1_000);
-  assert.equal(b.engine.knownNetworks().length, 3);
+  assert.equal(b.engine.state.attachments.populatedNetworks().length, 3);
   const option = 'limits.maxNetworksPerNode';
   assert.deepEqual([warnedOf(a), warnedOf(b)], [[option], [option]]);
   assert.deepEqual(uses(b).maxNetworksPerNode, { used: 3, allowed: 3 });
@@ -149,7 +149,7 @@ test('a node on two thousand networks at once is seen on all of them', () => {
   assert.ok(a && b);
   for (let i = 0; i < 2_000; i += 1) a.engine.joinNetwork(`n${i}`);
   cluster.clock.runFor(60_000);
-  assert.equal(b.engine.knownNetworks().length, 2_000);
+  assert.equal(b.engine.state.attachments.populatedNetworks().length, 2_000);
   assert.deepEqual([...warnedOf(a), ...warnedOf(b)], []);
   a.kill();
   b.kill();

@@ -199,3 +199,15 @@ test('a push/pull includes a network that a peer joined after the previous push/
   cluster.clock.runFor(1_000);
   assert.equal(told(self).length, 3);
 });
+
+test('a push/pull that names an unknown node leaves no cached bytes for it', () => {
+  const { engine } = new FakeCluster().start('self');
+  engine.events.mergeRemoteState(
+    stateOf([{ network: 'n', time: 5, node: 'ghost', isLeaving: true }]),
+  );
+  const fresh = new Uint8Array(0);
+  assert.equal(
+    engine.state.attachments.encodedPeer('ghost', () => fresh),
+    fresh,
+  );
+});

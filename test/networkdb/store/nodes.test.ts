@@ -27,28 +27,27 @@ test('a node is found by its current address until it is removed', () => {
   const there = { host: '10.0.0.1', port: 7946 };
   const elsewhere = { host: '10.0.0.2', port: 7946 };
   nodes.add(a);
-  assert.equal(nodes.atAddress(there, 'b'), a);
-  assert.equal(nodes.atAddress(there, 'a'), undefined);
-  assert.equal(nodes.atAddress({ ...there, port: 1 }, 'b'), undefined);
+  assert.deepEqual(nodes.allAt(there), [a]);
+  assert.deepEqual(nodes.allAt({ ...there, port: 1 }), []);
   nodes.setAddress(a, elsewhere);
-  assert.equal(nodes.atAddress(there, 'b'), undefined);
-  assert.equal(nodes.atAddress(elsewhere, 'b'), a);
+  assert.deepEqual(nodes.allAt(there), []);
+  assert.deepEqual(nodes.allAt(elsewhere), [a]);
   const again = record('a', '10.0.0.1');
   nodes.add(again);
-  assert.equal(nodes.atAddress(elsewhere, 'b'), undefined);
-  assert.equal(nodes.atAddress(there, 'b'), again);
+  assert.deepEqual(nodes.allAt(elsewhere), []);
+  assert.deepEqual(nodes.allAt(there), [again]);
   nodes.remove('a');
-  assert.equal(nodes.atAddress(there, 'b'), undefined);
+  assert.deepEqual(nodes.allAt(there), []);
 });
 
-test('an address lookup prefers active nodes, then failed ones', () => {
+test('an address lookup finds the nodes in every state', () => {
   const nodes = new NodeTable();
   const at = { host: '10.0.0.1', port: 7946 };
   for (const state of ['left', 'failed', 'active'] as const) {
     const newest = record(state, at.host, state);
     nodes.add(newest);
-    assert.equal(nodes.atAddress(at, 'newcomer'), newest);
+    assert.equal(nodes.allAt(at).at(-1), newest);
   }
-  assert.equal(nodes.atAddress(at, 'active')?.name, 'failed');
+  assert.equal(nodes.allAt(at).length, 3);
   assert.deepEqual(nodes.names('left'), ['left']);
 });

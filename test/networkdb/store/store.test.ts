@@ -66,7 +66,7 @@ test('replacing the only entry of a group keeps the group', () => {
   const group = store.group('n', 'a', 'present');
   put(store, group, ['t', 'k'], write(1));
   put(store, store.group('n', 'a', 'present'), ['t', 'k'], write(2, true));
-  assert.equal(store.size, 1);
+  assert.equal(store.counts().entries, 1);
   assert.equal(store.findGroup('n', 'a'), group);
   assert.deepEqual(store.counts(), { entries: 1, tombstones: 1, hidden: 0 });
 });
@@ -76,7 +76,7 @@ test('a replaced entry leaves the group of its former owner', () => {
   put(store, store.group('n', 'a', 'present'), ['t', 'k'], write(1));
   put(store, store.group('n', 'b', 'present'), ['t', 'k'], write(2));
   assert.equal(store.findGroup('n', 'a'), undefined);
-  assert.equal(store.size, 1);
+  assert.equal(store.counts().entries, 1);
   assert.equal(store.get('n', 't', 'k')?.owner, 'b');
 });
 
@@ -85,8 +85,8 @@ test('a retired group disappears immediately and its memory is freed incremental
   const leaver = store.group('n', 'a', 'present');
   for (let i = 0; i < 300; i += 1) put(store, leaver, ['t', `k${i}`], write(i));
   put(store, store.group('n', 'b', 'present'), ['t', 'mine'], write(1));
-  store.retire(leaver);
-  assert.equal(store.size, 1);
+  store.setState(leaver, 'gone');
+  assert.equal(store.counts().entries, 1);
   assert.equal(store.occupied, 301);
   assert.equal(store.get('n', 't', 'k5'), undefined);
   assert.deepEqual(
@@ -109,7 +109,7 @@ test('empty tables and networks leave nothing behind', () => {
   const entry = put(store, store.group('n', 'a', 'present'), ['t', 'k'], write(1));
   store.remove(entry);
   store.remove(entry);
-  assert.equal(store.size, 0);
+  assert.equal(store.counts().entries, 0);
   assert.deepEqual(store.snapshot({}), []);
   assert.deepEqual(store.snapshot({ table: 't' }), []);
   assert.deepEqual(store.groupsOf('n'), []);

@@ -75,8 +75,8 @@ test('a network that the local node left is reaped completely', () => {
   const version = { time: 1, owner: 'self', isDeleted: true, value: new Uint8Array(1) };
   state.write(address, version, state.countdown.after(10_000_000), 'local');
   tickFor(1_825_000 - TICK_MS);
-  assert.equal(state.store.size, 1);
+  assert.equal(state.store.counts().entries, 1);
   tickFor(TICK_MS);
-  assert.equal(state.store.size, 0);
+  assert.equal(state.store.counts().entries, 0);
   assert.equal(state.attachments.own('n'), undefined);
 });

@@ -1,6 +1,7 @@
 import type { BytePlace, KeptBytes } from '../../../codec/index.ts';
 import { compareKept, fitsPage, lastPage, pageText, putInPage } from '../../../codec/index.ts';
-import type { EntryPages, Page, Paged } from './entry-pages.ts';
+import type { Page, Paged } from './entry-pages.ts';
+import { EntryPages } from './entry-pages.ts';
 import { compareText } from '../names.ts';
 import { hashOf } from './sums.ts';
 
@@ -35,25 +36,34 @@ export interface EntryAddress {
   readonly key: string;
 }
 
+/** Identifies an entry within its network. */
+export type TableKey = Omit<EntryAddress, 'network'>;
+
 /**
  * All entries of one owner in one network. They share one state.
  *
  * `present`: visible unless tombstones. `hidden`: the owner has failed and may return. `gone`: the
  * owner has left, so the entries are invisible and are gradually removed from the index.
  */
-export interface OwnerGroup {
+export class OwnerGroup {
   readonly network: string;
   readonly owner: string;
   state: 'present' | 'hidden' | 'gone';
   /** How often the owner has failed. Distinguishes writes during this failure from earlier ones. */
-  failureCount: number;
+  failureCount = 0;
   /** While hidden, the reaper time at which live entries from before the failure expire. */
-  hiddenUntil: number;
-  readonly entries: EntryPages<StoredEntry>;
+  hiddenUntil = 0;
+  readonly entries: EntryPages<StoredEntry> = new EntryPages();
   /** How many of them are tombstones. */
-  tombstoneCount: number;
+  tombstoneCount = 0;
   /** Number of live entries per table. */
-  readonly liveCounts: Map<string, number>;
+  readonly liveCounts: Map<string, number> = new Map();
+
+  constructor(network: string, owner: string, state: OwnerGroup['state']) {
+    this.network = network;
+    this.owner = owner;
+    this.state = state;
+  }
 }
 
 const NO_PAGE = -1;
@@ -76,21 +86,13 @@ export class StoredEntry implements EntryVersion, EntryAddress, Paged {
   /** The value's position in the page, or {@link NO_PAGE} for a standalone value. */
   readonly #pagePlace: number;
 
-  constructor(
-    group: OwnerGroup,
-    { table, key }: Pick<EntryAddress, 'table' | 'key'>,
-    version: NewVersion,
-  ) {
-    const { network, owner } = group;
-    const { time, isDeleted, valuePlace } = version;
+  constructor(group: OwnerGroup, { table, key }: TableKey, version: NewVersion) {
+    const { time, valuePlace } = version;
     this.group = group;
     this.table = table;
     this.key = key;
     this.time = time;
-    const hash = hashOf(
-      { network, owner, table, key, time, isDeleted },
-      valuePlace ?? version.value,
-    );
+    const hash = hashOf(this, valuePlace ?? version.value);
     this.hashA = hash.hashA;
     this.hashB = hash.hashB;
     if (valuePlace !== undefined && fitsPage(valuePlace.end - valuePlace.start)) {
