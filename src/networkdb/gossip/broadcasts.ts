@@ -41,6 +41,9 @@ export const EVENT_OVERHEAD_BYTES: number = PART_OVERHEAD_BYTES + COMPOUND_OVERH
 /** Minimum sends to a silent neighbour. At 25% loss, 1 event in 65,000 is missed. */
 const NEIGHBOUR_SENDS = 8;
 
+/** After this long without a change, all members are assumed to see the same ring. */
+const STABLE_AFTER_MS = 5_000;
+
 /** How many events may be skipped because they do not fit in the rest of a packet. */
 const LOOKAHEAD = 16;
 
@@ -172,14 +175,24 @@ export class Broadcasts {
   /** Counts a send of each event, and queues those that have sends left. */
   #retransmit(list: RepeatList, events: readonly WaitingEvent[], minSends = 0): void {
     if (events.length === 0) return;
-    const { attachments, clock, options } = this.#state;
-    const members = attachments.participantCount(networkOf(this.space));
-    const limit = Math.max(minSends, retransmitLimit(options.retransmitMult, members));
-    const sentAt = clock.now();
+    const limit = this.#sendLimit(minSends);
+    const sentAt = this.#state.clock.now();
     for (const event of events) {
       const sends = event.sends + 1;
       if (sends < limit) this.lists[list].put({ ...event, sends, sentAt });
     }
+  }
+
+  /**
+   * A stable ring reaches every member whatever its size, and comparison repairs the rare miss. So the limit
+   * then does not grow with the ring, and the last quarter of the sends is saved.
+   */
+  #sendLimit(minSends: number): number {
+    const { clock, options } = this.#state;
+    const { allCompare, builtAt, participants } = this.ring;
+    return allCompare && clock.now() - builtAt >= STABLE_AFTER_MS
+      ? Math.ceil(0.75 * Math.max(minSends, options.retransmitMult))
+      : Math.max(minSends, retransmitLimit(options.retransmitMult, participants.length));
   }
 
   #packetBudget(sentUntil?: number): Required<TakeBudget> {

@@ -29,11 +29,12 @@ export interface Ring {
   readonly previous: string | undefined;
   /** Whether all members compare tables, and so fetch missing entries themselves. */
   readonly allCompare: boolean;
+  readonly builtAt: number;
 }
 
 /** @param participants - the members of the space's network, in name order */
 export function buildRing(
-  { localName, nodes }: TableState,
+  { clock, localName, nodes }: TableState,
   space: string,
   participants: readonly string[],
 ): Ring {
@@ -50,5 +51,6 @@ export function buildRing(
     next: isMember ? peers[0] : undefined,
     previous: isMember && peers.length > 1 ? peers.at(-1) : undefined,
     allCompare: peers.every((name) => nodes.announces(name, FEATURE.comparison)),
+    builtAt: clock.now(),
   };
 }

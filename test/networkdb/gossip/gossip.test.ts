@@ -44,6 +44,24 @@ test('without loss each member sends a write to three peers, and only its owner 
   killAll(nodes);
 });
 
+test('an owner retransmits less once the members are stable and all compare tables', () => {
+  const copiesOfLaterWrite = (options: { features?: number }): number => {
+    const cluster = new FakeCluster({ ...options, tables: OFF });
+    const nodes = cluster.startOn('prod', NAMES);
+    const [a] = nodes;
+    assert.ok(a);
+    a.engine.writer.create(at('first'), encode('v'));
+    cluster.clock.runFor(10_000);
+    const before = sent([a]);
+    a.engine.writer.create(at('later'), encode('v'));
+    cluster.clock.runFor(5_000);
+    killAll(nodes);
+    return sent([a]) - before;
+  };
+  assert.equal(copiesOfLaterWrite({}), 3 * 3);
+  assert.equal(copiesOfLaterWrite({ features: FIRST_FEATURES }), 3 * 4);
+});
+
 test('at 25 % packet loss every member gets every write, at under ten copies each', () => {
   for (const seed of [1, 2, 3]) {
     const cluster = new FakeCluster({ seed, loss: 0.25, tables: OFF });
