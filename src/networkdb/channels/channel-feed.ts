@@ -1,9 +1,8 @@
-import type { MessageReader } from '../../codec/index.ts';
+import type { BatchMessages, MessageReader } from '../../codec/index.ts';
 import type { Clock, Timer } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import type { SKIPPED } from '../../memberlist/index.ts';
 import { Feed, Fifo } from '../../memberlist/index.ts';
-import type { Arrival } from './inbox.ts';
 
 /*
  * Senders pause once a megabyte is queued for a reader. If the reader then takes nothing for 10 s, its
@@ -22,14 +21,13 @@ export type MessageDecoder<T> = (bytes: Uint8Array, from: string) => T | typeof 
 
 /** Queues a channel's messages for one reader. */
 export class ChannelFeed<T> extends Feed<T> {
+  bufferedCount = 0;
   readonly #clock: Clock;
   readonly #decode: MessageDecoder<T>;
   readonly #resume: () => void;
-  readonly #queue = new Fifo<Arrival>();
-  #current: Arrival | null = null;
-  #reader: MessageReader = EMPTY_READER;
+  readonly #batches = new Fifo<{ from: string; reader: MessageReader; sizeBytes: number }>();
   #queuedBytes = 0;
-  #count = 0;
+  /** Set while the queue is full. */
   #stallTimer: Timer | null = null;
   #hasRead = false;
 
@@ -41,33 +39,31 @@ export class ChannelFeed<T> extends Feed<T> {
     this.#resume = resume;
   }
 
-  get bufferedCount(): number {
-    return this.#count;
-  }
-
   /** Whether senders must pause. */
   get isFull(): boolean {
     return this.#queuedBytes >= FULL_BYTES;
   }
 
-  push(arrival: Arrival): void {
-    this.#queue.push(arrival);
-    this.#queuedBytes += arrival.messages.sizeBytes;
-    this.#count += arrival.messages.count;
-    if (this.isFull) this.#startStallTimer();
+  push(from: string, messages: BatchMessages): void {
+    this.#batches.push({ from, reader: messages.open(), sizeBytes: messages.sizeBytes });
+    this.#queuedBytes += messages.sizeBytes;
+    this.bufferedCount += messages.count;
+    if (this.isFull) this.#stallTimer ??= this.#failIfUnread();
     this.onReadable();
   }
 
   take(): T | typeof SKIPPED | null {
     this.#hasRead = true;
-    for (;;) {
-      const message = this.#reader.next();
+    for (let batch = this.#batches.peek(); batch !== undefined; batch = this.#batches.peek()) {
+      const message = batch.reader.next();
       if (message !== null) {
-        this.#count -= 1;
-        return this.#decode(message, (this.#current as Arrival).from);
+        this.bufferedCount -= 1;
+        return this.#decode(message, batch.from);
       }
-      if (!this.#advance()) return null;
+      this.#batches.take();
+      this.#release(batch.sizeBytes);
     }
+    return null;
   }
 
   override end(): void {
@@ -76,43 +72,29 @@ export class ChannelFeed<T> extends Feed<T> {
   }
 
   clear(): void {
-    this.#queue.clear();
-    this.#current = null;
-    this.#reader = EMPTY_READER;
-    this.#count = 0;
+    this.#batches.clear();
+    this.bufferedCount = 0;
     this.#release(this.#queuedBytes);
   }
 
-  /** Moves to the next batch. Returns false if the queue is empty. */
-  #advance(): boolean {
-    const read = this.#current;
-    this.#current = this.#queue.take() ?? null;
-    this.#reader = this.#current?.messages.open() ?? EMPTY_READER;
-    if (read !== null) this.#release(read.messages.sizeBytes);
-    return this.#current !== null;
-  }
-
   #release(bytes: number): void {
-    const isLast = this.isFull && this.#queuedBytes - bytes < FULL_BYTES;
     this.#queuedBytes -= bytes;
-    if (!isLast) return;
-    this.#stallTimer?.cancel();
+    if (this.isFull || this.#stallTimer === null) return;
+    this.#stallTimer.cancel();
     this.#stallTimer = null;
     this.#resume();
   }
 
-  #startStallTimer(): void {
-    if (this.#stallTimer !== null) return;
+  #failIfUnread(): Timer {
     this.#hasRead = false;
-    this.#stallTimer = this.#clock.schedule(STALL_TIMEOUT_MS, () => {
-      this.#stallTimer = null;
-      if (this.#hasRead) return this.#startStallTimer();
-      const text = 'a channel watch was not read for 10 s while a megabyte was queued';
-      this.onFailure(new StateError('ERR_WATCH_OVERFLOW', text, { waiting: this.#count }));
+    return this.#clock.schedule(STALL_TIMEOUT_MS, () => {
+      const waiting = this.bufferedCount;
+      if (this.#hasRead) this.#stallTimer = this.#failIfUnread();
+      else this.onFailure(new StateError('ERR_WATCH_OVERFLOW', STALLED, { waiting }));
     });
   }
 }
 
-const EMPTY_READER: MessageReader = { next: () => null };
+const STALLED = 'a channel watch was not read for 10 s while a megabyte was queued';
 const FULL_BYTES = 1_048_576;
 const STALL_TIMEOUT_MS = 10_000;

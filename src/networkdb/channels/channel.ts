@@ -78,7 +78,7 @@ export class Channel<T> {
     this.#assertJoined();
     const { state, channels } = this.#engine;
     const { network, channel } = this.#id;
-    const feed = channels.subscribe<ChannelMessage<T>>(this.#id, (bytes, from) => {
+    const feed = channels.inbox.subscribe<ChannelMessage<T>>(network, channel, (bytes, from) => {
       try {
         return { from, message: decodeValue(this.#codec, bytes) };
       } catch (error) {
@@ -99,7 +99,14 @@ export class Channel<T> {
     this.#assertJoined();
     const { channels } = this.#engine;
     const { outboxes, without } = channels.send(this.#id, to, encodeValue(this.#codec, message));
-    if (outboxes.some(({ hasRoom }) => !hasRoom)) await channels.untilRoom(outboxes, wait);
+    const lost: string[] = [];
+    for (const outbox of outboxes) {
+      if (!outbox.hasRoom && !(await outbox.untilRoom(wait))) lost.push(outbox.member);
+    }
+    if (lost.length > 0) {
+      const text = `messages to ${lost.join(', ')} were lost: they were not acknowledged in time`;
+      throw new StateError('ERR_SESSION_LOST', text, { members: lost });
+    }
     if (without.length === 0) return;
     const text = `these members do not support channels: ${without.join(', ')}; all others get the message`;
     throw new StateError('ERR_CHANNEL_UNSUPPORTED', text, { members: without });

@@ -1,22 +1,9 @@
-import type { ChannelGreeting } from '../../codec/index.ts';
-import {
-  BatchWriter,
-  decodeChannelGreeting,
-  encodeChannelGreeting,
-  pieceBatches,
-  PROCESS_ID_BYTES,
-} from '../../codec/index.ts';
-import type { StandingAcceptor } from '../../memberlist/index.ts';
-import type { WaitOptions } from '../../runtime/index.ts';
-import { StateError } from '../../runtime/index.ts';
+import { BatchWriter, pieceBatches, PROCESS_ID_BYTES } from '../../codec/index.ts';
+import { randomBelow, StateError } from '../../runtime/index.ts';
 import { FEATURE } from '../store/capabilities.ts';
 import type { TableState } from '../engine/table-state.ts';
-import { tupleKey } from '../store/names.ts';
-import type { MessageDecoder } from './channel-feed.ts';
-import { ChannelFeed } from './channel-feed.ts';
-import type { Arrival } from './inbox.ts';
-import { Inbox } from './inbox.ts';
-import type { Batch, LossReason } from './outbox.ts';
+import { Inbox, MAX_CHANNEL_STREAMS } from './inbox.ts';
+import type { Batch, LossReason, SessionId } from './outbox.ts';
 import { Outbox } from './outbox.ts';
 
 /*
@@ -61,14 +48,13 @@ interface PendingBatch extends Recipients {
   readonly writer: BatchWriter;
 }
 
-/** Batches outgoing messages and routes incoming ones, for all channels of a node. */
+/** Batches the outgoing messages of all channels of a node. */
 export class Channels {
+  readonly inbox: Inbox;
+  /** By member. */
+  readonly outboxes: Map<string, Outbox> = new Map();
   readonly #state: TableState;
   readonly #lost: (loss: MessagesLost) => void;
-  readonly #outboxes = new Map<string, Outbox>();
-  readonly #inboxes = new Map<string, Inbox>();
-  /** By network and channel. */
-  readonly #feeds = new Map<string, Set<ChannelFeed<unknown>>>();
   #process: Uint8Array | null = null;
   #sessions = 0;
   #pending: PendingBatch | null = null;
@@ -80,6 +66,7 @@ export class Channels {
   constructor(state: TableState, lost: (loss: MessagesLost) => void) {
     this.#state = state;
     this.#lost = lost;
+    this.inbox = new Inbox(state, (from) => lost({ from, to: state.localName, reason: 'missed' }));
   }
 
   /**
@@ -98,78 +85,18 @@ export class Channels {
     return pending;
   }
 
-  /**
-   * Waits until every outbox has space.
-   *
-   * @throws StateError `ERR_SESSION_LOST` with the members whose sessions were lost; the signal's reason
-   */
-  async untilRoom(outboxes: readonly Outbox[], wait: WaitOptions): Promise<void> {
-    const members: string[] = [];
-    for (const outbox of outboxes) {
-      if (outbox.hasRoom) continue;
-      let cancel = (): void => undefined;
-      const what = `room for messages to ${outbox.member}`;
-      const waiter = this.#state.waiters.create<boolean>(what, wait, () => cancel());
-      if (waiter.isOpen) cancel = outbox.whenRoom((hasRoom) => waiter.resolve(hasRoom));
-      if (!(await waiter.promise)) members.push(outbox.member);
-    }
-    if (members.length === 0) return;
-    const text = `messages to ${members.join(', ')} were lost: they were not acknowledged in time`;
-    throw new StateError('ERR_SESSION_LOST', text, { members });
-  }
-
   /** Acknowledges received batches, then waits up to a second until sent ones are acknowledged or lost. */
   async drained(): Promise<void> {
-    for (const inbox of this.#inboxes.values()) inbox.confirm();
+    this.inbox.confirm();
     this.#flush();
-    const arriving = [...this.#outboxes.values()].map(async (outbox) => {
-      const wait = { timeoutMs: DRAIN_MS };
-      const waiter = this.#state.waiters.create<unknown>('the arrival of messages', wait);
-      const cancel = outbox.whenEmpty((hasArrived) => {
-        waiter.resolve(hasArrived);
-      });
-      await waiter.promise.finally(cancel);
-    });
-    await Promise.allSettled(arriving);
-  }
-
-  /** Creates a feed that receives a channel's messages. */
-  subscribe<T>({ network, channel }: ChannelId, decode: MessageDecoder<T>): ChannelFeed<T> {
-    const feed = new ChannelFeed(this.#state.clock, decode, () => {
-      for (const inbox of this.#inboxes.values()) inbox.resume();
-    });
-    const key = tupleKey(network, channel);
-    const feeds = this.#feeds.get(key) ?? new Set();
-    this.#feeds.set(key, feeds.add(feed));
-    feed.onEnd = () => {
-      feeds.delete(feed);
-      if (feeds.size === 0) this.#feeds.delete(key);
-    };
-    return feed;
-  }
-
-  /** Accepts a stream from a sender. */
-  readonly accept: StandingAcceptor = (bytes, stream) => {
-    const greeting = decodeChannelGreeting(bytes);
-    if (this.#state.isClosed || greeting.to !== this.#state.membership.localName) return null;
-    return this.#inboxOf(greeting)?.accept(greeting, stream) ?? null;
-  };
-
-  /** A member has failed or left. */
-  memberGone(name: string): void {
-    this.#outboxes.get(name)?.memberGone();
-  }
-
-  /** A member has joined or rejoined. */
-  memberBack(name: string): void {
-    this.#outboxes.get(name)?.memberBack();
+    const outboxes = [...this.outboxes.values()];
+    await Promise.allSettled(outboxes.map((outbox) => outbox.untilEmpty({ timeoutMs: DRAIN_MS })));
   }
 
   /** Ends every stream and feed. */
   stop(): void {
-    for (const outbox of this.#outboxes.values()) outbox.stop();
-    for (const inbox of this.#inboxes.values()) inbox.close();
-    for (const feeds of this.#feeds.values()) for (const feed of feeds) feed.end();
+    for (const outbox of this.outboxes.values()) outbox.stop('closed');
+    this.inbox.stop();
   }
 
   #checkSize({ length: sizeBytes }: Uint8Array): void {
@@ -218,7 +145,8 @@ export class Channels {
   #pendingFor(id: ChannelId, to: string | null): PendingBatch {
     const participants = this.#state.attachments.participants(id.network);
     const last = this.#pending;
-    if (last?.participants === participants && isFor(last, id, to)) return last;
+    const isSameChannel = last?.id.channel === id.channel && last.id.network === id.network;
+    if (isSameChannel && last.to === to && last.participants === participants) return last;
     this.#flush();
     const writer = new BatchWriter(id.bytes);
     this.#pending = { id, to, participants, writer, ...this.#recipients(id, to) };
@@ -226,121 +154,51 @@ export class Channels {
   }
 
   #recipients({ network }: ChannelId, to: string | null): Recipients {
-    const { attachments, nodes, membership } = this.#state;
+    const { attachments, localName, nodes } = this.#state;
     const names = attachments.participants(network);
-    if (to !== null && (to === membership.localName || !names.includes(to))) {
+    if (to !== null && (to === localName || !names.includes(to))) {
       const text = `${to} is not a peer in network ${network}`;
       throw new StateError('ERR_MEMBER_UNKNOWN', text, { node: to, network });
     }
-    const others = to === null ? names.filter((name) => name !== membership.localName) : [to];
+    const others = to === null ? names.filter((name) => name !== localName) : [to];
     const without = others.filter((name) => !nodes.announces(name, FEATURE.channels));
-    const supported =
-      without.length === 0 ? others : others.filter((name) => !without.includes(name));
+    const supported = others.filter((name) => nodes.announces(name, FEATURE.channels));
     this.#makeRoom(supported);
     return { outboxes: supported.map((name) => this.#outboxOf(name)), without };
   }
 
   /** @throws StateError `ERR_CHANNEL_LIMIT` */
   #makeRoom(names: readonly string[]): void {
-    const added = names.filter((name) => !this.#outboxes.has(name)).length;
-    for (const [name, outbox] of this.#outboxes) {
-      if (this.#outboxes.size + added <= MAX_CHANNEL_STREAMS) return;
-      if (outbox.isGone) this.#outboxes.delete(name);
+    const added = names.filter((name) => !this.outboxes.has(name)).length;
+    for (const [name, outbox] of this.outboxes) {
+      if (this.outboxes.size + added <= MAX_CHANNEL_STREAMS) return;
+      if (outbox.isGone) this.outboxes.delete(name);
     }
-    if (this.#outboxes.size + added <= MAX_CHANNEL_STREAMS) return;
+    if (this.outboxes.size + added <= MAX_CHANNEL_STREAMS) return;
     const text = `cannot send messages to more than ${MAX_CHANNEL_STREAMS} members`;
     throw new StateError('ERR_CHANNEL_LIMIT', text, { limit: MAX_CHANNEL_STREAMS });
   }
 
-  #outboxOf(member: string): Outbox {
-    const known = this.#outboxes.get(member);
+  #outboxOf(to: string): Outbox {
+    const { localName: from, random } = this.#state;
+    const known = this.outboxes.get(to);
     if (known !== undefined) return known;
-    const { clock, membership } = this.#state;
-    const outbox = new Outbox({
-      clock,
-      member,
-      nextSession: () => (this.#sessions += 1),
-      dial: (session, dialler) => {
-        const greeting = { ...session, from: membership.localName, to: member };
-        const bytes = encodeChannelGreeting({ ...greeting, process: this.#processId() });
-        return membership.openStream(member, bytes, dialler);
-      },
-      lost: (reason) => this.#lost({ from: membership.localName, to: member, reason }),
-    });
-    this.#outboxes.set(member, outbox);
+    const newSession = (): SessionId => {
+      this.#process ??= new Uint8Array(PROCESS_ID_BYTES).map(() => randomBelow(random, 256));
+      this.#sessions += 1;
+      return { from, to, process: this.#process, session: this.#sessions };
+    };
+    const lost = (reason: LossReason): void => this.#lost({ from, to, reason });
+    const outbox = new Outbox(this.#state, newSession, lost);
+    this.outboxes.set(to, outbox);
     return outbox;
   }
-
-  #inboxOf(greeting: ChannelGreeting): Inbox | null {
-    const { from } = greeting;
-    const known = this.#inboxes.get(from);
-    if (known === undefined && !this.#hasRoomForInbox()) return null;
-    const { clock, membership } = this.#state;
-    const inbox =
-      known ??
-      new Inbox(
-        {
-          clock,
-          from,
-          maxMessageBytes: membership.maxStreamMessageBytes,
-          hasRoomFor: (messageBytes) => this.#hasRoomFor(messageBytes),
-          deliver: (arrival) => this.#deliver(arrival),
-          lost: () => this.#lost({ from, to: membership.localName, reason: 'missed' }),
-        },
-        greeting,
-      );
-    // Reinsert to keep the map in least-recently-opened order.
-    this.#inboxes.delete(from);
-    this.#inboxes.set(from, inbox);
-    return inbox;
-  }
-
-  #hasRoomForInbox(): boolean {
-    let openCount = 0;
-    for (const [name, inbox] of this.#inboxes) {
-      if (inbox.isOpen) openCount += 1;
-      else if (this.#inboxes.size >= MAX_INBOXES) this.#inboxes.delete(name);
-    }
-    return openCount < MAX_CHANNEL_STREAMS;
-  }
-
-  #hasRoomFor(messageBytes: number): boolean {
-    let sum = messageBytes;
-    for (const inbox of this.#inboxes.values()) sum += inbox.reassemblyBytes;
-    return sum <= MAX_REASSEMBLIES * this.#state.membership.maxStreamMessageBytes;
-  }
-
-  #deliver(arrival: Arrival): boolean {
-    const feeds = this.#feeds.get(tupleKey(arrival.network, arrival.channel));
-    let isFull = false;
-    for (const feed of feeds ?? []) {
-      feed.push(arrival);
-      isFull ||= feed.isFull;
-    }
-    return isFull;
-  }
-
-  /** Generates the id on first use. */
-  #processId(): Uint8Array {
-    if (this.#process !== null) return this.#process;
-    const words = new Uint32Array(PROCESS_ID_BYTES / 4);
-    for (let i = 0; i < words.length; i += 1) words[i] = this.#state.random.uint32();
-    this.#process = new Uint8Array(words.buffer);
-    return this.#process;
-  }
-}
-
-function isFor(pending: PendingBatch, { network, channel }: ChannelId, to: string | null): boolean {
-  const { id } = pending;
-  return pending.to === to && id.channel === channel && id.network === network;
 }
 
 function push(outboxes: readonly Outbox[], batches: readonly Batch[]): void {
   for (const outbox of outboxes) outbox.push(batches);
 }
 
-/** Maximum number of members that a node sends to, and that it receives from. */
-export const MAX_CHANNEL_STREAMS = 128;
 /** After this long without a write, the next message is sent immediately. */
 const IDLE_MS = 0.2;
 /** A batch of this size waits another turn for more messages. */
@@ -349,7 +207,3 @@ const BURST_BYTES = 2_048;
 const FLUSH_BYTES = 32_768;
 const MAX_TURNS = 4;
 const DRAIN_MS = 1_000;
-/** Reassembly budget, in messages of the maximum size. */
-const MAX_REASSEMBLIES = 4;
-/** Limit on senders whose session state is kept. */
-const MAX_INBOXES = 1_024;

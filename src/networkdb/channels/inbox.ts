@@ -1,13 +1,18 @@
-import type {
-  BatchMessages,
-  ChannelBatch,
-  ChannelGreeting,
-  MessageReader,
+import type { BatchMessages, ChannelBatch, ChannelGreeting } from '../../codec/index.ts';
+import {
+  decodeBatch,
+  decodeChannelGreeting,
+  encodeChannelReceipt,
+  equalBytes,
+  GrowingBytes,
 } from '../../codec/index.ts';
-import { decodeBatch, encodeChannelReceipt, equalBytes, GrowingBytes } from '../../codec/index.ts';
-import type { StandingHandlers, StandingStream } from '../../memberlist/index.ts';
-import type { Clock, Timer } from '../../runtime/index.ts';
+import type { StandingAcceptor, StandingStream } from '../../memberlist/index.ts';
+import type { Timer } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
+import type { TableState } from '../engine/table-state.ts';
+import { tupleKey } from '../store/names.ts';
+import type { MessageDecoder } from './channel-feed.ts';
+import { ChannelFeed } from './channel-feed.ts';
 
 /*
  * Batches are numbered from 1 in each session, and a new stream resumes after the last one received. So each
@@ -17,188 +22,189 @@ import { StateError } from '../../runtime/index.ts';
  * receipts ask the sender to pause. They repeat, because the sender drops a session after 10 s of silence.
  */
 
-/** Messages that arrived together, or one large one. */
-export interface Arrival {
-  readonly network: string;
-  readonly channel: string;
-  readonly from: string;
-  readonly messages: BatchMessages;
+/** The session of one sender. It outlives its streams. */
+class Session {
+  readonly greeting: ChannelGreeting;
+  /** The last batch received, modulo 2^32. */
+  arrived: number;
+  /** The message being reassembled. An oversized one has no `bytes`: its pieces are discarded. */
+  large: { bytes: GrowingBytes | null; reservedBytes: number; leftBytes: number } | null = null;
+  stream: StandingStream | null = null;
+  unackedBytes = 0;
+  receiptTimer: Timer | null = null;
+  isPaused = false;
+
+  constructor(greeting: ChannelGreeting) {
+    this.greeting = greeting;
+    this.arrived = greeting.arrived;
+  }
+
+  cancelReceipt(): void {
+    this.receiptTimer?.cancel();
+    this.receiptTimer = null;
+    this.unackedBytes = 0;
+  }
+
+  disconnect(): void {
+    this.cancelReceipt();
+    this.stream?.close();
+    this.stream = null;
+    this.isPaused = false;
+  }
 }
 
-/** Dependencies of an inbox. */
-export interface InboxParts {
-  readonly clock: Clock;
-  readonly from: string;
-  readonly maxMessageBytes: number;
-  /** Whether the reassembly budget allows another large message. */
-  readonly hasRoomFor: (messageBytes: number) => boolean;
-  /** Passes messages to their readers. @returns whether any reader's queue is full */
-  readonly deliver: (arrival: Arrival) => boolean;
-  /** Reports that messages from this sender were lost. */
-  readonly lost: () => void;
-}
-
-interface Reassembly {
-  readonly bytes: GrowingBytes | null;
-  readonly messageBytes: number;
-  leftBytes: number;
-}
-
-/** Receives and acknowledges the batches from one member. */
+/** Receives and acknowledges the batches of all senders, and passes their messages to the readers. */
 export class Inbox {
-  readonly #parts: InboxParts;
-  #process: Uint8Array;
-  #session: number;
-  #arrived: number;
-  /** The message being reassembled. Pieces of an oversized message are discarded. */
-  #reassembly: Reassembly | null = null;
-  #stream: StandingStream | null = null;
-  #unackedBytes = 0;
-  #timer: Timer | null = null;
-  #isFull = false;
+  readonly #state: TableState;
+  readonly #onMissed: (from: string) => void;
+  /** By sender, least recently connected first. */
+  readonly #sessions = new Map<string, Session>();
+  /** By network and channel. */
+  readonly #feeds = new Map<string, Set<ChannelFeed<unknown>>>();
 
-  constructor(parts: InboxParts, { process, session, arrived }: ChannelGreeting) {
-    this.#parts = parts;
-    this.#process = process;
-    this.#session = session;
-    this.#arrived = arrived;
+  constructor(state: TableState, onMissed: (from: string) => void) {
+    this.#state = state;
+    this.#onMissed = onMissed;
   }
 
-  /** Whether the sender has a stream open. */
-  get isOpen(): boolean {
-    return this.#stream !== null;
+  /** Creates a feed that receives a channel's messages. */
+  subscribe<T>(network: string, channel: string, decode: MessageDecoder<T>): ChannelFeed<T> {
+    const feed = new ChannelFeed(this.#state.clock, decode, () => this.#resumeSenders());
+    const key = tupleKey(network, channel);
+    const feeds = this.#feeds.get(key) ?? new Set();
+    this.#feeds.set(key, feeds.add(feed));
+    feed.onEnd = () => {
+      feeds.delete(feed);
+      if (feeds.size === 0) this.#feeds.delete(key);
+    };
+    return feed;
   }
 
-  /** Full size of the message being reassembled. */
-  get reassemblyBytes(): number {
-    return this.#reassembly?.messageBytes ?? 0;
-  }
-
-  /** Accepts a new stream from the sender. @returns null if it belongs to an earlier session */
-  accept(
-    greeting: ChannelGreeting,
-    stream: StandingStream,
-  ): { readonly answer: Uint8Array; readonly handlers: StandingHandlers } | null {
-    const isSameProcess = equalBytes(greeting.process, this.#process);
-    if (isSameProcess && greeting.session < this.#session) return null;
-    this.close();
-    if (!isSameProcess || greeting.session > this.#session) {
-      this.#process = greeting.process;
-      this.#session = greeting.session;
-      this.#arrived = greeting.arrived;
-      this.#reassembly = null;
-      // A process only starts a new session when messages were lost.
-      if (isSameProcess) this.#parts.lost();
-    }
-    this.#stream = stream;
-    this.#isFull = false;
+  /** Accepts a sender's stream, unless it belongs to an earlier session or there are too many. */
+  readonly accept: StandingAcceptor = (bytes, stream) => {
+    const greeting = decodeChannelGreeting(bytes);
+    if (this.#state.isClosed || greeting.to !== this.#state.localName) return null;
+    const session = this.#sessionFor(greeting);
+    if (session === null) return null;
+    this.#sessions.get(greeting.from)?.disconnect();
+    this.#sessions.delete(greeting.from);
+    this.#sessions.set(greeting.from, session);
+    session.stream = stream;
     return {
-      answer: encodeChannelReceipt({ arrived: this.#arrived, isFull: false }),
+      answer: encodeChannelReceipt({ arrived: session.arrived, isFull: false }),
       handlers: {
-        onRecord: (record) => {
-          this.#onRecord(record);
-        },
+        onRecord: (record) => this.#onRecord(session, record),
         onClose: () => {
-          if (this.#stream === stream) this.close();
+          if (session.stream === stream) session.disconnect();
         },
       },
     };
+  };
+
+  /** Sends the pending receipts now. */
+  confirm(sessions: Iterable<Session> = this.#sessions.values()): void {
+    for (const session of sessions) if (session.receiptTimer !== null) this.#sendReceipt(session);
   }
 
-  /** Resumes the sender if it was paused. */
-  resume(): void {
-    if (!this.#isFull) return;
-    this.#isFull = false;
-    this.#confirm();
+  stop(): void {
+    for (const session of this.#sessions.values()) session.disconnect();
+    for (const feeds of this.#feeds.values()) for (const feed of feeds) feed.end();
   }
 
-  /** Sends any pending receipt now. */
-  confirm(): void {
-    if (this.#timer !== null) this.#confirm();
+  #sessionFor(greeting: ChannelGreeting): Session | null {
+    const known = this.#sessions.get(greeting.from);
+    if (known === undefined && !this.#makeRoom()) return null;
+    if (known !== undefined && equalBytes(greeting.process, known.greeting.process)) {
+      if (greeting.session < known.greeting.session) return null;
+      if (greeting.session === known.greeting.session) return known;
+      // A process only starts a new session when messages were lost.
+      this.#onMissed(greeting.from);
+    }
+    return new Session(greeting);
   }
 
-  /** Closes the stream but keeps the session state. */
-  close(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
-    this.#unackedBytes = 0;
-    this.#stream?.close();
-    this.#stream = null;
+  #makeRoom(): boolean {
+    let openCount = 0;
+    for (const [name, { stream }] of this.#sessions) {
+      if (stream !== null) openCount += 1;
+      else if (this.#sessions.size >= MAX_SESSIONS) this.#sessions.delete(name);
+    }
+    return openCount < MAX_CHANNEL_STREAMS;
   }
 
-  #onRecord(record: Uint8Array): void {
-    if (record.length === 0) return this.confirm();
-    const arrival = this.#read(decodeBatch(record));
-    this.#arrived = (this.#arrived + 1) >>> 0;
-    this.#unackedBytes += record.length;
-    const wasFull = this.#isFull;
-    if (arrival !== null) this.#isFull = this.#parts.deliver(arrival) || this.#isFull;
-    if (this.#unackedBytes >= RECEIPT_BYTES || (this.#isFull && !wasFull)) this.#confirm();
-    else this.#confirmLater(RECEIPT_MS);
-  }
-
-  #read(batch: ChannelBatch): Arrival | null {
-    const { network, channel } = batch;
-    const { from } = this.#parts;
-    if (batch.kind === 'whole') return { network, channel, from, messages: batch.messages };
-    const message = this.#reassemble(batch.messageBytes, batch.piece);
-    return message === null ? null : { network, channel, from, messages: singleMessage(message) };
+  #onRecord(session: Session, record: Uint8Array): void {
+    if (record.length === 0) return this.confirm([session]);
+    const batch = decodeBatch(record);
+    const messages = batch.kind === 'whole' ? batch.messages : this.#reassemble(session, batch);
+    session.arrived = (session.arrived + 1) >>> 0;
+    session.unackedBytes += record.length;
+    const wasPaused = session.isPaused;
+    if (messages !== null) {
+      for (const feed of this.#feeds.get(tupleKey(batch.network, batch.channel)) ?? []) {
+        feed.push(session.greeting.from, messages);
+        session.isPaused ||= feed.isFull;
+      }
+    }
+    const isUrgent = session.unackedBytes >= RECEIPT_BYTES || (session.isPaused && !wasPaused);
+    if (isUrgent) this.#sendReceipt(session);
+    else session.receiptTimer ??= this.#state.after(RECEIPT_MS, () => this.#sendReceipt(session));
   }
 
   /** Adds a piece to a large message. @returns the message once it is whole */
-  #reassemble(messageBytes: number, piece: Uint8Array): Uint8Array | null {
-    this.#reassembly ??= this.#begin(messageBytes);
-    const { bytes } = this.#reassembly;
-    bytes?.take(piece);
-    this.#reassembly.leftBytes -= piece.length;
-    if (this.#reassembly.leftBytes > 0) return null;
-    this.#reassembly = null;
-    return bytes?.bytes ?? null;
+  #reassemble(session: Session, batch: ChannelBatch & { kind: 'piece' }): BatchMessages | null {
+    const large = (session.large ??= this.#reserve(session.greeting.from, batch.messageBytes));
+    large.bytes?.take(batch.piece);
+    large.leftBytes -= batch.piece.length;
+    if (large.leftBytes > 0) return null;
+    session.large = null;
+    return large.bytes === null ? null : singleMessage(large.bytes.bytes);
   }
 
-  #begin(messageBytes: number): Reassembly {
-    const { maxMessageBytes, hasRoomFor, lost } = this.#parts;
-    if (messageBytes > maxMessageBytes) {
-      lost();
-      return { bytes: null, messageBytes: 0, leftBytes: messageBytes };
+  #reserve(from: string, leftBytes: number): NonNullable<Session['large']> {
+    const maxBytes = this.#state.membership.maxStreamMessageBytes;
+    if (leftBytes > maxBytes) {
+      this.#onMissed(from);
+      return { bytes: null, reservedBytes: 0, leftBytes };
     }
+    let sum = leftBytes;
+    for (const { large } of this.#sessions.values()) sum += large?.reservedBytes ?? 0;
     // Throwing closes the stream, and the sender retries from this batch.
-    if (!hasRoomFor(messageBytes)) throw new StateError('ERR_STREAM_LIMIT', OVER_BUDGET);
-    return { bytes: new GrowingBytes(messageBytes), messageBytes, leftBytes: messageBytes };
+    if (sum > MAX_REASSEMBLIES * maxBytes) throw new StateError('ERR_STREAM_LIMIT', OVER_BUDGET);
+    return { bytes: new GrowingBytes(leftBytes), reservedBytes: leftBytes, leftBytes };
   }
 
-  #confirm(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
-    this.#unackedBytes = 0;
-    const isFull = this.#isFull;
-    const receipt = encodeChannelReceipt({ arrived: this.#arrived, isFull });
+  #resumeSenders(): void {
+    for (const session of this.#sessions.values()) {
+      if (!session.isPaused) continue;
+      session.isPaused = false;
+      this.#sendReceipt(session);
+    }
+  }
+
+  #sendReceipt(session: Session): void {
+    const { arrived, isPaused: isFull, stream } = session;
+    session.cancelReceipt();
+    const receipt = encodeChannelReceipt({ arrived, isFull });
     // Disconnect a sender that has left 64 KiB of receipts unread.
-    if (this.#stream?.write([receipt]) === false) return this.close();
-    if (isFull) this.#confirmLater(FULL_MS);
-  }
-
-  #confirmLater(delayMs: number): void {
-    this.#timer ??= this.#parts.clock.schedule(delayMs, () => {
-      this.#confirm();
-    });
+    if (stream?.write([receipt]) === false) return session.disconnect();
+    if (isFull) session.receiptTimer = this.#state.after(FULL_MS, () => this.#sendReceipt(session));
   }
 }
 
 function singleMessage(message: Uint8Array): BatchMessages {
-  const open = (): MessageReader => {
-    let next: Uint8Array | null = message;
-    return {
-      next: () => {
-        const given = next;
-        next = null;
-        return given;
-      },
-    };
+  const open: BatchMessages['open'] = () => {
+    const unread = [message];
+    return { next: () => unread.pop() ?? null };
   };
   return { count: 1, sizeBytes: message.length, open };
 }
 
+/** Maximum number of members that a node sends to, and that it receives from. */
+export const MAX_CHANNEL_STREAMS = 128;
+/** Limit on senders whose session is kept. */
+const MAX_SESSIONS = 1_024;
+/** Reassembly budget, in messages of the maximum size. */
+const MAX_REASSEMBLIES = 4;
 const OVER_BUDGET = 'too many large messages are arriving at once';
 /** Unacknowledged bytes that trigger a receipt: a quarter of the sender's window. */
 const RECEIPT_BYTES = 262_144;

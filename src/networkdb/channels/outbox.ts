@@ -1,8 +1,9 @@
-import type { ChannelGreeting, ChannelReceipt } from '../../codec/index.ts';
-import { decodeChannelReceipt } from '../../codec/index.ts';
-import type { StandingDialler, StandingHandlers, StandingStream } from '../../memberlist/index.ts';
-import type { Clock, Timer } from '../../runtime/index.ts';
+import type { ChannelGreeting } from '../../codec/index.ts';
+import { decodeChannelReceipt, encodeChannelGreeting } from '../../codec/index.ts';
+import type { StandingHandlers, StandingStream } from '../../memberlist/index.ts';
+import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
 import { CodecError } from '../../runtime/index.ts';
+import type { TableState } from '../engine/table-state.ts';
 
 /*
  * The send queue for one member:
@@ -22,26 +23,18 @@ export type Batch = readonly Uint8Array[];
 /** Why a session was lost. */
 export type LossReason = 'silent' | 'gone' | 'full' | 'closed';
 
-/** Dependencies of an outbox. */
-export interface OutboxParts {
-  readonly clock: Clock;
-  readonly member: string;
-  /** Opens a stream to the member. @returns a function that cancels the attempt */
-  readonly dial: (
-    greeting: Pick<ChannelGreeting, 'session' | 'arrived'>,
-    dialler: StandingDialler,
-  ) => () => void;
-  /** Numbers the sessions of this node. */
-  readonly nextSession: () => number;
-  /** Reports that unacknowledged batches were dropped. */
-  readonly lost: (reason: LossReason) => void;
-}
+/** Names a session in the greeting of each of its streams. */
+export type SessionId = Omit<ChannelGreeting, 'arrived'>;
 
 /** Sends batches to one member, reliably and in order. */
 export class Outbox {
   readonly member: string;
-  readonly #parts: OutboxParts;
-  #session: number;
+  /** Whether the member has gone; the outbox waits for its return. */
+  isGone = false;
+  readonly #state: TableState;
+  readonly #newSession: () => SessionId;
+  readonly #onLost: (reason: LossReason) => void;
+  #session: SessionId;
   /** The last acknowledged batch, modulo 2^32. */
   #arrived = 0;
   #batches: Batch[] = [];
@@ -60,24 +53,20 @@ export class Outbox {
   #isFull = false;
   /** Whether the new session has yet to be announced to the member. */
   #mustAnnounce = false;
-  #isGone = false;
-  /** Callbacks, each with the queue size in bytes that it waits for. */
-  readonly #waiters = new Map<(hasArrived: boolean) => void, number>();
+  /** Each waits for the queue to shrink to a number of bytes. */
+  readonly #waiters = new Map<Waiter<boolean>, number>();
 
-  constructor(parts: OutboxParts) {
-    this.#parts = parts;
-    this.member = parts.member;
-    this.#session = parts.nextSession();
+  constructor(state: TableState, newSession: () => SessionId, lost: (reason: LossReason) => void) {
+    this.#state = state;
+    this.#newSession = newSession;
+    this.#onLost = lost;
+    this.#session = newSession();
+    this.member = this.#session.to;
   }
 
   /** Whether another message can be queued without waiting. */
   get hasRoom(): boolean {
     return this.#queuedBytes < HIGH_WATER_BYTES;
-  }
-
-  /** Whether the member has gone; the outbox waits for its return. */
-  get isGone(): boolean {
-    return this.#isGone;
   }
 
   /** Queues batches. All pieces of a message must be passed in one call. */
@@ -92,52 +81,37 @@ export class Outbox {
     else this.#write();
   }
 
-  /** Calls back once: true when there is space, false if the session is lost. @returns a cancel function */
-  whenRoom(run: (hasRoom: boolean) => void): () => void {
-    return this.#whenDrainedTo(HIGH_WATER_BYTES - 1, run);
+  /** Resolves to true when there is space, or to false if the session is lost. */
+  untilRoom(wait: WaitOptions): Promise<boolean> {
+    return this.#untilDrainedTo(HIGH_WATER_BYTES - 1, wait);
   }
 
-  /** Like {@link whenRoom}, but waits for an empty queue and requests an immediate receipt. */
-  whenEmpty(run: (hasArrived: boolean) => void): () => void {
+  /** Like {@link untilRoom}, but waits for an empty queue and requests an immediate receipt. */
+  untilEmpty(wait: WaitOptions): Promise<boolean> {
     if (this.#queuedBytes > 0) this.#stream?.write(RECEIPT_REQUEST);
-    return this.#whenDrainedTo(0, run);
+    return this.#untilDrainedTo(0, wait);
   }
 
-  /** The member has failed or left. */
-  memberGone(): void {
-    this.#isGone = true;
-    this.#dropSession('gone');
-    this.#close();
+  /** Drops the queue and closes the stream, because the member has gone or this node closes. */
+  stop(reason: 'gone' | 'closed'): void {
+    this.isGone = true;
+    this.#check?.cancel();
+    this.#check = null;
+    this.#dropSession(reason);
   }
 
   /** Reconnects to a member that has rejoined. Unless it restarted, it learns that it missed messages. */
   memberBack(): void {
-    if (!this.#isGone) return;
-    this.#isGone = false;
+    if (!this.isGone) return;
+    this.isGone = false;
     this.#dial();
   }
 
-  /** Drops the queue and closes the stream for good. */
-  stop(): void {
-    this.#isGone = true;
-    if (this.#queuedBytes > 0) this.#parts.lost('closed');
-    this.#waiters.clear();
-    this.#batches = [];
-    this.#close();
-  }
-
-  #whenDrainedTo(maxBytes: number, run: (hasArrived: boolean) => void): () => void {
-    if (this.#queuedBytes <= maxBytes) run(true);
-    else this.#waiters.set(run, maxBytes);
-    return () => this.#waiters.delete(run);
-  }
-
-  #close(): void {
-    this.#retry?.cancel();
-    this.#check?.cancel();
-    this.#retry = null;
-    this.#check = null;
-    this.#disconnect();
+  async #untilDrainedTo(maxBytes: number, wait: WaitOptions): Promise<boolean> {
+    if (this.#queuedBytes <= maxBytes) return true;
+    const waiter = this.#state.waiters.create<boolean>(`room for messages to ${this.member}`, wait);
+    this.#waiters.set(waiter, maxBytes);
+    return waiter.promise.finally(() => this.#waiters.delete(waiter));
   }
 
   #disconnect(): void {
@@ -150,25 +124,20 @@ export class Outbox {
   }
 
   #dial(): void {
-    if (this.#isGone || this.#stream !== null || this.#cancelDial !== null) return;
-    this.#retry?.cancel();
-    this.#retry = null;
-    const greeting = { session: this.#session, arrived: this.#arrived };
-    this.#cancelDial = this.#parts.dial(greeting, {
-      onAnswer: (answer, stream) => {
-        this.#cancelDial = null;
-        return this.#opened(answer, stream);
-      },
+    if (this.isGone || this.#stream !== null || this.#cancelDial !== null) return;
+    const greeting = encodeChannelGreeting({ ...this.#session, arrived: this.#arrived });
+    this.#cancelDial = this.#state.membership.openStream(this.member, greeting, {
+      onAnswer: (answer, stream) => this.#opened(answer, stream),
       onFailed: () => {
         this.#cancelDial = null;
-        this.#dialLater();
+        this.#redialLater();
       },
     });
   }
 
   #opened(answer: Uint8Array, stream: StandingStream): StandingHandlers {
-    const { arrived } = decodeChannelReceipt(answer);
-    this.#confirm(arrived, this.#batches.length);
+    this.#cancelDial = null;
+    this.#confirm(decodeChannelReceipt(answer).arrived, this.#batches.length);
     this.#stream = stream;
     this.#isBackedUp = false;
     this.#isFull = false;
@@ -176,22 +145,23 @@ export class Outbox {
     this.#write();
     return {
       onRecord: (record) => {
-        this.#onReceipt(decodeChannelReceipt(record));
+        const { arrived, isFull } = decodeChannelReceipt(record);
+        if (this.#confirm(arrived, this.#written) > 0 || isFull) this.#hasProgress = true;
+        this.#isFull = isFull;
+        this.#write();
       },
       onDrain: () => {
         this.#isBackedUp = false;
         this.#write();
       },
-      onClose: () => {
-        this.#disconnect();
-        this.#dialLater();
-      },
+      onClose: () => this.#redialLater(),
     };
   }
 
-  #dialLater(): void {
-    if (this.#isGone || (this.#batches.length === 0 && !this.#mustAnnounce)) return;
-    this.#retry ??= this.#parts.clock.schedule(RETRY_MS, () => {
+  #redialLater(): void {
+    this.#disconnect();
+    if (this.isGone || (this.#batches.length === 0 && !this.#mustAnnounce)) return;
+    this.#retry ??= this.#state.after(RETRY_MS, () => {
       this.#retry = null;
       this.#dial();
     });
@@ -207,71 +177,55 @@ export class Outbox {
     }
   }
 
-  #onReceipt({ arrived, isFull }: ChannelReceipt): void {
-    const hasMoved = this.#confirm(arrived, this.#written);
-    this.#hasProgress ||= hasMoved || isFull;
-    this.#isFull = isFull;
-    this.#write();
-  }
-
-  /** Removes up to `maxCount` acknowledged batches. @returns whether there were any */
-  #confirm(arrived: number, maxCount: number): boolean {
+  /** Removes up to `maxCount` acknowledged batches. @returns how many */
+  #confirm(arrived: number, maxCount: number): number {
     const count = (arrived - this.#arrived) >>> 0;
     if (count > maxCount) {
       throw new CodecError('ERR_CODEC_MALFORMED', 'a member acknowledged an unsent batch');
     }
-    if (count === 0) return false;
     this.#arrived = arrived;
     let bytes = 0;
     for (const batch of this.#batches.splice(0, count)) bytes += sizeOf(batch);
     this.#queuedBytes -= bytes;
     this.#written = Math.max(0, this.#written - count);
     this.#writtenBytes = Math.max(0, this.#writtenBytes - bytes);
-    this.#settle(true);
-    return true;
+    for (const [waiter, maxBytes] of this.#waiters) {
+      if (this.#queuedBytes <= maxBytes) waiter.resolve(true);
+    }
+    return count;
   }
 
   /** Counts silent checks rather than time, so that a local stall is not blamed on the member. */
   #scheduleCheck(): void {
-    this.#check ??= this.#parts.clock.schedule(CHECK_MS, () => {
-      this.#check = this.#parts.clock.afterPendingInput(() => {
+    this.#check ??= this.#state.clock.schedule(CHECK_MS, () => {
+      this.#check = this.#state.clock.afterPendingInput(() => {
         this.#check = null;
         if (this.#batches.length === 0) return;
         this.#silentChecks = this.#hasProgress ? 0 : this.#silentChecks + 1;
         this.#hasProgress = false;
         this.#scheduleCheck();
         if (this.#silentChecks >= MAX_SILENT_CHECKS) this.#dropSession('silent');
-        else if (this.#silentChecks > 0 && this.#stream !== null) this.#reconnect();
+        else if (this.#silentChecks > 0 && this.#stream !== null) {
+          // During a partition TCP backs off its retransmissions, so a new connection recovers sooner.
+          this.#disconnect();
+          this.#dial();
+        }
       });
     });
   }
 
-  /** During a partition TCP backs off its retransmissions, so a new connection recovers sooner. */
-  #reconnect(): void {
-    this.#disconnect();
-    this.#dial();
-  }
-
   #dropSession(reason: LossReason): void {
     const hadBatches = this.#batches.length > 0;
-    this.#disconnect();
-    this.#session = this.#parts.nextSession();
+    this.#session = this.#newSession();
     this.#arrived = 0;
     this.#batches = [];
     this.#queuedBytes = 0;
     this.#silentChecks = 0;
     this.#mustAnnounce = true;
-    if (hadBatches) this.#parts.lost(reason);
-    this.#settle(false);
-    this.#dialLater();
-  }
-
-  #settle(hasArrived: boolean): void {
-    for (const [run, maxBytes] of [...this.#waiters]) {
-      if (hasArrived && this.#queuedBytes > maxBytes) continue;
-      this.#waiters.delete(run);
-      run(hasArrived);
-    }
+    this.#redialLater();
+    if (hadBatches) this.#onLost(reason);
+    // Closing the node rejects the waiters instead.
+    if (reason !== 'closed') for (const waiter of this.#waiters.keys()) waiter.resolve(false);
   }
 }
 

@@ -82,7 +82,7 @@ export function delegatesOf(
       ackPayload: (asker) => events.probedBy(asker),
       onPingComplete: ({ name }, _roundTripMs, payload) => events.probeAnswered(name, payload),
     },
-    standing: (greeting, stream) => channels.accept(greeting, stream),
+    standing: channels.inbox.accept,
     observer: {
       onJoin: (member, startId) => events.nodeJoined(clusterNode(member, startId)),
       onLeave: (member, startId) => events.nodeGone(clusterNode(member, startId)),
@@ -122,7 +122,7 @@ function nodeJoined(parts: EngineParts, node: ClusterNode): void {
   }
   replay(parts, early.takeAttachments(node.name));
   parts.bulkSync.nodeJoined(node.name);
-  parts.channels.memberBack(node.name);
+  parts.channels.outboxes.get(node.name)?.memberBack();
 }
 
 function nodeGone(parts: EngineParts, node: ClusterNode): void {
@@ -140,7 +140,7 @@ function nodeGone(parts: EngineParts, node: ClusterNode): void {
   bulkSync.peerGone(node.name);
   parts.comparison.peerGone(node.name);
   parts.gossip.streams.peerGone(node.name);
-  parts.channels.memberGone(node.name);
+  parts.channels.outboxes.get(node.name)?.stop('gone');
 }
 
 /**

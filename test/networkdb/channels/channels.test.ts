@@ -3,7 +3,8 @@ import { test } from 'node:test';
 
 import { encodeChannelId } from '../../../src/codec/index.ts';
 import type { TableState } from '../../../src/networkdb/engine/table-state.ts';
-import { Channels, MAX_CHANNEL_STREAMS } from '../../../src/networkdb/channels/channels.ts';
+import { Channels } from '../../../src/networkdb/channels/channels.ts';
+import { MAX_CHANNEL_STREAMS } from '../../../src/networkdb/channels/inbox.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 
@@ -16,8 +17,8 @@ function hubOf(names: string[]) {
   const state = {
     clock,
     random: new SeededRandom(1),
+    localName: 'n0',
     membership: {
-      localName: 'n0',
       maxStreamMessageBytes: 1_000,
       openStream: (node: string) => {
         dialled.push(node);
@@ -49,7 +50,7 @@ test('departed members do not count towards the limit', async () => {
   const { hub, dialled, clock } = hubOf(names);
   hub.send(id, null, new Uint8Array(1));
   await Promise.resolve();
-  hub.memberGone(names.shift()!);
+  hub.outboxes.get(names.shift()!)?.stop('gone');
   names.push('late');
   hub.send(id, 'late', new Uint8Array(1));
   clock.runFor(10);
