@@ -34,13 +34,10 @@ export type { ClusterNode } from './events/membership-events.ts';
 export type { Membership } from './engine/membership-link.ts';
 export { MAX_NAME_BYTES } from './store/names.ts';
 export { Network } from './network.ts';
-export type {
-  PresenceChanges,
-  PresenceEntry,
-  PresenceOptions,
-  Tracked,
-} from './presence/presence.ts';
+export type { PresenceChanges, PresenceOptions } from './presence/presence.ts';
 export { Presence } from './presence/presence.ts';
+export type { PresenceEntry } from './presence/roster.ts';
+export type { Tracked } from './presence/topic.ts';
 export type { NodeState } from './store/nodes.ts';
 export type { OversizePolicy, TableLimits, TablesOptions } from './config/config.ts';
 export { DEFAULT_TABLES_OPTIONS } from './config/config.ts';

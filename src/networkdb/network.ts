@@ -146,7 +146,7 @@ export class Network {
     const known = this.#topics.get(name);
     if (known === undefined) {
       const table = this.table(`presence:${name}`);
-      const topic = new Topic(this.#engine.state, table, graceMs ?? GRACE_MS);
+      const topic = new Topic(this.#engine.state, this.name, table, graceMs ?? GRACE_MS);
       this.#topics.set(name, topic);
       return topic;
     }

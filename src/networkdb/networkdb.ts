@@ -23,8 +23,7 @@ import { checkListener, FORWARDED_EVENTS } from './engine/event-map.ts';
 import { TableEngine } from './engine/engine.ts';
 import { delegatesOf } from './events/membership-events.ts';
 import { MembershipLink } from './engine/membership-link.ts';
-import { openTablesFile } from './file/tables-file.ts';
-import type { TablesFile } from './file/tables-file.ts';
+import { TablesFile } from './file/tables-file.ts';
 import { Network } from './network.ts';
 import { readBytes } from './reading/change.ts';
 import { SeedFollower } from './config/seed-follower.ts';
@@ -126,9 +125,12 @@ export class NetworkDB implements AsyncDisposable {
       engine.stop();
       throw error;
     };
-    const file = await openTablesFile(engine.state, ports.files, config.memberlist.label).catch(
-      abort,
-    );
+    const path = config.tables.file;
+    const file =
+      path === null
+        ? null
+        : new TablesFile(engine.state, ports.files, path, config.memberlist.label);
+    await file?.open().catch(abort);
     const goLevel = config.memberlist.wire === 'memberlist' ? LOCAL_GO_LEVEL : null;
     const memberlist = await Memberlist.start(
       { ...config.memberlist, nodeName },

@@ -97,7 +97,7 @@ export class TableEngine {
     this.rounds = new SyncRounds(this);
     this.reaper = new Reaper(state, this.gossip, (name) => {
       this.rounds.nodeReturned(name);
-      replay(this, this.early.takeAttachments(name));
+      replay(this, name);
       this.bulkSync.nodeJoined(name);
     });
     this.channels = new Channels(state, (loss) => {

@@ -3,7 +3,7 @@ import { decodeNetworkEvent, encodeNetworkEvent, TableEventReader } from '../../
 import type { Address } from '../../runtime/index.ts';
 import type { Collisions } from '../go/equal-times.ts';
 import type { Conflicts } from './conflicts.ts';
-import type { EarlyEvent, EarlyEvents } from './pending-events.ts';
+import type { EarlyEvents } from './pending-events.ts';
 import type { EntryVersion, StoredEntry } from '../store/entries/entry.ts';
 import { compareVersions } from '../store/entries/entry.ts';
 import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
@@ -50,11 +50,11 @@ export interface Source {
 
 type Write = TableEventReader & EntryVersion;
 
-/** Handles buffered events in order, as gossip. */
-export function replay(parts: HandlerParts, events: readonly EarlyEvent[]): void {
+/** Handles as gossip the events that waited for a node, or for its attachment to `network`. */
+export function replay(parts: HandlerParts, node: string, network?: string): void {
   const path = 'gossip';
-  for (const { kind, inner } of events) {
-    if (kind === 'network') handleNetworkEvent(parts, decodeNetworkEvent(inner), inner, path);
+  for (const { inner } of parts.early.take(node, network)) {
+    if (network === undefined) handleNetworkEvent(parts, decodeNetworkEvent(inner), inner, path);
     else handleTableEvent(parts, new TableEventReader().read(inner, 0, inner.length), { path });
   }
 }
@@ -105,7 +105,7 @@ export function handleNetworkEvent(
     if (!state.nodes.isActive(node)) {
       // A push/pull encodes attachments differently.
       const bytes = path === 'push-pull' ? encodeNetworkEvent(event) : inner;
-      early.keep({ kind: 'network', node, network, inner: bytes });
+      early.keep({ node, inner: bytes });
       return state.drop('nodeUnknown');
     }
   }
@@ -114,7 +114,7 @@ export function handleNetworkEvent(
   if (kind === 'join') state.attach(node, network, time);
   else state.detach(node, network, time);
   if (path === 'gossip' || path === 'stream') clusterGossip.relayNetworkEvent(network, node, inner);
-  if (kind === 'join') replay(parts, early.takeWrites(node, network));
+  if (kind === 'join') replay(parts, node, network);
 }
 
 /**
@@ -166,7 +166,7 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean 
   const { network, table, key, owner, time, isDeleted } = write;
   const attachment = state.attachments.peer(owner, network);
   if (attachment === undefined) {
-    parts.early.keep({ kind: 'table', node: owner, network, inner: write.encoded() });
+    parts.early.keep({ node: owner, network, inner: write.encoded() });
     handleUnknownOwner(state, parts.rewrites, write);
     return refuse(state, 'ownerUnknown');
   }

@@ -98,7 +98,7 @@ function clusterNode(member: Member, startId: Uint8Array = NO_BYTES): ClusterNod
 }
 
 function nodeJoined(parts: EngineParts, node: ClusterNode): void {
-  const { state, early, rounds } = parts;
+  const { state, rounds } = parts;
   if (state.isClosed) return;
   forgetFailedAt(parts, node);
   const known = state.nodes.get(node.name);
@@ -120,7 +120,7 @@ function nodeJoined(parts: EngineParts, node: ClusterNode): void {
     }
     state.admit(node);
   }
-  replay(parts, early.takeAttachments(node.name));
+  replay(parts, node.name);
   parts.bulkSync.nodeJoined(node.name);
   parts.channels.outboxes.get(node.name)?.memberBack();
 }

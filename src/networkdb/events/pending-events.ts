@@ -1,5 +1,5 @@
-import type { Timer } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
+import { ExpiringSet } from './expiring-set.ts';
 
 /*
  * Buffers events that arrive before their prerequisite: a write before its owner's attachment, or an
@@ -16,9 +16,9 @@ const MAX_BYTES = 8_388_608;
 
 /** A buffered event. */
 export interface EarlyEvent {
-  readonly kind: 'network' | 'table';
   readonly node: string;
-  readonly network: string;
+  /** The network of a write. An attachment has none, because it waits only for its node. */
+  readonly network?: string;
   /** A copy of the received bytes. */
   readonly inner: Uint8Array;
 }
@@ -27,16 +27,16 @@ export interface EarlyEvent {
 export class EarlyEvents {
   readonly #state: TableState;
   readonly #byNode = new Map<string, Set<EarlyEvent>>();
-  readonly #due = new Map<EarlyEvent, number>();
+  readonly #all: ExpiringSet<EarlyEvent>;
   #bytes = 0;
-  #timer: Timer | null = null;
 
   constructor(state: TableState) {
     this.#state = state;
+    this.#all = new ExpiringSet(state.clock, EARLY_EVENT_MS, (event) => this.#drop(event));
   }
 
   get size(): number {
-    return this.#due.size;
+    return this.#all.items.size;
   }
 
   /** The largest number of events buffered for one node. */
@@ -48,7 +48,7 @@ export class EarlyEvents {
 
   /** Buffers an event. At a limit, evicts the oldest. */
   keep(event: EarlyEvent): void {
-    const { clock, counters, limits, options } = this.#state;
+    const { counters, limits, options } = this.#state;
     const bytes = bytesOf(event);
     if (bytes > MAX_BYTES) return counters.add('tables.early.dropped');
     const held = this.#byNode.get(event.node) ?? new Set<EarlyEvent>();
@@ -57,40 +57,30 @@ export class EarlyEvents {
       this.#drop(oldestOfNode);
       limits.reached('maxEarlyEventsPerOwner', { node: event.node });
     }
-    for (const oldest of this.#due.keys()) {
+    for (const oldest of this.#all.items.keys()) {
       const hasRoom = this.#bytes + bytes <= MAX_BYTES;
-      if (hasRoom && this.#due.size < options.limits.maxEarlyEvents) break;
+      if (hasRoom && this.#all.items.size < options.limits.maxEarlyEvents) break;
       this.#drop(oldest);
       limits.reached('maxEarlyEvents', { node: event.node });
     }
     const copy = { ...event, inner: new Uint8Array(event.inner) };
     this.#byNode.set(event.node, held.add(copy));
-    this.#due.set(copy, clock.now() + EARLY_EVENT_MS);
+    this.#all.add(copy);
     this.#bytes += bytes;
     counters.add('tables.early.kept');
-    this.#arm();
   }
 
-  /** Removes and returns a node's writes to a network, once its attachment has arrived. */
-  takeWrites(node: string, network: string): readonly EarlyEvent[] {
-    return this.#take(node, (event) => event.kind === 'table' && event.network === network);
-  }
-
-  /** Removes and returns a node's attachments, once it is known to be alive. */
-  takeAttachments(node: string): readonly EarlyEvent[] {
-    return this.#take(node, (event) => event.kind === 'network');
+  /** Removes and returns a node's writes to a network or, without `network`, its attachments. */
+  take(node: string, network?: string): readonly EarlyEvent[] {
+    const taken = [...(this.#byNode.get(node) ?? [])].filter((event) => event.network === network);
+    for (const event of taken) this.#remove(event);
+    this.#state.counters.add('tables.early.replayed', taken.length);
+    return taken;
   }
 
   stop(): void {
     this.#byNode.clear();
-    this.#due.clear();
-  }
-
-  #take(node: string, matches: (event: EarlyEvent) => boolean): readonly EarlyEvent[] {
-    const taken = [...(this.#byNode.get(node) ?? [])].filter(matches);
-    for (const event of taken) this.#remove(event);
-    this.#state.counters.add('tables.early.replayed', taken.length);
-    return taken;
+    this.#all.stop();
   }
 
   #drop(event: EarlyEvent): void {
@@ -99,26 +89,11 @@ export class EarlyEvents {
   }
 
   #remove(event: EarlyEvent): void {
-    this.#due.delete(event);
+    this.#all.items.delete(event);
     this.#bytes -= bytesOf(event);
     const held = this.#byNode.get(event.node);
     held?.delete(event);
     if (held?.size === 0) this.#byNode.delete(event.node);
-  }
-
-  #arm(): void {
-    if (this.#timer !== null) return;
-    const [first] = this.#due.values();
-    if (first === undefined) return;
-    this.#timer = this.#state.after(Math.max(0, first - this.#state.clock.now()), () => {
-      this.#timer = null;
-      const now = this.#state.clock.now();
-      for (const [event, dueAt] of this.#due) {
-        if (dueAt > now) break;
-        this.#drop(event);
-      }
-      this.#arm();
-    });
   }
 }
 

@@ -76,17 +76,24 @@ export class LogReader {
     const line = written.trim();
     if (line === '' || line.startsWith('#')) return null;
     const [, word = '', rest = ''] = /^(\S+) (.*)$/s.exec(line) ?? [];
-    if (word === VERSION_WORD) this.#readVersion(rest);
-    else if (word === LABEL_WORD) this.#readLabel(rest);
-    else {
-      const list = checksumOf(rest) === word ? parseList(rest) : [];
-      const entry = parseEntry(list);
-      if (entry !== null) this.#entries += 1;
-      else if (isRecord(list)) this.#records.set(spaceOf(list[0], 'network'), list[1]);
-      else if (this.damaged.length < MAX_DAMAGED) this.damaged.push(this.#lines);
-      return entry;
+    if (word === VERSION_WORD) {
+      this.#hasVersion = true;
+      if (rest === String(VERSION)) return null;
+      const text = `line ${this.#lines} has version ${rest}, but this networkdb reads version ${VERSION}`;
+      throw new SyntaxError(text);
     }
-    return null;
+    if (word === LABEL_WORD) {
+      this.#hasLabel = true;
+      const [label] = parseList(`[${rest}]`);
+      this.#checkLabel(typeof label === 'string' ? label : rest, `line ${this.#lines}`);
+      return null;
+    }
+    const list = checksumOf(rest) === word ? parseList(rest) : [];
+    const entry = parseEntry(list);
+    if (entry !== null) this.#entries += 1;
+    else if (isRecord(list)) this.#records.set(spaceOf(list[0], 'network'), list[1]);
+    else if (this.damaged.length < MAX_DAMAGED) this.damaged.push(this.#lines);
+    return entry;
   }
 
   /**
@@ -103,18 +110,6 @@ export class LogReader {
     }
     if (this.#hasVersion && !this.#hasLabel) this.#checkLabel('', 'it');
     return this.damaged.length === 0 ? this.#records : new Map();
-  }
-
-  #readVersion(version: string): void {
-    this.#hasVersion = true;
-    if (version === String(VERSION)) return;
-    const text = `line ${this.#lines} has version ${version}, but this networkdb reads version ${VERSION}`;
-    throw new SyntaxError(text);
-  }
-
-  #readLabel(label: string): void {
-    this.#hasLabel = true;
-    this.#checkLabel(parseText(label) ?? label, `line ${this.#lines}`);
   }
 
   #checkLabel(label: string, place: string): void {
@@ -157,11 +152,6 @@ function parseList(text: string): readonly unknown[] {
   } catch {
     return [];
   }
-}
-
-function parseText(text: string): string | null {
-  const [read] = parseList(`[${text}]`);
-  return typeof read === 'string' ? read : null;
 }
 
 /** Converts a value for JSON: text if it is valid UTF-8, otherwise hex. */

@@ -1,12 +1,12 @@
 import { Feed, SKIPPED } from '../../memberlist/index.ts';
-import { checkFields, checkWait, GossipError, StateError } from '../../runtime/index.ts';
+import { checkFields, checkWait, StateError } from '../../runtime/index.ts';
 import type { TableCodec } from '../reading/codecs.ts';
 import { decodeValue, encodeValue } from '../reading/codecs.ts';
 import type { TableState } from '../engine/table-state.ts';
 import { checkArgument, CODEC } from '../reading/arguments.ts';
 import { Watch } from '../reading/watch.ts';
-import type { RawEntry, Roster, Slot } from './roster.ts';
-import type { OwnEntry, Topic } from './topic.ts';
+import type { PresenceEntry, Roster, Slot } from './roster.ts';
+import type { Topic, Tracked } from './topic.ts';
 
 /** Options of `network.presence`. */
 export interface PresenceOptions {
@@ -19,19 +19,6 @@ export interface PresenceOptions {
   readonly graceMs?: number | undefined;
 }
 
-/** One user, device or process that is present. */
-export interface PresenceEntry<T> {
-  /** The id passed to `track`. Several entries can share one, for example one per device or tab. */
-  readonly id: string;
-  readonly state: T;
-  /** `unknown` when the process that tracked it has ended, and nobody has tracked it again yet. */
-  readonly status: 'up' | 'unknown';
-  /** Name of the member that tracks it, or last tracked it. */
-  readonly member: string;
-  /** Lamport time of the last write. A later write has a higher time. */
-  readonly time: number;
-}
-
 /** The changes since the previous read. */
 export interface PresenceChanges<T> {
   readonly joins: readonly PresenceEntry<T>[];
@@ -39,18 +26,6 @@ export interface PresenceChanges<T> {
   readonly updates: readonly PresenceEntry<T>[];
   /** Entries that left, as last reported. */
   readonly leaves: readonly PresenceEntry<T>[];
-}
-
-/** An entry that this member tracks. */
-export interface Tracked<T> {
-  /**
-   * Replaces the state.
-   *
-   * @throws StateError `ERR_ENTRY_NOT_FOUND` after `end`, and what `Table.set` throws
-   */
-  update(state: T): void;
-  /** Removes the entry. Idempotent, and safe to call on a closed node. */
-  end(): void;
 }
 
 /**
@@ -62,7 +37,7 @@ export class Presence<T> {
   readonly #state: TableState;
   readonly #topic: Topic;
   readonly #codec: TableCodec<T>;
-  readonly #read = new WeakMap<RawEntry, PresenceEntry<T> | null>();
+  readonly #read = new WeakMap<PresenceEntry<Uint8Array>, PresenceEntry<T> | null>();
 
   /** @throws StateError `ERR_ARGUMENT_INVALID` */
   constructor(state: TableState, topic: Topic, codec: TableCodec<T>) {
@@ -84,22 +59,7 @@ export class Presence<T> {
         id,
       });
     }
-    const topic = this.#topic;
-    let entry: OwnEntry | null = topic.track(id, encodeState(this.#codec, state));
-    return {
-      update: (next) => {
-        if (entry === null) {
-          const text = `presence: ${JSON.stringify(id)} has ended; track it again`;
-          throw new StateError('ERR_ENTRY_NOT_FOUND', text, { id });
-        }
-        topic.write(entry, encodeState(this.#codec, next));
-      },
-      end: () => {
-        const ended = entry;
-        entry = null;
-        if (ended !== null) endQuietly(topic, ended);
-      },
-    };
+    return this.#topic.track(id, state, (next) => encodeState(this.#codec, next));
   }
 
   /**
@@ -111,8 +71,8 @@ export class Presence<T> {
   entries(options: { readonly id?: string | undefined } = {}): readonly PresenceEntry<T>[] {
     checkFields('entries', options, ['id']);
     this.#topic.assertOpen();
-    const present = [...this.#topic.roster.present(options.id)];
-    return present.map((each) => this.#entry(each)).filter((entry) => entry !== null);
+    const slots = [...this.#topic.roster.slots(options.id)];
+    return slots.map((slot) => this.#entry(slot)).filter((entry) => entry !== null);
   }
 
   /**
@@ -125,18 +85,17 @@ export class Presence<T> {
     checkWait(options);
     checkFields('presence', options, ['signal']);
     this.#topic.assertOpen();
-    const feed = new PresenceFeed(this.#topic.roster, (present) => this.#entry(present));
+    const feed = new PresenceFeed(this.#topic.roster, (slot) => this.#entry(slot));
     return new Watch(feed, options.signal, this.#state.clock);
   }
 
-  #entry(present: RawEntry): PresenceEntry<T> | null {
+  #entry({ present }: Slot): PresenceEntry<T> | null {
+    if (present === null) return null;
     const known = this.#read.get(present);
     if (known !== undefined) return known;
     let entry: PresenceEntry<T> | null = null;
     try {
-      const { id, status, member, time } = present;
-      const state = decodeValue(this.#codec, present.value.subarray(1));
-      entry = Object.freeze({ id, state, status, member, time });
+      entry = Object.freeze({ ...present, state: decodeValue(this.#codec, present.state) });
     } catch {
       this.#state.counters.add('tables.unreadable');
     }
@@ -147,12 +106,12 @@ export class Presence<T> {
 
 /** One reader's unread slots, and the entries last reported to it. */
 class PresenceFeed<T> extends Feed<PresenceChanges<T>> {
-  readonly #read: (present: RawEntry) => PresenceEntry<T> | null;
+  readonly #read: (slot: Slot) => PresenceEntry<T> | null;
   readonly #reported = new Map<Slot, PresenceEntry<T>>();
   readonly #changed: Set<Slot>;
   #next = noChanges<T>();
 
-  constructor(roster: Roster, read: (present: RawEntry) => PresenceEntry<T> | null) {
+  constructor(roster: Roster, read: (slot: Slot) => PresenceEntry<T> | null) {
     super();
     this.#read = read;
     this.#changed = new Set(roster.slots());
@@ -192,7 +151,7 @@ class PresenceFeed<T> extends Feed<PresenceChanges<T>> {
   #note(slot: Slot): void {
     this.#changed.delete(slot);
     const reported = this.#reported.get(slot);
-    const present = slot.present === null ? null : this.#read(slot.present);
+    const present = this.#read(slot);
     if (present === null) {
       this.#reported.delete(slot);
       if (reported !== undefined) this.#next.leaves.push(reported);
@@ -207,17 +166,7 @@ function noChanges<T>(): Record<keyof PresenceChanges<T>, PresenceEntry<T>[]> {
   return { joins: [], updates: [], leaves: [] };
 }
 
-/** If the node has left or closed, its entries are already gone. */
-function endQuietly(topic: Topic, entry: OwnEntry): void {
-  try {
-    topic.end(entry);
-  } catch (error) {
-    if (!(error instanceof GossipError && GONE.includes(error.code))) throw error;
-  }
-}
-
 const MAX_CHANGES = 100;
-const GONE: readonly string[] = ['ERR_LEFT', 'ERR_CLOSED', 'ERR_NETWORK_NOT_JOINED'];
 
 /** A custom codec may accept `undefined`, so the codec decides whether a state is required. */
 function encodeState<T>(codec: TableCodec<T>, state: T): Uint8Array {

@@ -1,4 +1,5 @@
-import type { Clock, Timer } from '../../runtime/index.ts';
+import type { Clock } from '../../runtime/index.ts';
+import { ExpiringSet } from '../events/expiring-set.ts';
 
 /*
  * The life cycle of an entry:
@@ -10,22 +11,24 @@ import type { Clock, Timer } from '../../runtime/index.ts';
  * An entry that is tracked again elsewhere keeps its slot, so readers see an update, not a leave and a join.
  */
 
-/** An immutable, undecoded presence entry. */
-export interface RawEntry {
+/** One user, device or process that is present. */
+export interface PresenceEntry<T> {
+  /** The id passed to `track`. Several entries can share one, for example one per device or tab. */
   readonly id: string;
-  /** The member that tracks it, or last tracked it. */
-  readonly member: string;
+  readonly state: T;
+  /** `unknown` when the process that tracked it has ended, and nobody has tracked it again yet. */
   readonly status: 'up' | 'unknown';
-  /** Its value in the table. */
-  readonly value: Uint8Array;
-  /** Lamport time of the last write. */
+  /** Name of the member that tracks it, or last tracked it. */
+  readonly member: string;
+  /** Lamport time of the last write. A later write has a higher time. */
   readonly time: number;
 }
 
 /** Identifies an entry from its join to its leave. */
 export interface Slot {
+  key: string;
   /** Null once it has left. */
-  present: RawEntry | null;
+  present: PresenceEntry<Uint8Array> | null;
 }
 
 /** Receives the slots that changed. */
@@ -37,115 +40,67 @@ export interface RosterReader {
 /** This member's view of the entries of one topic. */
 export class Roster {
   readonly readers: Set<RosterReader> = new Set();
-  readonly #clock: Clock;
-  readonly #graceMs: number;
   readonly #byKey = new Map<string, Slot>();
   readonly #byId = new Map<string, Set<Slot>>();
-  /** Unknown entries, ordered by the end of their grace period. */
-  readonly #unknown = new Map<Slot, { readonly key: string; readonly endsAt: number }>();
-  #timer: Timer | null = null;
+  readonly #unknown: ExpiringSet<Slot>;
 
   constructor(clock: Clock, graceMs: number) {
-    this.#clock = clock;
-    this.#graceMs = graceMs;
+    this.#unknown = new ExpiringSet(clock, graceMs, ({ key }) => this.ended(key));
   }
 
-  /** Keys of all entries, the unknown ones included. */
-  keys(): readonly string[] {
-    return [...this.#byKey.keys()];
-  }
-
-  /** Yields all entries, or those of one id. */
-  *present(id?: string): Generator<RawEntry, void> {
-    const groups = id === undefined ? this.#byId.values() : [this.#byId.get(id) ?? []];
-    for (const group of groups) {
-      for (const { present } of group) if (present !== null) yield present;
-    }
-  }
-
-  /** Yields all occupied slots. */
-  *slots(): Generator<Slot, void> {
-    for (const group of this.#byId.values()) yield* group;
+  /** Yields the slots of all entries, or those of one id. */
+  *slots(id?: string): Generator<Slot, void> {
+    if (id !== undefined) yield* this.#byId.get(id) ?? [];
+    else for (const group of this.#byId.values()) yield* group;
   }
 
   /** Adds or updates the entry of a key. */
-  up(key: string, present: Omit<RawEntry, 'status'>): void {
+  up(key: string, present: PresenceEntry<Uint8Array>): void {
     const { id, member, time } = present;
-    const known = this.#byKey.get(key);
-    const previous = known?.present;
+    const slot = this.#byKey.get(key) ?? this.#unknownSlot(id) ?? { key, present: null };
+    const previous = slot.present;
     if (previous?.time === time && previous.status === 'up' && previous.member === member) return;
-    const slot = known ?? this.#takeUnknown(id) ?? { present: null };
-    if (slot.present === null) this.#byId.set(id, (this.#byId.get(id) ?? new Set()).add(slot));
-    this.#unknown.delete(slot);
+    if (previous === null) this.#byId.set(id, (this.#byId.get(id) ?? new Set()).add(slot));
+    if (this.#unknown.items.delete(slot)) this.#byKey.delete(slot.key);
+    slot.key = key;
     this.#byKey.set(key, slot);
-    this.#set(slot, { ...present, status: 'up' });
+    this.#set(slot, present);
   }
 
   /** Removes the entry of a key. */
   ended(key: string): void {
     const slot = this.#byKey.get(key);
+    if (!slot?.present) return;
+    const group = this.#byId.get(slot.present.id);
+    group?.delete(slot);
+    if (group?.size === 0) this.#byId.delete(slot.present.id);
     this.#byKey.delete(key);
-    if (slot !== undefined) this.#remove(slot);
+    this.#unknown.items.delete(slot);
+    this.#set(slot, null);
   }
 
   /** Marks an entry as unknown because its process is gone. */
   lost(key: string): void {
     const slot = this.#byKey.get(key);
     if (slot?.present?.status !== 'up') return;
-    this.#unknown.set(slot, { key, endsAt: this.#clock.now() + this.#graceMs });
+    this.#unknown.add(slot);
     this.#set(slot, { ...slot.present, status: 'unknown' });
-    this.#arm();
   }
 
   /** Stops the expiry timer and ends the watches. */
   stop(): void {
-    this.#timer?.cancel();
+    this.#unknown.stop();
     for (const reader of this.readers) reader.end();
   }
 
-  /** Claims the slot of an unknown entry with this id, if there is one. */
-  #takeUnknown(id: string): Slot | undefined {
-    if (this.#unknown.size === 0) return undefined;
-    for (const slot of this.#byId.get(id) ?? []) {
-      const unknown = this.#unknown.get(slot);
-      if (unknown === undefined) continue;
-      this.#byKey.delete(unknown.key);
-      return slot;
-    }
+  #unknownSlot(id: string): Slot | undefined {
+    if (this.#unknown.items.size === 0) return undefined;
+    for (const slot of this.slots(id)) if (slot.present?.status === 'unknown') return slot;
     return undefined;
   }
 
-  #set(slot: Slot, present: RawEntry | null): void {
+  #set(slot: Slot, present: Slot['present']): void {
     slot.present = present;
     for (const reader of this.readers) reader.changed(slot);
-  }
-
-  #remove(slot: Slot): void {
-    const id = slot.present?.id ?? '';
-    const group = this.#byId.get(id);
-    group?.delete(slot);
-    if (group?.size === 0) this.#byId.delete(id);
-    this.#unknown.delete(slot);
-    this.#set(slot, null);
-  }
-
-  #arm(): void {
-    const [first] = this.#unknown.values();
-    if (this.#timer !== null || first === undefined) return;
-    this.#timer = this.#clock.schedule(first.endsAt - this.#clock.now(), () => {
-      // After a stall, read pending input first: it may show that entries were tracked again.
-      this.#timer = this.#clock.afterPendingInput(() => {
-        this.#timer = null;
-        this.#expire();
-      });
-    });
-  }
-
-  #expire(): void {
-    for (const { key, endsAt } of this.#unknown.values()) {
-      if (endsAt > this.#clock.now()) break;
-      this.ended(key);
-    }
-    this.#arm();
   }
 }

@@ -1,6 +1,8 @@
-import type { Clock, Timer } from '../../runtime/index.ts';
-import { closedError, StateError } from '../../runtime/index.ts';
+import { concatBytes, NO_BYTES } from '../../codec/index.ts';
+import { StateError } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
+import { ExpiringSet } from '../events/expiring-set.ts';
+import { SLICE_ITEMS } from '../store/slices.ts';
 import type { Table } from '../table.ts';
 import { Roster } from './roster.ts';
 
@@ -11,76 +13,94 @@ import { Roster } from './roster.ts';
  * leave, `end` first writes an empty value and deletes the key later.
  */
 
+/** An entry that this member tracks. */
+export interface Tracked<T> {
+  /**
+   * Replaces the state.
+   *
+   * @throws StateError `ERR_ENTRY_NOT_FOUND` after `end`, and what `Table.set` throws
+   */
+  update(state: T): void;
+  /** Removes the entry. Idempotent, and safe to call on a closed node. */
+  end(): void;
+}
+
 /** Keeps the roster of one topic in sync with its table. */
 export class Topic {
   readonly graceMs: number;
   readonly roster: Roster;
   readonly #table: Table<Uint8Array>;
-  readonly #clock: Clock;
-  readonly #localName: string;
+  readonly #state: TableState;
+  readonly #network: string;
   /** Numbers in use by this member, by id. */
   readonly #own = new Map<string, Set<number>>();
-  /** Ended keys and when to delete each, earliest first. */
-  readonly #ended = new Map<string, number>();
+  /** Ended keys that wait to be deleted. */
+  readonly #ended: ExpiringSet<string>;
   readonly #leaving = new AbortController();
-  #timer: Timer | null = null;
-  #isOver = false;
 
-  constructor({ clock, localName }: TableState, table: Table<Uint8Array>, graceMs: number) {
+  constructor(state: TableState, network: string, table: Table<Uint8Array>, graceMs: number) {
     this.graceMs = graceMs;
-    this.roster = new Roster(clock, graceMs);
+    this.roster = new Roster(state.clock, graceMs);
     this.#table = table;
-    this.#clock = clock;
-    this.#localName = localName;
+    this.#state = state;
+    this.#network = network;
+    this.#ended = new ExpiringSet(state.clock, graceMs, (key) => {
+      if (this.#isWritable && table.has(key)) table.delete(key);
+    });
     for (const { key } of table.entries()) this.#refresh(key);
     void this.#follow();
   }
 
+  /** Once the node has left or closed, its entries are already gone. */
+  get #isWritable(): boolean {
+    const { attachments, death, hasLeft, isClosed } = this.#state;
+    if (hasLeft || isClosed || death !== null) return false;
+    return attachments.joined(this.#network) !== undefined;
+  }
+
   /** Writes a new entry. @throws the errors of `Table.set` */
-  track(id: string, state: Uint8Array): OwnEntry {
+  track<T>(id: string, first: T, encode: (state: T) => Uint8Array): Tracked<T> {
     this.assertOpen();
     const numbers = this.#own.get(id) ?? new Set();
     let number = numbers.size;
     while (numbers.has(number)) number += 1;
-    const entry = { id, number, key: JSON.stringify([id, number, this.#localName]) };
-    this.write(entry, state);
-    this.#ended.delete(entry.key);
+    const key = JSON.stringify([id, number, this.#state.localName]);
+    let isEnded = false;
+    const update = (state: T): void => {
+      if (!isEnded) return this.#write(key, concatBytes([Uint8Array.of(FORMAT), encode(state)]));
+      const text = `presence: ${JSON.stringify(id)} has ended; track it again`;
+      throw new StateError('ERR_ENTRY_NOT_FOUND', text, { id });
+    };
+    const end = (): void => {
+      if (isEnded) return;
+      isEnded = true;
+      numbers.delete(number);
+      if (numbers.size === 0) this.#own.delete(id);
+      if (!this.#isWritable) return;
+      this.#write(key, NO_BYTES);
+      if (!this.#leaving.signal.aborted) this.#ended.add(key);
+    };
+    update(first);
+    this.#ended.items.delete(key);
     this.#own.set(id, numbers.add(number));
-    return entry;
-  }
-
-  /** Overwrites an entry. @throws the errors of `Table.set` */
-  write({ key }: OwnEntry, state: Uint8Array): void {
-    const value = new Uint8Array(state.length + 1);
-    value[0] = FORMAT;
-    value.set(state, 1);
-    this.#table.set(key, value);
-    this.#refresh(key);
-  }
-
-  /** Ends an entry. @throws the errors of `Table.set` */
-  end({ id, number, key }: OwnEntry): void {
-    const numbers = this.#own.get(id);
-    numbers?.delete(number);
-    if (numbers?.size === 0) this.#own.delete(id);
-    this.#table.set(key, new Uint8Array(0));
-    this.#refresh(key);
-    this.#ended.set(key, this.#clock.now() + this.graceMs);
-    this.#arm();
+    return { update, end };
   }
 
   /** Called when this member leaves the network. */
   leave(): void {
-    this.#leaving.abort();
-    this.#stop();
+    this.#leaving.abort(new StateError('ERR_NETWORK_NOT_JOINED', 'this node has left the network'));
+    this.roster.stop();
   }
 
   /** @throws StateError with `ERR_CLOSED` or `ERR_NETWORK_NOT_JOINED` */
   assertOpen(): void {
-    if (this.#leaving.signal.aborted) {
-      throw new StateError('ERR_NETWORK_NOT_JOINED', 'this node has left the network');
-    }
-    if (this.#isOver) throw closedError();
+    this.#leaving.signal.throwIfAborted();
+    this.#state.assertOpen();
+  }
+
+  #write(key: string, value: Uint8Array): void {
+    this.#table.set(key, value);
+    this.#refresh(key);
   }
 
   /** Reads the key's current value, so reordered or merged changes do not matter. */
@@ -90,8 +110,9 @@ export class Topic {
     const entry = this.#table.get(key, { detail: true });
     if (entry === undefined) return this.roster.lost(key);
     const { owner: member, value, time } = entry;
+    const state = value.subarray(1);
     if (value.length === 0) this.roster.ended(key);
-    else if (value[0] === FORMAT) this.roster.up(key, { id, member, value, time });
+    else if (value[0] === FORMAT) this.roster.up(key, { id, state, status: 'up', member, time });
   }
 
   async #follow(): Promise<void> {
@@ -108,55 +129,17 @@ export class Topic {
     } catch {
       // The node has closed or left the network.
     }
-    this.#stop();
-  }
-
-  #stop(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
     this.roster.stop();
-    this.#timer?.cancel();
+    this.#ended.stop();
   }
 
   async #refreshAll(): Promise<void> {
-    for (const [at, key] of this.roster.keys().entries()) {
+    for (const [at, { key }] of [...this.roster.slots()].entries()) {
       this.#refresh(key);
-      if (at % SLICE === SLICE - 1) {
-        await new Promise<void>((resolve) => {
-          this.#clock.afterPendingInput(resolve);
-        });
-      }
+      if ((at + 1) % SLICE_ITEMS > 0) continue;
+      await new Promise<void>((resolve) => this.#state.clock.afterPendingInput(resolve));
     }
   }
-
-  #arm(): void {
-    const [dueAt] = this.#ended.values();
-    if (this.#timer !== null || dueAt === undefined || this.#isOver) return;
-    this.#timer = this.#clock.schedule(dueAt - this.#clock.now(), () => {
-      this.#timer = null;
-      this.#deleteEnded();
-      this.#arm();
-    });
-  }
-
-  #deleteEnded(): void {
-    for (const [key, dueAt] of this.#ended) {
-      if (dueAt > this.#clock.now()) return;
-      this.#ended.delete(key);
-      try {
-        if (this.#table.has(key)) this.#table.delete(key);
-      } catch {
-        // This node has left the network, and its entries with it.
-      }
-    }
-  }
-}
-
-/** An entry of this member. */
-export interface OwnEntry {
-  readonly id: string;
-  readonly number: number;
-  readonly key: string;
 }
 
 /** Returns the id in a key, or null if the key is malformed. */
@@ -171,4 +154,3 @@ function idOf(key: string): string | null {
 
 /** First byte of a value; the state follows. */
 const FORMAT = 1;
-const SLICE = 128;

@@ -13,7 +13,7 @@ function bench() {
   const engine = idleEngine(clock);
   const events = engine.early;
   const keep = (node: string, bytes: number): void => {
-    events.keep({ kind: 'table', node, network: 'prod', inner: new Uint8Array(bytes) });
+    events.keep({ node, network: 'prod', inner: new Uint8Array(bytes) });
   };
   const state = (): object => ({
     kept: events.size,
@@ -30,7 +30,7 @@ test('early events are bounded in bytes, including owner names', () => {
   assert.deepEqual(state(), { kept: 4, dropped: 17 });
   keep('other', 9 * MB);
   assert.deepEqual(state(), { kept: 4, dropped: 18 }, 'one that is too large by itself');
-  assert.equal(events.takeWrites('other', 'prod').length, 3);
+  assert.equal(events.take('other', 'prod').length, 3);
   for (let i = 0; i < 3; i += 1) keep('third', MB);
   assert.deepEqual(state(), { kept: 4, dropped: 18 }, 'what was taken leaves room');
   clock.runFor(EARLY_EVENT_MS + 1);

@@ -2,14 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Warnings } from '../../../src/memberlist/index.ts';
+import { NO_BYTES } from '../../../src/codec/index.ts';
 import { TablesFile } from '../../../src/networkdb/file/tables-file.ts';
-import type { StoredEntry } from '../../../src/networkdb/store/entries/entry.ts';
-import { ForgottenDeletes } from '../../../src/networkdb/store/entries/forgotten-deletes.ts';
-import { EntryStore } from '../../../src/networkdb/store/store.ts';
 import type { Clock, FileStore } from '../../../src/runtime/index.ts';
 import { TransportError } from '../../../src/runtime/index.ts';
 import { MemoryFiles, VirtualClock } from '../../../src/simulator/index.ts';
+import type { FakeNode } from '../../support/peers/fake-membership.ts';
+import { idleEngine } from '../../support/peers/fake-membership.ts';
 import { slow } from '../../support/slow.ts';
 
 const PATH = '/data/tables';
@@ -49,21 +48,11 @@ class Disk extends MemoryFiles {
 /** A minimal stand-in for a member that persists its entries in the file. */
 class Process {
   readonly #clock = new VirtualClock();
-  readonly #held = new Map<string, StoredEntry>();
+  readonly #engine = idleEngine(this.#clock);
   readonly #file: TablesFile;
-  readonly warnings: string[] = [];
 
   private constructor(disk: Disk) {
-    this.#file = new TablesFile({
-      ...{ clock: this.#clock, files: disk.store(this.#clock), path: PATH, label: '' },
-      entries: () => this.#held.values(),
-      restore: ({ address, version }) => {
-        const { time } = this.#held.get(address.key) ?? { time: 0 };
-        if (version.time > time) this.#hold(address.key, version.value as string, version);
-      },
-      forgotten: new ForgottenDeletes(),
-      warn: new Warnings(this.#clock, (_code, message) => this.warnings.push(message)),
-    });
+    this.#file = new TablesFile(this.#engine.state, disk.store(this.#clock), PATH, NO_BYTES);
   }
 
   static async start(disk: Disk): Promise<Process> {
@@ -84,26 +73,27 @@ class Process {
 
   /** @param value - null deletes the key */
   set(key: string, value: string | null, time: number): void {
-    this.#file.note(this.#hold(key, value ?? '', { time, isDeleted: value === null }));
+    const address = { network: 'prod\0', table: 'flags', key };
+    const version = { owner: 'a', time, isDeleted: value === null, value: value ?? '' };
+    this.#engine.state.restore({ address, version });
   }
 
   /** Keys and the times of their last writes, deletes included. */
   get times(): ReadonlyMap<string, number> {
-    return new Map([...this.#held].map(([key, { time }]) => [key, time]));
+    return new Map(
+      [...this.#engine.state.store.lastingEntries()].map(({ key, time }) => [key, time]),
+    );
   }
 
   get live(): Record<string, string> {
-    const live = [...this.#held].filter(([, { isDeleted }]) => !isDeleted);
-    return Object.fromEntries(live.map(([key, { value }]) => [key, String(value)]));
+    const live = [...this.#engine.state.store.lastingEntries()].filter(
+      ({ isDeleted }) => !isDeleted,
+    );
+    return Object.fromEntries(live.map(({ key, value }) => [key, String(value)]));
   }
 
-  #hold(key: string, value: string, version: { time: number; isDeleted: boolean }): StoredEntry {
-    const store = new EntryStore();
-    const group = store.group('prod\0', 'a', 'present');
-    const { time, isDeleted } = version;
-    const entry = store.put(group, { table: 'flags', key }, { time, isDeleted, value }, 0);
-    this.#held.set(key, entry);
-    return entry;
+  get warnings(): string[] {
+    return (this.#engine.state.membership as FakeNode).warnings.map(({ message }) => message);
   }
 }
 

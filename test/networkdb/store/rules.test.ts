@@ -183,9 +183,9 @@ test('decoded metadata is a copy, even of a Buffer', () => {
 test('an early event survives reuse of its Buffer', () => {
   const { early } = idleEngine();
   const inner = Buffer.from('as it came');
-  early.keep({ kind: 'table', node: 'n', network: 'prod', inner });
+  early.keep({ node: 'n', network: 'prod', inner });
   inner.fill(0);
-  const [kept] = early.takeWrites('n', 'prod');
+  const [kept] = early.take('n', 'prod');
   assert.deepEqual(kept?.inner, encode('as it came'));
   early.stop();
 });
