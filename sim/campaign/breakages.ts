@@ -222,7 +222,7 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'queues of events have no cap',
     file: 'networkdb/gossip/broadcasts.js',
-    find: 'if (this.#byKey.size > this.#maxEvents) this.#dropOne();',
+    find: 'if (this.length > this.#maxEvents) this.#dropOne();',
     replace: '',
     noticedBy: 8,
   },

@@ -59,12 +59,7 @@ export class SeedFollower {
       while (await this.#follow(seeds, first)) await this.#sleep(RESTART_MS);
     };
     // Each task either finishes or rejects with the abort reason.
-    this.#ended = Promise.allSettled([
-      follow(),
-      this.#contactAgain(),
-      this.#warnIfAlone(),
-      this.#giveUpFirst(first),
-    ]);
+    this.#ended = Promise.allSettled([follow(), this.#contactAgain(), this.#keepDeadlines(first)]);
   }
 
   /** Stops the source. @returns once it has cleaned up, or after one second */
@@ -128,15 +123,12 @@ export class SeedFollower {
     }
   }
 
-  async #warnIfAlone(): Promise<void> {
-    await this.#sleep(ALONE_WARNING_MS);
-    if (!this.#isAlone) return;
-    this.#warn.alone(ALONE_WARNING_MS, this.#latest?.slice(0, MAX_SHOWN) ?? [], this.#failure);
-  }
-
-  async #giveUpFirst(first: Waiter<number>): Promise<void> {
+  async #keepDeadlines(first: Waiter<number>): Promise<void> {
     await this.#sleep(FIRST_LIST_MS);
     if (this.#latest === null) first.resolve(0);
+    await this.#sleep(ALONE_WARNING_MS - FIRST_LIST_MS);
+    if (!this.#isAlone) return;
+    this.#warn.alone(ALONE_WARNING_MS, this.#latest?.slice(0, MAX_SHOWN) ?? [], this.#failure);
   }
 
   #seeker(): Seeker {

@@ -65,7 +65,7 @@ export function collectStats(parts: EngineParts, largeEvents: LargeEventSender):
   const { state, bulkSync, clusterGossip, early, gossip, inbound } = parts;
   const { attachments, nodes, store } = state;
   const queued = { own: 0, relay: 0, cluster: clusterGossip.length, oversize: largeEvents.length };
-  let longestQueue = Math.max(clusterGossip.networkEvents.length, clusterGossip.nodeEvents.length);
+  let longestQueue = clusterGossip.length;
   for (const queue of gossip.queues.values()) {
     queued.own += queue.lists.own.length;
     queued.relay += queue.relayLength;

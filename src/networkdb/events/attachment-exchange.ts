@@ -116,19 +116,16 @@ export function* mergePushPull(parts: HandlerParts, bytes: Uint8Array): Generato
   }
   const changed = new Set<string>();
   const walk = networkPushPullEntries(data);
-  for (let step = walk.next(); ; step = walk.next()) {
-    if (step.done === true) {
-      const { time, node } = step.value;
-      // A join is never relayed, so its bytes are not needed.
-      handleNodeEvent(parts, { kind: 'join', time, node }, NO_BYTES);
-      break;
-    }
+  let step = walk.next();
+  for (; step.done !== true; step = walk.next()) {
     const { isLeaving, time, node, network } = step.value;
     const kind = isLeaving ? 'leave' : 'join';
     handleNetworkEvent(parts, { kind, time, node, network }, NO_BYTES, 'push-pull');
     changed.add(node);
     yield ENTRY_BYTES;
   }
+  // A join is never relayed, so its bytes are not needed.
+  handleNodeEvent(parts, { kind: 'join', ...step.value }, NO_BYTES);
   state.networkClock.settle();
   for (const node of changed) {
     yield encodedPeer(state, node).length;

@@ -33,13 +33,10 @@ export class Conflicts {
     const { table, key } = address;
     const id = `${winner.time}:${tupleKey(placeKey(address), tupleKey(winner.owner, loser.owner))}`;
     // Refresh a recurring conflict so that it is not evicted.
-    if (this.#seen.delete(id)) {
-      this.#seen.add(id);
-      return;
-    }
-    const [oldest] = this.#seen;
-    if (oldest !== undefined && this.#seen.size >= REMEMBERED) this.#seen.delete(oldest);
-    this.#seen.add(id);
+    const isKnown = this.#seen.delete(id);
+    const [oldest = id] = this.#seen.add(id);
+    if (this.#seen.size > REMEMBERED) this.#seen.delete(oldest);
+    if (isKnown) return;
     const { time } = winner;
     const place = { network: networkOf(address.network), table, key };
     this.#report(Object.freeze({ ...place, time, winner: winner.owner, loser: loser.owner }));

@@ -16,6 +16,7 @@ import { MAX_RESIDUAL_MS } from '../config/config.ts';
 import type { OwnerNotices } from '../go/owner-notices.ts';
 import type { Reassertions } from '../go/reassertions.ts';
 import { handleUnknownOwner } from './unknown-owners.ts';
+import type { BulkSync } from '../sync/bulk-sync.ts';
 import type { TableComparison } from '../sync/compare/comparison.ts';
 import type { DropReason, TableState } from '../engine/table-state.ts';
 
@@ -36,6 +37,7 @@ export interface HandlerParts {
   readonly collisions: Collisions;
   readonly rewrites: Reassertions;
   readonly notices: OwnerNotices;
+  readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
 }
 

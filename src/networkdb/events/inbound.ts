@@ -12,7 +12,6 @@ import {
 } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { CodecError } from '../../runtime/index.ts';
-import type { BulkSync } from '../sync/bulk-sync.ts';
 import type { HandlerParts, Source } from './handlers.ts';
 import { handleNetworkEvent, handleNodeEvent, handleTableEvent, isPlausible } from './handlers.ts';
 import { mergePushPull } from './attachment-exchange.ts';
@@ -40,11 +39,6 @@ interface MessageSource extends Source {
 
 const STREAM: Source = { path: 'stream' };
 
-/** The parts of the engine that receive messages. */
-export interface InboundParts extends HandlerParts {
-  readonly bulkSync: BulkSync;
-}
-
 /** Called once: when a message has been handled, or with false if the queue is full. */
 type Done = (isHandled: boolean) => void;
 
@@ -52,13 +46,13 @@ type Done = (isHandled: boolean) => void;
 export class Inbound {
   /** Bytes received but not yet applied. */
   waitingBytes = 0;
-  readonly #parts: InboundParts;
+  readonly #parts: HandlerParts;
   readonly #afterMerges: (() => void)[] = [];
   /** The current event. Safe to reuse because handlers never overlap. */
   readonly #event = new TableEventReader();
   #merges = 0;
 
-  constructor(parts: InboundParts) {
+  constructor(parts: HandlerParts) {
     this.#parts = parts;
   }
 

@@ -1,8 +1,9 @@
 import { equalBytes, NO_BYTES, sharedBytes } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { sameAddress, sharedAddress } from '../../runtime/index.ts';
+import type { HandlerParts } from './handlers.ts';
 import { replay } from './handlers.ts';
-import type { Inbound, InboundParts } from './inbound.ts';
+import type { Inbound } from './inbound.ts';
 import type { Member, MemberlistDelegates, UserDelegate } from '../../memberlist/index.ts';
 import type { Channels } from '../channels/channels.ts';
 import { announces, encodeCapabilities, FEATURE, LOCAL_FEATURES } from '../store/capabilities.ts';
@@ -15,7 +16,7 @@ import type { SyncRounds } from '../sync/sync-rounds.ts';
  */
 
 /** The parts of the engine that the membership layer reaches. */
-export interface EngineParts extends InboundParts {
+export interface EngineParts extends HandlerParts {
   readonly inbound: Inbound;
   readonly channels: Channels;
   readonly rounds: SyncRounds;

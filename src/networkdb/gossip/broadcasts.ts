@@ -4,7 +4,7 @@ import type { Address } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
 import type { EntryAddress } from '../store/entries/entry.ts';
-import { networkOf, tupleKey } from '../store/names.ts';
+import { networkOf } from '../store/names.ts';
 import type { Ring, Side } from './ring.ts';
 import { buildRing, SIDES } from './ring.ts';
 
@@ -53,9 +53,10 @@ export type NewsList = 'own' | 'relay' | 'streamed';
 /** Lists of events to retransmit. */
 export type RepeatList = 'own' | Side;
 
+type Place = Pick<EntryAddress, 'table' | 'key'>;
+
 /** A queued event. */
-export interface WaitingEvent {
-  readonly key: string;
+export interface WaitingEvent extends Place {
   /** The encoded event, including its envelope. */
   readonly message: Uint8Array;
   readonly sends: number;
@@ -114,28 +115,28 @@ export class Broadcasts {
   }
 
   /** Queues an event, replacing older ones for its key. @param from - the source of its packet */
-  add(list: NewsList, address: EntryAddress, message: Uint8Array, from?: Address): void {
-    const key = tupleKey(address.table, address.key);
-    for (const each of this.#all) each.delete(key);
+  add(list: NewsList, { table, key }: Place, message: Uint8Array, from?: Address): void {
     const ackedBy = from === undefined ? null : this.#sideOf(from);
-    this.lists[list].put({ key, message, sends: 0, sentAt: 0, ackedBy });
+    const event = { table, key, message, sends: 0, sentAt: 0, ackedBy };
+    const target = this.lists[list];
+    for (const each of this.#all) if (each !== target) each.delete(event);
+    target.put(event);
   }
 
   /** Stops retransmitting an event to a neighbour that has sent us a copy. */
-  acknowledge(address: EntryAddress, from: Address): void {
+  acknowledge(place: Place, from: Address): void {
     const side = this.#sideOf(from);
     if (side === null) return;
-    const key = tupleKey(address.table, address.key);
-    const unsent = this.lists.relay.get(key);
+    const unsent = this.lists.relay.get(place);
     if (unsent !== undefined) unsent.ackedBy = (unsent.ackedBy ?? side) === side ? side : 'both';
-    else if (this.lists[side].delete(key)) this.#state.counters.add('tables.relay.confirmed');
+    else if (this.lists[side].delete(place)) this.#state.counters.add('tables.relay.confirmed');
   }
 
   /** Merges `previous` into `next` when only one neighbour remains. */
   joinSides(): void {
     const { next, previous } = this.lists;
     for (const event of previous.take({ sentUntil: Infinity })) {
-      if (next.get(event.key) === undefined) next.put(event);
+      if (next.get(event) === undefined) next.put(event);
     }
   }
 
@@ -168,7 +169,7 @@ export class Broadcasts {
 
   /** Queues an event of an undeliverable stream for packets, unless a newer one is queued. */
   requeue(list: NewsList, event: WaitingEvent): void {
-    if (this.#all.some((each) => each.get(event.key) !== undefined)) return;
+    if (this.#all.some((each) => each.get(event) !== undefined)) return;
     for (const target of list === 'own' ? [list] : SIDES) this.#retransmit(target, [event]);
   }
 
@@ -237,9 +238,11 @@ class Link {
 
 /**
  * One event per key, ordered by send count and then by age. Each send count has a linked list, so nothing
- * is searched or sorted, and an operation costs the same with ten events or 100,000.
+ * is searched or sorted, and an operation costs the same with ten events or 100,000. The membership's
+ * `BroadcastQueue` sends the newest first and cannot hold an event back until its retransmission is due.
  */
 export class EventList {
+  length = 0;
   /** Size of the events that were never sent. */
   freshBytes = 0;
   /** Size of the others. */
@@ -250,7 +253,8 @@ export class EventList {
   readonly #onFull: () => void;
   /** By send count. */
   readonly #heads: Link[] = [];
-  readonly #byKey = new Map<string, Link>();
+  /** By table, then by key. One joined key would have to be built and hashed for every event. */
+  readonly #links = new Map<string, Map<string, Link>>();
 
   /** Above `maxEvents`, the list evicts the oldest of the most often sent events and calls `onFull`. */
   constructor(maxEvents: number, onFull: () => void) {
@@ -258,17 +262,13 @@ export class EventList {
     this.#onFull = onFull;
   }
 
-  get length(): number {
-    return this.#byKey.size;
-  }
-
-  get(key: string): WaitingEvent | undefined {
-    return this.#byKey.get(key)?.event ?? undefined;
+  get({ table, key }: Place): WaitingEvent | undefined {
+    return this.#links.get(table)?.get(key)?.event ?? undefined;
   }
 
   /** Adds an event, replacing any with the same key. */
   put(event: WaitingEvent): void {
-    this.delete(event.key);
+    this.delete(event);
     while (this.#heads.length <= event.sends) this.#heads.push(new Link(null));
     const head = this.#heads[event.sends] as Link;
     const link = new Link(event);
@@ -276,17 +276,21 @@ export class EventList {
     link.newer = head;
     head.older.newer = link;
     head.older = link;
-    this.#byKey.set(event.key, link);
+    const links = this.#links.get(event.table) ?? new Map<string, Link>();
+    if (links.size === 0) this.#links.set(event.table, links);
+    links.set(event.key, link);
     this.#count(event, 1);
     this.work += 1;
-    if (this.#byKey.size > this.#maxEvents) this.#dropOne();
+    if (this.length > this.#maxEvents) this.#dropOne();
   }
 
   /** @returns whether the key had an event */
-  delete(key: string): boolean {
-    const link = this.#byKey.get(key);
-    if (link === undefined) return false;
-    this.#byKey.delete(key);
+  delete({ table, key }: Place): boolean {
+    const links = this.length === 0 ? undefined : this.#links.get(table);
+    const link = links?.get(key);
+    if (links === undefined || link === undefined) return false;
+    if (links.size === 1) this.#links.delete(table);
+    else links.delete(key);
     link.older.newer = link.newer;
     link.newer.older = link.older;
     this.#count(link.event as WaitingEvent, -1);
@@ -312,8 +316,8 @@ export class EventList {
         if (event.message.length <= left) {
           left -= event.message.length + overheadBytes;
           taken.push(event);
-          this.delete(event.key);
-        } else if (event.message.length > maxEventBytes) this.delete(event.key);
+          this.delete(event);
+        } else if (event.message.length > maxEventBytes) this.delete(event);
         else skips -= 1;
       }
     }
@@ -322,11 +326,12 @@ export class EventList {
 
   #dropOne(): void {
     const oldest = this.#heads.findLast((head) => head.newer !== head)?.newer.event as WaitingEvent;
-    this.delete(oldest.key);
+    this.delete(oldest);
     this.#onFull();
   }
 
   #count({ message, sends }: WaitingEvent, sign: 1 | -1): void {
+    this.length += sign;
     if (sends === 0) this.freshBytes += sign * message.length;
     else this.repeatBytes += sign * message.length;
   }

@@ -13,23 +13,21 @@ import { tupleKey } from '../store/names.ts';
 /** Maximum number of members notified directly when we join or leave a network. */
 const MAX_NOTIFIED = 128;
 
-/** The queues of node and network events. */
+/** The queue of node and network events. */
 export class ClusterGossip {
-  readonly networkEvents: BroadcastQueue;
-  readonly nodeEvents: BroadcastQueue;
+  readonly #events: BroadcastQueue;
   readonly #state: TableState;
 
   constructor(state: TableState) {
     const { retransmitMult, limits } = state.options;
     const nodeCount = (): number => state.nodes.activeCount;
     const options = { nodeCount, retransmitMult, maxQueued: limits.maxQueuedEvents };
-    this.networkEvents = new BroadcastQueue(options);
-    this.nodeEvents = new BroadcastQueue(options);
+    this.#events = new BroadcastQueue(options);
     this.#state = state;
   }
 
   get length(): number {
-    return this.networkEvents.length + this.nodeEvents.length;
+    return this.#events.length;
   }
 
   /** Tells the cluster that we joined or left a network. */
@@ -50,7 +48,7 @@ export class ClusterGossip {
   /** Queues a network event, replacing any older one for the same node and network. */
   relayNetworkEvent(network: string, node: string, inner: Uint8Array): void {
     const message = wrapGossip(GOSSIP_TYPE.networkEvent, inner);
-    this.#queue(this.networkEvents, { message, key: tupleKey(network, node) });
+    this.#queue({ message, key: tupleKey(network, node) });
   }
 
   /** Tells the cluster that we joined or are leaving. Calls `finished` after the last transmission. */
@@ -60,28 +58,19 @@ export class ClusterGossip {
 
   relayNodeEvent(inner: Uint8Array, finished?: () => void): void {
     const message = wrapGossip(GOSSIP_TYPE.nodeEvent, inner);
-    this.#queue(this.nodeEvents, { message, key: null, ...(finished && { finished }) });
+    this.#queue({ message, key: null, finished });
   }
 
-  /** Takes events for a membership packet: network events first, then node events. */
+  /** Takes events for a membership packet. */
   take(overheadBytes: number, limitBytes: number, freshOnly: boolean): Uint8Array[] {
-    const taken: Uint8Array[] = [];
-    let left = limitBytes;
-    for (const queue of [this.networkEvents, this.nodeEvents]) {
-      if (left <= overheadBytes) break;
-      const messages = freshOnly
-        ? queue.takeFresh(overheadBytes, left)
-        : queue.getBroadcasts(overheadBytes, left);
-      for (const message of messages) left -= message.length + overheadBytes;
-      taken.push(...messages);
-    }
-    return taken;
+    if (freshOnly) return this.#events.takeFresh(overheadBytes, limitBytes);
+    return this.#events.getBroadcasts(overheadBytes, limitBytes);
   }
 
-  #queue(queue: BroadcastQueue, broadcast: Broadcast): void {
-    const { droppedCount } = queue;
-    queue.queue(broadcast);
-    if (queue.droppedCount > droppedCount) this.#state.limits.reached('maxQueuedEvents');
+  #queue(broadcast: Broadcast): void {
+    const { droppedCount } = this.#events;
+    this.#events.queue(broadcast);
+    if (this.#events.droppedCount > droppedCount) this.#state.limits.reached('maxQueuedEvents');
     this.#state.membership.nudge();
   }
 }

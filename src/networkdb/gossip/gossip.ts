@@ -60,16 +60,14 @@ export class TableGossip {
   readonly #largeEvents: LargeEventSender;
   /** The queues with events, so that idle ones are never scanned. Emptied ones are removed lazily. */
   readonly #busy = new Set<Broadcasts>();
+  /** The queues that wait for their turn to send news, and to retransmit. */
+  readonly #due = { news: new Set<Broadcasts>(), repeats: new Set<Broadcasts>() };
   readonly #ticker: Ticker;
   #prompt: Timer | null = null;
   /** Continues the retransmission round that the last tick started. */
   #restOfRound: Timer | null = null;
   /** The round retransmits events last sent at or before this time. */
   #sentUntil = 0;
-  #queuesLeftInRound = 0;
-  /** Queues take turns at being first, so that a busy one does not use up all credit. */
-  #newsTurn = 0;
-  #repeatTurn = -1;
   /** Packets attempted in this event loop turn. */
   #tries = 0;
   #isStarted = false;
@@ -85,7 +83,7 @@ export class TableGossip {
       onTick: () => {
         // Skip recent sends, which may still be confirmed. This also limits each event to one send per round.
         this.#sentUntil = state.clock.now() - state.options.gossipIntervalMs / 2;
-        this.#queuesLeftInRound = Infinity;
+        for (const queue of this.#busyQueues()) this.#due.repeats.add(queue);
         if (this.#restOfRound === null) this.#repeat();
       },
       isIdle: () => !this.#busyQueues().some((queue) => queue.hasRepeats),
@@ -102,7 +100,7 @@ export class TableGossip {
     this.#ticker.stop();
     this.streams.stop();
     this.queues.clear();
-    this.#busy.clear();
+    for (const queues of [this.#busy, this.#due.news, this.#due.repeats]) queues.clear();
   }
 
   /** Drops the queues of a network. */
@@ -177,17 +175,26 @@ export class TableGossip {
     return [...this.#busy];
   }
 
+  /**
+   * Serves queues for one event loop turn. A queue that defers events goes to the back.
+   *
+   * @returns whether all are done
+   */
+  #takeTurns(due: Set<Broadcasts>, defers: (queue: Broadcasts) => boolean): boolean {
+    this.#tries = 0;
+    for (const queue of [...due]) {
+      // The queues that got no credit are first next time.
+      if (this.#tries >= TRIES_PER_TURN || !this.#state.pacer.hasCredit()) break;
+      due.delete(queue);
+      if (this.queues.get(queue.space) === queue && defers(queue)) due.add(queue);
+    }
+    return due.size === 0;
+  }
+
   #sendNews(): void {
     this.#prompt = null;
-    this.#tries = 0;
-    const queues = this.#busyQueues();
-    let left = queues.length;
-    let isMore = false;
-    for (; left > 0 && this.#tries < TRIES_PER_TURN; left -= 1) {
-      this.#newsTurn = (this.#newsTurn + 1) % queues.length;
-      isMore = this.#sendNewsOf(queues[this.#newsTurn] as Broadcasts) || isMore;
-    }
-    if (!isMore && left === 0) return;
+    for (const queue of this.#busyQueues()) this.#due.news.add(queue);
+    if (this.#takeTurns(this.#due.news, (queue) => this.#sendNewsOf(queue))) return;
     this.sendSoon(Math.max(PACKET_WINDOW_MS, this.#state.pacer.msUntilCredit()));
   }
 
@@ -244,29 +251,19 @@ export class TableGossip {
 
   /** Retransmits queued events, least often sent first, over several event loop turns if needed. */
   #repeat(): void {
-    this.#restOfRound = null;
-    this.#tries = 0;
-    const queues = this.#busyQueues();
-    let left = Math.min(this.#queuesLeftInRound, queues.length);
-    let isMore = false;
-    for (; left > 0 && this.#tries < TRIES_PER_TURN; left -= 1) {
-      this.#repeatTurn = (this.#repeatTurn + 1) % queues.length;
-      const queue = queues[this.#repeatTurn] as Broadcasts;
+    const isDone = this.#takeTurns(this.#due.repeats, (queue) => {
       const { ring } = queue;
       if (ring.next !== undefined && ring.previous === undefined) queue.joinSides();
       // Neighbours go first, because the ring guarantees that every member is reached.
-      for (const side of SIDES) {
-        if (ring[side] !== undefined) isMore = this.#repeatList(queue, side, ring[side]) || isMore;
-      }
-      isMore = this.#repeatList(queue, 'own') || isMore;
-    }
-    this.#queuesLeftInRound = isMore ? queues.length : left;
-    if (this.#queuesLeftInRound === 0) return;
-    this.#restOfRound = this.#state.after(PACKET_WINDOW_MS, () => this.#repeat());
+      const lists = [...SIDES.filter((side) => ring[side] !== undefined), 'own' as const];
+      return lists.map((list) => this.#repeatList(queue, list)).includes(true);
+    });
+    this.#restOfRound = isDone ? null : this.#state.after(PACKET_WINDOW_MS, () => this.#repeat());
   }
 
   /** Retransmits to a neighbour, or else to random members. @returns whether any events were deferred */
-  #repeatList(queue: Broadcasts, list: RepeatList, neighbour?: string): boolean {
+  #repeatList(queue: Broadcasts, list: RepeatList): boolean {
+    const neighbour = list === 'own' ? undefined : queue.ring[list];
     const { pacer } = this.#state;
     while (queue.lists[list].repeatBytes > 0) {
       this.#tries += 1;
@@ -282,10 +279,13 @@ export class TableGossip {
   #choose(peers: readonly string[], neighbours: readonly string[]): string[] {
     const { options, random } = this.#state;
     const chosen = [...neighbours];
-    const first = Math.min(1, neighbours.length);
-    const others = peers.length - neighbours.length;
+    const wanted = options.gossipNodes - neighbours.length;
+    // The neighbours' neighbours get the event with the next hop anyway. Skip them if enough others remain.
+    const skipped = neighbours.length === 2 && peers.length - 4 > wanted ? 4 : neighbours.length;
+    const first = Math.ceil(skipped / 2);
+    const others = peers.length - skipped;
     // Floyd's sampling algorithm: one draw per result, whatever the size of the ring.
-    for (let last = Math.max(0, peers.length - options.gossipNodes); last < others; last += 1) {
+    for (let last = Math.max(0, others - wanted); last < others; last += 1) {
       const drawn = peers[first + randomBelow(random, last + 1)] as string;
       chosen.push(chosen.includes(drawn) ? (peers[first + last] as string) : drawn);
     }

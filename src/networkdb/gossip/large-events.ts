@@ -30,16 +30,11 @@ const RECENT_MS = 5_000;
 /** Time for a new peer to learn of this node, or it would reject our entries. */
 const SETTLE_MS = 500;
 
-interface Delivery {
-  readonly message: Uint8Array;
-  readonly peers: string[];
-}
-
 /** Sends large events by stream. */
 export class LargeEventSender {
   readonly #state: TableState;
   readonly #bulkSync: BulkSync;
-  readonly #queue = new Map<string, Delivery>();
+  readonly #queue = new Map<string, { message: Uint8Array; peers: string[] }>();
   /** By network and peer, oldest first. */
   readonly #lateJoiners = new Map<string, { network: string; peer: string; isDue: boolean }>();
   #pushes = 0;
@@ -152,9 +147,7 @@ export class LargeEventSender {
   }
 
   #remove(key: string): void {
-    const delivery = this.#queue.get(key);
-    if (delivery === undefined) return;
+    this.#bytes -= this.#queue.get(key)?.message.length ?? 0;
     this.#queue.delete(key);
-    this.#bytes -= delivery.message.length;
   }
 }

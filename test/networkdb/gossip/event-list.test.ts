@@ -10,9 +10,10 @@ import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 const put = (
   list: EventList,
   key: string,
-  o: { size?: number; sends?: number; at?: number } = {},
+  o: { table?: string; size?: number; sends?: number; at?: number } = {},
 ) => {
   list.put({
+    table: o.table ?? 't',
     key,
     message: new Uint8Array(o.size ?? 10),
     sends: o.sends ?? 0,
@@ -67,9 +68,17 @@ test('only the latest event per key is kept', () => {
   put(list, 'k', { size: 20, sends: 1 });
   assert.equal(list.length, 1);
   assert.deepEqual([bytesOf(list), list.freshBytes], [20, 0]);
-  assert.ok(list.delete('k'));
-  assert.ok(!list.delete('k'));
+  assert.ok(list.delete({ table: 't', key: 'k' }));
+  assert.ok(!list.delete({ table: 't', key: 'k' }));
   assert.equal(bytesOf(list), 0);
+});
+
+test('the same key in two tables makes two events', () => {
+  const list = new EventList(100, ignore);
+  put(list, 'k', { table: 'one', size: 10 });
+  put(list, 'k', { table: 'two', size: 20 });
+  assert.ok(list.delete({ table: 'one', key: 'k' }));
+  assert.deepEqual([list.length, bytesOf(list)], [1, 20]);
 });
 
 test('a full list drops the most-sent event, oldest first', () => {
@@ -105,7 +114,7 @@ test('draining a long list costs a few steps per event, even after many deletes'
   const list = new EventList(200_000, ignore);
   const count = 20_000;
   for (let i = 0; i < count; i += 1) put(list, `k${i}`, { size: 250 });
-  for (let i = 0; i < count; i += 2) list.delete(`k${i}`);
+  for (let i = 0; i < count; i += 2) list.delete({ table: 't', key: `k${i}` });
   while (list.length > 0) list.take(fresh(1_350));
   assert.ok(list.work < count * 8, `${list.work} steps for ${count} events`);
 });
@@ -121,7 +130,7 @@ test('length and byte count stay correct under random operations', () => {
       const size = 1 + randomBelow(random, 300);
       put(list, key, { size, sends: randomBelow(random, 3) });
       model.set(key, size);
-    } else if (action < 8) assert.equal(list.delete(key), model.delete(key));
+    } else if (action < 8) assert.equal(list.delete({ table: 't', key }), model.delete(key));
     else {
       const limitBytes = randomBelow(random, 800);
       const taken = list.take({ overheadBytes: 3, limitBytes });
