@@ -7,7 +7,6 @@ import { Inbound } from '../events/inbound.ts';
 import { EarlyEvents } from '../events/pending-events.ts';
 import { StaleStateRefuter } from '../events/refutations.ts';
 import { Writer } from '../events/writer.ts';
-import { Collisions } from '../go/equal-times.ts';
 import { OwnerNotices } from '../go/owner-notices.ts';
 import { Reassertions } from '../go/reassertions.ts';
 import { ClusterGossip } from '../gossip/cluster-gossip.ts';
@@ -54,7 +53,6 @@ export class TableEngine {
   readonly refuter: StaleStateRefuter;
   readonly rewrites: Reassertions;
   readonly notices: OwnerNotices;
-  readonly collisions: Collisions;
   readonly conflicts: Conflicts;
   readonly inbound: Inbound;
   readonly rounds: SyncRounds;
@@ -88,7 +86,6 @@ export class TableEngine {
     this.refuter = new StaleStateRefuter(state, this.writer, this.clusterGossip);
     this.rewrites = new Reassertions(state, this.writer);
     this.notices = new OwnerNotices(state, this.gossip);
-    this.collisions = new Collisions(state, this.writer, this.rewrites, this.notices);
     this.conflicts = new Conflicts((conflict) => {
       state.counters.add('tables.writeConflicts');
       this.listeners.emit('writeConflict', conflict);
@@ -158,7 +155,7 @@ export class TableEngine {
     attachments.setOwn(own);
     this.state.joinNetwork(network);
     this.clusterGossip.announceNetwork('join', network, time);
-    this.rounds.joinSync(network, undefined, (reason) => {
+    this.rounds.joinSync(network, (reason) => {
       own.isSynced = true;
       options.done?.(reason);
     });

@@ -1,7 +1,7 @@
 import type { NetworkEvent, NodeEvent } from '../../codec/index.ts';
 import { decodeNetworkEvent, encodeNetworkEvent, TableEventReader } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
-import type { Collisions } from '../go/equal-times.ts';
+import { resolveCollision } from '../go/equal-times.ts';
 import type { Conflicts } from './conflicts.ts';
 import type { EarlyEvents } from './pending-events.ts';
 import type { EntryVersion, StoredEntry } from '../store/entries/entry.ts';
@@ -34,7 +34,6 @@ export interface HandlerParts {
   readonly early: EarlyEvents;
   readonly refuter: StaleStateRefuter;
   readonly conflicts: Conflicts;
-  readonly collisions: Collisions;
   readonly rewrites: Reassertions;
   readonly notices: OwnerNotices;
   readonly bulkSync: BulkSync;
@@ -256,7 +255,7 @@ function rank(
     if (!isOneOwner) parts.conflicts.note(address, winner, loser);
     // A tombstone with the same time and owner as a live entry is forged. The owner would not respond to it.
     if (!isOneOwner || winner.isDeleted === loser.isDeleted) {
-      parts.collisions.met({ address, winner, loser });
+      resolveCollision(parts, address, winner, loser);
     }
   }
   return order;

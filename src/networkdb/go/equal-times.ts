@@ -23,51 +23,29 @@ import type { TableState } from '../engine/table-state.ts';
 const DELAY_MIN_MS = 1_000;
 const DELAY_SPAN_MS = 1_000;
 
-/** Two writes with the same key and time, by different owners or by one owner across a restart. */
-export interface Collision {
-  readonly address: EntryAddress;
-  readonly winner: EntryVersion;
-  readonly loser: EntryVersion;
-}
-
-/** Makes Go nodes agree with the others on writes with equal times. */
-export class Collisions {
-  readonly #state: TableState;
-  readonly #writer: Writer;
-  readonly #rewrites: Reassertions;
-  readonly #notices: OwnerNotices;
-
-  constructor(state: TableState, writer: Writer, rewrites: Reassertions, notices: OwnerNotices) {
-    this.#state = state;
-    this.#writer = writer;
-    this.#rewrites = rewrites;
-    this.#notices = notices;
-  }
-
-  /** Handles a collision, which may have been seen before. */
-  met({ address, winner, loser }: Collision): void {
-    const { localName, nodes } = this.#state;
-    if (!othersOn(this.#state, address.network).some((name) => nodes.isForeign(name))) return;
-    const isOneOwner = winner.owner === loser.owner;
-    const isForeignWinner = winner.owner !== localName && nodes.isForeign(winner.owner);
-    const [rewritten, other] = isForeignWinner ? [loser, winner] : [winner, loser];
-    if (!isOneOwner && rewritten.owner === localName) return this.#plan(address, rewritten);
-    if (!isOneOwner && other.owner === localName) return;
-    // The owner that must rewrite may not have seen the other write.
+/** Makes Go nodes agree with the others on two writes with equal times. They may have been seen before. */
+export function resolveCollision(
+  parts: { state: TableState; writer: Writer; rewrites: Reassertions; notices: OwnerNotices },
+  address: EntryAddress,
+  winner: EntryVersion,
+  loser: EntryVersion,
+): void {
+  const { state, writer, rewrites, notices } = parts;
+  const { localName, nodes, random } = state;
+  if (!othersOn(state, address.network).some((name) => nodes.isForeign(name))) return;
+  const isOneOwner = winner.owner === loser.owner;
+  const isForeignWinner = winner.owner !== localName && nodes.isForeign(winner.owner);
+  const [rewritten, other] = isForeignWinner ? [loser, winner] : [winner, loser];
+  if (isOneOwner || (winner.owner !== localName && loser.owner !== localName)) {
     const owners = tupleKey(winner.owner, loser.owner);
     const id = tupleKey(placeKey(address), tupleKey(`${winner.time}`, owners));
     const kind = other.isDeleted ? 'delete' : 'create';
-    this.#notices.send(rewritten.owner, id, () => this.#writer.encode(kind, address, other));
-  }
-
-  #plan(address: EntryAddress, mine: EntryVersion): void {
-    this.#rewrites.plan({
-      address,
-      mine,
-      delayMs: DELAY_MIN_MS + randomFraction(this.#state.random) * DELAY_SPAN_MS,
-      // Nothing was written since: the key holds our write, or the one that beat it.
-      isNeeded: ({ time, owner }) =>
-        time === mine.time && (owner === mine.owner || this.#state.nodes.isForeign(owner)),
-    });
+    notices.send(rewritten.owner, id, () => writer.encode(kind, address, other));
+  } else if (rewritten.owner === localName) {
+    const delayMs = DELAY_MIN_MS + randomFraction(random) * DELAY_SPAN_MS;
+    // Nothing was written since: the key holds our write, or the one that beat it.
+    const isNeeded = ({ time, owner }: EntryVersion): boolean =>
+      time === rewritten.time && (owner === localName || nodes.isForeign(owner));
+    rewrites.plan({ address, mine: rewritten, delayMs, isNeeded });
   }
 }

@@ -62,9 +62,8 @@ export class GoPeers {
     for (const [peer, networks] of this.#share(returned)) {
       if (nodes.takesAttachments(peer)) continue; // Only older Go versions drop state.
       const known = new Set(networks.flatMap((network) => attachments.participants(network)));
-      const owners = [...known].filter((name) => {
-        return name !== peer && (returned.has(peer) || returned.has(name));
-      });
+      known.delete(peer);
+      const owners = [...known].filter((name) => returned.has(peer) || returned.has(name));
       if (owners.length === 0) continue;
       if (this.#waiting.length < MAX_REMINDERS) this.#waiting.push({ peer, networks, owners });
       else counters.add('tables.sync.tellFailed');

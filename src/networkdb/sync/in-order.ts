@@ -1,14 +1,10 @@
-interface Job {
-  /** Null while the job runs. */
-  follow: (() => void) | null;
-}
-
 /**
  * Runs the completion callbacks of each key's jobs in start order. Bulk sync chunks are applied
  * concurrently, and a short last chunk must not end the sync before the others are applied.
  */
 export class InOrder {
-  readonly #running = new Map<string, Set<Job>>();
+  /** A job has its callback once it has ended. */
+  readonly #running = new Map<string, Set<{ follow?: () => void }>>();
 
   /** Whether a job of this key is running. */
   has(key: string): boolean {
@@ -21,13 +17,13 @@ export class InOrder {
    * @returns a function to call once when the job ends, with its completion callback
    */
   begin(key: string): (follow: () => void) => void {
-    const jobs = this.#running.get(key) ?? new Set<Job>();
-    const job: Job = { follow: null };
+    const jobs = this.#running.get(key) ?? new Set();
+    const job: { follow?: () => void } = {};
     this.#running.set(key, jobs.add(job));
     return (follow) => {
       job.follow = follow;
       for (const first of jobs) {
-        if (first.follow === null) return;
+        if (first.follow === undefined) return;
         jobs.delete(first);
         if (jobs.size === 0) this.#running.delete(key);
         first.follow();

@@ -75,28 +75,19 @@ export class SyncRounds {
   /**
    * Exchanges a network with its members, so that we hold what each of them has written.
    *
-   * @param done - called once, with null or the reason for an abort or stop. Unreachable members are
+   * @param done - called once, with null or an error if the node was closed. Unreachable members are
    * only counted and left to later rounds
    * @param asksOthers - whether to also ask nodes that are not known to be members
    */
-  joinSync(
-    network: string,
-    signal: AbortSignal | undefined,
-    done: (reason: unknown) => void,
-    asksOthers: boolean = true,
-  ): void {
+  joinSync(network: string, done: (reason: unknown) => void, asksOthers: boolean = true): void {
     const finish = (reason: unknown): void => {
       if (!this.#joins.delete(finish)) return;
-      signal?.removeEventListener('abort', onAbort);
       join.abandon();
       if (this.#exchanges.get(network) === join) this.#exchanges.delete(network);
       done(reason);
     };
-    const onAbort = (): void => finish(signal?.reason);
     const join = new JoinSync(this.#parts, network, () => finish(null));
     this.#joins.add(finish);
-    if (signal?.aborted === true) return onAbort();
-    signal?.addEventListener('abort', onAbort, { once: true });
     this.#exchanges.set(network, join);
     // Received attachments may name further members.
     this.#parts.inbound.whenMerged(() => {
@@ -118,7 +109,7 @@ export class SyncRounds {
     state.after(entries === 0 ? CATCH_UP_EMPTY_MS : Math.min(holdingMs, CATCH_UP_MAX_MS), () => {
       this.#catchUps.delete(network);
       if (state.attachments.joined(network)?.hasMetPeers !== false) return;
-      this.joinSync(network, undefined, () => undefined, false);
+      this.joinSync(network, () => undefined, false);
     });
   }
 

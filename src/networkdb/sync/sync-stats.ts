@@ -22,13 +22,7 @@ export interface PeerSyncStats {
   readonly lastMs: number | null;
 }
 
-/** How an exchange ended. */
-export type PeerSyncEnd = Exclude<keyof PeerSyncStats, 'lastMs'>;
-
-const NONE: PeerSyncStats = Object.freeze({
-  ...{ ok: 0, failed: 0, timedOut: 0, answered: 0, answerFailed: 0 },
-  lastMs: null,
-});
+const NONE = { ok: 0, failed: 0, timedOut: 0, answered: 0, answerFailed: 0, lastMs: null };
 
 /** Statistics for all peers, least recently synced first. */
 export class PeerSyncs {
@@ -39,7 +33,7 @@ export class PeerSyncs {
    *
    * @param tookMs - the duration of our successful request, otherwise null
    */
-  note(peer: string, end: PeerSyncEnd, tookMs: number | null): void {
+  note(peer: string, end: Exclude<keyof PeerSyncStats, 'lastMs'>, tookMs: number | null): void {
     const before = this.#byPeer.get(peer) ?? NONE;
     this.#byPeer.delete(peer);
     const lastMs = tookMs ?? before.lastMs;
