@@ -51,6 +51,10 @@ interface Branch<L> {
 /** Lies beyond the bits of every key. */
 const NO_DIFFERENCE = 2 ** 30;
 
+function branch<L>(bit: number, low: Node<L>, high: Node<L>, generation: number): Branch<L> {
+  return { bit, low, high, generation };
+}
+
 function isBranch<L extends Leaf>(node: Node<L>): node is Branch<L> {
   return 'bit' in node;
 }
@@ -66,8 +70,15 @@ function firstDifference(a: string, b: string): number {
   return 32 * at + Math.clz32(rankAt(a, at) ^ rankAt(b, at));
 }
 
-function childFor<L>(branch: Branch<L>, key: string): Node<L> {
-  return isSet(key, branch.bit) ? branch.high : branch.low;
+function childFor<L>(parent: Branch<L>, key: string): Node<L> {
+  return isSet(key, parent.bit) ? parent.high : parent.low;
+}
+
+/** Stores a child on the key's side of its parent. */
+function link<L, N extends Node<L>>(parent: Branch<L>, key: string, child: N): N {
+  if (isSet(key, parent.bit)) parent.high = child;
+  else parent.low = child;
+  return child;
 }
 
 /** A leaf that shares the most leading bits with a key. */
@@ -95,12 +106,17 @@ export type RadixSnapshot<L extends Leaf> = Pick<RadixTree<L>, 'get' | 'range'>;
 
 /** A mutable radix tree with copy-on-write snapshots. */
 export class RadixTree<L extends Leaf> {
-  #root: Node<L> | undefined;
+  /** Acts as the parent of the root, which is its `low` because the first bit of every key is clear. */
+  readonly #head = branch<L | undefined>(0, undefined, undefined, 0);
   #generation = 0;
   #snapshot: RadixTree<L> | null = null;
 
   get isEmpty(): boolean {
     return this.#root === undefined;
+  }
+
+  get #root(): Node<L> | undefined {
+    return this.#head.low as Node<L> | undefined;
   }
 
   get(key: string): L | undefined {
@@ -131,16 +147,13 @@ export class RadixTree<L extends Leaf> {
     const near = this.#root && nearest(this.#root, key);
     const bit = firstDifference(key, near?.key ?? key);
     const parent = this.#mutableAbove(key, bit);
-    if (bit === NO_DIFFERENCE) {
-      this.#link(parent, key, leaf);
-      return near;
-    }
-    const others = parent === undefined ? (this.#root as Node<L>) : childFor(parent, key);
-    const branch = isSet(key, bit)
-      ? this.#branch(bit, others, leaf)
-      : this.#branch(bit, leaf, others);
-    this.#link(parent, key, branch);
-    return undefined;
+    const isNew = bit !== NO_DIFFERENCE;
+    const others = childFor(parent, key);
+    const holder = isNew
+      ? link(parent, key, branch(bit, others, others, this.#generation))
+      : parent;
+    link(holder, key, leaf);
+    return isNew ? undefined : near;
   }
 
   /** Removes a key. @returns its leaf */
@@ -148,11 +161,7 @@ export class RadixTree<L extends Leaf> {
     const leaf = this.get(key);
     if (leaf === undefined) return undefined;
     const parent = this.#mutableAbove(key, NO_DIFFERENCE);
-    if (parent === undefined) this.#root = undefined;
-    else {
-      const sibling = parent.low === leaf ? parent.high : parent.low;
-      this.#link(this.#mutableAbove(key, parent.bit), key, sibling);
-    }
+    link(this.#mutableAbove(key, parent.bit), key, parent.low === leaf ? parent.high : parent.low);
     return leaf;
   }
 
@@ -160,36 +169,24 @@ export class RadixTree<L extends Leaf> {
   snapshot(): RadixSnapshot<L> {
     if (this.#snapshot === null) {
       this.#snapshot = new RadixTree();
-      this.#snapshot.#root = this.#root;
+      this.#snapshot.#head.low = this.#root;
       this.#generation += 1;
     }
     return this.#snapshot;
   }
 
   /** Makes the branches on a key's path mutable, as far as they come before `bit`. @returns the last of them */
-  #mutableAbove(key: string, bit: number): Branch<L> | undefined {
+  #mutableAbove(key: string, bit: number): Branch<L> {
     this.#snapshot = null;
-    let parent: Branch<L> | undefined;
+    let parent = this.#head as Branch<L>;
     let node = this.#root;
     while (node !== undefined && isBranch(node) && node.bit < bit) {
       if (node.generation !== this.#generation) {
-        node = this.#branch(node.bit, node.low, node.high);
-        this.#link(parent, key, node);
+        node = link(parent, key, branch(node.bit, node.low, node.high, this.#generation));
       }
       parent = node;
       node = childFor(node, key);
     }
     return parent;
-  }
-
-  #branch(bit: number, low: Node<L>, high: Node<L>): Branch<L> {
-    return { bit, low, high, generation: this.#generation };
-  }
-
-  /** Stores `node` on the key's side of the parent, or as the root if there is no parent. */
-  #link(parent: Branch<L> | undefined, key: string, node: Node<L>): void {
-    if (parent === undefined) this.#root = node;
-    else if (isSet(key, parent.bit)) parent.high = node;
-    else parent.low = node;
   }
 }

@@ -3,7 +3,8 @@ import { compareKept, fitsPage, lastPage, pageText, putInPage } from '../../../c
 import type { Page, Paged } from './entry-pages.ts';
 import { EntryPages } from './entry-pages.ts';
 import { compareText } from '../names.ts';
-import { hashOf } from './sums.ts';
+import type { Sum } from './sums.ts';
+import { hashOf, hashStartOf } from './sums.ts';
 
 /*
  * An entry is the newest known write to (network, table, key). Writes are totally ordered, so nodes that
@@ -58,11 +59,13 @@ export class OwnerGroup {
   tombstoneCount = 0;
   /** Number of live entries per table. */
   readonly liveCounts: Map<string, number> = new Map();
+  readonly hashStart: Sum;
 
   constructor(network: string, owner: string, state: OwnerGroup['state']) {
     this.network = network;
     this.owner = owner;
     this.state = state;
+    this.hashStart = hashStartOf(this);
   }
 }
 
@@ -92,7 +95,7 @@ export class StoredEntry implements EntryVersion, EntryAddress, Paged {
     this.table = table;
     this.key = key;
     this.time = time;
-    const hash = hashOf(this, valuePlace ?? version.value);
+    const hash = hashOf(this, valuePlace ?? version.value, group.hashStart);
     this.hashA = hash.hashA;
     this.hashB = hash.hashB;
     if (valuePlace !== undefined && fitsPage(valuePlace.end - valuePlace.start)) {

@@ -52,26 +52,25 @@ export interface Hashed {
 /** Hash state, shared because only one hash is computed at a time. */
 let left = 0;
 let right = 0;
-/** The state after the names of the last entry. The next one usually has the same names. */
-let names:
-  (Pick<Hashed, 'network' | 'owner' | 'table'> & { left: number; right: number }) | undefined;
+
+/** The hash state after the names that all entries of a group share. */
+export function hashStartOf({ network, owner }: Pick<Hashed, 'network' | 'owner'>): Sum {
+  mixText(network, 0x2545_f491, 0x2722_0a95);
+  mixText(owner, left, right);
+  return { hashA: left, hashB: right };
+}
 
 /** Hashes an entry. A tombstone's value is ignored. */
-export function hashOf(entry: Hashed, value: KeptBytes | BytePlace): Sum {
-  const { network, owner, table } = entry;
-  if (names?.network !== network || names.owner !== owner || names.table !== table) {
-    left = 0x2545_f491;
-    right = 0x2722_0a95;
-    for (const name of [network, owner, table]) mixText(name);
-    names = { network, owner, table, left, right };
-  }
-  ({ left, right } = names);
+export function hashOf(
+  entry: Hashed,
+  value: KeptBytes | BytePlace,
+  start: Sum = hashStartOf(entry),
+): Sum {
+  mixText(entry.table, start.hashA, start.hashB);
+  const a = left;
+  const b = right;
   // The key is hashed as UTF-8. Most are ASCII, and need no encoding.
-  if (!mixText(entry.key)) {
-    ({ left, right } = names);
-    const bytes = utf8(entry.key);
-    mixBytes(bytes, 0, bytes.length);
-  }
+  if (!mixText(entry.key, a, b)) mixText(String.fromCharCode(...utf8(entry.key)), a, b);
   mix(entry.time | 0);
   mix((entry.time / 0x1_0000_0000) | 0);
   mix(entry.isDeleted ? 1 : 2);
@@ -97,10 +96,10 @@ function mix(value: number, a = left, b = right): void {
 
 // The two loops copy the state into local variables, which stay in registers.
 /** @returns whether the text is ASCII */
-function mixText(text: string): boolean {
+function mixText(text: string, fromLeft: number, fromRight: number): boolean {
   let allBits = 0;
-  let a = left | 0;
-  let b = right | 0;
+  let a = fromLeft | 0;
+  let b = fromRight | 0;
   for (let i = 0; i < text.length; i += 1) {
     const unit = text.charCodeAt(i);
     allBits |= unit;
@@ -122,7 +121,7 @@ function mixBytes(bytes: Uint8Array, start: number, end: number): void {
 }
 
 function mixValue(value: KeptBytes | BytePlace): void {
-  if (typeof value === 'string') return void mixText(value);
+  if (typeof value === 'string') return void mixText(value, left, right);
   const { bytes, start, end } =
     value instanceof Uint8Array ? { bytes: value, start: 0, end: value.length } : value;
   if (end - start <= MAX_TEXT_BYTES) return mixBytes(bytes, start, end);
