@@ -62,14 +62,12 @@ export class TableEngine {
   readonly events: MembershipHandler;
 
   constructor(ports: EnginePorts, membership: Membership, options: TablesOptions) {
-    const state = new TableState(ports, membership, options, {
-      participantAdded: (network, node) => {
-        this.gossip.sendSoon();
-        this.largeEvents.participantAdded(network, node);
-        this.rounds.participantAdded(network, node);
-      },
-      retired: () => this.reaper.sweep(),
-    });
+    const state = new TableState(ports, membership, options);
+    state.onParticipant = (network, node) => {
+      this.gossip.sendSoon();
+      this.largeEvents.participantAdded(network, node);
+      this.rounds.participantAdded(network, node);
+    };
     this.state = state;
     this.listeners = new Listeners((event, error) => {
       state.logger.error({ event, error }, 'a listener threw');

@@ -82,14 +82,6 @@ export interface EnginePorts {
   readonly onListenerThrow?: ((error: unknown) => void) | undefined;
 }
 
-/** Callbacks from the state to the rest of the engine. */
-export interface StateHooks {
-  /** A node has become a participant of a network. */
-  participantAdded(network: string, node: string): void;
-  /** There are entries to sweep. */
-  retired(): void;
-}
-
 /** The shared context of one node's tables. */
 export class TableState {
   readonly localName: string;
@@ -103,7 +95,7 @@ export class TableState {
   readonly waiters: Waiters;
   readonly pacer: TablePacing;
   readonly counters: Counters = new Counters();
-  readonly store: EntryStore = new EntryStore();
+  readonly store: EntryStore;
   readonly attachments: Attachments = new Attachments();
   readonly nodes: NodeTable = new NodeTable();
   readonly countdown: Countdown = new Countdown();
@@ -125,15 +117,11 @@ export class TableState {
   hasLeft = false;
   /** Once the simulated process is dead, creates the error that every call throws. */
   death: (() => StateError) | null = null;
-  readonly #hooks: StateHooks;
+  /** Set by the engine. Called when a node has become a participant of a network. */
+  onParticipant: ((network: string, node: string) => void) | null = null;
   readonly #timers = new Set<Timer>();
 
-  constructor(
-    ports: EnginePorts,
-    membership: Membership,
-    options: TablesOptions,
-    hooks: StateHooks,
-  ) {
+  constructor(ports: EnginePorts, membership: Membership, options: TablesOptions) {
     const { clock } = ports;
     this.localName = membership.localName;
     this.options = options;
@@ -143,6 +131,7 @@ export class TableState {
     this.onListenerThrow = ports.onListenerThrow;
     this.membership = membership;
     this.slices = new Slices(clock);
+    this.store = new EntryStore(this.slices);
     this.waiters = new Waiters(clock);
     this.pacer = new TablePacing(clock, options.maxBytesPerSecond, (peer) =>
       this.nodes.isForeign(peer),
@@ -151,7 +140,6 @@ export class TableState {
     const start = startOfClocks(clock);
     this.networkClock = new LamportClock(start);
     this.tableClock = new LamportClock(start);
-    this.#hooks = hooks;
     this.limits = new LimitWarnings(options.limits, this.warn);
     this.watches = new WatchHub(this);
   }
@@ -338,9 +326,7 @@ export class TableState {
   }
 
   addParticipant(network: string, node: string): void {
-    if (this.attachments.addParticipant(network, node)) {
-      this.#hooks.participantAdded(network, node);
-    }
+    if (this.attachments.addParticipant(network, node)) this.onParticipant?.(network, node);
   }
 
   /** Joins a network and reveals its entries restored from the file. */
@@ -412,7 +398,6 @@ export class TableState {
     group.hiddenUntil = hiddenUntil;
     this.store.setState(group, state);
     // A dropped group keeps its entries for the watchers, because the sweep runs in a later turn.
-    if (state === 'gone') this.#hooks.retired();
     if (state === 'present') this.watches.notifyGroup(group, 'create');
     else if (wasPresent) this.watches.notifyGroup(group, 'delete');
   }

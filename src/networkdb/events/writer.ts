@@ -112,10 +112,11 @@ export class Writer {
   #put(address: EntryAddress, value: Uint8Array, held: StoredEntry | undefined): void {
     const { localName: owner, options, tableClock } = this.#state;
     const exists = isVisible(held);
-    if (exists && held.owner === owner && compareKept(held.value, value) === 0) return;
+    const kept = keepBytes(value);
+    if (exists && held.owner === owner && compareKept(held.value, kept) === 0) return;
     checkSize(address, value.length, options.limits.maxValueBytes);
     const time = tableClock.increment();
-    const version = { time, owner, isDeleted: false, value: keepBytes(value) };
+    const version = { time, owner, isDeleted: false, value: kept };
     const message = this.encode(exists ? 'update' : 'create', address, version);
     if (options.oversize === 'reject') {
       // A later delete must fit too, and it adds the retention time.

@@ -1,7 +1,7 @@
 import { StateError } from '../../runtime/index.ts';
 import type { Sum } from './entries/sums.ts';
 import { addSum, hashOf, noSum } from './entries/sums.ts';
-import { sortedTexts } from './names.ts';
+import { sortedTexts, tally } from './names.ts';
 import type { PresenceWatcher } from './nodes.ts';
 
 /*
@@ -146,9 +146,7 @@ export class Attachments {
     const networks = into.get(node) ?? new Map<string, Attachment>();
     into.set(node, networks.set(network, attachment));
     this.#count(node, network, 1);
-    if (!attachment.isLeaving) {
-      this.#networkUses.set(network, (this.#networkUses.get(network) ?? 0) + 1);
-    }
+    if (!attachment.isLeaving) tally(this.#networkUses, network, 1);
     this.watcher?.attachment(node, network, attachment);
   }
 
@@ -250,9 +248,7 @@ export class Attachments {
     this.#count(node, network, -1);
     this.#encoded.delete(node);
     if (!takeFrom(this.#peers, node, network)) return takeFrom(this.#left, node, network);
-    const uses = (this.#networkUses.get(network) ?? 1) - 1;
-    if (uses === 0) this.#networkUses.delete(network);
-    else this.#networkUses.set(network, uses);
+    tally(this.#networkUses, network, -1);
     return true;
   }
 }

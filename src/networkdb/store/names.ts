@@ -134,3 +134,10 @@ export function placeKey(place: Readonly<Record<'network' | 'table' | 'key', str
 export function tupleKey(first: string, second: string): string {
   return `${first.length}:${first}${second}`;
 }
+
+/** Changes the count of a name, and forgets the name at zero. */
+export function tally(counts: Map<string, number>, name: string, change: number): void {
+  const count = (counts.get(name) ?? 0) + change;
+  if (count > 0) counts.set(name, count);
+  else counts.delete(name);
+}

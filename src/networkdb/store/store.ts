@@ -1,11 +1,12 @@
 import type { NewVersion, TableKey } from './entries/entry.ts';
 import { isVisible, OrphanEntry, OwnerGroup, StoredEntry, Tombstone } from './entries/entry.ts';
-import { compareText, sortedTexts, isLasting, spacesOf } from './names.ts';
+import { compareText, sortedTexts, isLasting, spacesOf, tally } from './names.ts';
 import type { Sum } from './entries/sums.ts';
 import { addSum, noSum } from './entries/sums.ts';
 import { Tombstones } from './entries/tombstones.ts';
 import type { RadixSnapshot } from './radix.ts';
 import { RadixTree } from './radix.ts';
+import type { Slices } from './slices.ts';
 
 /*
  * Stores the entries of each space in two indexes: by table and key (a radix tree per table, for reads
@@ -22,6 +23,9 @@ interface Space {
   /** The visible groups. Cached until a group is added, is dropped or changes state. */
   present: ReadonlySet<OwnerGroup> | null;
 }
+
+/** Slice budget charged per removal. */
+export const REMOVAL_BYTES = 128;
 
 /** Cap on permanent tombstones. `forgotten-deletes.ts` covers older ones. */
 const MAX_LASTING_TOMBSTONES = 100_000;
@@ -63,7 +67,13 @@ export class EntryStore {
   readonly #tombstones = new Tombstones();
   /** Tombstones of network-owned entries, which never expire. */
   readonly #lastingTombstones = new Tombstones();
+  readonly #slices: Slices | undefined;
   #occupied = 0;
+
+  /** @param slices - runs the sweeps; without it, the caller must */
+  constructor(slices?: Slices) {
+    this.#slices = slices;
+  }
 
   /** Live entries in memory, including hidden ones and those awaiting the sweep. */
   get occupied(): number {
@@ -150,6 +160,7 @@ export class EntryStore {
     if (state === 'hidden') group.failureCount += 1;
     if (state === 'gone') {
       this.#dropGroup(group);
+      if (this.#retired.size === 0) this.#slices?.run(this.sweep());
       this.#retired.add(group);
     }
     for (const watcher of this.watchers) watcher.groupChanged?.(group);
@@ -202,11 +213,11 @@ export class EntryStore {
   }
 
   /** Frees the entries of retired groups, one per step. */
-  *sweep(): Generator<undefined, void> {
+  *sweep(): Generator<number, void> {
     for (const group of this.#retired) {
       for (const entry of group.entries) {
         this.remove(entry);
-        yield;
+        yield REMOVAL_BYTES;
       }
       this.#retired.delete(group);
     }
@@ -259,9 +270,7 @@ export class EntryStore {
   visibleCounts(network: string): ReadonlyMap<string, number> {
     const counts = new Map<string, number>();
     for (const group of spacesOf(network).flatMap((space) => [...this.presentGroups(space)])) {
-      for (const [table, count] of group.liveCounts) {
-        counts.set(table, (counts.get(table) ?? 0) + count);
-      }
+      for (const [table, count] of group.liveCounts) tally(counts, table, count);
     }
     return new Map([...counts].sort(([a], [b]) => compareText(a, b)));
   }
@@ -312,9 +321,7 @@ export class EntryStore {
       else tombstones.delete(entry);
       group.tombstoneCount += change;
     } else {
-      const count = (group.liveCounts.get(table) ?? 0) + change;
-      if (count > 0) group.liveCounts.set(table, count);
-      else group.liveCounts.delete(table);
+      tally(group.liveCounts, table, change);
       this.#occupied += change;
     }
   }

@@ -4,6 +4,7 @@ import type { StoredEntry } from '../store/entries/entry.ts';
 import { NODE_RETENTION_MS } from '../config/config.ts';
 import { spaceOf } from '../store/names.ts';
 import type { NodeRecord } from '../store/nodes.ts';
+import { REMOVAL_BYTES } from '../store/store.ts';
 import type { TableState } from '../engine/table-state.ts';
 
 /*
@@ -14,9 +15,6 @@ import type { TableState } from '../engine/table-state.ts';
 
 /** Entries expire a second early: remaining retention is sent in whole seconds and must not round to 0. */
 const LAST_SECOND_MS = 1_000;
-
-/** Slice budget charged per removal. */
-const REMOVAL_BYTES = 128;
 
 /** Checking this many unexpired entries costs as much as one removal. */
 const LOOKED_AT_ONCE = 64;
@@ -33,7 +31,6 @@ export class Reaper {
   /** Reaper time of the next `ForgottenDeletes.settle`. */
   #settlesAt = 0;
   #isReaping = false;
-  #isSweeping = false;
 
   /** @param onReinstated - called for a reactivated node, whose state must be fetched again */
   constructor(state: TableState, gossip: TableGossip, onReinstated: (node: string) => void) {
@@ -70,19 +67,6 @@ export class Reaper {
     if (this.#isReaping) return;
     this.#isReaping = true;
     state.slices.run(this.#reapSteps());
-  }
-
-  /** Frees the entries of retired groups, in slices. */
-  sweep(): void {
-    if (this.#isSweeping) return;
-    this.#isSweeping = true;
-    this.#state.slices.run(this.#sweepSteps());
-  }
-
-  *#sweepSteps(): Generator<number, void> {
-    const steps = this.#state.store.sweep();
-    while (steps.next().done !== true) yield REMOVAL_BYTES;
-    this.#isSweeping = false;
   }
 
   *#reapSteps(): Generator<number, void> {
@@ -125,7 +109,6 @@ export class Reaper {
       attachments.dropOwn(own.network);
       this.#gossip.closeNetwork(own.network);
       for (const group of state.store.groupsOf(own.network)) state.store.setState(group, 'gone');
-      this.sweep();
     }
   }
 
