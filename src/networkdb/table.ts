@@ -1,19 +1,18 @@
-import { bytesOf } from '../codec/index.ts';
 import { StateError } from '../runtime/index.ts';
 import type { TableEngine } from './engine/engine.ts';
 import type { WritersPolicy } from './events/writer.ts';
 import { ANY, checkArgument, checkOptions, CODEC, either, FUNCTION } from './reading/arguments.ts';
 import type { Change, Unreadable, ValueReader } from './reading/change.ts';
-import { ABSENT } from './reading/change.ts';
+import { ABSENT, readWith } from './reading/change.ts';
 import type { TableCodec } from './reading/codecs.ts';
-import { decodeValue, encodeValue } from './reading/codecs.ts';
+import { encodeValue } from './reading/codecs.ts';
 import type { KeyRange, TableEntry } from './reading/table-snapshot.ts';
 import { checkRange, readEntries, readEntry, TableSnapshot } from './reading/table-snapshot.ts';
 import type { AnyWatchOptions, BatchWatchOptions, WatchOptions } from './reading/watch-options.ts';
 import type { Watch } from './reading/watch.ts';
 import type { EntryAddress, StoredEntry } from './store/entries/entry.ts';
 import type { TableLifetime } from './store/names.ts';
-import { checkName, networkOf, spaceOf } from './store/names.ts';
+import { checkName, spaceOf } from './store/names.ts';
 import { RadixTree } from './store/radix.ts';
 import type { EntryStore } from './store/store.ts';
 
@@ -73,6 +72,7 @@ export class Table<T> {
   readonly #space: string;
   readonly #writers: WritersPolicy;
   readonly #onUnreadable: TableOptions['onUnreadable'];
+  readonly #read: ValueReader<T>;
 
   /** @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID` */
   constructor(
@@ -99,6 +99,15 @@ export class Table<T> {
     this.#space = spaceOf(network, lifetime);
     this.#writers = writers;
     this.#onUnreadable = onUnreadable;
+    this.#read = readWith(codec, (unreadable) => {
+      engine.state.counters.add('tables.unreadable');
+      try {
+        onUnreadable?.(unreadable);
+      } catch (error) {
+        engine.state.logger.error({ error }, 'tables: a listener of unreadable values threw');
+        engine.state.onListenerThrow?.(error);
+      }
+    });
   }
 
   /**
@@ -234,32 +243,6 @@ export class Table<T> {
       this.#onUnreadable === other.#onUnreadable &&
       this.#space === other.#space
     );
-  }
-
-  readonly #read: ValueReader<T> = (entry, isKnown = false) => {
-    const bytes = bytesOf(entry.value);
-    try {
-      return decodeValue(this.#codec, bytes);
-    } catch (error) {
-      if (!isKnown) this.#reportUnreadable(entry, bytes, error as StateError);
-      return ABSENT;
-    }
-  };
-
-  #reportUnreadable(
-    { table, key, owner }: StoredEntry,
-    bytes: Uint8Array,
-    error: StateError,
-  ): void {
-    const { state } = this.#engine;
-    const network = networkOf(this.#space);
-    state.counters.add('tables.unreadable');
-    try {
-      this.#onUnreadable?.(Object.freeze({ network, table, key, owner, bytes, error }));
-    } catch (thrown) {
-      state.logger.error({ error: thrown }, 'tables: a listener of unreadable values threw');
-      state.onListenerThrow?.(thrown);
-    }
   }
 
   #at(key: string): EntryAddress {

@@ -43,8 +43,7 @@ export function putInPage({ bytes, start, end }: BytePlace): number {
     used = 0;
   }
   const at = used;
-  // `set` needs a view, and creating one costs more than copying so few bytes.
-  for (let i = 0; i < length; i += 1) page[at + i] = bytes[start + i] as number;
+  page.set(bytes.subarray(start, end), at);
   used += length;
   return at * PLACE_UNIT + length;
 }

@@ -89,13 +89,17 @@ export function collectStats(parts: EngineParts, largeEvents: LargeEventSender):
     maxWaitingBytes: inbound.waitingBytes,
     maxWaitingAnswers: bulkSync.waitingAnswers,
   };
-  const { limits } = state.options;
-  const entries = Object.entries(used) as [CountedLimit, number][];
-  const uses = entries.map(([name, count]) => [name, { used: count, allowed: limits[name] }]);
+  const limits = {} as Record<CountedLimit, LimitUse>;
+  for (const name of Object.keys(used) as CountedLimit[]) {
+    limits[name] = { used: used[name], allowed: state.options.limits[name] };
+  }
+  const { entries, tombstones, hidden } = store.counts();
   const { activeCount: active, failedCount: failed } = nodes;
   return {
-    ...store.counts(),
-    limits: Object.fromEntries(uses) as TableStats['limits'],
+    entries,
+    tombstones,
+    hidden,
+    limits,
     networks: Object.fromEntries(attachments.joinedNetworks().map((name) => [name, statsOf(name)])),
     nodes: { active, failed, left: nodes.size - active - failed },
     queued,

@@ -3,6 +3,8 @@ import type { EntryAddress, StoredEntry } from '../store/entries/entry.ts';
 import { bytesOf } from '../../codec/index.ts';
 import { utf8 } from '../../runtime/index.ts';
 import { networkOf } from '../store/names.ts';
+import type { TableCodec } from './codecs.ts';
+import { decodeValue } from './codecs.ts';
 
 /*
  * The changes that a watch yields. Their kinds reflect what local readers see, not what was sent: an
@@ -127,6 +129,24 @@ export type ValueReader<T> = (entry: StoredEntry, isKnown?: boolean) => T | type
 
 /** Reads values without a codec. */
 export const readBytes: ValueReader<Uint8Array> = (entry) => bytesOf(entry.value);
+
+/** Reads values with a codec. @param report - must not throw */
+export function readWith<T>(
+  codec: TableCodec<T>,
+  report: (unreadable: Unreadable) => void,
+): ValueReader<T> {
+  return (entry, isKnown = false) => {
+    const bytes = bytesOf(entry.value);
+    try {
+      return decodeValue(codec, bytes);
+    } catch (error) {
+      const { table, key, owner } = entry;
+      const about = { network: networkOf(entry.network), table, key, owner, bytes };
+      if (!isKnown) report(Object.freeze({ ...about, error: error as GossipError }));
+      return ABSENT;
+    }
+  };
+}
 
 /** Converts a notice for its reader, or returns null if it affects no readable value. */
 export function toChange<T>(notice: Notice, read: ValueReader<T>): Change<T> | NodeChange | null {

@@ -1,4 +1,4 @@
-import { isWellFormed, StateError, utf8Length } from '../../runtime/index.ts';
+import { StateError, utf8Length } from '../../runtime/index.ts';
 
 /*
  * Names of networks, tables, channels and keys. They are sent as UTF-8 and matched exactly, so they
@@ -47,7 +47,7 @@ function problemOf(kind: NameKind, name: string, allowSlash = true): string | nu
   if (kind === 'network' && isLasting(name)) return 'must not end with a zero byte';
   if (!allowSlash && name.includes('/'))
     return 'must not contain a slash in a cluster with Go nodes';
-  if (!isWellFormed(name)) return 'must be well-formed text, without lone surrogates';
+  if (!name.isWellFormed()) return 'must be well-formed text, without lone surrogates';
   return null;
 }
 

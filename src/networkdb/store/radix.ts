@@ -109,6 +109,9 @@ export class RadixTree<L extends Leaf> {
   /** Acts as the parent of the root, which is its `low` because the first bit of every key is clear. */
   readonly #head = branch<L | undefined>(0, undefined, undefined, 0);
   #generation = 0;
+  /** The last search since the last write. A write usually follows a lookup of its key. */
+  #lastKey: string | null = null;
+  #lastFound: L | undefined;
   #snapshot: RadixTree<L> | null = null;
 
   get isEmpty(): boolean {
@@ -120,7 +123,7 @@ export class RadixTree<L extends Leaf> {
   }
 
   get(key: string): L | undefined {
-    const leaf = this.#root && nearest(this.#root, key);
+    const leaf = this.#nearest(key);
     return leaf?.key === key ? leaf : undefined;
   }
 
@@ -144,7 +147,7 @@ export class RadixTree<L extends Leaf> {
   /** Adds a leaf. @returns the leaf with the same key that it replaces */
   set(leaf: L): L | undefined {
     const { key } = leaf;
-    const near = this.#root && nearest(this.#root, key);
+    const near = this.#nearest(key);
     const bit = firstDifference(key, near?.key ?? key);
     const parent = this.#mutableAbove(key, bit);
     const isNew = bit !== NO_DIFFERENCE;
@@ -175,9 +178,17 @@ export class RadixTree<L extends Leaf> {
     return this.#snapshot;
   }
 
+  #nearest(key: string): L | undefined {
+    if (key !== this.#lastKey) this.#lastFound = this.#root && nearest(this.#root, key);
+    this.#lastKey = key;
+    return this.#lastFound;
+  }
+
   /** Makes the branches on a key's path mutable, as far as they come before `bit`. @returns the last of them */
   #mutableAbove(key: string, bit: number): Branch<L> {
     this.#snapshot = null;
+    this.#lastKey = null;
+    this.#lastFound = undefined;
     let parent = this.#head as Branch<L>;
     let node = this.#root;
     while (node !== undefined && isBranch(node) && node.bit < bit) {
