@@ -87,8 +87,8 @@ function explain(seed: Address, errors: readonly GossipError[], { keys, label }:
   if (has('ERR_DIAL_FAILED'))
     return `${where}: nobody listens there (TCP); name a member with --seed HOST:PORT`;
   if (has('ERR_LABEL_MISMATCH')) {
-    const given = label === '' ? 'none was given' : `it is not ${JSON.stringify(label)}`;
-    return `${where}: the cluster has another label, ${given}: --label TEXT`;
+    const theirs = label === '' ? 'a label' : `a label other than ${JSON.stringify(label)}`;
+    return `${where}: the cluster has ${theirs}: give it with --label TEXT`;
   }
   const isSealed = errors.some(({ message }) => /encrypt/i.test(message));
   if (has('ERR_KEY_MISMATCH', 'ERR_NOT_SEALED', 'ERR_SEALED') || isSealed) {
@@ -97,7 +97,7 @@ function explain(seed: Address, errors: readonly GossipError[], { keys, label }:
       : `${where}: the members do not use this key, or use none`;
   }
   if (has('ERR_TIMEOUT')) {
-    return `${where}: a process listens there and does not answer: it is stopped, busy or not a member`;
+    return `${where}: a process listens there but does not answer: it is stopped, busy or not a member`;
   }
   const told = errors.find(({ code }) => code === 'ERR_REMOTE');
   if (told !== undefined) return told.message;
@@ -112,7 +112,7 @@ function wiresFor({ wire }: Options, { keys }: Secrets): readonly WireName[] {
   const wires = wire === null ? WIRE_NAMES : [wire];
   const fitting = wires.filter(fits);
   if (fitting.length > 0) return fitting;
-  throw new Failure(EXIT.usage, `keys of the ${wires.join(' or ')} wire have another length`);
+  throw new Failure(EXIT.usage, `the key has the wrong length for the ${wires.join(' or ')} wire`);
 }
 
 async function seedsOf(terminal: Terminal): Promise<readonly JoinTarget[]> {

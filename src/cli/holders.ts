@@ -17,7 +17,10 @@ export function holdersOf({ nodes, seed }: Session): readonly Holder[] {
     return { name, address: { host: hostFromBytes(address) ?? '', port } };
   });
   if (holders.length === 0) {
-    throw new Failure(EXIT.problem, 'no member answers questions: only members of networkdb can');
+    throw new Failure(
+      EXIT.problem,
+      'no member answers queries: only members that run networkdb can',
+    );
   }
   const isSeed = ({ address }: Holder): boolean =>
     address.port === seed.port && address.host === seed.host;

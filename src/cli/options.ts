@@ -41,7 +41,7 @@ export function readOptions(args: readonly string[]): Options {
   const [command = null, ...words] = positionals;
   const wire = WIRE_NAMES.find((name) => name === values.wire) ?? null;
   if (values.wire !== undefined && wire === null) {
-    throw new Failure(EXIT.usage, `--wire is ${WIRE_NAMES.join(' or ')}`);
+    throw new Failure(EXIT.usage, `--wire must be ${WIRE_NAMES.join(' or ')}`);
   }
   const seeds = values.seed?.flatMap((text) => text.split(/[\s,]+/)).filter((text) => text !== '');
   // An unset shell variable must not make a script fall back to another cluster.

@@ -88,7 +88,7 @@ export function reportUntried(
 ): void {
   const present = surveyed.filter(({ state }) => state === 'alive' || state === 'suspect').length;
   if (tried.length < MAX_MEMBERS || present === tried.length) return;
-  const text = `the paths of ${tried.length} of ${present} members were tried; name others: networkdb reach MEMBER ...`;
+  const text = `tested ${tried.length} of ${present} members; to test others: networkdb reach MEMBER ...`;
   terminal.tell(`note: ${text}`);
 }
 

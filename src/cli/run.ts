@@ -73,7 +73,7 @@ function commandOf({ command, words }: Options): Command {
     const names = [...COMMANDS.keys()].join(', ');
     throw new Failure(
       EXIT.usage,
-      `there is no command ${JSON.stringify(command)}; there are: ${names}`,
+      `there is no command ${JSON.stringify(command)}; the commands are: ${names}`,
     );
   }
   const [least, most] = known.wordCount ?? [0, 0];

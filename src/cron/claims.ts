@@ -131,7 +131,7 @@ function checkClaim(value: unknown): Claim {
   const { task, runs } = value as Partial<Claim>;
   const isList = Array.isArray(runs) && runs.length <= MAX_RUNS && runs.every(Number.isFinite);
   const isName = typeof task === 'string' && task.length <= MAX_TASK_LENGTH;
-  if (!isName || !isList) throw new TypeError('not a claim of a cron task');
+  if (!isName || !isList) throw new TypeError('invalid cron task claim');
   return { task, runs };
 }
 

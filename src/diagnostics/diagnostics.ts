@@ -70,7 +70,7 @@ export function diagnostics(db: NetworkDB, options: DiagnosticsOptions = {}): Di
     if (!db.isOpen) return plain(503, 'the node is closed\n');
     if (page === 'metrics') return { ...plain(200, metricsText(db)), 'content-type': METRICS_TYPE };
     if (page !== '' && page !== 'cluster.json' && page !== 'style.css') {
-      return plain(404, 'there are /, cluster.json, ready and metrics\n');
+      return plain(404, 'not found: try /, cluster.json, ready or metrics\n');
     }
     const refusal = refusalOf(request, hosts);
     if (refusal !== null) return plain(403, `${refusal}\n`);
@@ -147,7 +147,7 @@ function refusalOf(request: DiagnosticsRequest, hosts: ReadonlySet<string>): str
   const isFromHere = LOOPBACK.test(request.socket.remoteAddress ?? '');
   if (name !== null && LOOPBACK.test(name) && isFromHere && !isForwarded) return null;
   const shown = printable(name ?? 'this host').slice(0, 255);
-  return `${shown} is not in the option hosts of diagnostics()`;
+  return `${shown} is not in the hosts option of diagnostics()`;
 }
 
 /** Returns the lower-case name in a `Host` header, or null if the header is invalid. */

@@ -92,7 +92,7 @@ const GAUGES: readonly (readonly [string, string, (stats: NetworkDBStats) => num
   ],
   [
     'networkdb_member_lag_seconds',
-    'The longest time that a member has kept lacking entries that this node has.',
+    'The longest time that a member has been missing entries that this node has.',
     ({ tables }) =>
       Object.values(tables.lag).reduce((max, { behindMs }) => Math.max(max, behindMs), 0) / 1000,
   ],

@@ -22,7 +22,7 @@ export class Timeline {
     }
     db.on('nameConflict', ({ existing, claimed }) => {
       const others = `${formatAddress(existing)} and ${formatAddress(claimed)}`;
-      this.#keep('nameConflict', `${existing.name} is the name of ${others}`);
+      this.#keep('nameConflict', `the name ${existing.name} is used by both ${others}`);
     });
     db.on('messagesLost', ({ from, to, reason }) => {
       this.#keep('messagesLost', `from ${from} to ${to}: ${reason}`);

@@ -25,7 +25,7 @@ export function every(
         latest = await find(signal);
       } catch (error) {
         const reason = error instanceof Error ? error.message : String(error);
-        node.warn(`the search for seeds failed: ${reason}`, { error });
+        node.warn(`seed discovery failed: ${reason}`, { error });
       }
       yield latest;
       await node.pause(ms);

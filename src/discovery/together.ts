@@ -10,12 +10,12 @@ export function together(sources: readonly Seeds[]): Seeds {
   if (only !== undefined && sources.length === 1) return only;
   return async function* (node, signal) {
     const lists = sources.map((): readonly JoinTarget[] => []);
-    const state = { hasNews: false, isOver: false };
+    const state = { hasChanged: false, isOver: false };
     let wake = (): void => undefined;
     const follow = async (source: Seeds, at: number): Promise<void> => {
       for await (const list of source(node, signal)) {
         lists[at] = list;
-        state.hasNews = true;
+        state.hasChanged = true;
         wake();
       }
     };
@@ -36,9 +36,9 @@ export function together(sources: readonly Seeds[]): Seeds {
       wake();
     });
     try {
-      while (state.hasNews || !state.isOver) {
-        if (state.hasNews) {
-          state.hasNews = false;
+      while (state.hasChanged || !state.isOver) {
+        if (state.hasChanged) {
+          state.hasChanged = false;
           yield lists.flat();
         } else {
           await new Promise<void>((resolve) => (wake = resolve));

@@ -39,7 +39,7 @@ export async function* lead(
       try {
         yield { revision, signal: term.signal };
       } finally {
-        term.abort(new Error('the term was given up'));
+        term.abort(new Error('the leader resigned'));
         await kept;
       }
     } catch (error) {

@@ -84,7 +84,7 @@ export class NodeList extends Array<NodeInfo> {
 
 function notes(consistency: Consistency): readonly string[] {
   if (consistency === 'strict') return [];
-  const source = consistency === 'stale' ? 'one server of the store, perhaps behind' : 'gossip';
+  const source = consistency === 'stale' ? 'one etcd server, possibly out of date' : 'gossip';
   return [`(from ${source}: eventually consistent)`];
 }
 

@@ -46,7 +46,7 @@ export function registeredSeeds(parts: SeedParts, heartbeat: Required<HeartbeatO
 
 function warn(node: Seeker, error: unknown): void {
   const text = error instanceof Error ? error.message : String(error);
-  node.warn(`${text}; the cluster goes on without it`, { error });
+  node.warn(`${text}; the cluster keeps running without etcd`, { error });
 }
 
 /** Returns the other nodes' addresses. Skips invalid records with a warning. */

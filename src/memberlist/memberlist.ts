@@ -193,10 +193,13 @@ export class Memberlist implements AsyncDisposable {
   async rejoin(targets?: readonly JoinTarget[], wait: WaitOptions = {}): Promise<number> {
     this.#assertOpen();
     if (this.#phase !== 'left') {
-      throw new StateError('ERR_NOT_LEFT', 'this node has not left its ring');
+      throw new StateError('ERR_NOT_LEFT', 'this node has not left its cluster');
     }
     if (this.#joins > 0) {
-      throw new StateError('ERR_JOIN_RUNNING', 'a join from before the leave is still running');
+      throw new StateError(
+        'ERR_JOIN_RUNNING',
+        'a join that started before leave() is still running',
+      );
     }
     const { rejoin, claims } = this.#parts;
     const metadata = this.#parts.localMetadata();
@@ -247,7 +250,8 @@ export class Memberlist implements AsyncDisposable {
         count,
       });
     }
-    const waiter = this.#waiters.create<readonly Member[]>(`a ring of ${count}`, wait, () => {
+    const progress = (): string => `only ${this.memberCount} of ${count} members`;
+    const waiter = this.#waiters.create<readonly Member[]>(progress, wait, () => {
       listeners.off('join', check);
     });
     if (waiter.isOpen) listeners.on('join', check);
@@ -269,7 +273,7 @@ export class Memberlist implements AsyncDisposable {
     const enqueue = (done: () => void): void => {
       claims.announce(metadata, done);
     };
-    return this.untilGossiped(wait, { what: 'the announcement', enqueue });
+    return this.untilGossiped(wait, { what: 'the new metadata to be gossiped', enqueue });
   }
 
   /**
@@ -329,7 +333,9 @@ export class Memberlist implements AsyncDisposable {
     this.#assertOpen();
     const { address } = resolveTarget(this.#parts, to);
     assertStreamSize(this.#parts, message);
-    await this.#await('a send', wait, (done) => this.sendStream(address, message, done));
+    await this.#await(`a message to be sent to ${formatAddress(address)}`, wait, (done) =>
+      this.sendStream(address, message, done),
+    );
   }
 
   /**
@@ -518,7 +524,7 @@ export class Memberlist implements AsyncDisposable {
       else waiter.reject(error);
     });
     this.#joins += 1;
-    const waiter = this.#waiters.create<number>('a join', wait, () => {
+    const waiter = this.#waiters.create<number>('the join to finish', wait, () => {
       this.#joins -= 1;
       joiner.abandon();
     });
@@ -535,7 +541,11 @@ export class Memberlist implements AsyncDisposable {
     const enqueue = (done: () => void): void => {
       this.#parts.claims.leave(done);
     };
-    return this.untilGossiped(wait, { what: 'spreading the leave', enqueue, onEnd });
+    return this.untilGossiped(wait, {
+      what: 'the leave announcement to be gossiped',
+      enqueue,
+      onEnd,
+    });
   }
 
   async #close(): Promise<void> {
@@ -558,7 +568,7 @@ export class Memberlist implements AsyncDisposable {
 
   #assertActive(): void {
     this.#assertOpen();
-    if (this.#phase === 'left') throw new StateError('ERR_LEFT', 'this node has left its ring');
+    if (this.#phase === 'left') throw new StateError('ERR_LEFT', 'this node has left its cluster');
   }
 }
 

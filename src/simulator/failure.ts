@@ -61,7 +61,7 @@ export function withSimulation(
     thrown instanceof Error && Object.isExtensible(thrown)
       ? thrown
       : new Error(`thrown in a simulation of seed ${seed}`, { cause: thrown });
-  const where = `${FRAME}a simulation of seed ${seed}, after ${shownMs(now)} ms of virtual time; the last of its trace:`;
+  const where = `${FRAME}a simulation of seed ${seed}, after ${shownMs(now)} ms of virtual time; the end of its trace:`;
   const last = tail(STACK_LINES)
     .split('\n')
     .map((line) => `${FRAME}${line.trimStart()}`);

@@ -107,7 +107,7 @@ export class SimProcess {
     checkDuration('durationMs', durationMs);
     this.#assertRunning('pause()');
     this.#disturb();
-    this.note(`stands still for ${durationMs} ms`);
+    this.note(`pauses for ${durationMs} ms`);
     this.#pausedUntil = Math.max(this.#pausedUntil, this.network.clock.now() + durationMs);
     this.runtime.pause(durationMs);
   }
@@ -284,8 +284,8 @@ export class SimNode extends SimProcess {
     db.on('join', report('sees'));
     db.on('suspect', report('suspects'));
     db.on('fail', report('declares dead'));
-    db.on('leave', report('hears the good-bye of'));
-    db.on('update', report('hears news of'));
+    db.on('leave', report('receives a leave from'));
+    db.on('update', report('receives an update from'));
     db.on('warning', ({ code, message }) => {
       this.#trace.add('member', name, `warns ${code} ${message}`);
     });
@@ -313,7 +313,7 @@ export class SimNode extends SimProcess {
   override crash(): void {
     super.crash();
     const { name, network } = this;
-    const text = `${name} crashed at ${network.clock.now()} ms, and its db with it; restart() returns the node of its next life`;
+    const text = `${name} crashed at ${network.clock.now()} ms, so its db is unusable; use the node that restart() returns`;
     this.#db?.abandon(() => new StateError('ERR_CLOSED', text, { process: name }));
   }
 

@@ -97,7 +97,7 @@ async function drive<T>(world: World, run: () => Promise<T>, maxVirtualMs: numbe
     if (world.failure !== null) throw world.failure.error;
     if (scenario.isOver) return false;
     if (world.step(maxVirtualMs)) return true;
-    const text = 'the scenario waits for something that no pending call will bring';
+    const text = 'the scenario is stuck: it is still waiting, but nothing is scheduled';
     throw new TimeoutError('ERR_TIMEOUT', text);
   });
   return running;

@@ -135,7 +135,7 @@ export class World {
   node(name: string): SimNode {
     const found = this.nodes.find((node) => node.name === name);
     if (found !== undefined) return found;
-    throw new StateError('ERR_MEMBER_UNKNOWN', `no node called ${name} runs`, { node: name });
+    throw new StateError('ERR_MEMBER_UNKNOWN', `no node called ${name} is running`, { node: name });
   }
 
   /**
@@ -521,10 +521,7 @@ export class World {
 
   #assertOpen(): void {
     if (!this.#isOver) return;
-    throw new StateError(
-      'ERR_CLOSED',
-      'the simulation is over, and nothing happens in it any more',
-    );
+    throw new StateError('ERR_CLOSED', 'the simulation is over');
   }
 
   #begin(text: string): { readonly text: string } {

@@ -90,7 +90,7 @@ function cutOut(value: unknown, path: (string | number)[], parts: Part[]): unkno
 function putBack(message: unknown, path: Path, bytes: Buffer): void {
   let at = message as Record<string | number, unknown>;
   for (const [depth, key] of path.entries()) {
-    if (!Object.hasOwn(at, key)) throw new TypeError('a binary part without a place');
+    if (!Object.hasOwn(at, key)) throw new TypeError('a binary attachment has an invalid path');
     if (depth === path.length - 1) at[key] = bytes;
     else at = at[key] as typeof at;
   }

@@ -62,7 +62,7 @@ export class Servers {
   open(namespace: string, listener: NamespaceListener, processId: string): void {
     const [first] = this.#namespaces.values();
     if (first !== undefined && first.server !== listener.server) {
-      const text = `this node has a socket.io server '${this.#name}' already; give this one a name of its own`;
+      const text = `this node already has a socket.io server named '${this.#name}'; give this one a different name`;
       throw new StateError('ERR_ARGUMENT_INVALID', text, { name: this.#name });
     }
     if (first === undefined) this.#start(processId);

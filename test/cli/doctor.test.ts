@@ -33,7 +33,7 @@ test('a healthy cluster gives no finding', async () => {
   cluster.runFor(30_000);
   const { exitCode, output, told } = await runCommand(cluster, ['doctor', ...withKey], typed);
   assert.deepEqual(told, []);
-  assert.equal(output, '5 members, 5 of them answered questions: nothing is wrong\n');
+  assert.equal(output, '5 members, 5 of them answered queries: nothing is wrong\n');
   assert.equal(exitCode, 0);
   await cluster.close();
 });
@@ -50,8 +50,8 @@ test('with UDP blocked between two of five members, reach and doctor name the pa
   assert.match(reach.output, /\n10 pairs of 5 members, 1 with a fault\n$/);
   assert.equal(reach.exitCode, 1);
   const [found, ...others] = await findings(cluster);
-  assert.match(found?.problem ?? '', /^UDP is blocked, and TCP passes, between d2 and d4$/);
-  assert.match(found?.fix ?? '', /let UDP in/);
+  assert.match(found?.problem ?? '', /^TCP works but UDP is blocked between d2 and d4$/);
+  assert.match(found?.fix ?? '', /allow inbound UDP/);
   assert.deepEqual(others, []);
   await cluster.close();
 });
@@ -103,10 +103,10 @@ test('five staged faults are found, each with its fix', async () => {
   const found = await findings(cluster);
   const expected: readonly [problem: RegExp, fix: RegExp][] = [
     [/^the event loop of d2 stalls: up to [23] s/, /worker thread/],
-    [/d3 is the name of .* and of 10\.1\.0\.6/, /nodeName of its own/],
+    [/the name d3 is used by both .* and 10\.1\.0\.6/, /unique nodeName/],
     [/WARN_FOREIGN_TRAFFIC.*10\.1\.0\.7.* key/, /to the sender/],
     [/WARN_FOREIGN_TRAFFIC.*10\.1\.0\.7.* label/, /to the sender/],
-    [/^d8 has another profile: probe\.intervalMs 5000/, /same profile/],
+    [/^a different profile on d8: probe\.intervalMs 5000/, /same profile/],
     [/^d9 at 10\.1\.0\.200:7946 is dead/, /advertiseAddress/],
     [/^d1 has used 9 of 10 of limits\.maxEntries/, /raise limits\.maxEntries/],
   ];
@@ -122,14 +122,14 @@ test('doctor pings Go members from this machine, and reach explains why it canno
   const ring = new Ring();
   await ring.spawnJoined(3, { wire: 'memberlist' });
   const healthy = await runCommand(ring, ['doctor', '-s', '10.0.0.1']);
-  assert.match(healthy.output, /^3 members, 0 of them answered questions: nothing is wrong/);
+  assert.match(healthy.output, /^3 members, 0 of them answered queries: nothing is wrong/);
   ring.network.dropPacket = (_from, to) => to.host === '10.0.0.2';
   const { output, exitCode } = await runCommand(ring, ['doctor', '-s', '10.0.0.1']);
-  assert.match(output, /n2 answers no packet \(UDP\) from this machine/);
+  assert.match(output, /n2 at \S+ does not answer UDP pings from this machine/);
   assert.equal(exitCode, 1);
   const reach = await runCommand(ring, ['reach', '-s', '10.0.0.1']);
   assert.equal(reach.exitCode, 3);
-  assert.match(reach.told[0] ?? '', /no member can try its paths/);
+  assert.match(reach.told[0] ?? '', /no member can test its connections/);
   await ring.close();
 });
 
@@ -143,7 +143,7 @@ test('at most 50 members are probed, and the command says so', () => {
   const chosen = chooseForPaths(surveyed);
   reportUntried(surveyed, chosen, terminal);
   assert.equal(chosen.length, 50);
-  assert.match(told[0] ?? '', /^note: the paths of 50 of 52 members were tried/);
+  assert.match(told[0] ?? '', /^note: tested 50 of 52 members/);
   reportUntried(surveyed, chooseForPaths(surveyed, ['m50', 'm51']), terminal);
   assert.equal(told.length, 1);
 });

@@ -123,7 +123,7 @@ test('table commands fail against Go members', async () => {
   for (const args of [['tables'], ['get', 'a', 'b'], ['watch']]) {
     const { told, exitCode } = await runCommand(ring, [...args, '-s', '10.0.0.1']);
     assert.deepEqual([exitCode, told.length], [1, 1]);
-    assert.match(told[0] ?? '', /only members of networkdb can/);
+    assert.match(told[0] ?? '', /only members that run networkdb can/);
   }
   await ring.close();
 });
@@ -133,7 +133,7 @@ test('rotate-key installs a new key, and the command still works with the old on
   const { output, exitCode, told } = await runCommand(cluster, ['rotate-key', ...withKey], typed);
   const [, fingerprint = ''] =
     /^all members use ([0-9a-f]{8}), and no other key$/m.exec(output) ?? [];
-  assert.deepEqual([exitCode, told], [0, [`the members change to the key ${fingerprint}`]]);
+  assert.deepEqual([exitCode, told], [0, [`the members are switching to the key ${fingerprint}`]]);
   for (const { db } of cluster.dbs) {
     assert.deepEqual(
       db.keyring.list().map((key) => key.fingerprint),

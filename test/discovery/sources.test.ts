@@ -27,7 +27,7 @@ test('a failed poll warns and keeps the last list', async () => {
     [await asking.next(), await asking.next(), await asking.next()],
     [['a'], ['a'], ['b']],
   );
-  assert.deepEqual(asking.warnings, ['the search for seeds failed: away']);
+  assert.deepEqual(asking.warnings, ['seed discovery failed: away']);
   assert.deepEqual(asking.pauses, [7_000, 7_000]);
   await asking.end();
 });

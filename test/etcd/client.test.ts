@@ -80,7 +80,7 @@ test('an endpoint that is not etcd is reported, and redirects are not followed',
     createServer((socket) => socket.once('data', () => socket.destroy())),
   );
   const sealed = store(t, plain.replace('http:', 'https:'));
-  await assert.rejects(sealed.nodes(), { message: /it may want http:\/\// });
+  await assert.rejects(sealed.nodes(), { message: /it may require http:\/\// });
 });
 
 test('an oversized response is rejected before it is buffered', async (t) => {

@@ -90,7 +90,7 @@ test('the cluster survives an etcd outage, and nodes register again even if etcd
     for (const { warnings } of nodes) {
       const [warning] = warnings;
       assert.equal(warning?.code, 'WARN_SEEDS');
-      assert.match(warning.message, /etcd is away; the cluster goes on without it/);
+      assert.match(warning.message, /etcd is away; the cluster keeps running without etcd/);
       assert.ok(warnings.length <= 3, 'expected at most one warning a minute');
     }
     fake.wipe();

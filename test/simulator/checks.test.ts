@@ -91,7 +91,7 @@ slow(
         await world.sleep(1_000);
       });
     };
-    const found = /sizes: nothing grows in the calm, and there were 1 things/;
+    const found = /sizes: nothing grows while the cluster is idle, and there were 1 things/;
     await assert.rejects(
       inCalm(() => undefined),
       found,
@@ -168,7 +168,7 @@ test('convergence starts no calm period while clogged traffic is pending', async
     await world.sleep(heldMs);
     await world.converge();
     grow(2);
-    assert.throws(() => grow(3), /nothing grows in the calm/);
+    assert.throws(() => grow(3), /nothing grows while the cluster is idle/);
   }).catch((error: unknown) => {
     // A checker's error also fails the simulation.
     assert.match(String(error), /there were 2 things; .* has 3 things/);

@@ -67,7 +67,7 @@ test('a crashed service prevents convergence until the nodes drop it', async () 
     self.crash();
     assert.equal(world.hasOneView(), false);
     await assert.rejects(world.converge({ withinMs: 0 }), ({ history }: CheckError) => {
-      assert.ok(history.includes('n1 holds alive dispatcher, which does not run'));
+      assert.ok(history.includes('n1 holds alive dispatcher, which is not running'));
       assert.match(history.join(), /dispatcher.*but no owner there holds it/);
       return true;
     });

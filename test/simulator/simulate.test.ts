@@ -155,7 +155,7 @@ test('an error of the scenario or of a process carries the seed, the time and th
   });
   await assert.rejects(inProcess, /of the process/);
   const stuck = simulate({}, async () => new Promise(() => undefined));
-  await assert.rejects(stuck, { code: 'ERR_TIMEOUT', message: /no pending call/ });
+  await assert.rejects(stuck, { code: 'ERR_TIMEOUT', message: /nothing is scheduled/ });
   const endless = simulate(
     { nodes: 1, maxVirtualMs: 5000 },
     async () => new Promise(() => undefined),

@@ -134,7 +134,7 @@ test('a node allows one open server per name', async () => {
       new Server(createServer(), { adapter: createAdapter(network, { name }) });
     const io = start();
     io.of('/more');
-    assert.throws(() => start(), { code: 'ERR_ARGUMENT_INVALID', message: /name of its own/ });
+    assert.throws(() => start(), { code: 'ERR_ARGUMENT_INVALID', message: /a different name/ });
     await start('other').close();
     await io.close();
     await start().close();

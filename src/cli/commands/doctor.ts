@@ -41,7 +41,7 @@ export const doctor: Command = {
       const asked = surveyed.filter(({ status }) => status !== null).length;
       const last = findings.length === 0 ? 'nothing is wrong' : `${findings.length} found`;
       await terminal.write(
-        `${surveyed.length} members, ${asked} of them answered questions: ${last}\n`,
+        `${surveyed.length} members, ${asked} of them answered queries: ${last}\n`,
       );
     }
     return findings.length === 0 ? EXIT.fine : EXIT.problem;
@@ -63,7 +63,7 @@ async function findGone({ visitor }: Session, surveyed: readonly Surveyed[]): Pr
       const outcome = await visitor.streamPing({ name, address }, TIMEOUT_MS);
       if (outcome === 'answered') {
         return {
-          problem: `${where} is dead to the others, and answers this machine`,
+          problem: `${where} answers this machine, but the other members consider it dead`,
           fix: `open that port for UDP and TCP from the other members; after a partition they reconnect within a minute`,
         };
       }
@@ -94,8 +94,8 @@ function findUnanswered(surveyed: readonly Surveyed[]): Finding[] {
         };
       }
       return {
-        problem: `${where} could not be asked: ${queryError ?? ''}`,
-        fix: `let TCP in at that port from this machine, or run the command where the members are`,
+        problem: `${where} could not be queried: ${queryError ?? ''}`,
+        fix: `allow inbound TCP on that port from this machine, or run the command where the members are`,
       };
     });
 }
@@ -128,23 +128,23 @@ function findBadPaths(pairs: readonly Pair[], memberCount: number): Finding[] {
 
 const PATH_FAULTS: Readonly<Record<PairFault, Finding>> = {
   'no path': {
-    problem: 'neither UDP nor TCP passes',
-    fix: 'let both in at the port of each member, and check the addresses that they advertise',
+    problem: 'UDP and TCP are blocked',
+    fix: 'allow inbound UDP and TCP on the port of each member, and check the addresses that they advertise',
   },
   'UDP blocked': {
-    problem: 'UDP is blocked, and TCP passes,',
-    fix: 'let UDP in at the same port as TCP, in both firewalls; for containers publish the port for udp too',
+    problem: 'TCP works but UDP is blocked',
+    fix: 'allow inbound UDP on the same port as TCP, in both firewalls; for containers publish the port for udp too',
   },
   'TCP blocked': {
-    problem: 'TCP is blocked, and UDP passes,',
-    fix: 'let TCP in at the same port as UDP, in both firewalls; for containers publish the port for tcp too',
+    problem: 'UDP works but TCP is blocked',
+    fix: 'allow inbound TCP on the same port as UDP, in both firewalls; for containers publish the port for tcp too',
   },
   'TCP one way': {
-    problem: 'TCP connections pass in one direction only',
-    fix: 'let TCP in at the port of both members; see which one with: networkdb reach --json',
+    problem: 'TCP connections work in only one direction',
+    fix: 'allow inbound TCP on the port of both members; networkdb reach --json shows the blocked direction',
   },
   'small packets': {
-    problem: 'only small packets pass',
+    problem: 'large packets are lost',
     fix: 'raise the MTU of the path, or set maxPacketBytes of all members to the size that networkdb reach shows',
   },
 };
@@ -156,8 +156,8 @@ function findFromHere(surveyed: readonly Surveyed[]): Finding[] {
   );
   const silent = others.filter(({ roundTripMs }) => roundTripMs === null);
   return silent.slice(0, MAX_NAMED).map(({ name, address }) => ({
-    problem: `${name} answers no packet (UDP) from this machine at ${formatAddress(address)}`,
-    fix: 'let UDP in at that port; nothing to do if this machine is not meant to reach it',
+    problem: `${name} at ${formatAddress(address)} does not answer UDP pings from this machine`,
+    fix: 'allow inbound UDP on that port; nothing to do if this machine is not meant to reach it',
   }));
 }
 
@@ -194,11 +194,11 @@ function findDifferences(surveyed: readonly Surveyed[]): Finding[] {
       .join(', ');
   return [
     ...outliers(answered, keyOf).map(({ names, value, usual }) => ({
-      problem: `${names} has the keys ${value || 'none'}, and most members have ${usual || 'none'}`,
+      problem: `different keys on ${names}: ${value || 'none'}; most members have ${usual || 'none'}`,
       fix: 'finish the key rotation: call db.rotateKey(), or give all members the same key file',
     })),
     ...outliers(answered, timingsOf).map(({ names, value, usual }) => ({
-      problem: `${names} has another profile: ${value}; most members have ${usual}`,
+      problem: `a different profile on ${names}: ${value}; most members have ${usual}`,
       fix: 'give all members the same profile and the same probe, gossip and suspicion options',
     })),
   ];
@@ -233,7 +233,7 @@ function findFullLimits(surveyed: readonly Surveyed[]): Finding[] {
       return [
         {
           problem: `${name} has used ${Number(used)} of ${Number(allowed)} of limits.${limit}`,
-          fix: `raise limits.${limit} on all members, or find out who needs so much; docs/limits.md says what happens then`,
+          fix: `raise limits.${limit} on all members, or find the member that causes the load; docs/limits.md says what happens at the limit`,
         },
       ];
     }),
@@ -263,7 +263,7 @@ function findWarnings(surveyed: readonly Surveyed[]): Finding[] {
 
 /** Fixes for warnings whose message names no option to change. */
 const WARNING_FIXES: Readonly<Record<string, string>> = {
-  NAME_CONFLICT: 'give each process a nodeName of its own, and restart the newer one',
+  NAME_CONFLICT: 'give each process a unique nodeName, and restart the newer one',
   WARN_FOREIGN_TRAFFIC:
     'apply the advice in the message to the sender. Running this command with a wrong key or label also causes this warning',
 };

@@ -13,7 +13,10 @@ export const keys: Command = {
     const rows = surveyed.filter(({ status }) => status !== null).map(describe);
     reportQueryErrors(surveyed, terminal);
     if (rows.length === 0)
-      throw new Failure(EXIT.noAnswer, 'no member reports its keys: only members of networkdb can');
+      throw new Failure(
+        EXIT.noAnswer,
+        'no member reports its keys: only members that run networkdb can',
+      );
     if (options.isJson) await terminal.write(`${JSON.stringify({ members: rows }, null, 2)}\n`);
     else await terminal.write(tableText(COLUMNS, rows, terminal));
     const isSame =

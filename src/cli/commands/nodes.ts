@@ -13,7 +13,7 @@ export const nodes: Command = {
     const given = options.words.map((url) => url.replace(/^etcd:/i, ''));
     const urls = given.length > 0 ? given : urlsOf(nodeEnvironment(SEEDS_VARIABLE) ?? '');
     if (urls.length === 0) {
-      const text = `name an etcd, as networkdb nodes http://127.0.0.1:2379, or etcd:http://… in ${SEEDS_VARIABLE}`;
+      const text = `give an etcd URL, as in networkdb nodes http://127.0.0.1:2379, or put etcd:http://… in ${SEEDS_VARIABLE}`;
       throw new Failure(EXIT.usage, text);
     }
     const { store } = await openEtcd(urls, (doubt) => {

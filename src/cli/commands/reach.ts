@@ -29,7 +29,9 @@ export const reach: Command = {
       const shown = rows.slice(0, Math.max(faults, MOST_FINE_ROWS));
       if (shown.length > 0) await terminal.write(tableText(COLUMNS, shown, terminal));
       const more =
-        rows.length > shown.length ? `; ${rows.length - shown.length} fine ones are not shown` : '';
+        rows.length > shown.length
+          ? `; ${rows.length - shown.length} healthy pairs are not shown`
+          : '';
       await terminal.write(
         `${rows.length} pairs of ${chosen.length} members, ${faults} with a fault${more}\n`,
       );
@@ -74,6 +76,6 @@ const COLUMNS: readonly Column<Row>[] = [
 ];
 
 const NO_ANSWERS =
-  'no member can try its paths: members of Go cannot, and without a key of the cluster only those on this machine will';
+  'no member can test its connections: Go members do not support it, and in an unencrypted cluster only members on this machine accept the request';
 /** Healthy pairs are shown only until the table has this many rows. */
 const MOST_FINE_ROWS = 20;

@@ -12,7 +12,7 @@ export const rotateKey: Command = {
   run: async ({ session: connect, options, terminal }) => {
     const session = await connect();
     const fingerprint = await order(session);
-    terminal.tell(`the members change to the key ${fingerprint}`);
+    terminal.tell(`the members are switching to the key ${fingerprint}`);
     let missing: readonly string[] = [];
     const deadline = session.visitor.now() + TIMEOUT_MS;
     while (session.visitor.now() < deadline) {

@@ -109,7 +109,7 @@ const COLUMNS: readonly Column<Row>[] = [
   { title: 'OUT/S', cell: ({ packetsOut }) => packetsOut, isNumber: true },
   { title: 'KB/S', cell: ({ kilobytes }) => kilobytes, isNumber: true },
 ];
-const NOTHING_TOLD = 'no member reports its traffic: only members of networkdb can';
+const NOTHING_TOLD = 'no member reports its traffic: only members that run networkdb can';
 const EVERY_MS = 2_000;
 /** Sampling interval when the output is a pipe or JSON. */
 const SAMPLE_MS = 1_000;

@@ -180,7 +180,7 @@ async function late(endpoint: string, channel: GrpcChannel): Promise<Failure> {
     endpoint,
     isSent: true,
     code: isThere ? 'ERR_STORE_NO_QUORUM' : 'ERR_STORE_UNREACHABLE',
-    text: isThere ? 'no answer in time: no majority of its members' : 'no answer in time',
+    text: isThere ? 'no answer in time: it has no quorum' : 'no answer in time',
   };
 }
 

@@ -53,12 +53,12 @@ export function failureOf(endpoint: string, error: unknown): Failure {
     return {
       ...told,
       code: 'ERR_STORE_NO_QUORUM',
-      text: 'no majority of its members',
+      text: 'it has no quorum',
       isSent: false,
     };
   }
   if (status === STATUS.unavailable && /timed out|leader changed/.test(message)) {
-    return { ...told, code: 'ERR_STORE_NO_QUORUM', text: `no majority of its members: ${text}` };
+    return { ...told, code: 'ERR_STORE_NO_QUORUM', text: `it has no quorum: ${text}` };
   }
   if (status === STATUS.unavailable || /too many requests/.test(message)) {
     return { ...told, code: 'ERR_STORE_UNREACHABLE', text };
@@ -68,7 +68,7 @@ export function failureOf(endpoint: string, error: unknown): Failure {
   }
   if (isAboutCredentials(status, message)) {
     const isMissing = /user name is empty|auth token is not provided/.test(message);
-    const hint = isMissing ? 'it wants a user and a password' : text;
+    const hint = isMissing ? 'it requires a user and a password' : text;
     return { ...told, code: 'ERR_STORE_REFUSED', text: hint };
   }
   return { ...told, code: 'ERR_STORE_FAILED', text };
@@ -112,7 +112,7 @@ function connectionFailure(
   }
   const isPlain = endpoint.startsWith('http:') && message.includes('at once');
   const hasNoTls = message.includes('before secure TLS connection');
-  const hint = isPlain ? ': it may want https://' : hasNoTls ? ': it may want http://' : '';
+  const hint = isPlain ? ': it may require https://' : hasNoTls ? ': it may require http://' : '';
   return { code: 'ERR_STORE_UNREACHABLE', text: `${message}${hint}` };
 }
 
@@ -125,7 +125,7 @@ export function storeError(failures: readonly Failure[], isWrite: boolean): Tran
   const code = CODES.find((each) => failures.some((failure) => failure.code === each));
   const lines = failures.map(({ endpoint, text }) => `${endpoint}: ${text}`);
   const mayHaveHappened = isWrite && failures.some(({ isSent }) => isSent);
-  const warning = mayHaveHappened ? ' (the write may have been carried out)' : '';
+  const warning = mayHaveHappened ? ' (the write may have been applied)' : '';
   const message = `etcd at ${lines.join('; ')}${warning}`;
   const cause = failures.at(-1)?.cause;
   return new TransportError(code ?? 'ERR_STORE_UNREACHABLE', message, { mayHaveHappened, cause });

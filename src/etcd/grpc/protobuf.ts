@@ -141,7 +141,7 @@ function readLong(reader: $protobuf.Reader): bigint {
   let value = 0n;
   for (let shift = 0n; shift < 70n; shift += 7n) {
     const byte = reader.buf[reader.pos];
-    if (byte === undefined) throw new RangeError('the bytes end too early');
+    if (byte === undefined) throw new RangeError('unexpected end of data');
     reader.pos += 1;
     value |= BigInt(byte & 127) << shift;
     if (byte < 128) return BigInt.asIntN(64, value);

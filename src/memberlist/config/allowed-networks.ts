@@ -36,6 +36,6 @@ export function isAddressBlock(text: unknown): text is string {
 export const allowedNetworksRule: Rule<readonly string[] | null> = (given, path, validator) => {
   if (given === undefined) return null;
   const holds = Array.isArray(given) && given.length > 0 && given.every(isAddressBlock);
-  validator.check(holds, path, given, 'a list of address blocks such as 10.0.0.0/8, not empty');
+  validator.check(holds, path, given, 'a non-empty list of address blocks such as 10.0.0.0/8');
   return holds ? given.slice() : null;
 };

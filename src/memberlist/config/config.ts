@@ -229,7 +229,7 @@ function checkFamilies(config: MemberlistConfig, validator: Validator): void {
   const { bindAddress, advertiseAddress } = config;
   if (bindAddress === null || bindAddress === '::' || advertiseAddress === null) return;
   const isV6 = bindAddress.includes(':');
-  const text = `an ${isV6 ? 'IPv6' : 'IPv4'} address, as bindAddress is one; bindAddress '::' listens on both`;
+  const text = `an ${isV6 ? 'IPv6' : 'IPv4'} address, like bindAddress; bindAddress '::' listens on both`;
   const holds = advertiseAddress.includes(':') === isV6;
   validator.check(holds, 'advertiseAddress', advertiseAddress, text);
 }
@@ -316,7 +316,7 @@ function encryptionRule(wire: WireName): Rule<Required<EncryptionOptions>> {
     }
     if (verifyIncoming && validator.passed('encryption.verifyOutgoing')) {
       const text =
-        'true, unless encryption.verifyIncoming is false: it could not read its own replies';
+        'true, unless encryption.verifyIncoming is false: members would reject the unencrypted traffic that they send each other';
       validator.check(verifyOutgoing, 'encryption.verifyOutgoing', verifyOutgoing, text);
     }
   });

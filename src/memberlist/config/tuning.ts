@@ -169,7 +169,7 @@ export interface GossipOptions {
   readonly retransmitMult: number;
   /**
    * Limit on outgoing gossip in bytes per second. Membership updates and table events have separate
-   * budgets, so that a flood of writes cannot delay news of a failure.
+   * budgets, so that a flood of writes cannot delay a failure report.
    *
    * @defaultValue 4000000
    */

@@ -139,7 +139,10 @@ export class MemberEvents {
   }
 
   nameConflict(conflict: NameConflict): void {
-    this.#warnings.error({ node: conflict.existing.name, ...conflict.claimed }, 'name used twice');
+    this.#warnings.error(
+      { node: conflict.existing.name, ...conflict.claimed },
+      'two nodes use the same name',
+    );
     this.listeners.emit('nameConflict', Object.freeze(conflict));
   }
 

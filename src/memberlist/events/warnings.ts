@@ -96,7 +96,7 @@ export class Warnings {
     if (!this.#throttle.isDue('unreached', way)) return;
     const hosts = transport.interfaceAddresses().map(({ host }) => host);
     const seconds = Math.round(silentMs / 1000);
-    const what = way === 'packets' ? 'probed it over UDP' : 'opened a stream to it (TCP)';
+    const what = way === 'packets' ? 'probed it over UDP' : 'connected to it over TCP';
     const silence = `peers have answered this member for ${seconds} s, but none has ${what} at ${formatAddress(address)}`;
     const advice = 'set advertiseAddress and advertisePort to an address that peers can reach';
     const fields = { way, ...address, silentMs, interfaces: hosts };
@@ -121,8 +121,8 @@ export class Warnings {
 
   pathMtu({ name: node, address }: Peer, lostBytes: number, packetBytes: number): void {
     const text =
-      `packets of ${lostBytes} bytes do not reach ${node} at ${formatAddress(address)}, those of ${packetBytes} do, so ` +
-      `this node sends none larger than that: set maxPacketBytes to ${packetBytes} on all members, or raise the MTU of the path`;
+      `packets of ${lostBytes} bytes do not reach ${node} at ${formatAddress(address)}, so ` +
+      `this node now sends at most ${packetBytes} bytes per packet: set maxPacketBytes to ${packetBytes} on all members, or raise the MTU of the path`;
     this.#raise('WARN_PATH_MTU', text, { node, ...address, lostBytes, packetBytes });
   }
 
@@ -132,13 +132,14 @@ export class Warnings {
 
   // Joining
 
-  joinPartial(attempts: readonly unknown[]): void {
-    const text = `${attempts.length} join targets could not be contacted`;
+  joinPartial(attempts: readonly { readonly target: string; readonly message: string }[]): void {
+    const failures = attempts.map(({ target, message }) => `${target} (${message})`);
+    const text = `joined the cluster, but not through ${listed(failures)}`;
     this.#raise('WARN_JOIN_PARTIAL', text, { attempts });
   }
 
   alone(afterMs: number, seeds: readonly unknown[], error: unknown): void {
-    const text = `nobody found within ${afterMs / 1_000} s: this node is a cluster of its own`;
+    const text = `no other member was found within ${afterMs / 1_000} s: this node is running alone`;
     this.#raise('WARN_ALONE', text, { seeds, error });
   }
 
@@ -148,12 +149,12 @@ export class Warnings {
   }
 
   seedSourceFailed(error: unknown): void {
-    this.seeds(`the source of seeds failed: ${messageOf(error)}`, { error });
+    this.seeds(`the seed source failed: ${messageOf(error)}`, { error });
   }
 
   // What peers send
 
-  /** Warns if refused traffic points to another label, key or wire. @returns false if it is just junk */
+  /** Warns if refused traffic points to another label, key or wire. @returns false if it is merely invalid */
   foreignTraffic(way: Way, from: Address, refusal: Refusal): boolean {
     const { code } = refusal;
     const advice = MISMATCH_ADVICE[code];
@@ -172,12 +173,14 @@ export class Warnings {
   }
 
   incarnationExhausted(): void {
-    const text = 'no greater incarnation is left to refute with';
+    const text =
+      'this node cannot refute a claim about itself, because the claim has the highest possible incarnation and is probably forged: replace the cluster key';
     this.#throttled('WARN_INCARNATION_EXHAUSTED', text, {});
   }
 
   hostileTime(fields: LogFields): void {
-    const text = "tables: lamport-jump, a time far ahead of the cluster's was refused";
+    const text =
+      "tables: an event was refused because its Lamport time is far ahead of the cluster's; it may be forged";
     if (this.#burst.tryTake()) this.#raise('WARN_HOSTILE_TIME', text, fields);
   }
 
@@ -204,11 +207,19 @@ export class Warnings {
   }
 
   claimsDropped(): void {
-    this.#limit('maxQueuedBroadcasts', 'claims were dropped before they were fully gossiped', {});
+    this.#limit(
+      'maxQueuedBroadcasts',
+      'membership updates were dropped before they were fully gossiped',
+      {},
+    );
   }
 
   manyRecords(use: StateSize): void {
-    this.#limit('maxMembers', `a ${use.way} push/pull is at ${percent(use)} % of the limit`, use);
+    this.#limit(
+      'maxMembers',
+      `the member list ${use.way} in a push/pull is at ${percent(use)} % of the limit`,
+      use,
+    );
   }
 
   largeUserState(use: StateSize): void {
@@ -221,7 +232,7 @@ export class Warnings {
   largeStateForGo(use: StateSize): void {
     const text =
       `member and network state takes ${percent(use)} % of the push/pull size limit of Go nodes: shorten the ` +
-      `metadata of members, or split the ring`;
+      `metadata of members, or split the cluster`;
     this.#throttled('WARN_LIMIT', text, use, 'push/pull');
   }
 
@@ -260,7 +271,7 @@ export class Warnings {
 
   keyWorn(fingerprint: string, sealedMessages: number, members: number): void {
     const text =
-      `the ring has sealed some 2^${Math.floor(Math.log2(sealedMessages * Math.max(1, members)))} messages with ` +
+      `the cluster has encrypted about 2^${Math.floor(Math.log2(sealedMessages * Math.max(1, members)))} messages with ` +
       `key ${fingerprint}, and AES-GCM allows 2^32: rotate the key (rotateKey)`;
     const fields = { fingerprint, sealedMessages, members, limitMessages: 2 ** 32 };
     this.#raise('WARN_KEY_WORN', text, fields);
@@ -274,7 +285,7 @@ export class Warnings {
     if (!this.#throttle.isDue('WARN_KEY_ROTATION')) return;
     const members = late();
     const advice = isByFile ? ': put the key into their key files' : '';
-    const text = `the change to key ${fingerprint} waits for ${listed(members)}${advice}`;
+    const text = `the rotation to key ${fingerprint} is waiting for ${listed(members)}${advice}`;
     this.#raise('WARN_KEY_ROTATION', text, { fingerprint, members });
   }
 
@@ -307,7 +318,7 @@ export class Warnings {
   }
 
   tablesFileDamaged(path: string, lines: readonly number[], copy: string): void {
-    const others = lines.length > 1 ? ` and ${lines.length - 1} more` : '';
+    const others = lines.length > 1 ? ` (and ${lines.length - 1} more)` : '';
     const text =
       `the tables file ${path}: line ${String(lines[0])}${others} is damaged and was skipped; ` +
       `all other lines were loaded. The original is in ${copy}`;
@@ -341,11 +352,11 @@ export class Warnings {
 }
 
 const MISMATCH_ADVICE: { readonly [Code in ErrorCode]?: string } = {
-  ERR_LABEL_MISMATCH: 'give both sides the same option label, or keep the rings apart',
+  ERR_LABEL_MISMATCH: 'give both sides the same label, or keep the clusters apart',
   ERR_KEY_MISMATCH: 'add the key of one side to encryption.keys of the other',
   ERR_NOT_SEALED: 'give that node the encryption.keys of this one',
   ERR_SEALED: 'give this node the encryption.keys of that one',
-  ERR_CODEC_OTHER_WIRE: 'give both sides the same option wire',
+  ERR_CODEC_OTHER_WIRE: 'give both sides the same wire option',
 };
 
 const AT_TABLE_LIMIT = {
@@ -356,7 +367,7 @@ const AT_TABLE_LIMIT = {
   maxNodes: 'entries from additional members are rejected',
   maxValueBytes: 'larger values from peers are rejected',
   maxQueuedEvents:
-    'events are no longer sent again, and members that missed them wait for a bulk sync',
+    'events are no longer retransmitted, and members that missed them wait for a bulk sync',
   maxEarlyEventsPerOwner: 'writes of a member that is not known yet wait for a bulk sync',
   maxEarlyEvents: 'writes of members that are not known yet wait for a bulk sync',
   maxWaitingBytes: 'large messages are dropped, and a later bulk sync brings their content',
@@ -366,7 +377,7 @@ const AT_TABLE_LIMIT = {
 const WITHOUT_ENCRYPTION = {
   keys: 'nothing is encrypted: set encryption.keys',
   verifyOutgoing:
-    'nothing is encrypted in spite of the keys: set encryption.verifyOutgoing to true',
+    'nothing is encrypted although keys are set: set encryption.verifyOutgoing to true',
   verifyIncoming:
     'anyone who can reach it is accepted as a member: set encryption.verifyIncoming to true',
 };

@@ -50,12 +50,13 @@ export class Questions {
 
   #refusalOf({ host, isSealed }: Asker): string | null {
     if (!isSealed) {
-      if (this.#context.keyring.isEnabled) return 'only those with a key of the cluster may ask';
+      if (this.#context.keyring.isEnabled) return 'queries require a cluster key';
       const isHere = host === '::1' || host.startsWith('127.');
-      if (!isHere) return 'the cluster has no key, so only processes of the same machine may ask';
+      if (!isHere)
+        return 'the cluster has no key, so only processes on the same machine may query it';
     }
     const answered = [...this.#open.values()].filter((isAccepted) => isAccepted);
-    return answered.length < MAX_OPEN_QUESTIONS ? null : 'too many questions are being answered';
+    return answered.length < MAX_OPEN_QUESTIONS ? null : 'too many queries are in progress';
   }
 
   /** Each record from the client is a keepalive, and the first one starts the answer. */
@@ -115,7 +116,7 @@ function lineOf(line: AnswerLine): string {
   return `${JSON.stringify(line)}\n`;
 }
 
-const UNKNOWN = 'this member does not know the question';
+const UNKNOWN = 'this member does not support the query';
 /** Maximum concurrent answers. */
 const MAX_OPEN_QUESTIONS = 16;
 /** Characters to batch before sending: a few hundred lines. */

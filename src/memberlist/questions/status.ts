@@ -19,7 +19,7 @@ export function statusReporter(context: StatusContext): () => Promise<Iterable<A
   };
   events.listeners.on('warning', ({ code, message }) => keep(code, message));
   events.listeners.on('nameConflict', ({ existing, claimed }) => {
-    const text = `${existing.name} is the name of ${formatAddress(existing)} and of ${formatAddress(claimed)}`;
+    const text = `the name ${existing.name} is used by both ${formatAddress(existing)} and ${formatAddress(claimed)}`;
     keep('NAME_CONFLICT', printable(text));
   });
   return async () => lines(await loopDelay(clock));

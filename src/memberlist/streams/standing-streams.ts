@@ -172,7 +172,10 @@ const DIAL_TIMEOUT_MS = 5_000;
 
 function splitSecret(payload: Uint8Array): [secret: Uint8Array, rest: Uint8Array] {
   if (payload.length < STANDING_SECRET_BYTES) {
-    throw new CodecError('ERR_CODEC_TRUNCATED', 'an answer to a standing stream is too short');
+    throw new CodecError(
+      'ERR_CODEC_TRUNCATED',
+      'the handshake reply on a long-lived stream is too short',
+    );
   }
   return [payload.subarray(0, STANDING_SECRET_BYTES), payload.slice(STANDING_SECRET_BYTES)];
 }

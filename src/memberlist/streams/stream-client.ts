@@ -142,7 +142,7 @@ function closedEarly(stream: MessageStream, address: string, cause?: GossipError
   const why =
     stream.receivedBytes > 0
       ? 'before its answer was complete'
-      : 'without an answer; another label or another wire may be in use there';
+      : 'without an answer; it may use another label or wire';
   const fields = { address, ...(cause && { reason: cause.fields['reason'], cause }) };
   return new TransportError('ERR_STREAM_CLOSED', `${address} closed the stream ${why}`, fields);
 }

@@ -113,7 +113,7 @@ export class StreamServer {
         const { droppedRecords, message } = stream.reader;
         counters.add('pushPulls.droppedRecords', droppedRecords);
         if (message !== null) serve(message);
-        else refuse(new CodecError('ERR_CODEC_TRUNCATED', 'the request ends too early'));
+        else refuse(new CodecError('ERR_CODEC_TRUNCATED', 'the request is truncated'));
       },
       onFailed: refuse,
       onCut: () => this.#drop(connection, 'ERR_CODEC_TRUNCATED'),

@@ -125,7 +125,7 @@ export class Parts extends MemberContext {
     const limitBytes = Math.min(MAX_OWN_METADATA_BYTES, this.sender.maxBroadcastBytes - bareBytes);
     // On a Buffer, `slice` would return a view of memory that the delegate may reuse.
     if (sizeBytes <= limitBytes) return new Uint8Array(metadata);
-    const text = `metadata of ${sizeBytes} bytes is above ${limitBytes}`;
+    const text = `metadata of ${sizeBytes} bytes exceeds the limit of ${limitBytes}`;
     throw new StateError('ERR_VALUE_TOO_LARGE', text, { sizeBytes, limitBytes });
   }
 

@@ -1,6 +1,7 @@
 import type { Clock, Timer } from './clock.ts';
 import type { GossipError } from '../errors.ts';
 import { StateError, TimeoutError } from '../errors.ts';
+import { printable } from '../text.ts';
 
 /** Limits on how long a call waits. */
 export interface WaitOptions {
@@ -110,10 +111,14 @@ export class Waiters {
   /**
    * Creates a tracked promise.
    *
-   * @param what - the awaited event, for the timeout message
+   * @param what - for the timeout message: the words after "waiting for", or a function that describes the progress
    * @param onEnd - called once when the promise settles, for any reason
    */
-  create<T>(what: string, options: WaitOptions = {}, onEnd?: () => void): Waiter<T> {
+  create<T>(
+    what: string | (() => string),
+    options: WaitOptions = {},
+    onEnd?: () => void,
+  ): Waiter<T> {
     checkWait(options);
     const { signal, timeoutMs } = options;
     let timer: Timer | null = null;
@@ -149,8 +154,11 @@ export class Waiters {
     this.#open.add(waiter as Waiter<never>);
     if (timeoutMs !== undefined) {
       timer = this.#clock.schedule(timeoutMs, () => {
-        const text = `${what} did not happen within ${timeoutMs} ms`;
-        end('reject', new TimeoutError('ERR_TIMEOUT', text, { timeoutMs }));
+        const text =
+          typeof what === 'string'
+            ? `timed out after ${timeoutMs} ms waiting for ${what}`
+            : `${what()} after ${timeoutMs} ms`;
+        end('reject', new TimeoutError('ERR_TIMEOUT', printable(text), { timeoutMs }));
       });
     }
     if (signal?.aborted === true) onAbort();

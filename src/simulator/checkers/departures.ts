@@ -63,7 +63,7 @@ export class Departures {
     else if (fact.kind === 'member') this.#views.get(fact.life)?.members.set(fact.node, fact);
     else if (fact.kind === 'memberForgotten') {
       this.#views.get(fact.life)?.members.delete(fact.node);
-    } else if (fact.kind === 'farewell') this.#saidGoodBye(fact);
+    } else if (fact.kind === 'farewell') this.#recordLeave(fact);
     else if (fact.kind === 'attachment') this.#attached(fact);
     else if (fact.kind === 'node') this.#nodeChanged(fact);
   }
@@ -111,7 +111,7 @@ export class Departures {
     this.#endpoints.set(name, (this.#endpoints.get(name) ?? new Set<string>()).add(endpoint));
   }
 
-  #saidGoodBye({ node, time }: FarewellFact): void {
+  #recordLeave({ node, time }: FarewellFact): void {
     this.#farewells.set(node, (this.#farewells.get(node) ?? new Set<number>()).add(time));
   }
 

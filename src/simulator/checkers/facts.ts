@@ -209,18 +209,18 @@ function saidOf(fact: Fact): string {
     case 'entryForgotten':
       return `forgets ${placeText(fact)} ${versionText(fact)}`;
     case 'lasting':
-      return `${fact.isForgotten ? 'forgets' : 'holds'} ${placeText(fact)} ${versionText(fact)}, of the network`;
+      return `${fact.isForgotten ? 'forgets' : 'holds'} ${placeText(fact)} ${versionText(fact)}, owned by the network`;
     case 'owner':
       return `has ${fact.owner} ${fact.state} on ${fact.network}`;
     case 'attachment': {
       const { node, network, state, time, isOwn } = fact;
-      if (isOwn) return `tells that it has ${state} ${network} at time ${time}`;
+      if (isOwn) return `announces that it has ${state} ${network} at time ${time}`;
       return state === 'forgotten'
         ? `forgets whether ${node} is on ${network}`
-        : `holds that ${node} has ${state} ${network} at time ${time}`;
+        : `believes that ${node} has ${state} ${network} at time ${time}`;
     }
     case 'farewell':
-      return `says good-bye at time ${fact.time}`;
+      return `announces its leave at time ${fact.time}`;
     case 'node':
       return `has ${fact.node} ${fact.state} at ${fact.endpoint}, last heard of at time ${fact.time}`;
     case 'size':
@@ -228,7 +228,7 @@ function saidOf(fact: Fact): string {
     case 'sum':
       return `has sum ${fact.sum} for state ${fact.state} of ${fact.what}`;
     case 'calm':
-      return fact.isCalm ? 'calm' : 'calm no more';
+      return fact.isCalm ? 'calm' : 'no longer calm';
     case 'residue':
       return `leaves ${fact.count} ${fact.what} behind`;
   }

@@ -33,7 +33,7 @@ export class Growth {
     const facts = [kept(at, 'bytes of one value', entry.value.length, maxValueBytes)];
     // Local writes are never rejected, and replacing an entry does not add one.
     if (isNew && !entry.isDeleted && entry.owner !== this.#localName) {
-      facts.push(kept(at, 'entries with a new one of another', occupied, maxEntries));
+      facts.push(kept(at, 'entries after accepting one from a peer', occupied, maxEntries));
     }
     return facts;
   }

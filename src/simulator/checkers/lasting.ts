@@ -57,7 +57,7 @@ export class LastingChecker implements Checker {
     if (fact.isForgotten)
       this.#fail(fact, 'no member forgets an entry that belongs to its network');
     if (held !== undefined && compareVersions(fact, held) < 0) {
-      this.#fail(fact, `a key never goes back, and it was ${versionText(held)}`);
+      this.#fail(fact, `a key never returns to an older version, and it was ${versionText(held)}`);
     }
     entries.set(id, fact);
   }

@@ -90,7 +90,7 @@ export class MembershipChecker implements Checker {
       for (const { node, state, endpoint } of view?.values() ?? []) {
         if (running.has(node) || state === 'dead' || state === 'left') continue;
         if (isGuest(endpoint)) continue;
-        problems.push(`${life} holds ${state} ${node}, which does not run`);
+        problems.push(`${life} holds ${state} ${node}, which is not running`);
       }
     }
     return problems;

@@ -45,7 +45,7 @@ export class SizesChecker implements Checker {
     const id = JSON.stringify([life, what]);
     const before = (this.#isStill ? last : this.#peaks.get(id)) ?? Infinity;
     if (size > before) {
-      this.#fail(fact, `nothing grows in the calm, and there were ${before} ${what}`);
+      this.#fail(fact, `nothing grows while the cluster is idle, and there were ${before} ${what}`);
     }
     this.#peaks.set(id, Math.max(size, this.#peaks.get(id) ?? 0));
   }

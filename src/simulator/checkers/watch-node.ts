@@ -137,7 +137,7 @@ export function sizesOf(
     ),
     size(
       publishes,
-      'events of others',
+      'relayed events',
       largest(({ relay }) => relay),
       3 * limits.maxQueuedEvents,
     ),
@@ -145,7 +145,7 @@ export function sizesOf(
     // Syncs keep delivering entries of departed owners.
     size('kept', 'early events', earlyEvents, limits.maxEarlyEvents),
     size('queue', 'bytes to apply', waitingBytes, limits.maxWaitingBytes),
-    size('kept', 'keys to write anew', held.waitingRewrites, MAX_REWRITES),
+    size('kept', 'keys to rewrite', held.waitingRewrites, MAX_REWRITES),
     size('kept', 'peers counted', Object.keys(held.peerSyncs).length, MAX_PEER_SYNCS),
     // Local writes are never rejected, so there is no cap here. `growth.ts` checks the cap on remote ones.
     size('held', 'live entries', entries - tombstones - hidden, Infinity),

@@ -55,7 +55,7 @@ export class MemoryNames {
   setFailing(isFailing: boolean): void {
     this.#guard();
     checkArgument(typeof isFailing === 'boolean', 'isFailing', isFailing, 'true or false');
-    if (isFailing !== this.#isFailing) this.#report(`names: ${isFailing ? 'failing' : 'at work'}`);
+    if (isFailing !== this.#isFailing) this.#report(`names: ${isFailing ? 'failing' : 'working'}`);
     this.#isFailing = isFailing;
   }
 

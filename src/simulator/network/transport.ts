@@ -247,7 +247,7 @@ export class MemoryTransport implements Transport, StreamAcceptor {
   #refuseTarget({ host, port }: Address): string | null {
     if (canonicalHost(host) === null) return 'not an IP address';
     if (!Number.isInteger(port) || port < 1 || port > 65_535) return 'not a port';
-    return host.includes(':') === this.#isIpv6 ? null : 'no address of that family here';
+    return host.includes(':') === this.#isIpv6 ? null : 'this host has no address of that family';
   }
 
   #owner(): StreamOwner {
@@ -288,7 +288,7 @@ export class MemoryTransport implements Transport, StreamAcceptor {
   #closedError(): GossipError {
     return this.#phase === 'closing' || this.#phase === 'closed'
       ? new StateError('ERR_CLOSED', 'the transport is closed')
-      : new TransportError('ERR_TRANSPORT', 'the transport does not listen yet');
+      : new TransportError('ERR_TRANSPORT', 'the transport is not listening yet');
   }
 
   get #isIpv6(): boolean {

@@ -142,7 +142,7 @@ export class VirtualClock implements Clock, EventClock {
     this.#moveTo(time);
     this.#callsThisInstant += 1;
     if (this.#callsThisInstant > MAX_CALLS_PER_INSTANT) {
-      throw new GossipError('ERR_INTERNAL', `virtual time does not move on from ${time} ms`);
+      throw new GossipError('ERR_INTERNAL', `virtual time is stuck at ${time} ms`);
     }
     const event = this.#queue.take();
     this.#isRunning = true;

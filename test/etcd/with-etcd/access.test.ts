@@ -54,7 +54,7 @@ test('only client certificates from the right authority are accepted', async (t)
   await refused(store(t, server.url, stranger).nodes(), /refuses the client's certificate/);
   await refused(store(t, server.url, { ca: ours.pem }).nodes(), /refuses the client's certificate/);
   const plain = server.url.replace('https:', 'http:');
-  await assert.rejects(store(t, plain).nodes(), { message: /it may want https/ });
+  await assert.rejects(store(t, plain).nodes(), { message: /it may require https/ });
   const elsewhere = server.url.replace('127.0.0.1', 'localhost');
   await refused(store(t, elsewhere, { ca: ours.pem, ...client }).nodes(), /for another name/);
 });
@@ -93,7 +93,7 @@ test('a wrong or missing password is refused, and a lost token is renewed', asyn
 
   const wrong = store(t, server.url, { user: 'root', password: 'wrong' });
   await refused(wrong.nodes(), /authentication failed/);
-  await refused(store(t, server.url).nodes(), /wants a user and a password/);
+  await refused(store(t, server.url).nodes(), /requires a user and a password/);
   const db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0 });
   t.after(() => db.close());
   await refused(db.join(wrong.seeds()), /authentication failed/);

@@ -35,7 +35,7 @@ test('nodes lists registered nodes, including those that are down', async (t) =>
 
 test('nodes prints a usage hint for a missing or invalid etcd URL', async () => {
   const cases: readonly [args: string[], exitCode: number, told: RegExp][] = [
-    [['nodes'], 2, /name an etcd/],
+    [['nodes'], 2, /give an etcd URL/],
     [['nodes', 'ftp://x'], 2, /http:\/\/host:port/],
   ];
   for (const [args, exitCode, told] of cases) {

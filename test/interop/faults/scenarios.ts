@@ -100,14 +100,14 @@ const diagnosis: Scenario = {
     const keys = keyFile(context, [RING_KEY]);
     const asked = ['--seed', `${first!.host}:7946`, '--key-file', keys];
     const healthy = await networkdb(context, third!, 'doctor', ...asked);
-    assert.match(healthy.said, /5 members, 5 of them answered questions: nothing is wrong/);
+    assert.match(healthy.said, /5 members, 5 of them answered queries: nothing is wrong/);
     await first!.dropPacketsFrom(second!);
     await second!.dropPacketsFrom(first!);
     const reach = await networkdb(context, third!, 'reach', ...asked);
     assert.match(reach.said, /^m1 +m2 +no +both ways .*UDP blocked$/m);
     assert.match(reach.said, /10 pairs of 5 members, 1 with a fault/);
     const doctor = await networkdb(context, third!, 'doctor', ...asked);
-    assert.match(doctor.said, /UDP is blocked, and TCP passes, between m1 and m2\n +fix: /);
+    assert.match(doctor.said, /TCP works but UDP is blocked between m1 and m2\n +fix: /);
     assert.deepEqual([healthy.exitCode, reach.exitCode, doctor.exitCode], [0, 1, 1]);
     await assertNobodyFailed(ring.members);
   },

@@ -217,7 +217,7 @@ const commandLine: Scenario = {
     const members = await networkdb(context, null, 'members', ...asked);
     assert.match(members.said, /^agent-1 +127\.0\.0\.1:\d+ +alive .*\nagent-2 .* alive /m);
     const doctor = await networkdb(context, null, 'doctor', ...asked);
-    assert.match(doctor.said, /2 members, 0 of them answered questions: nothing is wrong/);
+    assert.match(doctor.said, /2 members, 0 of them answered queries: nothing is wrong/);
     for (const each of [first, second]) {
       assert.deepEqual(each.complaints(), []);
       assert.equal((await each.members()).length, 2);

@@ -363,7 +363,7 @@ const commandLine: Scenario = {
     const members = await networkdb(context, member.machine, 'members', ...asked);
     assert.equal(members.said.match(/ alive /g)?.length, 3);
     const doctor = await networkdb(context, member.machine, 'doctor', ...asked);
-    assert.match(doctor.said, /3 members, 1 of them answered questions: nothing is wrong/);
+    assert.match(doctor.said, /3 members, 1 of them answered queries: nothing is wrong/);
     const table = ['get', network, 'endpoint_table'];
     const entries = await networkdb(context, member.machine, ...table, ...asked);
     assert.match(entries.said, /first-1/);

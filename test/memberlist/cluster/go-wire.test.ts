@@ -122,7 +122,7 @@ test('members with different wire formats reject each other and suggest a fix', 
     await assert.rejects(ring.settle(one.member.join([other.host])), { code: 'ERR_JOIN_FAILED' });
   }
   assert.equal(warnings.length, 2);
-  assert.ok(warnings.every((text) => text.includes('give both sides the same option wire')));
+  assert.ok(warnings.every((text) => text.includes('give both sides the same wire option')));
   assert.equal(go.member.memberCount, 1);
   assert.equal(ours.member.memberCount, 1);
   await ring.close();

@@ -98,7 +98,7 @@ test('warn: refutations, probes for another name, truncated packets, junk and ig
   assert.deepEqual(counted('refuting a claim about this node'), [['warn', undefined]]);
   assert.deepEqual(counted('a probe was meant for another name'), [['warn', 'former']]);
   assert.deepEqual(counted('a packet was truncated'), [['warn', '10.0.9.9']]);
-  assert.deepEqual(counted('junk was refused'), [['warn', '10.0.9.9']]);
+  assert.deepEqual(counted('invalid traffic was refused'), [['warn', '10.0.9.9']]);
   assert.deepEqual(counted('a claim was ignored'), [
     ['warn', 'bad'],
     ['warn', 'far'],

@@ -79,11 +79,14 @@ test('a join contacts every target and counts those that answered', async () => 
   const seeds = [await ring.spawn(), await ring.spawn(), await ring.spawn()];
   const node = await ring.spawn();
   const warnings: string[] = [];
-  node.member.on('warning', ({ code }) => warnings.push(code));
+  node.member.on('warning', ({ code, message }) => warnings.push(`${code}: ${message}`));
   const targets = [...seeds.map(({ host }) => host), '10.0.0.99'];
   assert.equal(await ring.settle(node.member.join(targets)), 3);
   assert.equal(node.member.memberCount, 4);
-  assert.deepEqual(warnings, ['WARN_JOIN_PARTIAL']);
+  assert.match(
+    warnings.join('\n'),
+    /^WARN_JOIN_PARTIAL: joined the cluster, but not through 10\.0\.0\.99\S* \(.+\)$/,
+  );
   await ring.close();
 });
 
@@ -357,7 +360,10 @@ test('waitForMembers resolves at the count and rejects on timeout, abort or clos
     ['n1', 'n2'],
   );
   const limited = a.member.waitForMembers(3, { timeoutMs: 50 });
-  await assert.rejects(ring.settle(limited), { code: 'ERR_TIMEOUT' });
+  await assert.rejects(ring.settle(limited), {
+    code: 'ERR_TIMEOUT',
+    message: 'only 2 of 3 members after 50 ms',
+  });
   const abort = new AbortController();
   const aborted = a.member.waitForMembers(3, { signal: abort.signal });
   abort.abort(new Error('enough'));

@@ -163,7 +163,8 @@ test('an aborted or timed-out rotation leaves the old key in use everywhere', as
   last.runtime.pause(3000);
   await assert.rejects(ring.settle(first.member.rotateKey({ timeoutMs: 500 })), {
     code: 'ERR_TIMEOUT',
-    message: 'the key was not rotated within 500 ms: n4 did not follow; the old key stays in use',
+    message:
+      'the key was not rotated within 500 ms: n4 did not confirm the new key; the old key stays in use',
   });
   const stop = new AbortController();
   const aborted = first.member.rotateKey({ signal: stop.signal });

@@ -53,7 +53,7 @@ test('at most sixteen questions are open at once, and silent clients are dropped
   cluster.runFor(5_000);
   for (let turns = 0; turns < 50; turns += 1) await cluster.settle(Promise.resolve());
   const other = await visit(cluster, 2);
-  await assert.rejects(cluster.settle(answerTo(other, { ask: 'status' })), /too many questions/);
+  await assert.rejects(cluster.settle(answerTo(other, { ask: 'status' })), /too many queries/);
   cluster.network.cut('10.8.0.1', MEMBER.host);
   cluster.runFor(60_000);
   const [status] = await cluster.settle(answerTo(other, { ask: 'status' }));

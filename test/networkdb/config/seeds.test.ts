@@ -58,7 +58,7 @@ test('a node that finds no seeds starts alone and retries after 1 s with backoff
     }
     const alone = warnings.filter(({ code }) => code === 'WARN_ALONE');
     assert.equal(alone.length, 1);
-    assert.match(alone[0]?.message ?? '', /nobody found within 30 s/);
+    assert.match(alone[0]?.message ?? '', /no other member was found within 30 s/);
   });
 });
 
@@ -162,7 +162,7 @@ test('a source error fails the join before the first list, and later warns and r
     assert.equal(await node.db.join(shaky), 0);
     await world.until(() => world.hasOneView(), { withinMs: 11_000 });
     assert.equal(starts, 2);
-    assert.match(warnings[0]?.message ?? '', /source of seeds failed: connection lost/);
+    assert.match(warnings[0]?.message ?? '', /seed source failed: connection lost/);
   });
 });
 

@@ -42,7 +42,7 @@ function on(
 
 test('a remote entry over the cap is detected; local writes and replacements are allowed', () => {
   const growth = make();
-  const over = /never more than 2 entries with a new one of another/;
+  const over = /never more than 2 entries after accepting one from a peer/;
   assert.equal(verdict(growth.stored(at, entryOf('b', 1), true, 2)), '');
   assert.match(verdict(growth.stored(at, entryOf('b', 1), true, 3)), over);
   assert.equal(verdict(growth.stored(at, entryOf('a', 1), true, 3)), '');

@@ -96,5 +96,5 @@ test('nodes that disagree on membership are listed', () => {
     'b does not know a, which runs at 10.0.0.1:7946',
   ]);
   feed(checker, holds('a', 'b', 'alive', 1), { kind: 'end', life: 'b' });
-  assert.deepEqual(checker.problems(), ['a holds alive b, which does not run']);
+  assert.deepEqual(checker.problems(), ['a holds alive b, which is not running']);
 });

@@ -17,7 +17,13 @@ test('a size may reach its cap but not exceed it', () => {
 });
 
 test('held state must not grow in a calm period, but queues may', () => {
-  assertRefused(make, /nothing grows in the calm/, calm, size('held', 2), size('held', 3));
+  assertRefused(
+    make,
+    /nothing grows while the cluster is idle/,
+    calm,
+    size('held', 2),
+    size('held', 3),
+  );
   feed(make(), size('held', 2), calm, size('held', 3), size('held', 3), size('held', 1));
   feed(make(), calm, size('queue', 2), size('queue', 3));
   feed(make(), calm, size('held', 2), storm, size('held', 3));
@@ -26,7 +32,12 @@ test('held state must not grow in a calm period, but queues may', () => {
 test('after convergence, held state may shrink and regrow, but not past its peak', () => {
   const held = [agreed, size('held', 3), size('held', 1), size('held', 3)];
   feed(make(), held);
-  assertRefused(make, /nothing grows in the calm, and there were 3/, held, size('held', 4));
+  assertRefused(
+    make,
+    /nothing grows while the cluster is idle, and there were 3/,
+    held,
+    size('held', 4),
+  );
   feed(make(), held, storm, size('held', 4));
   assertRefused(make, /there were 1 held/, calm, size('held', 3), size('held', 1), size('held', 3));
 });

@@ -41,20 +41,25 @@ test('a valid write, failure, return, delete and reap pass', () => {
 test('a key that reverts to an older version is detected', () => {
   const second = [...lives, entry('b', 'b', { time: 1 }), entry('b', 'b', { time: 2 })];
   const older = [entry('a', 'b', { time: 2 }), entry('a', 'b', { time: 1 })];
-  assertRefused(make, /a key never goes back/, second, older);
-  assertRefused(make, /a key never goes back/, second, entry('b', 'b', { time: 2 }));
+  assertRefused(make, /a key never returns to an older version/, second, older);
+  assertRefused(
+    make,
+    /a key never returns to an older version/,
+    second,
+    entry('b', 'b', { time: 2 }),
+  );
 });
 
 test('at equal times, the lesser owner, the tombstone and the lesser value lose', () => {
   const one = { time: 1, value: 'v' };
   const written = [...lives, entry('a', 'a', one), entry('b', 'b', one)];
-  assertRefused(make, /goes back/, written, entry('b', 'a', one));
+  assertRefused(make, /older version/, written, entry('b', 'a', one));
   feed(make(), written, entry('a', 'b', one));
   const gone = { time: 1, value: 'v', isDeleted: true };
-  assertRefused(make, /goes back/, lives, entry('b', 'b', one), entry('b', 'b', gone));
+  assertRefused(make, /older version/, lives, entry('b', 'b', one), entry('b', 'b', gone));
   assertRefused(
     make,
-    /goes back/,
+    /older version/,
     lives,
     entry('b', 'b', { time: 1, value: 'w' }),
     entry('b', 'b', one),
@@ -63,13 +68,13 @@ test('at equal times, the lesser owner, the tombstone and the lesser value lose'
 
 test('a deleted entry resurrected without a newer write is detected', () => {
   const first = [...lives, entry('b', 'b', { time: 1 }), entry('b', 'b', dead)];
-  assertRefused(make, /goes back/, first, entry('a', 'b', dead), entry('a', 'b', { time: 1 }));
+  assertRefused(make, /older version/, first, entry('a', 'b', dead), entry('a', 'b', { time: 1 }));
 });
 
 test('a deleted entry resurrected after its tombstone is reaped is detected', () => {
   const first = [...lives, entry('b', 'b', { time: 1 }), entry('b', 'b', dead)];
   const forgotten = [entry('a', 'b', dead), forgets('a', 'b', dead)];
-  assertRefused(make, /goes back/, first, forgotten, entry('a', 'b', { time: 1 }));
+  assertRefused(make, /older version/, first, forgotten, entry('a', 'b', { time: 1 }));
   // The owner's leave clears the history of its keys.
   const left = [tellsOf('b', 'left', 2), hasOn('a', 'b', 'left', 2), ownerIs('a', 'b', 'gone')];
   const back = [tellsOf('b', 'joined', 3), hasOn('a', 'b', 'joined', 3)];

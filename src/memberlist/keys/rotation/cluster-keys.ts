@@ -93,7 +93,10 @@ export class ClusterKeys {
   refused(what: 'packets' | 'streams', from: Address, refusal: Refusal): void {
     const warn = (): void => {
       if (this.#context.warn.foreignTraffic(what, from, refusal)) return;
-      this.#context.ports.logger.warn({ what, code: refusal.code, ...from }, 'junk was refused');
+      this.#context.ports.logger.warn(
+        { what, code: refusal.code, ...from },
+        'invalid traffic was refused',
+      );
     };
     if (refusal.code !== 'ERR_KEY_MISMATCH') return warn();
     const isMember = this.#context.endpoints.find(from) !== undefined;

@@ -210,7 +210,7 @@ export class RotationDriver {
   /** Aborts the rotation and keeps the current key. */
   #refuse(unable: readonly MemberRecord[]): void {
     const members = namesOf(unable);
-    const text = `${listed(members)} cannot follow a key rotation (older version, or another program), so the old key stays`;
+    const text = `${listed(members)} cannot take part in a key rotation (older version, or another program), so the old key stays`;
     this.#stopRotation();
     const error = new StateError('ERR_ROTATION_BLOCKED', text, { members });
     for (const order of this.#orders) this.#finish(order, error);

@@ -69,7 +69,7 @@ export function parseKeyFile(text: string, rules: KeyFileRules): KeyFileContent 
       else if (word === 'admits') found.admitting.push(...keysOf(rest, rules.lengths));
       else found.ring.push(...keysOf(line, rules.lengths));
       if (found.ring.length > MAX_RING_KEYS)
-        throw new SyntaxError(`has key ${MAX_RING_KEYS + 1}; keep the newest ones`);
+        throw new SyntaxError(`exceeds the limit of ${MAX_RING_KEYS} keys; keep the newest ones`);
       if (found.admitting.length > MAX_ADMITTING_KEYS)
         throw new SyntaxError('has one key too many');
     } catch (error) {

@@ -50,7 +50,9 @@ export async function rotateKey(
     if (order.isUsed) return waiter.resolve(driver.resultOf(order));
     const { missing } = driver.resultOf(order);
     const who =
-      missing.length === 0 ? 'another rotation is under way' : `${listed(missing)} did not follow`;
+      missing.length === 0
+        ? 'another rotation is under way'
+        : `${listed(missing)} did not confirm the new key`;
     const text = `the key was not rotated within ${timeoutMs} ms: ${who}; the old key stays in use`;
     waiter.reject(new TimeoutError('ERR_TIMEOUT', text, { timeoutMs, missing }));
   });
