@@ -16,8 +16,8 @@ import { stage, untold } from '../framework/telling.ts';
  * byte is encrypted, sent, decrypted and decoded as in production.
  *
  *   start-up    nodes join one by one until all see each other; then until the join gossip ends and each node
- *               has done its first push/pull, which happens within 30 s of its start at any ring size
- *   quiet       only probes, and push/pulls at the interval for that ring size
+ *               has done its first push/pull, which happens within 30 s of its start at any cluster size
+ *   quiet       only probes, and push/pulls at the interval for that cluster size
  *
  * CPU time is reported beside wall time, because a busy machine affects it less.
  */
@@ -82,7 +82,10 @@ export async function measureSpeed(
     const start = paceOf(world);
     await world.spawnMany(nodes);
     tell(joined, 'discovering members');
-    await world.until(() => world.hasOneView(), { withinMs: 600_000, what: 'one view' });
+    await world.until(() => world.hasOneView(), {
+      withinMs: 600_000,
+      what: 'all members see each other',
+    });
     const startUp = start();
     await comeToRest(world, stage(tell, met, rested));
     const untilQuiet = start();
@@ -111,7 +114,7 @@ export async function measureSpeed(
 
 /** Waits for the first push/pulls, then for a second with little traffic beyond probes. */
 async function comeToRest(world: World, tell: Tell): Promise<void> {
-  tell(0, 'first exchanges');
+  tell(0, 'initial syncs');
   await world.sleep(FIRST_EXCHANGES_MS);
   for (let second = 0; second < MAX_REST_SECONDS; second += 1) {
     tell(0.5 + second / (2 * MAX_REST_SECONDS), 'waiting for join gossip to end');
@@ -168,8 +171,8 @@ const FIRST_EXCHANGES_MS = 30_000;
 /** `npm run sim -- speed` */
 export const speed: Command = {
   name: 'speed',
-  summary: 'simulation speed and memory use of a ring, at startup and when idle',
-  help: `  --nodes N       ring size, 2 to 10000 (default 300)
+  summary: 'simulation speed and memory use of a cluster, at startup and when idle',
+  help: `  --nodes N       cluster size, 2 to 10000 (default 300)
   --wire NAME     protobuf or memberlist (default protobuf)
   --seconds S     virtual seconds to run idle (default 150: one push/pull per node up to 500 nodes; 1000 need 180)
   --seed S        random seed, 0 to 2147483648 (default 1)
@@ -219,7 +222,7 @@ function speedText(report: SpeedReport): string {
     `${(bytes / nodes / nodes).toFixed(0)} bytes per node and member, ${mebibytes(bytes)} in all`;
   return [
     `${nodes} nodes, ${wire} wire, encrypted, LAN timers`,
-    line('one view', startUp),
+    line('converged', startUp),
     line('until quiet', untilQuiet),
     line('quiet', quiet),
     `sent        ${(untilQuiet.packetBytes / 1e6).toFixed(1)} MB in packets and ${(untilQuiet.streamBytes / 1e6).toFixed(1)} MB on streams, until quiet`,

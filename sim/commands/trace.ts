@@ -127,7 +127,7 @@ export const trace: Command = {
   name: 'trace',
   summary: 'trace hash of a run with many faults, for comparing Node versions',
   help: `  --seed S        random seed, 0 to 2147483648 (default 7)
-  --nodes N       ring size, 3 to 1000 (default 20)
+  --nodes N       cluster size, 3 to 1000 (default 20)
   --seconds S     virtual seconds, 1 to 86400 (default 60)
   --json          print the result as JSON
 `,

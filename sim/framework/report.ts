@@ -59,7 +59,7 @@ export function reportText(report: Report): string {
     title: 'Aims',
     columns: ['what', 'ours', 'peer', 'aim', 'met'],
     rows: report.aims.map(({ what, ours, peer, aim, isMet }) => {
-      return [what, ours, peer, aim, isMet === null ? 'too small a run' : isMet ? 'yes' : 'no'];
+      return [what, ours, peer, aim, isMet === null ? 'run too small' : isMet ? 'yes' : 'no'];
     }),
   };
   return [...report.tables, ...(report.aims.length > 0 ? [aims] : [])].map(tableText).join('\n');

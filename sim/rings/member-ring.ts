@@ -110,7 +110,7 @@ export class MemberRing {
     }
     const isWhole = (): boolean => this.nodes.every(({ member }) => member.memberCount === count);
     if (!this.clock.runUntil(isWhole, WHOLE_WITHIN_MS))
-      throw new Error(`a ring of ${count} did not form within ${WHOLE_WITHIN_MS / 1_000} s`);
+      throw new Error(`a cluster of ${count} did not form within ${WHOLE_WITHIN_MS / 1_000} s`);
   }
 
   /** Advances time until the promise settles. */

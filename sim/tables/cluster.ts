@@ -65,7 +65,7 @@ export class TableCluster extends Hosts {
     await joinAll(this, joiners, stage(tell, 0, 0.5));
     const isWhole = (): boolean =>
       this.nodes.every(({ db }) => db.members().length === this.nodes.length);
-    this.mustReach(`a cluster of ${this.nodes.length}`, isWhole, 300_000, 100, () => {
+    this.mustReach(`a cluster of ${this.nodes.length} members`, isWhole, 300_000, 100, () => {
       meeting(
         () => this.#share(this.nodes, ({ db }) => db.members().length),
         'discovering members',
@@ -78,7 +78,7 @@ export class TableCluster extends Hosts {
     for (const node of nodes) await this.enter(node);
     const isWhole = (): boolean =>
       nodes.every(({ db }) => db.peers(NETWORK).length === nodes.length);
-    this.mustReach(`a network of ${nodes.length}`, isWhole, 120_000, 10, () => {
+    this.mustReach(`a network of ${nodes.length} members`, isWhole, 120_000, 10, () => {
       tell(
         () => this.#share(nodes, ({ db }) => db.peers(NETWORK).length),
         'discovering network peers',

@@ -41,7 +41,7 @@ export class GoRing extends Hosts {
       const lacking = others.filter((each) => each.memberCount < nodes);
       await joinAll(ring, seed === undefined ? [] : [seed, ...lacking]);
     }
-    if (!isWhole()) throw new Error(`a ring of ${nodes} did not form`);
+    if (!isWhole()) throw new Error(`a cluster of ${nodes} did not form`);
     return ring;
   }
 

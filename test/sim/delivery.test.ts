@@ -133,7 +133,7 @@ test('rows can be selected, and the report omits the others', async () => {
   const report = deliveryReport([{ input, outcome: await playDelivery(input) }]);
   assert.deepEqual(
     report.tables.map(({ title }) => title),
-    ['Table events on the default wire, everything on'],
+    ['Table events on the default wire, all features on'],
   );
 });
 

@@ -138,7 +138,7 @@ test('each risky setting gets a hint that names the option', () => {
       { latencyMs: 40, jitterMs: 20 },
       /below the slowest round trip of 120 ms/,
     ],
-    [{ probe: { timeoutMs: 100 } }, { latencyMs: 40 }, /leaves little above .* 80 ms/],
+    [{ probe: { timeoutMs: 100 } }, { latencyMs: 40 }, /leaves little margin above .* 80 ms/],
     [{ probe: { streamFallback: false } }, { lossPercent: 25 }, /14 % of the probes of healthy/],
     [
       { gossip: { retransmitMult: 1 } },
@@ -290,6 +290,6 @@ test('if the cluster cannot form, the error says why', async () => {
   await assert.rejects(playForecast(input), {
     name: 'UsageError',
     message:
-      /^3 members with mine .* do not come together on links of 3000 to 3005 ms: no join target .*$/,
+      /^3 members with mine .* do not converge on links of 3000 to 3005 ms: no join target .*$/,
   });
 });

@@ -137,7 +137,7 @@ function plotsOf(quiet: readonly CellOfRuns[]): readonly Plot[] {
     label,
     points: cumulative(cell.reachedMs, cell.waitedFor),
   });
-  const axes = { x: { label: 'milliseconds' }, y: { label: 'share of nodes that have it' } };
+  const axes = { x: { label: 'milliseconds' }, y: { label: 'share of nodes with the change' } };
   return [
     {
       name: 'changes',

@@ -18,11 +18,11 @@ const CARRIERS = {
 export const delivery: Board = {
   name: 'delivery',
   summary: 'miss rate, send count and latency of a single event',
-  help: `  --nodes LIST    ring sizes (default 5,9,25,99,128)
+  help: `  --nodes LIST    cluster sizes (default 5,9,25,99,128)
   --loss LIST     packet loss in percent, 0 to 90 (default 0,10,25)
   --events N      events for each size and loss (default 1000; fewer above 25 nodes; a quarter for the memberlist row)
-  --seeds N       rings to divide the events among (default 4)
-  --rows A,B      any of go (Go's rules), default and memberlist (tables on that wire); a ring of 1000 with tables takes
+  --seeds N       clusters to divide the events among (default 4)
+  --rows A,B      any of go (Go's rules), default and memberlist (tables on that wire); a cluster of 1000 with tables takes
                   about twenty minutes to form
 `,
   options: {

@@ -38,7 +38,7 @@ export function deliveryReport(rings: readonly PlayedRing[]): Report {
   return {
     tables: [
       modelTable(of('go', 'memberlist')),
-      tableOfWrites('Table events on the default wire, everything on', ours),
+      tableOfWrites('Table events on the default wire, all features on', ours),
       tableOfWrites('Table events on the memberlist wire', of('tables', 'memberlist')),
     ].filter(({ rows }) => rows.length > 0),
     aims: aimsOf(ours),
@@ -155,7 +155,7 @@ function aimsOf(cells: readonly CellOfRings[]): readonly Aim[] {
     return {
       what: `${nodes} nodes, ${lossPercent} % lost: events that a live node lacks after 5 s`,
       ours: missed,
-      peer: theirs === undefined ? null : `${percent(theirs.share)} % for ever`,
+      peer: theirs === undefined ? null : `${percent(theirs.share)} % permanently`,
       aim: '0 of 1000',
       isMet: verdict(missed === 0, events >= 1000),
     };
@@ -169,7 +169,7 @@ function aimsOf(cells: readonly CellOfRings[]): readonly Aim[] {
     const cell = calm(nodes);
     const p99 = cell === undefined ? null : quantile(cell.allMs, 0.99);
     return {
-      what: `${nodes} nodes, nothing lost: p99 until all have it, ms`,
+      what: `${nodes} nodes, no loss: p99 time to reach all nodes, ms`,
       ours: p99,
       peer: modelOf(nodes)?.allMs.p99 ?? null,
       aim: `below ${limitMs}`,

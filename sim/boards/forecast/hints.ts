@@ -31,13 +31,13 @@ function detectionHints({ memberlist }: NetworkDBConfig, { nodes }: Circumstance
   const { probe, suspicion, awareness, gossip } = memberlist;
   const hints: string[] = [];
   if (probe.intervalMs === false) {
-    return ['probe.intervalMs is off: crashed members stay in the list for ever.'];
+    return ['probe.intervalMs is off: crashed members stay in the list forever.'];
   }
   const doubtMs = suspicion.mult * Math.max(1, Math.log10(nodes)) * probe.intervalMs;
   if (doubtMs < 2 * probe.intervalMs) {
     hints.push(
       `suspicion.mult ${suspicion.mult} gives a suspect ${Math.round(doubtMs)} ms, less than two probe intervals: ` +
-        'one pause of that length is taken for a death before it can be refuted.',
+        'a member that pauses that long is declared dead before it can refute.',
     );
   } else if (suspicion.mult < 3) {
     hints.push(
@@ -51,7 +51,7 @@ function detectionHints({ memberlist }: NetworkDBConfig, { nodes }: Circumstance
     );
   }
   if (awareness.maxMult === 1) {
-    hints.push('awareness.maxMult 1: a member that is slow itself goes on blaming others.');
+    hints.push('awareness.maxMult 1: a slow member keeps suspecting healthy ones.');
   }
   if (gossip.toTheDeadMs < doubtMs) {
     hints.push(
@@ -74,7 +74,7 @@ function pathHints({ memberlist }: NetworkDBConfig, about: Circumstances): strin
     );
   } else if (roundTripMs > probe.timeoutMs / 2) {
     hints.push(
-      `probe.timeoutMs ${probe.timeoutMs} leaves little above the slowest round trip of ${roundTripMs} ms.`,
+      `probe.timeoutMs ${probe.timeoutMs} leaves little margin above the slowest round trip of ${roundTripMs} ms.`,
     );
   }
   // A probe fails when the direct way and all helpers' ways lose a packet of two or four.
@@ -100,17 +100,17 @@ function spreadHints({ memberlist }: NetworkDBConfig, about: Circumstances): str
   if (missing > NOTABLE_MISSING) {
     const copies = rounds.reduce((sum, each) => sum + each, 0);
     hints.push(
-      `gossip.retransmitMult ${gossip.retransmitMult}: what a member says of itself (new metadata, that it is no suspect) ` +
-        `goes from each node that hears it to ${copies} others; with ${lossPercent} % lost ${missing.toFixed(2)} of ${nodes} nodes ` +
+      `gossip.retransmitMult ${gossip.retransmitMult}: each node relays a member's update (new metadata or a refutation) ` +
+        `to ${copies} others; with ${lossPercent} % lost ${missing.toFixed(2)} of ${nodes} nodes ` +
         'miss it on average, until a push/pull.',
     );
   }
   if (pushPull.intervalMs === false) {
-    hints.push('pushPull.intervalMs is off: what gossip lost about members is not repaired.');
+    hints.push('pushPull.intervalMs is off: lost membership updates are not repaired.');
   }
   if (gossip.intervalMs !== false && gossip.intervalMs > 1000) {
     hints.push(
-      `gossip.intervalMs ${gossip.intervalMs}: what a lost packet carried is repeated that much later.`,
+      `gossip.intervalMs ${gossip.intervalMs}: lost messages wait that long to be retransmitted.`,
     );
   }
   return hints;
@@ -157,7 +157,7 @@ function loadHints({ memberlist, tables }: NetworkDBConfig, about: Circumstances
       );
     }
   } else {
-    hints.push('tables.bulkSyncIntervalMs is off: what gossip lost of the tables is not repaired.');
+    hints.push('tables.bulkSyncIntervalMs is off: lost table events are not repaired.');
   }
   const writeRate = 4 * writesPerSecond * sizeBytes;
   if (writeRate > tables.maxBytesPerSecond) {
@@ -176,8 +176,8 @@ function loadHints({ memberlist, tables }: NetworkDBConfig, about: Circumstances
   }
   if (memberlist.maxPacketBytes > 1472) {
     hints.push(
-      `maxPacketBytes ${memberlist.maxPacketBytes} is above what an Ethernet frame holds: packets travel in pieces and ` +
-        'are lost whole with any of them.',
+      `maxPacketBytes ${memberlist.maxPacketBytes} is above what an Ethernet frame holds: packets are fragmented, and ` +
+        'one lost fragment loses the whole packet.',
     );
   }
   return hints;

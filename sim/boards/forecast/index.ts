@@ -19,18 +19,18 @@ const SHARES = { min: 0, max: 1_000_000, isWhole: false };
 /** Tuning help. */
 export const forecast: Board = {
   name: 'forecast',
-  summary: 'what a configuration gives: detection, false alarms, convergence, traffic',
+  summary: 'detection time, false alarms, convergence and traffic of a configuration',
   help: `  --config FILE          options of NetworkDB.create as JSON, keys as hex or base64 (default: {})
   --nodes N              members (default 100)
   --loss P               percent of packets lost, 0 to 90: 5 is one of twenty, 0.05 one of two thousand (default 0)
   --latency MS           time that every packet takes (default 1)
-  --jitter MS            up to so much more (default 0)
+  --jitter MS            maximum random extra latency (default 0)
   --entries N            entries in a table, of 100 bytes each (default 100)
   --writes-per-second R  writes of all members together (default 1); with 0 a dozen are timed at the end
-  --minutes M            of ordinary life in each cluster (default 1); more show rarer false alarms
-  --seeds N              clusters, in each of which three machines crash, one of 3, two of 4 (default 3; above
+  --minutes M            of normal operation in each cluster (default 1); more show rarer false alarms
+  --seeds N              clusters to run; up to three machines crash in each (default 3; above
                          ${LARGE_NODES} members 1, which takes minutes)
-  --compare              the profiles lan, wan and local beside it, with all of the file but profile, probe, suspicion,
+  --compare              also run the profiles lan, wan and local, with the file's options except profile, probe, suspicion,
                          awareness, gossip and pushPull
 `,
   options: {

@@ -12,7 +12,7 @@ import { configOf, optionsOf, sharedOptions } from './config.ts';
 import type { Circumstances } from './hints.ts';
 
 /*
- * One cluster with somebody's configuration: some minutes of ordinary life with writes, then some nodes crash,
+ * One cluster with somebody's configuration: some minutes of normal operation with writes, then some nodes crash,
  * one after the other.
  */
 
@@ -41,9 +41,9 @@ export interface ForecastOutcome {
   readonly hours: number;
   /** Milliseconds until all nodes had a write. */
   readonly writeMs: readonly number[];
-  /** Writes that somebody lacked when ordinary life was over and a minute had passed. */
+  /** Writes that somebody lacked when normal operation was over and a minute had passed. */
   readonly lacking: number;
-  /** Of ordinary life. */
+  /** Of normal operation. */
   readonly traffic: Traffic;
   readonly nodeSeconds: number;
 }
@@ -53,7 +53,7 @@ const CRASHES = 3;
 /**
  * Plays one cluster.
  *
- * @throws InputError when members with these options do not come together on these links
+ * @throws InputError when members with these options do not converge on these links
  */
 export async function playForecast(
   input: ForecastInput,
@@ -73,7 +73,7 @@ export async function playForecast(
   let life: Life | null = null;
   if (writesPerSecond > 0)
     life = live(cluster, { minutes, pauseMs: 1000 / writesPerSecond, tell: telling }, random);
-  else passTelling(cluster.clock, minutes * 60_000, telling, 'ordinary life');
+  else passTelling(cluster.clock, minutes * 60_000, telling, 'normal operation');
   const traffic = cluster.meter?.traffic();
   if (traffic === undefined) throw new Error('the cluster has no meter');
   const nodeSeconds = (nodes * (cluster.clock.now() - startedAt)) / 1000;
@@ -125,7 +125,7 @@ async function formed(
   } catch (error) {
     const why = (error as Error).message.replaceAll(/\s*\n\s*/g, ' ');
     throw new InputError(
-      `${nodes} members with ${name} and ${entries} entries do not come together on links of ${latencyMs} to ` +
+      `${nodes} members with ${name} and ${entries} entries do not converge on links of ${latencyMs} to ` +
         `${latencyMs + jitterMs} ms: ${why}`,
     );
   }
@@ -174,7 +174,7 @@ function live(
     }
     cluster.clock.runFor(Math.min(1, end - cluster.clock.now()));
     look();
-    tell(() => 1 - (end - cluster.clock.now()) / (minutes * 60_000), 'ordinary life');
+    tell(() => 1 - (end - cluster.clock.now()) / (minutes * 60_000), 'normal operation');
   }
   return {
     writeMs,
@@ -244,7 +244,7 @@ function crashSome(
     undetected: 0,
   };
   if (memberlist.probe.intervalMs === false) {
-    tell(1, 'no crash: nobody probes');
+    tell(1, 'crashes skipped: probing is off');
     return found;
   }
   const running = [...cluster.nodes];
@@ -268,7 +268,7 @@ function crashSome(
 
 /** So many members take as much work at their start as in a minute of their life. */
 const FORMING_NODES = 100;
-/** Three crashes take about as much as so many minutes of ordinary life. */
+/** Three crashes take about as much as so many minutes of normal operation. */
 const CRASH_MINUTES = 0.3;
 /** Pause between two writes that are made only to time them. */
 const IDLE_PAUSE_MS = 5_000;

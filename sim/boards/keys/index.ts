@@ -70,11 +70,11 @@ function reportKeys(tasks: readonly Task[], outcomes: readonly Plain[]): Report 
           'loss',
           'rotations',
           'reported dead',
-          'pairs apart at the end',
+          'disconnected pairs at the end',
           'writes',
           'lost',
-          'slowest to all, s',
-          'packets without a key',
+          'slowest write, s',
+          'undecryptable packets',
         ],
         rows: runs.map(({ input, outcome }): Cell[] => [
           input.wire === 'protobuf' ? 'default' : 'memberlist',
@@ -96,7 +96,7 @@ function reportKeys(tasks: readonly Task[], outcomes: readonly Plain[]): Report 
     ],
     aims: [
       {
-        what: 'nodes lost: deaths reported, and pairs apart at the end',
+        what: 'nodes lost: deaths reported, and disconnected pairs at the end',
         ours: total('deaths') + total('lostPairs'),
         peer: null,
         aim: '0',

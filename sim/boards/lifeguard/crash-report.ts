@@ -64,7 +64,7 @@ export function tuningTable(
   });
   return {
     title: `Tuned: time until all of ${largest} know of a crash, and false alarms, % of SWIM`,
-    columns: ['row', 'alpha', 'median of all', 'paper', 'FP % of SWIM', 'paper '],
+    columns: ['row', 'alpha', 'median until all detect', 'paper', 'FP % of SWIM', 'paper '],
     rows: swim === null ? [] : rows.filter(([, , ms]) => ms !== null),
     notes: ["The paper's Lifeguard at the same alpha."],
   };
@@ -116,7 +116,7 @@ export function crashAims(runs: readonly CrashRun[]): readonly Aim[] {
   const [swim, tuned] = [msOf('SWIM'), msOf('ours-4')];
   if (swim === null || tuned === null) return [];
   const ours = (100 * tuned) / swim;
-  const what = `median of full detection at alpha 4, N = ${largest}, % of SWIM`;
+  const what = `median time until all detect a crash at alpha 4, N = ${largest}, % of SWIM`;
   const isEnough = runs.every(({ outcome }) => outcome.fullMs.length >= LEAST_CRASHES);
   return [{ what, ours, peer: 84.5, aim: '<= 84 %', isMet: verdict(ours <= 84, isEnough) }];
 }

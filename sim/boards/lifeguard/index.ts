@@ -23,7 +23,7 @@ export const lifeguard: Board = {
   --seconds S     duration of each run with slow members (default 120)
   --read MS       time a slow member needs per queued packet (default 0.1)
   --crashes N     crashes to time per row and size (default 100; 0 for none)
-  --sizes A,B     ring sizes for the crash runs (default 8,32 and --nodes)
+  --sizes A,B     cluster sizes for the crash runs (default 8,32 and --nodes)
 `,
   options: {
     grid: { type: 'string' },

@@ -125,7 +125,7 @@ function loopTable(runs: readonly DistressRun[]): ReportTable {
     first === undefined ? '' : `D ${first.stillMs}, I ${first.runMs}, C ${first.distressed}`;
   return {
     title: `The same with timers and input frozen together: ${cell}`,
-    columns: ['row', 'FP', 'FP-', 'reports of any death'],
+    columns: ['row', 'FP', 'FP-', 'all failure reports'],
     rows: rowsIn(runs).map(({ name }): Cell[] => [
       name,
       sum(runs, name, 'aboutHealthy'),
@@ -172,10 +172,20 @@ function aimsOf(runs: readonly DistressRun[], crashes: readonly CrashRun[]): Aim
     });
   };
   add('ours', 'aboutHealthy', 'false alarms about members that were never slow, % of SWIM', 1);
-  add('ours', 'all', 'the same, slow members counted as members that run', 1);
+  add('ours', 'all', 'false alarms about any member, including slow ones, % of SWIM', 1);
   add('ours', 'amongHealthy', 'false alarms among members that were never slow, % of SWIM', 1.9);
-  add('ours-4', 'aboutHealthy', 'at alpha 4, about members that were never slow', 1.53);
-  add('ours-4', 'all', 'the same, slow members counted as members that run', 1.53);
+  add(
+    'ours-4',
+    'aboutHealthy',
+    'false alarms at alpha 4 about members that were never slow, % of SWIM',
+    1.53,
+  );
+  add(
+    'ours-4',
+    'all',
+    'false alarms at alpha 4 about any member, including slow ones, % of SWIM',
+    1.53,
+  );
   return [...aims, ...crashAims(crashes)];
 }
 

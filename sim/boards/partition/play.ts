@@ -6,7 +6,7 @@ import type { Tell } from '../../framework/telling.ts';
 import { passTelling, stage, untold } from '../../framework/telling.ts';
 
 /**
- * Measures the time to converge after three disruptions: a partition, a restart of all nodes within ten seconds, and
+ * Measures the time to converge after three disruptions: a partition, a full restart nodes within ten seconds, and
  * one node returning under its name at a new address.
  */
 

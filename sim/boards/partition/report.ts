@@ -60,7 +60,7 @@ function aimsOf(rows: readonly Row[]): Aim[] {
       of.some(({ input }) => input.apartMs >= LONGEST_APART_MS) &&
       of.every(({ input }) => input.nodes >= LEAST_NODES);
     return {
-      what: `the longest of them, ${wire === 'protobuf' ? 'default wire' : 'memberlist wire'}, s`,
+      what: `slowest recovery, ${wire === 'protobuf' ? 'default wire' : 'memberlist wire'}, s`,
       ours: worst,
       peer: 'never',
       aim: `<= ${limit} s`,
@@ -94,7 +94,7 @@ function troubleOf({ trouble, apartMs, isHealing }: PartitionInput): string {
     case 'split':
       return `split of ${apartMs / 1000} s${isHealing ? '' : ', rejoining off'}`;
     case 'restart':
-      return 'restart of all';
+      return 'full restart';
     case 'move':
       return 'moved';
   }

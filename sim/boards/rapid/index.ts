@@ -12,8 +12,8 @@ import { playStartup } from './startup.ts';
 export const rapid: Board = {
   name: 'rapid',
   summary: 'mass startup, and members that crash, stop receiving or lose most packets',
-  help: `  --nodes A,B     ring sizes for the startup runs (default 200)
-  --fault-nodes N  ring size for the fault runs (default: the first of --nodes)
+  help: `  --nodes A,B     cluster sizes for the startup runs (default 200)
+  --fault-nodes N  cluster size for the fault runs (default: the first of --nodes)
   --faulty N      members that are deaf or lossy (default: 1 %); crash runs kill ten, or at most a quarter
   --faults A,B    any of crash, deaf, lossyOut, lossyIn (default all; none skips them)
   --rules A,B     ours, go (our improvements off), or ours,go (default)
@@ -51,7 +51,7 @@ function planRapid(values: CommandValues, seed: number): Task[] {
   for (const nodes of sizes) {
     for (let at = 0; at < seeds; at += 1) {
       const input: StartupInput = { kind: 'startup', nodes, seeds: joinSeeds, seed: seed + at };
-      const title = `start of ${nodes}, seed ${seed + at}`;
+      const title = `startup of ${nodes} members, seed ${seed + at}`;
       tasks.push({ title, cost: (nodes / 100) ** 2, input });
     }
   }

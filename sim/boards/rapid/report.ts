@@ -75,13 +75,13 @@ function faultTable(runs: readonly Fault[]): ReportTable {
       'seed',
       'N',
       'faulty',
-      'for s',
+      'duration s',
       'healthy removed',
-      'by faulty ones',
-      'flaps, most',
+      'by faulty members',
+      'max flaps',
       'mean',
-      'gone after s',
-      'least size',
+      'removed after s',
+      'min size',
       'memberlist in the paper',
     ],
     rows: runs.map(({ input, outcome }): Cell[] => [
@@ -109,15 +109,15 @@ function faultTable(runs: readonly Fault[]): ReportTable {
 const RULES_NAMES = { ours: 'ours', go: "Go's" } as const;
 
 const FAULT_NAMES: Readonly<Record<FaultKind, string>> = {
-  crash: 'a: they crash',
-  deaf: 'b: deaf 20 s of every 40',
+  crash: 'a: crash',
+  deaf: 'b: no inbound traffic for 20 s of every 40',
   lossyOut: 'c: 80 % lost, outbound',
   lossyIn: 'c: 80 % lost, inbound',
 };
 
 const FAULT_PAPER: Readonly<Record<FaultKind, string>> = {
-  crash: 'all gone',
-  deaf: 'removed and taken back for 900 s',
+  crash: 'all removed',
+  deaf: 'removed and re-added for 900 s',
   lossyOut: 'never settles',
   lossyIn: 'never settles',
 };
@@ -153,7 +153,7 @@ function startupAims(runs: readonly Startup[]): Aim[] {
   const worst = Math.max(...of.map(({ outcome }) => outcome.wholeMs ?? Infinity)) / 1000;
   return [
     {
-      what: `start of ${largest}, the slowest of ${of.length}, s`,
+      what: `startup time of ${largest} members, worst of ${of.length}, s`,
       ours: worst,
       peer: STARTUP_PAPER[largest]?.seconds[0] ?? null,
       aim: 'N = 2000, several seeds: <= 80 s',
@@ -178,7 +178,7 @@ function aimsOfFault(name: string, runs: readonly Fault[]): Aim[] {
     Math.max(...runs.map(({ outcome }) => read(outcome)));
   const healthyRemoved = most((outcome) => outcome.healthyRemoved);
   const removed: Aim = {
-    what: `${name}: healthy removed`,
+    what: `${name}: healthy members removed`,
     ours: healthyRemoved,
     peer: null,
     aim: '0',
@@ -187,16 +187,22 @@ function aimsOfFault(name: string, runs: readonly Fault[]): Aim[] {
   if (runs[0]?.input.fault === 'crash') {
     const gone = most(({ goneMs }) => (goneMs ?? Infinity) / 1000);
     return [
-      { what: `${name}: all gone, s`, ours: gone, peer: null, aim: '<= 25 s', isMet: gone <= 25 },
+      {
+        what: `${name}: time to remove all faulty members, s`,
+        ours: gone,
+        peer: null,
+        aim: '<= 25 s',
+        isMet: gone <= 25,
+      },
       removed,
     ];
   }
   const flapsMost = most((outcome) => outcome.flapsMost);
   const isLong = runs.every(({ input }) => input.forMs >= 900_000);
   const flaps: Aim = {
-    what: `${name}: flaps of a faulty one`,
+    what: `${name}: flaps per faulty member`,
     ours: flapsMost,
-    peer: 'without end',
+    peer: 'unbounded',
     aim: '<= 2 in 900 s',
     isMet: verdict(flapsMost <= 2, isLong),
   };
@@ -208,7 +214,7 @@ function startupPlot(runs: readonly Startup[]): Plot {
     name: 'startup',
     title: 'Membership during a mass startup',
     x: { label: 'seconds since the first start' },
-    y: { label: '% of the ring that a process knows, mean' },
+    y: { label: '% of the cluster that a process knows, mean' },
     curves: runs.map(({ input, outcome }) => ({
       label: `N ${input.nodes}, seed ${input.seed}`,
       points: outcome.curve.map(([ms, share]): readonly [number, number] => {
@@ -221,7 +227,7 @@ function startupPlot(runs: readonly Startup[]): Plot {
 function faultPlot(runs: readonly Fault[]): Plot {
   return {
     name: 'faults',
-    title: 'Size of the ring as healthy members see it',
+    title: 'Size of the cluster as healthy members see it',
     x: { label: 'seconds' },
     y: { label: 'members missing, mean' },
     curves: firstSeedOf(runs).map(({ input, outcome }) => ({

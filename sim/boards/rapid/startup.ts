@@ -28,7 +28,7 @@ export type StartupOutcome = {
   readonly wholeMs: number | null;
   /** The number of distinct cluster sizes reported, sampled once a second. */
   readonly distinctSizes: number;
-  /** Mean share of the ring that is known, second by second. */
+  /** Mean share of the cluster that is known, second by second. */
   readonly curve: [number, number][];
   readonly traffic: TrafficSummary;
 };
@@ -91,7 +91,7 @@ export async function playStartup(
     curve.push([clock.now(), known.reduce((sum, each) => sum + each, 0) / nodes ** 2]);
     traffic.sample();
   }
-  tell(1, 'ring formed');
+  tell(1, 'cluster formed');
   return { wholeMs, distinctSizes: sizes.size, curve, traffic: traffic.summary() };
 }
 

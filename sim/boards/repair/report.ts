@@ -23,7 +23,7 @@ export function repairReport(runs: readonly Run[]): Report {
         'seconds',
         'comparison bytes',
         'entry bytes',
-        'tables sent',
+        'table copies sent',
         'whole-table requests',
       ],
       rows: repairs.map((run) => [
@@ -60,7 +60,7 @@ export function repairReport(runs: readonly Run[]): Report {
     },
     {
       title: 'One member joins',
-      columns: ['entries', 'members', 'seconds', 'bytes', 'tables sent'],
+      columns: ['entries', 'members', 'seconds', 'bytes', 'table copies sent'],
       rows: joins.map((run) => [
         run.entries,
         run.nodes,
@@ -78,7 +78,12 @@ export function repairReport(runs: readonly Run[]): Report {
       GO_INTERVAL_S,
     ),
     atMost('traffic during writes, % of Go', loads.map(percentOfGo), 10, 100),
-    atMost('tables sent for one joiner', joins.map(tablesSent), 1.05, joins[0]?.nodes ?? null),
+    atMost(
+      'table copies sent for one joiner',
+      joins.map(tablesSent),
+      1.05,
+      joins[0]?.nodes ?? null,
+    ),
   ];
   return { tables, aims, plots: [] };
 }

@@ -79,7 +79,11 @@ export function starvedReport(
         title: `Restarts among ${input?.nodes ?? 0} members with ${megabytes.toFixed(1)} MB of tables`,
         columns: [
           ...['members', 'restarts', 'wait for the tables, median s', 'longest s'],
-          ...['tables a restarted member sent, median', 'most', 'tables all sent per restart'],
+          ...[
+            'table copies sent by a restarted member, median',
+            'most',
+            'table copies sent by all members per restart',
+          ],
         ],
         rows: [rowOf(false), starvedRow],
         notes: [
@@ -89,7 +93,7 @@ export function starvedReport(
     ],
     aims: [
       aim('starved members: median wait for the tables', waitS, 10, 's'),
-      aim('starved members: tables that a restarted one sends', mostTables, 3, 'tables'),
+      aim('starved members: table copies sent by a restarted member', mostTables, 3, 'tables'),
     ],
     plots: [],
   };

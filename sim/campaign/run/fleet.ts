@@ -205,7 +205,7 @@ export class Fleet {
     const wasAlone = vessel.node.db.peers(network).length === 0;
     const joined: Joined = { sinceMs: this.world.now, wasAlone, handle: null };
     vessel.networks.set(network, joined);
-    this.world.note(`${vessel.node.name} enters ${network}${waitForSync ? '' : ' at once'}`);
+    this.world.note(`${vessel.node.name} joins ${network}${waitForSync ? '' : ' at once'}`);
     void vessel.node.db.joinNetwork(network, { waitForSync }).then((handle) => {
       // The node may have stopped meanwhile. The resulting rejection is ignored too.
       if (!this.isUp(vessel)) return;
@@ -217,7 +217,7 @@ export class Fleet {
   exit(vessel: Vessel, network: string): void {
     const handle = vessel.networks.get(network)?.handle ?? null;
     if (handle === null) return;
-    this.world.note(`${vessel.node.name} exits ${network}`);
+    this.world.note(`${vessel.node.name} leaves ${network}`);
     handle.leave();
     vessel.networks.delete(network);
     vessel.exited.add(network);

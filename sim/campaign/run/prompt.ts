@@ -37,7 +37,7 @@ export function firstExchange(fleet: Fleet, vessel: Vessel, network: string): ()
       const held = fleet.table(vessel, network, address.table)?.get(address.key, { detail: true });
       if (!stands || held?.owner === owner.node.name) continue;
       const text = `${network} but lacks ${address.key} of ${owner.node.name}`;
-      world.fail(new Error(`${vessel.node.name} has entered ${text}`));
+      world.fail(new Error(`${vessel.node.name} has joined ${text}`));
     }
   };
 }

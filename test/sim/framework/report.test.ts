@@ -63,7 +63,7 @@ test('aims say whether they are met, or that the run was too small to say', () =
     .filter((line) => line.includes('at most 3'));
   assert.deepEqual(
     rows.map((row) => row.split('|').at(-2)?.trim()),
-    ['yes', 'no', 'too small a run'],
+    ['yes', 'no', 'run too small'],
   );
 });
 
