@@ -1,6 +1,6 @@
 import type { WireName } from '../../src/codec/index.ts';
 import { createWire, Keyring, Refusal, wireKeyLengths } from '../../src/codec/index.ts';
-import { ReplayGuard, RingTime } from '../../src/memberlist/keys/replay-guard.ts';
+import { ReplayGuard, ClusterTime } from '../../src/memberlist/keys/replay-guard.ts';
 import type { Clock } from '../../src/runtime/index.ts';
 import { printable } from '../../src/runtime/index.ts';
 import { nodeClock, nodeEntropy } from '../../src/runtime/node/index.ts';
@@ -18,8 +18,8 @@ const { now, schedule, afterPendingInput } = nodeClock();
 const stopped: Clock = { now: () => 0, wallTime: () => 1e12, schedule, afterPendingInput };
 const running: Clock = { now, wallTime: () => Date.now(), schedule, afterPendingInput };
 const sevens = { fill: (target: Uint8Array) => target.fill(7) };
-const dated = new RingTime(stopped, () => undefined).dated(sevens);
-const guard = new ReplayGuard(running, new RingTime(running, () => undefined));
+const dated = new ClusterTime(stopped, () => undefined).dated(sevens);
+const guard = new ReplayGuard(running, new ClusterTime(running, () => undefined));
 
 /** Returns a function that reads a packet with one key and returns the code of the refusal. */
 function refuserOf(wire: WireName): (packet: Uint8Array) => string {

@@ -2,7 +2,12 @@ import type { PushPullNode, WireName } from '../codec/index.ts';
 import { WIRE_NAMES, wireKeyLengths } from '../codec/index.ts';
 import { env } from '../discovery/index.ts';
 import type { JoinTarget, RuntimeOptions } from '../memberlist/index.ts';
-import { parseJoinTarget, resolveJoinTarget, resolvePorts, Visitor } from '../memberlist/index.ts';
+import {
+  parseJoinTarget,
+  resolveJoinTarget,
+  resolvePorts,
+  QueryClient,
+} from '../memberlist/index.ts';
 import type { Address, Terminal } from '../runtime/index.ts';
 import { formatAddress, GossipError } from '../runtime/index.ts';
 import { nodeEnvironment } from '../runtime/node/index.ts';
@@ -13,7 +18,7 @@ import type { Options } from './options.ts';
 
 /** A reachable member and the settings needed to talk to it. */
 export interface Session {
-  readonly visitor: Visitor;
+  readonly client: QueryClient;
   readonly wire: WireName;
   readonly secrets: Secrets;
   readonly seed: Address;
@@ -21,7 +26,7 @@ export interface Session {
   readonly nodes: readonly PushPullNode[];
 }
 
-/** Creates separate runtime ports for each visitor. Omitted ports default to the real ones. */
+/** Creates separate runtime ports for each client. Omitted ports default to the real ones. */
 export type MakeRuntime = () => RuntimeOptions;
 
 /**
@@ -57,7 +62,7 @@ async function tryWires(
 ): Promise<Session | string> {
   const errors: GossipError[] = [];
   for (const wire of wires) {
-    const visitor = await Visitor.open({
+    const client = await QueryClient.open({
       wire,
       label: secrets.label,
       ...(secrets.keys.length === 0 ? {} : { encryption: { keys: secrets.keys } }),
@@ -65,9 +70,9 @@ async function tryWires(
       runtime: makeRuntime(),
     });
     try {
-      return { visitor, wire, secrets, seed, nodes: await visitor.members(seed) };
+      return { client, wire, secrets, seed, nodes: await client.members(seed) };
     } catch (error) {
-      await visitor.close();
+      await client.close();
       if (!(error instanceof GossipError)) throw error;
       errors.push(error);
       // Nothing is listening, so another wire format would not help.

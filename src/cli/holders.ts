@@ -52,11 +52,11 @@ export async function findOnNetwork(session: Session, network: string): Promise<
 
 /** Fetches one member's copy of a table. The first line says whether the member is on the network. */
 export function askEntries(
-  { visitor }: Session,
+  { client }: Session,
   { address }: Holder,
   about: Readonly<Record<string, unknown>>,
 ): AsyncGenerator<AnswerLine, void> {
-  return visitor.ask(address, { table: '', ...about, ask: 'entries' });
+  return client.ask(address, { table: '', ...about, ask: 'entries' });
 }
 
 /** Formats a value as text, or as hex if it is binary. */

@@ -31,7 +31,7 @@ export type PairFault = 'no path' | 'UDP blocked' | 'TCP blocked' | 'TCP one way
  * @param surveyed - the members to probe, at most 50
  */
 export async function tryPaths(
-  { visitor }: Session,
+  { client }: Session,
   surveyed: readonly Surveyed[],
 ): Promise<readonly Pair[]> {
   const names = surveyed.map(({ name }) => name);
@@ -42,7 +42,7 @@ export async function tryPaths(
       const trials = new Map<string, Trial>();
       try {
         const members = names.filter((other) => other !== name);
-        for await (const line of visitor.ask(address, { ask: 'probe', members })) {
+        for await (const line of client.ask(address, { ask: 'probe', members })) {
           trials.set(String(line['to']), {
             udpMs: numberOr(line['udpMs']),
             hasTcp: line['tcp'] === 'answered',

@@ -61,7 +61,7 @@ export async function run(terminal: Terminal, makeRuntime?: MakeRuntime): Promis
     return error.code === 'ERR_CONFIG_INVALID' ? EXIT.usage : EXIT.noAnswer;
   } finally {
     await (session as Promise<Session> | null)?.then(
-      ({ visitor }) => visitor.close(),
+      ({ client }) => client.close(),
       () => undefined,
     );
   }

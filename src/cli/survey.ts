@@ -26,7 +26,7 @@ export interface Surveyed {
 /** Fetches the status of all members concurrently. Go members are only pinged. */
 export async function survey(session: Session): Promise<readonly Surveyed[]> {
   const surveyed: Surveyed[] = [];
-  const endsAt = session.visitor.now() + LIMIT_MS;
+  const endsAt = session.client.now() + LIMIT_MS;
   const waiting = [...session.nodes].sort((a, b) => (a.name < b.name ? -1 : 1)).entries();
   const work = async (): Promise<void> => {
     for (const [at, node] of waiting) surveyed[at] = await visit(session, node, endsAt);
@@ -44,23 +44,23 @@ function announcesAnswers({ metadata }: PushPullNode): boolean {
   return (decodeCapabilities(metadata).features & FEATURE.questions) !== 0;
 }
 
-async function visit({ visitor }: Session, node: PushPullNode, endsAt: number): Promise<Surveyed> {
+async function visit({ client }: Session, node: PushPullNode, endsAt: number): Promise<Surveyed> {
   const { name, port, state } = node;
   const address = { host: hostFromBytes(node.address) ?? '', port };
   const canAnswer = announcesAnswers(node);
   const isMember = state === 'alive' || state === 'suspect';
   const known = { name, address, state, canAnswer, status: null, lines: [], queryError: null };
   if (!isMember || address.host === '') return { ...known, roundTripMs: null };
-  if (visitor.now() > endsAt) return { ...known, roundTripMs: null, queryError: NOT_ASKED };
+  if (client.now() > endsAt) return { ...known, roundTripMs: null, queryError: NOT_ASKED };
   // Take the faster of two pings: the first may be lost or delayed by our own work.
   const place = { name, address };
-  const pings = [await visitor.ping(place, PING_MS), await visitor.ping(place, PING_MS)];
+  const pings = [await client.ping(place, PING_MS), await client.ping(place, PING_MS)];
   const answered = pings.filter((pingMs) => pingMs !== null);
   const roundTripMs = answered.length === 0 ? null : Math.min(...answered);
   if (!canAnswer) return { ...known, roundTripMs };
   try {
     const told: AnswerLine[] = [];
-    for await (const line of visitor.ask(address, { ask: 'status' }, STATUS_MS)) told.push(line);
+    for await (const line of client.ask(address, { ask: 'status' }, STATUS_MS)) told.push(line);
     const [status = null, ...lines] = told;
     return { ...known, status, lines, roundTripMs };
   } catch (error) {

@@ -20,6 +20,6 @@ export { randomNodeName } from './config/node-name.ts';
 export type { MemberlistConfig } from './config/config.ts';
 export * as rule from './config/rule.ts';
 export type * from './questions/question.ts';
-export { Visitor } from './questions/visitor.ts';
+export { QueryClient } from './questions/query-client.ts';
 export type * from './streams/standing.ts';
 export { Feed, FeedIterator, Fifo, SKIPPED } from './events/feed.ts';

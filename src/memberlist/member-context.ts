@@ -10,7 +10,7 @@ import { MemberEvents } from './events/events.ts';
 import { Reachability } from './events/reachability.ts';
 import { Warnings } from './events/warnings.ts';
 import { watchKeyWear } from './keys/key-wear.ts';
-import { ReplayGuard, RingTime } from './keys/replay-guard.ts';
+import { ReplayGuard, ClusterTime } from './keys/replay-guard.ts';
 import { LoopHealth, observedClock } from './probe/loop-health.ts';
 import type { MemberFacts } from './members/member.ts';
 import { MemberRecord } from './members/member.ts';
@@ -90,7 +90,7 @@ export class MemberContext {
 
     const onSealed = config.wire === 'memberlist' ? watchKeyWear(this.table, this.warn) : null;
     this.keyring = new Keyring(keys, wireKeyLengths(config.wire), onSealed);
-    const time = new RingTime(clock, (from, aheadMs) => this.warn.clockBehind(from, aheadMs));
+    const time = new ClusterTime(clock, (from, aheadMs) => this.warn.clockBehind(from, aheadMs));
     this.replays = new ReplayGuard(clock, time);
     this.wire = createWire(config.wire, {
       keyring: this.keyring,

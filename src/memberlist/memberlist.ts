@@ -7,7 +7,7 @@ import {
   TimeoutError,
   Waiters,
 } from '../runtime/index.ts';
-import { Parts } from './wiring/assemble.ts';
+import { MemberComponents } from './wiring/assemble.ts';
 import { resolvePorts } from './wiring/ports.ts';
 import { resolveMemberlistConfig } from './config/config.ts';
 import type { MemberlistDelegates } from './events/delegates.ts';
@@ -45,10 +45,10 @@ export class Memberlist implements AsyncDisposable {
   /** The encryption keys, for rotation at run time. */
   readonly keyring: RingKeys;
   /** Long-lived streams. @internal */
-  readonly standing: Parts['standing'];
+  readonly standing: MemberComponents['standing'];
   /** Sends the table layer's packets. @internal */
   readonly sender: MemberSender;
-  readonly #parts: Parts;
+  readonly #parts: MemberComponents;
   readonly #waiters: Waiters;
   #phase: 'open' | 'left' | 'closed' = 'open';
   #joins = 0;
@@ -57,7 +57,7 @@ export class Memberlist implements AsyncDisposable {
   /** Once the simulated process is dead, creates the error that every call throws. */
   #death: (() => StateError) | null = null;
 
-  private constructor(parts: Parts) {
+  private constructor(parts: MemberComponents) {
     this.#parts = parts;
     this.sender = parts.sender;
     this.#waiters = new Waiters(parts.ports.clock);
@@ -92,7 +92,7 @@ export class Memberlist implements AsyncDisposable {
     const ports = resolvePorts(options.runtime, config.dns);
     const { keyFile } = config.encryption;
     const saved = keyFile === null ? null : await openKeyFile(keyFile, { config, ports });
-    const parts = new Parts(config, ports, delegates, saved);
+    const parts = new MemberComponents(config, ports, delegates, saved);
     const memberlist = new Memberlist(parts);
     try {
       const bound = await memberlist.#await<Address>('binding', {}, (done) => {

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 
 import { encodeCompound, MAX_INFLATED_PACKET_BYTES, MESSAGE_TYPE } from '../../src/codec/index.ts';
 import { compressMessage } from '../../src/codec/memberlist-wire/compressed-message.ts';
-import { Parts } from '../../src/memberlist/wiring/assemble.ts';
+import { MemberComponents } from '../../src/memberlist/wiring/assemble.ts';
 import { resolvePorts } from '../../src/memberlist/wiring/ports.ts';
 import { resolveMemberlistConfig } from '../../src/memberlist/index.ts';
 import { SeededRandom } from '../../src/runtime/index.ts';
@@ -21,7 +21,7 @@ function countingInbound() {
   const runtime = createMemoryRuntime({ network, host: '10.0.0.1', seed: 1 });
   const user = { onUserMessage: (payload: Uint8Array) => handed.push(payload.length) };
   const config = resolveMemberlistConfig({ wire: 'memberlist' });
-  const context = new Parts(config, resolvePorts(runtime), { user });
+  const context = new MemberComponents(config, resolvePorts(runtime), { user });
   const { wire } = context;
   const inflateMessage = (bytes: Uint8Array, maxBytes: number): Uint8Array => {
     allowedBytes.push(maxBytes);

@@ -1,5 +1,5 @@
 import type { AliveMessage, DeadMessage, SuspectMessage } from '../../src/codec/index.ts';
-import { Parts } from '../../src/memberlist/wiring/assemble.ts';
+import { MemberComponents } from '../../src/memberlist/wiring/assemble.ts';
 import { resolvePorts } from '../../src/memberlist/wiring/ports.ts';
 import type { MemberlistDelegates, MemberlistOptions } from '../../src/memberlist/index.ts';
 import { resolveMemberlistConfig } from '../../src/memberlist/index.ts';
@@ -24,7 +24,7 @@ export interface Question {
 /** The rules of a node called `me` at 10.0.0.1. */
 export class ClaimsBench {
   readonly clock = new VirtualClock();
-  readonly parts: Parts;
+  readonly parts: MemberComponents;
   readonly claims: ClaimHandler;
   /** `join a`, `suspect a`, …, in order. */
   readonly events: string[] = [];
@@ -42,7 +42,7 @@ export class ClaimsBench {
     const network = new MemoryNetwork({ clock: this.clock, random: new SeededRandom(1) });
     const runtime = createMemoryRuntime({ network, host: '10.0.0.1', seed: 1 });
     const config = resolveMemberlistConfig({ nodeName: 'me', ...options });
-    this.parts = new Parts(config, resolvePorts(runtime), delegates);
+    this.parts = new MemberComponents(config, resolvePorts(runtime), delegates);
     const context = this.parts;
     const { claims, gossip, pinger, prober, sender } = this.parts;
     this.claims = claims;

@@ -55,12 +55,12 @@ export interface Finding {
 }
 
 /** Reports dead members, and whether they still answer this machine. */
-async function findGone({ visitor }: Session, surveyed: readonly Surveyed[]): Promise<Finding[]> {
+async function findGone({ client }: Session, surveyed: readonly Surveyed[]): Promise<Finding[]> {
   const gone = surveyed.filter(({ state }) => state === 'dead').slice(0, MAX_NAMED);
   return Promise.all(
     gone.map(async ({ name, address }) => {
       const where = `${name} at ${formatAddress(address)}`;
-      const outcome = await visitor.streamPing({ name, address }, TIMEOUT_MS);
+      const outcome = await client.streamPing({ name, address }, TIMEOUT_MS);
       if (outcome === 'answered') {
         return {
           problem: `${where} answers this machine, but the other members consider it dead`,

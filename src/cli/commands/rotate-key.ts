@@ -14,9 +14,9 @@ export const rotateKey: Command = {
     const fingerprint = await order(session);
     terminal.tell(`the members are switching to the key ${fingerprint}`);
     let missing: readonly string[] = [];
-    const deadline = session.visitor.now() + TIMEOUT_MS;
-    while (session.visitor.now() < deadline) {
-      await session.visitor.pause(POLL_MS);
+    const deadline = session.client.now() + TIMEOUT_MS;
+    while (session.client.now() < deadline) {
+      await session.client.pause(POLL_MS);
       missing = (await survey(session))
         .filter((member) => !hasOnly(member, fingerprint))
         .map(({ name }) => name);
@@ -39,7 +39,7 @@ async function order(session: Session): Promise<string> {
   const [holder] = holdersOf(session);
   let fingerprint: string | null = null;
   try {
-    for await (const line of session.visitor.ask(holder?.address ?? session.seed, {
+    for await (const line of session.client.ask(holder?.address ?? session.seed, {
       ask: 'rotate',
     })) {
       if (typeof line['fingerprint'] === 'string') fingerprint = printable(line['fingerprint']);

@@ -56,7 +56,7 @@ async function askAll(session: Session): Promise<{
   const work = async (): Promise<void> => {
     for (const { name, address } of waiting) {
       try {
-        const lines = session.visitor.ask(address, { ask: 'tables' });
+        const lines = session.client.ask(address, { ask: 'tables' });
         for await (const line of lines) note(networks, name, line);
       } catch (error) {
         failures.push(`${name}: ${(error as Error).message}`);

@@ -14,8 +14,8 @@ export const top: Command = {
     const isLive = terminal.columns !== null && !options.isJson;
     let before = await survey(session);
     for (;;) {
-      await session.visitor.pause(isLive ? EVERY_MS : SAMPLE_MS);
-      const nodes = await session.visitor.members(session.seed);
+      await session.client.pause(isLive ? EVERY_MS : SAMPLE_MS);
+      const nodes = await session.client.members(session.seed);
       const surveyed = await survey({ ...session, nodes });
       const rows = describe(surveyed, before);
       before = surveyed;

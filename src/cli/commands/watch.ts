@@ -17,7 +17,7 @@ export const watch: Command = {
         ? (holdersOf(session)[0] as Holder)
         : await findOnNetwork(session, network);
     const question = { ask: 'watch', network, table };
-    for await (const line of session.visitor.ask(holder.address, question, null)) {
+    for await (const line of session.client.ask(holder.address, question, null)) {
       const { change, network: at, table: within, key, owner, value } = line;
       if (options.isJson) {
         await terminal.write(`${JSON.stringify(line)}\n`);

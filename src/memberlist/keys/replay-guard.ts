@@ -12,7 +12,7 @@ import type { Address, Clock } from '../../runtime/index.ts';
  */
 export class ReplayGuard {
   readonly #clock: Clock;
-  readonly #time: RingTime;
+  readonly #time: ClusterTime;
   #recent = new NonceSet();
   #older = new NonceSet();
   /** When the period of `#recent` began, in clock time and in ring time. */
@@ -20,7 +20,7 @@ export class ReplayGuard {
   #begunTime: number;
   #forgottenAt: number;
 
-  constructor(clock: Clock, time: RingTime) {
+  constructor(clock: Clock, time: ClusterTime) {
     this.#clock = clock;
     this.#time = time;
     this.#begunAt = clock.now();
@@ -79,7 +79,7 @@ export type AheadObserver = (from: Address, aheadMs: number) => void;
  * It starts at this machine's wall clock and then follows the latest timestamp from any member. Clocks need
  * not agree, and a wrong clock locks no one out. Replayed traffic cannot move it, since its timestamps are old.
  */
-export class RingTime {
+export class ClusterTime {
   readonly #clock: Clock;
   readonly #onAhead: AheadObserver;
   /** Offset from the monotonic clock; null if there is no wall clock. */

@@ -11,7 +11,7 @@ import { CodecError } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
 import { isQuestion } from '../questions/question.ts';
-import type { Questions } from '../questions/questions.ts';
+import type { QueryServer } from '../questions/query-server.ts';
 import type { StandingDialler, StandingHandlers, StandingStream } from './standing.ts';
 import type { ServedStream } from './stream-server.ts';
 import type { StreamClient } from './stream-client.ts';
@@ -31,7 +31,7 @@ import type { StreamClient } from './stream-client.ts';
 
 interface Context extends MemberContext {
   readonly client: StreamClient;
-  readonly questions: Questions;
+  readonly questions: QueryServer;
   readonly prober: { probeSoon(node: string): void };
 }
 

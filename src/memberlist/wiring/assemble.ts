@@ -19,7 +19,7 @@ import { PushPull } from '../exchange/push-pull.ts';
 import { Rejoin } from '../exchange/rejoin.ts';
 import { ClaimHandler } from '../claims/claims.ts';
 import { createAnswerer } from '../questions/answerer.ts';
-import { Questions } from '../questions/questions.ts';
+import { QueryServer } from '../questions/query-server.ts';
 import { StandingStreams } from '../streams/standing-streams.ts';
 import { StreamClient } from '../streams/stream-client.ts';
 import { StreamServer } from '../streams/stream-server.ts';
@@ -39,7 +39,7 @@ import type { ServedStream } from '../streams/stream-server.ts';
  * Each component gets this object as its context. Its constructor may use only the shared state, because other
  * components may not exist yet.
  */
-export class Parts extends MemberContext {
+export class MemberComponents extends MemberContext {
   readonly sender: PacketSender = new PacketSender(this);
   readonly pinger: Pinger = new Pinger(this);
   readonly gossip: Gossip = new Gossip(this);
@@ -54,7 +54,7 @@ export class Parts extends MemberContext {
   readonly client: StreamClient = new StreamClient(this);
   readonly standing: StandingStreams = new StandingStreams(this);
   readonly server: StreamServer = new StreamServer(this, this.#serve.bind(this));
-  readonly questions: Questions = new Questions(this, createAnswerer(this));
+  readonly questions: QueryServer = new QueryServer(this, createAnswerer(this));
   readonly clusterKeys: ClusterKeys;
 
   constructor(

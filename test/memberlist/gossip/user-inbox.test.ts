@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { encodeCompound, MESSAGE_TYPE } from '../../../src/codec/index.ts';
-import { Parts } from '../../../src/memberlist/wiring/assemble.ts';
+import { MemberComponents } from '../../../src/memberlist/wiring/assemble.ts';
 import { resolvePorts } from '../../../src/memberlist/wiring/ports.ts';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
@@ -86,7 +86,7 @@ function handoffAlone(): { handoff: UserInbox; handed: number[]; clock: VirtualC
     handed.push(message.length);
   };
   const config = resolveMemberlistConfig({});
-  const context = new Parts(config, resolvePorts(runtime), { user: { onUserMessage } });
+  const context = new MemberComponents(config, resolvePorts(runtime), { user: { onUserMessage } });
   return { handoff: new UserInbox(context), handed, clock };
 }
 

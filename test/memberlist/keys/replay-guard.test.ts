@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { dateNonce, dateOfNonce } from '../../../src/codec/index.ts';
-import { NonceSet, ReplayGuard, RingTime } from '../../../src/memberlist/keys/replay-guard.ts';
+import { NonceSet, ReplayGuard, ClusterTime } from '../../../src/memberlist/keys/replay-guard.ts';
 import type { Clock } from '../../../src/runtime/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy, VirtualClock } from '../../../src/simulator/index.ts';
@@ -12,7 +12,7 @@ const FROM = { host: '10.0.0.2', port: 7946 };
 
 function guardOn(clock: Clock, seed = 1) {
   const toldMs: number[] = [];
-  const time = new RingTime(clock, (_from, aheadMs) => toldMs.push(aheadMs));
+  const time = new ClusterTime(clock, (_from, aheadMs) => toldMs.push(aheadMs));
   const entropy = time.dated(seededEntropy(new SeededRandom(seed)));
   const guard = new ReplayGuard(clock, time);
   const nonce = (bytes = 24): Uint8Array => {

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { AnswerLine, Question } from '../../../src/memberlist/index.ts';
-import { Visitor } from '../../../src/memberlist/index.ts';
+import { QueryClient } from '../../../src/memberlist/index.ts';
 import type { MemberContext } from '../../../src/memberlist/member-context.ts';
-import { Questions } from '../../../src/memberlist/questions/questions.ts';
+import { QueryServer } from '../../../src/memberlist/questions/query-server.ts';
 import { Counters } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, VirtualClock } from '../../../src/simulator/index.ts';
 import { Cluster } from '../../support/cluster.ts';
@@ -12,34 +12,34 @@ import { Cluster } from '../../support/cluster.ts';
 const encryption = { keys: ['05'.repeat(32)] };
 const MEMBER = { host: '10.1.0.1', port: 7946 };
 
-async function visit(cluster: Cluster, seed: number): Promise<Visitor> {
+async function visit(cluster: Cluster, seed: number): Promise<QueryClient> {
   const runtime = createMemoryRuntime({ network: cluster.network, host: `10.8.0.${seed}`, seed });
-  return cluster.settle(Visitor.open({ encryption, runtime }));
+  return cluster.settle(QueryClient.open({ encryption, runtime }));
 }
 
-async function answerTo(visitor: Visitor, question: Question): Promise<readonly AnswerLine[]> {
+async function answerTo(client: QueryClient, question: Question): Promise<readonly AnswerLine[]> {
   const lines: AnswerLine[] = [];
-  for await (const line of visitor.ask(MEMBER, question)) lines.push(line);
+  for await (const line of client.ask(MEMBER, question)) lines.push(line);
   return lines;
 }
 
 test('unknown or malformed questions are rejected and change nothing', async () => {
   const cluster = new Cluster();
   const { db } = await cluster.spawnDb({ encryption });
-  const visitor = await visit(cluster, 1);
+  const client = await visit(cluster, 1);
   const junk: unknown[] = [{ ask: 'nonsense' }, { ask: 5 }, {}, { ask: 'x'.repeat(40_000) }];
   for (const question of junk) {
-    await assert.rejects(cluster.settle(answerTo(visitor, question as Question)), {
+    await assert.rejects(cluster.settle(answerTo(client, question as Question)), {
       code: 'ERR_REMOTE',
     });
   }
   assert.equal(db.stats().membership.counters['questions.refused'], junk.length);
   const fields = [{ members: 'x' }, { members: [null, 3, {}] }, {}];
   for (const each of fields) {
-    assert.deepEqual(await cluster.settle(answerTo(visitor, { ask: 'probe', ...each })), []);
+    assert.deepEqual(await cluster.settle(answerTo(client, { ask: 'probe', ...each })), []);
   }
   assert.equal(db.stats().membership.members, 1);
-  await cluster.settle(visitor.close());
+  await cluster.settle(client.close());
   await cluster.close();
 });
 
@@ -47,8 +47,8 @@ test('at most sixteen questions are open at once, and silent clients are dropped
   const cluster = new Cluster();
   const { db } = await cluster.spawnDb({ encryption });
   await cluster.settle(db.joinNetwork('shop'));
-  const visitor = await visit(cluster, 1);
-  const watches = Array.from({ length: 16 }, () => answerTo(visitor, { ask: 'watch' }));
+  const client = await visit(cluster, 1);
+  const watches = Array.from({ length: 16 }, () => answerTo(client, { ask: 'watch' }));
   const ended = Promise.allSettled(watches);
   cluster.runFor(5_000);
   for (let turns = 0; turns < 50; turns += 1) await cluster.settle(Promise.resolve());
@@ -58,7 +58,7 @@ test('at most sixteen questions are open at once, and silent clients are dropped
   cluster.runFor(60_000);
   const [status] = await cluster.settle(answerTo(other, { ask: 'status' }));
   assert.equal(status?.['member'], 'd1');
-  await cluster.settle(visitor.close());
+  await cluster.settle(client.close());
   await cluster.settle(other.close());
   await cluster.close();
   await Promise.race([ended, Promise.resolve()]);
@@ -71,7 +71,7 @@ test('rejected clients use no slot, and their streams close soon', () => {
     keyring: { isEnabled: false },
     ports: { clock },
   } as unknown as MemberContext;
-  const questions = new Questions(context, () => []);
+  const questions = new QueryServer(context, () => []);
   let open = 0;
   const ask = (host: string): string => {
     open += 1;

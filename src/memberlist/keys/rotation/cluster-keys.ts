@@ -7,7 +7,7 @@ import { RotationDriver } from './driver.ts';
 import type { SavedKeys } from './key-file.ts';
 import { KeyFile } from './key-file.ts';
 import { compareKeyStates } from './key-state.ts';
-import { FIRST_QUESTION, KeyQuestions } from './key-questions.ts';
+import { FIRST_REQUEST_TOKEN, KeyRequests } from './key-requests.ts';
 import { SharedKeys } from './shared-keys.ts';
 
 /** The context of a component that needs the cluster's keys. */
@@ -27,7 +27,7 @@ export interface KeysContext extends MemberContext {
 export class ClusterKeys {
   readonly shared: SharedKeys;
   readonly driver: RotationDriver;
-  readonly questions: KeyQuestions;
+  readonly questions: KeyRequests;
   readonly #context: MemberContext;
   readonly #file: KeyFile | null;
   readonly #logKeys: (() => void) | null;
@@ -45,7 +45,7 @@ export class ClusterKeys {
       this.#file?.save();
     });
     this.driver = new RotationDriver(context, this.shared);
-    this.questions = new KeyQuestions(context, this.shared);
+    this.questions = new KeyRequests(context, this.shared);
     this.#file = keyFile === null ? null : new KeyFile(context, this, keyFile, saved);
     if (rotateEveryMs === false) return;
     this.#schedule = new Ticker(context.ports, {
@@ -82,7 +82,7 @@ export class ClusterKeys {
     if (this.shared.follow(message)) this.driver.overtaken();
     const { state, token, wantsAnswer } = message;
     if (wantsAnswer) this.shared.send(from, key, token, 'answer');
-    if (!wantsAnswer && token >= FIRST_QUESTION) this.questions.end(token, true);
+    if (!wantsAnswer && token >= FIRST_REQUEST_TOKEN) this.questions.end(token, true);
     else if (compareKeyStates(state, this.shared.state) === 0) this.driver.onSameState(message);
   }
 

@@ -39,7 +39,7 @@ interface Order extends NewRotation {
  * One member drives. It sends its state to each member until that member echoes it, then takes the next step.
  * There is no election: any member takes over if the driver is silent for a few seconds. Two drivers are
  * harmless, since they send the same state. The driver does not wait for members that are gone. They
- * request the keys when they return (`key-questions.ts`).
+ * request the keys when they return (`key-requests.ts`).
  */
 export class RotationDriver {
   readonly #context: MemberContext;

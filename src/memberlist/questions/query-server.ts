@@ -20,7 +20,7 @@ export interface Asker {
  * The client must have a cluster key or, if there are no keys, connect over loopback. An answer is
  * written one chunk per turn of the event loop and respects backpressure.
  */
-export class Questions {
+export class QueryServer {
   readonly #context: MemberContext;
   readonly #answer: Answerer;
   /** For each open stream, the function that ends it, and whether its query was accepted. */

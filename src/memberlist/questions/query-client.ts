@@ -1,7 +1,7 @@
 import type { PushPullNode } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import { formatAddress, GossipError, sleep, StateError, utf8 } from '../../runtime/index.ts';
-import { Parts } from '../wiring/assemble.ts';
+import { MemberComponents } from '../wiring/assemble.ts';
 import { resolvePorts } from '../wiring/ports.ts';
 import { resolveMemberlistConfig } from '../config/config.ts';
 import type { MemberlistOptions } from '../config/config.ts';
@@ -20,24 +20,26 @@ type Peer = { readonly name: string; readonly address: Address };
  * It never announces itself, merges state or accepts streams, so no member has a record of it. The only
  * packets it handles are acks and key datagrams. Like a new member, it may start with an old key.
  */
-export class Visitor {
-  readonly #parts: Parts;
+export class QueryClient {
+  readonly #parts: MemberComponents;
 
-  private constructor(parts: Parts) {
+  private constructor(parts: MemberComponents) {
     this.#parts = parts;
   }
 
   /**
-   * Creates a visitor and binds a port for replies.
+   * Creates a client and binds a port for replies.
    *
    * @param options - member options: wire, keys, label, timeouts and runtime ports
    * @throws ConfigError, TransportError
    */
-  static async open(options: MemberlistOptions): Promise<Visitor> {
+  static async open(options: MemberlistOptions): Promise<QueryClient> {
     const config = resolveMemberlistConfig(options);
-    const visitor = new Visitor(new Parts(config, resolvePorts(options.runtime, config.dns), {}));
-    await visitor.#listen();
-    return visitor;
+    const client = new QueryClient(
+      new MemberComponents(config, resolvePorts(options.runtime, config.dns), {}),
+    );
+    await client.#listen();
+    return client;
   }
 
   /**
@@ -137,12 +139,12 @@ export class Visitor {
     }
   }
 
-  /** Returns the visitor's clock time in milliseconds. */
+  /** Returns the client's clock time in milliseconds. */
   now(): number {
     return this.#parts.ports.clock.now();
   }
 
-  /** Sleeps on the visitor's clock. */
+  /** Sleeps on the client's clock. */
   async pause(ms: number): Promise<void> {
     return sleep(this.#parts.ports.clock, ms);
   }

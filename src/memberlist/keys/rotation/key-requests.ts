@@ -3,7 +3,7 @@ import { sameAddress } from '../../../runtime/index.ts';
 import type { MemberContext } from '../../member-context.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
-interface Question {
+interface KeyRequest {
   readonly to: Address;
   readonly waiting: ((isAnswered: boolean) => void)[];
   timer?: Timer;
@@ -15,12 +15,12 @@ interface Question {
  * We do not know which of our keys the peer still accepts, so the request is sent under several. It is
  * retried until the peer answers or 1.6 s have passed.
  */
-export class KeyQuestions {
+export class KeyRequests {
   readonly #context: MemberContext;
   readonly #keys: SharedKeys;
   /** By token. */
-  readonly #open = new Map<number, Question>();
-  #nextToken = FIRST_QUESTION;
+  readonly #open = new Map<number, KeyRequest>();
+  #nextToken = FIRST_REQUEST_TOKEN;
 
   constructor(context: MemberContext, keys: SharedKeys) {
     this.#context = context;
@@ -30,7 +30,7 @@ export class KeyQuestions {
   /** @param done - called with whether the peer sent its keys */
   ask(to: Address, done?: (isAnswered: boolean) => void): void {
     const waiting = done === undefined ? [] : [done];
-    const open = [...this.#open.values()].find((question) => sameAddress(question.to, to));
+    const open = [...this.#open.values()].find((request) => sameAddress(request.to, to));
     if (open !== undefined) open.waiting.push(...waiting);
     else if (this.#open.size >= MAX_OPEN || this.#keys.ring.length === 0) done?.(false);
     else this.#begin({ to, waiting });
@@ -38,10 +38,10 @@ export class KeyQuestions {
 
   /** Completes the request with this token. Unknown tokens are ignored. */
   end(token: number, isAnswered: boolean): void {
-    const question = this.#open.get(token);
+    const request = this.#open.get(token);
     this.#open.delete(token);
-    question?.timer?.cancel();
-    for (const done of question?.waiting ?? []) done(isAnswered);
+    request?.timer?.cancel();
+    for (const done of request?.waiting ?? []) done(isAnswered);
   }
 
   /** Cancels all requests without calling their callbacks. */
@@ -50,25 +50,25 @@ export class KeyQuestions {
     this.#open.clear();
   }
 
-  #begin(question: Question): void {
+  #begin(request: KeyRequest): void {
     const token = this.#nextToken;
-    this.#nextToken = token === MAX_TOKEN ? FIRST_QUESTION : token + 1;
-    this.#open.set(token, question);
+    this.#nextToken = token === MAX_TOKEN ? FIRST_REQUEST_TOKEN : token + 1;
+    this.#open.set(token, request);
     this.#context.counters.add('keys.asked');
     const send = (attempts: number): void => {
       if (attempts === MAX_ATTEMPTS) return this.end(token, false);
       const { admitting, ring } = this.#keys;
       const distinct = new Map([...ring, ...admitting].map((key) => [key.fingerprint, key]));
       const candidates = [...distinct.values()].slice(0, MAX_CANDIDATES);
-      for (const key of candidates) this.#keys.send(question.to, key, token, 'request');
-      question.timer = this.#context.ports.clock.schedule(RETRY_MS, () => send(attempts + 1));
+      for (const key of candidates) this.#keys.send(request.to, key, token, 'request');
+      request.timer = this.#context.ports.clock.schedule(RETRY_MS, () => send(attempts + 1));
     };
     send(0);
   }
 }
 
 /** Key requests use tokens from this value up. Lower tokens belong to the rotation driver. */
-export const FIRST_QUESTION: number = 2 ** 31;
+export const FIRST_REQUEST_TOKEN: number = 2 ** 31;
 const MAX_TOKEN = 2 ** 32 - 1;
 /** Maximum concurrent requests. */
 const MAX_OPEN = 64;
