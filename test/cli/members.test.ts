@@ -126,7 +126,7 @@ test('a usage or configuration error prints its cause on one line and sets the e
     [['members', '--seeed', 'x'], '', 2, /Unknown option '--seeed'/],
     [['members', 'x'], '', 2, /type: networkdb members/],
     [['memebrs'], '', 2, /there is no command "memebrs"/],
-    [['members', '--wire', 'http'], '', 2, /--wire is protobuf or memberlist/],
+    [['members', '--wire', 'http'], '', 2, /--wire must be protobuf or memberlist/],
   ];
   for (const [args, input, exitCode, told] of cases) {
     const result = await runCommand(cluster, args, { input });

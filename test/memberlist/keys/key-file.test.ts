@@ -67,7 +67,7 @@ test('a key file error names the line and reveals no key', () => {
       `rotation many\n${A}`,
       'line 1 is not a valid rotation: remove the line to treat the keys as hand-written',
     ],
-    [[A, B, C, A, B, C].join('\n'), 'line 6 has key 6; keep the newest ones'],
+    [[A, B, C, A, B, C].join('\n'), 'line 6 exceeds the limit of 5 keys; keep the newest ones'],
   ];
   for (const [text, message] of cases) {
     assert.throws(() => parseKeyFile(text, RULES), { name: 'SyntaxError', message });
@@ -131,7 +131,10 @@ slow(
       'one member lacks it',
     );
     assert.equal(ringOf(nodes[2] as RingNode), before, 'nobody has sent it');
-    assert.match(warnings[0] ?? '', /^WARN_KEY_ROTATION .* waits for n3: put the key into their/);
+    assert.match(
+      warnings[0] ?? '',
+      /^WARN_KEY_ROTATION .* is waiting for n3: put the key into their/,
+    );
     disks[2]?.set(PATH, `${B}\n`);
     const isNew = (): boolean =>
       nodes.every((node) => !ringOf(node).includes(before) && !ringOf(node).includes(','));
