@@ -62,7 +62,7 @@ export function compileBlocks(blocks: readonly DocBlock[], folder: string): stri
   const paths = Object.entries(SUBPATHS).map(([name, file]) => [name, [`./${file}.ts`]]);
   const options: ts.CompilerOptions = {
     target: ts.ScriptTarget.ES2023,
-    lib: ['lib.es2023.d.ts', 'lib.esnext.disposable.d.ts'],
+    lib: ['lib.es2023.d.ts', 'lib.es2024.string.d.ts', 'lib.esnext.disposable.d.ts'],
     module: ts.ModuleKind.NodeNext,
     types: ['node'],
     strict: true,
