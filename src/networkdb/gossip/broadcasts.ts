@@ -38,7 +38,7 @@ const COMPOUND_OVERHEAD_BYTES = 5;
 /** Overhead of a table event that is alone in its packet. */
 export const EVENT_OVERHEAD_BYTES: number = PART_OVERHEAD_BYTES + COMPOUND_OVERHEAD_BYTES;
 
-/** Minimum sends to a silent neighbour. At 25% loss, 1 event in 65,000 is missed. */
+/** Sends to a silent neighbour, see `#sendLimit`. At 25% loss, 1 event in 65,000 is missed. */
 const NEIGHBOUR_SENDS = 8;
 
 /** After this long without a change, all members are assumed to see the same ring. */
@@ -79,6 +79,8 @@ export class Broadcasts {
   readonly #all: readonly EventList[];
   readonly #state: TableState;
   #ring: Ring | null = null;
+  /** When a neighbour last needed a retransmission. */
+  #lossSeenAt = -Infinity;
 
   constructor(state: TableState, space: string) {
     this.#state = state;
@@ -150,7 +152,7 @@ export class Broadcasts {
     for (const side of SIDES) {
       if (this.ring[side] === undefined) continue;
       const unacked = events.filter(({ ackedBy }) => ackedBy !== side && ackedBy !== 'both');
-      this.#retransmit(side, unacked, NEIGHBOUR_SENDS);
+      this.#retransmit(side, unacked);
     }
     return events;
   }
@@ -158,7 +160,8 @@ export class Broadcasts {
   /** Takes one packet of events that were last sent at or before `sentUntil`. */
   takeRepeats(list: RepeatList, sentUntil: number): WaitingEvent[] {
     const events = this.lists[list].take(this.#packetBudget(sentUntil));
-    this.#retransmit(list, events, list === 'own' ? 0 : NEIGHBOUR_SENDS);
+    if (list !== 'own' && events.length > 0) this.#lossSeenAt = this.#state.clock.now();
+    this.#retransmit(list, events);
     return events;
   }
 
@@ -174,9 +177,9 @@ export class Broadcasts {
   }
 
   /** Counts a send of each event, and queues those that have sends left. */
-  #retransmit(list: RepeatList, events: readonly WaitingEvent[], minSends = 0): void {
+  #retransmit(list: RepeatList, events: readonly WaitingEvent[]): void {
     if (events.length === 0) return;
-    const limit = this.#sendLimit(minSends);
+    const limit = this.#sendLimit(list);
     const sentAt = this.#state.clock.now();
     for (const event of events) {
       const sends = event.sends + 1;
@@ -186,12 +189,15 @@ export class Broadcasts {
 
   /**
    * A stable ring reaches every member whatever its size, and comparison repairs the rare miss. So the limit
-   * then does not grow with the ring, and the last quarter of the sends is saved.
+   * then does not grow with the ring, and the last quarter of the sends is saved. Local writes keep all
+   * their sends while packets get lost, because those shorten the slowest deliveries.
    */
-  #sendLimit(minSends: number): number {
+  #sendLimit(list: RepeatList): number {
     const { clock, options } = this.#state;
     const { allCompare, builtAt, participants } = this.ring;
-    return allCompare && clock.now() - builtAt >= STABLE_AFTER_MS
+    const minSends = list === 'own' ? 0 : NEIGHBOUR_SENDS;
+    const stableSince = list === 'own' ? Math.max(builtAt, this.#lossSeenAt) : builtAt;
+    return allCompare && clock.now() - stableSince >= STABLE_AFTER_MS
       ? Math.ceil(0.75 * Math.max(minSends, options.retransmitMult))
       : Math.max(minSends, retransmitLimit(options.retransmitMult, participants.length));
   }

@@ -44,8 +44,8 @@ test('without loss each member sends a write to three peers, and only its owner 
   killAll(nodes);
 });
 
-test('an owner retransmits less once the members are stable and all compare tables', () => {
-  const copiesOfLaterWrite = (options: { features?: number }): number => {
+test('an owner retransmits less in a stable ring without loss, if all members compare tables', () => {
+  const copiesOfLaterWrite = (options: { features?: number }, isLost = false): number => {
     const cluster = new FakeCluster({ ...options, tables: OFF });
     const nodes = cluster.startOn('prod', NAMES);
     const [a] = nodes;
@@ -53,12 +53,14 @@ test('an owner retransmits less once the members are stable and all compare tabl
     a.engine.writer.create(at('first'), encode('v'));
     cluster.clock.runFor(10_000);
     const before = sent([a]);
+    if (isLost) cluster.packet = () => undefined;
     a.engine.writer.create(at('later'), encode('v'));
     cluster.clock.runFor(5_000);
     killAll(nodes);
     return sent([a]) - before;
   };
   assert.equal(copiesOfLaterWrite({}), 3 * 3);
+  assert.equal(copiesOfLaterWrite({}, true), 3 * 4 + 2 * 5, 'five more for each neighbour');
   assert.equal(copiesOfLaterWrite({ features: FIRST_FEATURES }), 3 * 4);
 });
 
