@@ -10,6 +10,7 @@ import { checkArgument, CODEC, TEXT } from '../reading/arguments.ts';
 import { checkName } from '../store/names.ts';
 import type { ChannelMessage } from './channel-feed.ts';
 import type { ChannelId } from './channels.ts';
+import type { Outbox } from './outbox.ts';
 
 /** How to read a channel. */
 export interface ChannelWatchOptions {
@@ -99,14 +100,7 @@ export class Channel<T> {
     this.#assertJoined();
     const { channels } = this.#engine;
     const { outboxes, without } = channels.send(this.#id, to, encodeValue(this.#codec, message));
-    const lost: string[] = [];
-    for (const outbox of outboxes) {
-      if (!outbox.hasRoom && !(await outbox.untilRoom(wait))) lost.push(outbox.member);
-    }
-    if (lost.length > 0) {
-      const text = `messages to ${lost.join(', ')} were lost: they were not acknowledged in time`;
-      throw new StateError('ERR_SESSION_LOST', text, { members: lost });
-    }
+    if (outboxes.some(({ hasRoom }) => !hasRoom)) await untilRoom(outboxes, wait);
     if (without.length === 0) return;
     const text = `these members do not support channels: ${without.join(', ')}; all others get the message`;
     throw new StateError('ERR_CHANNEL_UNSUPPORTED', text, { members: without });
@@ -116,4 +110,14 @@ export class Channel<T> {
     this.#engine.state.assertWritable();
     this.#engine.state.attachments.requireJoined(this.#id.network);
   }
+}
+
+async function untilRoom(outboxes: readonly Outbox[], wait: WaitOptions): Promise<void> {
+  const members: string[] = [];
+  for (const outbox of outboxes) {
+    if (!outbox.hasRoom && !(await outbox.untilRoom(wait))) members.push(outbox.member);
+  }
+  if (members.length === 0) return;
+  const text = `messages to ${members.join(', ')} were lost: they were not acknowledged in time`;
+  throw new StateError('ERR_SESSION_LOST', text, { members });
 }

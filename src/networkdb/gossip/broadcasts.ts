@@ -44,6 +44,9 @@ const NEIGHBOUR_SENDS = 8;
 /** After this long without a change, all members are assumed to see the same ring. */
 const STABLE_AFTER_MS = 5_000;
 
+/** Share of the sends that a stable ring needs: 5 instead of 8 to a neighbour. */
+const STABLE_SHARE = 0.6;
+
 /** How many events may be skipped because they do not fit in the rest of a packet. */
 const LOOKAHEAD = 16;
 
@@ -189,7 +192,7 @@ export class Broadcasts {
 
   /**
    * A stable ring reaches every member whatever its size, and comparison repairs the rare miss. So the limit
-   * then does not grow with the ring, and the last quarter of the sends is saved. Local writes keep all
+   * then does not grow with the ring, and the last sends are saved. Local writes keep all
    * their sends while packets get lost, because those shorten the slowest deliveries.
    */
   #sendLimit(list: RepeatList): number {
@@ -198,7 +201,7 @@ export class Broadcasts {
     const minSends = list === 'own' ? 0 : NEIGHBOUR_SENDS;
     const stableSince = list === 'own' ? Math.max(builtAt, this.#lossSeenAt) : builtAt;
     return allCompare && clock.now() - stableSince >= STABLE_AFTER_MS
-      ? Math.ceil(0.75 * Math.max(minSends, options.retransmitMult))
+      ? Math.ceil(STABLE_SHARE * Math.max(minSends, options.retransmitMult))
       : Math.max(minSends, retransmitLimit(options.retransmitMult, participants.length));
   }
 

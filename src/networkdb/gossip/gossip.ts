@@ -33,6 +33,8 @@ import { PACKET_WINDOW_MS } from './table-pacing.ts';
  */
 
 const PROMPT_DELAY_MS = 4;
+/** The first local write after a pause waits less, since it is rarely followed by others to batch it with. */
+const FIRST_DELAY_MS = 1;
 const STREAM_ABOVE_BYTES = 65_536;
 const MIN_STREAM_BYTES = 16_384;
 
@@ -118,9 +120,10 @@ export class TableGossip {
     const { counters, options } = this.#state;
     const queue = this.#queueOf(address.network);
     if (message.length <= this.eventRoomBytes) {
+      const isFirst = queue.lists.own.length === 0;
       queue.add('own', address, message);
       this.#busy.add(queue);
-      this.sendSoon();
+      this.sendSoon(isFirst ? FIRST_DELAY_MS : PROMPT_DELAY_MS);
     } else if (options.oversize === 'reliable') {
       this.#largeEvents.send(address, message, queue.ring);
     } else counters.add('tables.oversize.bulkOnly');
@@ -154,7 +157,7 @@ export class TableGossip {
 
   /** Schedules a send, after a new event was queued or a new peer appeared. */
   sendSoon(delayMs: number = PROMPT_DELAY_MS): void {
-    if (this.#prompt !== null || !this.#isStarted) return;
+    if (this.#prompt !== null || !this.#isStarted || this.#busy.size === 0) return;
     this.#prompt = this.#state.after(delayMs, () => this.#sendNews());
   }
 

@@ -10,7 +10,8 @@ import type { Broadcasts, NewsList, WaitingEvent } from './broadcasts.ts';
  *
  * Each peer has its own queue (lane), so a slow peer delays no other. A full lane counts as a failure.
  * A member may die after receiving a batch but before relaying it. So recent batches are kept, and are
- * resent to the following member if the successor fails.
+ * resent to the following member if the successor fails. Members that compare tables repair that gap sooner
+ * by themselves. Among nine that cannot, the slowest of 8 crashes delays a batch by 5 s with this and 25 s without.
  */
 
 /** Maximum size of a batch. */

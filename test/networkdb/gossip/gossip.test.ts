@@ -60,8 +60,21 @@ test('an owner retransmits less in a stable ring without loss, if all members co
     return sent([a]) - before;
   };
   assert.equal(copiesOfLaterWrite({}), 3 * 3);
-  assert.equal(copiesOfLaterWrite({}, true), 3 * 4 + 2 * 5, 'five more for each neighbour');
+  assert.equal(copiesOfLaterWrite({}, true), 3 * 4 + 2 * 4, 'four more for each neighbour');
   assert.equal(copiesOfLaterWrite({ features: FIRST_FEATURES }), 3 * 4);
+});
+
+test('the first write after a pause is sent within 1 ms, and the next ones are batched', () => {
+  const cluster = new FakeCluster({ tables: OFF });
+  const [a, b] = cluster.startOn('prod', ['a', 'b']);
+  assert.ok(a && b);
+  const counts = ['1', '2', '3', '4', '5'].map((key) => {
+    a.engine.writer.create(at(key), encode('v'));
+    cluster.clock.runFor(1);
+    return sent([a]);
+  });
+  assert.deepEqual(counts, [1, 1, 1, 1, 5]);
+  killAll([a, b]);
 });
 
 test('at 25 % packet loss every member gets every write, at under ten copies each', () => {
@@ -109,7 +122,7 @@ test('a newer write replaces one that is still queued', () => {
   const [a, b] = nodes;
   assert.ok(a && b);
   a.engine.writer.create(at('k'), encode('one'));
-  cluster.clock.runFor(6);
+  cluster.clock.runFor(3);
   b.engine.writer.update(at('k'), encode('two'));
   cluster.clock.runFor(3_000);
   for (const node of nodes) {
@@ -240,7 +253,7 @@ slow('a backlog still reaches every member when a relay crashes', () => {
     const victim = nodes[1 + (seed % 8)];
     assert.ok(a && victim);
     for (let i = 0; i < 500; i += 1) a.engine.writer.create(at(`k${i}`), new Uint8Array(200));
-    cluster.clock.runFor(5 + (seed % 4));
+    cluster.clock.runFor(2 + (seed % 4));
     cluster.crash(victim);
     cluster.clock.runFor(5_000);
     for (const node of nodes) {
@@ -327,7 +340,7 @@ test('local writes are sent before a backlog of relayed ones', () => {
     real(from, to, bytes);
   };
   for (let i = 0; i < 200; i += 1) a.engine.writer.create(at(`relayed${i}`), new Uint8Array(100));
-  cluster.clock.runFor(6);
+  cluster.clock.runFor(3);
   b.engine.writer.create(at('mine'), encode('v'));
   cluster.clock.runFor(4_000);
   const mine = order.findIndex((text) => text.includes('mine'));
