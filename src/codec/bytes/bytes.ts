@@ -31,7 +31,7 @@ export function copyInto(
 
 /** Copies a range into a new array. */
 export function copyRange(bytes: Uint8Array, start: number, end: number): Uint8Array {
-  if (end - start > MAX_LOOP_BYTES) return plainBytes(bytes).slice(start, end);
+  if (end - start > 2 * MAX_LOOP_BYTES) return plainBytes(bytes).slice(start, end);
   const copy = new Uint8Array(end - start);
   for (let i = start; i < end; i += 1) copy[i - start] = bytes[i] as number;
   return copy;
@@ -65,9 +65,14 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
 
 /** Whether both hold the same bytes. */
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
-  if (a === b) return true;
-  if (a.length !== b.length) return false;
-  for (let i = 0; i < a.length; i += 1) if (a[i] !== b[i]) return false;
+  return a === b || (a.length === b.length && startsAt(a, 0, b));
+}
+
+/** Whether `bytes` holds `part` at an offset. */
+export function startsAt(bytes: Uint8Array, at: number, part: Uint8Array): boolean {
+  const { length } = part;
+  if (at + length > bytes.length) return false;
+  for (let i = 0; i < length; i += 1) if (bytes[at + i] !== part[i]) return false;
   return true;
 }
 
@@ -161,9 +166,6 @@ export function compareKept(a: KeptBytes, b: KeptBytes): number {
 export function arrayOf(kept: KeptBytes): Uint8Array {
   return typeof kept === 'string' ? bytesOf(kept) : kept;
 }
-
-/** Enough for 53 bits. */
-const MAX_VARINT_BYTES = 8;
 
 /** Bytes that `value` (0 to 2^53 - 1) takes as a varint. */
 export function varintBytes(value: number): number {
@@ -273,10 +275,18 @@ export class ByteWriter {
   /** Writes a protobuf number, or the length of a nested message. Protobuf omits zero. */
   numberField(tag: number, value: number): this {
     if (value === 0) return this;
-    // Measure the number only near the end of the array.
-    if (this.at + MAX_VARINT_BYTES >= this.bytes.length) this.reserve(1 + varintBytes(value));
-    this.bytes[this.at] = tag;
-    this.at = writeVarint(this.bytes, this.at + 1, value);
+    const { bytes, at } = this;
+    if (value >= 0x4000 || at + 3 > bytes.length) return this.byte(tag).varint(value);
+    // Nearly all numbers have one or two bytes.
+    bytes[at] = tag;
+    if (value < 0x80) {
+      bytes[at + 1] = value;
+      this.at = at + 2;
+    } else {
+      bytes[at + 1] = value | 0x80;
+      bytes[at + 2] = value >> 7;
+      this.at = at + 3;
+    }
     return this;
   }
 

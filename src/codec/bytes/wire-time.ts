@@ -32,6 +32,8 @@ export function fromWireTime(time: number | Long): WireTime {
   if (typeof time === 'number') return time;
   const high = time.high >>> 0;
   const low = time.low >>> 0;
+  // The product below is a float, which would change the shape of every object that holds a time.
+  if (high === 0) return low;
   if (high < SAFE_HIGH) return high * 0x1_0000_0000 + low;
   return (BigInt(high) << 32n) | BigInt(low);
 }

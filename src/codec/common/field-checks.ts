@@ -57,7 +57,7 @@ export function checkNode(node: PushPullNode): PushPullNode {
   return node;
 }
 
-function checkPing(m: PingMessage | IndirectPingMessage): void {
+export function checkPing(m: PingMessage | IndirectPingMessage): void {
   requireInteger('seq', m.seq, MAX_UINT32);
   requireInteger('source port', m.sourcePort, MAX_PORT);
   if (m.sourceAddress.length > 0) requireAddress(m.sourceAddress);
@@ -82,7 +82,7 @@ function requireAddress({ length }: Uint8Array): void {
   throw malformedError(`an address must have 4 or 16 bytes, not ${length}`);
 }
 
-function requireInteger(what: string, value: number, max: number): void {
-  if (Number.isInteger(value) && value >= 0 && value <= max) return;
+export function requireInteger(what: string, value: number, max: number): void {
+  if (typeof value === 'number' && value >>> 0 === value && value <= max) return;
   throw malformedError(`${what} must be an integer from 0 to ${max}`);
 }

@@ -6,8 +6,8 @@ import { decompressLzw, LzwDecoder } from '../common/lzw-decoder.ts';
 import { compressLzw } from '../common/lzw-encoder.ts';
 import { malformedError, requireWithin, truncatedError } from '../errors.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
-import type { GoField } from './go-struct.ts';
-import { decodeStruct, goField } from './go-struct.ts';
+import type { GoStruct } from './go-struct.ts';
+import { decodeStruct, KEY } from './go-struct.ts';
 import { lengthBytesOf, MsgpackScanner } from './msgpack-scanner.ts';
 import { isMsgpackArray, MsgpackReader, MsgpackWriter } from './msgpack.ts';
 
@@ -34,11 +34,6 @@ const MAX_ENTRIES = 15;
 /** Size limit for a key, or for any value except the compressed bytes. */
 const MAX_VALUE_BYTES = 1024;
 
-export const COMPRESS_STRUCT: readonly [GoField<'uint8'>, GoField<'bytes'>] = [
-  goField('Algo', 'uint8'),
-  goField('Buf', 'bytes'),
-];
-
 /** Compresses a message, even if that makes it larger. */
 export function compressMessage(message: Uint8Array): Uint8Array {
   return wrap(compressLzw(message) as Uint8Array);
@@ -63,11 +58,15 @@ export function compressIfSmaller(message: Uint8Array): Uint8Array {
  */
 export function inflateMessage(bytes: Uint8Array, maxBytes: number): Uint8Array {
   if (bytes[0] !== MESSAGE_TYPE.compress) throw malformedError('not a compressed message');
-  const [algorithm, codes] = decodeStruct(COMPRESS_STRUCT, bytes, 1);
+  const { algorithm, codes } = decodeStruct(bytes, 1, readCompressed);
   requireLzw(algorithm);
-  const message = decompressLzw(codes ?? NO_BYTES, maxBytes);
+  const message = decompressLzw(codes, maxBytes);
   if (message.length === 0) throw truncatedError('compressed message');
   return message;
+}
+
+function readCompressed(s: GoStruct): { algorithm: number; codes: Uint8Array } {
+  return { algorithm: s.find(KEY.Algo)?.unsigned(255) ?? LZW, codes: s.bytes(KEY.Buf) };
 }
 
 /** Encodes the header for a compressed body of this length. The body ends the message. */

@@ -1,8 +1,8 @@
 import { GossipError } from '../../runtime/errors.ts';
 import { concatBytes, NO_BYTES } from '../bytes/bytes.ts';
-import { isPacketType } from '../common/datagram.ts';
 import { isProtobufBody } from '../common/detect-wire.ts';
-import { checkMessage, checkNode, MAX_UINT32 } from '../common/field-checks.ts';
+import type { MemberFields } from '../common/field-checks.ts';
+import { checkMessage, checkNode } from '../common/field-checks.ts';
 import type { MessageFormat, StreamHead } from '../common/stream-messages.ts';
 import { malformedError, otherWireError, refuseType, truncatedError } from '../errors.ts';
 import {
@@ -14,6 +14,8 @@ import {
 } from '../limits.ts';
 import type {
   AckMessage,
+  IndirectPingMessage,
+  MessageSource,
   PacketMessage,
   PingMessage,
   PushPullNode,
@@ -21,9 +23,10 @@ import type {
 } from '../messages.ts';
 import { MESSAGE_TYPE, NODE_STATES } from '../messages.ts';
 import type { GoStruct } from './go-struct.ts';
-import { decodeStruct, encodeStruct, goField } from './go-struct.ts';
+import { decodeStruct, KEY } from './go-struct.ts';
 import { MsgpackScanner } from './msgpack-scanner.ts';
-import { MsgpackReader } from './msgpack.ts';
+import type { EncodedKey } from './msgpack.ts';
+import { MsgpackWriter } from './msgpack.ts';
 
 /*
  * SWIM messages on the memberlist wire: a type byte, then Go's structs (go-struct.ts). Stream records have
@@ -33,47 +36,11 @@ import { MsgpackReader } from './msgpack.ts';
  * Addresses keep their byte form, because Go compares them byte for byte. Go distinguishes nil from empty
  * bytes; our upper layers do not, so we write empty bytes as nil, as Go does for an unset field. This wire
  * has no start ids. Byte fields of a decoded message are copies.
+ *
+ * Counts and states are signed in Go, whose newer codec encodes them differently. Both sides read both forms.
  */
 
-const NODE = goField('Node', 'text');
-const SEQ = goField('SeqNo', 'uint32');
-const PAYLOAD = goField('Payload', 'bytes');
-const PORT = goField('Port', 'uint16');
-const INCARNATION = goField('Incarnation', 'uint32');
-const VERSIONS = goField('Vsn', 'bytes');
-const MEMBER = [goField('Addr', 'bytes'), INCARNATION, goField('Meta', 'bytes')] as const;
-const SOURCE = [
-  goField('SourceAddr', 'bytes', 'optional'),
-  goField('SourceNode', 'text', 'optional'),
-  goField('SourcePort', 'uint16', 'optional'),
-] as const;
-
-const GO = {
-  ping: [NODE, SEQ, ...SOURCE],
-  indirectPing: [
-    goField('Nack', 'boolean'),
-    NODE,
-    PORT,
-    SEQ,
-    ...SOURCE,
-    goField('Target', 'bytes'),
-  ],
-  ack: [PAYLOAD, SEQ],
-  nack: [SEQ],
-  error: [goField('Error', 'text')],
-  accusation: [goField('From', 'text'), INCARNATION, NODE],
-  alive: [...MEMBER, NODE, PORT, VERSIONS],
-  pushPullHeader: [
-    goField('Join', 'boolean'),
-    goField('Nodes', 'int'),
-    goField('UserStateLen', 'int'),
-  ],
-  pushPullNode: [...MEMBER, goField('Name', 'text'), PORT, goField('State', 'int'), VERSIONS],
-  userHeader: [goField('UserMsgLen', 'int')],
-} as const;
-
-/** For the tests that compare each struct with bytes recorded from Go. */
-export const GO_STRUCTS: Readonly<Record<string, GoStruct>> = GO;
+const out = new MsgpackWriter();
 
 export const GO_FORMAT: MessageFormat = {
   limits: {
@@ -99,163 +66,174 @@ export function encodeGoPacketMessage(m: PacketMessage): Uint8Array {
   checkMessage(m);
   switch (m.type) {
     case 'ping':
-      return encodeStruct(MESSAGE_TYPE.ping, GO.ping, [
-        m.node,
-        m.seq,
-        orNil(m.sourceAddress),
-        m.sourceNode,
-        m.sourcePort,
-      ]);
-    case 'indirectPing': {
-      const source = [orNil(m.sourceAddress), m.sourceNode, m.sourcePort] as const;
-      const values = [m.wantsNack, m.node, m.port, m.seq, ...source, m.target] as const;
-      return encodeStruct(MESSAGE_TYPE.indirectPing, GO.indirectPing, values);
-    }
+      begin(MESSAGE_TYPE.ping, 2 + sourceFields(m))
+        .key(KEY.Node)
+        .text(m.node);
+      return writeProbe(m).finish();
+    case 'indirectPing':
+      begin(MESSAGE_TYPE.indirectPing, 5 + sourceFields(m));
+      out.key(KEY.Nack).boolean(m.wantsNack).key(KEY.Node).text(m.node);
+      out.key(KEY.Port).integer(m.port);
+      return writeProbe(m).key(KEY.Target).raw(m.target).finish();
     case 'ack':
-      return encodeStruct(MESSAGE_TYPE.ack, GO.ack, [orNil(m.payload), m.seq]);
+      begin(MESSAGE_TYPE.ack, 2).key(KEY.Payload).raw(orNil(m.payload));
+      return out.key(KEY.SeqNo).integer(m.seq).finish();
     case 'nack':
-      return encodeStruct(MESSAGE_TYPE.nack, GO.nack, [m.seq]);
+      return begin(MESSAGE_TYPE.nack, 1).key(KEY.SeqNo).integer(m.seq).finish();
     case 'suspect':
-      return encodeStruct(MESSAGE_TYPE.suspect, GO.accusation, [m.from, m.incarnation, m.node]);
     case 'dead':
-      return encodeStruct(MESSAGE_TYPE.dead, GO.accusation, [m.from, m.incarnation, m.node]);
+      begin(MESSAGE_TYPE[m.type], 3).key(KEY.From).text(m.from);
+      return out.key(KEY.Incarnation).integer(m.incarnation).key(KEY.Node).text(m.node).finish();
     case 'alive':
-      return encodeStruct(MESSAGE_TYPE.alive, GO.alive, [
-        m.address,
-        m.incarnation,
-        orNil(m.metadata),
-        m.node,
-        m.port,
-        m.versions,
-      ]);
+      begin(MESSAGE_TYPE.alive, 6);
+      return writeMember(m, KEY.Node, m.node).key(KEY.Vsn).raw(m.versions).finish();
   }
+}
+
+function begin(type: number, fields: number): MsgpackWriter {
+  return out.begin().byte(type).map(fields);
+}
+
+/** Go omits each field of the source that is empty. */
+function sourceFields({ sourceAddress, sourceNode, sourcePort }: MessageSource): number {
+  return Math.sign(sourceAddress.length) + Math.sign(sourceNode.length) + Math.sign(sourcePort);
+}
+
+function writeProbe(m: PingMessage | IndirectPingMessage): MsgpackWriter {
+  out.key(KEY.SeqNo).integer(m.seq);
+  if (m.sourceAddress.length > 0) out.key(KEY.SourceAddr).raw(m.sourceAddress);
+  if (m.sourceNode.length > 0) out.key(KEY.SourceNode).text(m.sourceNode);
+  return m.sourcePort > 0 ? out.key(KEY.SourcePort).integer(m.sourcePort) : out;
+}
+
+function writeMember(m: MemberFields, nameKey: EncodedKey, name: string): MsgpackWriter {
+  out.key(KEY.Addr).raw(orNil(m.address)).key(KEY.Incarnation).integer(m.incarnation);
+  out.key(KEY.Meta).raw(orNil(m.metadata)).key(nameKey).text(name);
+  return out.key(KEY.Port).integer(m.port);
 }
 
 /** Like `decodePacketMessage` of the default wire. */
 export function decodeGoPacketMessage(bytes: Uint8Array): PacketMessage {
-  return (bytes[0] === MESSAGE_TYPE.ack ? decodeFastAck(bytes) : null) ?? decodeAny(bytes);
-}
-
-/** An ack is so short that the general code would add a third. Returns null unless it has Go's layout. */
-function decodeFastAck(bytes: Uint8Array): AckMessage | null {
-  const reader = new MsgpackReader(bytes, 2);
-  if (bytes[1] !== 0x80 + GO.ack.length || !reader.accept(PAYLOAD.encodedKey)) return null;
-  const payload = reader.bytes() ?? NO_BYTES;
-  if (!reader.accept(SEQ.encodedKey)) return null;
-  return { type: 'ack', seq: reader.unsigned(MAX_UINT32), payload };
-}
-
-function decodeAny(bytes: Uint8Array): PacketMessage {
   const type = bytes[0];
   if (type === undefined) throw truncatedError('message');
-  if (!isPacketType(type)) throw refuseType(type).explain();
+  const read = READERS[type];
+  if (read === undefined) throw refuseType(type).explain();
   if (isProtobufBody(bytes, 1)) throw otherWireError('message', 'protobuf', { type });
-  const message = readBody(type, bytes);
+  const message = decodeStruct(bytes, 1, read);
   checkMessage(message);
   return message;
 }
 
-function readBody(type: number, bytes: Uint8Array): PacketMessage {
-  switch (type) {
-    case MESSAGE_TYPE.ping: {
-      const [node, seq, source, sourceNode, sourcePort] = decodeStruct(GO.ping, bytes, 1);
-      return { type: 'ping', seq, node, sourceAddress: source ?? NO_BYTES, sourcePort, sourceNode };
-    }
-    case MESSAGE_TYPE.indirectPing: {
-      const values = decodeStruct(GO.indirectPing, bytes, 1);
-      const [wantsNack, node, port, seq, source, sourceNode, sourcePort, target] = values;
-      const ping = { seq, node, sourceAddress: source ?? NO_BYTES, sourcePort, sourceNode };
-      return { type: 'indirectPing', target: target ?? NO_BYTES, port, wantsNack, ...ping };
-    }
-    case MESSAGE_TYPE.ack: {
-      const [payload, seq] = decodeStruct(GO.ack, bytes, 1);
-      return { type: 'ack', seq, payload: payload ?? NO_BYTES };
-    }
-    case MESSAGE_TYPE.nack:
-      return { type: 'nack', seq: decodeStruct(GO.nack, bytes, 1)[0] };
-    case MESSAGE_TYPE.alive: {
-      const [address, incarnation, meta, node, port, versions] = decodeStruct(GO.alive, bytes, 1);
-      return {
-        type: 'alive',
-        incarnation,
-        node,
-        address: address ?? NO_BYTES,
-        port,
-        metadata: meta ?? NO_BYTES,
-        versions: versions ?? NO_BYTES,
-        startId: NO_BYTES,
-      };
-    }
-    default: {
-      const [from, incarnation, node] = decodeStruct(GO.accusation, bytes, 1);
-      return { type: type === MESSAGE_TYPE.dead ? 'dead' : 'suspect', incarnation, node, from };
-    }
-  }
+const READERS: Record<number, (s: GoStruct) => PacketMessage> = {
+  [MESSAGE_TYPE.ping]: (s) => ({
+    type: 'ping',
+    node: s.text(KEY.Node),
+    seq: s.integer(KEY.SeqNo),
+    sourceAddress: s.bytes(KEY.SourceAddr),
+    sourceNode: s.text(KEY.SourceNode),
+    sourcePort: s.integer(KEY.SourcePort),
+  }),
+  [MESSAGE_TYPE.indirectPing]: (s) => ({
+    type: 'indirectPing',
+    wantsNack: s.boolean(KEY.Nack),
+    node: s.text(KEY.Node),
+    port: s.integer(KEY.Port),
+    seq: s.integer(KEY.SeqNo),
+    sourceAddress: s.bytes(KEY.SourceAddr),
+    sourceNode: s.text(KEY.SourceNode),
+    sourcePort: s.integer(KEY.SourcePort),
+    target: s.bytes(KEY.Target),
+  }),
+  [MESSAGE_TYPE.ack]: (s) => ({
+    type: 'ack',
+    payload: s.bytes(KEY.Payload),
+    seq: s.integer(KEY.SeqNo),
+  }),
+  [MESSAGE_TYPE.nack]: (s) => ({ type: 'nack', seq: s.integer(KEY.SeqNo) }),
+  [MESSAGE_TYPE.suspect]: (s) => readAccusation('suspect', s),
+  [MESSAGE_TYPE.dead]: (s) => readAccusation('dead', s),
+  [MESSAGE_TYPE.alive]: (s) => ({
+    type: 'alive',
+    address: s.bytes(KEY.Addr),
+    incarnation: s.integer(KEY.Incarnation),
+    metadata: s.bytes(KEY.Meta),
+    node: s.text(KEY.Node),
+    port: s.integer(KEY.Port),
+    versions: s.bytes(KEY.Vsn),
+    startId: NO_BYTES,
+  }),
+};
+
+function readAccusation(type: 'suspect' | 'dead', s: GoStruct): PacketMessage {
+  const from = s.text(KEY.From);
+  return { type, incarnation: s.integer(KEY.Incarnation), node: s.text(KEY.Node), from };
 }
 
 function encodeHead(m: StreamMessage): Uint8Array {
   const type = MESSAGE_TYPE[m.type];
   switch (m.type) {
     case 'pushPull':
-      return encodeStruct(type, GO.pushPullHeader, [m.join, m.nodes.length, m.userState.length]);
+      begin(type, 3).key(KEY.Join).boolean(m.join).key(KEY.Nodes).integer(m.nodes.length);
+      return out.key(KEY.UserStateLen).integer(m.userState.length).finish();
     case 'user':
     case 'standing':
-      return encodeStruct(type, GO.userHeader, [m.payload.length]);
+      return begin(type, 1).key(KEY.UserMsgLen).integer(m.payload.length).finish();
     case 'ping':
     case 'ack':
       return encodeGoPacketMessage(m);
     case 'error':
       // Go has no reason codes, only human-readable text.
-      return encodeStruct(type, GO.error, [m.text === '' ? m.reason : m.text]);
+      begin(type, 1).key(KEY.Error);
+      return out.text(m.text === '' ? m.reason : m.text).finish();
   }
 }
 
 function decodeHead(type: StreamMessage['type'], record: Uint8Array): StreamHead {
   if (isProtobufBody(record)) throw otherWireError('stream message', 'protobuf');
   switch (type) {
-    case 'pushPull': {
-      const [join, nodes, rawBytes] = decodeStruct(GO.pushPullHeader, record);
-      return { type, join, nodes, rawBytes };
-    }
+    case 'pushPull':
+      return decodeStruct(record, 0, (s) => ({
+        type,
+        join: s.boolean(KEY.Join),
+        nodes: s.integer(KEY.Nodes),
+        rawBytes: s.integer(KEY.UserStateLen),
+      }));
     case 'user':
     case 'standing':
-      return { type, rawBytes: decodeStruct(GO.userHeader, record)[0] };
+      return { type, rawBytes: decodeStruct(record, 0, (s) => s.integer(KEY.UserMsgLen)) };
     case 'ping':
     case 'ack': {
       const bytes = concatBytes([Uint8Array.of(MESSAGE_TYPE[type]), record]);
       return decodeGoPacketMessage(bytes) as PingMessage | AckMessage;
     }
     case 'error':
-      return { type, reason: 'unknown', text: decodeStruct(GO.error, record)[0] };
+      return { type, reason: 'unknown', text: decodeStruct(record, 0, (s) => s.text(KEY.Error)) };
   }
 }
 
 /** Encodes one push/pull record. */
 export function encodeGoNode(node: PushPullNode): Uint8Array {
-  const { address, incarnation, metadata, name, port, versions } = checkNode(node);
-  const member = [orNil(address), incarnation, orNil(metadata)] as const;
-  const state = NODE_STATES.indexOf(node.state);
+  const state = NODE_STATES.indexOf(checkNode(node).state);
   if (state < 0) throw malformedError('a record has an unknown state');
-  return encodeStruct(null, GO.pushPullNode, [...member, name, port, state, versions]);
+  out.begin().map(7);
+  writeMember(node, KEY.Name, node.name).key(KEY.State).integer(state);
+  return out.key(KEY.Vsn).raw(node.versions).finish();
 }
 
 /** Skips an invalid record, so that one member with a broken name cannot partition the cluster. */
 function decodeNode(record: Uint8Array): PushPullNode | null {
   try {
-    const values = decodeStruct(GO.pushPullNode, record);
-    const [address, incarnation, meta, name, port, stateNumber, versions] = values;
-    const state = NODE_STATES[stateNumber];
-    if (state === undefined) return null;
-    return checkNode({
-      name,
-      address: address ?? NO_BYTES,
-      port,
-      metadata: meta ?? NO_BYTES,
-      incarnation,
-      state,
-      versions: versions ?? NO_BYTES,
+    const node = decodeStruct(record, 0, (s) => ({
+      address: s.bytes(KEY.Addr),
+      incarnation: s.integer(KEY.Incarnation),
+      metadata: s.bytes(KEY.Meta),
+      name: s.text(KEY.Name),
+      port: s.integer(KEY.Port),
+      state: NODE_STATES[s.integer(KEY.State)],
+      versions: s.bytes(KEY.Vsn),
       startId: NO_BYTES,
-    });
+    }));
+    return node.state === undefined ? null : checkNode(node as PushPullNode);
   } catch (error) {
     if (error instanceof GossipError) return null;
     throw error;

@@ -1,12 +1,5 @@
 import type { KeptBytes } from '../bytes/bytes.ts';
-import {
-  ByteWriter,
-  copyRange,
-  NO_BYTES,
-  readInt32,
-  readUint32,
-  writeUint32,
-} from '../bytes/bytes.ts';
+import { ByteWriter, copyRange, NO_BYTES, readInt32, writeUint32 } from '../bytes/bytes.ts';
 import { decodeName } from '../bytes/cache.ts';
 import { ASCII, decodeText, encodeText, requireText } from '../bytes/text.ts';
 import { malformedError, truncatedError } from '../errors.ts';
@@ -46,17 +39,25 @@ export function encodeKey(key: string): EncodedKey {
 
 /** Writes consecutive values. */
 export class MsgpackWriter extends ByteWriter {
+  #view: DataView = new DataView(NO_BYTES.buffer);
+  #viewed = NO_BYTES;
+
   /** The header of a map of at most 15 entries. */
   map(entries: number): this {
     return this.byte(0x80 + entries);
   }
 
-  key({ length, words, tail }: EncodedKey): void {
+  key({ length, words, tail }: EncodedKey): this {
     this.reserve(length);
     const { bytes, at } = this;
-    for (let i = 0; i < words.length; i += 1) writeUint32(bytes, at + 4 * i, words[i] as number);
-    writeUint32(bytes, at + length - 4, tail);
+    if (bytes !== this.#viewed) {
+      this.#view = new DataView(bytes.buffer, bytes.byteOffset);
+      this.#viewed = bytes;
+    }
+    for (let i = 0; i < words.length; i += 1) this.#view.setInt32(at + 4 * i, words[i] as number);
+    this.#view.setInt32(at + length - 4, tail);
     this.at += length;
+    return this;
   }
 
   /** @throws CodecError `ERR_CODEC_MALFORMED` for text that has no UTF-8 form */
@@ -114,8 +115,7 @@ export class MsgpackReader {
     const first = this.#next();
     if (first >= 0x80 && first <= 0x8f) return first & 15;
     if (first === NIL) return 0;
-    if (first === 0xde) return this.#unsigned(2);
-    if (first === 0xdf) return this.#unsigned(4);
+    if (first === 0xde || first === 0xdf) return this.#unsigned(lengthBytesOf(first));
     throw unexpected('a map', first);
   }
 
@@ -154,7 +154,11 @@ export class MsgpackReader {
   rawLength(): number | null {
     const first = this.#next();
     if (first >= 0xa0 && first <= 0xbf) return first & 31;
-    if (first === NIL) return null;
+    return first === NIL ? null : this.#longLength(first);
+  }
+
+  /** Rare forms have their own methods, so that the common ones are small enough to inline. */
+  #longLength(first: number): number {
     if ((first >= 0xc4 && first <= 0xc6) || (first >= 0xd9 && first <= 0xdb)) {
       return this.#unsigned(lengthBytesOf(first));
     }
@@ -180,7 +184,10 @@ export class MsgpackReader {
   integer(): number {
     const first = this.#next();
     if (first < 0x80) return first;
-    if (first >= 0xcc && first <= 0xce) return this.#unsigned(1 << (first & 3));
+    return first === 0xcd ? (this.#next() << 8) | this.#next() : this.#otherInteger(first);
+  }
+
+  #otherInteger(first: number): number {
     if (first >= 0xe0) return first - 0x100;
     if (first === NIL) return 0;
     if (first < 0xcc || first > 0xd3) throw unexpected('an integer', first);
@@ -197,7 +204,7 @@ export class MsgpackReader {
     const start = this.position;
     const length = source.length - start;
     const byteAt = (offset: number): number => source[start + offset] as number;
-    const end = new MsgpackScanner(length).scan({ length, byteAt });
+    const end = new MsgpackScanner(Infinity).scan({ length, byteAt });
     if (end === null) throw truncatedError('msgpack value');
     this.position += end;
   }
@@ -224,13 +231,10 @@ export class MsgpackReader {
     return start;
   }
 
-  /** @param size - 1, 2 or 4 */
   #unsigned(size: number): number {
-    const source = this.#source;
-    const at = this.#pass(size);
-    if (size === 4) return readUint32(source, at);
-    const first = source[at] as number;
-    return size === 1 ? first : (first << 8) | (source[at + 1] as number);
+    let value = 0;
+    for (let i = 0; i < size; i += 1) value = value * 256 + this.#next();
+    return value;
   }
 }
 

@@ -4,7 +4,13 @@ import { CopyingReader, encodeView } from '../bytes/protobuf.ts';
 import { isPacketType } from '../common/datagram.ts';
 import { isMsgpackBody } from '../common/detect-wire.ts';
 import type { MemberFields } from '../common/field-checks.ts';
-import { checkMessage, checkNode } from '../common/field-checks.ts';
+import {
+  checkMessage,
+  checkNode,
+  checkPing,
+  MAX_UINT32,
+  requireInteger,
+} from '../common/field-checks.ts';
 import type {
   MessageFormat,
   StreamHead,
@@ -85,16 +91,35 @@ export const PROTOBUF_FORMAT: MessageFormat = {
  * @throws CodecError `ERR_CODEC_MALFORMED` for an invalid message, `ERR_CODEC_LIMIT` for too much metadata
  */
 export function encodePacketMessage(m: PacketMessage): Uint8Array {
+  return m.type === 'ping' ? encodePing(m) : m.type === 'ack' ? encodeAck(m) : encodeOther(m);
+}
+
+/** All pings of a member have the same source, so the last one stays encoded. */
+let source = { address: NO_BYTES, port: 0, node: '', fields: NO_BYTES };
+const sourceWriter = new ByteWriter();
+
+function encodePing(m: PingMessage): Uint8Array {
+  checkPing(m);
+  const { sourceAddress: address, sourcePort: port, sourceNode: node } = m;
+  if (node !== source.node || port !== source.port || !equalBytes(address, source.address)) {
+    sourceWriter.begin().bytesField(TAG.address, address).numberField(TAG.port, port);
+    const fields = sourceWriter.textField(TAG.source, node).finish();
+    source = { address: sourceWriter.put(address).finish(), port, node, fields };
+  }
+  out.begin().byte(MESSAGE_TYPE.ping).numberField(TAG.seq, m.seq).textField(TAG.node, m.node);
+  return out.put(source.fields).finish();
+}
+
+function encodeAck(m: AckMessage): Uint8Array {
+  requireInteger('seq', m.seq, MAX_UINT32);
+  out.begin().byte(MESSAGE_TYPE.ack).numberField(TAG.seq, m.seq);
+  return out.bytesField(TAG.payload, m.payload).finish();
+}
+
+function encodeOther(m: Exclude<PacketMessage, PingMessage | AckMessage>): Uint8Array {
   checkMessage(m);
   out.begin();
   switch (m.type) {
-    case 'ping':
-      out.byte(MESSAGE_TYPE.ping).numberField(TAG.seq, m.seq).textField(TAG.node, m.node);
-      out.bytesField(TAG.address, m.sourceAddress).numberField(TAG.port, m.sourcePort);
-      return out.textField(TAG.source, m.sourceNode).finish();
-    case 'ack':
-      out.byte(MESSAGE_TYPE.ack).numberField(TAG.seq, m.seq);
-      return out.bytesField(TAG.payload, m.payload).finish();
     case 'nack':
       return out.byte(MESSAGE_TYPE.nack).numberField(TAG.seq, m.seq).finish();
     case 'indirectPing':
@@ -131,7 +156,9 @@ function decodeMessage(type: number, bytes: Uint8Array, at: number): PacketMessa
   if (isMsgpackBody(bytes, at)) throw otherWireError('message', 'memberlist', { type });
   try {
     reader.reset(bytes, at);
-    const message = type === MESSAGE_TYPE.ack ? readAck() : readBody(type);
+    // Any ack that can be read is valid.
+    if (type === MESSAGE_TYPE.ack) return readAck();
+    const message = readBody(type);
     checkMessage(message);
     return message;
   } catch (error) {
@@ -161,7 +188,11 @@ function readBody(type: number): PacketMessage {
 }
 
 function readPing(): PingMessage {
-  let [seq, node, sourceAddress, sourcePort, sourceNode] = [0, '', NO_BYTES, 0, ''];
+  let seq = 0;
+  let node = '';
+  let sourceAddress = NO_BYTES;
+  let sourcePort = 0;
+  let sourceNode = '';
   while (reader.pos < reader.len) {
     const tag = reader.tag();
     if (tag === TAG.seq) seq = reader.uint32();
@@ -295,8 +326,8 @@ function takeRecord(queue: ByteQueue): Uint8Array | null {
 
 function indirectPingOf(m: Omit<IndirectPingMessage, 'type'>): IndirectPingMessage {
   const { seq, node, target, port, wantsNack, sourceAddress, sourcePort, sourceNode } = m;
-  const source = { sourceAddress, sourcePort, sourceNode };
-  return { type: 'indirectPing', seq, node, target, port, wantsNack, ...source };
+  const from = { sourceAddress, sourcePort, sourceNode };
+  return { type: 'indirectPing', seq, node, target, port, wantsNack, ...from };
 }
 
 /** Prepares an alive message or a push/pull record for encoding. */

@@ -39,6 +39,8 @@ export class BulkSyncWriter {
   /** Where the parts begin. */
   readonly #start: number;
   readonly #out: ByteWriter;
+  /** Size of the last event's message. */
+  #messageBytes = 0;
 
   /**
    * @param contentBytes - estimated content size; allocated up front if `isLikely` is true
@@ -69,12 +71,8 @@ export class BulkSyncWriter {
    * @throws as `encodeTableEvent`
    */
   addTableEvent(event: KeptTableEvent): number {
-    let messageBytes = 0;
-    writeTableEvent(event, (bodyBytes) => {
-      messageBytes = gossipBytes(GOSSIP_TYPE.tableEvent, bodyBytes);
-      return writeGossipHeader(this.#beginPart(messageBytes), GOSSIP_TYPE.tableEvent, bodyBytes);
-    });
-    return messageBytes;
+    writeTableEvent(event, this.#beginEvent);
+    return this.#messageBytes;
   }
 
   /**
@@ -102,6 +100,12 @@ export class BulkSyncWriter {
   #fields(time: BulkSync['time'], isRequest: boolean): Uint8Array {
     return encodeBulkSync({ ...this.#head, time, isRequest, payload: NO_BYTES, ownOnly: false });
   }
+
+  readonly #beginEvent = (bodyBytes: number): ByteWriter => {
+    this.#messageBytes = gossipBytes(GOSSIP_TYPE.tableEvent, bodyBytes);
+    const out = this.#beginPart(this.#messageBytes);
+    return writeGossipHeader(out, GOSSIP_TYPE.tableEvent, bodyBytes);
+  };
 
   #beginPart(messageBytes: number): ByteWriter {
     return writePartHeader(this.#reserve(compoundPartBytes(messageBytes)), messageBytes);

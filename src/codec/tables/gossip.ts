@@ -2,11 +2,13 @@ import type { KeptBytes } from '../bytes/bytes.ts';
 import {
   arrayOf,
   ByteWriter,
+  copyRange,
   FieldReader,
   keepBytes,
   NO_BYTES,
   plainBytes,
   slabCopy,
+  startsAt,
   textAt,
   varintBytes,
 } from '../bytes/bytes.ts';
@@ -399,7 +401,6 @@ export class TableEventReader implements ReadTableEvent {
    */
   read(bytes: Uint8Array, start: number, end: number): this {
     const reader = this.#reader;
-    const { owner, network, table } = this;
     reader.buf = this.#value.bytes = bytes;
     reader.pos = this.#start = start;
     reader.len = this.#value.start = this.#value.end = end;
@@ -411,9 +412,9 @@ export class TableEventReader implements ReadTableEvent {
         const tag = reader.tag();
         if (tag === KIND_TAG) this.kind = TABLE_KINDS[reader.uint32()] ?? 'invalid';
         else if (tag === TIME_TAG) this.time = readTime(reader);
-        else if (tag === OWNER_TAG) this.owner = readName(reader, owner);
-        else if (tag === NETWORK_TAG) this.network = readName(reader, network);
-        else if (tag === TABLE_TAG) this.table = readName(reader, table);
+        else if (tag === OWNER_TAG) this.owner = owners.read(reader);
+        else if (tag === NETWORK_TAG) this.network = networks.read(reader);
+        else if (tag === TABLE_TAG) this.table = tables.read(reader);
         else if (tag === KEY_TAG) this.key = readKey(reader);
         else if (tag === RESIDUAL_TAG) this.residualReapSeconds = reader.int32();
         else if (tag === VALUE_TAG) {
@@ -439,16 +440,22 @@ function readTime(reader: FieldReader): WireTime {
 }
 
 /** A name is usually that of the last event, and comparing with it is cheaper than the cache. */
-function readName(reader: FieldReader, last: string): string {
-  const start = reader.pass();
-  const { buf, pos } = reader;
-  let isSame = pos - start === last.length;
-  for (let i = last.length - 1; isSame && i >= 0; i -= 1) {
-    const code = last.charCodeAt(i);
-    isSame = code < 0x80 && code === buf[start + i];
+class NameReader {
+  #bytes = NO_BYTES;
+  #name = '';
+
+  read(reader: FieldReader): string {
+    const start = reader.pass();
+    const { buf, pos } = reader;
+    if (pos - start !== this.#bytes.length || !startsAt(buf, start, this.#bytes)) {
+      this.#name = decodeName(buf, start, pos);
+      this.#bytes = copyRange(buf, start, pos);
+    }
+    return this.#name;
   }
-  return isSame ? last : decodeName(buf, start, pos);
 }
+
+const [owners, networks, tables] = [new NameReader(), new NameReader(), new NameReader()];
 
 /** Keys rarely repeat, so they bypass the cache. */
 function readKey(reader: FieldReader): string {

@@ -83,3 +83,21 @@ test('mutated probes that are accepted decode as with the plain reader', () => {
     { numRuns: 2000 },
   );
 });
+
+test('a ping carries its own source, even if the caller reuses the array of the address', () => {
+  const sourceAddress = Uint8Array.of(10, 0, 0, 1);
+  let ping: PingMessage = {
+    type: 'ping',
+    seq: 1,
+    node: 'a',
+    sourceAddress,
+    sourcePort: 1,
+    sourceNode: 'b',
+  };
+  for (const change of [{}, { sourcePort: 2 }, { sourceNode: 'c' }]) {
+    ping = { ...ping, ...change };
+    assert.deepEqual(decodePacketMessage(encodePacketMessage(ping)), ping);
+    sourceAddress[3]! += 1;
+    assert.deepEqual(decodePacketMessage(encodePacketMessage(ping)), ping);
+  }
+});
