@@ -1,4 +1,3 @@
-export { AES_KEY_LENGTHS } from './memberlist-wire/aes-gcm.ts';
 export {
   addChecksum,
   CHECKSUM_HEADER_BYTES,
@@ -43,7 +42,7 @@ export {
   wrapGossip,
 } from './tables/gossip.ts';
 export type { KeyInfo, RingKey } from './keys/keyring.ts';
-export { keyFingerprint, Keyring } from './keys/keyring.ts';
+export { AES_KEY_LENGTHS, keyFingerprint, Keyring } from './keys/keyring.ts';
 export type { SplitLabel } from './common/datagram.ts';
 export * from './limits.ts';
 export * from './messages.ts';

@@ -4,7 +4,7 @@ import type { MessageFormat, StreamReader, StreamReaderLimits } from './common/s
 import { StreamMessageReader, streamPieces } from './common/stream-messages.ts';
 import type { PacketEnvelope, StreamEnvelope, StreamEnvelopeOptions } from './envelope.ts';
 import { otherWireError } from './errors.ts';
-import { AES_KEY_LENGTHS } from './memberlist-wire/aes-gcm.ts';
+import { AES_KEY_LENGTHS } from './keys/keyring.ts';
 import { inflateMessage } from './memberlist-wire/compressed-message.ts';
 import { GO_FORMAT } from './memberlist-wire/messages.ts';
 import { GoPacketCodec } from './memberlist-wire/packet.ts';

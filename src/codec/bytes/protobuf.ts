@@ -34,11 +34,7 @@ interface Decoder<T> {
 /** Rejects lone surrogates, which protobufjs would replace. */
 class StrictWriter extends $protobuf.Writer {
   override string(value: string): $protobuf.Writer {
-    const start = this.len;
-    super.string(value);
-    // Short text that took one byte per character is ASCII.
-    if (this.len - start > 1 + value.length) requireText(value);
-    return this;
+    return super.string(requireText(value));
   }
 }
 

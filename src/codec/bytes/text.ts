@@ -7,14 +7,13 @@ import { malformedError } from '../errors.ts';
 
 /** For short strings, this is faster than a loop over the characters. */
 export const ASCII: RegExp = /^[\0-\x7f]*$/;
-const LONE_SURROGATE = /\p{Surrogate}/u;
 const encoder = new TextEncoder();
 // A leading byte order mark is part of the name, like any other character.
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** @throws CodecError `ERR_CODEC_MALFORMED` for text that has no UTF-8 form */
 export function requireText(text: string): string {
-  if (LONE_SURROGATE.test(text)) throw malformedError('text contains a lone surrogate');
+  if (!text.isWellFormed()) throw malformedError('text contains a lone surrogate');
   return text;
 }
 

@@ -38,10 +38,10 @@ export function encodeChannelGreeting(greeting: ChannelGreeting): Uint8Array {
 
 /** Reads a greeting. @throws CodecError */
 export function decodeChannelGreeting(bytes: Uint8Array): ChannelGreeting {
-  const greeting = decodeBody('channel greeting', schema.ChannelGreeting, bytes);
-  const { from, to, process, session, arrived } = greeting;
-  if (process.length !== PROCESS_ID_BYTES) throw malformedError('a process id must be 8 bytes');
-  return { from: requireName(from), to: requireName(to), process, session, arrived };
+  const m = decodeBody('channel greeting', schema.ChannelGreeting, bytes);
+  const [from, to] = [requireName(m.from), requireName(m.to)];
+  if (m.process.length !== PROCESS_ID_BYTES) throw malformedError('a process id must be 8 bytes');
+  return { from, to, process: m.process, session: m.session, arrived: m.arrived };
 }
 
 export function encodeChannelReceipt(receipt: ChannelReceipt): Uint8Array {

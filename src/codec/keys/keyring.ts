@@ -2,7 +2,6 @@ import nacl from 'tweetnacl';
 
 import { CryptoError, withheld } from '../../runtime/errors.ts';
 import { concatBytes, copyBytes, equalBytes, toHex } from '../bytes/bytes.ts';
-import { AES_KEY_LENGTHS } from '../memberlist-wire/aes-gcm.ts';
 import { readKey } from './key-input.ts';
 
 /** A keyring entry. It keeps its identity as long as the key is in the keyring. */
@@ -20,6 +19,9 @@ export interface KeyInfo {
   /** Packets and streams that this member has encrypted with the key since it was added. */
   readonly sealedMessages: number;
 }
+
+/** Key sizes in bytes that the memberlist wire's cipher accepts. */
+export const AES_KEY_LENGTHS: readonly number[] = Object.freeze([16, 24, 32]);
 
 const FINGERPRINT_DOMAIN = new TextEncoder().encode('networkdb key fingerprint v1\0');
 const FINGERPRINT_BYTES = 4;

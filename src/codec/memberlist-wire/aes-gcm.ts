@@ -22,8 +22,6 @@ import type { Keyring, RingKey } from '../keys/keyring.ts';
  * unless the plaintext happens to fill whole blocks and to end in valid padding.
  */
 
-/** Key sizes in bytes that this cipher accepts. */
-export const AES_KEY_LENGTHS: readonly number[] = Object.freeze([16, 24, 32]);
 /** Bytes of a nonce. */
 export const AES_NONCE_BYTES = 12;
 

@@ -73,13 +73,12 @@ export function encodeComparison({ settled, spaces, ...message }: Comparison): U
 export function decodeComparison(data: Uint8Array): Comparison {
   const m = decodeBody('comparison', schema.Comparison, data);
   let count = 0;
-  // Decoding fills in every field of a nested message, which the generated types do not say.
-  const spaces = (m.spaces as schema.ComparedSpace[]).map(({ name, ranges, timeTotal }) => {
+  const spaces = (m.spaces as ReadSpace[]).map(({ name, ranges, timeTotal }) => {
     count += Math.max(1, ranges.length);
     requireWithin('ranges of a comparison', count, MAX_COMPARED_RANGES);
     return {
       name: requireName(name),
-      ranges: (ranges as schema.ComparedRange[]).map(rangeOf),
+      ranges: ranges.map(rangeOf),
       ...(timeTotal > 0 && { timeTotal }),
     };
   });
@@ -88,7 +87,11 @@ export function decodeComparison(data: Uint8Array): Comparison {
   return { node, isAnswer, number, settled, spaces, ...(hasEntries && { hasEntries }) };
 }
 
-function rangeOf(m: schema.ComparedRange): ComparedRange {
+/** Decoding fills in every field, which the generated types do not say. */
+type ReadSpace = Omit<Required<ComparedSpace>, 'ranges'> & { ranges: ReadRange[] };
+type ReadRange = Pick<schema.ComparedRange, keyof ComparedRange>;
+
+function rangeOf(m: ReadRange): ComparedRange {
   const { owner, hash, count, hashes, late } = m;
   const kind = KINDS[m.kind];
   if (kind === undefined) throw malformedError('a comparison range has an unknown kind');

@@ -9,7 +9,6 @@ import {
 } from '../../../src/codec/index.ts';
 import type { EnvelopeVersion } from '../../../src/codec/memberlist-wire/aes-gcm.ts';
 import {
-  AES_KEY_LENGTHS,
   envelopeBytes,
   envelopeOverheadBytes,
   findEnvelopeFault,
@@ -22,6 +21,7 @@ import {
   inflateMessage,
 } from '../../../src/codec/memberlist-wire/compressed-message.ts';
 import { GoPacketCodec } from '../../../src/codec/memberlist-wire/packet.ts';
+import { AES_KEY_LENGTHS } from '../../../src/codec/keys/keyring.ts';
 import { accepted } from '../../../src/codec/errors.ts';
 import type { Comparison, Outcome, Vector } from './check.ts';
 import { bytesOf, compare, hexOf, vectorsOf } from './check.ts';
