@@ -54,12 +54,12 @@ export class Network {
     this.name = name;
     this.#engine = engine;
     this.#onLeave = onLeave;
-    let settle: (reason: unknown) => void = () => undefined;
+    let settle: (reason: Error | null) => void = () => undefined;
     this.synced = new Promise<void>((resolve, reject) => {
       settle = (reason) => {
         this.#isSynced = true;
         if (reason === null) resolve();
-        else reject(reason as Error);
+        else reject(reason);
       };
     });
     // Avoid an unhandled rejection if the caller never awaits it.

@@ -132,7 +132,7 @@ export class TableEngine {
    * @param options - `done` is called once when the initial sync ends, with null or the reason for an early end
    * @throws StateError `ERR_NETWORK_JOINED`, `ERR_NAME_INVALID`, `ERR_CLOSED`
    */
-  joinNetwork(network: string, options: { done?: (reason: unknown) => void } = {}): void {
+  joinNetwork(network: string, options: { done?: (reason: Error | null) => void } = {}): void {
     this.state.assertOpen();
     checkName('network', network, this.state.options.allowSlash);
     const { attachments, networkClock } = this.state;

@@ -18,7 +18,8 @@ import { compareText, rankAt } from './names.ts';
  * starts a new generation, so later writes copy each branch on their path once. The copies are few, so
  * the tree does not track whether a snapshot is still in use.
  *
- * Nothing recurses, so long keys cannot overflow the stack.
+ * Nothing recurses, so long keys cannot overflow the stack. A path has at most one branch per bit of the
+ * longest key, and usually about log2(n).
  */
 
 /** An item of the tree. */

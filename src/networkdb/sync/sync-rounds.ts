@@ -44,7 +44,7 @@ export class SyncRounds {
   readonly #catchUps = new Set<string>();
   /** Running initial and catch-up syncs, by network. */
   readonly #exchanges = new Map<string, JoinSync>();
-  readonly #joins = new Set<(reason: unknown) => void>();
+  readonly #joins = new Set<(reason: Error | null) => void>();
   #returnTimer: Timer | null = null;
   #restsUntil = 0;
   #isRoundRunning = false;
@@ -79,8 +79,12 @@ export class SyncRounds {
    * only counted and left to later rounds
    * @param asksOthers - whether to also ask nodes that are not known to be members
    */
-  joinSync(network: string, done: (reason: unknown) => void, asksOthers: boolean = true): void {
-    const finish = (reason: unknown): void => {
+  joinSync(
+    network: string,
+    done: (reason: Error | null) => void,
+    asksOthers: boolean = true,
+  ): void {
+    const finish = (reason: Error | null): void => {
       if (!this.#joins.delete(finish)) return;
       join.abandon();
       if (this.#exchanges.get(network) === join) this.#exchanges.delete(network);

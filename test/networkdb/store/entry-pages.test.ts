@@ -8,12 +8,11 @@ import {
   FIRST_PLACE,
   LAST_PLACE,
 } from '../../../src/networkdb/store/entries/entry-pages.ts';
-import type { OwnerGroup } from '../../../src/networkdb/store/entries/entry.ts';
-import { StoredEntry, Tombstone } from '../../../src/networkdb/store/entries/entry.ts';
+import { StoredEntry, OwnerGroup, Tombstone } from '../../../src/networkdb/store/entries/entry.ts';
 import { addSum, hashOf, noSum } from '../../../src/networkdb/store/entries/sums.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 
-const group = { network: 'n', owner: 'a', failureCount: 0 } as OwnerGroup;
+const group = new OwnerGroup('n', 'a', 'present');
 
 function entryAt(time: number, key: string, isDeleted = false): StoredEntry {
   const version = { time, isDeleted, value: `value of ${key}` };

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { OwnerGroup } from '../../../src/networkdb/store/entries/entry.ts';
-import { Tombstone } from '../../../src/networkdb/store/entries/entry.ts';
+import { OwnerGroup, Tombstone } from '../../../src/networkdb/store/entries/entry.ts';
 import { Tombstones } from '../../../src/networkdb/store/entries/tombstones.ts';
 
-const group = { network: 'n', owner: 'a' } as OwnerGroup;
+const group = new OwnerGroup('n', 'a', 'present');
 const entryOf = (key: string): Tombstone =>
   new Tombstone(1, group, { table: 't', key }, { time: 1, isDeleted: true, value: '' });
 
