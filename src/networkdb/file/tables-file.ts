@@ -200,7 +200,10 @@ export class TablesFile {
       lines.push(line);
       bytes += utf8Length(line);
       this.#isFull = bytes > MAX_BYTES;
-      if (this.#isFull) return done(null);
+      if (this.#isFull) {
+        done(null);
+        return;
+      }
       yield line.length;
     }
     for (const [space, record] of forgotten.records()) lines.push(`${recordLine(space, record)}\n`);
