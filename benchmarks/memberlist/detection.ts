@@ -1,4 +1,4 @@
-import { isGone } from '../../src/memberlist/members/member.ts';
+import { isMember } from '../../src/memberlist/members/member.ts';
 import { Ring } from '../../test/support/ring.ts';
 
 /*
@@ -23,7 +23,7 @@ async function detectionMs(
   const crashedAt = ring.clock.now();
   const { name } = victim.member;
   ring.runUntil(
-    () => others.every(({ member }) => isGone({ state: member.member(name)?.state ?? 'dead' })),
+    () => others.every(({ member }) => !isMember({ state: member.member(name)?.state ?? 'dead' })),
     600_000,
   );
   const tookMs = ring.clock.now() - crashedAt;

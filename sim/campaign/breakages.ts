@@ -159,15 +159,15 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'others raise the incarnation of a suspect',
     file: 'memberlist/claims/claims.js',
-    find: "record.incarnation = claim.incarnation; record.enter('suspect'",
-    replace: "record.incarnation = claim.incarnation + 1; record.enter('suspect'",
+    find: "this.#enter(record, 'suspect', claim.incarnation)",
+    replace: "this.#enter(record, 'suspect', claim.incarnation + 1)",
     noticedBy: 8,
   },
   {
     name: 'old accusations count',
     file: 'memberlist/claims/claims.js',
-    find: 'return this.#oldAccusation(record, claim.from); if (isGone(record))',
-    replace: 'this.#oldAccusation(record, claim.from); if (isGone(record))',
+    find: 'return this.#oldAccusation(record, claim.from); if (!isMember(record))',
+    replace: 'this.#oldAccusation(record, claim.from); if (!isMember(record))',
     noticedBy: 41,
   },
   {
@@ -180,8 +180,8 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'whoever is dead for others is dead for us at once',
     file: 'memberlist/claims/claims.js',
-    find: "case 'left': this.dead(",
-    replace: "case 'left': case 'dead': this.dead(",
+    find: "if (state === 'left')",
+    replace: "if (state !== 'suspect')",
     noticedBy: 76,
   },
   {

@@ -6,11 +6,19 @@ import { isSaneVersionVector } from '../config/compatibility.ts';
 import { callHook, peerPort } from '../member-context.ts';
 import { expectedConfirmations, probeIntervalMs, suspicionMinMs } from '../members/formulas.ts';
 import type { MemberFacts } from '../members/member.ts';
-import { aliveClaim, claimedFacts, isGone, MemberRecord, toMember } from '../members/member.ts';
+import {
+  aliveClaim,
+  claimedFacts,
+  isMember,
+  isLivePeer,
+  MemberRecord,
+  toMember,
+} from '../members/member.ts';
 import {
   HIGH_INCARNATION,
   judgeAlive,
   refutingIncarnation,
+  hasSameContent,
   matchesRecord,
 } from '../members/precedence.ts';
 import { FalsePositiveGuard } from './false-positives.ts';
@@ -77,12 +85,12 @@ export class ClaimHandler {
   alive(incoming: AliveMessage, path: ClaimPath = 'exchange'): void {
     const { table, config, counters, local } = this.#context;
     const record = table.get(incoming.node);
-    if (record !== undefined && this.#isStale(record, incoming)) {
+    if (record !== undefined && record !== local && this.#isStale(record, incoming)) {
       return this.#broadcasts.onDuplicate(record, incoming, path);
     }
     const port = peerPort(this.#context, incoming.port);
     const claim = port === incoming.port ? incoming : { ...incoming, port };
-    const facts = claimedFacts(claim, port);
+    const facts = claimedFacts(claim);
     const isUsable =
       facts !== null &&
       isReachableHost(facts.address.host) &&
@@ -102,12 +110,8 @@ export class ClaimHandler {
     if (record === local) return this.#aliveOurselves(claim, endpoint, path);
     switch (judgeAlive(record, claim, endpoint, this.#isReclaimable(record))) {
       case 'stale':
-        // A duplicate that #isStale missed, because of large metadata or an admission hook.
-        if (matchesRecord(record, claim, endpoint))
-          this.#broadcasts.onDuplicate(record, incoming, path);
-        return this.#keepNewestAddressForm(record, claim, endpoint);
+        return this.#aliveStale(record, claim, endpoint, path);
       case 'accept':
-      case 'replace':
         return this.#accept(record, claim, facts, path);
       case 'verify':
         return this.#verify(record, claim, facts, path);
@@ -118,7 +122,7 @@ export class ClaimHandler {
 
   /** Returns the members that suspect the named member. */
   accusersOf(name: string): readonly string[] {
-    return this.#suspicions.get(name)?.accusers ?? [];
+    return this.#suspicions.get(name)?.accusers.slice() ?? [];
   }
 
   /** Applies a suspicion. */
@@ -134,9 +138,7 @@ export class ClaimHandler {
     }
     if (record.state !== 'alive') return;
     if (record === local) return this.#refute(claim.incarnation);
-    record.incarnation = claim.incarnation;
-    record.enter('suspect', ports.clock.now());
-    table.changed(record);
+    this.#enter(record, 'suspect', claim.incarnation);
     this.#suspicions.set(claim.node, this.#startSuspicion(record, claim));
     counters.add('claims.suspect');
     ports.logger.info({ node: claim.node, from: claim.from }, 'member is suspect');
@@ -163,7 +165,7 @@ export class ClaimHandler {
       maxMs: minMs * maxTimeoutMult,
       lostMs: () => loopHealth.lostMs,
       reminder: repeats ? () => this.#broadcasts.spread(claim) : undefined,
-      finalProbe: aheadMs === null ? undefined : { aheadMs, ask },
+      finalProbe: aheadMs === null ? null : { aheadMs, ask },
       refusal: {
         leftMs: REFUTATION_SHARE * config.probe.timeoutMs * multiplier,
         needsWitness: table.memberCount() > 2,
@@ -199,16 +201,13 @@ export class ClaimHandler {
    * @param finished - for our own leave: called once it has been gossiped often enough
    */
   dead(claim: DeadMessage, finished?: () => void): void {
-    const { table, local, counters, events, ports } = this.#context;
+    const { table, local, counters, events } = this.#context;
     const record = table.get(claim.node);
     if (record === undefined) return;
     if (claim.incarnation < record.incarnation) return this.#oldAccusation(record, claim.from);
-    if (isGone(record)) return;
+    if (!isMember(record)) return;
     if (record === local && !this.#isLeaving) return this.#refute(claim.incarnation);
-    this.#endSuspicion(claim.node);
-    record.incarnation = claim.incarnation;
-    record.enter(claim.from === claim.node ? 'left' : 'dead', ports.clock.now());
-    table.changed(record);
+    this.#enter(record, claim.from === claim.node ? 'left' : 'dead', claim.incarnation);
     counters.add('claims.dead');
     this.#broadcasts.spread(claim, finished);
     events.gone(record);
@@ -249,20 +248,10 @@ export class ClaimHandler {
   merge(nodes: readonly PushPullNode[], pathOf: PathOf = asExchange): void {
     const from = this.#context.local.name;
     for (const node of nodes) {
-      const { incarnation, name } = node;
-      switch (node.state) {
-        case 'alive':
-          if (this.#isStale(this.#context.table.get(name), node, equalBytes)) continue;
-          this.alive(asClaim(node), pathOf(name));
-          break;
-        case 'left':
-          this.dead({ type: 'dead', incarnation, node: name, from: name });
-          break;
-        case 'suspect':
-        case 'dead':
-          this.suspect({ type: 'suspect', incarnation, node: name, from });
-          break;
-      }
+      const { incarnation, name, state } = node;
+      if (state === 'alive') this.alive(aliveClaim(node), pathOf(name));
+      else if (state === 'left') this.dead({ type: 'dead', incarnation, node: name, from: name });
+      else this.suspect({ type: 'suspect', incarnation, node: name, from });
     }
   }
 
@@ -278,25 +267,12 @@ export class ClaimHandler {
     this.#suspicions.clear();
   }
 
-  /**
-   * Fast path for the common case: the claim matches our record and its incarnation is not newer.
-   * The decoder interns equal fields, so this compares references. A duplicate that is missed here
-   * takes the slow path, with the same result.
-   *
-   * @param isSame - pass `equalBytes` to also match the local record, whose fields are not interned
-   */
-  #isStale(
-    record: MemberRecord | undefined,
-    incoming: Omit<AliveMessage, 'type' | 'node'>,
-    isSame: (a: Uint8Array, b: Uint8Array) => boolean = Object.is,
-  ): boolean {
+  /** Fast path for the common case: the claim matches our record and its incarnation is not newer. */
+  #isStale(record: MemberRecord, incoming: AliveMessage): boolean {
     return (
-      record !== undefined &&
-      isSame(record.addressBytes, incoming.address) &&
+      equalBytes(record.addressBytes, incoming.address) &&
       record.address.port === incoming.port &&
-      isSame(record.versions, incoming.versions) &&
-      isSame(record.metadata, incoming.metadata) &&
-      isSame(record.startId, incoming.startId) &&
+      hasSameContent(record, incoming) &&
       incoming.incarnation <= record.incarnation &&
       incoming.incarnation <= HIGH_INCARNATION &&
       this.#context.delegates.admission?.admitMember === undefined
@@ -351,22 +327,17 @@ export class ClaimHandler {
   }
 
   #accept(record: MemberRecord, claim: AliveMessage, facts: MemberFacts, path: ClaimPath): void {
-    const { counters, events, ports, table } = this.#context;
-    this.#endSuspicion(record.name);
-    const wasGone = isGone(record);
+    const { counters, events, ports } = this.#context;
+    const wasGone = !isMember(record);
     const isNewcomer = record.incarnation === 0 || !equalBytes(record.startId, claim.startId);
     const { name: node, address: former } = record;
     if (!sameAddress(former, facts.address)) {
       ports.logger.info({ node, ...facts.address, former }, 'member is at another address');
     }
     const hasChanged = !equalBytes(record.metadata, claim.metadata);
-    if (!equalBytes(record.startId, claim.startId)) this.#falsePositives.forget(record);
-    else if (record.state === 'dead' && record.incarnation > 0)
-      this.#falsePositives.refutedDeath(record, claim.startId);
+    this.#falsePositives.beforeAlive(record, claim.startId);
     record.take(facts);
-    record.incarnation = claim.incarnation;
-    if (record.state !== 'alive') record.enter('alive', ports.clock.now());
-    table.changed(record);
+    this.#enter(record, 'alive', claim.incarnation);
     counters.add('claims.alive');
     if (isNewcomer) this.#broadcasts.spreadNewcomer(claim, path);
     else this.#broadcasts.spread(claim);
@@ -381,27 +352,26 @@ export class ClaimHandler {
     return ports.clock.now() - record.stateChangedAt > RECLAIM_MS;
   }
 
-  /** The owner may announce one address in another byte form; relays must use the latest. */
-  #keepNewestAddressForm(record: MemberRecord, claim: AliveMessage, endpoint: Address): void {
-    if (claim.incarnation !== record.incarnation) return;
-    if (!sameAddress(record.address, endpoint)) return;
-    const isOther = !equalBytes(record.addressBytes, claim.address);
+  /** Handles a duplicate that the fast path missed, because of an admission hook or the form of its address. */
+  #aliveStale(record: MemberRecord, claim: AliveMessage, endpoint: Address, path: ClaimPath): void {
+    if (claim.incarnation !== record.incarnation || !sameAddress(record.address, endpoint)) return;
+    if (hasSameContent(record, claim)) this.#broadcasts.onDuplicate(record, claim, path);
+    if (equalBytes(record.addressBytes, claim.address)) return;
+    // The owner may announce one address in another byte form; relays must use the latest.
     record.amend({ addressBytes: claim.address });
-    if (isOther) this.#context.table.changed(record, 'reencoded');
+    this.#context.table.changed(record, 'reencoded');
   }
 
   /** Moves a name to a new process, unless the old one still answers. */
   #verify(record: MemberRecord, claim: AliveMessage, facts: MemberFacts, path: ClaimPath): void {
-    const { events, ports, table } = this.#context;
+    const { events, table } = this.#context;
     const { name, address, startId } = record;
     this.#pingHolder(name, address, (answers) => {
       if (table.get(name) !== record || !equalBytes(record.startId, startId)) return;
       if (answers) return this.#reportConflict(record, claim, facts.address);
       // The old process vanished without leaving. Report it gone first, so that its state is cleaned up.
-      if (!isGone(record)) {
-        this.#endSuspicion(name);
-        record.enter('dead', ports.clock.now());
-        table.changed(record);
+      if (isMember(record)) {
+        this.#enter(record, 'dead', record.incarnation);
         events.gone(record);
       }
       this.#accept(record, claim, facts, path);
@@ -445,7 +415,7 @@ export class ClaimHandler {
     const { config, counters, ports, sender, table } = this.#context;
     if (!record.isLocal || this.#isLeaving || !config.suspicion.secondChance) return;
     const from = table.get(accuser);
-    if (from?.state === 'alive' && !from.isLocal && this.#falsePositives.mayRefuteDirectly()) {
+    if (from && isLivePeer(from) && this.#falsePositives.directRefutations.tryTake()) {
       sender.sendTogether(from.address, [aliveClaim(record)]);
     }
     if (ports.clock.now() - this.#broadcasts.announcedAt < probeIntervalMs(config)) return;
@@ -453,16 +423,13 @@ export class ClaimHandler {
     this.#broadcasts.spread(aliveClaim(record));
   }
 
-  #endSuspicion(name: string): void {
-    this.#suspicions.get(name)?.cancel();
-    this.#suspicions.delete(name);
+  #enter(record: MemberRecord, state: MemberRecord['state'], incarnation: number): void {
+    this.#suspicions.get(record.name)?.cancel();
+    this.#suspicions.delete(record.name);
+    record.incarnation = incarnation;
+    if (record.state !== state) record.enter(state, this.#context.ports.clock.now());
+    this.#context.table.changed(record);
   }
-}
-
-/** Converts the push/pull record of a live member to an alive claim. */
-function asClaim(node: PushPullNode): AliveMessage {
-  const { incarnation, name, address, port, metadata, versions, startId } = node;
-  return { type: 'alive', incarnation, node: name, address, port, metadata, versions, startId };
 }
 
 /** Fraction of the probe timeout in which a suspect that refuses connections can still refute. */

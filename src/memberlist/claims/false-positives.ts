@@ -1,4 +1,5 @@
-import { randomFraction } from '../../runtime/index.ts';
+import { equalBytes } from '../../codec/index.ts';
+import { randomFraction, TokenBucket } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { probeIntervalMs } from '../members/formulas.ts';
 import type { MemberRecord } from '../members/member.ts';
@@ -25,28 +26,19 @@ import type { MemberRecord } from '../members/member.ts';
  * that receives nothing for 20 s out of every 40, or loses 80% of its packets (ATC 2018, figures 9 and 10).
  */
 export class FalsePositiveGuard {
+  /**
+   * Limits refutations sent directly to accusers. In a large cluster, a member that resumes after
+   * a pause receives hundreds of accusations, and gossip reaches most of those accusers anyway.
+   */
+  readonly directRefutations: TokenBucket;
   readonly #context: MemberContext;
   readonly #falseDeaths = new WeakMap<MemberRecord, { count: number; at: number }>();
-  #refutingSince = -Infinity;
-  #directRefutations = 0;
 
   constructor(context: MemberContext) {
     this.#context = context;
-  }
-
-  /**
-   * Rate-limits refutations sent directly to accusers. In a large cluster, a member that resumes after
-   * a pause receives hundreds of accusations, and gossip reaches most of those accusers anyway.
-   */
-  mayRefuteDirectly(): boolean {
-    const { config, ports } = this.#context;
-    const now = ports.clock.now();
-    if (now - this.#refutingSince >= probeIntervalMs(config)) {
-      this.#refutingSince = now;
-      this.#directRefutations = 0;
-    }
-    this.#directRefutations += 1;
-    return this.#directRefutations <= MAX_DIRECT_REFUTATIONS;
+    const burst = MAX_DIRECT_REFUTATIONS;
+    const perSecond = (1000 * burst) / probeIntervalMs(context.config);
+    this.directRefutations = new TokenBucket(context.ports.clock, { perSecond, burst });
   }
 
   /**
@@ -60,16 +52,12 @@ export class FalsePositiveGuard {
     return (2 + randomFraction(ports.random)) * probe.timeoutMs;
   }
 
-  /** Records that a member refuted its own death. @param startId - identifies the refuting process */
-  refutedDeath(record: MemberRecord, startId: Uint8Array): void {
-    if (startId.length === 0) return;
+  /** Called before a record takes an alive claim. Counts a false death, or starts over for a new process. */
+  beforeAlive(record: MemberRecord, startId: Uint8Array): void {
+    if (!equalBytes(record.startId, startId)) return void this.#falseDeaths.delete(record);
+    if (record.state !== 'dead' || record.incarnation === 0 || startId.length === 0) return;
     const count = Math.min(this.#count(record) + 1, MAX_COUNT);
     this.#falseDeaths.set(record, { count, at: this.#context.ports.clock.now() });
-  }
-
-  /** Clears the count when a new process takes over the name. */
-  forget(record: MemberRecord): void {
-    this.#falseDeaths.delete(record);
   }
 
   /** The suspicion timeout multiplier for this member: 1, 3, 6 or 9. */

@@ -12,26 +12,22 @@ export interface SuspicionInit {
   /** Called on timeout to declare the member dead. */
   readonly onExpire: (confirmations: number) => void;
   /** Total milliseconds this process has lost to stalls. A stall during the suspicion extends it. */
-  readonly lostMs?: () => number;
+  readonly lostMs: () => number;
   /** Runs every `minMs` until the suspicion is confirmed. */
   readonly reminder?: (() => void) | undefined;
-  readonly finalProbe?: FinalProbe | undefined;
-  readonly refusal: Refusal;
-}
-
-/** The shorter timeout for a suspect that refuses our connections. */
-interface Refusal {
-  /** Milliseconds left to refute. The suspect may be alive behind a firewall that rejects connections. */
-  readonly leftMs: number;
-  /** Whether a second accuser is required. False if there is no third member. */
-  readonly needsWitness: boolean;
-}
-
-/** A direct ping to the suspect, sent `aheadMs` before the suspicion can expire. */
-interface FinalProbe {
-  readonly aheadMs: number;
-  /** Sends the ping and calls `answered` on an ack. The returned function cancels the wait. */
-  readonly ask: (answered: () => void) => () => void;
+  /** A direct ping to the suspect, sent `aheadMs` before the suspicion can expire. */
+  readonly finalProbe?: {
+    readonly aheadMs: number;
+    /** Sends the ping and calls `answered` on an ack. The returned function cancels the wait. */
+    readonly ask: (answered: () => void) => () => void;
+  } | null;
+  /** The shorter timeout for a suspect that refuses our connections. */
+  readonly refusal: {
+    /** Milliseconds left to refute. The suspect may be alive behind a firewall that rejects connections. */
+    readonly leftMs: number;
+    /** Whether a second accuser is required. False if there is no third member. */
+    readonly needsWitness: boolean;
+  };
 }
 
 /**
@@ -50,17 +46,15 @@ interface FinalProbe {
  * final probes: one before the minimum timeout and, if confirmations are missing, one before the actual expiry.
  */
 export class Suspicion {
+  /** The first accuser, followed by those whose confirmations were counted. */
+  readonly accusers: string[];
   readonly #clock: Clock;
   readonly #init: SuspicionInit;
   readonly #startedAt: number;
-  readonly #lostAtStart: number;
-  readonly #accusers: Set<string>;
-  #timer: Timer;
-  #reminder: Timer | null = null;
-  #finalProbeTimer: Timer | null = null;
-  #finalProbes = 0;
-  #probedAt = -Infinity;
-  #cancelPing: (() => void) | null = null;
+  readonly #probedAt: number[] = [];
+  #remindAt: number;
+  #timer: Timer | null = null;
+  #cancelPing: (() => void) | undefined;
   /** The earliest expiry, regardless of confirmations. */
   #notBefore = -Infinity;
   #isRefused = false;
@@ -68,24 +62,17 @@ export class Suspicion {
   #refusalEndsAt = Infinity;
 
   constructor(clock: Clock, init: SuspicionInit) {
+    this.accusers = [init.from];
     this.#clock = clock;
     this.#init = init;
-    this.#startedAt = clock.now();
-    this.#lostAtStart = this.#lostMs();
-    this.#accusers = new Set([init.from]);
-    this.#timer = this.#arm();
-    this.#remind();
-    this.#scheduleFinalProbe();
-  }
-
-  /** The first accuser, followed by those whose confirmations were counted. */
-  get accusers(): readonly string[] {
-    return [...this.#accusers];
+    this.#startedAt = this.#now();
+    this.#remindAt = init.reminder ? this.#startedAt + init.minMs : Infinity;
+    this.#schedule();
   }
 
   /** Accusers beyond the first, at most the expected number. */
   get confirmations(): number {
-    return Math.min(this.#accusers.size - 1, this.#init.expected);
+    return Math.min(this.accusers.length - 1, this.#init.expected);
   }
 
   /**
@@ -96,10 +83,10 @@ export class Suspicion {
   confirm(from: string): boolean {
     const { expected } = this.#init;
     const isNews = this.confirmations < expected;
-    if (this.#accusers.has(from) || this.#accusers.size > Math.max(1, expected)) return false;
-    this.#accusers.add(from);
-    this.#checkRefusal();
-    this.#rearm();
+    if (this.accusers.includes(from) || this.accusers.length > Math.max(1, expected)) return false;
+    this.accusers.push(from);
+    this.#remindAt = Infinity;
+    this.#schedule();
     return isNews;
   }
 
@@ -107,111 +94,73 @@ export class Suspicion {
   refused(): void {
     if (this.#isRefused) return;
     this.#isRefused = true;
-    this.#checkRefusal();
-    this.#rearm();
+    this.#schedule();
   }
 
   /** Records that the suspect answered a probe, which cancels the effect of a refused connection. */
   answered(): void {
     this.#isRefused = false;
-    if (this.#refusalEndsAt === Infinity) return;
     this.#refusalEndsAt = Infinity;
-    this.#rearm();
-  }
-
-  #checkRefusal(): void {
-    const { leftMs, needsWitness } = this.#init.refusal;
-    const isBelieved = this.#isRefused && (this.#accusers.size > 1 || !needsWitness);
-    if (!isBelieved || this.#refusalEndsAt < Infinity) return;
-    this.#refusalEndsAt = this.#clock.now() + leftMs;
+    this.#schedule();
   }
 
   /** Ends the suspicion without declaring the member dead. */
   cancel(): void {
-    this.#timer.cancel();
-    this.#reminder?.cancel();
-    this.#cancelFinalProbe();
+    this.#timer?.cancel();
+    this.#cancelPing?.();
   }
 
-  #remind(): void {
-    const { reminder, minMs } = this.#init;
-    if (reminder === undefined) return;
-    this.#reminder = this.#clock.schedule(minMs, () => {
-      if (this.confirmations > 0) return;
-      reminder();
-      this.#remind();
+  /** All times of a suspicion are on this clock, which stands still during stalls. */
+  #now(): number {
+    return this.#clock.now() - this.#init.lostMs();
+  }
+
+  /** Sets the timer for the expiry, a final probe or a reminder, whichever is next. */
+  #schedule(): void {
+    const { expected, lostMs, maxMs, minMs, refusal, reminder } = this.#init;
+    if (this.#isRefused && (this.accusers.length > 1 || !refusal.needsWitness))
+      this.#refusalEndsAt = Math.min(this.#refusalEndsAt, this.#now() + refusal.leftMs);
+    const totalMs = suspicionTotalMs({ confirmations: this.confirmations, expected, minMs, maxMs });
+    const timeoutAt = Math.min(this.#startedAt + totalMs, this.#refusalEndsAt);
+    const endsAt = Math.max(timeoutAt, this.#notBefore);
+    const dueAt = Math.min(endsAt, this.#remindAt, this.#nextProbeAt(endsAt));
+    const lostBefore = lostMs();
+    this.#timer?.cancel();
+    this.#timer = this.#clock.schedule(Math.max(0, dueAt - this.#now()), () => {
+      if (lostMs() > lostBefore) return this.#schedule();
+      if (dueAt === endsAt) return this.#expire();
+      if (dueAt === this.#remindAt) {
+        this.#remindAt += minMs;
+        reminder?.();
+      } else this.#probe();
+      this.#schedule();
     });
   }
 
-  #scheduleFinalProbe(): void {
+  #nextProbeAt(endsAt: number): number {
     const { finalProbe, minMs } = this.#init;
-    if (finalProbe === undefined || this.#finalProbes === MAX_FINAL_PROBES) return;
-    this.#finalProbeTimer?.cancel();
-    const now = this.#clock.now();
-    const lostAtSchedule = this.#lostMs();
-    const end = this.#finalProbes === 0 ? this.#after(minMs) : this.#endsAt();
-    const dueAt = end - finalProbe.aheadMs;
+    if (!finalProbe || this.#probedAt.length === MAX_FINAL_PROBES) return Infinity;
+    const [firstAt] = this.#probedAt;
+    if (firstAt === undefined) return this.#startedAt + minMs - finalProbe.aheadMs;
+    const dueAt = endsAt - finalProbe.aheadMs;
     // Skip the second probe if the first was just sent or there is no time left for an ack.
-    if (this.#finalProbes > 0 && (dueAt < this.#probedAt + finalProbe.aheadMs || end <= now))
-      return;
-    this.#finalProbeTimer = this.#clock.schedule(Math.max(0, dueAt - now), () => {
-      if (this.#lostMs() === lostAtSchedule) this.#sendFinalProbe(finalProbe);
-      this.#scheduleFinalProbe();
-    });
+    return dueAt < firstAt + finalProbe.aheadMs || endsAt <= this.#now() ? Infinity : dueAt;
   }
 
-  #sendFinalProbe(finalProbe: FinalProbe): void {
-    this.#finalProbes += 1;
-    this.#probedAt = this.#clock.now();
+  #probe(): void {
+    this.#probedAt.push(this.#now());
     this.#cancelPing?.();
-    this.#cancelPing = finalProbe.ask(() => {
+    this.#cancelPing = this.#init.finalProbe?.ask(() => {
+      this.#notBefore = this.#now() + this.#init.minMs;
       this.answered();
-      this.#notBefore = this.#clock.now() + this.#init.minMs;
-      this.#rearm();
     });
   }
 
-  #cancelFinalProbe(): void {
-    this.#finalProbeTimer?.cancel();
-    this.#cancelPing?.();
-    this.#finalProbes = MAX_FINAL_PROBES;
-  }
-
-  /** Reschedules the timers after the expiry has changed. */
-  #rearm(): void {
-    this.#timer.cancel();
-    this.#timer = this.#arm();
-    if (this.#finalProbes > 0) this.#scheduleFinalProbe();
-  }
-
-  #arm(): Timer {
-    const lostAtArm = this.#lostMs();
-    return this.#clock.schedule(Math.max(0, this.#endsAt() - this.#clock.now()), () => {
-      if (this.#lostMs() > lostAtArm) {
-        this.#timer = this.#arm();
-        return;
-      }
-      this.#timer = this.#clock.afterPendingInput(() => {
-        this.#cancelFinalProbe();
-        this.#init.onExpire(this.confirmations);
-      });
+  #expire(): void {
+    this.#timer = this.#clock.afterPendingInput(() => {
+      this.cancel();
+      this.#init.onExpire(this.confirmations);
     });
-  }
-
-  #endsAt(): number {
-    const { minMs, maxMs, expected } = this.#init;
-    const { confirmations } = this;
-    const totalMs = suspicionTotalMs({ confirmations, expected, minMs, maxMs });
-    return Math.max(Math.min(this.#after(totalMs), this.#refusalEndsAt), this.#notBefore);
-  }
-
-  /** Returns the time `durationMs` after the start, not counting stalls. */
-  #after(durationMs: number): number {
-    return this.#startedAt + durationMs + this.#lostMs() - this.#lostAtStart;
-  }
-
-  #lostMs(): number {
-    return this.#init.lostMs?.() ?? 0;
   }
 }
 

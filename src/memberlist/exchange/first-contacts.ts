@@ -14,19 +14,8 @@ import type { ClaimHandler } from '../claims/claims.ts';
  * Invariant: a record that one seed sent and another did not is gossiped.
  */
 export class FirstContacts {
-  /** The requests that we sent while we had no peers, and whose exchanges have not ended. */
-  readonly #open = new Set<object>();
   /** The names present in every reply so far; null before the first reply. */
   #known: Set<string> | null = null;
-
-  begin(request: object): void {
-    this.#open.add(request);
-  }
-
-  end(request: object): void {
-    this.#open.delete(request);
-    if (this.#open.size === 0) this.#known = null;
-  }
 
   /** Decides how each record in a reply is relayed, and gossips the earlier records that the reply lacks. */
   pathsOf(nodes: readonly PushPullNode[], claims: ClaimHandler): PathOf {

@@ -1,7 +1,6 @@
 import type { Address, GossipError, Resolver } from '../../runtime/index.ts';
 import {
   canonicalHost,
-  formatAddress,
   isLinkLocalV6,
   LINK_LOCAL_PROBLEM,
   StateError,
@@ -37,35 +36,20 @@ export function parseJoinTarget(target: JoinTarget, defaultPort: number): Addres
   const slash = target.indexOf('/');
   if (slash === 0) throw invalid(target);
   const endpoint = target.slice(slash + 1);
-  const bracketed = /^\[(?<host>[^\]]*)\](?::(?<port>\d+))?$/.exec(endpoint)?.groups;
-  if (bracketed !== undefined) {
-    const { host = '', port } = bracketed;
-    return checked(host, port === undefined ? defaultPort : Number(port), target);
-  }
-  const colon = endpoint.indexOf(':');
-  if (colon === -1 || endpoint.includes(':', colon + 1))
-    return checked(endpoint, defaultPort, target);
-  const port = endpoint.slice(colon + 1);
-  return checked(endpoint.slice(0, colon), /^\d+$/.test(port) ? Number(port) : NaN, target);
+  const parts = /^\[([^\]]*)\](?::(\d+))?$/.exec(endpoint) ?? /^([^:]*):(\d+)$/.exec(endpoint);
+  const [, host = endpoint, port = defaultPort] = parts ?? [];
+  return checked(host, Number(port), target);
 }
 
-/** Returns the node name in a target, or null if it has none. */
-export function joinTargetName(target: JoinTarget): string | null {
-  if (typeof target !== 'string') return target.name === undefined ? null : target.name || null;
-  const slash = target.indexOf('/');
-  return slash <= 0 ? null : target.slice(0, slash);
+/** @throws StateError with `ERR_ARGUMENT_INVALID` unless `targets` is an array of valid targets */
+export function checkJoinTargets(targets: unknown, notArray: string): void {
+  if (!Array.isArray(targets)) throw new StateError('ERR_ARGUMENT_INVALID', notArray, { targets });
+  for (const target of targets as JoinTarget[]) parseJoinTarget(target, ANY_PORT);
 }
 
-/** Whether a target refers to the node by name: `web-1`, `web-1.example` or `web-1/10.0.0.1`. */
-export function namesNode(target: JoinTarget, nodeName: string): boolean {
-  const { host } = parseJoinTarget(target, ANY_PORT);
-  const isHost = host === nodeName || host.startsWith(`${nodeName}.`);
-  return isHost || joinTargetName(target) === nodeName;
-}
-
-/** Formats a target as the caller wrote it. */
-export function shownTarget(target: JoinTarget, defaultPort: number): string {
-  return typeof target === 'string' ? target : formatAddress(parseJoinTarget(target, defaultPort));
+/** Returns the node name in a target; empty if it has none. */
+export function joinTargetName(target: JoinTarget): string {
+  return (typeof target === 'string' ? /^([^/]+)\//.exec(target)?.[1] : target.name) ?? '';
 }
 
 /** Resolves a target to its endpoints: one for an IP literal, or every address of a host name. */
@@ -75,28 +59,21 @@ export function resolveJoinTarget(
   done: (error: GossipError | null, endpoints: readonly Address[]) => void,
 ): void {
   const literal = canonicalHost(endpoint.host);
-  if (literal !== null) return done(null, [{ host: literal, port: endpoint.port }]);
-  resolver.lookup(endpoint.host, (error, hosts) => {
-    done(
-      error,
-      hosts.map((host) => ({ host, port: endpoint.port })),
-    );
-  });
+  const withPort = (host: string): Address => ({ host, port: endpoint.port });
+  if (literal !== null) done(null, [withPort(literal)]);
+  else resolver.lookup(endpoint.host, (error, hosts) => done(error, hosts.map(withPort)));
 }
 
 function checked(host: unknown, port: number, target: JoinTarget): Address {
   if (typeof host === 'string' && isLinkLocalV6(host)) throw invalid(target, LINK_LOCAL_PROBLEM);
   const isPort = Number.isInteger(port) && port >= 1 && port <= 65_535;
-  const isHost = typeof host === 'string' && (canonicalHost(host) !== null || isName(host));
+  const isHost = typeof host === 'string' && (canonicalHost(host) !== null || HOST_NAME.test(host));
   if (!isHost || !isPort) throw invalid(target);
   return { host, port };
 }
 
 const ANY_PORT = 1;
-
-function isName(host: string): boolean {
-  return /^[^\s:[\]/]+$/.test(host);
-}
+const HOST_NAME = /^[^\s:[\]/]+$/;
 
 function invalid(target: JoinTarget, why?: string): StateError {
   const text = `not a join target: ${JSON.stringify(target)}${why === undefined ? '' : `: ${why}`}`;

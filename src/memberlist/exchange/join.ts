@@ -12,15 +12,12 @@ import type { MemberContext } from '../member-context.ts';
 import { commonPort } from '../member-context.ts';
 import type { JoinTarget } from './join-targets.ts';
 import {
+  checkJoinTargets,
   joinTargetName,
-  namesNode,
   parseJoinTarget,
   resolveJoinTarget,
-  shownTarget,
 } from './join-targets.ts';
 import type { PushPull, PushPullCallback } from './push-pull.ts';
-import type { Task } from './task-pool.ts';
-import { TaskPool } from './task-pool.ts';
 
 /** Why one target could not be joined. */
 export interface JoinAttempt {
@@ -36,7 +33,7 @@ interface JoinerHooks {
   /** Selects which of a target's addresses to contact. The default is all of them. */
   readonly choose?: (endpoints: readonly Address[]) => readonly Address[];
   /** Called once: how many answered, and why the others did not. */
-  readonly done: (contacted: number, failures: readonly JoinFailure[]) => void;
+  readonly done?: (contacted: number, failures: readonly JoinFailure[]) => void;
 }
 
 /** An address that did not answer, or a host name that did not resolve. */
@@ -48,11 +45,11 @@ interface JoinFailure {
   readonly isOurs: boolean;
 }
 
-/** One address that is being contacted. */
-interface Contact {
+/** The lookup of a target, or the contact with one of its addresses. */
+interface Step {
   readonly target: JoinTarget;
-  readonly to: Address;
-  cancel: () => void;
+  readonly to: Address | null;
+  cancel?: () => void;
 }
 
 /**
@@ -61,119 +58,115 @@ interface Contact {
  * One answer is enough to join. The other targets then get {@link GRACE_MS} more, because they may belong
  * to a separate cluster. Without that cap, a dead target would delay the caller for ten seconds.
  *
+ * Each step takes one of {@link SLOT_COUNT} slots, for at most {@link SLOT_TIMEOUT_MS}. So a dead address
+ * holds up the rest for one second rather than the whole dial timeout.
+ *
  * A busy target is retried with jittered backoff. When a whole cluster starts at once, its seeds
  * reject all but the first hundred or so nodes.
  */
 export class Joiner {
   readonly #context: MemberContext;
   readonly #hooks: JoinerHooks;
-  readonly #targets: readonly JoinTarget[];
-  readonly #tasks: TaskPool;
-  readonly #open = new Set<Contact>();
+  readonly #waiting: Step[];
+  readonly #running = new Set<Step>();
+  readonly #slots = new Map<Step, Timer>();
   readonly #failures: JoinFailure[] = [];
   #grace: Timer | null = null;
   #contacted = 0;
+  #isStarting = false;
   #isOver = false;
 
   /** @param targets - must already be validated */
   constructor(context: MemberContext, targets: readonly JoinTarget[], hooks: JoinerHooks) {
     this.#context = context;
     this.#hooks = hooks;
-    this.#targets = [...targets];
-    this.#tasks = new TaskPool(context.ports.clock, () => {
-      this.#finish();
-    });
+    this.#waiting = targets.map((target) => ({ target, to: null }));
   }
 
+  /** Starts as many steps as there are free slots. */
   run(): void {
-    if (this.#targets.length === 0) return this.#finish();
-    this.#tasks.add(this.#targets.map((target) => this.#resolve(target)));
+    // A lookup may end, and add steps, before it returns.
+    if (this.#isStarting || this.#isOver) return;
+    this.#isStarting = true;
+    while (this.#slots.size < SLOT_COUNT && this.#waiting.length > 0) {
+      const step = this.#waiting.shift() as Step;
+      const slot = this.#context.ports.clock.schedule(SLOT_TIMEOUT_MS, () => this.#freeSlot(step));
+      this.#slots.set(step, slot);
+      this.#running.add(step);
+      if (step.to === null) this.#resolve(step);
+      else this.#contact(step, step.to, 0);
+    }
+    this.#isStarting = false;
+    if (this.#running.size === 0) this.#finish();
   }
 
   /** Stops; `done` is not called. */
   abandon(): void {
     this.#isOver = true;
     this.#grace?.cancel();
-    this.#tasks.stop();
-    for (const contact of this.#open) contact.cancel();
-    this.#open.clear();
+    for (const slot of this.#slots.values()) slot.cancel();
+    for (const step of this.#running) step.cancel?.();
+    this.#running.clear();
   }
 
-  #resolve(target: JoinTarget): Task {
-    const endpoint = parseJoinTarget(target, commonPort(this.#context));
-    return (ended) => {
-      resolveJoinTarget(this.#context.ports.resolver, endpoint, (error, endpoints) => {
-        if (this.#isOver) return;
-        if (error !== null) this.#failed(target, null, error);
-        const chosen = this.#hooks.choose?.(endpoints) ?? endpoints;
-        this.#tasks.add(chosen.map((to) => this.#contact(target, to)));
-        ended();
-      });
-    };
-  }
-
-  #contact(target: JoinTarget, to: Address): Task {
-    return (ended) => {
-      const contact: Contact = { target, to, cancel: () => undefined };
-      this.#open.add(contact);
-      this.#ask(contact, 0, (error) => {
-        this.#open.delete(contact);
-        if (error === null) this.#answered(to);
-        else this.#failed(target, to, error);
-        ended();
-      });
-    };
-  }
-
-  #ask(contact: Contact, pauses: number, done: PushPullCallback): void {
-    contact.cancel = this.#hooks.exchange(contact.to, (error) => {
-      const pauseMs = BUSY_PAUSES_MS[pauses];
-      const shouldRetry = error !== null && pauses < retriesAfter(error);
-      if (!shouldRetry || pauseMs === undefined) return done(error);
-      this.#context.counters.add('joins.retried');
-      const { clock, random } = this.#context.ports;
-      const timer = clock.schedule(pauseMs * (0.5 + randomFraction(random)), () => {
-        this.#ask(contact, pauses + 1, done);
-      });
-      contact.cancel = () => {
-        timer.cancel();
-      };
+  #resolve(step: Step): void {
+    const endpoint = parseJoinTarget(step.target, commonPort(this.#context));
+    resolveJoinTarget(this.#context.ports.resolver, endpoint, (error, endpoints) => {
+      if (this.#isOver) return;
+      const chosen = this.#hooks.choose?.(endpoints) ?? endpoints;
+      for (const to of chosen) this.#waiting.push({ target: step.target, to });
+      this.#end(step, error);
     });
   }
 
-  #answered(from: Address): void {
-    this.#contacted += 1;
-    const { clock } = this.#context.ports;
-    if (this.#grace !== null || this.#isOurselves(from)) return;
-    this.#grace = clock.schedule(GRACE_MS, () => {
-      this.#finish();
+  #contact(step: Step, to: Address, retries: number): void {
+    const { counters, local, ports, table } = this.#context;
+    step.cancel = this.#hooks.exchange(to, (error) => {
+      if (error === null) {
+        this.#contacted += 1;
+        // A node may be one of its own seeds. Reaching itself does not count as finding a peer.
+        if (!sameAddress(to, local.address) && table.memberCount() > 1)
+          this.#grace ??= ports.clock.schedule(GRACE_MS, () => this.#finish());
+      }
+      if (error === null || retries >= retriesAfter(error)) return this.#end(step, error);
+      counters.add('joins.retried');
+      const pauseMs = (BUSY_PAUSES_MS[retries] as number) * (0.5 + randomFraction(ports.random));
+      const timer = ports.clock.schedule(pauseMs, () => this.#contact(step, to, retries + 1));
+      step.cancel = () => timer.cancel();
     });
   }
 
-  /** A node may be one of its own seeds. Reaching itself does not count as finding a peer. */
-  #isOurselves(from: Address): boolean {
-    const { local, table } = this.#context;
-    return sameAddress(from, local.address) || table.memberCount() <= 1;
+  #end(step: Step, error: GossipError | null): void {
+    this.#running.delete(step);
+    if (error !== null) this.#failed(step, error);
+    this.#freeSlot(step);
   }
 
-  #failed(to: JoinTarget, address: Address | null, error: GossipError): void {
-    const target = shownTarget(to, commonPort(this.#context));
-    this.#context.ports.logger.debug(
-      { target, code: error.code },
-      'a join target was not contacted',
-    );
-    const isOurs = namesNode(to, this.#context.local.name) || isOwnAddress(this.#context, address);
-    this.#failures.push({ target, error, isOurs });
+  #freeSlot(step: Step): void {
+    this.#slots.get(step)?.cancel();
+    this.#slots.delete(step);
+    this.run();
+  }
+
+  #failed({ target: given, to }: Step, error: GossipError): void {
+    const { local, ports } = this.#context;
+    const endpoint = parseJoinTarget(given, commonPort(this.#context));
+    const target = typeof given === 'string' ? given : formatAddress(endpoint);
+    ports.logger.debug({ target, code: error.code }, 'a join target was not contacted');
+    // A target may name this node as `web-1`, `web-1.example` or `web-1/10.0.0.1`.
+    const isNamed =
+      `${endpoint.host}.`.startsWith(`${local.name}.`) || joinTargetName(given) === local.name;
+    this.#failures.push({ target, error, isOurs: isNamed || isOwnAddress(this.#context, to) });
   }
 
   #finish(): void {
-    if (this.#isOver) return;
-    for (const { target, to } of this.#open) {
-      const text = `${formatAddress(to)} had not answered ${GRACE_MS} ms after another member`;
-      this.#failed(target, to, new TimeoutError('ERR_TIMEOUT', text, { timeoutMs: GRACE_MS }));
+    for (const step of this.#running) {
+      if (step.to === null) continue;
+      const text = `${formatAddress(step.to)} had not answered ${GRACE_MS} ms after another member`;
+      this.#failed(step, new TimeoutError('ERR_TIMEOUT', text, { timeoutMs: GRACE_MS }));
     }
     this.abandon();
-    this.#hooks.done(this.#contacted, this.#failures);
+    this.#hooks.done?.(this.#contacted, this.#failures);
   }
 }
 
@@ -190,42 +183,25 @@ export function createJoin(
   targets: readonly JoinTarget[],
   done: (error: GossipError | null, contacted: number) => void,
 ): Joiner {
-  checkJoinTargets(context, targets);
+  checkJoinTargets(targets, 'join takes a list of targets, even for one');
+  const unnamed = targets.find((target) => joinTargetName(target) === '');
+  if (context.config.requireNodeNames && unnamed !== undefined) {
+    const text = 'a join target must include the node name: name/host:port';
+    throw new StateError('ERR_NODE_NAME_REQUIRED', text, { target: unnamed });
+  }
   return new Joiner(context, targets, {
     exchange: (to, answered) => context.pushPull.exchange(to, true, answered),
     done: (contacted, failures) => {
-      if (contacted > 0) context.pushPull.followUp();
-      done(joinError(context, contacted, failures), contacted);
+      if (contacted === 0) return done(failures.length === 0 ? null : joinError(failures), 0);
+      context.pushPull.followUp();
+      const attempts = failures.filter(({ isOurs }) => !isOurs).map(asAttempt);
+      if (attempts.length > 0) context.warn.joinPartial(attempts);
+      done(null, contacted);
     },
   });
 }
 
-function checkJoinTargets(context: MemberContext, targets: readonly JoinTarget[]): void {
-  const given: unknown = targets;
-  if (!Array.isArray(given)) {
-    const text = 'join takes a list of targets, even for one';
-    throw new StateError('ERR_ARGUMENT_INVALID', text, { targets: given });
-  }
-  for (const target of targets) {
-    parseJoinTarget(target, commonPort(context));
-    if (!context.config.requireNodeNames || joinTargetName(target) !== null) continue;
-    const text = 'a join target must include the node name: name/host:port';
-    throw new StateError('ERR_NODE_NAME_REQUIRED', text, { target });
-  }
-}
-
-/** Returns an error if every target failed. If only some failed, warns about them. */
-function joinError(
-  context: MemberContext,
-  contacted: number,
-  failures: readonly JoinFailure[],
-): GossipError | null {
-  if (failures.length === 0) return null;
-  if (contacted > 0) {
-    const attempts = failures.filter(({ isOurs }) => !isOurs).map(asAttempt);
-    if (attempts.length > 0) context.warn.joinPartial(attempts);
-    return null;
-  }
+function joinError(failures: readonly JoinFailure[]): GossipError {
   const attempts = failures.map(asAttempt);
   const lines = attempts.map(({ target, message }) => `  ${target}: ${message}`);
   const text = ['no join target could be contacted:', ...lines];
@@ -245,10 +221,8 @@ function isOwnAddress({ local, ports }: MemberContext, address: Address | null):
   if (address.host === host) return true;
   // On loopback each member has an address of its own.
   if (isLocalScope(host)) return false;
-  const isOwnInterface = ports.transport
-    .interfaceAddresses()
-    .some((each) => each.host === address.host);
-  return isOwnInterface || isLocalScope(address.host);
+  const interfaces = ports.transport.interfaceAddresses();
+  return interfaces.some((each) => each.host === address.host) || isLocalScope(address.host);
 }
 
 /**
@@ -263,6 +237,8 @@ function retriesAfter({ code, fields }: GossipError): number {
 
 /** Milliseconds that the other targets have after the first member has answered. */
 const GRACE_MS = 1_000;
+const SLOT_COUNT = 8;
+const SLOT_TIMEOUT_MS = 1_000;
 const MAX_RETRIES_AFTER_RESET = 4;
 /** Mean delays between retries of a busy target. Each is jittered by up to 50% either way. */
 const BUSY_PAUSES_MS = [200, 400, 800, 1_600, 3_200, 3_200, 3_200];

@@ -1,8 +1,7 @@
-import type { PushPullNode, VersionVector } from '../../codec/index.ts';
+import type { PushPullNode } from '../../codec/index.ts';
 import { MAX_RECORD_BUCKETS, RECORD_SUM_BYTES } from '../../codec/index.ts';
 import type { VersionedNode } from '../config/compatibility.ts';
-import type { MemberRecord } from '../members/member.ts';
-import { isMember } from '../members/member.ts';
+import { isMember, toNode } from '../members/member.ts';
 import type { MemberTable } from '../members/member-table.ts';
 import { bucketOf, differingBuckets, RecordSums } from './record-sums.ts';
 
@@ -48,7 +47,7 @@ export class LocalRecords {
 
   /** Returns nodes that together cover every version vector in use. */
   versions(): readonly VersionedNode[] {
-    return this.#index?.versions() ?? this.#table.all();
+    return this.#index === null ? this.#table.all() : [...this.#index.versions.values()];
   }
 }
 
@@ -56,8 +55,8 @@ export class LocalRecords {
 class RecordIndex {
   readonly sums = new RecordSums(MAX_RECORD_BUCKETS);
   readonly #buckets = Array.from({ length: MAX_RECORD_BUCKETS }, (): Bucket => new Map());
-  /** Member counts per version vector, keyed by the vector's bytes packed into a number. */
-  readonly #versions = new Map<number, { readonly versions: VersionVector; count: number }>();
+  /** A nameless node that counts the members of each version vector, keyed by the vector packed into a number. */
+  readonly versions = new Map<number, VersionedNode & { count: number }>();
 
   constructor(table: MemberTable) {
     for (const record of table.all()) this.#set(record.name, toNode(record));
@@ -69,15 +68,6 @@ class RecordIndex {
   nodes(isWanted: (bucket: number) => boolean): readonly PushPullNode[] {
     const lists = this.#buckets.map((bucket, at) => (isWanted(at) ? [...bucket.values()] : []));
     return ([] as PushPullNode[]).concat(...lists);
-  }
-
-  /** Returns one nameless placeholder node for each version vector in use. */
-  versions(): readonly VersionedNode[] {
-    return [...this.#versions.values()].map(({ versions }) => ({
-      name: '',
-      state: 'alive',
-      versions,
-    }));
   }
 
   #set(name: string, node: PushPullNode | undefined): void {
@@ -93,25 +83,11 @@ class RecordIndex {
     this.sums.add(node, change);
     const { versions } = node;
     const key = versions.reduce((number, byte) => 256 * number + byte, 0);
-    const known = this.#versions.get(key) ?? { versions, count: 0 };
+    const known = this.versions.get(key) ?? { name: '', state: 'alive', versions, count: 0 };
     known.count += change;
-    if (known.count === 0) this.#versions.delete(key);
-    else this.#versions.set(key, known);
+    if (known.count === 0) this.versions.delete(key);
+    else this.versions.set(key, known);
   }
 }
 
 type Bucket = Map<string, PushPullNode>;
-
-/** Converts a record to its push/pull form. */
-function toNode({ facts, incarnation, state }: Readonly<MemberRecord>): PushPullNode {
-  return {
-    name: facts.name,
-    address: facts.addressBytes,
-    port: facts.address.port,
-    metadata: facts.metadata,
-    incarnation,
-    state,
-    versions: facts.versions,
-    startId: facts.startId,
-  };
-}

@@ -75,39 +75,27 @@ export class LostMembers {
    * @param now - clock time
    */
   next(memberCount: number, now: number): Peer | null {
-    let pingsPerTick = 0;
-    let first: Entry | null = null;
-    let mostOverdue = -1;
-    let heard: Entry | null = null;
-    for (const lost of this.#byName.values()) {
-      if (now - lost.since >= RETENTION_MS) {
-        this.#byName.delete(lost.name);
-        continue;
-      }
-      const pauseMs = this.#pauseMs(now - lost.since);
-      const maySkip = pauseMs > this.#tickMs && now - lost.skippedAt >= pauseMs;
-      if (lost === this.#heard && maySkip) heard = lost;
-      const overdue = (now - lost.pingedAt) / pauseMs;
-      pingsPerTick += this.#tickMs / pauseMs;
-      if (overdue <= mostOverdue) continue;
-      mostOverdue = overdue;
-      first = lost;
+    for (const { name, since } of this.#byName.values()) {
+      if (now - since >= RETENTION_MS) this.#byName.delete(name);
     }
+    const all = [...this.#byName.values()];
+    const heard = all.find((lost) => lost === this.#heard);
     this.#heard = null;
-    if (first === null) return null;
-    this.#due += pingsPerTick / Math.max(this.#byName.size, memberCount);
-    if (this.#due < 1) {
-      if (heard !== null) heard.skippedAt = now;
-      return heard;
+    const pauseTicks = ({ since }: Entry): number =>
+      Math.min(Math.max(1, (now - since) / this.#tickMs / PAUSES_WHILE_LOST), MAX_PAUSE_TICKS);
+    const pingsPerTick = all.reduce((sum, lost) => sum + 1 / pauseTicks(lost), 0);
+    this.#due += pingsPerTick / Math.max(1, all.length, memberCount);
+    if (this.#due >= 1) {
+      const overdue = (lost: Entry): number => (now - lost.pingedAt) / pauseTicks(lost);
+      const first = all.reduce((a, b) => (overdue(b) > overdue(a) ? b : a));
+      this.#due %= 1;
+      first.pingedAt = now;
+      return first;
     }
-    this.#due -= 1;
-    first.pingedAt = now;
-    return first;
-  }
-
-  #pauseMs(lostMs: number): number {
-    const wantedMs = lostMs / PAUSES_WHILE_LOST;
-    return Math.min(Math.max(wantedMs, this.#tickMs), MAX_PAUSE_TICKS * this.#tickMs);
+    if (heard === undefined || pauseTicks(heard) === 1) return null;
+    if (now - heard.skippedAt < pauseTicks(heard) * this.#tickMs) return null;
+    heard.skippedAt = now;
+    return heard;
   }
 }
 

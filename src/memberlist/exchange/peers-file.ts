@@ -10,91 +10,65 @@ import { isMember } from '../members/member.ts';
  *
  * The whole file is rewritten a few seconds after a membership change. An unreadable file is reported
  * once and then ignored, since the node can run without it.
+ *
+ * @param onRead - gets the peers that an earlier process saved
+ * @returns a function that stops saving
  */
-export class PeersFile {
-  readonly #context: MemberContext;
-  readonly #path: string;
-  #timer: Timer | null = null;
-  #isOpen = false;
-  #saved = '';
-
-  constructor(context: MemberContext, path: string) {
-    this.#context = context;
-    this.#path = path;
-  }
-
-  /** Reads the peers saved by an earlier process, then saves again whenever the membership changes. */
-  start(done: (peers: readonly Address[]) => void): void {
-    const { ports, events } = this.#context;
-    this.#isOpen = true;
-    ports.files.read(this.#path, (error, text, warning) => {
-      if (!this.#isOpen) return;
-      if (warning !== undefined) this.#context.warn.peersFileExposed(this.#path, warning);
-      for (const name of ['join', 'fail', 'leave'] as const) {
-        events.listeners.on(name, () => {
-          this.#saveSoon();
-        });
-      }
-      if (error !== null) this.#context.warn.peersFile(this.#path, 'read', error);
-      done(text === null ? [] : this.#parse(text));
-    });
-  }
-
-  stop(): void {
-    this.#isOpen = false;
-    this.#timer?.cancel();
-    this.#timer = null;
-  }
-
-  #saveSoon(): void {
-    if (!this.#isOpen || this.#timer !== null) return;
-    this.#timer = this.#context.ports.clock.schedule(SAVE_DELAY_MS, () => {
-      this.#timer = null;
-      this.#save();
-    });
-  }
-
-  #save(): void {
-    const { table, ports, counters } = this.#context;
-    const peers = table
-      .all()
-      .filter((record) => !record.isLocal && isMember(record))
-      .map((record) => formatAddress(record.address))
-      .sort()
-      .slice(0, MAX_PEERS);
-    const text = `${JSON.stringify({ version: 1, peers }, null, 2)}\n`;
+export function keepPeersFile(
+  context: MemberContext,
+  path: string,
+  onRead: (peers: readonly Address[]) => void,
+): () => void {
+  const { counters, events, ports, table, warn } = context;
+  let timer: Timer | null = null;
+  let isOpen = true;
+  let saved = '';
+  const save = (): void => {
+    timer = null;
+    const members = table.all().filter((record) => !record.isLocal && isMember(record));
+    const peers = members.map(({ address }) => formatAddress(address)).sort();
+    const text = `${JSON.stringify({ version: 1, peers: peers.slice(0, MAX_PEERS) }, null, 2)}\n`;
     // Never save an empty list: this node may only be cut off.
-    if (peers.length === 0 || text === this.#saved) return;
-    ports.files.write(this.#path, text, (error) => {
-      if (error === null) {
-        this.#saved = text;
-        counters.add('rejoin.peersSaved');
-      } else {
-        this.#context.warn.peersFile(this.#path, 'write', error);
-      }
+    if (peers.length === 0 || text === saved) return;
+    ports.files.write(path, text, (error) => {
+      if (error !== null) return warn.peersFile(path, 'write', error);
+      saved = text;
+      counters.add('rejoin.peersSaved');
     });
-  }
+  };
+  const saveSoon = (): void => {
+    if (isOpen) timer ??= ports.clock.schedule(SAVE_DELAY_MS, save);
+  };
+  ports.files.read(path, (error, text, warning) => {
+    if (!isOpen) return;
+    if (warning !== undefined) warn.peersFileExposed(path, warning);
+    if (error !== null) warn.peersFile(path, 'read', error);
+    for (const name of ['join', 'fail', 'leave'] as const) events.listeners.on(name, saveSoon);
+    onRead(text === null ? [] : parsePeers(context, path, text));
+  });
+  return () => {
+    isOpen = false;
+    timer?.cancel();
+  };
+}
 
-  #parse(text: string): readonly Address[] {
+/** Skips an invalid entry, so that one typo does not lose the other peers. */
+function parsePeers({ local, warn }: MemberContext, path: string, text: string): Address[] {
+  const orWarn = (what: 'format' | 'entry', parse: () => Address[]): Address[] => {
     try {
-      const { version, peers } = parseJson(text) as { version?: unknown; peers?: unknown };
-      if (version !== 1 || !Array.isArray(peers)) throw new TypeError('unexpected format');
-      return peers.slice(0, MAX_PEERS).flatMap((peer) => this.#parsePeer(String(peer)));
+      return parse();
     } catch (error) {
-      this.#context.warn.peersFile(this.#path, 'format', error);
+      warn.peersFile(path, what, error);
       return [];
     }
-  }
-
-  /** Skips an invalid entry, so that one typo does not lose the other peers. */
-  #parsePeer(peer: string): readonly Address[] {
-    try {
-      return [parseJoinTarget(peer.trim(), this.#context.local.address.port)];
-    } catch (error) {
-      this.#context.warn.peersFile(this.#path, 'entry', error);
-      return [];
-    }
-  }
+  };
+  const parsePeer = (peer: unknown): Address[] =>
+    orWarn('entry', () => [parseJoinTarget(String(peer).trim(), local.address.port)]);
+  return orWarn('format', () => {
+    const { version, peers } = parseJson(text) as { version?: unknown; peers?: unknown };
+    if (version !== 1 || !Array.isArray(peers)) throw new TypeError('unexpected format');
+    return peers.slice(0, MAX_PEERS).flatMap(parsePeer);
+  });
 }
 
 const SAVE_DELAY_MS = 5000;

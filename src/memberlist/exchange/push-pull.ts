@@ -19,7 +19,7 @@ import type { MemberContext } from '../member-context.ts';
 import { callHook, requireBytes, usesRingRelay } from '../member-context.ts';
 import { pushPullScaleMs } from '../members/formulas.ts';
 import type { MemberFacts } from '../members/member.ts';
-import { toMember } from '../members/member.ts';
+import { isLivePeer, toMember } from '../members/member.ts';
 import { LocalRecords } from './local-records.ts';
 import { bucketCountFor } from './record-sums.ts';
 import type { PathOf } from '../claims/broadcast-claim.ts';
@@ -57,13 +57,15 @@ type Context = MemberContext & { readonly client: StreamClient; readonly claims:
  * @remarks memberlist pushPullNode; SWIM leaves anti-entropy out
  */
 export class PushPull {
+  /** Exchanges that are being served. */
+  servedCount = 0;
   readonly #context: Context;
   #ticker: Ticker | null = null;
   readonly #turns = new Set<Timer>();
   #followUp: Timer | null = null;
-  readonly #firstContacts = new FirstContacts();
+  /** Shared by the joins that start while we have no peers. */
+  #firstContacts: FirstContacts | null = null;
   #isBusy = false;
-  #serving = 0;
   readonly #records: LocalRecords;
   /** Members that replied without sums. A restart replaces a member's facts, so we notice an upgrade. */
   readonly #legacyPeers = new WeakSet<MemberFacts>();
@@ -87,9 +89,7 @@ export class PushPull {
   stop(): void {
     this.#ticker?.stop();
     this.#followUp?.cancel();
-    this.#followUp = null;
     for (const turn of this.#turns) turn.cancel();
-    this.#turns.clear();
   }
 
   /**
@@ -102,27 +102,19 @@ export class PushPull {
     this.#countStart(to, isJoin);
     let isWanted = true;
     const { claims, config, table } = this.#context;
-    const request = this.#fullState(isJoin);
     const isFirstContact = isJoin && usesRingRelay(config) && table.size <= 1;
-    if (isFirstContact) this.#firstContacts.begin(request);
+    const first = isFirstContact ? (this.#firstContacts ??= new FirstContacts()) : null;
     const finish: PushPullCallback = (error) => {
-      this.#firstContacts.end(request);
+      if (table.size > 1) this.#firstContacts = null;
       if (isWanted) done(error);
     };
-    const cancel = this.#send(to, request, finish, (reply) => {
-      const pathOf = isFirstContact ? this.#firstContacts.pathsOf(reply.nodes, claims) : asExchange;
-      this.#merge(reply, isJoin, pathOf, finish);
+    const cancel = this.#send(to, this.#fullState(isJoin), finish, (reply) => {
+      this.#merge(reply, isJoin, first?.pathsOf(reply.nodes, claims) ?? asExchange, finish);
     });
     return () => {
       isWanted = false;
-      this.#firstContacts.end(request);
       cancel();
     };
-  }
-
-  /** Exchanges that are being served. */
-  get servedCount(): number {
-    return this.#serving;
   }
 
   /**
@@ -134,7 +126,7 @@ export class PushPull {
   serve(request: PushPullMessage, stream: ServedStream): StreamMessage {
     const { config, counters, ports } = this.#context;
     const { maxConcurrentPushPulls: limit } = config.limits;
-    if (this.#serving >= limit) {
+    if (this.servedCount >= limit) {
       counters.add('pushPulls.refused');
       this.#context.warn.pushPullsFull(limit);
       return { type: 'error', reason: 'busy', text: 'too many push/pulls at once' };
@@ -142,11 +134,11 @@ export class PushPull {
     counters.add('pushPulls.served');
     const reply = this.#replyTo(request);
     watchStateSize(this.#context, 'sent', reply);
-    this.#serving += 1;
+    this.servedCount += 1;
     let unfinished = 2;
     const finishOne = (): void => {
       unfinished -= 1;
-      if (unfinished === 0) this.#serving -= 1;
+      if (unfinished === 0) this.servedCount -= 1;
     };
     stream.whenClosed(finishOne);
     // A joiner without peers sends only its own record.
@@ -182,10 +174,7 @@ export class PushPull {
 
   #round(): void {
     if (this.#isBusy) return;
-    const [target] = this.#context.table.pick(
-      1,
-      (record) => record.state === 'alive' && !record.isLocal,
-    );
+    const [target] = this.#context.table.pick(1, isLivePeer);
     if (target === undefined) return;
     this.#isBusy = true;
     const done: PushPullCallback = (error) => {
@@ -241,11 +230,8 @@ export class PushPull {
     if (equalBytes(records, theirs.records)) this.#context.counters.add('pushPulls.unchanged');
     const state = this.#stateSum();
     const hasState = state.length > 0 && equalBytes(state, theirs.state);
-    return partial(
-      { records, state },
-      nodes,
-      hasState ? NO_BYTES : this.#userState(false, theirs.state),
-    );
+    const userState = hasState ? NO_BYTES : this.#userState(false, theirs.state);
+    return partial({ records, state }, nodes, userState);
   }
 
   #countStart(to: Address, isJoin: boolean): void {

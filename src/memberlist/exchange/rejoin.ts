@@ -1,13 +1,13 @@
 import type { Address, TickerOptions, Timer } from '../../runtime/index.ts';
-import { sample, StateError, Ticker } from '../../runtime/index.ts';
+import { sample, Ticker } from '../../runtime/index.ts';
 import { withoutMembers } from '../members/endpoint-index.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
 import { Joiner } from './join.ts';
 import type { JoinTarget } from './join-targets.ts';
-import { parseJoinTarget } from './join-targets.ts';
+import { checkJoinTargets } from './join-targets.ts';
 import { LostMembers } from './lost-members.ts';
-import { PeersFile } from './peers-file.ts';
+import { keepPeersFile } from './peers-file.ts';
 import type { PushPull, PushPullCallback } from './push-pull.ts';
 import type { OwnAddress } from '../config/own-address.ts';
 import type { PingContext } from '../probe/pinger.ts';
@@ -33,19 +33,17 @@ export class Rejoin {
   readonly lost: LostMembers;
   readonly #context: Context;
   readonly #tickers: Ticker[] = [];
-  readonly #peersFile: PeersFile | null;
+  #stopSaving: (() => void) | null = null;
   #targets: readonly JoinTarget[] = [];
   #saved: readonly Address[] = [];
   #search: Joiner | null = null;
   /** The pending ping to a lost member. */
   #ping: { readonly startedAt: number; readonly cancel: () => void } | null = null;
-  #isOpen = false;
   #first: Timer | null = null;
 
   constructor(context: Context) {
     this.#context = context;
-    const { reconnectIntervalMs, peersFile } = context.config.rejoin;
-    this.#peersFile = peersFile === null ? null : new PeersFile(context, peersFile);
+    const { reconnectIntervalMs } = context.config.rejoin;
     this.lost = new LostMembers(context.ports.random, reconnectIntervalMs || 0);
   }
 
@@ -66,9 +64,8 @@ export class Rejoin {
   }
 
   start(): void {
-    this.#isOpen = true;
     const { listeners } = this.#context.events;
-    const { reconnectIntervalMs, bootstrapIntervalMs } = this.#context.config.rejoin;
+    const { reconnectIntervalMs, bootstrapIntervalMs, peersFile } = this.#context.config.rejoin;
     const reconnect = this.#startTicker(reconnectIntervalMs, {
       onTick: () => this.#pingLost(),
       isIdle: () => this.lost.size === 0,
@@ -80,18 +77,18 @@ export class Rejoin {
     });
     listeners.on('join', ({ name }) => this.lost.delete(name));
     listeners.on('leave', ({ name }) => this.lost.delete(name));
-    this.#peersFile?.start((peers) => {
+    if (peersFile === null) return;
+    this.#stopSaving = keepPeersFile(this.#context, peersFile, (peers) => {
       this.#saved = peers;
       this.#findMissingSoon();
     });
   }
 
   stop(): void {
-    this.#isOpen = false;
     for (const ticker of this.#tickers) ticker.stop();
     this.#first?.cancel();
     this.#search?.abandon();
-    this.#peersFile?.stop();
+    this.#stopSaving?.();
   }
 
   /** Replaces the seeds. */
@@ -105,14 +102,9 @@ export class Rejoin {
    * @throws StateError with `ERR_ARGUMENT_INVALID`
    */
   setTargets(targets: readonly JoinTarget[]): void {
-    const given: unknown = targets;
-    if (!Array.isArray(given)) {
-      throw new StateError('ERR_ARGUMENT_INVALID', 'seeds must be an array', { targets });
-    }
-    const { config, local } = this.#context;
-    for (const target of targets) parseJoinTarget(target, local.address.port);
+    checkJoinTargets(targets, 'seeds must be an array');
     this.remember(targets);
-    if (config.rejoin.bootstrapIntervalMs !== false) this.#findMissingSoon();
+    if (this.#context.config.rejoin.bootstrapIntervalMs !== false) this.#findMissingSoon();
   }
 
   #findMissingSoon(): void {
@@ -144,14 +136,13 @@ export class Rejoin {
     const peer = { name: lost.name, address };
     const cancel = pinger.streamPing(peer, config.limits.streamTimeoutMs, (outcome) => {
       this.#ping = null;
-      if (outcome === 'answered' && this.#isOpen) this.#exchange(address);
+      if (outcome === 'answered') this.#exchange(address);
     });
     this.#ping = { startedAt: now, cancel };
   }
 
   /** Contacts seeds that are not members and, if this node is alone, the saved peers. */
   #findMissing(): void {
-    if (!this.#isOpen) return;
     const { counters, table } = this.#context;
     const isAlone = this.#saved.length > 0 && table.memberCount() <= 1;
     this.#search?.abandon();
@@ -161,9 +152,6 @@ export class Rejoin {
       exchange: (to, done) => {
         counters.add('rejoin.attempts');
         return this.#exchange(to, done);
-      },
-      done: () => {
-        this.#search = null;
       },
     });
     this.#search.run();

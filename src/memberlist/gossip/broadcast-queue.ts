@@ -1,4 +1,3 @@
-import type { Cursor } from './ordered-list.ts';
 import { OrderedList } from './ordered-list.ts';
 
 /*
@@ -113,31 +112,21 @@ export class BroadcastQueue {
 
   /** Adds a message, replacing the queued one of the same key. */
   queue(broadcast: Broadcast): void {
-    const gone: Entry[] = [];
     const { key, message } = broadcast;
     const replaced = key === null ? undefined : this.#byKey.get(key);
-    if (replaced !== undefined) {
-      this.#ordered.delete(replaced);
-      this.#forget(replaced);
-      gone.push(replaced);
-    }
-    const entry: Entry = { transmits: 0, length: message.length, id: this.#nextId, broadcast };
+    if (replaced !== undefined) this.#remove(replaced);
+    this.#add({ transmits: 0, length: message.length, id: this.#nextId, broadcast });
     this.#nextId += 1;
-    this.#add(entry);
-    if (this.#ordered.length > this.#maxQueued) {
-      this.#droppedCount += this.#ordered.length - this.#maxQueued;
-      this.#dropLast(this.#maxQueued, gone);
-    }
-    this.#finish(gone);
+    if (replaced !== undefined) return this.#finish([replaced]);
+    if (this.length <= this.#maxQueued) return;
+    this.#droppedCount += this.length - this.#maxQueued;
+    this.prune(this.#maxQueued);
   }
 
   /** Drops the message with this key, if any. */
   drop(key: string): void {
     const entry = this.#byKey.get(key);
-    if (entry === undefined) return;
-    this.#ordered.delete(entry);
-    this.#forget(entry);
-    this.#finish([entry]);
+    if (entry !== undefined) this.#finish([this.#remove(entry)]);
   }
 
   /**
@@ -159,21 +148,14 @@ export class BroadcastQueue {
   /** Drops the lowest-priority entries (most transmits, then shortest, then oldest) until `keep` remain. */
   prune(keep: number): void {
     const gone: Entry[] = [];
-    this.#dropLast(Math.max(0, keep), gone);
+    while (this.length > Math.max(0, keep)) gone.push(this.#remove(this.#ordered.last as Entry));
     this.#finish(gone);
   }
 
   /** Drops messages that no longer fit after the packet size has shrunk. */
   dropLongerThan(lengthBytes: number): void {
-    const gone: Entry[] = [];
-    for (const entry of this.#ordered.drain()) {
-      if (entry.length <= lengthBytes) this.#ordered.insert(entry);
-      else {
-        this.#forget(entry);
-        gone.push(entry);
-      }
-    }
-    this.#finish(gone);
+    const gone = this.#ordered.filter(({ length }) => length > lengthBytes);
+    this.#finish(gone.map((entry) => this.#remove(entry)));
   }
 
   /** Drops everything. */
@@ -185,44 +167,26 @@ export class BroadcastQueue {
     if (this.#ordered.length === 0) return [];
     const transmitsMax = retransmitLimit(this.#options.retransmitMult, this.#options.nodeCount());
     const taken: Entry[] = [];
-    const cursor: Cursor = { chunk: 0, index: 0 };
+    let cursor = { chunk: 0, index: 0 };
     let room = limitBytes - overheadBytes;
-    let entry = this.#ordered.at(cursor);
+    let entry = this.#ordered.itemAt(cursor);
     while (entry !== undefined && entry.transmits <= lastTier && room > 0) {
       if (entry.length > room) {
-        Object.assign(cursor, this.#ordered.lowerBound(longestWithin(entry.transmits, room)));
+        // Skip to the longest entry of this tier that still fits.
+        const { transmits, broadcast } = entry;
+        cursor = this.#ordered.lowerBound({ transmits, length: room, id: this.#nextId, broadcast });
       } else {
-        taken.push(entry);
+        taken.push(this.#remove(entry, cursor));
         room -= entry.length + overheadBytes;
-        this.#ordered.removeAt(cursor);
       }
-      entry = this.#ordered.at(cursor);
+      entry = this.#ordered.itemAt(cursor);
     }
-    if (taken.length > 0) this.#settle(taken, transmitsMax);
+    for (const sent of taken) {
+      sent.transmits += 1;
+      if (sent.transmits < transmitsMax) this.#add(sent);
+    }
+    this.#finish(taken.filter(({ transmits }) => transmits >= transmitsMax));
     return taken.map((sent) => sent.broadcast.message);
-  }
-
-  /** Counts a transmit for each entry, then requeues or finishes it. */
-  #settle(taken: readonly Entry[], transmitsMax: number): void {
-    const gone: Entry[] = [];
-    for (const entry of taken) {
-      this.#forget(entry);
-      entry.transmits += 1;
-      if (entry.transmits >= transmitsMax) {
-        gone.push(entry);
-      } else {
-        this.#add(entry);
-      }
-    }
-    this.#finish(gone);
-  }
-
-  #dropLast(keep: number, gone: Entry[]): void {
-    while (this.#ordered.length > keep) {
-      const entry = this.#ordered.pop() as Entry;
-      this.#forget(entry);
-      gone.push(entry);
-    }
   }
 
   #add(entry: Entry): void {
@@ -232,10 +196,12 @@ export class BroadcastQueue {
     this.#count(entry, 1);
   }
 
-  #forget(entry: Entry): void {
+  #remove(entry: Entry, cursor = this.#ordered.lowerBound(entry)): Entry {
+    this.#ordered.removeAt(cursor);
     const { key } = entry.broadcast;
     if (key !== null) this.#byKey.delete(key);
     this.#count(entry, -1);
+    return entry;
   }
 
   #count(entry: Entry, sign: 1 | -1): void {
@@ -259,10 +225,3 @@ export class BroadcastQueue {
 function compareEntries(a: Entry, b: Entry): number {
   return a.transmits - b.transmits || b.length - a.length || b.id - a.id;
 }
-
-/** Returns a search key that sorts before the tier's entries of at most `room` bytes. */
-function longestWithin(transmits: number, room: number): Entry {
-  return { transmits, length: room, id: Number.MAX_SAFE_INTEGER, broadcast: NO_BROADCAST };
-}
-
-const NO_BROADCAST: Broadcast = { message: new Uint8Array(0), key: null };

@@ -24,7 +24,7 @@ export class Gossip {
   #prompt: Timer | null = null;
   #newcomerPrompt: Timer | null = null;
   #isOpen = false;
-  #slotStartedAt = -Infinity;
+  #slotEndsAt = -Infinity;
   #slotPackets = 0;
   #newcomersSentAt = -Infinity;
 
@@ -65,7 +65,7 @@ export class Gossip {
     this.#context.sender.broadcastQueued();
     this.#ticker?.wake();
     if (!this.#isOpen || this.#prompt !== null || !this.#context.config.gossip.prompt) return;
-    this.#schedulePrompt(PROMPT_MS);
+    this.#prompt = this.#context.ports.clock.schedule(PROMPT_MS, () => this.#sendFresh());
   }
 
   /** Like `nudge`, for a newcomer announcement or a new peer. */
@@ -99,33 +99,19 @@ export class Gossip {
    * @returns a function that ends them
    */
   hurry(): () => void {
-    let timer: Timer | null = null;
-    const next = (): void => {
-      timer = this.#context.ports.clock.schedule(HURRIED_ROUND_MS, () => {
-        this.#round();
-        if (timer !== null) next();
-      });
-    };
-    next();
-    return () => {
-      timer?.cancel();
-      timer = null;
-    };
-  }
-
-  #schedulePrompt(delayMs: number): void {
-    this.#prompt = this.#context.ports.clock.schedule(delayMs, () => {
-      this.#prompt = null;
-      this.#sendFresh();
-    });
+    const onTick = (): void => this.#round();
+    const ticker = new Ticker(this.#context.ports, { intervalMs: () => HURRIED_ROUND_MS, onTick });
+    ticker.start();
+    return () => ticker.stop();
   }
 
   /** Sends new updates to several members, within the slot's packet limit and the byte budget. */
   #sendFresh(): void {
     const { ports, sender } = this.#context;
     const now = ports.clock.now();
-    if (now - this.#slotStartedAt >= PROMPT_SLOT_MS) {
-      this.#slotStartedAt = now;
+    this.#prompt = null;
+    if (now >= this.#slotEndsAt) {
+      this.#slotEndsAt = now + PROMPT_SLOT_MS;
       this.#slotPackets = 0;
     }
     while (this.#slotPackets < MAX_PROMPT_PACKETS && this.#budget.hasCredit()) {
@@ -136,7 +122,7 @@ export class Gossip {
       this.#slotPackets += 1;
       this.#send(targets, parts);
     }
-    this.#schedulePrompt(this.#slotStartedAt + PROMPT_SLOT_MS - now);
+    this.#prompt = ports.clock.schedule(this.#slotEndsAt - now, () => this.#sendFresh());
   }
 
   #sendNewcomers(): void {

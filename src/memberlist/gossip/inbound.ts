@@ -78,18 +78,28 @@ export class Inbound {
     this.#isSenderNoted = false;
     this.#partsLeft = MAX_PARTS_PER_PACKET;
     this.#inflatedBytesLeft = MAX_INFLATED_PACKET_BYTES;
-    this.#dispatchPart(opened.message, from, 0);
+    this.#dispatch(opened.message, from, 0);
     if (opened.keyFingerprint !== null) endpoints.noteKey(from, opened.keyFingerprint);
   }
 
+  /** Skips a corrupt part and continues. Errors are expensive, so many corrupt parts end the packet. */
   #dispatch(message: Uint8Array, from: Address, depth: number): void {
-    const { wire } = this.#context;
-    if (message[0] === MESSAGE_TYPE.compound) this.#dispatchParts(message, from, depth);
-    else if (message[0] === MESSAGE_TYPE.compress) this.#dispatchInflated(message, from, depth);
-    else if (message[0] === MESSAGE_TYPE.user) this.#inbox.push(message.slice(1), from);
-    else if (message.length > 0 && !isPacketType(message[0] as number)) {
-      this.#refuse(refuseType(message[0] as number), from);
-    } else this.#handle(wire.decodePacketMessage(message), from);
+    const { counters, ports, wire } = this.#context;
+    const type = message[0];
+    try {
+      if (type === MESSAGE_TYPE.compound) this.#dispatchParts(message, from, depth);
+      else if (type === MESSAGE_TYPE.compress) this.#dispatchInflated(message, from, depth);
+      else if (type === MESSAGE_TYPE.user) this.#inbox.push(message.slice(1), from);
+      else if (type !== undefined && !isPacketType(type)) this.#refuse(refuseType(type), from);
+      else this.#handle(wire.decodePacketMessage(message), from);
+    } catch (error) {
+      this.#partsLeft -= DAMAGED_PART_COST;
+      if (error instanceof GossipError && error.code !== 'ERR_INTERNAL') {
+        return this.#refuse(new Refusal(error.code, () => error), from);
+      }
+      counters.add('packets.dropped.ERR_INTERNAL');
+      ports.logger.error({ error }, 'a packet handler threw');
+    }
   }
 
   #handle(message: PacketMessage, from: Address): void {
@@ -133,7 +143,7 @@ export class Inbound {
     for (const part of parts) {
       if (this.#partsLeft <= 0) return counters.add('packets.dropped.ERR_CODEC_LIMIT');
       this.#partsLeft -= 1;
-      this.#dispatchPart(part, from, depth + 1);
+      this.#dispatch(part, from, depth + 1);
     }
   }
 
@@ -148,20 +158,6 @@ export class Inbound {
     const message = wire.inflateMessage(compressed, leftBytes);
     this.#inflatedBytesLeft = leftBytes - message.length;
     this.#dispatch(message, from, depth + 1);
-  }
-
-  /** Skips a corrupt part and continues. Errors are expensive, so many corrupt parts end the packet. */
-  #dispatchPart(part: Uint8Array, from: Address, depth: number): void {
-    try {
-      this.#dispatch(part, from, depth);
-    } catch (error) {
-      this.#partsLeft -= DAMAGED_PART_COST;
-      if (error instanceof GossipError && error.code !== 'ERR_INTERNAL') {
-        return this.#refuse(new Refusal(error.code, () => error), from);
-      }
-      this.#context.counters.add('packets.dropped.ERR_INTERNAL');
-      this.#context.ports.logger.error({ error }, 'a packet handler threw');
-    }
   }
 
   #refuse(refusal: Refusal, from: Address): void {
@@ -218,34 +214,34 @@ export class UserInbox {
 
   /** Delivers a message, or queues it. */
   push(payload: Uint8Array, from: Address): void {
-    if (this.#waiting.length === 0 && this.#hasRoom()) this.#deliver({ payload, from });
-    else this.#enqueue({ payload, from });
+    if (this.#waiting.length === 0 && this.#hasRoom()) return this.#deliver({ payload, from });
+    const { config, counters, warn } = this.#context;
+    const limit = config.limits.maxWaitingUserMessages;
+    this.#waiting.push({ payload, from });
+    this.#waitingBytes += payload.length;
+    while (this.#waiting.length > limit || this.#waitingBytes > MAX_WAITING_BYTES) {
+      this.#waitingBytes -= (this.#waiting.shift() as Waiting).payload.length;
+      counters.add('messages.dropped');
+      warn.inboxFull(limit);
+    }
   }
 
   /** Discards the queued messages. */
   stop(): void {
     this.#turn?.cancel();
-    this.#turn = null;
     this.#waiting.length = 0;
     this.#waitingBytes = 0;
   }
 
   #hasRoom(): boolean {
-    if (this.#turn === null) this.#beginTurn();
+    this.#turn ??= this.#context.ports.clock.afterPendingInput(() => this.#nextTurn());
     return this.#delivered < TURN_MESSAGES;
   }
 
-  #beginTurn(): void {
+  #nextTurn(): void {
+    this.#turn = null;
     this.#delivered = 0;
-    this.#turn = this.#context.ports.clock.afterPendingInput(() => {
-      this.#turn = null;
-      this.#drain();
-    });
-  }
-
-  #drain(): void {
-    if (this.#waiting.length === 0) return;
-    this.#context.counters.add('messages.slices');
+    if (this.#waiting.length > 0) this.#context.counters.add('messages.slices');
     while (this.#waiting.length > 0 && this.#hasRoom()) {
       const isLifo = this.#context.config.userMessageOrder === 'lifo';
       const next = (isLifo ? this.#waiting.pop() : this.#waiting.shift()) as Waiting;
@@ -260,17 +256,6 @@ export class UserInbox {
       this.#context.delegates.user?.onUserMessage?.(payload, from);
     } catch (error) {
       hookFailed(this.#context, 'onUserMessage', error);
-    }
-  }
-
-  #enqueue(message: Waiting): void {
-    const { maxWaitingUserMessages: limit } = this.#context.config.limits;
-    this.#waiting.push(message);
-    this.#waitingBytes += message.payload.length;
-    while (this.#waiting.length > limit || this.#waitingBytes > MAX_WAITING_BYTES) {
-      this.#waitingBytes -= (this.#waiting.shift() as Waiting).payload.length;
-      this.#context.counters.add('messages.dropped');
-      this.#context.warn.inboxFull(limit);
     }
   }
 }

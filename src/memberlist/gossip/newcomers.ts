@@ -118,9 +118,7 @@ export class Newcomers {
   }
 
   clear(): void {
-    this.#fresh.clear();
-    this.#sent.clear();
-    this.#settled.clear();
+    this.dropSome(Infinity);
     this.#unrelayed.clear();
   }
 
@@ -176,11 +174,7 @@ export class Newcomers {
     const bytes = message();
     if (bytes === null) return false;
     const sentTo = neighbours.filter((each) => each !== sender);
-    const entry = unsent(bytes);
-    entry.sentAt = now;
-    entry.receivedFrom = neighbours;
-    entry.sentTo = sentTo;
-    this.#sent.set(name, entry);
+    this.#sent.set(name, unsent(bytes, now, neighbours, sentTo));
     return true;
   }
 
@@ -190,15 +184,12 @@ export class Newcomers {
     const messages: Uint8Array[] = [];
     let left = roomBytes - COMPOUND_PART_BYTES;
     for (const [name, entry] of this.#fresh) {
-      if (entry.message.length > left) {
-        if (messages.length > 0) break;
-        // The claim no longer fits in any packet, for example because encryption was turned on.
-        this.#fresh.delete(name);
-        continue;
-      }
+      if (entry.message.length > left && messages.length > 0) break;
+      this.#fresh.delete(name);
+      // The claim may no longer fit in any packet, for example because encryption was turned on.
+      if (entry.message.length > left) continue;
       left -= entry.message.length + COMPOUND_PART_BYTES;
       messages.push(entry.message);
-      this.#fresh.delete(name);
       this.#noteSent(name, entry, neighbours, now);
     }
     return messages;
@@ -214,7 +205,10 @@ export class Newcomers {
   takeRepeat(roomBytes: number, now: number, pauseMs: number): Repeat | null {
     const neighbours = this.#neighbours();
     if (neighbours.length === 0) return null;
-    this.#forgetSettled(now - KEPT_PAUSES * pauseMs);
+    for (const [name, { sentAt }] of this.#settled) {
+      if (sentAt > now - KEPT_PAUSES * pauseMs) break;
+      this.#settled.delete(name);
+    }
     const limit = this.#sendLimit();
     const messages: Uint8Array[] = [];
     let to: readonly MemberRecord[] | null = null;
@@ -247,13 +241,6 @@ export class Newcomers {
     return to === null ? null : { to, messages, awaitsEcho };
   }
 
-  #forgetSettled(sentUntil: number): void {
-    for (const [name, { sentAt }] of this.#settled) {
-      if (sentAt > sentUntil) return;
-      this.#settled.delete(name);
-    }
-  }
-
   #noteSent(name: string, entry: Announcement, to: readonly MemberRecord[], now: number): void {
     this.#sent.delete(name); // it goes to the end
     this.#sent.set(name, entry);
@@ -265,15 +252,15 @@ export class Newcomers {
 }
 
 /** Creates an unsent entry. Avoids object spread, which would give each entry its own V8 shape. */
-function unsent(message: Uint8Array): Announcement {
-  return { message, sends: 0, sentAt: 0, receivedFrom: NOBODY, sentTo: NOBODY, hasEchoed: false };
+function unsent(message: Uint8Array, sentAt = 0, receivedFrom = NONE, sentTo = NONE): Announcement {
+  return { message, sends: 0, sentAt, receivedFrom, sentTo, hasEchoed: false };
 }
 
 function isSame(a: readonly MemberRecord[], b: readonly MemberRecord[]): boolean {
   return a.length === b.length && a[0] === b[0];
 }
 
-const NOBODY: readonly MemberRecord[] = [];
+const NONE: readonly MemberRecord[] = [];
 /** How many pauses a settled claim is kept, in case a neighbour repeats it or a new neighbour appears. */
 const KEPT_PAUSES = 10;
 /** Maximum claims examined per packet. */

@@ -19,65 +19,44 @@ export interface Cursor {
 
 /** A sorted list of distinct items. */
 export class OrderedList<T> {
+  length = 0;
+  /** Comparisons and pointer moves so far. Tests check this instead of elapsed time. */
+  work = 0;
   readonly #compare: (a: T, b: T) => number;
   readonly #chunks: T[][] = [];
-  #length = 0;
-  #work = 0;
 
   /** @param compare - negative when `a` comes first; zero only for the same item */
   constructor(compare: (a: T, b: T) => number) {
     this.#compare = compare;
   }
 
-  get length(): number {
-    return this.#length;
-  }
-
-  /** Comparisons and pointer moves so far. Tests check this instead of elapsed time. */
-  get work(): number {
-    return this.#work;
-  }
-
   /** Adds an item that is not in the list. @param cursor - its position, if the caller has looked it up */
   insert(item: T, cursor: Cursor = this.lowerBound(item)): void {
-    this.#length += 1;
+    this.length += 1;
     if (this.#chunks.length === 0) this.#chunks.push([]);
     const at = Math.min(cursor.chunk, this.#chunks.length - 1);
     const chunk = this.#chunks[at] as T[];
     const index = at === cursor.chunk ? cursor.index : chunk.length;
-    this.#work += chunk.length - index;
+    this.work += chunk.length - index;
     chunk.splice(index, 0, item);
-    if (chunk.length > CHUNK_MAX) this.#split(at);
-  }
-
-  /** Removes an item; false if it was not there. */
-  delete(item: T): boolean {
-    const cursor = this.lowerBound(item);
-    if (this.at(cursor) !== item) return false;
-    this.removeAt(cursor);
-    return true;
+    if (chunk.length <= CHUNK_MAX) return;
+    this.work += CHUNK_MAX / 2 + this.#chunks.length - at;
+    this.#chunks.splice(at + 1, 0, chunk.splice(CHUNK_MAX / 2));
   }
 
   /** Returns a cursor at the first item that does not sort before `probe`. */
   lowerBound(probe: T): Cursor {
-    let low = 0;
-    let high = this.#chunks.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const chunk = this.#chunks[middle] as T[];
-      if (this.#isBefore(chunk[chunk.length - 1] as T, probe)) low = middle + 1;
-      else high = middle;
-    }
-    return { chunk: low, index: this.#lowerBoundIn(this.#chunks[low], probe) };
+    const chunk = this.#search(this.#chunks, (items) => items[items.length - 1] as T, probe);
+    return { chunk, index: this.#search(this.#chunks[chunk] ?? [], (item) => item, probe) };
   }
 
   /** Returns the item at the cursor, or undefined past the end. */
-  at(cursor: Cursor): T | undefined {
+  itemAt(cursor: Cursor): T | undefined {
     return this.#chunks[cursor.chunk]?.[cursor.index];
   }
 
   /** Returns the item at a zero-based index, in time linear in the number of chunks. */
-  nth(position: number): T | undefined {
+  at(position: number): T | undefined {
     let left = position;
     for (const chunk of this.#chunks) {
       if (left < chunk.length) return chunk[left];
@@ -86,9 +65,12 @@ export class OrderedList<T> {
     return undefined;
   }
 
-  /** All items, in order, as a copy. */
-  all(): T[] {
-    return this.#chunks.flat();
+  get last(): T | undefined {
+    return this.#chunks.at(-1)?.at(-1);
+  }
+
+  filter(isWanted: (item: T) => boolean): T[] {
+    return this.#chunks.flat().filter(isWanted);
   }
 
   /** Returns the distinct successor and predecessor of an item, wrapping around. The item need not be listed. */
@@ -107,54 +89,24 @@ export class OrderedList<T> {
   removeAt(cursor: Cursor): void {
     const chunk = this.#chunks[cursor.chunk];
     if (chunk === undefined || cursor.index >= chunk.length) return;
-    this.#work += chunk.length - cursor.index;
+    this.work += chunk.length - cursor.index;
     chunk.splice(cursor.index, 1);
-    this.#length -= 1;
+    this.length -= 1;
     if (chunk.length === 0) this.#chunks.splice(cursor.chunk, 1);
     else if (cursor.index < chunk.length) return;
     else cursor.chunk += 1;
     cursor.index = 0;
   }
 
-  /** Removes and returns the last item. */
-  pop(): T | undefined {
-    const chunk = this.#chunks.at(-1);
-    if (chunk === undefined) return undefined;
-    const item = chunk.pop();
-    this.#length -= 1;
-    if (chunk.length === 0) this.#chunks.pop();
-    return item;
-  }
-
-  /** Removes everything and returns it, in order. */
-  drain(): T[] {
-    const items = this.all();
-    this.#chunks.length = 0;
-    this.#length = 0;
-    return items;
-  }
-
-  #isBefore(a: T, b: T): boolean {
-    this.#work += 1;
-    return this.#compare(a, b) < 0;
-  }
-
-  #lowerBoundIn(chunk: readonly T[] | undefined, probe: T): number {
-    if (chunk === undefined) return 0;
+  #search<Part>(parts: readonly Part[], lastOf: (part: Part) => T, probe: T): number {
     let low = 0;
-    let high = chunk.length;
+    let high = parts.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.#isBefore(chunk[middle] as T, probe)) low = middle + 1;
+      this.work += 1;
+      if (this.#compare(lastOf(parts[middle] as Part), probe) < 0) low = middle + 1;
       else high = middle;
     }
     return low;
-  }
-
-  #split(at: number): void {
-    const chunk = this.#chunks[at] as T[];
-    const upper = chunk.splice(chunk.length >>> 1);
-    this.#work += upper.length + this.#chunks.length - at;
-    this.#chunks.splice(at + 1, 0, upper);
   }
 }

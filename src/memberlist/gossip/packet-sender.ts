@@ -7,9 +7,10 @@ import {
   MESSAGE_TYPE,
 } from '../../codec/index.ts';
 import type { Address, GossipError } from '../../runtime/index.ts';
-import { StateError } from '../../runtime/index.ts';
+import { SeededRandom, StateError } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook, requireBytes } from '../member-context.ts';
+import type { BroadcastQueue } from './broadcast-queue.ts';
 import { PADDING_SEQ } from '../probe/acks.ts';
 import { PROTOCOL_VERSION } from '../config/compatibility.ts';
 
@@ -61,8 +62,8 @@ export class PacketSender {
 
   resize(packetBytes: number): void {
     this.packetBytes = packetBytes;
-    this.packetRoomBytes = this.#roomBytes() - USER_TYPE_BYTES;
-    this.gossipRoomBytes = this.#roomBytes() - COMPOUND_HEADER_BYTES;
+    this.packetRoomBytes = packetBytes - this.#overheadBytes() - USER_TYPE_BYTES;
+    this.gossipRoomBytes = packetBytes - this.#overheadBytes() - COMPOUND_HEADER_BYTES;
   }
 
   /** Size of the largest message that can be gossiped. */
@@ -90,8 +91,9 @@ export class PacketSender {
   sendToMembers(nodes: readonly string[], message: Uint8Array): void {
     if (this.#isStopped) return;
     const { ports, table } = this.#context;
+    const addresses = nodes.flatMap((name) => table.get(name)?.facts.address ?? []);
     try {
-      this.sendUserMessage(table.addressesOf(nodes), message);
+      this.sendUserMessage(addresses, message);
     } catch (error) {
       ports.logger.warn({ nodes, error }, 'a packet was not sent');
     }
@@ -119,8 +121,10 @@ export class PacketSender {
   /** Sends one message, padded to `packetBytes` with an ack that every member ignores. Ignores the size limit. */
   sendPadded(to: Address, message: PacketMessage, packetBytes: number): void {
     const { wire } = this.#context;
+    const random = new SeededRandom(1);
     const ackOf = (payloadBytes: number): Uint8Array => {
-      const payload = incompressible(Math.max(0, payloadBytes));
+      // Random bytes do not compress.
+      const payload = new Uint8Array(Math.max(0, payloadBytes)).map(() => random.uint32());
       return wire.encodePacketMessage({ type: 'ack', seq: PADDING_SEQ, payload });
     };
     const encoded = wire.encodePacketMessage(message);
@@ -137,7 +141,7 @@ export class PacketSender {
    * @returns bytes handed to the network
    */
   sendParts(to: readonly Address[], parts: readonly Uint8Array[], done?: SendCallback): number {
-    const roomBytes = this.#roomBytes(to.length === 1 ? to[0] : undefined);
+    const roomBytes = this.packetBytes - this.#overheadBytes(to.length === 1 ? to[0] : undefined);
     const count = countFitting(parts, roomBytes - COMPOUND_HEADER_BYTES);
     const message = count > 1 ? encodeCompound(parts.slice(0, count)) : (parts[0] as Uint8Array);
     let sentBytes = 0;
@@ -181,11 +185,7 @@ export class PacketSender {
     return sentBytes;
   }
 
-  /** Returns the room inside the envelope. @param to - omit it for a size that suits any peer */
-  #roomBytes(to?: Address): number {
-    return this.packetBytes - this.#overheadBytes(to);
-  }
-
+  /** Returns the size of the envelope. @param to - omit it for a size that suits any peer */
   #overheadBytes(to?: Address): number {
     const options = to === undefined ? NEWEST_PEER : this.#optionsFor(to);
     return this.#context.wire.packets.overheadBytes(options);
@@ -232,9 +232,7 @@ export class PacketSender {
     const isUsersTurn = this.#userCredit >= 1;
     const first = isUsersTurn ? this.#takeUserBroadcasts(limitBytes, freshOnly) : [];
     const room = limitBytes - costOf(first, COMPOUND_PART_BYTES);
-    const claims = freshOnly
-      ? queue.takeFresh(COMPOUND_PART_BYTES, room)
-      : queue.getBroadcasts(COMPOUND_PART_BYTES, room);
+    const claims = take(queue, COMPOUND_PART_BYTES, room, freshOnly);
     this.#giveCredit(first.length > 0 ? 1 : 0);
     if (isUsersTurn) return [...claims, ...first];
     const left = room - costOf(claims, COMPOUND_PART_BYTES);
@@ -250,50 +248,38 @@ export class PacketSender {
   /** Takes queued user broadcasts, then the delegate's, and prefixes each with its type byte. */
   #takeUserBroadcasts(roomBytes: number, freshOnly: boolean): Uint8Array[] {
     if (roomBytes <= USER_PART_BYTES) return [];
-    const { userQueue, delegates } = this.#context;
-    const queued = freshOnly
-      ? userQueue.takeFresh(USER_PART_BYTES, roomBytes)
-      : userQueue.getBroadcasts(USER_PART_BYTES, roomBytes);
+    const queued = take(this.#context.userQueue, USER_PART_BYTES, roomBytes, freshOnly);
     const left = roomBytes - costOf(queued, USER_PART_BYTES);
-    const user = delegates.user;
-    if (user?.getBroadcasts === undefined || left <= USER_PART_BYTES)
-      return queued.map(asUserMessage);
-    const offered = callHook(
-      this.#context,
-      'getBroadcasts',
-      () => listOfBytes(user.getBroadcasts?.(USER_PART_BYTES, left, freshOnly) ?? []),
-      [],
-    );
-    return [...queued, ...this.#fitting(offered, left)].map(asUserMessage);
+    const ask = (): Uint8Array[] => this.#askDelegate(left, freshOnly);
+    const offered = left > USER_PART_BYTES ? callHook(this.#context, 'getBroadcasts', ask, []) : [];
+    return [...queued, ...offered].map(asUserMessage);
   }
 
-  /** Keeps only the messages that fit, in case the delegate exceeded its limit. */
-  #fitting(offered: readonly Uint8Array[], room: number): Uint8Array[] {
-    let left = room;
+  /** Keeps only the messages that fit, in case the delegate exceeds its limit. */
+  #askDelegate(roomBytes: number, freshOnly: boolean): Uint8Array[] {
+    const { counters, delegates, warn } = this.#context;
+    const offered = delegates.user?.getBroadcasts?.(USER_PART_BYTES, roomBytes, freshOnly) ?? [];
+    if (!Array.isArray(offered as unknown)) {
+      const text = 'getBroadcasts must return an array of Uint8Array';
+      throw new StateError('ERR_ARGUMENT_INVALID', text);
+    }
+    let left = roomBytes;
     const fitting = offered.filter((message) => {
-      const needed = message.length + USER_PART_BYTES;
-      if (needed > left) return false;
-      left -= needed;
+      const { length } = requireBytes(message, 'each message from getBroadcasts');
+      if (length + USER_PART_BYTES > left) return false;
+      left -= length + USER_PART_BYTES;
       return true;
     });
     if (fitting.length < offered.length) {
-      this.#context.counters.add('hooks.oversizedBroadcasts', offered.length - fitting.length);
-      const sizeBytes = costOf(offered, USER_PART_BYTES);
-      this.#context.warn.oversizeBroadcasts(sizeBytes, room);
+      counters.add('hooks.oversizedBroadcasts', offered.length - fitting.length);
+      warn.oversizeBroadcasts(costOf(offered, USER_PART_BYTES), roomBytes);
     }
     return fitting;
   }
 }
 
-/** @throws StateError with `ERR_ARGUMENT_INVALID` unless the value is an array of Uint8Array */
-function listOfBytes(offered: readonly Uint8Array[]): readonly Uint8Array[] {
-  if (!Array.isArray(offered)) {
-    throw new StateError(
-      'ERR_ARGUMENT_INVALID',
-      'getBroadcasts must return an array of Uint8Array',
-    );
-  }
-  return offered.map((message) => requireBytes(message, 'each message from getBroadcasts'));
+function take(queue: BroadcastQueue, overhead: number, room: number, fresh: boolean): Uint8Array[] {
+  return fresh ? queue.takeFresh(overhead, room) : queue.getBroadcasts(overhead, room);
 }
 
 /** Prefixes a payload with the user message type byte. */
@@ -302,15 +288,6 @@ function asUserMessage(payload: Uint8Array): Uint8Array {
   message[0] = MESSAGE_TYPE.user;
   message.set(payload, 1);
   return message;
-}
-
-/** Returns deterministic bytes that do not compress. */
-function incompressible(length: number): Uint8Array {
-  let state = 1;
-  return Uint8Array.from({ length }, () => {
-    state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
-    return state >>> 24;
-  });
 }
 
 /** Returns the total size of messages inside a compound. */

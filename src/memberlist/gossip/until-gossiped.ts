@@ -25,9 +25,7 @@ export async function untilGossiped(
   { what, enqueue, onEnd }: LocalUpdate,
 ): Promise<void> {
   const { events, local, table } = context;
-  const done = (): void => {
-    waiter.resolve(undefined);
-  };
+  const done = (): void => waiter.resolve(undefined);
   const check = (): void => {
     if (table.memberCount() === (isMember(local) ? 1 : 0)) done();
   };

@@ -54,16 +54,10 @@ export class EndpointIndex {
 }
 
 /** Returns the endpoints that do not belong to a member, in one pass over the table. */
-export function withoutMembers(
-  table: MemberTable,
-  endpoints: readonly Address[],
-): readonly Address[] {
+export function withoutMembers(table: MemberTable, endpoints: readonly Address[]): Address[] {
   const hosts = new Set(endpoints.map(({ host }) => host));
-  const taken = new Set<string>();
-  for (const record of table.all()) {
-    if (hosts.has(record.address.host) && isMember(record))
-      taken.add(formatAddress(record.address));
-  }
+  const near = table.all().filter((record) => hosts.has(record.address.host) && isMember(record));
+  const taken = new Set(near.map(({ address }) => formatAddress(address)));
   return endpoints.filter((endpoint) => !taken.has(formatAddress(endpoint)));
 }
 

@@ -1,9 +1,9 @@
 import type { NodeState } from '../../codec/index.ts';
-import type { Address, Random } from '../../runtime/index.ts';
+import type { Random } from '../../runtime/index.ts';
 import { randomBelow, sample, shuffle } from '../../runtime/index.ts';
 import type { MemberRecord } from './member.ts';
 import { OrderedList } from '../gossip/ordered-list.ts';
-import { isGone, isMember } from './member.ts';
+import { isMember } from './member.ts';
 
 /** Called right after each change to a record, before any other reaction to it. Must not throw. */
 export type RecordWatcher<Change = 'changed' | 'forgotten'> = (
@@ -46,7 +46,7 @@ export class MemberTable {
   /** Must be called after modifying a record. */
   changed(record: MemberRecord, what: 'changed' | 'reencoded' = 'changed'): void {
     this.#place(record);
-    this.#notify(record, what);
+    for (const watcher of this.#watchers) watcher(record, what);
   }
 
   /** Subscribes to all future record changes. */
@@ -56,11 +56,6 @@ export class MemberTable {
 
   get(name: string): MemberRecord | undefined {
     return this.#byName.get(name);
-  }
-
-  /** Returns the addresses of the named nodes, skipping unknown names. */
-  addressesOf(names: readonly string[]): Address[] {
-    return names.flatMap((name) => this.#byName.get(name)?.facts.address ?? []);
   }
 
   /** Returns every record, in no particular order. Do not modify the table while iterating. */
@@ -102,16 +97,12 @@ export class MemberTable {
   /** Adds a record to the sorted member list or removes it, depending on its state. */
   #place(record: MemberRecord): void {
     const place = this.#members.lowerBound(record);
-    const isListed = this.#members.at(place) === record;
+    const isListed = this.#members.itemAt(place) === record;
     if (isMember(record) === isListed) return;
     if (this.#neighbours !== null && affects(record.name, this.#neighbours))
       this.#neighbours = null;
     if (isListed) this.#members.removeAt(place);
     else this.#members.insert(record, place);
-  }
-
-  #notify(record: MemberRecord, what: TableChange): void {
-    for (const watcher of this.#watchers) watcher(record, what);
   }
 
   /**
@@ -139,32 +130,25 @@ export class MemberTable {
   /**
    * Removes up to {@link MAX_REAPED} dead or left nodes whose state changed at or before the given time.
    *
-   * @returns whether there may be more
+   * @returns their names
    */
-  reap(before: number, onReap: (record: MemberRecord) => void): boolean {
-    if (this.#members.length === this.size) return false;
-    const kept: MemberRecord[] = [];
+  reap(before: number): string[] {
+    if (this.#members.length === this.size) return [];
+    const isOld = (record: MemberRecord): boolean =>
+      record.stateChangedAt <= before && !isMember(record) && !record.isLocal;
     const reaped: MemberRecord[] = [];
-    let nextProbe = this.#nextProbe;
-    let at = 0;
-    for (const record of this.#order) {
-      const isOld = record.stateChangedAt <= before && isGone(record) && !record.isLocal;
-      if (!isOld || reaped.length === MAX_REAPED) kept.push(record);
-      else {
-        reaped.push(record);
-        if (at < this.#nextProbe) nextProbe -= 1;
-      }
-      at += 1;
-    }
-    if (reaped.length === 0) return false;
-    this.#order = kept;
-    this.#nextProbe = nextProbe;
+    const probedCount = this.#nextProbe;
+    this.#order = this.#order.filter((record, at) => {
+      if (reaped.length === MAX_REAPED || !isOld(record)) return true;
+      if (at < probedCount) this.#nextProbe -= 1;
+      reaped.push(record);
+      return false;
+    });
     for (const record of reaped) {
       this.#byName.delete(record.name);
-      this.#notify(record, 'forgotten');
+      for (const watcher of this.#watchers) watcher(record, 'forgotten');
     }
-    for (const record of reaped) onReap(record);
-    return reaped.length === MAX_REAPED;
+    return reaped.map(({ name }) => name);
   }
 
   /**
@@ -173,24 +157,16 @@ export class MemberTable {
    * If most of a large table is gone and random draws find too few, the rest are drawn from members only.
    */
   pick(count: number, wanted: (record: MemberRecord) => boolean): MemberRecord[] {
-    const size = this.#order.length;
-    if (size < SMALL || size < 3 * count)
-      return sample(this.#random, this.#order.filter(wanted), count);
     const picked: MemberRecord[] = [];
     const isWanted = (record: MemberRecord): boolean => wanted(record) && !picked.includes(record);
-    const draw = (below: number, at: (index: number) => MemberRecord): void => {
+    for (const list of [this.#order, this.#members]) {
+      if (list.length < Math.max(SMALL, 3 * count))
+        return picked.concat(sample(this.#random, list.filter(isWanted), count - picked.length));
       for (let draws = 0; draws < DRAWS * count && picked.length < count; draws += 1) {
-        const record = at(randomBelow(this.#random, below));
+        const record = list.at(randomBelow(this.#random, list.length)) as MemberRecord;
         if (isWanted(record)) picked.push(record);
       }
-    };
-    draw(size, (index) => this.#order[index] as MemberRecord);
-    if (picked.length === count) return picked;
-    const members = this.#members;
-    if (members.length >= SMALL)
-      draw(members.length, (index) => members.nth(index) as MemberRecord);
-    else
-      picked.push(...sample(this.#random, members.all().filter(isWanted), count - picked.length));
+    }
     return picked;
   }
 }

@@ -1,4 +1,4 @@
-import type { AliveMessage, NodeState, SuspectMessage, VersionVector } from '../../codec/index.ts';
+import type { AliveMessage, NodeState, PushPullNode, SuspectMessage } from '../../codec/index.ts';
 import { equalBytes, NO_BYTES } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { hostFromBytes, sharedAddress } from '../../runtime/index.ts';
@@ -33,7 +33,7 @@ export interface MemberFacts {
   readonly addressBytes: Uint8Array;
   readonly address: Address;
   readonly metadata: Uint8Array;
-  readonly versions: VersionVector;
+  readonly versions: Uint8Array;
   readonly startId: Uint8Array;
   /** Start id of the previous process with this name. Claims that carry it are stale. */
   readonly retiredStartId: Uint8Array;
@@ -75,7 +75,7 @@ export class MemberRecord {
     return this.facts.metadata;
   }
 
-  get versions(): VersionVector {
+  get versions(): Uint8Array {
     return this.facts.versions;
   }
 
@@ -107,36 +107,30 @@ export function isMember(record: { readonly state: NodeState }): boolean {
   return record.state === 'alive' || record.state === 'suspect';
 }
 
-/** Whether the node is dead or has left. */
-export function isGone(record: { readonly state: NodeState }): boolean {
-  return record.state === 'dead' || record.state === 'left';
+export function isLivePeer(record: MemberRecord): boolean {
+  return record.state === 'alive' && !record.isLocal;
 }
 
 /** A frozen copy for users. */
 export function toMember(record: Omit<Member, 'host' | 'port'> & { address: Address }): Member {
-  return Object.freeze({
-    name: record.name,
-    host: record.address.host,
-    port: record.address.port,
-    state: record.state,
-    incarnation: record.incarnation,
-    metadata: record.metadata.slice(),
-    isLocal: record.isLocal,
-  });
+  const { name, state, incarnation, isLocal } = record;
+  const { host, port } = record.address;
+  const metadata = record.metadata.slice();
+  return Object.freeze({ name, host, port, state, incarnation, metadata, isLocal });
 }
 
-/** Builds the alive claim for a record. */
-export function aliveClaim(record: MemberRecord): AliveMessage {
-  return {
-    type: 'alive',
-    incarnation: record.incarnation,
-    node: record.name,
-    address: record.addressBytes,
-    port: record.address.port,
-    metadata: record.metadata,
-    versions: record.versions,
-    startId: record.startId,
-  };
+/** Converts a record to its push/pull form. */
+export function toNode({ facts, incarnation, state }: Readonly<MemberRecord>): PushPullNode {
+  const { name, addressBytes: address, metadata, versions, startId } = facts;
+  const { port } = facts.address;
+  return { name, address, port, metadata, incarnation, state, versions, startId };
+}
+
+/** Builds the alive claim for our record or a peer's. */
+export function aliveClaim(record: MemberRecord | PushPullNode): AliveMessage {
+  const node = record instanceof MemberRecord ? toNode(record) : record;
+  const { incarnation, name, address, port, metadata, versions, startId } = node;
+  return { type: 'alive', incarnation, node: name, address, port, metadata, versions, startId };
 }
 
 export function suspectClaim(
@@ -155,19 +149,17 @@ export function endpointOf(addressBytes: Uint8Array, port: number): Address | nu
 /**
  * Returns the interned facts of a claim, or null if its endpoint is invalid. The decoder interns the
  * fields (`codec/bytes/cache.ts`), so comparing references is enough.
- *
- * @param port - the member's effective port, since the claim may omit it
  */
-export function claimedFacts(claim: AliveMessage, port: number): MemberFacts | null {
+export function claimedFacts(claim: AliveMessage): MemberFacts | null {
   const known = claimed.get(claim.address);
   const isKnown =
     known?.name === claim.node &&
-    known.address.port === port &&
+    known.address.port === claim.port &&
     known.metadata === claim.metadata &&
     known.versions === claim.versions &&
     known.startId === claim.startId;
   if (isKnown) return known;
-  const address = endpointOf(claim.address, port);
+  const address = endpointOf(claim.address, claim.port);
   if (address === null) return null;
   const { node: name, address: addressBytes, metadata, versions, startId } = claim;
   // Object spread would give each object its own V8 shape and slow down every reader.

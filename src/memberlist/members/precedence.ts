@@ -20,10 +20,8 @@ import type { MemberRecord } from './member.ts';
 export type AliveVerdict =
   /** Not newer than our record. */
   | 'stale'
-  /** Apply the claim. */
+  /** It is newer, or the name has moved to a new process. */
   | 'accept'
-  /** Apply it regardless of incarnation: the name has moved to a new process. */
-  | 'replace'
   /** A new endpoint for a name in use: ping the old endpoint before accepting it. */
   | 'verify'
   /** Another endpoint for a name that is in use, and no way to tell which is right. */
@@ -49,8 +47,8 @@ export function judgeAlive(
   const hasStartId = claim.startId.length > 0;
   if (hasStartId && equalBytes(claim.startId, record.facts.retiredStartId)) return 'stale';
   const isNewStart = hasStartId && !equalBytes(claim.startId, record.startId);
-  if (record.state === 'left') return hasStartId && !isNewStart ? 'stale' : 'replace';
-  if (record.state === 'dead') return isNewStart || isReclaimable ? 'replace' : 'conflict';
+  if (record.state === 'left') return hasStartId && !isNewStart ? 'stale' : 'accept';
+  if (record.state === 'dead') return isNewStart || isReclaimable ? 'accept' : 'conflict';
   return isNewStart ? 'verify' : 'conflict';
 }
 
@@ -60,9 +58,12 @@ export function matchesRecord(
   claim: AliveMessage,
   endpoint: Address,
 ): boolean {
+  const isSame = claim.incarnation === record.incarnation && sameAddress(record.address, endpoint);
+  return isSame && hasSameContent(record, claim);
+}
+
+export function hasSameContent(record: MemberRecord, claim: AliveMessage): boolean {
   return (
-    claim.incarnation === record.incarnation &&
-    sameAddress(record.address, endpoint) &&
     equalBytes(claim.metadata, record.metadata) &&
     equalBytes(claim.versions, record.versions) &&
     equalBytes(claim.startId, record.startId)

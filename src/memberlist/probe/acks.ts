@@ -8,25 +8,12 @@ export interface AckWaiter {
   onNack?(): void;
   /** The timeout expired. The wait ends. */
   onExpire?(): void;
-  /** Runs if no ack has arrived after `afterMs`. The wait continues. */
-  readonly late?: { readonly afterMs: number; readonly run: () => void };
-}
-
-interface Pending {
-  readonly waiter: AckWaiter;
-  timer: Timer;
+  /** Steps in ascending order. Each runs if no ack has arrived after `afterMs`. The wait continues. */
+  readonly late?: readonly { readonly afterMs: number; readonly run: () => void }[];
 }
 
 /** The sequence number reserved for acks that pad packets. */
 export const PADDING_SEQ = 0;
-
-/** Schedules a timeout that runs only after pending input, because the awaited answer may be among it. */
-export function scheduleDeadline(clock: Clock, delayMs: number, run: () => void): Timer {
-  let timer = clock.schedule(delayMs, () => {
-    timer = clock.afterPendingInput(run);
-  });
-  return { cancel: () => timer.cancel() };
-}
 
 /**
  * Pings that are waiting for an ack, by sequence number.
@@ -36,7 +23,7 @@ export function scheduleDeadline(clock: Clock, delayMs: number, run: () => void)
  */
 export class AckTable {
   readonly #clock: Clock;
-  readonly #pending = new Map<number, Pending>();
+  readonly #pending = new Map<number, { readonly waiter: AckWaiter; timer: Timer }>();
   readonly #maxSeq: number;
   #lastSeq: number;
 
@@ -45,11 +32,6 @@ export class AckTable {
     this.#maxSeq = maxSeq;
     this.#clock = ports.clock;
     this.#lastSeq = ports.random.uint32() % maxSeq;
-  }
-
-  /** The number of pending pings. */
-  get size(): number {
-    return this.#pending.size;
   }
 
   /**
@@ -63,27 +45,25 @@ export class AckTable {
     do seq = seq < this.#maxSeq ? seq + 1 : 0;
     while (seq === PADDING_SEQ || this.#pending.has(seq));
     this.#lastSeq = seq;
-    const { late } = waiter;
-    const isLateFirst = late !== undefined && late.afterMs < timeoutMs;
-    const clock = this.#clock;
-    const expireIn = (delayMs: number): Timer =>
-      scheduleDeadline(clock, delayMs, () => {
-        this.#pending.delete(seq);
-        waiter.onExpire?.();
-      });
-    const dueAt = clock.now() + timeoutMs;
-    // Both deadlines share one timer, since every probe needs it and it is nearly always cancelled.
-    const timer = isLateFirst
-      ? clock.schedule(late.afterMs, () => {
-          pending.timer = expireIn(dueAt - clock.now());
-          clock.afterPendingInput(() => {
-            if (this.#pending.get(seq) === pending) late.run();
-          });
-        })
-      : expireIn(timeoutMs);
-    const pending: Pending = { waiter, timer };
-    this.#pending.set(seq, pending);
+    this.#await(seq, waiter, timeoutMs, this.#clock.now(), 0);
     return seq;
+  }
+
+  /** Each step runs only after pending input, because the ack may be among it. */
+  #await(seq: number, waiter: AckWaiter, timeoutMs: number, startedAt: number, step: number): void {
+    const clock = this.#clock;
+    const late = waiter.late?.[step];
+    const afterMs = Math.min(timeoutMs, late?.afterMs ?? Infinity);
+    const timer = clock.schedule(Math.max(0, afterMs - (clock.now() - startedAt)), () => {
+      pending.timer = clock.afterPendingInput(() => {
+        this.#pending.delete(seq);
+        if (afterMs === timeoutMs) return waiter.onExpire?.();
+        this.#await(seq, waiter, timeoutMs, startedAt, step + 1);
+        late?.run();
+      });
+    });
+    const pending = { waiter, timer };
+    this.#pending.set(seq, pending);
   }
 
   /** Handles an ack. @returns whether the sequence number was pending */
@@ -110,7 +90,6 @@ export class AckTable {
 
   /** Cancels all waits without calling their callbacks. */
   clear(): void {
-    for (const pending of this.#pending.values()) pending.timer.cancel();
-    this.#pending.clear();
+    for (const seq of this.#pending.keys()) this.forget(seq);
   }
 }

@@ -8,26 +8,21 @@
  * 0 is healthy. Only the probe interval is scaled by it.
  */
 export class Awareness {
+  score = 0;
   readonly #maxScore: number;
-  #score = 0;
 
   /** @param maxMult - the largest factor the probe interval may be stretched by, 1 or more */
   constructor(maxMult: number) {
     this.#maxScore = maxMult - 1;
   }
 
-  /** 0 (healthy) up to `maxMult - 1`. */
-  get score(): number {
-    return this.#score;
-  }
-
   /** Adds to the score, within its bounds. */
   apply(delta: number): void {
-    this.#score = Math.min(this.#maxScore, Math.max(0, this.#score + delta));
+    this.score = Math.min(this.#maxScore, Math.max(0, this.score + delta));
   }
 
   /** Scales a duration by the current score. */
   scale(durationMs: number): number {
-    return durationMs * (this.#score + 1);
+    return durationMs * (this.score + 1);
   }
 }

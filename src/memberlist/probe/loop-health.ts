@@ -45,9 +45,7 @@ export class LoopHealth {
 export function observedClock(clock: Clock, health: LoopHealth): Clock {
   if (clock.onStall !== undefined) {
     // The clock reports a stall before any overdue timer runs, so lateness would add nothing.
-    clock.onStall((beganAt, endedAt) => {
-      health.observe(beganAt, endedAt);
-    });
+    clock.onStall((beganAt, endedAt) => health.observe(beganAt, endedAt));
     return clock;
   }
   health.needsTimers = true;

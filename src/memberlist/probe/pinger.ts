@@ -35,10 +35,8 @@ export class Pinger {
 
   constructor(context: Context) {
     this.#context = context;
-    this.acks = new AckTable(
-      context.ports,
-      context.config.wire === 'protobuf' ? MAX_SHORT_SEQ : undefined,
-    );
+    const maxSeq = context.config.wire === 'protobuf' ? MAX_SHORT_SEQ : undefined;
+    this.acks = new AckTable(context.ports, maxSeq);
   }
 
   /**
@@ -49,10 +47,9 @@ export class Pinger {
   message(seq: number, node: string): PingMessage {
     const { config, local, ports } = this.#context;
     const { advertiseAddress, advertisePort, wire } = config;
-    const isReached =
-      ports.clock.now() - this.pingedAt < REACHED_INTERVALS * probeIntervalMs(config);
-    const isImplied =
-      isReached && wire === 'protobuf' && advertiseAddress === null && advertisePort === null;
+    const isPlain = wire === 'protobuf' && advertiseAddress === null && advertisePort === null;
+    const silentMs = ports.clock.now() - this.pingedAt;
+    const isImplied = isPlain && silentMs < REACHED_INTERVALS * probeIntervalMs(config);
     const sourceAddress = isImplied ? NO_BYTES : local.addressBytes;
     const sourcePort = isImplied ? 0 : local.address.port;
     return { type: 'ping', seq, node, sourceAddress, sourcePort, sourceNode: local.name };
@@ -106,10 +103,8 @@ export class Pinger {
         counters.add('suspicions.answered');
         answered();
       },
-      onExpire: () => {
-        this.#finalProbes.delete(seq);
-      },
-      late: { afterMs: timeoutMs, run: ask },
+      onExpire: () => this.#finalProbes.delete(seq),
+      late: [{ afterMs: timeoutMs, run: ask }],
     });
     this.#finalProbes.add(seq);
     ask();

@@ -5,9 +5,8 @@ import type {
   PingMessage,
 } from '../../codec/index.ts';
 import { equalBytes, NO_BYTES } from '../../codec/index.ts';
-import type { Address, Timer } from '../../runtime/index.ts';
+import type { Address } from '../../runtime/index.ts';
 import { isReachableHost, sameAddress } from '../../runtime/index.ts';
-import { scheduleDeadline } from './acks.ts';
 import type { PingContext } from './pinger.ts';
 import { STREAM_PING_SHARE } from './pinger.ts';
 import { callHook, peerPort, requireBytes } from '../member-context.ts';
@@ -22,17 +21,12 @@ import { endpointOf, isMember, suspectClaim } from '../members/member.ts';
  * @remarks SWIM section 4.1 (ping-req); Lifeguard section IV-A (nack)
  */
 export class ProbeAnswers {
+  /** The number of indirect probes in progress. */
+  relayedCount = 0;
   readonly #context: PingContext;
-  /** The indirect probes in progress, by sequence number, each with the timer of its nack. */
-  readonly #relays = new Map<number, Timer | null>();
 
   constructor(context: PingContext) {
     this.#context = context;
-  }
-
-  stop(): void {
-    for (const nackTimer of this.#relays.values()) nackTimer?.cancel();
-    this.#relays.clear();
   }
 
   /** Answers a ping with an ack. */
@@ -60,11 +54,6 @@ export class ProbeAnswers {
     return payload.length <= MAX_ACK_PAYLOAD_BYTES ? payload : NO_BYTES;
   }
 
-  /** The number of indirect probes in progress. */
-  get relayedCount(): number {
-    return this.#relays.size;
-  }
-
   /** Pings the target on the requester's behalf. */
   onIndirectPing(request: IndirectPingMessage, from: Address): void {
     const { config, counters } = this.#context;
@@ -72,7 +61,7 @@ export class ProbeAnswers {
     const target = endpointOf(request.target, peerPort(this.#context, request.port));
     if (target === null || !isReachableHost(target.host)) return counters.add('pings.badTarget');
     const { maxRelayedProbes } = config.limits;
-    if (this.#relays.size >= maxRelayedProbes) {
+    if (this.relayedCount >= maxRelayedProbes) {
       counters.add('pings.relayLimit');
       return this.#context.warn.relaysFull(maxRelayedProbes);
     }
@@ -81,31 +70,26 @@ export class ProbeAnswers {
   }
 
   #relay(request: IndirectPingMessage, target: Address, requester: Address): void {
-    const { config, pinger, ports } = this.#context;
+    const { config, pinger } = this.#context;
     const { timeoutMs } = config.probe;
+    let isOver = false;
     const reply = (message: PacketMessage): void => {
-      if (this.#relays.has(seq)) this.#send(request.sourceNode, requester, message);
+      if (!isOver) this.#send(request.sourceNode, requester, message);
     };
-    const nack = (): void => reply({ type: 'nack', seq: request.seq });
-    const nackMs = timeoutMs * NACK_FRACTION;
-    const nackTimer = request.wantsNack ? scheduleDeadline(ports.clock, nackMs, nack) : null;
     const finish = (): void => {
-      nackTimer?.cancel();
-      this.#relays.delete(seq);
+      isOver = true;
+      this.relayedCount -= 1;
     };
-    const seq = pinger.acks.register(timeoutMs, {
-      onAck: () => {
-        finish();
-        const ack = { type: 'ack', seq: request.seq, payload: NO_BYTES } as const;
-        this.#send(request.sourceNode, requester, ack);
-      },
-      onExpire: finish,
-      late: {
-        afterMs: STREAM_PING_SHARE * timeoutMs,
-        run: () => this.#onAckOverdue(request.node, target, reply),
-      },
-    });
-    this.#relays.set(seq, nackTimer);
+    const dial = (): void => this.#onAckOverdue(request.node, target, reply);
+    const nack = (): void => reply({ type: 'nack', seq: request.seq });
+    const late = [{ afterMs: STREAM_PING_SHARE * timeoutMs, run: dial }];
+    if (request.wantsNack) late.push({ afterMs: NACK_FRACTION * timeoutMs, run: nack });
+    const onAck = (): void => {
+      reply({ type: 'ack', seq: request.seq, payload: NO_BYTES });
+      finish();
+    };
+    const seq = pinger.acks.register(timeoutMs, { onAck, onExpire: finish, late });
+    this.relayedCount += 1;
     this.#send(request.node, target, pinger.message(seq, request.node));
   }
 

@@ -1,17 +1,16 @@
 import { equalBytes } from '../../codec/index.ts';
-import type { Address, Timer } from '../../runtime/index.ts';
+import type { Timer } from '../../runtime/index.ts';
 import { sameAddress, Ticker } from '../../runtime/index.ts';
 import { callHook } from '../member-context.ts';
-import { isGone, suspectClaim, toMember } from '../members/member.ts';
-import type { MemberRecord } from '../members/member.ts';
+import { isMember, isLivePeer, suspectClaim, toMember } from '../members/member.ts';
+import type { MemberFacts, MemberRecord } from '../members/member.ts';
 import type { ClaimHandler } from '../claims/claims.ts';
 import type { OwnAddress } from '../config/own-address.ts';
 import { SAFE_PACKET_BYTES } from '../gossip/packet-sender.ts';
 import type { PathSize } from './path-size.ts';
-import { scheduleDeadline } from './acks.ts';
 import type { PingContext, StreamOutcome } from './pinger.ts';
 import { STREAM_PING_SHARE } from './pinger.ts';
-import { UdpBlocked } from './udp-blocked.ts';
+import { checkUdpBlocked } from './udp-blocked.ts';
 
 type Context = PingContext & {
   readonly claims: ClaimHandler;
@@ -24,11 +23,9 @@ interface Probe {
   readonly record: MemberRecord;
   /** The target's incarnation at the start, used in the accusation if the probe fails. */
   readonly incarnation: number;
-  /** The process and address being probed. The probe is void if either changes. */
-  readonly startId: Uint8Array;
-  readonly address: Address;
+  /** The probe is void if the start id or the address among these changes. */
+  readonly facts: MemberFacts;
   readonly seq: number;
-  readonly startedAt: number;
   readonly endsAt: number;
   /** Total stall time at the start. The probe is void if the total grows. */
   readonly lostAtStart: number;
@@ -68,26 +65,20 @@ interface Probe {
  */
 export class Prober {
   readonly #context: Context;
-  readonly #udpBlocked: UdpBlocked;
   readonly #ticker: Ticker;
   #current: Probe | null = null;
   #hasMissedTick = false;
   /** The member to probe next, out of turn. */
   #next: MemberRecord | undefined;
   #reaping: Timer | null = null;
-  /** Fires when it is time for indirect probes. */
-  #indirectTimer: Timer | null = null;
+  #isCheckingUdp = false;
 
   constructor(context: Context) {
     this.#context = context;
-    this.#udpBlocked = new UdpBlocked(context);
     const { intervalMs } = context.config.probe;
     this.#ticker = new Ticker(context.ports, {
       intervalMs: () => (intervalMs === false ? context.config.gossip.toTheDeadMs : intervalMs),
-      onTick: () => {
-        if (intervalMs === false) this.#reap();
-        else this.#tick();
-      },
+      onTick: () => (intervalMs === false ? this.#reap() : this.#tick()),
     });
   }
 
@@ -98,7 +89,6 @@ export class Prober {
   stop(): void {
     this.#ticker.stop();
     this.#reaping?.cancel();
-    this.#indirectTimer?.cancel();
     this.#current = null;
   }
 
@@ -119,7 +109,7 @@ export class Prober {
     if (this.#hasMissedTick || config.probe.intervalMs === false) return;
     const next = this.#next;
     this.#next = undefined;
-    const isInTurn = next === undefined || isGone(next);
+    const isInTurn = next === undefined || !isMember(next);
     const record = isInTurn ? table.nextProbeTarget(() => this.#reap()) : next;
     if (record !== null) this.#begin(record, config.probe.intervalMs);
   }
@@ -128,19 +118,19 @@ export class Prober {
   #reap(): void {
     const { config, ports, table } = this.#context;
     this.#reaping?.cancel();
-    const hasMore = table.reap(ports.clock.now() - config.gossip.toTheDeadMs, ({ name }) => {
-      ports.logger.debug({ node: name }, 'removed an expired member record');
-    });
-    this.#reaping = hasMore ? ports.clock.afterPendingInput(() => this.#reap()) : null;
+    const reaped = table.reap(ports.clock.now() - config.gossip.toTheDeadMs);
+    for (const node of reaped) ports.logger.debug({ node }, 'removed an expired member record');
+    this.#reaping = reaped.length > 0 ? ports.clock.afterPendingInput(() => this.#reap()) : null;
   }
 
   #begin(record: MemberRecord, intervalMs: number): void {
-    const { awareness, config, counters, loopHealth, pinger, ports } = this.#context;
+    const { awareness, config, counters, local, loopHealth, pinger, ports, sender } = this.#context;
+    const startedAt = ports.clock.now();
     const lengthMs = awareness.scale(intervalMs);
     if (lengthMs > intervalMs) counters.add('probes.stretched');
     counters.add('probes.started');
     const seq = pinger.acks.register(lengthMs, {
-      onAck: (payload) => this.#succeed(probe, payload),
+      onAck: (payload) => this.#succeed(probe, ports.clock.now() - startedAt, payload),
       onNack: () => {
         probe.nacks += 1;
       },
@@ -149,19 +139,17 @@ export class Prober {
         // A pending stream ping concludes the probe when it ends.
         if (probe.stream !== 'pending') this.#conclude(probe);
       },
-      late: {
-        afterMs: STREAM_PING_SHARE * config.probe.timeoutMs,
-        run: () => this.#onAckOverdue(probe),
-      },
+      late: [
+        { afterMs: STREAM_PING_SHARE * config.probe.timeoutMs, run: () => this.#tryStream(probe) },
+        { afterMs: config.probe.timeoutMs, run: () => this.#askHelpers(probe) },
+      ],
     });
     const probe: Probe = {
       record,
       incarnation: record.incarnation,
-      startId: record.startId,
-      address: record.address,
+      facts: record.facts,
       seq,
-      startedAt: ports.clock.now(),
-      endsAt: ports.clock.now() + lengthMs,
+      endsAt: startedAt + lengthMs,
       lostAtStart: loopHealth.lostMs,
       successDelta: -1,
       expectedNacks: 0,
@@ -172,15 +160,9 @@ export class Prober {
       isIndirect: false,
     };
     this.#current = probe;
-    this.#sendDirect(probe);
-  }
-
-  #sendDirect(probe: Probe): void {
-    const { record } = probe;
-    const { config, local, pinger, sender } = this.#context;
-    const ping = pinger.message(probe.seq, record.name);
+    const ping = pinger.message(seq, record.name);
     const onSent = (error: unknown): void => {
-      if (error === null || this.#current !== probe) return;
+      if (error === null) return;
       probe.successDelta = 0;
       this.#askHelpers(probe);
     };
@@ -189,15 +171,6 @@ export class Prober {
     } else {
       probe.sentBytes = sender.sendWithGossip(record.address, ping, onSent);
     }
-  }
-
-  /** Handles a late ack: tries a stream ping now and schedules the indirect probes. */
-  #onAckOverdue(probe: Probe): void {
-    if (this.#current !== probe || probe.isIndirect) return;
-    const { config, ports } = this.#context;
-    const leftMs = (1 - STREAM_PING_SHARE) * config.probe.timeoutMs;
-    this.#indirectTimer = scheduleDeadline(ports.clock, leftMs, () => this.#askHelpers(probe));
-    this.#tryStream(probe);
   }
 
   #askHelpers(probe: Probe): void {
@@ -209,9 +182,8 @@ export class Prober {
     if (probe.sentBytes > SAFE_PACKET_BYTES) sender.doubtfulPaths.add(record.address);
     ownAddress.review();
     ports.logger.debug({ node: record.name }, 'no direct answer to a probe');
-    const helpers = table.pick(config.probe.indirectChecks, (candidate) => {
-      return candidate.state === 'alive' && !candidate.isLocal && candidate !== record;
-    });
+    const isHelper = (each: MemberRecord): boolean => isLivePeer(each) && each !== record;
+    const helpers = table.pick(config.probe.indirectChecks, isHelper);
     for (const helper of helpers) {
       const wantsNack = config.probe.nacks && (helper.versions[1] ?? 0) >= NACK_VERSION;
       if (wantsNack) probe.expectedNacks += 1;
@@ -229,7 +201,7 @@ export class Prober {
 
   #accuse({ record, incarnation }: Probe): void {
     const { claims, local } = this.#context;
-    if (!isGone(record)) claims.suspect(suspectClaim({ name: record.name, incarnation }, local));
+    if (isMember(record)) claims.suspect(suspectClaim({ name: record.name, incarnation }, local));
   }
 
   #tryStream(probe: Probe): void {
@@ -248,13 +220,12 @@ export class Prober {
     });
   }
 
-  #succeed(probe: Probe, payload: Uint8Array): void {
+  #succeed(probe: Probe, roundTripMs: number, payload: Uint8Array): void {
     if (this.#current !== probe) return;
-    const { awareness, claims, delegates, pathSize, ports } = this.#context;
+    const { awareness, claims, delegates, pathSize } = this.#context;
     const { record, isIndirect } = probe;
     const { ping } = delegates;
     if (!isIndirect && ping?.onPingComplete !== undefined) {
-      const roundTripMs = ports.clock.now() - probe.startedAt;
       const report = (): void => ping.onPingComplete?.(toMember(record), roundTripMs, payload);
       callHook(this.#context, 'onPingComplete', report, undefined);
     }
@@ -267,29 +238,32 @@ export class Prober {
   #conclude(probe: Probe): void {
     if (this.#current !== probe) return;
     const { awareness, counters, loopHealth } = this.#context;
-    const { record } = probe;
+    const { record, facts } = probe;
     const isSameProcess =
-      equalBytes(record.startId, probe.startId) && sameAddress(record.address, probe.address);
+      equalBytes(record.startId, facts.startId) && sameAddress(record.address, facts.address);
     if (loopHealth.lostMs > probe.lostAtStart || !isSameProcess) {
       counters.add('probes.void');
-      return this.#end();
-    }
-    if (probe.stream === 'answered') {
+    } else if (probe.stream === 'answered') {
       awareness.apply(probe.successDelta);
       counters.add('probes.answeredByStream');
-      this.#udpBlocked.suspected(record);
-      return this.#end();
+      this.#checkUdp(record);
+    } else {
+      const missingNacks = Math.max(0, probe.expectedNacks - probe.nacks);
+      awareness.apply(probe.expectedNacks > 0 ? missingNacks : 1);
+      counters.add('probes.failed');
+      this.#accuse(probe);
     }
-    const missingNacks = Math.max(0, probe.expectedNacks - probe.nacks);
-    awareness.apply(probe.expectedNacks > 0 ? missingNacks : 1);
-    counters.add('probes.failed');
-    this.#accuse(probe);
     this.#end();
+  }
+
+  #checkUdp(record: MemberRecord): void {
+    if (this.#isCheckingUdp || !this.#context.throttle.isDue('blocked', record.name)) return;
+    this.#isCheckingUdp = true;
+    checkUdpBlocked(this.#context, record, () => (this.#isCheckingUdp = false));
   }
 
   #end(): void {
     this.#current = null;
-    this.#indirectTimer?.cancel();
     if (this.#hasMissedTick) this.#tick();
   }
 }

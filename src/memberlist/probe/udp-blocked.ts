@@ -8,39 +8,20 @@ import type { PingContext } from './pinger.ts';
  * If a member answers only the stream probe, it may just be slow or have lost a packet. So it gets ten more
  * pings, each with four times the usual timeout. If all fail and a final stream ping succeeds, UDP is blocked.
  */
-export class UdpBlocked {
-  readonly #context: PingContext;
-  #isChecking = false;
-
-  constructor(context: PingContext) {
-    this.#context = context;
-  }
-
-  /** Starts a check after a member answered a probe over a stream but not over UDP. */
-  suspected(record: MemberRecord): void {
-    if (this.#isChecking || !this.#context.throttle.isDue('blocked', record.name)) return;
-    this.#isChecking = true;
-    this.#ask(record, PINGS);
-  }
-
-  #ask(record: MemberRecord, left: number): void {
-    const { config, loopHealth, pinger } = this.#context;
-    const { lostMs } = loopHealth;
-    const timeoutMs = TIMEOUT_MULTIPLIER * config.probe.timeoutMs;
-    pinger.ping(record, timeoutMs, (roundTripMs) => {
-      if (roundTripMs !== null || loopHealth.lostMs > lostMs || !isMember(record)) {
-        this.#isChecking = false;
-      } else if (left > 1) {
-        this.#ask(record, left - 1);
-      } else {
-        pinger.streamPing(record, timeoutMs, (outcome) => {
-          this.#isChecking = false;
-          if (outcome === 'answered')
-            this.#context.warn.udpBlocked(record, this.#context.local.address);
-        });
-      }
+export function checkUdpBlocked(context: PingContext, peer: MemberRecord, done: () => void): void {
+  const { config, local, loopHealth, pinger, warn } = context;
+  const { lostMs } = loopHealth;
+  const timeoutMs = TIMEOUT_MULTIPLIER * config.probe.timeoutMs;
+  let left = PINGS;
+  pinger.ping(peer, timeoutMs, function afterPing(roundTripMs) {
+    left -= 1;
+    if (roundTripMs !== null || loopHealth.lostMs > lostMs || !isMember(peer)) return done();
+    if (left > 0) return void pinger.ping(peer, timeoutMs, afterPing);
+    pinger.streamPing(peer, timeoutMs, (outcome) => {
+      done();
+      if (outcome === 'answered') warn.udpBlocked(peer, local.address);
     });
-  }
+  });
 }
 
 const PINGS = 10;

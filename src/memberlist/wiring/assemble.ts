@@ -97,10 +97,10 @@ export class MemberComponents extends MemberContext {
 
   /** Stops all tickers, streams and timers. Resolves once the sockets are closed. */
   async stop(): Promise<void> {
-    const { answers, gossip, inbound, prober, pushPull, rejoin, sender } = this;
+    const { gossip, inbound, prober, pushPull, rejoin, sender } = this;
     this.ownAddress.stop();
     const keysSaved = new Promise<void>((resolve) => this.clusterKeys.stop(resolve));
-    for (const part of [inbound, sender, gossip, prober, pushPull, rejoin, answers]) part.stop();
+    for (const part of [inbound, sender, gossip, prober, pushPull, rejoin]) part.stop();
     for (const part of [this.client, this.questions, this.standing, this.server]) part.stop();
     this.claims.close();
     this.pinger.acks.clear();

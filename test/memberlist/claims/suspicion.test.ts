@@ -19,7 +19,7 @@ function suspicion(o: Partial<Omit<SuspicionInit, 'from' | 'onExpire' | 'reminde
     maxMs: o.maxMs ?? 2000,
     refusal: o.refusal ?? { leftMs: 100, needsWitness: true },
     ...(o.finalProbe === undefined ? {} : { finalProbe: o.finalProbe }),
-    ...(o.lostMs === undefined ? {} : { lostMs: o.lostMs }),
+    lostMs: o.lostMs ?? (() => 0),
     onExpire: (confirmations) => expiries.push({ at: clock.now() - 1000, confirmations }),
   });
   return { clock, doubt, expiries };

@@ -71,7 +71,7 @@ function take({ claims, parts }: Bench, [kind, member, incarnation]: Step): void
   if (kind === 'suspect') claims.suspect(suspect(name, incarnation));
   if (kind === 'dead') claims.dead(dead(name, incarnation));
   if (kind === 'left') claims.dead(dead(name, incarnation, name));
-  if (kind === 'reap') parts.table.reap(Infinity, () => undefined);
+  if (kind === 'reap') parts.table.reap(Infinity);
   if (kind === 'new') claims.alive(alive(`new ${incarnation}`, incarnation, own));
   if (kind === 'own') claims.announce(Uint8Array.of(incarnation));
   if (kind === 'accused') claims.suspect(suspect('me', incarnation));

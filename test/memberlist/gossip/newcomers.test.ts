@@ -53,7 +53,7 @@ describe('neighbours in the ring of names', () => {
     assert.deepEqual(namesOf(table), ['z', 'a']);
     enter('a', 'left');
     assert.deepEqual(namesOf(table), ['z']);
-    table.reap(0, () => undefined);
+    table.reap(0);
     assert.deepEqual(namesOf(table), ['z']);
     enter('m', 'left');
     assert.deepEqual(namesOf(table), ['z'], 'one that has left still has neighbours');

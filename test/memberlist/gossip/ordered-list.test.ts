@@ -9,7 +9,7 @@ const ascending = (a: number, b: number): number => a - b;
 
 test('an ordered list agrees with a sorted array under any mix of insertions and removals', () => {
   const step = fc.record({
-    op: fc.constantFrom('insert', 'insert', 'insert', 'delete', 'pop', 'removeAt'),
+    op: fc.constantFrom('insert', 'insert', 'insert', 'last', 'removeAt', 'removeAt'),
     value: fc.nat(2000),
   });
   fc.assert(
@@ -23,43 +23,42 @@ test('an ordered list agrees with a sorted array under any mix of insertions and
           list.insert(value);
           model.push(value);
           model.sort(ascending);
-        } else if (op === 'delete') {
-          assert.equal(list.delete(value), found >= 0);
-          if (found >= 0) model.splice(found, 1);
-        } else if (op === 'pop') {
-          assert.equal(list.pop(), model.pop());
+        } else if (op === 'last') {
+          assert.equal(list.last, model.at(-1));
         } else {
           const cursor = list.lowerBound(value);
           const at = model.findIndex((item) => item >= value);
-          assert.equal(list.at(cursor), at < 0 ? undefined : model[at]);
+          assert.equal(list.itemAt(cursor), at < 0 ? undefined : model[at]);
           list.removeAt(cursor);
           if (at < 0) continue;
           model.splice(at, 1);
-          assert.equal(list.at(cursor), model[at]);
+          assert.equal(list.itemAt(cursor), model[at]);
         }
         assert.equal(list.length, model.length);
       }
-      assert.deepEqual(list.drain(), model);
-      assert.equal(list.length, 0);
+      assert.deepEqual(
+        list.filter(() => true),
+        model,
+      );
     }),
     { numRuns: 40 },
   );
 });
 
-test('the neighbours of an item wrap around, and nth counts from the first item', () => {
+test('the neighbours of an item wrap around, and positions count from the first item', () => {
   const list = new OrderedList<number>(ascending);
   assert.deepEqual(list.around(0), []);
   const count = 2000;
   for (let at = 0; at < count; at += 1) list.insert(2 * ((at * 7) % count));
-  assert.equal(list.all().length, count);
+  assert.equal(list.length, count);
   for (let at = 0; at < count; at += 1) {
     const value = 2 * at;
-    assert.equal(list.nth(at), value);
+    assert.equal(list.at(at), value);
     const next = 2 * ((at + 1) % count);
     assert.deepEqual(list.around(value), [next, 2 * ((at + count - 1) % count)]);
     assert.deepEqual(list.around(value + 1), [next, value], 'not listed');
   }
-  assert.equal(list.nth(count), undefined);
+  assert.equal(list.at(count), undefined);
 });
 
 test('a walk with a cursor over several chunks removes every item in order', () => {
@@ -67,7 +66,7 @@ test('a walk with a cursor over several chunks removes every item in order', () 
   for (let i = 0; i < 2000; i += 1) list.insert((i * 7919) % 2003);
   const cursor = { chunk: 0, index: 0 };
   const seen: number[] = [];
-  for (let item = list.at(cursor); item !== undefined; item = list.at(cursor)) {
+  for (let item = list.itemAt(cursor); item !== undefined; item = list.itemAt(cursor)) {
     seen.push(item);
     list.removeAt(cursor);
   }

@@ -86,7 +86,7 @@ test('the end of a round reaps only old dead and left members', () => {
   ]);
   const reaped: string[] = [];
   for (let i = 0; i < 5; i += 1) {
-    table.nextProbeTarget(() => void table.reap(10, ({ name }) => reaped.push(name)));
+    table.nextProbeTarget(() => reaped.push(...table.reap(10)));
   }
   assert.deepEqual(reaped.sort(), ['old dead', 'old left']);
   assert.equal(table.size, 4);
@@ -100,7 +100,7 @@ test('reaping in the middle of a round skips no member permanently', () => {
     Array.from({ length: 10 }, (_, i) => record(`n${i}`, i < 5 ? { state: 'dead' } : {})),
   );
   for (let i = 0; i < 3; i += 1) table.nextProbeTarget(noEnd);
-  table.reap(100, noEnd);
+  table.reap(100);
   const seen = new Set(Array.from({ length: 10 }, () => table.nextProbeTarget(noEnd)?.name));
   assert.equal(seen.size, 5);
 });
@@ -128,7 +128,7 @@ test('many departed members are reaped in batches, and no live member misses a p
   let longest = 0;
   for (let isMore = true; isMore; turns += 1) {
     const before = table.size;
-    isMore = table.reap(0, noEnd);
+    isMore = table.reap(0).length > 0;
     longest = Math.max(longest, before - table.size);
   }
   assert.equal(table.size, 100);

@@ -52,12 +52,12 @@ test('an alive claim for another endpoint is judged by state and start ID', () =
     ['suspect', startId(2), 'verify'],
     ['suspect', startId(1), 'conflict'],
     ['suspect', NO_ID, 'conflict'],
-    ['dead', startId(2), 'replace'],
+    ['dead', startId(2), 'accept'],
     ['dead', startId(1), 'conflict'],
     ['dead', NO_ID, 'conflict'],
-    ['left', startId(2), 'replace'],
+    ['left', startId(2), 'accept'],
     ['left', startId(1), 'stale'],
-    ['left', NO_ID, 'replace'],
+    ['left', NO_ID, 'accept'],
   ];
   for (const [state, id, verdict] of table) {
     for (const endpoint of [THERE, OTHER_PORT]) {

@@ -26,7 +26,6 @@ test('an ack is delivered once and frees its sequence number', () => {
   assert.equal(acks.ack(seq, Uint8Array.of(7)), true);
   assert.equal(acks.ack(seq, Uint8Array.of(8)), false);
   assert.deepEqual(log, ['ack 7']);
-  assert.equal(acks.size, 0);
   assert.equal(clock.pendingCount, 0);
 });
 
@@ -50,7 +49,7 @@ test('an unanswered sequence number expires once, at its timeout', () => {
   clock.runFor(1);
   assert.deepEqual(log, ['expired']);
   assert.equal(acks.ack(seq, new Uint8Array(0)), false);
-  assert.equal(acks.size, 0);
+  assert.equal(clock.pendingCount, 0);
 });
 
 test('an ack already queued at the timeout still counts', () => {
@@ -92,10 +91,25 @@ test('forget and clear call no waiter and leave no timer', () => {
   acks.forget(acks.register(100, waiter(log)));
   acks.register(100, waiter(log));
   acks.register(100, waiter(log));
-  assert.equal(acks.size, 2);
+  assert.equal(clock.pendingCount, 2);
   acks.clear();
-  assert.equal(acks.size, 0);
   assert.equal(clock.pendingCount, 0);
   clock.runFor(1000);
   assert.deepEqual(log, []);
+});
+
+test('late steps run in order until the ack or the timeout', () => {
+  const { clock, acks } = table();
+  const log: string[] = [];
+  const late = [10, 30, 200].map((afterMs) => ({
+    afterMs,
+    run: () => log.push(`at ${clock.now()}`),
+  }));
+  acks.register(100, { ...waiter(log), late });
+  clock.runFor(1000);
+  const seq = acks.register(100, { ...waiter(log), late });
+  clock.runFor(20);
+  acks.ack(seq, Uint8Array.of(1));
+  clock.runFor(1000);
+  assert.deepEqual(log, ['at 10', 'at 30', 'expired', 'at 1010', 'ack 1']);
 });
