@@ -57,7 +57,6 @@ export class ClaimHandler {
   /**
    * Announces the local node with the next incarnation.
    *
-   * @param metadata - the local node's new metadata
    * @param finished - called once the announcement has been gossiped often enough, or was replaced
    */
   announce(metadata: Uint8Array, finished?: () => void): void {
@@ -77,13 +76,8 @@ export class ClaimHandler {
     else if (hasChanged) events.updated(local);
   }
 
-  /**
-   * Applies an alive claim.
-   *
-   * @param path - the packet's source address, or the kind of exchange that carried the claim
-   */
   alive(incoming: AliveMessage, path: ClaimPath = 'exchange'): void {
-    const { table, config, counters, local } = this.#context;
+    const { table, config, counters, local, ports } = this.#context;
     const record = table.get(incoming.node);
     if (record !== undefined && record !== local && this.#isStale(record, incoming)) {
       return this.#broadcasts.onDuplicate(record, incoming, path);
@@ -108,7 +102,9 @@ export class ClaimHandler {
     }
     if (record === undefined) return this.#aliveUnknown(claim, facts, path);
     if (record === local) return this.#aliveOurselves(claim, endpoint, path);
-    switch (judgeAlive(record, claim, endpoint, this.#isReclaimable(record))) {
+    // Without start ids, a dead node's name can move to another address only after a timeout.
+    const isOld = ports.clock.now() - record.stateChangedAt > RECLAIM_MS;
+    switch (judgeAlive(record, claim, endpoint, isOld && config.wire === 'memberlist')) {
       case 'stale':
         return this.#aliveStale(record, claim, endpoint, path);
       case 'accept':
@@ -120,12 +116,10 @@ export class ClaimHandler {
     }
   }
 
-  /** Returns the members that suspect the named member. */
   accusersOf(name: string): readonly string[] {
     return this.#suspicions.get(name)?.accusers.slice() ?? [];
   }
 
-  /** Applies a suspicion. */
   suspect(claim: SuspectMessage): void {
     const { table, local, counters, events, ports } = this.#context;
     const record = table.get(claim.node);
@@ -225,11 +219,7 @@ export class ClaimHandler {
     this.dead({ type: 'dead', incarnation, node: name, from: name }, finished);
   }
 
-  /**
-   * Rejoins after a leave, with a higher incarnation.
-   *
-   * @param metadata - the local node's new metadata
-   */
+  /** Rejoins after a leave, with a higher incarnation. */
   rejoin(metadata: Uint8Array): void {
     const { local, ports, events } = this.#context;
     this.#isLeaving = false;
@@ -242,8 +232,6 @@ export class ClaimHandler {
    * Merges the records of a push/pull, in their order.
    *
    * A node that the peer considers dead is only suspected here, so that it can still refute.
-   *
-   * @param pathOf - gives each record's origin, which decides how it is relayed
    */
   merge(nodes: readonly PushPullNode[], pathOf: PathOf = asExchange): void {
     const from = this.#context.local.name;
@@ -261,7 +249,6 @@ export class ClaimHandler {
     if (record?.state === 'alive') this.#broadcasts.spread(aliveClaim(record));
   }
 
-  /** Stops every timer. */
   close(): void {
     for (const suspicion of this.#suspicions.values()) suspicion.cancel();
     this.#suspicions.clear();
@@ -345,13 +332,6 @@ export class ClaimHandler {
     else if (hasChanged) events.updated(record);
   }
 
-  /** Without start ids, a dead node's name can move to another address only after a timeout. */
-  #isReclaimable(record: MemberRecord): boolean {
-    const { config, ports } = this.#context;
-    if (config.wire !== 'memberlist') return false;
-    return ports.clock.now() - record.stateChangedAt > RECLAIM_MS;
-  }
-
   /** Handles a duplicate that the fast path missed, because of an admission hook or the form of its address. */
   #aliveStale(record: MemberRecord, claim: AliveMessage, endpoint: Address, path: ClaimPath): void {
     if (claim.incarnation !== record.incarnation || !sameAddress(record.address, endpoint)) return;
@@ -415,7 +395,7 @@ export class ClaimHandler {
     const { config, counters, ports, sender, table } = this.#context;
     if (!record.isLocal || this.#isLeaving || !config.suspicion.secondChance) return;
     const from = table.get(accuser);
-    if (from && isLivePeer(from) && this.#falsePositives.directRefutations.tryTake()) {
+    if (from && isLivePeer(from) && this.#falsePositives.mayRefuteDirectly()) {
       sender.sendTogether(from.address, [aliveClaim(record)]);
     }
     if (ports.clock.now() - this.#broadcasts.announcedAt < probeIntervalMs(config)) return;

@@ -1,5 +1,5 @@
 import { equalBytes } from '../../codec/index.ts';
-import { randomFraction, TokenBucket } from '../../runtime/index.ts';
+import { randomFraction } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { probeIntervalMs } from '../members/formulas.ts';
 import type { MemberRecord } from '../members/member.ts';
@@ -26,19 +26,24 @@ import type { MemberRecord } from '../members/member.ts';
  * that receives nothing for 20 s out of every 40, or loses 80% of its packets (ATC 2018, figures 9 and 10).
  */
 export class FalsePositiveGuard {
-  /**
-   * Limits refutations sent directly to accusers. In a large cluster, a member that resumes after
-   * a pause receives hundreds of accusations, and gossip reaches most of those accusers anyway.
-   */
-  readonly directRefutations: TokenBucket;
   readonly #context: MemberContext;
   readonly #falseDeaths = new WeakMap<MemberRecord, { count: number; at: number }>();
+  #refutations = { count: 0, until: -Infinity };
 
   constructor(context: MemberContext) {
     this.#context = context;
-    const burst = MAX_DIRECT_REFUTATIONS;
-    const perSecond = (1000 * burst) / probeIntervalMs(context.config);
-    this.directRefutations = new TokenBucket(context.ports.clock, { perSecond, burst });
+  }
+
+  /**
+   * Rate-limits refutations sent directly to accusers. In a large cluster, a member that resumes after
+   * a pause receives hundreds of accusations, and gossip reaches most of those accusers anyway.
+   */
+  mayRefuteDirectly(): boolean {
+    const now = this.#context.ports.clock.now();
+    if (now >= this.#refutations.until)
+      this.#refutations = { count: 0, until: now + probeIntervalMs(this.#context.config) };
+    this.#refutations.count += 1;
+    return this.#refutations.count <= MAX_DIRECT_REFUTATIONS;
   }
 
   /**

@@ -1,7 +1,6 @@
 import type { Clock, Timer } from '../../runtime/index.ts';
 import { suspicionTotalMs } from '../members/formulas.ts';
 
-/** The parameters of a suspicion. */
 export interface SuspicionInit {
   /** First accuser; does not count as a confirmation. */
   readonly from: string;

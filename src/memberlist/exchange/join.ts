@@ -26,7 +26,6 @@ export interface JoinAttempt {
   readonly message: string;
 }
 
-/** The callbacks that a {@link Joiner} uses. */
 interface JoinerHooks {
   /** Runs a full push/pull with an address. @returns a function that cancels it without calling `done` */
   readonly exchange: (to: Address, done: PushPullCallback) => () => void;

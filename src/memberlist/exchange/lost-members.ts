@@ -99,11 +99,9 @@ export class LostMembers {
   }
 }
 
-/** Maximum number of failed members remembered. */
 const MAX_LOST = 64;
 /** Attempts to reconnect stop after a day. */
 const RETENTION_MS = 86_400_000;
 /** The delay between attempts is the time since the failure divided by this number. */
 const PAUSES_WHILE_LOST = 60;
-/** The longest pause, in ticks. */
 const MAX_PAUSE_TICKS = 20;

@@ -30,7 +30,6 @@ import type { StreamClient } from '../streams/stream-client.ts';
 import type { ServedStream } from '../streams/stream-server.ts';
 import type { ClaimHandler } from '../claims/claims.ts';
 
-/** Called with the result of an exchange. */
 export type PushPullCallback = (error: GossipError | null) => void;
 
 type Context = MemberContext & { readonly client: StreamClient; readonly claims: ClaimHandler };

@@ -52,18 +52,15 @@ export class Inbound {
     this.#inbox = new UserInbox(context);
   }
 
-  /** The number of user messages queued for delivery. */
   get waitingUserMessages(): number {
     return this.#inbox.waitingCount;
   }
 
-  /** Stops processing packets. */
   stop(): void {
     this.#isOpen = false;
     this.#inbox.stop();
   }
 
-  /** Handles one datagram. */
   onPacket(datagram: Uint8Array, from: Address): void {
     if (!this.#isOpen) return;
     const { counters, endpoints, replays, wire } = this.#context;
@@ -207,7 +204,6 @@ export class UserInbox {
     this.#context = context;
   }
 
-  /** The number of queued messages. */
   get waitingCount(): number {
     return this.#waiting.length;
   }
@@ -226,7 +222,6 @@ export class UserInbox {
     }
   }
 
-  /** Discards the queued messages. */
   stop(): void {
     this.#turn?.cancel();
     this.#waiting.length = 0;

@@ -67,16 +67,12 @@ export class Newcomers {
   readonly #unrelayed = new Set<string>();
   #unrelayedSince = 0;
 
-  /**
-   * @param neighbours - returns the current neighbours
-   * @param sendLimit - returns the maximum number of sends per claim
-   */
+  /** @param sendLimit - returns the maximum number of sends per claim */
   constructor(neighbours: () => readonly MemberRecord[], sendLimit: () => number) {
     this.#neighbours = neighbours;
     this.#sendLimit = sendLimit;
   }
 
-  /** The number of queued claims. */
   get length(): number {
     return this.#fresh.size + this.#sent.size + this.#settled.size;
   }
@@ -98,7 +94,6 @@ export class Newcomers {
     this.#fresh.set(name, unsent(message));
   }
 
-  /** Drops the claim about a name, if there is one. */
   drop(name: string): void {
     this.#fresh.delete(name);
     this.#sent.delete(name);
@@ -128,7 +123,6 @@ export class Newcomers {
     this.#unrelayed.add(name);
   }
 
-  /** Whether we know this newcomer but have yet to relay its announcement. */
   isUnrelayed(name: string): boolean {
     return this.#unrelayed.has(name);
   }

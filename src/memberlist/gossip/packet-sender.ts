@@ -282,7 +282,6 @@ function take(queue: BroadcastQueue, overhead: number, room: number, fresh: bool
   return fresh ? queue.takeFresh(overhead, room) : queue.getBroadcasts(overhead, room);
 }
 
-/** Prefixes a payload with the user message type byte. */
 function asUserMessage(payload: Uint8Array): Uint8Array {
   const message = new Uint8Array(payload.length + 1);
   message[0] = MESSAGE_TYPE.user;

@@ -77,7 +77,6 @@ export class MemberTable {
     return (this.#neighbours ??= this.#members.around(this.#local));
   }
 
-  /** Counts records by state. */
   countStates(): Record<NodeState, number> {
     const counts = { alive: 0, suspect: 0, dead: 0, left: 0 };
     for (const { state } of this.#order) counts[state] += 1;

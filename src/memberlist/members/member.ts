@@ -83,13 +83,11 @@ export class MemberRecord {
     return this.facts.startId;
   }
 
-  /** Sets the state and records the time of the change. */
   enter(state: NodeState, now: number): void {
     this.state = state;
     this.stateChangedAt = Math.floor(now);
   }
 
-  /** Replaces some of the facts. */
   amend(changes: Partial<Omit<MemberFacts, 'name' | 'isLocal'>>): void {
     this.facts = { ...this.facts, ...changes };
   }

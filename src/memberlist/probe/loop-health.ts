@@ -29,7 +29,6 @@ export class LoopHealth {
     this.#onStall = onStall;
   }
 
-  /** Records when a timer was due and when it ran. */
   observe(dueAt: number, ranAt: number): void {
     const stallMs = ranAt - Math.max(dueAt, this.lastStallAt);
     if (stallMs < STALL_MS) return;

@@ -40,16 +40,21 @@ export class Pinger {
   }
 
   /**
-   * Builds a ping for `node`. Our endpoint is a third of its size, and without one every version replies to the
-   * packet's source. Go's wire always carries it, and so does a node with a configured address, which suggests NAT.
-   * If peers stop pinging us, we send it too: should our address have changed, the missing acks reveal that.
+   * Builds the ping of a probe. Our endpoint is a third of its size, and peers that have just pinged us know it,
+   * so it is usually left out. Older versions then reply to the packet's source. That could fail behind NAT,
+   * so a configured address is always sent.
    */
-  message(seq: number, node: string): PingMessage {
-    const { config, local, ports } = this.#context;
+  probeMessage(seq: number, node: string): PingMessage {
+    const { config, ports } = this.#context;
     const { advertiseAddress, advertisePort, wire } = config;
     const isPlain = wire === 'protobuf' && advertiseAddress === null && advertisePort === null;
     const silentMs = ports.clock.now() - this.pingedAt;
     const isImplied = isPlain && silentMs < REACHED_INTERVALS * probeIntervalMs(config);
+    return this.#message(seq, node, isImplied);
+  }
+
+  #message(seq: number, node: string, isImplied = false): PingMessage {
+    const { local } = this.#context;
     const sourceAddress = isImplied ? NO_BYTES : local.addressBytes;
     const sourcePort = isImplied ? 0 : local.address.port;
     return { type: 'ping', seq, node, sourceAddress, sourcePort, sourceNode: local.name };
@@ -72,7 +77,7 @@ export class Pinger {
       onAck: () => done(ports.clock.now() - sentAt),
       onExpire: () => done(null),
     });
-    const ping = this.message(seq, name);
+    const ping = this.#message(seq, name);
     if (packetBytes === null) sender.sendTogether(address, [ping]);
     else sender.sendPadded(address, ping, packetBytes);
     return () => this.acks.forget(seq);
@@ -94,7 +99,7 @@ export class Pinger {
     counters.add('suspicions.asked');
     const { timeoutMs } = config.probe;
     const ask = (): void => {
-      const ping = this.message(seq, record.name);
+      const ping = this.#message(seq, record.name);
       sender.sendTogether(record.address, [suspectClaim(record, local), ping]);
     };
     const seq = this.acks.register(2 * timeoutMs, {
@@ -116,14 +121,13 @@ export class Pinger {
   /** @returns a function that cancels the ping without calling `done` */
   streamPing(peer: Peer, timeoutMs: number, done: (outcome: StreamOutcome) => void): () => void {
     const { client, ports } = this.#context;
-    const ping = this.message(ports.random.uint32(), peer.name);
+    const ping = this.#message(ports.random.uint32(), peer.name);
     return client.exchange(peer.address, ping, { wantsReply: true, timeoutMs }, (error, reply) => {
       if (reply?.type === 'ack' && reply.seq === ping.seq) done('answered');
       else done(error?.fields['reason'] === 'refused' ? 'refused' : 'silent');
     });
   }
 
-  /** Whether to fall back to a stream ping for this member. */
   wantsStreamPing({ name, versions }: MemberRecord): boolean {
     const { streamFallback } = this.#context.config.probe;
     if ((versions[1] ?? 0) < STREAM_PING_VERSION) return false;

@@ -29,7 +29,6 @@ export class ProbeAnswers {
     this.#context = context;
   }
 
-  /** Answers a ping with an ack. */
   onPing(ping: PingMessage, from: Address): void {
     const { counters, local, ports } = this.#context;
     if (ping.node !== '' && ping.node !== local.name) {
@@ -90,7 +89,7 @@ export class ProbeAnswers {
     };
     const seq = pinger.acks.register(timeoutMs, { onAck, onExpire: finish, late });
     this.relayedCount += 1;
-    this.#send(request.node, target, pinger.message(seq, request.node));
+    this.#send(request.node, target, pinger.probeMessage(seq, request.node));
   }
 
   /** If a silent target refuses our connection or we consider it dead, tells the requester at once. */
@@ -107,10 +106,13 @@ export class ProbeAnswers {
     });
   }
 
-  /** Returns the sender's advertised endpoint if it gave a usable one, otherwise the packet's source. */
+  /** Returns the sender's advertised endpoint if we have a usable one, otherwise the packet's source. */
   #replyAddress({ sourceAddress, sourceNode, sourcePort }: MessageSource, from: Address): Address {
-    // The endpoint usually matches the sender's record, which saves decoding the address.
     const record = this.#context.table.get(sourceNode);
+    // A short ping implies the endpoint on record. The packet's source could be a stranger that replays it.
+    const isShort = sourceAddress.length === 0 && this.#context.config.wire === 'protobuf';
+    if (isShort && record !== undefined) return record.address;
+    // The endpoint usually matches the record, which saves decoding the address.
     const isKnown =
       record?.address.port === sourcePort && equalBytes(record.addressBytes, sourceAddress);
     const given = isKnown ? record.address : endpointOf(sourceAddress, sourcePort);
