@@ -57,7 +57,7 @@ export function checkNode(node: PushPullNode): PushPullNode {
   return node;
 }
 
-export function checkPing(m: PingMessage | IndirectPingMessage): void {
+function checkPing(m: PingMessage | IndirectPingMessage): void {
   requireInteger('seq', m.seq, MAX_UINT32);
   requireInteger('source port', m.sourcePort, MAX_PORT);
   if (m.sourceAddress.length > 0) requireAddress(m.sourceAddress);

@@ -4,13 +4,7 @@ import { CopyingReader, encodeView } from '../bytes/protobuf.ts';
 import { isPacketType } from '../common/datagram.ts';
 import { isMsgpackBody } from '../common/detect-wire.ts';
 import type { MemberFields } from '../common/field-checks.ts';
-import {
-  checkMessage,
-  checkNode,
-  checkPing,
-  MAX_UINT32,
-  requireInteger,
-} from '../common/field-checks.ts';
+import { checkMessage, checkNode, MAX_UINT32, requireInteger } from '../common/field-checks.ts';
 import type {
   MessageFormat,
   StreamHead,
@@ -99,9 +93,10 @@ let source = { address: NO_BYTES, port: 0, node: '', fields: NO_BYTES };
 const sourceWriter = new ByteWriter();
 
 function encodePing(m: PingMessage): Uint8Array {
-  checkPing(m);
+  requireInteger('seq', m.seq, MAX_UINT32);
   const { sourceAddress: address, sourcePort: port, sourceNode: node } = m;
   if (node !== source.node || port !== source.port || !equalBytes(address, source.address)) {
+    checkMessage(m);
     sourceWriter.begin().bytesField(TAG.address, address).numberField(TAG.port, port);
     const fields = sourceWriter.textField(TAG.source, node).finish();
     source = { address: sourceWriter.put(address).finish(), port, node, fields };
