@@ -169,12 +169,12 @@ export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, Asy
   }
 }
 
-/** Compact after this many items are taken, to release their memory. */
+/** Compact after this many items are taken, to release their slots. */
 const COMPACT_AT = 1024;
 
 /** A queue that, unlike `Array.shift`, does not move the other items on every removal. */
 export class Fifo<T> {
-  #items: T[] = [];
+  #items: (T | undefined)[] = [];
   #head = 0;
 
   get length(): number {
@@ -194,6 +194,7 @@ export class Fifo<T> {
   take(): T | undefined {
     const item = this.#items[this.#head];
     if (item === undefined) return undefined;
+    this.#items[this.#head] = undefined;
     this.#head += 1;
     if (this.#head === this.#items.length) this.clear();
     else if (this.#head >= COMPACT_AT && 2 * this.#head >= this.#items.length) {
