@@ -15,6 +15,7 @@ export class ExpiringSet<T> {
     this.#onExpired = onExpired;
   }
 
+  /** The item must not be in the set already, because it would keep its place in the order. */
   add(item: T): void {
     this.items.set(item, this.#clock.now() + this.#lifetimeMs);
     if (this.#timer === null) this.#expireAfter(this.#lifetimeMs);

@@ -38,7 +38,7 @@ const COMPOUND_OVERHEAD_BYTES = 5;
 /** Overhead of a table event that is alone in its packet. */
 export const EVENT_OVERHEAD_BYTES: number = PART_OVERHEAD_BYTES + COMPOUND_OVERHEAD_BYTES;
 
-/** Sends to a silent neighbour, see `#sendLimit`. At 25% loss, 1 event in 65,000 is missed. */
+/** Minimum sends to a silent neighbour until the ring is stable. At 25% loss, they miss 1 event in 65,000. */
 const NEIGHBOUR_SENDS = 8;
 
 /** After this long without a change, all members are assumed to see the same ring. */

@@ -72,6 +72,7 @@ export class TableGossip {
   #sentUntil = 0;
   /** Packets attempted in this event loop turn. */
   #tries = 0;
+  #sentPackets = 0;
   #isStarted = false;
 
   constructor(state: TableState, largeEvents: LargeEventSender) {
@@ -179,18 +180,24 @@ export class TableGossip {
   }
 
   /**
-   * Serves queues for one event loop turn. A queue that defers events goes to the back.
+   * Serves queues for one event loop turn. A queue that defers events goes to the back. Those that sent
+   * packets go last, or one busy network would always use up a peer's window.
    *
    * @returns whether all are done
    */
   #takeTurns(due: Set<Broadcasts>, defers: (queue: Broadcasts) => boolean): boolean {
     this.#tries = 0;
+    const served: Broadcasts[] = [];
     for (const queue of [...due]) {
       // The queues that got no credit are first next time.
       if (this.#tries >= TRIES_PER_TURN || !this.#state.pacer.hasCredit()) break;
       due.delete(queue);
-      if (this.queues.get(queue.space) === queue && defers(queue)) due.add(queue);
+      const sentBefore = this.#sentPackets;
+      if (this.queues.get(queue.space) !== queue || !defers(queue)) continue;
+      if (this.#sentPackets > sentBefore) served.push(queue);
+      else due.add(queue);
     }
+    for (const queue of served) due.add(queue);
     return due.size === 0;
   }
 
@@ -301,6 +308,7 @@ export class TableGossip {
     const { counters, membership, pacer } = this.#state;
     const message = messageOf(events);
     membership.sender.sendToMembers(peers, message);
+    this.#sentPackets += 1;
     for (const peer of peers) pacer.notePacket(peer);
     pacer.spend(message.length * peers.length);
     counters.add('tables.sent.packets', peers.length);

@@ -412,3 +412,20 @@ slow('the queue stays bounded at any event rate that the link can carry', () => 
     killAll(nodes);
   }
 });
+
+test('a network that uses up the packets for a peer does not hold back another network', () => {
+  const cluster = new FakeCluster({ tables: OFF });
+  const [a, b] = cluster.startOn('prod', ['a', 'b']);
+  assert.ok(a && b);
+  for (const { engine } of [a, b]) engine.joinNetwork('quiet');
+  cluster.clock.runFor(3_000);
+  const quiet = { ...at('k'), network: 'quiet' };
+  // One packet each: more than a window allows, and too few bytes for a stream.
+  for (let ms = 0; ms < 50; ms += 1) {
+    for (let i = 0; i < 40; i += 1) a.engine.writer.set(at(`k${i}`), new Uint8Array(700).fill(ms));
+    if (ms === 0) a.engine.writer.create(quiet, encode('v'));
+    cluster.clock.runFor(1);
+  }
+  assert.ok(b.get(quiet) !== undefined);
+  killAll([a, b]);
+});
