@@ -54,6 +54,7 @@ const ANSWERS_AT_ONCE = 8;
 /** How long a request is kept when its sender is unknown or is no longer at the known address. */
 const UNKNOWN_SENDER_MS = 5_000;
 
+/** How long to wait after an answer that may belong to another request. */
 const SECOND_ANSWER_MS = 250;
 
 /** Maximum number of networks that a queued answer names although we are not on them. */
@@ -162,7 +163,7 @@ export class BulkSync {
     const { node: peer, networks } = message;
     // Earlier nodes at this peer's address will never answer under their names.
     const address = nodes.get(peer)?.address;
-    if (address !== undefined)
+    if (address !== undefined && this.#pending.size > 0)
       for (const { name } of nodes.allAt(address)) if (name !== peer) this.peerGone(name);
     if (time > 0) tableClock.settle();
     this.#matchRequests(message, time);
@@ -230,6 +231,7 @@ export class BulkSync {
         const isCovered = !omitted.some((name) => attachments.isParticipant(name, node));
         if (isCovered) this.#finish(pending, null);
       } else if (!isRequest && !(pending.scope === 'own' && compares(this.#state, node))) {
+        // The peer is not on these networks, or has answered another request.
         pending.timer?.cancel();
         if (requests.length === 1) this.#finish(pending, null);
         else pending.timer = clock.schedule(SECOND_ANSWER_MS, () => this.#finish(pending, null));
@@ -343,7 +345,8 @@ export class BulkSync {
   #send(content: SyncContent, done: SyncDone): void {
     const state = this.#state;
     const { peer, scope, absent = [] } = content;
-    const networks = [...content.networks, ...(compares(state, peer) ? absent : [])];
+    // The peer relies on the features that we announce. Our record of its features may predate its upgrade.
+    const networks = [...content.networks, ...(compares(state, state.localName) ? absent : [])];
     if ((state.nodes.get(peer)?.state ?? 'left') === 'left') {
       const error = new StateError('ERR_MEMBER_UNKNOWN', `cannot sync with ${peer}`, { peer });
       state.after(0, () => done(error));

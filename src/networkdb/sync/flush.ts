@@ -75,7 +75,8 @@ export async function flush(
     return holders.length >= (members === 'majority' ? Math.floor((others + 1) / 2) : members);
   };
   const request = client.open(({ node, spaces }) => {
-    if (spaces.length === 0) confirmed.add(node);
+    if (spaces.length > 0) return;
+    confirmed.add(node);
     const now = result();
     if (isEnough(now)) waiter.resolve(now);
   });

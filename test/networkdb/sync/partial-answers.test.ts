@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { decodeBulkSync, decodeGossip } from '../../../src/codec/index.ts';
+import { encodeCapabilities } from '../../../src/networkdb/index.ts';
 import type { FakeClusterOptions, FakeNode } from '../../support/peers/fake-membership.ts';
 import { encode, FakeCluster, FIRST_FEATURES, view } from '../../support/peers/fake-membership.ts';
 
@@ -125,4 +126,11 @@ test('a join waits for a slow answer that follows the answer about another netwo
   a.engine.joinNetwork('second', { done: () => (seen = view(a, 'second')) });
   cluster.clock.runFor(3_000);
   assert.deepEqual(seen, { k: 'x' });
+});
+
+test('a join ends at once although a non-member has not heard of the upgrade of the joiner', () => {
+  const { a, b, join } = unknownMember();
+  const metadata = encodeCapabilities(FIRST_FEATURES, new Uint8Array(0));
+  b.engine.events.nodeUpdated({ ...a.asClusterNode(), metadata });
+  assert.deepEqual(join('empty'), {});
 });

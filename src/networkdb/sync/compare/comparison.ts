@@ -115,6 +115,7 @@ export class TableComparison {
     if (!this.#isIdle || this.#backoffMs(peer) > 0) return;
     this.#plan(RECHECK_MS, () => {
       // A write in flight explains one mismatch. A lost write shows again in the next ack.
+      // A backoff of 0 ms only remembers that this peer has differed.
       if (isFirstMismatch && !equalBytes(ours, this.sumFor(peer))) this.#backOff(peer, 0);
       else this.#begin(peer, 'mismatch');
     });
