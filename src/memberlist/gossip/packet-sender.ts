@@ -259,7 +259,8 @@ export class PacketSender {
   #askDelegate(roomBytes: number, freshOnly: boolean): Uint8Array[] {
     const { counters, delegates, warn } = this.#context;
     const offered = delegates.user?.getBroadcasts?.(USER_PART_BYTES, roomBytes, freshOnly) ?? [];
-    if (!Array.isArray(offered as unknown)) {
+    const given: unknown = offered;
+    if (!Array.isArray(given)) {
       const text = 'getBroadcasts must return an array of Uint8Array';
       throw new StateError('ERR_ARGUMENT_INVALID', text);
     }
