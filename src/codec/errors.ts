@@ -27,11 +27,14 @@ export function otherWireError(what: string, wire: string, fields: ErrorDetails 
 }
 
 export function sealedError(what: 'packet' | 'stream'): CryptoError {
-  return new CryptoError('ERR_SEALED', `a ${what} is sealed, and we have no key`);
+  return new CryptoError('ERR_SEALED', `a ${what} is encrypted, but this node has no key`);
 }
 
 export function notSealedError(what: 'packet' | 'stream'): CryptoError {
-  return new CryptoError('ERR_NOT_SEALED', `a ${what} is not sealed, and we have keys`);
+  return new CryptoError(
+    'ERR_NOT_SEALED',
+    `a ${what} is not encrypted, but this node requires encryption`,
+  );
 }
 
 export function keyMismatchError(what: 'packet' | 'stream', fields: ErrorDetails): CryptoError {
@@ -83,10 +86,10 @@ export function refuseKey(sizeBytes: number, keys: number): Refusal {
   return new Refusal('ERR_KEY_MISMATCH', () => keyMismatchError('packet', { sizeBytes, keys }));
 }
 
-/** Rejects a message of an unknown type, which is either junk or from a newer version. */
+/** Rejects a message of an unknown type, which is either invalid or from a newer version. */
 export function refuseType(type: number): Refusal {
   return new Refusal('ERR_CODEC_UNSUPPORTED', () => {
-    const text = `no packet message has type ${type}`;
+    const text = `unknown packet message type ${type}`;
     return new CodecError('ERR_CODEC_UNSUPPORTED', text, { type });
   });
 }

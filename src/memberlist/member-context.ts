@@ -16,7 +16,7 @@ import type { MemberFacts } from './members/member.ts';
 import { MemberRecord } from './members/member.ts';
 import { EndpointIndex } from './members/endpoint-index.ts';
 import { MemberTable } from './members/member-table.ts';
-import { Newcomers } from './gossip/newcomers.ts';
+import { JoinAnnouncements } from './gossip/newcomers.ts';
 import type { MemberlistConfig } from './config/config.ts';
 import { randomNodeName } from './config/node-name.ts';
 import { probeIntervalMs } from './members/formulas.ts';
@@ -37,7 +37,7 @@ export class MemberContext {
   /** Membership claims queued for gossip. */
   readonly queue: BroadcastQueue;
   /** Newcomer announcements queued to go around the ring. */
-  readonly newcomers: Newcomers;
+  readonly newcomers: JoinAnnouncements;
   /** User broadcasts queued for gossip. */
   readonly userQueue: BroadcastQueue;
   readonly awareness: Awareness;
@@ -83,7 +83,7 @@ export class MemberContext {
     this.reachability = new Reachability(this);
     this.queue = this.#newQueue();
     this.userQueue = this.#newQueue();
-    this.newcomers = new Newcomers(
+    this.newcomers = new JoinAnnouncements(
       () => this.table.neighbours(),
       () => retransmitLimit(config.gossip.retransmitMult, this.table.size),
     );

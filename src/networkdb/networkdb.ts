@@ -300,7 +300,7 @@ export class NetworkDB implements AsyncDisposable {
    */
   async joinNetwork(name: string, wait: JoinNetworkWait = {}): Promise<Network> {
     this.#assertActive();
-    const waiter = this.#waiters.create<Network>(`the first exchange of ${name}`, wait);
+    const waiter = this.#waiters.create<Network>(`the first sync of network ${name}`, wait);
     if (!waiter.isOpen) return waiter.promise;
     try {
       const network = new Network(this.#engine, name, () => this.#networks.delete(name));
@@ -480,7 +480,7 @@ export class NetworkDB implements AsyncDisposable {
   async #leave(wait: WaitOptions): Promise<void> {
     const limited = { ...wait, timeoutMs: wait.timeoutMs ?? LEAVE_TIMEOUT_MS };
     const told = this.#memberlist.untilGossiped(limited, {
-      what: 'spreading the good-bye',
+      what: 'the leave announcement to be gossiped',
       enqueue: (done) => {
         this.#engine.announceLeave(done);
       },

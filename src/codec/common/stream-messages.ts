@@ -200,7 +200,7 @@ export class StreamMessageReader implements StreamReader {
 function streamTypeOf(type: number): StreamMessage['type'] {
   const name = STREAM_TYPES.find((each) => MESSAGE_TYPE[each] === type);
   if (name !== undefined) return name;
-  throw new CodecError('ERR_CODEC_UNSUPPORTED', `no stream message has type ${type}`, { type });
+  throw new CodecError('ERR_CODEC_UNSUPPORTED', `unknown stream message type ${type}`, { type });
 }
 
 /** Validates a count declared by a peer. Go's types allow negative values. */

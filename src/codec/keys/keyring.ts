@@ -96,7 +96,7 @@ export class Keyring {
    */
   get primary(): RingKey {
     const first = this.#entries[0];
-    if (first === undefined) throw new CryptoError('ERR_KEY_UNKNOWN', 'the key ring is empty');
+    if (first === undefined) throw new CryptoError('ERR_KEY_UNKNOWN', 'the keyring is empty');
     return first;
   }
 
@@ -147,7 +147,7 @@ export class Keyring {
     const bytes = this.#read(key);
     const entry = this.#find(bytes);
     if (entry === undefined) {
-      throw new CryptoError('ERR_KEY_UNKNOWN', 'the key is not in the ring: add it first', {
+      throw new CryptoError('ERR_KEY_UNKNOWN', 'the key is not in the keyring: add it first', {
         fingerprint: keyFingerprint(bytes),
       });
     }

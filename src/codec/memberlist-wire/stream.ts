@@ -219,7 +219,10 @@ class GoStreamOpener extends BaseStreamOpener {
     } else if (this.#role !== 'hint' && refusesPlain(this.#options)) {
       if (this.#role === 'request') throw notSealedError('stream');
       const reply = yield* this.#readHint(queue);
-      throw plainReplyError('the answer is not sealed, and we have keys', reply);
+      throw plainReplyError(
+        'the answer is not encrypted, but this node requires encryption',
+        reply,
+      );
     } else if (first === MESSAGE_TYPE.compress) {
       queue.take(1);
       yield* inflateStream(queue, MAX_GO_STREAM_BYTES, this.pieces);

@@ -86,7 +86,8 @@ export class StreamCodec implements StreamEnvelope {
       return this.#newSecret(ringKey, key);
     };
     const beginReply = (): FrameSecret | null => {
-      if (!isOpened) throw new StateError('ERR_INTERNAL', 'a reply before the request was opened');
+      if (!isOpened)
+        throw new StateError('ERR_INTERNAL', 'cannot reply before the request has been read');
       return replySecret();
     };
     const refuse = (error: ErrorMessage): Uint8Array[] => {

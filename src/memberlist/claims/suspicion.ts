@@ -81,12 +81,12 @@ export class Suspicion {
    */
   confirm(from: string): boolean {
     const { expected } = this.#init;
-    const isNews = this.confirmations < expected;
+    const isNew = this.confirmations < expected;
     if (this.accusers.includes(from) || this.accusers.length > Math.max(1, expected)) return false;
     this.accusers.push(from);
     this.#remindAt = Infinity;
     this.#schedule();
-    return isNews;
+    return isNew;
   }
 
   /** Records that the suspect refused our connection. The caller must be one of the accusers. */

@@ -13,7 +13,7 @@ import type { ClaimHandler } from '../claims/claims.ts';
  *
  * Invariant: a record that one seed sent and another did not is gossiped.
  */
-export class FirstContacts {
+export class InitialExchanges {
   /** The names present in every reply so far; null before the first reply. */
   #known: Set<string> | null = null;
 

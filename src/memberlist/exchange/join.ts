@@ -151,7 +151,7 @@ export class Joiner {
     const { local, ports } = this.#context;
     const endpoint = parseJoinTarget(given, commonPort(this.#context));
     const target = typeof given === 'string' ? given : formatAddress(endpoint);
-    ports.logger.debug({ target, code: error.code }, 'a join target was not contacted');
+    ports.logger.debug({ target, code: error.code }, 'a join target could not be contacted');
     // A target may name this node as `web-1`, `web-1.example` or `web-1/10.0.0.1`.
     const isNamed =
       `${endpoint.host}.`.startsWith(`${local.name}.`) || joinTargetName(given) === local.name;
@@ -161,7 +161,7 @@ export class Joiner {
   #finish(): void {
     for (const step of this.#running) {
       if (step.to === null) continue;
-      const text = `${formatAddress(step.to)} had not answered ${GRACE_MS} ms after another member`;
+      const text = `${formatAddress(step.to)} had not answered ${GRACE_MS} ms after another member did`;
       this.#failed(step, new TimeoutError('ERR_TIMEOUT', text, { timeoutMs: GRACE_MS }));
     }
     this.abandon();

@@ -24,7 +24,7 @@ import { LocalRecords } from './local-records.ts';
 import { bucketCountFor } from './record-sums.ts';
 import type { PathOf } from '../claims/broadcast-claim.ts';
 import { asExchange } from '../claims/broadcast-claim.ts';
-import { FirstContacts } from './first-contacts.ts';
+import { InitialExchanges } from './first-contacts.ts';
 import { watchStateSize } from './state-size.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
 import type { ServedStream } from '../streams/stream-server.ts';
@@ -63,7 +63,7 @@ export class PushPull {
   readonly #turns = new Set<Timer>();
   #followUp: Timer | null = null;
   /** Shared by the joins that start while we have no peers. */
-  #firstContacts: FirstContacts | null = null;
+  #firstContacts: InitialExchanges | null = null;
   #isBusy = false;
   readonly #records: LocalRecords;
   /** Members that replied without sums. A restart replaces a member's facts, so we notice an upgrade. */
@@ -102,7 +102,7 @@ export class PushPull {
     let isWanted = true;
     const { claims, config, table } = this.#context;
     const isFirstContact = isJoin && usesRingRelay(config) && table.size <= 1;
-    const first = isFirstContact ? (this.#firstContacts ??= new FirstContacts()) : null;
+    const first = isFirstContact ? (this.#firstContacts ??= new InitialExchanges()) : null;
     const finish: PushPullCallback = (error) => {
       if (table.size > 1) this.#firstContacts = null;
       if (isWanted) done(error);
@@ -146,7 +146,10 @@ export class PushPull {
       finishOne();
       if (error === null) return;
       counters.add('pushPulls.incompatible');
-      ports.logger.warn({ code: error.code, ...error.fields }, 'a served push/pull was not merged');
+      ports.logger.warn(
+        { code: error.code, ...error.fields },
+        'an incoming push/pull was not merged',
+      );
     });
     return reply;
   }

@@ -39,16 +39,16 @@ type Context = PingContext & {
 export class Inbound {
   readonly #context: Context;
   readonly #inbox: UserInbox;
-  readonly #isVisitor: boolean;
+  readonly #isQueryClient: boolean;
   #isOpen = true;
   #partsLeft = 0;
   #inflatedBytesLeft = 0;
   #isSenderNoted = false;
 
-  /** @param role - a visitor is not a member, so it handles only acks and keys */
-  constructor(context: Context, role: 'member' | 'visitor' = 'member') {
+  /** @param role - a query client is not a member, so it handles only acks and keys */
+  constructor(context: Context, role: 'member' | 'queryClient' = 'member') {
     this.#context = context;
-    this.#isVisitor = role === 'visitor';
+    this.#isQueryClient = role === 'queryClient';
     this.#inbox = new UserInbox(context);
   }
 
@@ -101,7 +101,7 @@ export class Inbound {
 
   #handle(message: PacketMessage, from: Address): void {
     const { allowedNetworks, answers, claims, counters, pathSize, pinger, ports } = this.#context;
-    if (this.#isVisitor && message.type !== 'ack') return;
+    if (this.#isQueryClient && message.type !== 'ack') return;
     if (!this.#isSenderNoted) this.#context.rejoin.lost.heardFrom(from);
     this.#isSenderNoted = true;
     switch (message.type) {
@@ -159,7 +159,7 @@ export class Inbound {
 
   #refuse(refusal: Refusal, from: Address): void {
     this.#context.counters.add(`packets.dropped.${refusal.code}`);
-    if (!this.#isVisitor) this.#context.clusterKeys.refused('packets', from, refusal);
+    if (!this.#isQueryClient) this.#context.clusterKeys.refused('packets', from, refusal);
   }
 }
 

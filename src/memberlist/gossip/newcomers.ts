@@ -54,7 +54,7 @@ export interface Repeat {
 }
 
 /** The queue of newcomer announcements. */
-export class Newcomers {
+export class JoinAnnouncements {
   readonly #neighbours: () => readonly MemberRecord[];
   readonly #sendLimit: () => number;
   /** Never sent, in the order of arrival. */

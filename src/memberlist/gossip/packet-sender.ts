@@ -24,7 +24,7 @@ export type MemberSender = Readonly<Pick<PacketSender, 'packetRoomBytes' | 'send
  * Packs messages into packets that fit the path, including all overhead.
  *
  * ```
- *   [label] [seal | checksum] [compound count, lengths] message [news …]
+ *   [label] [seal | checksum] [compound count, lengths] message [broadcasts …]
  * ```
  *
  * Gossip is piggybacked in the spare space of probe packets.
@@ -81,7 +81,7 @@ export class PacketSender {
     for (const address of to) {
       const sizeBytes = message.length + USER_TYPE_BYTES + this.#overheadBytes(address);
       if (sizeBytes <= limitBytes) continue;
-      const text = `a packet of ${sizeBytes} bytes is above the cap of ${limitBytes}`;
+      const text = `a packet of ${sizeBytes} bytes exceeds the limit of ${limitBytes}`;
       throw new StateError('ERR_PACKET_TOO_LARGE', text, { sizeBytes, limitBytes });
     }
     this.#sendPacket(to, asUserMessage(message));

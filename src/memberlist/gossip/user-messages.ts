@@ -78,7 +78,7 @@ export function queueBroadcast(
   const sizeBytes = message.length;
   const limitBytes = context.sender.maxBroadcastBytes - USER_TYPE_BYTES;
   if (sizeBytes > limitBytes) {
-    const text = `a broadcast of ${sizeBytes} bytes is above the ${limitBytes} that a packet holds`;
+    const text = `a broadcast of ${sizeBytes} bytes exceeds the ${limitBytes} bytes that a packet holds`;
     throw new StateError('ERR_PACKET_TOO_LARGE', text, { sizeBytes, limitBytes });
   }
   context.userQueue.queue({ message: new Uint8Array(message), key: key ?? null, finished });
@@ -89,6 +89,6 @@ export function assertStreamSize(context: MemberContext, message: Uint8Array): v
   const { length: sizeBytes } = requireBytes(message, 'a message');
   const limitBytes = context.config.limits.maxStreamMessageBytes;
   if (sizeBytes <= limitBytes) return;
-  const text = `a message of ${sizeBytes} bytes is above the cap of ${limitBytes}`;
+  const text = `a message of ${sizeBytes} bytes exceeds the limit of ${limitBytes}`;
   throw new StateError('ERR_MESSAGE_TOO_LARGE', text, { sizeBytes, limitBytes });
 }

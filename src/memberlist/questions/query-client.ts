@@ -156,7 +156,7 @@ export class QueryClient {
 
   async #listen(): Promise<void> {
     const { config, ports, server } = this.#parts;
-    const inbound = new Inbound(this.#parts, 'visitor');
+    const inbound = new Inbound(this.#parts, 'queryClient');
     const { streamTimeoutMs, maxStreamMessageBytes } = config.limits;
     const limits = {
       maxInboundStreams: 0,

@@ -109,7 +109,10 @@ export class Outbox {
 
   async #untilDrainedTo(maxBytes: number, wait: WaitOptions): Promise<boolean> {
     if (this.#queuedBytes <= maxBytes) return true;
-    const waiter = this.#state.waiters.create<boolean>(`room for messages to ${this.member}`, wait);
+    const waiter = this.#state.waiters.create<boolean>(
+      `room in the send queue for ${this.member}`,
+      wait,
+    );
     this.#waiters.set(waiter, maxBytes);
     return waiter.promise.finally(() => this.#waiters.delete(waiter));
   }

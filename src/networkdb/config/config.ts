@@ -196,7 +196,12 @@ export function resolveNetworkDBConfig(options: NetworkDBOptions): NetworkDBConf
   const [tableLimits, memberLimits] = splitLimits(limits ?? {});
   const memberlist = readMemberlistOptions({ ...others, limits: memberLimits }, validator);
   const { intervalMs, nodes, retransmitMult, maxBytesPerSecond } = memberlist.gossip;
-  validator.check(intervalMs !== false, 'gossip.intervalMs', intervalMs, 'on: tables need gossip');
+  validator.check(
+    intervalMs !== false,
+    'gossip.intervalMs',
+    intervalMs,
+    'enabled, because tables need gossip',
+  );
   const tables = Object.freeze({
     ...timingsRule(memberlist)(timings, 'tables', validator),
     gossipIntervalMs: intervalMs as number,

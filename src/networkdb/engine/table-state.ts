@@ -13,7 +13,7 @@ import type { Membership } from './membership-link.ts';
 import { TablePacing } from '../gossip/table-pacing.ts';
 import { Attachments } from '../store/attachments.ts';
 import { featuresOf } from '../store/capabilities.ts';
-import { Countdown, LamportClock, startOfClocks } from '../store/clocks.ts';
+import { ReaperClock, LamportClock, startOfClocks } from '../store/clocks.ts';
 import type {
   EntryAddress,
   EntryVersion,
@@ -30,7 +30,7 @@ import type { TablesOptions } from '../config/config.ts';
 import { attachmentRetentionMs, NODE_RETENTION_MS } from '../config/config.ts';
 import { isLasting, lastingExpiry, spaceOf } from '../store/names.ts';
 import { ForgottenDeletes } from '../store/entries/forgotten-deletes.ts';
-import { Slices } from '../store/slices.ts';
+import { SliceScheduler } from '../store/slices.ts';
 import type { FrozenTable } from '../store/store.ts';
 import { EntryStore } from '../store/store.ts';
 import type { Origin } from '../reading/watch.ts';
@@ -91,14 +91,14 @@ export class TableState {
   readonly logger: Logger;
   readonly onListenerThrow: EnginePorts['onListenerThrow'];
   readonly membership: Membership;
-  readonly slices: Slices;
+  readonly slices: SliceScheduler;
   readonly waiters: Waiters;
   readonly pacer: TablePacing;
   readonly counters: Counters = new Counters();
   readonly store: EntryStore;
   readonly attachments: Attachments = new Attachments();
   readonly nodes: NodeTable = new NodeTable();
-  readonly countdown: Countdown = new Countdown();
+  readonly countdown: ReaperClock = new ReaperClock();
   readonly forgotten: ForgottenDeletes = new ForgottenDeletes();
   /** By owner: a snapshot of the entries that its recent restart dropped. */
   readonly formerEntries: Map<string, { tables: readonly FrozenTable[]; expiry: Timer }> =
@@ -130,7 +130,7 @@ export class TableState {
     this.logger = ports.logger ?? silentLogger;
     this.onListenerThrow = ports.onListenerThrow;
     this.membership = membership;
-    this.slices = new Slices(clock);
+    this.slices = new SliceScheduler(clock);
     this.store = new EntryStore(this.slices);
     this.waiters = new Waiters(clock);
     this.pacer = new TablePacing(clock, options.maxBytesPerSecond, (peer) =>

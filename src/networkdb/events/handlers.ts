@@ -155,10 +155,10 @@ export function handleTableEvent(
   state.tableClock.witness(write.time);
   const own = state.attachments.joined(networkOf(network));
   if (own === undefined) return state.drop('notAttached');
-  const isNews = lasts ? mergeLasting(parts, write, source) : mergeOwned(parts, write, source);
+  const isNew = lasts ? mergeLasting(parts, write, source) : mergeOwned(parts, write, source);
   // Peers already have the initial sync's entries. Still relay gossip, which may have reached only us.
   const { path, from } = source;
-  if (isNews && (own.isSynced || path === 'gossip')) parts.gossip.relay(event, path, from);
+  if (isNew && (own.isSynced || path === 'gossip')) parts.gossip.relay(event, path, from);
 }
 
 /** Merges a write that belongs to a peer. @returns whether to relay it */

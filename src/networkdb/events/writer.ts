@@ -136,7 +136,7 @@ function checkSize(address: EntryAddress, sizeBytes: number, limitBytes: number)
   if (sizeBytes <= limitBytes) return;
   throw new StateError(
     'ERR_VALUE_TOO_LARGE',
-    `the value of ${JSON.stringify(address.key)} is too large: ${sizeBytes} bytes of ${limitBytes}`,
+    `the value of ${JSON.stringify(address.key)} is too large: ${sizeBytes} bytes, but the limit is ${limitBytes}`,
     { ...fieldsOf(address), sizeBytes, limitBytes },
   );
 }

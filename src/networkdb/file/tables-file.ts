@@ -3,7 +3,7 @@ import { TransportError, utf8Length } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
 import type { StoredEntry } from '../store/entries/entry.ts';
 import { isLasting, placeKey } from '../store/names.ts';
-import { Slices } from '../store/slices.ts';
+import { SliceScheduler } from '../store/slices.ts';
 import { entryLine, LogReader, logHead, recordLine } from './log-text.ts';
 
 /*
@@ -29,7 +29,7 @@ export class TablesFile {
   readonly #path: string;
   readonly #label: string;
   /** Not the node's own queue, because the last write comes after the tables have stopped. */
-  readonly #slices: Slices;
+  readonly #slices: SliceScheduler;
   /** Unsaved changes, by `placeKey`. */
   readonly #changed = new Map<string, StoredEntry>();
   /** Problems found while opening, reported after `start`. */
@@ -51,7 +51,7 @@ export class TablesFile {
     this.#files = files;
     this.#path = path;
     this.#label = new TextDecoder().decode(label);
-    this.#slices = new Slices(state.clock);
+    this.#slices = new SliceScheduler(state.clock);
   }
 
   /**

@@ -51,7 +51,7 @@ const STABLE_SHARE = 0.6;
 const LOOKAHEAD = 16;
 
 /** Lists of unsent events: local writes, and peers' writes by how they arrived. */
-export type NewsList = 'own' | 'relay' | 'streamed';
+export type FreshList = 'own' | 'relay' | 'streamed';
 
 /** Lists of events to retransmit. */
 export type RepeatList = 'own' | Side;
@@ -78,7 +78,7 @@ export function messageOf(events: readonly WaitingEvent[]): Uint8Array {
 /** The gossip queue of one space. */
 export class Broadcasts {
   readonly space: string;
-  readonly lists: Readonly<Record<NewsList | Side, EventList>>;
+  readonly lists: Readonly<Record<FreshList | Side, EventList>>;
   readonly #all: readonly EventList[];
   readonly #state: TableState;
   #ring: Ring | null = null;
@@ -120,7 +120,7 @@ export class Broadcasts {
   }
 
   /** Queues an event, replacing older ones for its key. @param from - the source of its packet */
-  add(list: NewsList, { table, key }: Place, message: Uint8Array, from?: Address): void {
+  add(list: FreshList, { table, key }: Place, message: Uint8Array, from?: Address): void {
     const ackedBy = from === undefined ? null : this.#sideOf(from);
     const event = { table, key, message, sends: 0, sentAt: 0, ackedBy };
     const target = this.lists[list];
@@ -146,7 +146,7 @@ export class Broadcasts {
   }
 
   /** Takes one packet of unsent events, local ones first, and queues their retransmissions. */
-  takeNews(): WaitingEvent[] {
+  takeFresh(): WaitingEvent[] {
     const budget = this.#packetBudget();
     const own = this.lists.own.take(budget);
     for (const { message } of own) budget.limitBytes -= message.length + PART_OVERHEAD_BYTES;
@@ -169,12 +169,12 @@ export class Broadcasts {
   }
 
   /** Takes unsent events for a stream, which needs no retransmissions. */
-  takeBatch(list: NewsList, limitBytes: number): WaitingEvent[] {
+  takeBatch(list: FreshList, limitBytes: number): WaitingEvent[] {
     return this.lists[list].take({ overheadBytes: LARGE_PART_OVERHEAD_BYTES, limitBytes });
   }
 
   /** Queues an event of an undeliverable stream for packets, unless a newer one is queued. */
-  requeue(list: NewsList, event: WaitingEvent): void {
+  requeue(list: FreshList, event: WaitingEvent): void {
     if (this.#all.some((each) => each.get(event) !== undefined)) return;
     for (const target of list === 'own' ? [list] : SIDES) this.#retransmit(target, [event]);
   }

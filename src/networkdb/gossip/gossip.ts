@@ -5,23 +5,23 @@ import { randomBelow, Ticker } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
 import type { EntryAddress } from '../store/entries/entry.ts';
 import { spacesOf } from '../store/names.ts';
-import type { NewsList, RepeatList, WaitingEvent } from './broadcasts.ts';
+import type { FreshList, RepeatList, WaitingEvent } from './broadcasts.ts';
 import { Broadcasts, EVENT_OVERHEAD_BYTES, messageOf } from './broadcasts.ts';
 import type { LargeEventSender } from './large-events.ts';
 import { SIDES } from './ring.ts';
 import type { Batch } from './stream-gossip.ts';
-import { BATCH_BYTES, StreamSpread } from './stream-gossip.ts';
+import { BATCH_BYTES, StreamGossip } from './stream-gossip.ts';
 import { PACKET_WINDOW_MS } from './table-pacing.ts';
 
 /*
  * Sends table events to members of their network.
  *
- *   news       batched and sent within 4 ms to both ring neighbours and to random members, so that a
+ *   fresh      batched and sent within 4 ms to both ring neighbours and to random members, so that a
  *              few short hops reach every member
  *   ticker     retransmits local writes to random members, and relayed events to any neighbour that
  *              has not sent them back. Each tick covers the whole queue as pacing allows. The ticker
  *              sleeps while there is nothing to retransmit.
- *   streams    used for more than 64 KiB of news, which as packets would be slow and overrun buffers
+ *   streams    used for more than 64 KiB of fresh events, which as packets would be slow and overrun buffers
  *
  * Relaying stops once both neighbours have sent us the event. They are then responsible for their other
  * neighbours. Without loss, each member sends an event once, to three peers. Local writes are always
@@ -55,15 +55,15 @@ export type EventPath = 'gossip' | 'stream' | 'bulk-sync' | 'repair' | 'push-pul
 export class TableGossip {
   /** The queue of each space, from its first event on. */
   readonly queues: Map<string, Broadcasts> = new Map();
-  readonly streams: StreamSpread;
+  readonly streams: StreamGossip;
   /** Received stream messages that are still being applied. */
   incomingStreams = 0;
   readonly #state: TableState;
   readonly #largeEvents: LargeEventSender;
   /** The queues with events, so that idle ones are never scanned. Emptied ones are removed lazily. */
   readonly #busy = new Set<Broadcasts>();
-  /** The queues that wait for their turn to send news, and to retransmit. */
-  readonly #due = { news: new Set<Broadcasts>(), repeats: new Set<Broadcasts>() };
+  /** The queues that wait for their turn to send fresh events, and to retransmit. */
+  readonly #due = { fresh: new Set<Broadcasts>(), repeats: new Set<Broadcasts>() };
   readonly #ticker: Ticker;
   #prompt: Timer | null = null;
   /** Continues the retransmission round that the last tick started. */
@@ -78,7 +78,7 @@ export class TableGossip {
   constructor(state: TableState, largeEvents: LargeEventSender) {
     this.#state = state;
     this.#largeEvents = largeEvents;
-    this.streams = new StreamSpread(state, (batch) => {
+    this.streams = new StreamGossip(state, (batch) => {
       state.slices.run(this.#requeue(batch));
     });
     this.#ticker = new Ticker(state, {
@@ -103,7 +103,7 @@ export class TableGossip {
     this.#ticker.stop();
     this.streams.stop();
     this.queues.clear();
-    for (const queues of [this.#busy, this.#due.news, this.#due.repeats]) queues.clear();
+    for (const queues of [this.#busy, this.#due.fresh, this.#due.repeats]) queues.clear();
   }
 
   /** Drops the queues of a network. */
@@ -159,7 +159,7 @@ export class TableGossip {
   /** Schedules a send, after a new event was queued or a new peer appeared. */
   sendSoon(delayMs: number = PROMPT_DELAY_MS): void {
     if (this.#prompt !== null || !this.#isStarted || this.#busy.size === 0) return;
-    this.#prompt = this.#state.after(delayMs, () => this.#sendNews());
+    this.#prompt = this.#state.after(delayMs, () => this.#sendFresh());
   }
 
   #queueOf(space: string): Broadcasts {
@@ -201,20 +201,20 @@ export class TableGossip {
     return due.size === 0;
   }
 
-  #sendNews(): void {
+  #sendFresh(): void {
     this.#prompt = null;
-    for (const queue of this.#busyQueues()) this.#due.news.add(queue);
-    if (this.#takeTurns(this.#due.news, (queue) => this.#sendNewsOf(queue))) return;
+    for (const queue of this.#busyQueues()) this.#due.fresh.add(queue);
+    if (this.#takeTurns(this.#due.fresh, (queue) => this.#sendFreshOf(queue))) return;
     this.sendSoon(Math.max(PACKET_WINDOW_MS, this.#state.pacer.msUntilCredit()));
   }
 
   /** @returns whether any events were deferred */
-  #sendNewsOf(queue: Broadcasts): boolean {
+  #sendFreshOf(queue: Broadcasts): boolean {
     if (queue.ring.peers.length === 0) return false;
     const { own, relay, streamed } = queue.lists;
     // Local writes always go first.
     this.#spread(queue, 'own', STREAM_ABOVE_BYTES);
-    while (own.freshBytes > 0) if (!this.#sendNewsPacket(queue)) return true;
+    while (own.freshBytes > 0) if (!this.#sendFreshPacket(queue)) return true;
     this.#spread(queue, 'relay', STREAM_ABOVE_BYTES);
     const isComplete = this.incomingStreams === 0;
     this.#spread(queue, 'streamed', isComplete ? MIN_STREAM_BYTES : BATCH_BYTES);
@@ -222,12 +222,12 @@ export class TableGossip {
     if (isComplete && streamed.freshBytes <= MIN_STREAM_BYTES) {
       for (const event of streamed.take()) relay.put(event);
     }
-    while (relay.freshBytes > 0) if (!this.#sendNewsPacket(queue)) return true;
+    while (relay.freshBytes > 0) if (!this.#sendFreshPacket(queue)) return true;
     return !this.#state.pacer.hasCredit() && streamed.freshBytes > 0;
   }
 
   /** Sends batches by stream while there is more than `aboveBytes` and the pace allows. */
-  #spread(queue: Broadcasts, list: NewsList, aboveBytes: number): void {
+  #spread(queue: Broadcasts, list: FreshList, aboveBytes: number): void {
     while (queue.lists[list].freshBytes > aboveBytes && this.#state.pacer.hasCredit()) {
       const events = queue.takeBatch(list, BATCH_BYTES);
       if (events.length === 0) return;
@@ -246,7 +246,7 @@ export class TableGossip {
   }
 
   /** @returns false if the pace allows no packet or no event fits */
-  #sendNewsPacket(queue: Broadcasts): boolean {
+  #sendFreshPacket(queue: Broadcasts): boolean {
     const { pacer } = this.#state;
     if (!pacer.hasCredit()) return false;
     this.#tries += 1;
@@ -254,7 +254,7 @@ export class TableGossip {
     // A neighbour that has the event gets it too. That acts as our acknowledgement.
     const neighbours = [next, previous].filter((name) => name !== undefined);
     const recipients = this.#choose(peers, neighbours);
-    if (!pacer.hasRoomFor(recipients) || !this.#send(recipients, queue.takeNews())) return false;
+    if (!pacer.hasRoomFor(recipients) || !this.#send(recipients, queue.takeFresh())) return false;
     if (queue.hasRepeats) this.#ticker.wake();
     return true;
   }

@@ -1,6 +1,6 @@
 import { sample } from '../../runtime/index.ts';
 import type { TableState } from '../engine/table-state.ts';
-import type { Broadcasts, NewsList, WaitingEvent } from './broadcasts.ts';
+import type { Broadcasts, FreshList, WaitingEvent } from './broadcasts.ts';
 
 /*
  * Sends large backlogs by stream. Streams are reliable, so each member relays an event only once: to its
@@ -29,7 +29,7 @@ const MAX_PASSED_OVER = 3;
 /** Events that were taken from a list together, and the message that carries them. */
 export interface Batch {
   readonly queue: Broadcasts;
-  readonly list: NewsList;
+  readonly list: FreshList;
   readonly events: readonly WaitingEvent[];
   readonly message: Uint8Array;
 }
@@ -43,8 +43,8 @@ interface Served {
 /** The messages for one peer. The first is being sent. */
 type Lane = { readonly message: Uint8Array; readonly failed: () => void }[];
 
-/** Sends batches of news by stream. */
-export class StreamSpread {
+/** Sends batches of fresh events by stream. */
+export class StreamGossip {
   readonly #state: TableState;
   readonly #onUndeliverable: (batch: Batch) => void;
   readonly #lanes = new Map<string, Lane>();

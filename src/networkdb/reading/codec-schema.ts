@@ -48,7 +48,7 @@ function standardResult<T>(standard: StandardSchema<T>['~standard'], value: unkn
     throw new StateError('ERR_TABLE_CODEC', 'the schema of a table must be synchronous');
   }
   if (result.issues === undefined) return result.value;
-  throw new StateError('ERR_TABLE_CODEC', 'the value does not pass the schema', {
+  throw new StateError('ERR_TABLE_CODEC', 'the value does not match the schema', {
     issues: result.issues,
   });
 }

@@ -4,7 +4,7 @@ import { StateError } from '../../runtime/index.ts';
 import type { OwnerGroup, StoredEntry } from '../store/entries/entry.ts';
 import { isLasting, spacesOf } from '../store/names.ts';
 import type { NodeRecord, NodeTable } from '../store/nodes.ts';
-import type { Slices } from '../store/slices.ts';
+import type { SliceScheduler } from '../store/slices.ts';
 import type { EntryStore, FrozenTable } from '../store/store.ts';
 import type { Change, NodeChange, Notice, ValueReader } from './change.ts';
 import { NODE_TABLE, toChange } from './change.ts';
@@ -43,7 +43,7 @@ interface WatchedState {
   readonly nodes: NodeTable;
   readonly localName: string;
   readonly clock: Clock;
-  readonly slices: Slices;
+  readonly slices: SliceScheduler;
   assertOpen(): void;
 }
 

@@ -68,7 +68,7 @@ export class LamportClock {
    */
   increment(): number {
     if (this.#time >= MAX_LAMPORT_TIME) {
-      throw new StateError('ERR_INTERNAL', 'the Lamport clock has reached its end', {
+      throw new StateError('ERR_INTERNAL', 'the Lamport clock has reached its maximum', {
         time: this.#time,
       });
     }
@@ -101,7 +101,7 @@ export class LamportClock {
  */
 
 /** Reaper time: the total duration of all ticks, in milliseconds. */
-export class Countdown {
+export class ReaperClock {
   #now = 0;
 
   /** Advances by one reaper tick. */

@@ -26,7 +26,7 @@ interface Job {
 }
 
 /** Runs jobs in slices. */
-export class Slices {
+export class SliceScheduler {
   readonly #clock: Clock;
   readonly #jobs: Job[] = [];
   #timer: Timer | null = null;

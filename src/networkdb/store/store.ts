@@ -6,7 +6,7 @@ import { addSum, noSum } from './entries/sums.ts';
 import { Tombstones } from './entries/tombstones.ts';
 import type { RadixSnapshot } from './radix.ts';
 import { RadixTree } from './radix.ts';
-import type { Slices } from './slices.ts';
+import type { SliceScheduler } from './slices.ts';
 
 /*
  * Stores the entries of each space in two indexes: by table and key (a radix tree per table, for reads
@@ -67,11 +67,11 @@ export class EntryStore {
   readonly #tombstones = new Tombstones();
   /** Tombstones of network-owned entries, which never expire. */
   readonly #lastingTombstones = new Tombstones();
-  readonly #slices: Slices | undefined;
+  readonly #slices: SliceScheduler | undefined;
   #occupied = 0;
 
   /** @param slices - runs the sweeps; without it, the caller must */
-  constructor(slices?: Slices) {
+  constructor(slices?: SliceScheduler) {
     this.#slices = slices;
   }
 

@@ -12,7 +12,7 @@ import { FEATURE } from '../store/capabilities.ts';
 import { isValidName } from '../store/names.ts';
 import { comparisonBytes } from './compare/client.ts';
 import { isInOrder, PARTS } from './compare/ranges.ts';
-import { InOrder } from './in-order.ts';
+import { OrderedCompletions } from './in-order.ts';
 import { compares } from './peers.ts';
 import { PeerSyncs } from './sync-stats.ts';
 import type { SyncContent, SyncScope } from './sync-content.ts';
@@ -84,7 +84,7 @@ export class BulkSync {
   /** Sync statistics per peer. */
   readonly peerSyncs: PeerSyncs = new PeerSyncs();
   /** The messages that are being applied, by sender. */
-  readonly incoming: InOrder = new InOrder();
+  readonly incoming: OrderedCompletions = new OrderedCompletions();
   readonly #state: TableState;
   readonly #pending = new Map<string, Set<Pending>>();
   readonly #answers = new Map<string, QueuedAnswer>();
@@ -187,7 +187,7 @@ export class BulkSync {
 
   /** Fails our requests to a peer that has failed or left. */
   peerGone(peer: string): void {
-    const text = `${peer} went away during a bulk sync`;
+    const text = `${peer} left or failed during a bulk sync`;
     this.#failAll(peer, new StateError('ERR_MEMBER_UNKNOWN', text, { peer }));
   }
 

@@ -2,7 +2,7 @@
  * Runs the completion callbacks of each key's jobs in start order. Bulk sync chunks are applied
  * concurrently, and a short last chunk must not end the sync before the others are applied.
  */
-export class InOrder {
+export class OrderedCompletions {
   /** A job has its callback once it has ended. */
   readonly #running = new Map<string, Set<{ follow?: () => void }>>();
 

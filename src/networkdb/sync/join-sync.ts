@@ -37,7 +37,7 @@ export const MAX_OTHERS = 32;
 const OTHERS_MS = 2_000;
 
 /** Milliseconds in which news of a join reaches nearly all nodes of a large cluster. */
-const NEWS_MS = 300;
+const ANNOUNCEMENT_MS = 300;
 
 /** The other members are asked anyway if the full copy makes no progress for this long. */
 const COPY_STALL_MS = 1_000;
@@ -70,7 +70,7 @@ export class JoinSync {
   #copyTimer: Timer | null = null;
   /** Active while we wait for nodes that may not be members. */
   #othersTimer: Timer | null = null;
-  #awaitsNews = false;
+  #awaitsAnnouncements = false;
   #othersLeft = MAX_OTHERS;
   /** Timeout for a confirmation. 0 without a full copy, and after a timeout, since packets may be blocked. */
   #confirmMs = 0;
@@ -88,15 +88,18 @@ export class JoinSync {
     const others = (asksOthers ? state.nodes.names('active') : []).filter(
       (name) => name !== state.localName && !this.#isMember(name) && !state.nodes.isForeign(name),
     );
-    this.#awaitsNews = others.length > MAX_OTHERS;
+    this.#awaitsAnnouncements = others.length > MAX_OTHERS;
     const members = shuffle(state.random, othersOn(state, this.#network));
-    this.#unasked = [...members, ...(this.#awaitsNews ? [] : others)];
+    this.#unasked = [...members, ...(this.#awaitsAnnouncements ? [] : others)];
     if (others.length > 0) {
-      this.#othersTimer = state.after(this.#awaitsNews ? NEWS_MS : OTHERS_MS, () => {
-        this.#othersTimer = null;
-        this.#awaitsNews = false;
-        this.#run();
-      });
+      this.#othersTimer = state.after(
+        this.#awaitsAnnouncements ? ANNOUNCEMENT_MS : OTHERS_MS,
+        () => {
+          this.#othersTimer = null;
+          this.#awaitsAnnouncements = false;
+          this.#run();
+        },
+      );
     }
     this.#run();
   }
@@ -133,7 +136,7 @@ export class JoinSync {
     while (awaited() < SYNCS_AT_ONCE && this.#needsCopy && this.#answered.length > 0)
       this.#request(this.#answered.shift() as string);
     this.#unasked.unshift(...deferred);
-    if (!this.#awaitsNews && deferred.length === 0 && awaited() === 0) this.#done();
+    if (!this.#awaitsAnnouncements && deferred.length === 0 && awaited() === 0) this.#done();
   }
 
   get #needsCopy(): boolean {

@@ -49,9 +49,9 @@ export async function startPeer(
       user: {
         localMetadata: () => metadata,
         onUserMessage: (message) => {
-          const isNews = !messages.some((known) => Buffer.compare(known, message) === 0);
+          const isNew = !messages.some((known) => Buffer.compare(known, message) === 0);
           messages.push(message);
-          if (isNews) queue.push({ message, left: TRANSMITS });
+          if (isNew) queue.push({ message, left: TRANSMITS });
         },
         getBroadcasts: (overheadBytes, limitBytes) => take(queue, overheadBytes, limitBytes),
       },

@@ -49,7 +49,7 @@ test('debug: the address, streams, push/pulls, unanswered probes and failed join
   assert.equal(find('listening')[0]?.level, 'debug');
   await assert.rejects(ring.settle(member.join(['10.0.7.7', '10.0.7.8'])));
   assert.deepEqual(
-    find('a join target was not contacted').map(({ fields }) => fields['target']),
+    find('a join target could not be contacted').map(({ fields }) => fields['target']),
     ['10.0.7.7', '10.0.7.8'],
   );
   assert.equal(find('starting a push/pull').length, 2);

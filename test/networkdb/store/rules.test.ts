@@ -8,7 +8,7 @@ import {
   MAX_NAME_BYTES,
 } from '../../../src/networkdb/index.ts';
 import {
-  Countdown,
+  ReaperClock,
   LamportClock,
   MAX_ACCEPTED_TIME,
   MAX_LAMPORT_JUMP,
@@ -24,7 +24,7 @@ import {
   TablePacing,
 } from '../../../src/networkdb/gossip/table-pacing.ts';
 import { utf8Length } from '../../../src/runtime/index.ts';
-import { Slices } from '../../../src/networkdb/store/slices.ts';
+import { SliceScheduler } from '../../../src/networkdb/store/slices.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { encode, idleEngine } from '../../support/peers/fake-membership.ts';
 
@@ -141,7 +141,7 @@ test('empty, overlong and ill-formed names are rejected', () => {
 });
 
 test('retention is counted in ticks, not wall time', () => {
-  const countdown = new Countdown();
+  const countdown = new ReaperClock();
   const expiresAt = countdown.after(10_000);
   countdown.advance(5_000);
   assert.equal(countdown.leftMs(expiresAt), 5_000);
@@ -244,7 +244,7 @@ test('each Go node has its own limit of packets per second', () => {
 
 test('long jobs take turns in slices of bounded size', () => {
   const clock = new VirtualClock();
-  const slices = new Slices(clock);
+  const slices = new SliceScheduler(clock);
   const log: string[] = [];
   const job = function* (name: string, items: number, bytes: number): Generator<number, void> {
     for (let i = 0; i < items; i += 1) {
@@ -266,7 +266,7 @@ test('long jobs take turns in slices of bounded size', () => {
 
 test('stop drops unfinished jobs', () => {
   const clock = new VirtualClock();
-  const slices = new Slices(clock);
+  const slices = new SliceScheduler(clock);
   let isDone = false;
   slices.run([1, 2, 3].values(), () => {
     isDone = true;

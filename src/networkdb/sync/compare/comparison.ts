@@ -160,7 +160,7 @@ export class TableComparison {
     }
     // Each repeat of a space could ask for another copy of its entries.
     if (new Set(spaces.map(({ name }) => name)).size < spaces.length) {
-      throw new CodecError('ERR_CODEC_MALFORMED', 'a comparison names a space twice');
+      throw new CodecError('ERR_CODEC_MALFORMED', 'a comparison names a key space twice');
     }
     if (!this.#state.nodes.isActive(node) || !compares(this.#state, node)) return;
     this.#sampleClock();
