@@ -23,8 +23,8 @@ import type { PingContext } from './pinger.ts';
  * the odds of that happening by chance are below one in a million. All packets use the size of the narrowest
  * path, since gossip is sealed once for all recipients. Going from 1400 to 1232 bytes costs an eighth.
  *
- * A member measures once after it starts. Padding every minute would add half to an idle member's traffic, so it
- * measures again, at most once a minute, only if it knows a narrow path or has sent a packet's worth of bytes
+ * A member measures after it starts. Padding every minute would add half to an idle member's traffic, so it then
+ * waits ten minutes. It waits only one if it knows a narrow path or has sent a packet's worth of bytes
  * beyond the safe size. A peer is also measured after it pads to less than our packet size, or misses a probe
  * that gossip had made large. Pings and acks to that peer then stay small until the measurement ends. A member
  * that finds a narrow path sends each peer one padded ping, which prompts the peer to measure the return path.
@@ -61,7 +61,8 @@ export class PathSize {
     const now = ports.clock.now();
     const isAtRisk = sender.bytesAtRisk >= sender.packetBytes || this.#narrow.size > 0;
     const isStarting = newcomers.length > 0 && now < this.#startedAt + MAX_START_MS;
-    const isTime = isAtRisk && !isStarting && now >= this.#measuredAt + MEASURE_EVERY_MS;
+    const pauseMs = isAtRisk ? MEASURE_EVERY_MS : IDLE_MEASURE_EVERY_MS;
+    const isTime = !isStarting && now >= this.#measuredAt + pauseMs;
     const isDoubted =
       sender.doubtfulPaths.has(address) && (this.#narrow.size > 0 || this.#doubts.tryTake());
     if (!isDoubted) sender.doubtfulPaths.delete(address);
@@ -136,6 +137,7 @@ export function packetSizes(config: MemberContext['config']): readonly number[] 
 const PATH_BYTES = [8_900, 1_400, 1_232, SAFE_PACKET_BYTES];
 const LOST_IN_A_ROW = 10;
 const MEASURE_EVERY_MS = 60_000;
+const IDLE_MEASURE_EVERY_MS = 600_000;
 /** The first measurement waits up to this long for join gossip to end, so as not to add to that peak. */
 const MAX_START_MS = 5_000;
 /**

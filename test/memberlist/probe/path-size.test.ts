@@ -68,6 +68,18 @@ describe('a path that drops full packets', () => {
     }
   });
 
+  it('is found by idle members if it narrows later, before they need it', async () => {
+    const ring = new Ring();
+    const { nodes } = await start(ring, 2);
+    const [a, b] = nodes as [RingNode, RingNode];
+    const [before = 0] = rooms(nodes);
+    ring.runFor(30_000);
+    ring.network.setLink(a.host, b.host, NARROW);
+    ring.runFor(10 * 60_000);
+    assert.deepEqual(rooms([a]), [before - (1_400 - 1_232)]);
+    await ring.close();
+  });
+
   it('drops the queued broadcasts that no longer fit, counting their type byte', async () => {
     const ring = new Ring({ maxPacketBytes: 1_390 });
     const { nodes } = await start(ring, 2, { gossip: { intervalMs: false, retransmitMult: 100 } });
@@ -175,7 +187,7 @@ describe('a padded ping', () => {
     await ring.close();
   });
 
-  it('is sent every minute by a member that sends large packets, and never by an idle one', async () => {
+  it('is sent every minute by a member that sends large packets, and rarely by an idle one', async () => {
     const ring = new Ring();
     const [busy, idle] = (await start(ring, 2)).nodes as [RingNode, RingNode];
     ring.runFor(30_000);
