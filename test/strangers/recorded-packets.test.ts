@@ -7,6 +7,7 @@ import { createMemoryRuntime } from '../../src/simulator/index.ts';
 import { toHexText } from '../codec/support.ts';
 import { RawPeer } from '../support/peers/raw-peer.ts';
 import { recordedTransport } from '../support/peers/recorder.ts';
+import { loadReleasedMembers } from '../support/released.ts';
 import type { RingNode } from '../support/ring.ts';
 import { Ring } from '../support/ring.ts';
 import { slow } from '../support/slow.ts';
@@ -100,4 +101,28 @@ test('a packet replayed to a different member is accepted once, and never after 
   ring.runFor(20);
   assert.equal(counter(restarted, 'packets.dropped.ERR_REPLAYED'), 40);
   await close();
+});
+
+test('a member of the first release sends nothing to a stranger that replays our pings', async (t) => {
+  const released = await loadReleasedMembers();
+  if (released === null) return t.diagnostic('the first release is not in this clone');
+  const ring = new Ring();
+  const node = await ring.spawn(SEALED);
+  const host = '10.0.0.9';
+  const runtime = createMemoryRuntime({ network: ring.network, host, seed: 9 });
+  const options = { ...SEALED, nodeName: 'old', bindAddress: host, runtime };
+  const old = await ring.settle(released.Memberlist.create(options));
+  await ring.settle(old.join([node.host]));
+  const recorded: Uint8Array[] = [];
+  ring.network.onPacket = (from, _to, bytes) => {
+    if (from.host === node.host) recorded.push(bytes.slice());
+  };
+  ring.runFor(10_000);
+  // The key only lets the test read what the stranger receives.
+  const outsider = await RawPeer.start(ring, { host: '10.9.0.1', ...SEALED.encryption });
+  for (const bytes of recorded) outsider.sendBytes({ host }, bytes);
+  ring.runFor(20);
+  assert.equal(outsider.heard.length, 0);
+  await ring.settle(Promise.all([old.close(), outsider.close()]));
+  await ring.close();
 });

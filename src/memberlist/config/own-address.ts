@@ -14,7 +14,7 @@ interface Context extends MemberContext {
  *
  * A machine's address changes when it wakes up on another network or gets a new lease. Peers then send
  * probes and acks to a dead address. So the address is checked whenever a direct probe times out, and
- * whenever a reconnect fails, since a long-isolated node has no one to probe. A healthy cluster never checks.
+ * before each reconnect, since a long-isolated node has no one to probe. A healthy cluster never checks.
  *
  * Peers see the node as a new process at the new address. As after a restart, they ping the old address
  * and move the name when it does not answer. This works with members of every version.

@@ -19,7 +19,7 @@ export const PADDING_SEQ = 0;
  * Pings that are waiting for an ack, by sequence number.
  *
  * Every entry has a deadline, so none can leak. Sequence numbers start at a random value, to make blind
- * forgery harder.
+ * forgery harder. An ack names no member, so with fewer than 32 bits, replayed acks would often suit another one.
  */
 export class AckTable {
   readonly #clock: Clock;
@@ -27,11 +27,11 @@ export class AckTable {
   readonly #maxSeq: number;
   #lastSeq: number;
 
-  /** @param maxSeq - the last sequence number before they wrap */
+  /** @param maxSeq - the last sequence number before they wrap; tests lower it */
   constructor(ports: { readonly clock: Clock; readonly random: Random }, maxSeq = 0xffff_ffff) {
     this.#maxSeq = maxSeq;
     this.#clock = ports.clock;
-    this.#lastSeq = ports.random.uint32() % maxSeq;
+    this.#lastSeq = ports.random.uint32();
   }
 
   /**

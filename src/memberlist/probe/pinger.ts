@@ -1,10 +1,8 @@
 import type { PingMessage } from '../../codec/index.ts';
-import { NO_BYTES } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import type { PacketSender } from '../gossip/packet-sender.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
-import { probeIntervalMs } from '../members/formulas.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { suspectClaim } from '../members/member.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
@@ -27,37 +25,22 @@ export type StreamOutcome = 'answered' | 'silent' | 'refused';
 /** Sends single pings by packet or stream. They have no effect on membership. */
 export class Pinger {
   readonly acks: AckTable;
-  /** Clock time of the last ping from a peer, which showed that our advertised address works. */
-  pingedAt: number = -Infinity;
   readonly #context: Context;
   /** Sequence numbers of pending pings to suspects. */
   readonly #finalProbes = new Set<number>();
 
   constructor(context: Context) {
     this.#context = context;
-    const maxSeq = context.config.wire === 'protobuf' ? MAX_SHORT_SEQ : undefined;
-    this.acks = new AckTable(context.ports, maxSeq);
+    this.acks = new AckTable(context.ports);
   }
 
   /**
-   * Builds the ping of a probe. Our endpoint is a third of its size, and peers that have just pinged us know it,
-   * so it is usually left out. Older versions then reply to the packet's source. That could fail behind NAT,
-   * so a configured address is always sent.
+   * Builds a ping. It always carries our endpoint, because the peer's record of us may be outdated, and the
+   * packet's source may be a stranger that replays it.
    */
-  probeMessage(seq: number, node: string): PingMessage {
-    const { config, ports } = this.#context;
-    const { advertiseAddress, advertisePort, wire } = config;
-    const isPlain = wire === 'protobuf' && advertiseAddress === null && advertisePort === null;
-    const silentMs = ports.clock.now() - this.pingedAt;
-    const isImplied = isPlain && silentMs < REACHED_INTERVALS * probeIntervalMs(config);
-    return this.#message(seq, node, isImplied);
-  }
-
-  #message(seq: number, node: string, isImplied = false): PingMessage {
-    const { local } = this.#context;
-    const sourceAddress = isImplied ? NO_BYTES : local.addressBytes;
-    const sourcePort = isImplied ? 0 : local.address.port;
-    return { type: 'ping', seq, node, sourceAddress, sourcePort, sourceNode: local.name };
+  message(seq: number, node: string): PingMessage {
+    const { addressBytes: sourceAddress, address, name: sourceNode } = this.#context.local.facts;
+    return { type: 'ping', seq, node, sourceAddress, sourcePort: address.port, sourceNode };
   }
 
   /**
@@ -77,7 +60,7 @@ export class Pinger {
       onAck: () => done(ports.clock.now() - sentAt),
       onExpire: () => done(null),
     });
-    const ping = this.#message(seq, name);
+    const ping = this.message(seq, name);
     if (packetBytes === null) sender.sendTogether(address, [ping]);
     else sender.sendPadded(address, ping, packetBytes);
     return () => this.acks.forget(seq);
@@ -99,7 +82,7 @@ export class Pinger {
     counters.add('suspicions.asked');
     const { timeoutMs } = config.probe;
     const ask = (): void => {
-      const ping = this.#message(seq, record.name);
+      const ping = this.message(seq, record.name);
       sender.sendTogether(record.address, [suspectClaim(record, local), ping]);
     };
     const seq = this.acks.register(2 * timeoutMs, {
@@ -121,7 +104,7 @@ export class Pinger {
   /** @returns a function that cancels the ping without calling `done` */
   streamPing(peer: Peer, timeoutMs: number, done: (outcome: StreamOutcome) => void): () => void {
     const { client, ports } = this.#context;
-    const ping = this.#message(ports.random.uint32(), peer.name);
+    const ping = this.message(ports.random.uint32(), peer.name);
     return client.exchange(peer.address, ping, { wantsReply: true, timeoutMs }, (error, reply) => {
       if (reply?.type === 'ack' && reply.seq === ping.seq) done('answered');
       else done(error?.fields['reason'] === 'refused' ? 'refused' : 'silent');
@@ -142,7 +125,3 @@ export const STREAM_PING_SHARE = 0.25;
 const STREAM_PING_VERSION = 3;
 /** Maximum concurrent pings to suspects. If half of a large cluster fails, the suspicions expire together. */
 const MAX_FINAL_PROBES = 32;
-/** The largest number that protobuf encodes in three bytes. At one probe a second, it lasts 24 days. */
-const MAX_SHORT_SEQ = 2 ** 21 - 1;
-/** A reachable node is pinged within this many probe intervals, 19 times out of 20. */
-const REACHED_INTERVALS = 3;

@@ -37,10 +37,7 @@ export class ProbeAnswers {
     }
     if (this.#lacksName(ping.sourceNode)) return counters.add('pings.unnamed');
     counters.add('pings.answered');
-    if (ping.sourceNode !== local.name) {
-      this.#context.reachability.reached('packets');
-      this.#context.pinger.pingedAt = ports.clock.now();
-    }
+    if (ping.sourceNode !== local.name) this.#context.reachability.reached('packets');
     const ack = { type: 'ack', seq: ping.seq, payload: this.#ackPayload(ping.sourceNode) } as const;
     this.#send(ping.sourceNode, this.#replyAddress(ping, from), ack);
   }
@@ -89,7 +86,7 @@ export class ProbeAnswers {
     };
     const seq = pinger.acks.register(timeoutMs, { onAck, onExpire: finish, late });
     this.relayedCount += 1;
-    this.#send(request.node, target, pinger.probeMessage(seq, request.node));
+    this.#send(request.node, target, pinger.message(seq, request.node));
   }
 
   /** If a silent target refuses our connection or we consider it dead, tells the requester at once. */
@@ -109,9 +106,6 @@ export class ProbeAnswers {
   /** Returns the sender's advertised endpoint if we have a usable one, otherwise the packet's source. */
   #replyAddress({ sourceAddress, sourceNode, sourcePort }: MessageSource, from: Address): Address {
     const record = this.#context.table.get(sourceNode);
-    // A short ping implies the endpoint on record. The packet's source could be a stranger that replays it.
-    const isShort = sourceAddress.length === 0 && this.#context.config.wire === 'protobuf';
-    if (isShort && record !== undefined) return record.address;
     // The endpoint usually matches the record, which saves decoding the address.
     const isKnown =
       record?.address.port === sourcePort && equalBytes(record.addressBytes, sourceAddress);

@@ -159,7 +159,7 @@ export class Prober {
       isIndirect: false,
     };
     this.#current = probe;
-    const ping = pinger.probeMessage(seq, record.name);
+    const ping = pinger.message(seq, record.name);
     const onSent = (error: unknown): void => {
       if (error === null) return;
       probe.successDelta = 0;
@@ -187,7 +187,7 @@ export class Prober {
       const wantsNack = config.probe.nacks && (helper.versions[1] ?? 0) >= NACK_VERSION;
       if (wantsNack) probe.expectedNacks += 1;
       sender.sendWithGossip(helper.address, {
-        ...pinger.probeMessage(probe.seq, record.name),
+        ...pinger.message(probe.seq, record.name),
         type: 'indirectPing',
         target: record.addressBytes,
         port: record.address.port,

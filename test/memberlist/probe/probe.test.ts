@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import type { IndirectPingMessage, PingMessage } from '../../../src/codec/index.ts';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { hostToBytes } from '../../../src/runtime/index.ts';
+import { noSource } from '../../codec/support.ts';
 import { RawPeer } from '../../support/peers/raw-peer.ts';
 import type { RingNode } from '../../support/ring.ts';
 import { Ring } from '../../support/ring.ts';
@@ -75,20 +76,36 @@ test('a ping identifies its sender, and a timely ack ends the probe', async () =
   await s.close();
 });
 
-test('a ping omits the endpoint only while peers reach an address that was not configured', async () => {
-  for (const [options, port] of [
-    [{}, 0],
-    [{ advertiseAddress: '10.0.0.1' }, 7946],
-  ] as const) {
-    const s = await scene(0, options);
-    s.target.answerPings();
-    s.target.send(s.node, { ...untilPinged(s), node: '', sourceNode: 'target', sourcePort: 0 });
-    s.ring.runFor(10);
-    assert.equal(untilPinged(s).sourcePort, port);
-    s.ring.runFor(3_000);
-    assert.equal(untilPinged(s).sourcePort, 7946);
-    await s.close();
+test('a peer that still has our former address answers our probes at the present one', async () => {
+  const ring = new Ring();
+  const moved = await ring.spawn(QUIET);
+  const peer = await ring.spawn({ ...QUIET, probe: { intervalMs: false } });
+  const raw = await RawPeer.start(ring, { host: '10.0.9.1' });
+  raw.send(peer, raw.alive({ node: moved.member.name }));
+  raw.send(moved, raw.alive({ node: peer.member.name, address: hostToBytes(peer.host) }));
+  for (let seq = 1; seq <= 5; seq += 1) {
+    raw.send(moved, { type: 'ping', seq, node: '', ...noSource });
+    ring.runFor(1_000);
   }
+  const { counters } = moved.member.stats();
+  assert.ok(counters['probes.started']! >= 4);
+  assert.equal(counters['probes.indirect'] ?? 0, 0);
+  await ring.close();
+  await ring.settle(raw.close());
+});
+
+test('a ping without an endpoint is answered at its source, whatever name it gives', async () => {
+  const s = await scene(1);
+  s.target.send(s.node, { type: 'ping', seq: 7, node: '', ...noSource, sourceNode: 'helper0' });
+  s.ring.runFor(10);
+  assert.ok(s.target.heard.some(({ type }) => type === 'ack'));
+  await s.close();
+});
+
+test('sequence numbers have 32 bits, so that an ack for one member does not suit another', async () => {
+  const s = await scene(0);
+  assert.ok(untilPinged(s).seq >= 2 ** 24);
+  await s.close();
 });
 
 test('after the direct timeout, all indirect pings are sent at once', async () => {
