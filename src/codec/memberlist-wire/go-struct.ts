@@ -51,7 +51,7 @@ export const KEY = Object.fromEntries(KEY_BY_NAME) as Record<
 export function decodeStruct<T>(bytes: Uint8Array, at: number, read: (s: GoStruct) => T): T {
   const struct = new GoStruct(bytes, at);
   const value = read(struct);
-  return struct.unread === 0 ? value : read(new GoStruct(bytes, at).indexed());
+  return struct.unread === 0 ? value : new GoStruct(bytes, at).readIndexed(read);
 }
 
 /** Gives a decoder the fields of one map. */
@@ -99,13 +99,20 @@ export class GoStruct {
     return this.#reader;
   }
 
-  /** Notes where each value is. All unknown keys share one note. */
-  indexed(): this {
+  /** Notes where each value is, then runs the decoder. All unknown keys share one note. */
+  readIndexed<T>(read: (s: GoStruct) => T): T {
     this.#positions = new Map();
-    for (; this.unread > 0; this.unread -= 1) {
-      this.#positions.set(KEY_BY_NAME.get(this.#reader.key()), this.#reader.position);
-      this.#reader.skip();
+    try {
+      for (; this.unread > 0; this.unread -= 1) {
+        this.#positions.set(KEY_BY_NAME.get(this.#reader.key()), this.#reader.position);
+        this.#reader.skip();
+      }
+    } catch (error) {
+      // If the decoder knows the damaged field, its error is more exact.
+      this.unread = 0;
+      read(this);
+      throw error;
     }
-    return this;
+    return read(this);
   }
 }

@@ -204,7 +204,7 @@ export class MsgpackReader {
     const start = this.position;
     const length = source.length - start;
     const byteAt = (offset: number): number => source[start + offset] as number;
-    const end = new MsgpackScanner(Infinity).scan({ length, byteAt });
+    const end = new MsgpackScanner(length).scan({ length, byteAt });
     if (end === null) throw truncatedError('msgpack value');
     this.position += end;
   }

@@ -102,13 +102,13 @@ function encodePing(m: PingMessage): Uint8Array {
     source = { address: sourceWriter.put(address).finish(), port, node, fields };
   }
   out.begin().byte(MESSAGE_TYPE.ping).numberField(TAG.seq, m.seq).textField(TAG.node, m.node);
-  return out.put(source.fields).finish();
+  return out.put(source.fields).finishCopy();
 }
 
 function encodeAck(m: AckMessage): Uint8Array {
   requireInteger('seq', m.seq, MAX_UINT32);
   out.begin().byte(MESSAGE_TYPE.ack).numberField(TAG.seq, m.seq);
-  return out.bytesField(TAG.payload, m.payload).finish();
+  return out.bytesField(TAG.payload, m.payload).finishCopy();
 }
 
 function encodeOther(m: Exclude<PacketMessage, PingMessage | AckMessage>): Uint8Array {

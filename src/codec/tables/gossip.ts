@@ -168,13 +168,14 @@ export function compoundMessageBytes(sumOfPartBytes: number): number {
   return gossipBytes(GOSSIP_TYPE.compound, sumOfPartBytes);
 }
 
-/** Packs zero or more messages, each already in its envelope, into a compound. The result is a view. */
+/** Packs zero or more messages, each already in its envelope, into a compound. */
 export function encodeCompoundMessage(parts: readonly Uint8Array[]): Uint8Array {
   let sum = 0;
   for (const part of parts) sum += compoundPartBytes(part.length);
-  const out = beginGossip(GOSSIP_TYPE.compound, sum);
+  const out = new ByteWriter(new Uint8Array(compoundMessageBytes(sum)));
+  writeGossipHeader(out, GOSSIP_TYPE.compound, sum);
   for (const part of parts) writePartHeader(out, part.length).put(part);
-  return out.finish();
+  return out.bytes;
 }
 
 /** Writes what precedes a part in a compound. */

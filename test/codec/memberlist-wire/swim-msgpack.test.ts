@@ -10,6 +10,7 @@ import { encodeBody, GO_SHAPES } from '../go-bodies.ts';
 import {
   decodeGoPacketMessage,
   encodeGoPacketMessage,
+  GO_FORMAT,
 } from '../../../src/codec/memberlist-wire/messages.ts';
 import { decodesOrRefuses, fromHex, noSource, toHexText, usualVersions } from '../support.ts';
 
@@ -191,5 +192,36 @@ test('a mutated message is read or refused with a typed error', () => {
       },
     ),
     { numRuns: 500 },
+  );
+});
+
+test('a damaged field after an unknown key has the error code of the first release', () => {
+  // {"X": a number that is cut off}
+  assert.throws(() => decodeGoPacketMessage(fromHex('0b81a158ce')), { code: 'ERR_CODEC_LIMIT' });
+  // {"X": 1, "SeqNo": the same}, then with text in place of the number
+  for (const [value, code] of [
+    ['ce', 'ERR_CODEC_TRUNCATED'],
+    ['a7', 'ERR_CODEC_MALFORMED'],
+  ]) {
+    assert.throws(() => decodeGoPacketMessage(fromHex(`0b82a15801a55365714e6f${value}`)), { code });
+  }
+});
+
+test('stream headers and records have the layout that was recorded from Go', () => {
+  const node = { ...alive, name: 'a', state: 'dead' } as const;
+  const record = { Addr: V4, Incarnation: 300, Meta: node.metadata, Name: 'a', Port: 7946 };
+  assert.deepEqual(
+    [
+      GO_FORMAT.encodeNode(node),
+      GO_FORMAT.encodeHead({ type: 'pushPull', join: true, nodes: [node], userState: V4 }),
+      GO_FORMAT.encodeHead({ type: 'user', payload: V4 }),
+      GO_FORMAT.encodeHead({ type: 'error', reason: 'busy', text: 'no' }),
+    ],
+    [
+      encodeBody(null, GO_SHAPES.pushPullNode, { ...record, State: 2, Vsn: usualVersions }),
+      encodeBody(6, GO_SHAPES.pushPullHeader, { Join: true, Nodes: 1, UserStateLen: 4 }),
+      encodeBody(8, GO_SHAPES.userHeader, { UserMsgLen: 4 }),
+      encodeBody(13, GO_SHAPES.error, { Error: 'no' }),
+    ],
   );
 });

@@ -10,6 +10,7 @@ import { networkdb_swim as schema } from '../../../src/codec/generated/swim.js';
 import type { AckMessage, PacketMessage, PingMessage } from '../../../src/codec/index.ts';
 import {
   decodePacketMessage,
+  encodeCompoundMessage,
   encodePacketMessage,
   MESSAGE_TYPE,
 } from '../../../src/codec/index.ts';
@@ -100,4 +101,15 @@ test('a ping carries its own source, even if the caller reuses the array of the 
     sourceAddress[3]! += 1;
     assert.deepEqual(decodePacketMessage(encodePacketMessage(ping)), ping);
   }
+});
+
+test('pings, acks and gossip compounds own their buffers, so a caller may transfer them', () => {
+  fc.assert(
+    fc.property(pings, acks, (ping, ack) => {
+      const parts = [ping, ack].map(encodePacketMessage);
+      for (const encoded of [...parts, encodeCompoundMessage(parts)]) {
+        assert.equal(encoded.buffer.byteLength, encoded.length);
+      }
+    }),
+  );
 });
