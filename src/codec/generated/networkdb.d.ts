@@ -112,14 +112,14 @@ export namespace networkdb {
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** NodeEvent kind. */
-        kind: number;
+        /** NodeEvent type. */
+        type: number;
 
-        /** NodeEvent time. */
-        time: (number|Long);
+        /** NodeEvent lTime. */
+        lTime: (number|Long);
 
-        /** NodeEvent node. */
-        node: string;
+        /** NodeEvent nodeName. */
+        nodeName: string;
 
         /**
          * Encodes the specified NodeEvent message. Does not implicitly {@link networkdb.NodeEvent.verify|verify} messages.
@@ -145,14 +145,14 @@ export namespace networkdb {
         /** Properties of a NodeEvent. */
         interface $Properties {
 
-            /** NodeEvent kind */
-            kind?: (number|null);
+            /** NodeEvent type */
+            type?: (number|null);
 
-            /** NodeEvent time */
-            time?: (number|Long|null);
+            /** NodeEvent lTime */
+            lTime?: (number|Long|null);
 
-            /** NodeEvent node */
-            node?: (string|null);
+            /** NodeEvent nodeName */
+            nodeName?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -181,17 +181,17 @@ export namespace networkdb {
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** NetworkEvent kind. */
-        kind: number;
+        /** NetworkEvent type. */
+        type: number;
 
-        /** NetworkEvent time. */
-        time: (number|Long);
+        /** NetworkEvent lTime. */
+        lTime: (number|Long);
 
-        /** NetworkEvent node. */
-        node: string;
+        /** NetworkEvent nodeName. */
+        nodeName: string;
 
-        /** NetworkEvent network. */
-        network: string;
+        /** NetworkEvent networkId. */
+        networkId: string;
 
         /**
          * Encodes the specified NetworkEvent message. Does not implicitly {@link networkdb.NetworkEvent.verify|verify} messages.
@@ -217,17 +217,17 @@ export namespace networkdb {
         /** Properties of a NetworkEvent. */
         interface $Properties {
 
-            /** NetworkEvent kind */
-            kind?: (number|null);
+            /** NetworkEvent type */
+            type?: (number|null);
 
-            /** NetworkEvent time */
-            time?: (number|Long|null);
+            /** NetworkEvent lTime */
+            lTime?: (number|Long|null);
 
-            /** NetworkEvent node */
-            node?: (string|null);
+            /** NetworkEvent nodeName */
+            nodeName?: (string|null);
 
-            /** NetworkEvent network */
-            network?: (string|null);
+            /** NetworkEvent networkId */
+            networkId?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -256,17 +256,17 @@ export namespace networkdb {
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** NetworkEntry network. */
-        network: string;
+        /** NetworkEntry networkId. */
+        networkId: string;
 
-        /** NetworkEntry time. */
-        time: (number|Long);
+        /** NetworkEntry lTime. */
+        lTime: (number|Long);
 
-        /** NetworkEntry node. */
-        node: string;
+        /** NetworkEntry nodeName. */
+        nodeName: string;
 
-        /** NetworkEntry isLeaving. */
-        isLeaving: boolean;
+        /** NetworkEntry leaving. */
+        leaving: boolean;
 
         /**
          * Encodes the specified NetworkEntry message. Does not implicitly {@link networkdb.NetworkEntry.verify|verify} messages.
@@ -292,17 +292,17 @@ export namespace networkdb {
         /** Properties of a NetworkEntry. */
         interface $Properties {
 
-            /** NetworkEntry network */
-            network?: (string|null);
+            /** NetworkEntry networkId */
+            networkId?: (string|null);
 
-            /** NetworkEntry time */
-            time?: (number|Long|null);
+            /** NetworkEntry lTime */
+            lTime?: (number|Long|null);
 
-            /** NetworkEntry node */
-            node?: (string|null);
+            /** NetworkEntry nodeName */
+            nodeName?: (string|null);
 
-            /** NetworkEntry isLeaving */
-            isLeaving?: (boolean|null);
+            /** NetworkEntry leaving */
+            leaving?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -331,14 +331,14 @@ export namespace networkdb {
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** NetworkPushPull time. */
-        time: (number|Long);
+        /** NetworkPushPull lTime. */
+        lTime: (number|Long);
 
         /** NetworkPushPull networks. */
         networks: networkdb.NetworkEntry.$Properties[];
 
-        /** NetworkPushPull node. */
-        node: string;
+        /** NetworkPushPull nodeName. */
+        nodeName: string;
 
         /**
          * Encodes the specified NetworkPushPull message. Does not implicitly {@link networkdb.NetworkPushPull.verify|verify} messages.
@@ -364,14 +364,14 @@ export namespace networkdb {
         /** Properties of a NetworkPushPull. */
         interface $Properties {
 
-            /** NetworkPushPull time */
-            time?: (number|Long|null);
+            /** NetworkPushPull lTime */
+            lTime?: (number|Long|null);
 
             /** NetworkPushPull networks */
             networks?: (networkdb.NetworkEntry.$Properties[]|null);
 
-            /** NetworkPushPull node */
-            node?: (string|null);
+            /** NetworkPushPull nodeName */
+            nodeName?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -400,20 +400,20 @@ export namespace networkdb {
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** TableEvent kind. */
-        kind: number;
+        /** TableEvent type. */
+        type: number;
 
-        /** TableEvent time. */
-        time: (number|Long);
+        /** TableEvent lTime. */
+        lTime: (number|Long);
 
-        /** TableEvent owner. */
-        owner: string;
+        /** TableEvent nodeName. */
+        nodeName: string;
 
-        /** TableEvent network. */
-        network: string;
+        /** TableEvent networkId. */
+        networkId: string;
 
-        /** TableEvent table. */
-        table: string;
+        /** TableEvent tableName. */
+        tableName: string;
 
         /** TableEvent key. */
         key: string;
@@ -421,8 +421,8 @@ export namespace networkdb {
         /** TableEvent value. */
         value: Uint8Array;
 
-        /** TableEvent residualReapSeconds. */
-        residualReapSeconds: number;
+        /** TableEvent residualReapTime. */
+        residualReapTime: number;
 
         /**
          * Encodes the specified TableEvent message. Does not implicitly {@link networkdb.TableEvent.verify|verify} messages.
@@ -448,20 +448,20 @@ export namespace networkdb {
         /** Properties of a TableEvent. */
         interface $Properties {
 
-            /** TableEvent kind */
-            kind?: (number|null);
+            /** TableEvent type */
+            type?: (number|null);
 
-            /** TableEvent time */
-            time?: (number|Long|null);
+            /** TableEvent lTime */
+            lTime?: (number|Long|null);
 
-            /** TableEvent owner */
-            owner?: (string|null);
+            /** TableEvent nodeName */
+            nodeName?: (string|null);
 
-            /** TableEvent network */
-            network?: (string|null);
+            /** TableEvent networkId */
+            networkId?: (string|null);
 
-            /** TableEvent table */
-            table?: (string|null);
+            /** TableEvent tableName */
+            tableName?: (string|null);
 
             /** TableEvent key */
             key?: (string|null);
@@ -469,8 +469,8 @@ export namespace networkdb {
             /** TableEvent value */
             value?: (Uint8Array|null);
 
-            /** TableEvent residualReapSeconds */
-            residualReapSeconds?: (number|null);
+            /** TableEvent residualReapTime */
+            residualReapTime?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -499,14 +499,14 @@ export namespace networkdb {
         /** Unknown fields preserved while decoding when enabled */
         $unknowns?: Uint8Array[];
 
-        /** BulkSyncMessage time. */
-        time: (number|Long);
+        /** BulkSyncMessage lTime. */
+        lTime: (number|Long);
 
-        /** BulkSyncMessage isRequest. */
-        isRequest: boolean;
+        /** BulkSyncMessage unsolicited. */
+        unsolicited: boolean;
 
-        /** BulkSyncMessage node. */
-        node: string;
+        /** BulkSyncMessage nodeName. */
+        nodeName: string;
 
         /** BulkSyncMessage networks. */
         networks: string[];
@@ -541,14 +541,14 @@ export namespace networkdb {
         /** Properties of a BulkSyncMessage. */
         interface $Properties {
 
-            /** BulkSyncMessage time */
-            time?: (number|Long|null);
+            /** BulkSyncMessage lTime */
+            lTime?: (number|Long|null);
 
-            /** BulkSyncMessage isRequest */
-            isRequest?: (boolean|null);
+            /** BulkSyncMessage unsolicited */
+            unsolicited?: (boolean|null);
 
-            /** BulkSyncMessage node */
-            node?: (string|null);
+            /** BulkSyncMessage nodeName */
+            nodeName?: (string|null);
 
             /** BulkSyncMessage networks */
             networks?: (string[]|null);

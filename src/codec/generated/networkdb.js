@@ -129,11 +129,11 @@ export const networkdb = $root.networkdb = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        NodeEvent.prototype.kind = 0;
+        NodeEvent.prototype.type = 0;
 
-        NodeEvent.prototype.time = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        NodeEvent.prototype.lTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
-        NodeEvent.prototype.node = "";
+        NodeEvent.prototype.nodeName = "";
 
         NodeEvent.encode = function (message, writer, _depth) {
             if (!writer)
@@ -142,12 +142,12 @@ export const networkdb = $root.networkdb = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.kind != null && $Object.hasOwnProperty.call(message, "kind") && message.kind !== 0)
-                writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.kind);
-            if (message.time != null && $Object.hasOwnProperty.call(message, "time") && (typeof message.time === "object" ? message.time.low || message.time.high : message.time !== 0))
-                writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.time);
-            if (message.node != null && $Object.hasOwnProperty.call(message, "node") && message.node !== "")
-                writer.uint32(/* id 3, wireType 2 =*/26).string(message.node);
+            if (message.type != null && $Object.hasOwnProperty.call(message, "type") && message.type !== 0)
+                writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.type);
+            if (message.lTime != null && $Object.hasOwnProperty.call(message, "lTime") && (typeof message.lTime === "object" ? message.lTime.low || message.lTime.high : message.lTime !== 0))
+                writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.lTime);
+            if (message.nodeName != null && $Object.hasOwnProperty.call(message, "nodeName") && message.nodeName !== "")
+                writer.uint32(/* id 3, wireType 2 =*/26).string(message.nodeName);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -185,27 +185,27 @@ export const networkdb = $root.networkdb = (() => {
                         if (wireType !== 0)
                             break;
                         if (value = reader.uint32())
-                            message.kind = value;
+                            message.type = value;
                         else
-                            delete message.kind;
+                            delete message.type;
                         continue;
                     }
                 case 2: {
                         if (wireType !== 0)
                             break;
                         if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.time = value;
+                            message.lTime = value;
                         else
-                            delete message.time;
+                            delete message.lTime;
                         continue;
                     }
                 case 3: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.node = value;
+                            message.nodeName = value;
                         else
-                            delete message.node;
+                            delete message.nodeName;
                         continue;
                     }
                 }
@@ -237,13 +237,13 @@ export const networkdb = $root.networkdb = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        NetworkEvent.prototype.kind = 0;
+        NetworkEvent.prototype.type = 0;
 
-        NetworkEvent.prototype.time = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        NetworkEvent.prototype.lTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
-        NetworkEvent.prototype.node = "";
+        NetworkEvent.prototype.nodeName = "";
 
-        NetworkEvent.prototype.network = "";
+        NetworkEvent.prototype.networkId = "";
 
         NetworkEvent.encode = function (message, writer, _depth) {
             if (!writer)
@@ -252,14 +252,14 @@ export const networkdb = $root.networkdb = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.kind != null && $Object.hasOwnProperty.call(message, "kind") && message.kind !== 0)
-                writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.kind);
-            if (message.time != null && $Object.hasOwnProperty.call(message, "time") && (typeof message.time === "object" ? message.time.low || message.time.high : message.time !== 0))
-                writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.time);
-            if (message.node != null && $Object.hasOwnProperty.call(message, "node") && message.node !== "")
-                writer.uint32(/* id 3, wireType 2 =*/26).string(message.node);
-            if (message.network != null && $Object.hasOwnProperty.call(message, "network") && message.network !== "")
-                writer.uint32(/* id 4, wireType 2 =*/34).string(message.network);
+            if (message.type != null && $Object.hasOwnProperty.call(message, "type") && message.type !== 0)
+                writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.type);
+            if (message.lTime != null && $Object.hasOwnProperty.call(message, "lTime") && (typeof message.lTime === "object" ? message.lTime.low || message.lTime.high : message.lTime !== 0))
+                writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.lTime);
+            if (message.nodeName != null && $Object.hasOwnProperty.call(message, "nodeName") && message.nodeName !== "")
+                writer.uint32(/* id 3, wireType 2 =*/26).string(message.nodeName);
+            if (message.networkId != null && $Object.hasOwnProperty.call(message, "networkId") && message.networkId !== "")
+                writer.uint32(/* id 4, wireType 2 =*/34).string(message.networkId);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -297,36 +297,36 @@ export const networkdb = $root.networkdb = (() => {
                         if (wireType !== 0)
                             break;
                         if (value = reader.uint32())
-                            message.kind = value;
+                            message.type = value;
                         else
-                            delete message.kind;
+                            delete message.type;
                         continue;
                     }
                 case 2: {
                         if (wireType !== 0)
                             break;
                         if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.time = value;
+                            message.lTime = value;
                         else
-                            delete message.time;
+                            delete message.lTime;
                         continue;
                     }
                 case 3: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.node = value;
+                            message.nodeName = value;
                         else
-                            delete message.node;
+                            delete message.nodeName;
                         continue;
                     }
                 case 4: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.network = value;
+                            message.networkId = value;
                         else
-                            delete message.network;
+                            delete message.networkId;
                         continue;
                     }
                 }
@@ -358,13 +358,13 @@ export const networkdb = $root.networkdb = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        NetworkEntry.prototype.network = "";
+        NetworkEntry.prototype.networkId = "";
 
-        NetworkEntry.prototype.time = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        NetworkEntry.prototype.lTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
-        NetworkEntry.prototype.node = "";
+        NetworkEntry.prototype.nodeName = "";
 
-        NetworkEntry.prototype.isLeaving = false;
+        NetworkEntry.prototype.leaving = false;
 
         NetworkEntry.encode = function (message, writer, _depth) {
             if (!writer)
@@ -373,14 +373,14 @@ export const networkdb = $root.networkdb = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.network != null && $Object.hasOwnProperty.call(message, "network") && message.network !== "")
-                writer.uint32(/* id 1, wireType 2 =*/10).string(message.network);
-            if (message.time != null && $Object.hasOwnProperty.call(message, "time") && (typeof message.time === "object" ? message.time.low || message.time.high : message.time !== 0))
-                writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.time);
-            if (message.node != null && $Object.hasOwnProperty.call(message, "node") && message.node !== "")
-                writer.uint32(/* id 3, wireType 2 =*/26).string(message.node);
-            if (message.isLeaving != null && $Object.hasOwnProperty.call(message, "isLeaving") && message.isLeaving !== false)
-                writer.uint32(/* id 4, wireType 0 =*/32).bool(message.isLeaving);
+            if (message.networkId != null && $Object.hasOwnProperty.call(message, "networkId") && message.networkId !== "")
+                writer.uint32(/* id 1, wireType 2 =*/10).string(message.networkId);
+            if (message.lTime != null && $Object.hasOwnProperty.call(message, "lTime") && (typeof message.lTime === "object" ? message.lTime.low || message.lTime.high : message.lTime !== 0))
+                writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.lTime);
+            if (message.nodeName != null && $Object.hasOwnProperty.call(message, "nodeName") && message.nodeName !== "")
+                writer.uint32(/* id 3, wireType 2 =*/26).string(message.nodeName);
+            if (message.leaving != null && $Object.hasOwnProperty.call(message, "leaving") && message.leaving !== false)
+                writer.uint32(/* id 4, wireType 0 =*/32).bool(message.leaving);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -418,36 +418,36 @@ export const networkdb = $root.networkdb = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.network = value;
+                            message.networkId = value;
                         else
-                            delete message.network;
+                            delete message.networkId;
                         continue;
                     }
                 case 2: {
                         if (wireType !== 0)
                             break;
                         if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.time = value;
+                            message.lTime = value;
                         else
-                            delete message.time;
+                            delete message.lTime;
                         continue;
                     }
                 case 3: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.node = value;
+                            message.nodeName = value;
                         else
-                            delete message.node;
+                            delete message.nodeName;
                         continue;
                     }
                 case 4: {
                         if (wireType !== 0)
                             break;
                         if (value = reader.bool())
-                            message.isLeaving = value;
+                            message.leaving = value;
                         else
-                            delete message.isLeaving;
+                            delete message.leaving;
                         continue;
                     }
                 }
@@ -480,11 +480,11 @@ export const networkdb = $root.networkdb = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        NetworkPushPull.prototype.time = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        NetworkPushPull.prototype.lTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
         NetworkPushPull.prototype.networks = $util.emptyArray;
 
-        NetworkPushPull.prototype.node = "";
+        NetworkPushPull.prototype.nodeName = "";
 
         NetworkPushPull.encode = function (message, writer, _depth) {
             if (!writer)
@@ -493,13 +493,13 @@ export const networkdb = $root.networkdb = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.time != null && $Object.hasOwnProperty.call(message, "time") && (typeof message.time === "object" ? message.time.low || message.time.high : message.time !== 0))
-                writer.uint32(/* id 1, wireType 0 =*/8).uint64(message.time);
+            if (message.lTime != null && $Object.hasOwnProperty.call(message, "lTime") && (typeof message.lTime === "object" ? message.lTime.low || message.lTime.high : message.lTime !== 0))
+                writer.uint32(/* id 1, wireType 0 =*/8).uint64(message.lTime);
             if (message.networks != null && message.networks.length)
                 for (let i = 0; i < message.networks.length; ++i)
                     $root.networkdb.NetworkEntry.encode(message.networks[i], writer.uint32(/* id 2, wireType 2 =*/18).fork(), _depth + 1).ldelim();
-            if (message.node != null && $Object.hasOwnProperty.call(message, "node") && message.node !== "")
-                writer.uint32(/* id 3, wireType 2 =*/26).string(message.node);
+            if (message.nodeName != null && $Object.hasOwnProperty.call(message, "nodeName") && message.nodeName !== "")
+                writer.uint32(/* id 3, wireType 2 =*/26).string(message.nodeName);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -537,9 +537,9 @@ export const networkdb = $root.networkdb = (() => {
                         if (wireType !== 0)
                             break;
                         if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.time = value;
+                            message.lTime = value;
                         else
-                            delete message.time;
+                            delete message.lTime;
                         continue;
                     }
                 case 2: {
@@ -554,9 +554,9 @@ export const networkdb = $root.networkdb = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.node = value;
+                            message.nodeName = value;
                         else
-                            delete message.node;
+                            delete message.nodeName;
                         continue;
                     }
                 }
@@ -588,21 +588,21 @@ export const networkdb = $root.networkdb = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        TableEvent.prototype.kind = 0;
+        TableEvent.prototype.type = 0;
 
-        TableEvent.prototype.time = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        TableEvent.prototype.lTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
-        TableEvent.prototype.owner = "";
+        TableEvent.prototype.nodeName = "";
 
-        TableEvent.prototype.network = "";
+        TableEvent.prototype.networkId = "";
 
-        TableEvent.prototype.table = "";
+        TableEvent.prototype.tableName = "";
 
         TableEvent.prototype.key = "";
 
         TableEvent.prototype.value = new Uint8Array(0);
 
-        TableEvent.prototype.residualReapSeconds = 0;
+        TableEvent.prototype.residualReapTime = 0;
 
         TableEvent.encode = function (message, writer, _depth) {
             if (!writer)
@@ -611,22 +611,22 @@ export const networkdb = $root.networkdb = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.kind != null && $Object.hasOwnProperty.call(message, "kind") && message.kind !== 0)
-                writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.kind);
-            if (message.time != null && $Object.hasOwnProperty.call(message, "time") && (typeof message.time === "object" ? message.time.low || message.time.high : message.time !== 0))
-                writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.time);
-            if (message.owner != null && $Object.hasOwnProperty.call(message, "owner") && message.owner !== "")
-                writer.uint32(/* id 3, wireType 2 =*/26).string(message.owner);
-            if (message.network != null && $Object.hasOwnProperty.call(message, "network") && message.network !== "")
-                writer.uint32(/* id 4, wireType 2 =*/34).string(message.network);
-            if (message.table != null && $Object.hasOwnProperty.call(message, "table") && message.table !== "")
-                writer.uint32(/* id 5, wireType 2 =*/42).string(message.table);
+            if (message.type != null && $Object.hasOwnProperty.call(message, "type") && message.type !== 0)
+                writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.type);
+            if (message.lTime != null && $Object.hasOwnProperty.call(message, "lTime") && (typeof message.lTime === "object" ? message.lTime.low || message.lTime.high : message.lTime !== 0))
+                writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.lTime);
+            if (message.nodeName != null && $Object.hasOwnProperty.call(message, "nodeName") && message.nodeName !== "")
+                writer.uint32(/* id 3, wireType 2 =*/26).string(message.nodeName);
+            if (message.networkId != null && $Object.hasOwnProperty.call(message, "networkId") && message.networkId !== "")
+                writer.uint32(/* id 4, wireType 2 =*/34).string(message.networkId);
+            if (message.tableName != null && $Object.hasOwnProperty.call(message, "tableName") && message.tableName !== "")
+                writer.uint32(/* id 5, wireType 2 =*/42).string(message.tableName);
             if (message.key != null && $Object.hasOwnProperty.call(message, "key") && message.key !== "")
                 writer.uint32(/* id 6, wireType 2 =*/50).string(message.key);
             if (message.value != null && $Object.hasOwnProperty.call(message, "value") && message.value.length)
                 writer.uint32(/* id 7, wireType 2 =*/58).bytes(message.value);
-            if (message.residualReapSeconds != null && $Object.hasOwnProperty.call(message, "residualReapSeconds") && message.residualReapSeconds !== 0)
-                writer.uint32(/* id 8, wireType 0 =*/64).int32(message.residualReapSeconds);
+            if (message.residualReapTime != null && $Object.hasOwnProperty.call(message, "residualReapTime") && message.residualReapTime !== 0)
+                writer.uint32(/* id 8, wireType 0 =*/64).int32(message.residualReapTime);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -664,45 +664,45 @@ export const networkdb = $root.networkdb = (() => {
                         if (wireType !== 0)
                             break;
                         if (value = reader.uint32())
-                            message.kind = value;
+                            message.type = value;
                         else
-                            delete message.kind;
+                            delete message.type;
                         continue;
                     }
                 case 2: {
                         if (wireType !== 0)
                             break;
                         if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.time = value;
+                            message.lTime = value;
                         else
-                            delete message.time;
+                            delete message.lTime;
                         continue;
                     }
                 case 3: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.owner = value;
+                            message.nodeName = value;
                         else
-                            delete message.owner;
+                            delete message.nodeName;
                         continue;
                     }
                 case 4: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.network = value;
+                            message.networkId = value;
                         else
-                            delete message.network;
+                            delete message.networkId;
                         continue;
                     }
                 case 5: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.table = value;
+                            message.tableName = value;
                         else
-                            delete message.table;
+                            delete message.tableName;
                         continue;
                     }
                 case 6: {
@@ -727,9 +727,9 @@ export const networkdb = $root.networkdb = (() => {
                         if (wireType !== 0)
                             break;
                         if (value = reader.int32())
-                            message.residualReapSeconds = value;
+                            message.residualReapTime = value;
                         else
-                            delete message.residualReapSeconds;
+                            delete message.residualReapTime;
                         continue;
                     }
                 }
@@ -762,11 +762,11 @@ export const networkdb = $root.networkdb = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        BulkSyncMessage.prototype.time = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+        BulkSyncMessage.prototype.lTime = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
 
-        BulkSyncMessage.prototype.isRequest = false;
+        BulkSyncMessage.prototype.unsolicited = false;
 
-        BulkSyncMessage.prototype.node = "";
+        BulkSyncMessage.prototype.nodeName = "";
 
         BulkSyncMessage.prototype.networks = $util.emptyArray;
 
@@ -781,12 +781,12 @@ export const networkdb = $root.networkdb = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.time != null && $Object.hasOwnProperty.call(message, "time") && (typeof message.time === "object" ? message.time.low || message.time.high : message.time !== 0))
-                writer.uint32(/* id 1, wireType 0 =*/8).uint64(message.time);
-            if (message.isRequest != null && $Object.hasOwnProperty.call(message, "isRequest") && message.isRequest !== false)
-                writer.uint32(/* id 2, wireType 0 =*/16).bool(message.isRequest);
-            if (message.node != null && $Object.hasOwnProperty.call(message, "node") && message.node !== "")
-                writer.uint32(/* id 3, wireType 2 =*/26).string(message.node);
+            if (message.lTime != null && $Object.hasOwnProperty.call(message, "lTime") && (typeof message.lTime === "object" ? message.lTime.low || message.lTime.high : message.lTime !== 0))
+                writer.uint32(/* id 1, wireType 0 =*/8).uint64(message.lTime);
+            if (message.unsolicited != null && $Object.hasOwnProperty.call(message, "unsolicited") && message.unsolicited !== false)
+                writer.uint32(/* id 2, wireType 0 =*/16).bool(message.unsolicited);
+            if (message.nodeName != null && $Object.hasOwnProperty.call(message, "nodeName") && message.nodeName !== "")
+                writer.uint32(/* id 3, wireType 2 =*/26).string(message.nodeName);
             if (message.networks != null && message.networks.length)
                 for (let i = 0; i < message.networks.length; ++i)
                     writer.uint32(/* id 4, wireType 2 =*/34).string(message.networks[i]);
@@ -831,27 +831,27 @@ export const networkdb = $root.networkdb = (() => {
                         if (wireType !== 0)
                             break;
                         if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
-                            message.time = value;
+                            message.lTime = value;
                         else
-                            delete message.time;
+                            delete message.lTime;
                         continue;
                     }
                 case 2: {
                         if (wireType !== 0)
                             break;
                         if (value = reader.bool())
-                            message.isRequest = value;
+                            message.unsolicited = value;
                         else
-                            delete message.isRequest;
+                            delete message.unsolicited;
                         continue;
                     }
                 case 3: {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.node = value;
+                            message.nodeName = value;
                         else
-                            delete message.node;
+                            delete message.nodeName;
                         continue;
                     }
                 case 4: {

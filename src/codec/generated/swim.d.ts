@@ -627,8 +627,8 @@ export namespace networkdb_swim {
         /** PushPullNode incarnation. */
         incarnation: number;
 
-        /** PushPullNode node. */
-        node: string;
+        /** PushPullNode name. */
+        name: string;
 
         /** PushPullNode address. */
         address: Uint8Array;
@@ -675,8 +675,8 @@ export namespace networkdb_swim {
             /** PushPullNode incarnation */
             incarnation?: (number|null);
 
-            /** PushPullNode node */
-            node?: (string|null);
+            /** PushPullNode name */
+            name?: (string|null);
 
             /** PushPullNode address */
             address?: (Uint8Array|null);

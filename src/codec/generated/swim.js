@@ -989,7 +989,7 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
 
         PushPullNode.prototype.incarnation = 0;
 
-        PushPullNode.prototype.node = "";
+        PushPullNode.prototype.name = "";
 
         PushPullNode.prototype.address = new Uint8Array(0);
 
@@ -1012,8 +1012,8 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
                 throw $Error("max depth exceeded");
             if (message.incarnation != null && $Object.hasOwnProperty.call(message, "incarnation") && message.incarnation !== 0)
                 writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.incarnation);
-            if (message.node != null && $Object.hasOwnProperty.call(message, "node") && message.node !== "")
-                writer.uint32(/* id 2, wireType 2 =*/18).string(message.node);
+            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
+                writer.uint32(/* id 2, wireType 2 =*/18).string(message.name);
             if (message.address != null && $Object.hasOwnProperty.call(message, "address") && message.address.length)
                 writer.uint32(/* id 3, wireType 2 =*/26).bytes(message.address);
             if (message.port != null && $Object.hasOwnProperty.call(message, "port") && message.port !== 0)
@@ -1072,9 +1072,9 @@ export const networkdb_swim = $root.networkdb_swim = (() => {
                         if (wireType !== 2)
                             break;
                         if ((value = reader.stringVerify()).length)
-                            message.node = value;
+                            message.name = value;
                         else
-                            delete message.node;
+                            delete message.name;
                         continue;
                     }
                 case 3: {

@@ -291,7 +291,7 @@ function decodeNode(record: Uint8Array): PushPullNode | null {
   const m = schema.PushPullNode.decode(reader.reset(record));
   const state = NODE_STATES[m.state];
   if (state === undefined) return null;
-  const { incarnation, node: name, address, port, metadata } = m;
+  const { incarnation, name, address, port, metadata } = m;
   const [versions, startId] = [versionsOf(m), requireStartId(m.startId)];
   return checkNode({ name, address, port, metadata, incarnation, state, versions, startId });
 }
@@ -326,11 +326,11 @@ function indirectPingOf(m: Omit<IndirectPingMessage, 'type'>): IndirectPingMessa
 }
 
 /** Prepares an alive message or a push/pull record for encoding. */
-function memberFields(node: string, m: MemberFields, state = 0): schema.PushPullNode.$Properties {
+function memberFields(node: string, m: MemberFields, state = 0) {
   const { incarnation, address, port, metadata } = m;
   const versions = equalBytes(m.versions, DEFAULT_VERSIONS) ? NO_BYTES : m.versions;
   const startId = requireStartId(m.startId);
-  return { incarnation, node, address, port, metadata, versions, startId, state };
+  return { incarnation, node, name: node, address, port, metadata, versions, startId, state };
 }
 
 function versionsOf({ versions }: MemberFields): Uint8Array {

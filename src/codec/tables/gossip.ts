@@ -324,10 +324,10 @@ function encodeUnusual(event: KeptTableEvent): Uint8Array {
   if (residualReapSeconds !== (residualReapSeconds | 0)) {
     throw malformedError('the residual reap time must be a 32-bit integer');
   }
-  const [kind, time] = [TABLE_KINDS.indexOf(event.kind), toWireTime(event.time)];
-  const value = arrayOf(event.value);
-  const fields = { kind, time, owner, network, table, key, value, residualReapSeconds };
-  return encodeBody(schema.TableEvent, fields);
+  const head = { type: TABLE_KINDS.indexOf(event.kind), lTime: toWireTime(event.time) };
+  const place = { nodeName: owner, networkId: network, tableName: table, key };
+  const content = { value: arrayOf(event.value), residualReapTime: residualReapSeconds };
+  return encodeBody(schema.TableEvent, Object.assign(head, place, content));
 }
 
 /**

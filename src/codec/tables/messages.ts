@@ -65,7 +65,8 @@ export function encodeNodeEvent({ kind, time, node }: NodeEvent): Uint8Array {
 
 /** Encodes the body of a network event. */
 export function encodeNetworkEvent({ kind, time, node, network }: NetworkEvent): Uint8Array {
-  const fields = { kind: NODE_KINDS.indexOf(kind), time: toWireTime(time), node, network };
+  const type = NODE_KINDS.indexOf(kind);
+  const fields = { type, lTime: toWireTime(time), nodeName: node, networkId: network };
   return copyBytes(encodeView(schema.NetworkEvent, fields));
 }
 
@@ -82,7 +83,7 @@ export function encodeNetworkPushPull(message: NetworkPushPull): Uint8Array {
 /** Encodes a run of push/pull attachments, which can be cached and joined with other runs. */
 export function encodeAttachments(attachments: readonly AttachmentEntry[]): Uint8Array {
   const networks = attachments.map(({ network, time, node, isLeaving }) => {
-    return { network, time: toWireTime(time), node, isLeaving };
+    return { networkId: network, lTime: toWireTime(time), nodeName: node, leaving: isLeaving };
   });
   return encodeBody(schema.NetworkPushPull, { networks });
 }
@@ -93,9 +94,9 @@ export function joinNetworkPushPull(
   runs: readonly Uint8Array[],
 ): Uint8Array {
   return concatBytes([
-    encodeBody(schema.NetworkPushPull, { time: toWireTime(time) }),
+    encodeBody(schema.NetworkPushPull, { lTime: toWireTime(time) }),
     ...runs,
-    encodeBody(schema.NetworkPushPull, { node }),
+    encodeBody(schema.NetworkPushPull, { nodeName: node }),
   ]);
 }
 
@@ -107,20 +108,21 @@ export function joinNetworkPushPull(
 export function encodeBulkSync(message: BulkSync): Uint8Array {
   const { time, isRequest, node, networks, payload, ownOnly = false } = message;
   requireWithin('networks of a bulk sync', networks.length, MAX_BULK_SYNC_NETWORKS);
-  const head = { time: toWireTime(time), isRequest, node, networks: [...networks] };
-  return encodeBody(schema.BulkSyncMessage, { ...head, payload, ownOnly });
+  const head = { lTime: toWireTime(time), unsolicited: isRequest, nodeName: node };
+  return encodeBody(schema.BulkSyncMessage, { ...head, networks: [...networks], payload, ownOnly });
 }
 
 /** Decodes a node event. @throws CodecError for invalid input */
 export function decodeNodeEvent(data: Uint8Array): NodeEvent {
-  const { kind, time, node } = decodeBody('node event', schema.NodeEvent, data);
-  return { kind: NODE_KINDS[kind] ?? 'invalid', time: fromWireTime(time), node };
+  const { type, lTime, nodeName: node } = decodeBody('node event', schema.NodeEvent, data);
+  return { kind: NODE_KINDS[type] ?? 'invalid', time: fromWireTime(lTime), node };
 }
 
 /** Decodes a network event. @throws CodecError for invalid input */
 export function decodeNetworkEvent(data: Uint8Array): NetworkEvent {
-  const { kind, time, node, network } = decodeBody('network event', schema.NetworkEvent, data);
-  return { kind: NODE_KINDS[kind] ?? 'invalid', time: fromWireTime(time), node, network };
+  const m = decodeBody('network event', schema.NetworkEvent, data);
+  const { type, lTime, nodeName: node, networkId: network } = m;
+  return { kind: NODE_KINDS[type] ?? 'invalid', time: fromWireTime(lTime), node, network };
 }
 
 /* The generated code would build a whole list before we could check its length, so we read by tag. */
@@ -166,10 +168,10 @@ export function* networkPushPullEntries(
       else if (tag === NODE_TAG) sender.node = reader.stringVerify();
       else if (tag === ATTACHMENT_TAG) {
         const m = schema.NetworkEntry.decode(reader, reader.uint32());
-        const { network, node, isLeaving } = m;
+        const { networkId: network, nodeName: node, leaving: isLeaving } = m;
         count += 1;
         requireWithin('attachments', count, MAX_ATTACHMENTS);
-        yield { network, time: fromWireTime(m.time), node, isLeaving };
+        yield { network, time: fromWireTime(m.lTime), node, isLeaving };
       } else reader.skipField(tag);
     }
   } catch (error) {

@@ -30,14 +30,14 @@ function generated(event: TableEvent): Uint8Array {
   const { kind, time, owner, network, table, key, value, residualReapSeconds } = event;
   return new Uint8Array(
     schema.TableEvent.encode({
-      kind: KINDS.indexOf(kind),
-      time: toWireTime(time),
-      owner,
-      network,
-      table,
+      type: KINDS.indexOf(kind),
+      lTime: toWireTime(time),
+      nodeName: owner,
+      networkId: network,
+      tableName: table,
       key,
       value,
-      residualReapSeconds,
+      residualReapTime: residualReapSeconds,
     }).finish(),
   );
 }
@@ -47,14 +47,14 @@ function readGenerated(bytes: Uint8Array): TableEvent | null {
   try {
     const m = schema.TableEvent.decode(new $protobuf.Reader(bytes));
     return {
-      kind: KINDS[m.kind] ?? 'invalid',
-      time: fromWireTime(m.time),
-      owner: m.owner,
-      network: m.network,
-      table: m.table,
+      kind: KINDS[m.type] ?? 'invalid',
+      time: fromWireTime(m.lTime),
+      owner: m.nodeName,
+      network: m.networkId,
+      table: m.tableName,
       key: m.key,
       value: new Uint8Array(m.value),
-      residualReapSeconds: m.residualReapSeconds,
+      residualReapSeconds: m.residualReapTime,
     };
   } catch {
     return null;
