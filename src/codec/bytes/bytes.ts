@@ -219,12 +219,6 @@ export class ByteWriter {
     return new Uint8Array(this.#buffer, start, this.at - start);
   }
 
-  /** Like {@link finish}, but returns an array of its own. */
-  finishCopy(): Uint8Array {
-    const end = this.at;
-    return copyRange(this.bytes, this.begin().at, end);
-  }
-
   /** Returns a message for the caller to fill. A large one would waste much of the array, so it gets its own. */
   alloc(length: number): Uint8Array {
     if (16 * length > this.#minBytes) return new Uint8Array(length);

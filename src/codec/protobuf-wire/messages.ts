@@ -1,5 +1,13 @@
 import type { ByteQueue } from '../bytes/byte-queue.ts';
-import { ByteWriter, copyBytes, equalBytes, NO_BYTES } from '../bytes/bytes.ts';
+import {
+  ByteWriter,
+  copyBytes,
+  copyInto,
+  equalBytes,
+  NO_BYTES,
+  varintBytes,
+  writeVarint,
+} from '../bytes/bytes.ts';
 import { CopyingReader, encodeView } from '../bytes/protobuf.ts';
 import { isPacketType } from '../common/datagram.ts';
 import { isMsgpackBody } from '../common/detect-wire.ts';
@@ -93,7 +101,6 @@ let source = { address: NO_BYTES, port: 0, node: '', fields: NO_BYTES };
 const sourceWriter = new ByteWriter();
 
 function encodePing(m: PingMessage): Uint8Array {
-  requireInteger('seq', m.seq, MAX_UINT32);
   const { sourceAddress: address, sourcePort: port, sourceNode: node } = m;
   if (node !== source.node || port !== source.port || !equalBytes(address, source.address)) {
     checkMessage(m);
@@ -101,14 +108,33 @@ function encodePing(m: PingMessage): Uint8Array {
     const fields = sourceWriter.textField(TAG.source, node).finish();
     source = { address: sourceWriter.put(address).finish(), port, node, fields };
   }
-  out.begin().byte(MESSAGE_TYPE.ping).numberField(TAG.seq, m.seq).textField(TAG.node, m.node);
-  return out.put(source.fields).finishCopy();
+  const { fields } = source;
+  // The name only passes through the writer: a view of it would cost more than the copy.
+  const end = out.begin().textField(TAG.node, m.node).at;
+  const nameBytes = end - out.begin().at;
+  const ping = allocProbe(MESSAGE_TYPE.ping, m.seq, nameBytes + fields.length);
+  copyInto(ping, ping.length - fields.length - nameBytes, out.bytes, out.at, end);
+  ping.set(fields, ping.length - fields.length);
+  return ping;
 }
 
-function encodeAck(m: AckMessage): Uint8Array {
-  requireInteger('seq', m.seq, MAX_UINT32);
-  out.begin().byte(MESSAGE_TYPE.ack).numberField(TAG.seq, m.seq);
-  return out.bytesField(TAG.payload, m.payload).finishCopy();
+function encodeAck({ seq, payload }: AckMessage): Uint8Array {
+  if (payload.length === 0) return allocProbe(MESSAGE_TYPE.ack, seq, 0);
+  const field = out.begin().bytesField(TAG.payload, payload).finish();
+  const ack = allocProbe(MESSAGE_TYPE.ack, seq, field.length);
+  ack.set(field, ack.length - field.length);
+  return ack;
+}
+
+/** Starts a ping or an ack in an array of its own, which callers of the first release may transfer. */
+function allocProbe(type: number, seq: number, restBytes: number): Uint8Array {
+  requireInteger('seq', seq, MAX_UINT32);
+  const bytes = new Uint8Array((seq === 0 ? 1 : 2 + varintBytes(seq)) + restBytes);
+  bytes[0] = type;
+  if (seq === 0) return bytes;
+  bytes[1] = TAG.seq;
+  writeVarint(bytes, 2, seq);
+  return bytes;
 }
 
 function encodeOther(m: Exclude<PacketMessage, PingMessage | AckMessage>): Uint8Array {

@@ -64,6 +64,7 @@ function requestsOf(helpers: readonly RawPeer[]): IndirectPingMessage[] {
 test('a ping identifies its sender, and a timely ack ends the probe', async () => {
   const s = await scene(2);
   const ping = untilPinged(s);
+  assert.ok(ping.seq >= 2 ** 24, 'sequence numbers have 32 bits');
   assert.equal(ping.node, 'target');
   assert.equal(ping.sourceNode, s.node.member.name);
   assert.deepEqual(ping.sourceAddress, hostToBytes(s.node.host));
@@ -99,12 +100,6 @@ test('a ping without an endpoint is answered at its source, whatever name it giv
   s.target.send(s.node, { type: 'ping', seq: 7, node: '', ...noSource, sourceNode: 'helper0' });
   s.ring.runFor(10);
   assert.ok(s.target.heard.some(({ type }) => type === 'ack'));
-  await s.close();
-});
-
-test('sequence numbers have 32 bits, so that an ack for one member does not suit another', async () => {
-  const s = await scene(0);
-  assert.ok(untilPinged(s).seq >= 2 ** 24);
   await s.close();
 });
 
