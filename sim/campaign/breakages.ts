@@ -46,7 +46,7 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'early events are not kept',
-    file: 'networkdb/events/pending-events.js',
+    file: 'networkdb/events/early-events.js',
     find: 'keep(event) {',
     replace: 'keep(event) { return;',
     noticedBy: 'networkdb/engine/engine',

@@ -44,7 +44,7 @@ export {
 export type { KeyInfo, RingKey } from './keys/keyring.ts';
 export { AES_KEY_LENGTHS, keyFingerprint, Keyring } from './keys/keyring.ts';
 export type { SplitLabel } from './common/datagram.ts';
-export * from './limits.ts';
+export * from './common/limits.ts';
 export * from './messages.ts';
 export type {
   AttachmentEntry,

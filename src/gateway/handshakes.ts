@@ -1,5 +1,5 @@
 import type { Clock, Counters, Link, LinkHandlers, Logger } from '../runtime/index.ts';
-import { isWellFormed, utf8Length } from '../runtime/index.ts';
+import { isWellFormed, utf8Length, WarningThrottle } from '../runtime/index.ts';
 import type { Credentials, Hello, RefusalKind } from './messages.ts';
 import { MAX_HELLO_BYTES, readAgentMessage, refuse } from './messages.ts';
 
@@ -36,12 +36,12 @@ export class Handshakes<Request> {
   readonly #parts: HandshakeParts<Request>;
   /** Number of pending handshakes per address. */
   readonly #waiting = new Map<string, number>();
-  /** When each problem of `authorize` was last logged. */
-  readonly #loggedAt = new Map<string, number>();
+  readonly #throttle: WarningThrottle;
   #count = 0;
 
   constructor(parts: HandshakeParts<Request>) {
     this.#parts = parts;
+    this.#throttle = new WarningThrottle(parts.clock);
   }
 
   /** Number of pending handshakes. */
@@ -129,10 +129,8 @@ export class Handshakes<Request> {
 
   /** Any client can trigger these warnings, so each appears at most once a minute. */
   #warn(problem: string): void {
-    const { clock, logger } = this.#parts;
-    if (clock.now() - (this.#loggedAt.get(problem) ?? -Infinity) < WARN_MS) return;
-    this.#loggedAt.set(problem, clock.now());
-    logger.warn({ problem }, 'gateway: authorize may have a bug');
+    if (!this.#throttle.isDue('authorize', problem)) return;
+    this.#parts.logger.warn({ problem }, 'gateway: authorize may have a bug');
   }
 
   #add(address: string, by: number): void {
@@ -145,7 +143,6 @@ export class Handshakes<Request> {
 
 /** Other errors are ordinary refusals. */
 const BUGS = [ReferenceError, TypeError, RangeError, SyntaxError];
-const WARN_MS = 60_000;
 const HELLO_MS = 5_000;
 const MAX_WAITING = 4_096;
 const MAX_WAITING_PER_ADDRESS = 1_024;

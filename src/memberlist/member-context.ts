@@ -16,7 +16,7 @@ import type { MemberFacts } from './members/member.ts';
 import { MemberRecord } from './members/member.ts';
 import { EndpointIndex } from './members/endpoint-index.ts';
 import { MemberTable } from './members/member-table.ts';
-import { JoinAnnouncements } from './gossip/newcomers.ts';
+import { JoinAnnouncements } from './gossip/join-announcements.ts';
 import type { MemberlistConfig } from './config/config.ts';
 import { randomNodeName } from './config/node-name.ts';
 import { probeIntervalMs } from './members/formulas.ts';

@@ -46,7 +46,7 @@ void test('missing, changed and wrongly owned entries count as lost', () => {
   assert.deepEqual(audit.examples, ['m2 lacks writes b', 'm3 lacks writes b', 'm4 lacks writes b']);
 });
 
-void test('deleted entries and entries of a departed member count as ghosts', () => {
+void test('deleted entries and entries of a departed member count as unexpected', () => {
   const ledger = ledgerOf('a', 'b');
   ledger.record('m1', [{ table: 'writes', key: 'a', digest: null }]);
   ledger.record('m4', [{ table: 'writes', key: 'c', digest: 'd1' }]);

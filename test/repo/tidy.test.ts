@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { test } from 'node:test';
 
 import { ERROR_CODES } from '../../src/runtime/errors.ts';
@@ -41,6 +42,14 @@ function sample(path: string, ...lines: string[]): SourceFile {
 test('the source files are found', () => {
   assert.ok(sources.length > 10 && tests.length > 5);
   assert.ok(sources.some((file) => file.path === 'src/runtime/errors.ts'));
+});
+
+test('no source folder has more than 15 entries', () => {
+  const folders = new Set(sources.map(({ path }) => dirname(path)));
+  assert.deepEqual(
+    [...folders].filter((folder) => readdirSync(folder).length > 15),
+    [],
+  );
 });
 
 test('imports follow the layers and go through index.ts', () => {

@@ -1,5 +1,5 @@
 import { malformedError, requireWithin, truncatedError } from '../errors.ts';
-import { MAX_COMPOUND_PART_BYTES, MAX_COMPOUND_PARTS } from '../limits.ts';
+import { MAX_COMPOUND_PART_BYTES, MAX_COMPOUND_PARTS } from './limits.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
 
 /*

@@ -10,7 +10,7 @@ import {
 import type { EnvelopeOptions, OpenedPacket, ReadPacket } from '../envelope.ts';
 import { accepted, Refusal, refuseMalformed, refuseTruncated, requireWithin } from '../errors.ts';
 import type { RingKey } from '../keys/keyring.ts';
-import { MAX_LABEL_BYTES } from '../limits.ts';
+import { MAX_LABEL_BYTES } from './limits.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
 
 /*

@@ -1,5 +1,5 @@
 import { malformedError, requireWithin } from '../errors.ts';
-import { MAX_METADATA_BYTES } from '../limits.ts';
+import { MAX_METADATA_BYTES } from './limits.ts';
 import type {
   AliveMessage,
   IndirectPingMessage,

@@ -5,7 +5,7 @@ import { concatBytes, NO_BYTES, slicesOf } from '../bytes/bytes.ts';
 import { GrowingBytes } from '../bytes/growing-bytes.ts';
 import type { StreamOpener } from '../envelope.ts';
 import { asCodecError, malformedError, requireWithin } from '../errors.ts';
-import { MAX_STREAM_PIECE_BYTES, MAX_STREAM_RECORD_BYTES } from '../limits.ts';
+import { MAX_STREAM_PIECE_BYTES, MAX_STREAM_RECORD_BYTES } from './limits.ts';
 import type {
   AckMessage,
   ErrorMessage,

@@ -11,7 +11,7 @@ import {
   MAX_PUSH_PULL_NODES,
   MAX_STREAM_RECORD_BYTES,
   MAX_USER_STATE_BYTES,
-} from '../limits.ts';
+} from '../common/limits.ts';
 import type {
   AckMessage,
   IndirectPingMessage,

@@ -36,7 +36,7 @@ import {
   MAX_GO_STREAM_BYTES,
   MAX_REFUSAL_BYTES,
   MAX_STREAM_PIECE_BYTES,
-} from '../limits.ts';
+} from '../common/limits.ts';
 import type { ErrorMessage, StreamMessage } from '../messages.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
 import type { EnvelopeVersion } from './aes-gcm.ts';

@@ -21,7 +21,7 @@ import {
   requireWithin,
 } from '../errors.ts';
 import type { RingKey } from '../keys/keyring.ts';
-import { MAX_FRAME_BYTES, MAX_REFUSAL_BYTES, MAX_STREAM_MESSAGE_BYTES } from '../limits.ts';
+import { MAX_FRAME_BYTES, MAX_REFUSAL_BYTES, MAX_STREAM_MESSAGE_BYTES } from '../common/limits.ts';
 import type { StreamMessage } from '../messages.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
 import { createStreamReader } from './messages.ts';

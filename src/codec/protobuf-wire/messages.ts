@@ -38,7 +38,7 @@ import {
   MAX_USER_MESSAGE_BYTES,
   MAX_USER_STATE_BYTES,
   RECORD_SUM_BYTES,
-} from '../limits.ts';
+} from '../common/limits.ts';
 import type {
   AckMessage,
   IndirectPingMessage,

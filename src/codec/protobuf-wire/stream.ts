@@ -10,7 +10,7 @@ import type {
 } from '../envelope.ts';
 import { sealedError } from '../errors.ts';
 import type { RingKey } from '../keys/keyring.ts';
-import { MAX_REFUSAL_BYTES } from '../limits.ts';
+import { MAX_REFUSAL_BYTES } from '../common/limits.ts';
 import type { ErrorMessage } from '../messages.ts';
 import type { FrameSecret } from './frames.ts';
 import { FrameOpener, FrameSealer, SALT_BYTES } from './frames.ts';

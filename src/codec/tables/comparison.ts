@@ -3,7 +3,7 @@ import type { WireTime } from '../bytes/wire-time.ts';
 import { fromWireTime, toWireTime } from '../bytes/wire-time.ts';
 import { requireName } from '../common/field-checks.ts';
 import { malformedError, requireWithin } from '../errors.ts';
-import { MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../limits.ts';
+import { MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../common/limits.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
 
 /*

@@ -300,7 +300,7 @@ export function writeTableEvent(
   const kind = TABLE_KINDS.indexOf(event.kind);
   const isSafe = typeof time === 'number' && Number.isSafeInteger(time) && time >= 0;
   if (!isSafe || seconds !== (seconds & 0x7fff_ffff) || !ASCII.test(key)) {
-    const body = encodeUnusual(event);
+    const body = encodeGeneral(event);
     return begin(body.length).put(body);
   }
   if (owner !== names.owner || network !== names.network || table !== names.table) {
@@ -319,7 +319,7 @@ export function writeTableEvent(
 }
 
 /** Uses the generated code, for 64-bit numbers and for keys beyond ASCII. */
-function encodeUnusual(event: KeptTableEvent): Uint8Array {
+function encodeGeneral(event: KeptTableEvent): Uint8Array {
   const { owner, network, table, key, residualReapSeconds } = event;
   if (residualReapSeconds !== (residualReapSeconds | 0)) {
     throw malformedError('the residual reap time must be a 32-bit integer');

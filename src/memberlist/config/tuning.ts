@@ -163,6 +163,7 @@ export interface GossipOptions {
   readonly toTheDeadMs: number;
   /**
    * A message is sent mult x ceil(log10(members + 1)) times. Higher values tolerate more loss but send more packets.
+   * Table writes are sent less often while their network is stable.
    *
    * @defaultValue lan 4, wan 4, local 2
    */

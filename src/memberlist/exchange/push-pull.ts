@@ -24,7 +24,7 @@ import { LocalRecords } from './local-records.ts';
 import { bucketCountFor } from './record-sums.ts';
 import type { PathOf } from '../claims/broadcast-claim.ts';
 import { asExchange } from '../claims/broadcast-claim.ts';
-import { InitialExchanges } from './first-contacts.ts';
+import { InitialExchanges } from './initial-exchanges.ts';
 import { watchStateSize } from './state-size.ts';
 import type { StreamClient } from '../streams/stream-client.ts';
 import type { ServedStream } from '../streams/stream-server.ts';
@@ -158,7 +158,7 @@ export class PushPull {
    * Schedules one more exchange soon after a join. Nodes that join at the same moment can miss each
    * other, and the next regular round may be half a minute away.
    *
-   * Large clusters that pass announcements around the ring (`newcomers.ts`) skip this. There the joiner's
+   * Large clusters that pass announcements around the ring (`join-announcements.ts`) skip this. There the joiner's
    * neighbours fill the gaps, and a mass start would cause one redundant exchange per node. The first regular
    * round still comes within half a minute, because it was scheduled while this node was alone.
    */

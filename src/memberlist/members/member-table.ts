@@ -70,7 +70,7 @@ export class MemberTable {
 
   /**
    * Returns our successor and predecessor in the ring of members sorted by name, or fewer if there are fewer
-   * than two peers. Nodes with the same member list see the same ring. Only `newcomers.ts` needs it.
+   * than two peers. Nodes with the same member list see the same ring. Only `join-announcements.ts` needs it.
    */
   neighbours(): readonly MemberRecord[] {
     if (this.#local === null) return [];

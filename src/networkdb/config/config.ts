@@ -169,7 +169,7 @@ export interface TablesOptions extends Required<TableTimings> {
   readonly gossipIntervalMs: number;
   /** Number of random peers per send. */
   readonly gossipNodes: number;
-  /** An event is sent `retransmitMult * ceil(log10(nodes + 1))` times. */
+  /** An event is sent `retransmitMult * ceil(log10(nodes + 1))` times, or less often in a stable network. */
   readonly retransmitMult: number;
   /** Bytes of table events per second, across all peers. */
   readonly maxBytesPerSecond: number;

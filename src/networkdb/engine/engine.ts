@@ -4,7 +4,7 @@ import { Channels } from '../channels/channels.ts';
 import { Conflicts } from '../events/conflicts.ts';
 import { replay } from '../events/handlers.ts';
 import { Inbound } from '../events/inbound.ts';
-import { EarlyEvents } from '../events/pending-events.ts';
+import { EarlyEvents } from '../events/early-events.ts';
 import { StaleStateRefuter } from '../events/refutations.ts';
 import { Writer } from '../events/writer.ts';
 import { OwnerNotices } from '../go/owner-notices.ts';

@@ -3,7 +3,7 @@ import { decodeNetworkEvent, encodeNetworkEvent, TableEventReader } from '../../
 import type { Address } from '../../runtime/index.ts';
 import { resolveCollision } from '../go/equal-times.ts';
 import type { Conflicts } from './conflicts.ts';
-import type { EarlyEvents } from './pending-events.ts';
+import type { EarlyEvents } from './early-events.ts';
 import type { EntryVersion, StoredEntry } from '../store/entries/entry.ts';
 import { compareVersions } from '../store/entries/entry.ts';
 import type { ClusterGossip } from '../gossip/cluster-gossip.ts';

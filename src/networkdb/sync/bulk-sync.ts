@@ -12,7 +12,7 @@ import { FEATURE } from '../store/capabilities.ts';
 import { isValidName } from '../store/names.ts';
 import { comparisonBytes } from './compare/client.ts';
 import { isInOrder, PARTS } from './compare/ranges.ts';
-import { OrderedCompletions } from './in-order.ts';
+import { OrderedCompletions } from './ordered-completions.ts';
 import { compares } from './peers.ts';
 import { PeerSyncs } from './sync-stats.ts';
 import type { SyncContent, SyncScope } from './sync-content.ts';

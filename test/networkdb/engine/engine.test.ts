@@ -177,7 +177,7 @@ test('a graceful leave removes the entries of that node everywhere', () => {
   }
 });
 
-test('a restart under the same name leaves no ghosts and its first writes win', () => {
+test('a restart under the same name leaves no old entries and its first writes win', () => {
   const cluster = new FakeCluster();
   const [a, b, c] = cluster.startOn('prod', ['a', 'b', 'c']);
   assert.ok(a && b && c);

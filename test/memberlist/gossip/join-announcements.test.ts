@@ -4,7 +4,7 @@ import { describe, test } from 'node:test';
 import type { MemberlistDelegates } from '../../../src/memberlist/index.ts';
 import { MemberRecord } from '../../../src/memberlist/members/member.ts';
 import { MemberTable } from '../../../src/memberlist/members/member-table.ts';
-import { JoinAnnouncements } from '../../../src/memberlist/gossip/newcomers.ts';
+import { JoinAnnouncements } from '../../../src/memberlist/gossip/join-announcements.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { RawPeer } from '../../support/peers/raw-peer.ts';
 import { Ring } from '../../support/ring.ts';

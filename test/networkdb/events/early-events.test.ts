@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { EARLY_EVENT_MS } from '../../../src/networkdb/events/pending-events.ts';
+import { EARLY_EVENT_MS } from '../../../src/networkdb/events/early-events.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
 import { idleEngine } from '../../support/peers/fake-membership.ts';
 
