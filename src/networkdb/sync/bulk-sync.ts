@@ -57,8 +57,8 @@ const UNKNOWN_SENDER_MS = 5_000;
 /** How long to wait after an answer that may belong to another request. */
 const SECOND_ANSWER_MS = 250;
 
-/** Maximum number of networks that a queued answer names although we are not on them. */
-const MAX_ABSENT = 1_024;
+/** Limits on the networks that a queued answer names although we are not on them. The peer chooses the names. */
+const MAX_ABSENT = { names: 1_024, characters: 16_384 };
 
 /** Receives the result of a sync. */
 export type SyncDone = (error: GossipError | null) => void;
@@ -282,10 +282,14 @@ export class BulkSync {
     }
     queued?.expiry?.cancel();
     const [on, off] = [new Set(queued?.networks), new Set(queued?.absent ?? absent)];
+    let room = [...off].reduce((left, { length }) => left - length, MAX_ABSENT.characters);
     for (const name of networks) {
+      const fits = off.size < MAX_ABSENT.names && name.length <= room;
       if (attachments.joined(name) !== undefined) on.add(name);
-      else if (scope === 'own' && off.size < MAX_ABSENT && isValidName('network', name))
+      else if (scope === 'own' && fits && !off.has(name) && isValidName('network', name)) {
         off.add(name);
+        room -= name.length;
+      }
     }
     const merged = queued?.scope === 'all' ? 'all' : scope;
     const wanted: QueuedAnswer = {
@@ -339,7 +343,9 @@ export class BulkSync {
     const queued = this.#answers.get(peer);
     if (queued?.absent?.length !== 0 || summary.length > 0) return;
     if (scope === 'own' && queued.scope === 'all') return;
-    if (queued.networks.every((name) => networks.includes(name))) this.#answers.delete(peer);
+    if (!queued.networks.every((name) => networks.includes(name))) return;
+    queued.expiry?.cancel();
+    this.#answers.delete(peer);
   }
 
   #send(content: SyncContent, done: SyncDone): void {

@@ -134,3 +134,17 @@ test('a join ends at once although a non-member has not heard of the upgrade of 
   b.engine.events.nodeUpdated({ ...a.asClusterNode(), metadata });
   assert.deepEqual(join('empty'), {});
 });
+
+test('an answer repeats only a limited amount of unknown network names', () => {
+  const cluster = new FakeCluster({ tables });
+  const [a, b] = cluster.startOn('prod', ['a', 'b']) as [FakeNode, FakeNode];
+  cluster.clock.runFor(5_000);
+  const named: string[] = [];
+  b.sendStream = (_to, bytes) =>
+    void named.push(...decodeBulkSync(decodeGossip(bytes).data).networks);
+  const unknown = Array.from({ length: 1_000 }, (_, index) => String(index).padEnd(255, 'x'));
+  a.engine.bulkSync.request('b', [...unknown, 'prod'], 'own');
+  cluster.clock.runFor(100);
+  assert.equal(named.length, 65);
+  assert.deepEqual(named, ['prod', ...unknown.slice(0, 64)]);
+});
