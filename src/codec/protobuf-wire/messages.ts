@@ -101,6 +101,8 @@ let source = { address: NO_BYTES, port: 0, node: '', fields: NO_BYTES };
 const sourceWriter = new ByteWriter();
 
 function encodePing(m: PingMessage): Uint8Array {
+  // Checked first, so that the error does not depend on whether the source is cached.
+  if (m.seq >>> 0 !== m.seq) checkMessage(m);
   const { sourceAddress: address, sourcePort: port, sourceNode: node } = m;
   if (node !== source.node || port !== source.port || !equalBytes(address, source.address)) {
     checkMessage(m);

@@ -93,6 +93,13 @@ slow('a message survives the round trip, or fails as on the default wire', () =>
   assert.ok(encoded > 100 && encoded < 900, `${encoded} messages were encoded`);
 });
 
+test('an invalid ping fails alike on both wires, even if its source is already cached', () => {
+  const ping = { type: 'ping', sourceAddress: NO_BYTES, sourcePort: 0, sourceNode: '' } as const;
+  encodePacketMessage({ ...ping, seq: 1, node: 'a' });
+  for (const encode of [encodePacketMessage, encodeGoPacketMessage])
+    assert.throws(() => encode({ ...ping, seq: -1, node: '\ud800' }), /seq/);
+});
+
 slow('corrupt and truncated input is refused, or gives a message that can be relayed', () => {
   let accepted = 0;
   const flips = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 2 });
