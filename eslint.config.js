@@ -134,9 +134,8 @@ export default defineConfig(
     files: [
       'test/**/*.ts',
       'benchmarks/**/*.ts',
-      'demo/**/*.ts',
       'examples/**/*.ts',
-      'fuzz/**/*.ts',
+      'testkit/**/*.ts',
       'sim/**/*.ts',
     ],
     rules: {

@@ -11,10 +11,10 @@ import { get } from './networkdb/get.bench.ts';
 import { memory } from './networkdb/memory.bench.ts';
 import { writes } from './networkdb/writes.bench.ts';
 import { TODAY } from './networkdb/engine.ts';
-import { idle, killed } from './rings/quiet.bench.ts';
+import { idle, killed } from './clusters/quiet.bench.ts';
 import { besideRedis, besideRedisAdapter } from './redis/beside-redis.bench.ts';
-import { manyCreates, oneCreate } from './rings/spread.bench.ts';
-import { largeValues, sync, syncCold, syncGoWire } from './rings/sync.bench.ts';
+import { manyCreates, oneCreate } from './clusters/spread.bench.ts';
+import { largeValues, sync, syncCold, syncGoWire } from './clusters/sync.bench.ts';
 import { besideSwim, besideSwimFast } from './swim/beside-swim.bench.ts';
 
 /** Encoding and decoding. */

@@ -1,11 +1,11 @@
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { cpus, loadavg } from 'node:os';
 
-import type { Command, CommandValues } from '../sim/framework/command.ts';
-import { numberOf, readValues, UsageError } from '../sim/framework/command.ts';
-import { Progress } from '../sim/framework/progress.ts';
-import { tableText } from '../sim/framework/report.ts';
-import { commitHere } from '../sim/framework/save.ts';
+import type { Command, CommandValues } from '../testkit/report/command.ts';
+import { numberOf, readValues, UsageError } from '../testkit/report/command.ts';
+import { Progress } from '../testkit/report/progress.ts';
+import { tableText } from '../testkit/report/report.ts';
+import { commitHere } from '../testkit/report/save.ts';
 import type { Figures } from './framework/bench.ts';
 import { compareText } from './framework/compare.ts';
 import type { Side } from './framework/programs.ts';

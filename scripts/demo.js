@@ -5,4 +5,4 @@ if (!process.argv.includes('--json')) {
   console.log('networkdb demo: compiling, then five processes form a cluster on this machine');
 }
 execSync('npm run --silent compile', { stdio: 'inherit' });
-await import(new URL('../.test-dist/demo/main.js', import.meta.url).href);
+await import(new URL('../.test-dist/examples/demo/main.js', import.meta.url).href);

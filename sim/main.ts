@@ -1,7 +1,7 @@
 import { boardCommand } from './framework/board-command.ts';
 import { BOARDS } from './boards/index.ts';
-import type { Command } from './framework/command.ts';
-import { InputError, readValues, UsageError } from './framework/command.ts';
+import type { Command } from '../testkit/report/command.ts';
+import { InputError, readValues, UsageError } from '../testkit/report/command.ts';
 import { agents } from './commands/agents.ts';
 import { campaignCommand as campaign } from './commands/campaign.ts';
 import { propertyCommand } from './commands/property.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 
-import { UsageError } from '../../sim/framework/command.ts';
-import { tableText } from '../../sim/framework/report.ts';
+import { UsageError } from '../../testkit/report/command.ts';
+import { tableText } from '../../testkit/report/report.ts';
 import type { BenchReport } from './report.ts';
 import type { RowResult } from './results.ts';
 

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { UsageError } from '../../sim/framework/command.ts';
-import { buildReleasedBenchmarks, COMMIT } from '../../test/support/released.ts';
+import { UsageError } from '../../testkit/report/command.ts';
+import { buildReleasedBenchmarks, COMMIT } from '../../testkit/released.ts';
 import type { Extent, Figures } from './bench.ts';
 import { outputOf, temporaryFolder } from './output.ts';
 import { redisVersion } from '../redis/server.ts';

@@ -1,5 +1,5 @@
-import type { ReportTable } from '../../sim/framework/report.ts';
-import { cellText } from '../../sim/framework/report.ts';
+import type { ReportTable } from '../../testkit/report/report.ts';
+import { cellText } from '../../testkit/report/report.ts';
 import type { Failure, Growth, RowResult } from './results.ts';
 
 /** The results and the environment in which they were measured. */

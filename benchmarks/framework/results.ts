@@ -1,4 +1,4 @@
-import { median } from '../../sim/framework/statistics.ts';
+import { median } from '../../testkit/report/statistics.ts';
 import type { Figures } from './bench.ts';
 import type { Row, Unit } from '../rows.ts';
 

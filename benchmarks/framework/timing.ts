@@ -1,4 +1,4 @@
-import { median } from '../../sim/framework/statistics.ts';
+import { median } from '../../testkit/report/statistics.ts';
 
 const BATCH_MS = 5;
 const MAX_BATCH = 2 ** 24;

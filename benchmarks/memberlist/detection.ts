@@ -1,5 +1,5 @@
 import { isMember } from '../../src/memberlist/members/member.ts';
-import { Ring } from '../../test/support/ring.ts';
+import { Ring } from '../../testkit/memberlists.ts';
 
 /*
  * Measures the time until all members declare a crashed member dead. Virtual time, 1 ms links, eight seeds.

@@ -5,8 +5,8 @@ import { Memberlist } from '../../src/memberlist/public.ts';
 import { SeededRandom } from '../../src/runtime/index.ts';
 import { nodeClock } from '../../src/runtime/node/index.ts';
 import { createMemoryRuntime, MemoryNetwork } from '../../src/simulator/index.ts';
-import { RawPeer } from '../../test/support/peers/raw-peer.ts';
-import { ThreadClock } from '../rings/loop-delay.ts';
+import { RawPeer } from '../../testkit/peers/raw-peer.ts';
+import { ThreadClock } from '../clusters/loop-delay.ts';
 
 /*
  * Measures how long each membership handler blocks the event loop in the worst case: a full member table, and

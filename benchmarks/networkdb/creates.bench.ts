@@ -1,7 +1,7 @@
 import type { Table } from '../../src/networkdb/index.ts';
 import type { AnyBench } from '../framework/bench.ts';
 import { benchOf, check, checkSame } from '../framework/bench.ts';
-import { closeAll, startRing } from '../rings/ring.ts';
+import { closeAll, startRing } from '../clusters/cluster.ts';
 import { cpuMs } from '../framework/timing.ts';
 import { keyOf, valueOf } from '../framework/workload.ts';
 

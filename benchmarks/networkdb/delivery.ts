@@ -1,5 +1,5 @@
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
-import { encode, FakeCluster } from '../../test/support/peers/fake-membership.ts';
+import { encode, FakeCluster } from '../../testkit/peers/fake-membership.ts';
 
 /*
  * Counts the entries that gossip misses with bulk sync off. Random members write single entries. Packets are lost

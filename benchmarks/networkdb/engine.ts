@@ -11,8 +11,8 @@ import {
 import type { Table } from '../../src/networkdb/index.ts';
 import { Network } from '../../src/networkdb/index.ts';
 import type { Address } from '../../src/runtime/index.ts';
-import { FakeCluster } from '../../test/support/peers/fake-membership.ts';
-import type { FakeNode } from '../../test/support/peers/fake-membership.ts';
+import { FakeCluster } from '../../testkit/peers/fake-membership.ts';
+import type { FakeNode } from '../../testkit/peers/fake-membership.ts';
 import { eventOf, NETWORK, nodeName, TABLE } from '../framework/workload.ts';
 
 /** Two nodes on one network without sockets, to measure only the table layer. */

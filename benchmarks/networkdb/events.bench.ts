@@ -1,4 +1,4 @@
-import type { FakeNode } from '../../test/support/peers/fake-membership.ts';
+import type { FakeNode } from '../../testkit/peers/fake-membership.ts';
 import type { AnyBench, Figures } from '../framework/bench.ts';
 import { benchOf, check, checkSame } from '../framework/bench.ts';
 import { cpuMs } from '../framework/timing.ts';

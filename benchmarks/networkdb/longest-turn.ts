@@ -10,8 +10,8 @@ import {
   wrapGossip,
 } from '../../src/codec/index.ts';
 import type { ClusterNode } from '../../src/networkdb/index.ts';
-import type { FakeNode } from '../../test/support/peers/fake-membership.ts';
-import { FakeCluster } from '../../test/support/peers/fake-membership.ts';
+import type { FakeNode } from '../../testkit/peers/fake-membership.ts';
+import { FakeCluster } from '../../testkit/peers/fake-membership.ts';
 import { cpuMs } from '../framework/timing.ts';
 import { eventOf, keyOf, NETWORK, TABLE, valueOf } from '../framework/workload.ts';
 import { bulkSyncOf, packedEvents } from './engine.ts';

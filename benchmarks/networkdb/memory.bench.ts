@@ -1,4 +1,4 @@
-import type { FakeNode } from '../../test/support/peers/fake-membership.ts';
+import type { FakeNode } from '../../testkit/peers/fake-membership.ts';
 import type { AnyBench } from '../framework/bench.ts';
 import { benchOf, check } from '../framework/bench.ts';
 import { NETWORK } from '../framework/workload.ts';

@@ -5,8 +5,8 @@ import {
   burstTotals,
   createBurst,
   entryCounts,
-} from '../../test/support/burst.ts';
-import { Cluster } from '../../test/support/cluster.ts';
+} from '../../testkit/burst.ts';
+import { Cluster } from '../../testkit/cluster.ts';
 
 /*
  * How fast a burst of creates on one member reaches all members.

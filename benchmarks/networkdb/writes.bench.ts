@@ -1,4 +1,4 @@
-import { median } from '../../sim/framework/statistics.ts';
+import { median } from '../../testkit/report/statistics.ts';
 import type { AnyBench } from '../framework/bench.ts';
 import { benchOf, check, checkSame } from '../framework/bench.ts';
 import { cpuMs } from '../framework/timing.ts';

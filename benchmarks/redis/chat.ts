@@ -1,6 +1,6 @@
 import type { Figures } from '../framework/bench.ts';
 import { check } from '../framework/bench.ts';
-import { pause } from '../rings/ring.ts';
+import { pause } from '../clusters/cluster.ts';
 import type { ChatOrder, ChatTold } from './chat-member.ts';
 import { Process } from './process.ts';
 

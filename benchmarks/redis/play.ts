@@ -1,7 +1,7 @@
-import { quantile } from '../../sim/framework/statistics.ts';
+import { quantile } from '../../testkit/report/statistics.ts';
 import type { Figures } from '../framework/bench.ts';
 import { check } from '../framework/bench.ts';
-import { pause } from '../rings/ring.ts';
+import { pause } from '../clusters/cluster.ts';
 import type { Order, Told } from './member.ts';
 import { Process } from './process.ts';
 

@@ -2,7 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-import { until } from '../rings/ring.ts';
+import { until } from '../clusters/cluster.ts';
 
 const PATIENCE_MS = 60_000;
 

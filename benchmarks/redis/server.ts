@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { createServer } from 'node:net';
 
-import { UsageError } from '../../sim/framework/command.ts';
+import { UsageError } from '../../testkit/report/command.ts';
 import { outputOf, temporaryFolder } from '../framework/output.ts';
-import { until } from '../rings/ring.ts';
+import { until } from '../clusters/cluster.ts';
 import { RespClient } from './resp.ts';
 
 /** A private redis-server on a free loopback port, without persistence. */

@@ -2,8 +2,8 @@ import type { AnyBench } from '../framework/bench.ts';
 import { benchOf } from '../framework/bench.ts';
 import { NodeProcess } from './node-process.ts';
 import type { Kind } from './node.ts';
-import type { MakeRing } from './ring-play.ts';
-import { PACE, playRings } from './ring-play.ts';
+import type { MakeRing } from './cluster-play.ts';
+import { PACE, playRings } from './cluster-play.ts';
 
 /** A ring of `size` processes of one kind. */
 export function ringOf(kind: Kind, size: number, folder = ''): MakeRing {

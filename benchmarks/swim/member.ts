@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import type { MemberlistOptions } from '../../src/memberlist/public.ts';
 import { Memberlist } from '../../src/memberlist/public.ts';
-import { CountingTransport } from '../rings/counting-transport.ts';
+import { CountingTransport } from '../clusters/counting-transport.ts';
 import { cpuMs } from '../framework/timing.ts';
 import type { Kind, Order, Told } from './node.ts';
 import { FIRST_METADATA } from './node.ts';

@@ -1,5 +1,5 @@
 import { ringOf } from './beside-swim.bench.ts';
-import { PACE, playRings } from './ring-play.ts';
+import { PACE, playRings } from './cluster-play.ts';
 
 /* Runs swim's side of the rows in this process: `player.js FOLDER NAME SIZE BUDGET_MS`. */
 

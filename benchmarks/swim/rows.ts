@@ -1,5 +1,5 @@
 import type { Row, Unit } from '../rows.ts';
-import { STALLS } from './ring-play.ts';
+import { STALLS } from './cluster-play.ts';
 
 /** The rows for `--against swim`. There are no targets, because the libraries have different goals. */
 

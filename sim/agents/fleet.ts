@@ -3,8 +3,8 @@ import { startAgent } from '../../src/agent/agent.ts';
 import type { GatewayOptions } from '../../src/gateway/gateway.ts';
 import { Gateway } from '../../src/gateway/gateway.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
-import type { SimGateway } from './links.ts';
-import { Links } from './links.ts';
+import type { SimGateway } from './sockets.ts';
+import { Links } from './sockets.ts';
 
 /** The URL of the gateway of a node. */
 export function urlOf({ name }: { readonly name: string }): string {

@@ -4,7 +4,7 @@ import { randomBelow } from '../../src/runtime/index.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { SimFleet } from './fleet.ts';
-import type { SimGateway } from './links.ts';
+import type { SimGateway } from './sockets.ts';
 
 /*
  * All agents connect at once. Gateways are then killed and replaced, paused, drained, cut off from agents

@@ -1,4 +1,4 @@
-import { Progress } from '../framework/progress.ts';
+import { Progress } from '../../testkit/report/progress.ts';
 import { campaign } from './campaign.ts';
 import { ENOUGH_RUNS, idleOf } from './exercised.ts';
 import type { Orders, Part } from './orders.ts';

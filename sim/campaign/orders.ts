@@ -1,5 +1,5 @@
-import type { CommandValues } from '../framework/command.ts';
-import { numberOf, UsageError } from '../framework/command.ts';
+import type { CommandValues } from '../../testkit/report/command.ts';
+import { numberOf, UsageError } from '../../testkit/report/command.ts';
 import type { Breakage } from './break-hooks.ts';
 import { BREAKAGES } from './breakages.ts';
 import type { Fault, Plan } from './run/plan.ts';

@@ -1,7 +1,7 @@
 import { playAgents } from '../agents/play.ts';
-import type { Command } from '../framework/command.ts';
-import { numberOf } from '../framework/command.ts';
-import { Progress } from '../framework/progress.ts';
+import type { Command } from '../../testkit/report/command.ts';
+import { numberOf } from '../../testkit/report/command.ts';
+import { Progress } from '../../testkit/report/progress.ts';
 
 /** Runs agents against gateways with random faults. */
 export const agents: Command = {

@@ -5,8 +5,8 @@ import { fileURLToPath } from 'node:url';
 import { BREAKAGES } from '../campaign/breakages.ts';
 import { ordersOf } from '../campaign/orders.ts';
 import type { Orders } from '../campaign/orders.ts';
-import type { Command, CommandValues } from '../framework/command.ts';
-import { UsageError } from '../framework/command.ts';
+import type { Command, CommandValues } from '../../testkit/report/command.ts';
+import { UsageError } from '../../testkit/report/command.ts';
 
 /** `npm run sim -- campaign`: runs clusters with seeded random faults and all checkers on. */
 

@@ -1,6 +1,6 @@
 import { BREAKAGES } from '../campaign/breakages.ts';
-import type { Command } from '../framework/command.ts';
-import { numberOf } from '../framework/command.ts';
+import type { Command } from '../../testkit/report/command.ts';
+import { numberOf } from '../../testkit/report/command.ts';
 import { campaignCommand } from './campaign.ts';
 
 /** The campaign for `npm run test:property`. `--runs` means `--seeds`, and `--break` takes the first matching rule. */

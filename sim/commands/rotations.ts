@@ -1,6 +1,6 @@
-import type { Command } from '../framework/command.ts';
-import { numberOf } from '../framework/command.ts';
-import { Progress } from '../framework/progress.ts';
+import type { Command } from '../../testkit/report/command.ts';
+import { numberOf } from '../../testkit/report/command.ts';
+import { Progress } from '../../testkit/report/progress.ts';
 import type { RotationOutcome } from '../rotations/play.ts';
 import { playRotations } from '../rotations/play.ts';
 

@@ -4,10 +4,10 @@ import { runInNewContext } from 'node:vm';
 import type { WireName } from '../../src/codec/index.ts';
 import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import type { Command } from '../framework/command.ts';
-import { numberOf, UsageError } from '../framework/command.ts';
+import type { Command } from '../../testkit/report/command.ts';
+import { numberOf, UsageError } from '../../testkit/report/command.ts';
 import { layerShares } from '../framework/layers.ts';
-import { Progress } from '../framework/progress.ts';
+import { Progress } from '../../testkit/report/progress.ts';
 import type { Tell } from '../framework/telling.ts';
 import { stage, untold } from '../framework/telling.ts';
 

@@ -3,8 +3,8 @@ import type { NetworkDB, Table } from '../../src/networkdb/index.ts';
 import { utf8 } from '../../src/networkdb/index.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import type { Command } from '../framework/command.ts';
-import { numberOf } from '../framework/command.ts';
+import type { Command } from '../../testkit/report/command.ts';
+import { numberOf } from '../../testkit/report/command.ts';
 
 /**
  * Hashes the trace of a run with many kinds of fault. A seed must give the same hash on every supported Node version,

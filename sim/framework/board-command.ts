@@ -1,13 +1,13 @@
 import { availableParallelism } from 'node:os';
 
 import type { Board, Plain, Task } from './board.ts';
-import type { Command, CommandValues } from './command.ts';
-import { numberOf, UsageError } from './command.ts';
+import type { Command, CommandValues } from '../../testkit/report/command.ts';
+import { numberOf, UsageError } from '../../testkit/report/command.ts';
 import { KeptOutcomes } from './kept-outcomes.ts';
 import { playAll } from './players.ts';
-import { Progress } from './progress.ts';
-import { reportText } from './report.ts';
-import { checkFolder, commitHere, saveReport } from './save.ts';
+import { Progress } from '../../testkit/report/progress.ts';
+import { reportText } from '../../testkit/report/report.ts';
+import { checkFolder, commitHere, saveReport } from '../../testkit/report/save.ts';
 
 const COMMON_HELP = `  --seed S        first seed, 0 to 2147483648 (default 1); the same seeds give the same results
   --jobs N        worker processes, at most one per run (default: one per core)

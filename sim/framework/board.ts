@@ -1,5 +1,5 @@
-import type { CommandOptions, CommandValues } from './command.ts';
-import type { Report } from './report.ts';
+import type { CommandOptions, CommandValues } from '../../testkit/report/command.ts';
+import type { Report } from '../../testkit/report/report.ts';
 import type { Tell } from './telling.ts';
 
 /**

@@ -1,8 +1,8 @@
 import { appendFileSync, existsSync, readFileSync, truncateSync } from 'node:fs';
 
 import type { Plain, Task } from './board.ts';
-import { InputError } from './command.ts';
-import { mustBeWritable } from './files.ts';
+import { InputError } from '../../testkit/report/command.ts';
+import { mustBeWritable } from '../../testkit/report/files.ts';
 
 /**
  * Saves outcomes to a file, one per line, so that a long job can be resumed. An outcome is valid only for the code that

@@ -1,5 +1,5 @@
 import { BOARDS } from '../boards/index.ts';
-import { InputError } from './command.ts';
+import { InputError } from '../../testkit/report/command.ts';
 import type { PlayAnswer, PlayOrder, PlayWord } from './players.ts';
 import { TOLD_EACH_MS } from './players.ts';
 import { nowAndThen } from './telling.ts';

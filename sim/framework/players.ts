@@ -3,7 +3,7 @@ import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
 import type { Board, Plain, Task } from './board.ts';
-import { InputError } from './command.ts';
+import { InputError } from '../../testkit/report/command.ts';
 import { nowAndThen } from './telling.ts';
 
 /** Executes a board's runs, in this process or in worker processes. */

@@ -2,7 +2,7 @@ import type { RuntimeOptions } from '../../src/memberlist/index.ts';
 import { SeededRandom } from '../../src/runtime/index.ts';
 import type { LinkSettings, MemoryRuntime } from '../../src/simulator/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simulator/index.ts';
-import { settle } from '../rings/settle.ts';
+import { settle } from '../clusters/settle.ts';
 import type { Tell } from '../framework/telling.ts';
 import { untold } from '../framework/telling.ts';
 import type { PacketReaderOptions } from './packets.ts';

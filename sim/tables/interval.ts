@@ -1,4 +1,4 @@
-import { quantile } from '../framework/statistics.ts';
+import { quantile } from '../../testkit/report/statistics.ts';
 
 /** A quantile and its 95 % confidence interval. */
 export interface QuantileInterval {

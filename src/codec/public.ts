@@ -6,16 +6,16 @@ export {
   removeChecksum,
   requireLabel,
   splitLabel,
-} from './common/datagram.ts';
-export type { SplitCompound } from './common/compound.ts';
+} from './framing/datagram.ts';
+export type { SplitCompound } from './framing/compound.ts';
 export {
   COMPOUND_HEADER_BYTES,
   COMPOUND_PART_BYTES,
   encodeCompound,
   splitCompound,
-} from './common/compound.ts';
-export { compressLzw } from './common/lzw-encoder.ts';
-export { decompressLzw } from './common/lzw-decoder.ts';
+} from './framing/compound.ts';
+export { compressLzw } from './lzw/encoder.ts';
+export { decompressLzw } from './lzw/decoder.ts';
 export type {
   AcceptedStream,
   EntropySource,
@@ -43,8 +43,8 @@ export {
 } from './tables/gossip.ts';
 export type { KeyInfo, RingKey } from './keys/keyring.ts';
 export { AES_KEY_LENGTHS, keyFingerprint, Keyring } from './keys/keyring.ts';
-export type { SplitLabel } from './common/datagram.ts';
-export * from './common/limits.ts';
+export type { SplitLabel } from './framing/datagram.ts';
+export * from './limits.ts';
 export * from './messages.ts';
 export type {
   AttachmentEntry,
@@ -66,10 +66,10 @@ export {
   joinNetworkPushPull,
   networkPushPullEntries,
 } from './tables/messages.ts';
-export { PacketCodec, SECRETBOX_KEY_LENGTHS } from './protobuf-wire/secretbox.ts';
+export { PacketCodec, SECRETBOX_KEY_LENGTHS } from './ciphers/secretbox.ts';
 /** @internal */
 export { StreamCodec } from './protobuf-wire/stream.ts';
-export { hasStreamEnded } from './common/stream-messages.ts';
+export { hasStreamEnded } from './framing/stream-messages.ts';
 export {
   createStreamReader,
   decodePacketMessage,
@@ -77,7 +77,7 @@ export {
   encodePacketMessage,
   encodeStreamMessage,
 } from './protobuf-wire/messages.ts';
-export type { StreamReader, StreamReaderLimits } from './common/stream-messages.ts';
+export type { StreamReader, StreamReaderLimits } from './framing/stream-messages.ts';
 export type { Wire, WireName, WireStreamLimits } from './wire.ts';
 export { createWire, WIRE_NAMES, wireKeyLengths, wireStreamLimits } from './wire.ts';
 export type { WireTime } from './bytes/wire-time.ts';

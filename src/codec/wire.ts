@@ -1,7 +1,7 @@
 import { CodecError } from '../runtime/errors.ts';
 import { cachedDecoder, cachedEncoder } from './bytes/cache.ts';
-import type { MessageFormat, StreamReader, StreamReaderLimits } from './common/stream-messages.ts';
-import { StreamMessageReader, streamPieces } from './common/stream-messages.ts';
+import type { MessageFormat, StreamReader, StreamReaderLimits } from './framing/stream-messages.ts';
+import { StreamMessageReader, streamPieces } from './framing/stream-messages.ts';
 import type { PacketEnvelope, StreamEnvelope, StreamEnvelopeOptions } from './envelope.ts';
 import { otherWireError } from './errors.ts';
 import { AES_KEY_LENGTHS } from './keys/keyring.ts';
@@ -12,7 +12,7 @@ import { GoStreamCodec } from './memberlist-wire/stream.ts';
 import type { AliveMessage, PacketMessage, PushPullNode, StreamMessage } from './messages.ts';
 import { MESSAGE_TYPE } from './messages.ts';
 import { PROTOBUF_FORMAT } from './protobuf-wire/messages.ts';
-import { PacketCodec, SECRETBOX_KEY_LENGTHS } from './protobuf-wire/secretbox.ts';
+import { PacketCodec, SECRETBOX_KEY_LENGTHS } from './ciphers/secretbox.ts';
 import { StreamCodec } from './protobuf-wire/stream.ts';
 
 /** The supported wire formats. A cluster uses the same one for its whole life. */

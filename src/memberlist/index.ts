@@ -4,22 +4,22 @@
 
 export * from './public.ts';
 
-export type { Ports } from './wiring/ports.ts';
-export { resolvePorts } from './wiring/ports.ts';
+export type { Ports } from './config/ports.ts';
+export { resolvePorts } from './config/ports.ts';
 export { readMemberlistOptions, resolveMemberlistConfig } from './config/config.ts';
 export { Listeners } from './events/events.ts';
-export { Warnings } from './events/warnings.ts';
-export type { Seeds, Seeker } from './exchange/join-seeds.ts';
-export { parseJoinTarget, resolveJoinTarget } from './exchange/join-targets.ts';
-export type { MemberSender } from './gossip/packet-sender.ts';
-export { parseKeyFile } from './keys/rotation/key-file-text.ts';
+export { Warnings } from './warnings.ts';
+export type { Seeds, Seeker } from './join/seed-source.ts';
+export { parseJoinTarget, resolveJoinTarget } from './join/join-targets.ts';
+export type { MemberSender } from './packets/packet-sender.ts';
+export { parseKeyFile } from './keys/key-file-text.ts';
 export { pushPullScaleMs } from './members/formulas.ts';
 export type { MemberRecord } from './members/member.ts';
 export type { RecordWatcher } from './members/member-table.ts';
 export { randomNodeName } from './config/node-name.ts';
 export type { MemberlistConfig } from './config/config.ts';
-export * as rule from './config/rule.ts';
-export type * from './questions/question.ts';
-export { QueryClient } from './questions/query-client.ts';
+export * as rule from '../runtime/option-rules.ts';
+export type * from './queries/query.ts';
+export { QueryClient } from './query-client.ts';
 export type * from './streams/standing.ts';
-export { Feed, FeedIterator, Fifo, SKIPPED } from './events/feed.ts';
+export { Feed, FeedIterator, Fifo, SKIPPED } from '../runtime/feed.ts';

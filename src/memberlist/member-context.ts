@@ -2,25 +2,25 @@ import type { Wire } from '../codec/index.ts';
 import { createWire, Keyring, NO_BYTES, wireKeyLengths } from '../codec/index.ts';
 import { Counters, quietLogger, StateError, WarningThrottle } from '../runtime/index.ts';
 import { AllowedNetworks } from './config/allowed-networks.ts';
-import { Awareness } from './probe/awareness.ts';
-import { BroadcastQueue, retransmitLimit } from './gossip/broadcast-queue.ts';
+import { Awareness } from './health/awareness.ts';
+import { BroadcastQueue, retransmitLimit } from './queues/broadcast-queue.ts';
 import { localVersions } from './config/compatibility.ts';
 import type { MemberlistDelegates } from './events/delegates.ts';
 import { MemberEvents } from './events/events.ts';
-import { Reachability } from './events/reachability.ts';
-import { Warnings } from './events/warnings.ts';
-import { watchKeyWear } from './keys/key-wear.ts';
-import { ReplayGuard, ClusterTime } from './keys/replay-guard.ts';
-import { LoopHealth, observedClock } from './probe/loop-health.ts';
+import { Reachability } from './health/reachability.ts';
+import { Warnings } from './warnings.ts';
+import { watchKeyWear } from './health/key-wear.ts';
+import { ReplayGuard, ClusterTime } from './replay-guard.ts';
+import { LoopHealth, observedClock } from './health/loop-health.ts';
 import type { MemberFacts } from './members/member.ts';
 import { MemberRecord } from './members/member.ts';
 import { EndpointIndex } from './members/endpoint-index.ts';
 import { MemberTable } from './members/member-table.ts';
-import { JoinAnnouncements } from './gossip/join-announcements.ts';
+import { JoinAnnouncements } from './queues/join-announcements.ts';
 import type { MemberlistConfig } from './config/config.ts';
 import { randomNodeName } from './config/node-name.ts';
 import { probeIntervalMs } from './members/formulas.ts';
-import type { Ports } from './wiring/ports.ts';
+import type { Ports } from './config/ports.ts';
 
 /**
  * State shared by the components of one member. `wiring/assemble.ts` extends it with the components themselves,

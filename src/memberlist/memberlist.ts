@@ -7,31 +7,31 @@ import {
   TimeoutError,
   Waiters,
 } from '../runtime/index.ts';
-import { MemberComponents } from './wiring/assemble.ts';
-import { resolvePorts } from './wiring/ports.ts';
+import { MemberComponents } from './components.ts';
+import { resolvePorts } from './config/ports.ts';
 import { resolveMemberlistConfig } from './config/config.ts';
 import type { MemberlistDelegates } from './events/delegates.ts';
 import type { EventStreamOptions } from './events/event-stream.ts';
 import { EventStream } from './events/event-stream.ts';
 import type { Listener, MemberEventMap } from './events/events.ts';
-import type { WarningCode } from './events/warnings.ts';
-import type { JoinTarget } from './exchange/join-targets.ts';
-import { createJoin } from './exchange/join.ts';
+import type { WarningCode } from './warnings.ts';
+import type { JoinTarget } from './join/join-targets.ts';
+import { createJoin } from './join/join.ts';
 import type { Member, MemberRecord } from './members/member.ts';
 import { isMember, toMember } from './members/member.ts';
 import type { RecordWatcher } from './members/member-table.ts';
 import type { BroadcastOptions, MessageTarget } from './gossip/user-messages.ts';
 import type { MemberlistConfig, MemberlistOptions } from './config/config.ts';
 import { RingKeys } from './keys/ring-keys.ts';
-import type { KeyRotationResult } from './keys/rotation/driver.ts';
-import { openKeyFile } from './keys/rotation/key-file.ts';
-import type { RotateKeyOptions } from './keys/rotation/rotate-key.ts';
-import { rotateKey } from './keys/rotation/rotate-key.ts';
-import type { MemberlistStats } from './events/stats.ts';
-import { collectStats } from './events/stats.ts';
+import type { KeyRotationResult } from './keys/rotation-driver.ts';
+import { openKeyFile } from './keys/key-file.ts';
+import type { RotateKeyOptions } from './keys/rotate-key.ts';
+import { rotateKey } from './keys/rotate-key.ts';
+import type { MemberlistStats } from './stats.ts';
+import { collectStats } from './stats.ts';
 import type { LocalUpdate } from './gossip/until-gossiped.ts';
 import { untilGossiped } from './gossip/until-gossiped.ts';
-import type { MemberSender } from './gossip/packet-sender.ts';
+import type { MemberSender } from './packets/packet-sender.ts';
 import { requireBytes } from './member-context.ts';
 import { assertStreamSize, queueBroadcast, resolveTarget } from './gossip/user-messages.ts';
 

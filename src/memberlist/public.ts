@@ -3,8 +3,8 @@
  * and is not exported from the package.
  */
 
-export type { Broadcast, BroadcastQueueOptions } from './gossip/broadcast-queue.ts';
-export { BroadcastQueue, retransmitLimit } from './gossip/broadcast-queue.ts';
+export type { Broadcast, BroadcastQueueOptions } from './queues/broadcast-queue.ts';
+export { BroadcastQueue, retransmitLimit } from './queues/broadcast-queue.ts';
 export type {
   AdmissionDelegate,
   MemberlistDelegates,
@@ -15,11 +15,11 @@ export type {
 export type { EventItem, EventStreamOptions } from './events/event-stream.ts';
 export { EventStream } from './events/event-stream.ts';
 export type { Listener, MemberEvent, MemberEventMap, NameConflict } from './events/events.ts';
-export type { Warning, WarningCode } from './events/warnings.ts';
-export type { JoinTarget, JoinTargetObject } from './exchange/join-targets.ts';
-export type { JoinAttempt } from './exchange/join.ts';
+export type { Warning, WarningCode } from './warnings.ts';
+export type { JoinTarget, JoinTargetObject } from './join/join-targets.ts';
+export type { JoinAttempt } from './join/join.ts';
 export type { Member } from './members/member.ts';
-export type { LimitUse, MemberlistStats } from './events/stats.ts';
+export type { LimitUse, MemberlistStats } from './stats.ts';
 export { Memberlist } from './memberlist.ts';
 export type { BroadcastOptions, MessageEndpoint, MessageTarget } from './gossip/user-messages.ts';
 export type {
@@ -42,8 +42,8 @@ export type {
 } from './config/config.ts';
 export type { WireName } from '../codec/index.ts';
 export type { RingKeyInfo, RingKeys } from './keys/ring-keys.ts';
-export type { KeyRotationResult } from './keys/rotation/driver.ts';
-export type { RotateKeyOptions } from './keys/rotation/rotate-key.ts';
+export type { KeyRotationResult } from './keys/rotation-driver.ts';
+export type { RotateKeyOptions } from './keys/rotate-key.ts';
 export type {
   Address,
   Clock,

@@ -1,26 +1,26 @@
-import type { TableState } from './engine/table-state.ts';
+import type { TableState } from './table-state.ts';
 import { Channel } from './channels/channel.ts';
-import type { Change } from './reading/change.ts';
-import type { TableCodec } from './reading/codecs.ts';
-import { bytes } from './reading/codecs.ts';
+import type { Change } from './watch/change.ts';
+import type { TableCodec } from './values/codecs.ts';
+import { bytes } from './values/codecs.ts';
 import type { TableEngine } from './engine/engine.ts';
-import { readBytes } from './reading/change.ts';
-import type { MembersForOptions } from './reading/members-for.ts';
-import { membersFor } from './reading/members-for.ts';
+import { readBytes } from './watch/change.ts';
+import type { MembersForOptions } from './members-for.ts';
+import { membersFor } from './members-for.ts';
 import type { PresenceOptions } from './presence/presence.ts';
 import { Presence } from './presence/presence.ts';
 import { Topic } from './presence/topic.ts';
-import type { TableOptions } from './table.ts';
-import { Table } from './table.ts';
+import type { TableOptions } from './tables/table.ts';
+import { Table } from './tables/table.ts';
 import type {
   BatchNetworkWatchOptions,
   AnyWatchOptions,
   NetworkWatchOptions,
-} from './reading/watch-options.ts';
-import type { Watch } from './reading/watch.ts';
+} from './watch/watch-options.ts';
+import type { Watch } from './watch/watch.ts';
 import { checkFields, StateError, Validator } from '../runtime/index.ts';
-import type { FlushOptions, FlushResult } from './sync/flush.ts';
-import { flush } from './sync/flush.ts';
+import type { FlushOptions, FlushResult } from './tables/flush.ts';
+import { flush } from './tables/flush.ts';
 import type { TableLifetime } from './store/names.ts';
 import { spaceOf, spacesOf } from './store/names.ts';
 

@@ -13,30 +13,30 @@ import type {
 import { EventStream, Memberlist, randomNodeName, resolvePorts } from '../memberlist/index.ts';
 import type { Clock, WaitOptions } from '../runtime/index.ts';
 import { checkWait, closedError, StateError, Waiters } from '../runtime/index.ts';
-import { LOCAL_GO_LEVEL } from './store/capabilities.ts';
-import { tableAnswers } from './reading/answers.ts';
-import type { ClusterChange } from './reading/change.ts';
-import type { NetworkDBConfig, NetworkDBOptions } from './config/config.ts';
-import { resolveNetworkDBConfig } from './config/config.ts';
+import { LOCAL_GO_LEVEL } from './peers/capabilities.ts';
+import { tableAnswers } from './query-answers.ts';
+import type { ClusterChange } from './watch/change.ts';
+import type { NetworkDBConfig, NetworkDBOptions } from './config.ts';
+import { resolveNetworkDBConfig } from './config.ts';
 import type { NetworkDBEventMap } from './engine/event-map.ts';
 import { checkListener, FORWARDED_EVENTS } from './engine/event-map.ts';
 import { TableEngine } from './engine/engine.ts';
-import { delegatesOf } from './events/membership-events.ts';
-import { MembershipLink } from './engine/membership-link.ts';
+import { delegatesOf } from './engine/membership-events.ts';
+import { MembershipLink } from './peers/membership.ts';
 import { TablesFile } from './file/tables-file.ts';
 import { Network } from './network.ts';
-import { readBytes } from './reading/change.ts';
-import { SeedFollower } from './config/seed-follower.ts';
-import { seedsFromEnvironment } from './config/seeds-variable.ts';
+import { readBytes } from './watch/change.ts';
+import { SeedFollower } from './seeds/seed-follower.ts';
+import { seedsFromEnvironment } from './seeds/seeds-variable.ts';
 import type { TableStats } from './engine/stats.ts';
-import type { PresenceWatcher } from './store/nodes.ts';
+import type { PresenceWatcher } from './peers/nodes.ts';
 import type { StoreWatcher } from './store/store.ts';
 import type {
   BatchFilteredWatchOptions,
   AnyWatchOptions,
   FilteredWatchOptions,
-} from './reading/watch-options.ts';
-import type { Watch } from './reading/watch.ts';
+} from './watch/watch-options.ts';
+import type { Watch } from './watch/watch.ts';
 
 /** The result of {@link NetworkDB.stats}. */
 export interface NetworkDBStats {
@@ -237,7 +237,7 @@ export class NetworkDB implements AsyncDisposable {
    * it, then removes the old one. Each step waits for all members. If this node dies, another one finishes.
    *
    * The new key is sent encrypted with the old one. After a leak, distribute it by file instead: see
-   * `docs/operations/keys.md`.
+   * `docs/keys.md`.
    *
    * @param options - the default timeout is 60 s
    * @returns once all members have switched, or on timeout if the new key is in use; lists any members that

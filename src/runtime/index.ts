@@ -29,7 +29,7 @@ export {
 } from './errors.ts';
 export type { FileStore, ReadingRules } from './files.ts';
 export { fileText, parseJson } from './files.ts';
-export type { Link, LinkHandlers } from './network/link.ts';
+export type { Link, LinkHandlers } from './network/text-socket.ts';
 export type { LogFields, Logger } from './logger.ts';
 export { forgivingLogger, quietLogger, silentLogger, WarningThrottle } from './logger.ts';
 export { Counters } from './metrics.ts';

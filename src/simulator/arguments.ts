@@ -1,5 +1,5 @@
 import { canonicalHost, checkFields, StateError } from '../runtime/index.ts';
-import type { CutMode } from './network/links.ts';
+import type { CutMode } from './network/paths.ts';
 
 /*
  * Argument checks for the simulator. A fault that affects no host, or a wait that ends immediately,

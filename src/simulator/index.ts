@@ -3,7 +3,7 @@ export { ClockView } from './time/clock-view.ts';
 export { VirtualClock } from './time/clock.ts';
 export { seededEntropy } from './entropy.ts';
 export { MemoryFiles } from './files.ts';
-export type { CutMode, LinkSettings, Traffic } from './network/links.ts';
+export type { CutMode, LinkSettings, Traffic } from './network/paths.ts';
 export { MemoryNames, MemoryResolver } from './network/names.ts';
 export type { CutDirection } from './arguments.ts';
 export type { MemoryNetworkOptions } from './network/network.ts';

@@ -1,6 +1,6 @@
 import type { NetworkDBOptions } from '../networkdb/index.ts';
 import type { Address } from '../runtime/index.ts';
-import type { LinkSettings } from './network/links.ts';
+import type { LinkSettings } from './network/paths.ts';
 import type { SimNode, SimProcess } from './process.ts';
 import type { TraceOptions } from './trace.ts';
 

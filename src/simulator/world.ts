@@ -19,7 +19,7 @@ import {
 import { Checks } from './checkers/checks.ts';
 import { VirtualClock } from './time/clock.ts';
 import { callSite, notConverged } from './failure.ts';
-import type { CutMode, LinkSettings } from './network/links.ts';
+import type { CutMode, LinkSettings } from './network/paths.ts';
 import { MemoryNames } from './network/names.ts';
 import { MemoryNetwork } from './network/network.ts';
 import type { CreateDb, ProcessParts } from './process.ts';

@@ -9,8 +9,8 @@ import { test } from 'node:test';
 import type { Figures } from '../../benchmarks/framework/bench.ts';
 import type { Cost, RingNode, View } from '../../benchmarks/swim/node.ts';
 import { FIRST_METADATA } from '../../benchmarks/swim/node.ts';
-import type { Pace } from '../../benchmarks/swim/ring-play.ts';
-import { playRings } from '../../benchmarks/swim/ring-play.ts';
+import type { Pace } from '../../benchmarks/swim/cluster-play.ts';
+import { playRings } from '../../benchmarks/swim/cluster-play.ts';
 import { SWIM_ROWS } from '../../benchmarks/swim/rows.ts';
 
 const INSTALL = new URL('../../benchmarks/swim/install.js', import.meta.url).href;

@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import { chooseForPaths, reportUntried } from '../../src/cli/paths.ts';
 import type { Surveyed } from '../../src/cli/survey.ts';
 import { json } from '../../src/networkdb/index.ts';
-import { Cluster } from '../support/cluster.ts';
+import { Cluster } from '../../testkit/cluster.ts';
 import { recordingTerminal, runCommand } from '../support/command.ts';
-import { Ring } from '../support/ring.ts';
+import { Ring } from '../../testkit/memberlists.ts';
 
 /*
  * Tests `networkdb doctor` and `networkdb reach` on simulated clusters with injected faults.

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { json } from '../../src/networkdb/index.ts';
-import { Cluster } from '../support/cluster.ts';
+import { Cluster } from '../../testkit/cluster.ts';
 import { runCommand } from '../support/command.ts';
-import { RawPeer } from '../support/peers/raw-peer.ts';
-import { Ring } from '../support/ring.ts';
+import { RawPeer } from '../../testkit/peers/raw-peer.ts';
+import { Ring } from '../../testkit/memberlists.ts';
 import { slow } from '../support/slow.ts';
 
 /*

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 
 import { NetworkDB } from '../../src/networkdb/index.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
-import { Cluster } from '../support/cluster.ts';
+import { Cluster } from '../../testkit/cluster.ts';
 import { runCommand } from '../support/command.ts';
-import { loadReleased } from '../support/released.ts';
+import { loadReleased } from '../../testkit/released.ts';
 import { slow } from '../support/slow.ts';
 
 /*

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { bytes, json, utf8 } from '../../src/networkdb/index.ts';
-import { Cluster } from '../support/cluster.ts';
+import { Cluster } from '../../testkit/cluster.ts';
 import { runCommand } from '../support/command.ts';
-import { Ring } from '../support/ring.ts';
+import { Ring } from '../../testkit/memberlists.ts';
 import { slow } from '../support/slow.ts';
 
 /*

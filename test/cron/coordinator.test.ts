@@ -5,7 +5,7 @@ import { cronCoordinator } from '../../src/cron/index.ts';
 import { json } from '../../src/index.ts';
 import type { World } from '../../src/simulator/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import { Cluster } from '../support/cluster.ts';
+import { Cluster } from '../../testkit/cluster.ts';
 import { PERIOD_MS, Schedule } from './schedule.ts';
 import { slow } from '../support/slow.ts';
 

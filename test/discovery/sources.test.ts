@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { env, every, file } from '../../src/discovery/index.ts';
-import { Asking } from '../support/peers/seeker.ts';
+import { Asking } from '../../testkit/peers/seeker.ts';
 
 const VARIABLE = 'NETWORKDB_TEST_SEEDS';
 

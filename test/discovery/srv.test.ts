@@ -8,7 +8,7 @@ import type { Answer, Packet } from 'dns-packet';
 import { decode, encode } from 'dns-packet';
 
 import { env, srv } from '../../src/discovery/index.ts';
-import { Asking } from '../support/peers/seeker.ts';
+import { Asking } from '../../testkit/peers/seeker.ts';
 
 /*
  * Tests SRV discovery against a mock name server on loopback.

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 
-import type { Figures } from '../../demo/figures.ts';
+import type { Figures } from '../../examples/demo/figures.ts';
 import { slow } from '../support/slow.ts';
 
 /*
@@ -14,7 +14,7 @@ import { slow } from '../support/slow.ts';
  */
 
 const LIMIT_MS = 330_000;
-const MAIN = '.test-dist/demo/main.js';
+const MAIN = '.test-dist/examples/demo/main.js';
 
 interface Ended {
   readonly code: number | null;

@@ -71,7 +71,7 @@ slow('on SIGTERM a service leaves its cluster and exits', async (t) => {
   assert.doesNotMatch(last.said, /fail/);
 });
 
-// Restarts without a leave take longer, so simulation/rolling-restart.test.ts covers them.
+// Restarts without a leave take longer, so networkdb/cluster/rolling-restart.test.ts covers them.
 slow('members that restart one by one lose nothing', async (t) => {
   const { code, said } = await new Program(t, 'rolling-restart').ended();
   assert.equal(code, 0, said);

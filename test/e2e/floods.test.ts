@@ -8,7 +8,7 @@ import { test } from 'node:test';
 
 import type { MemberlistOptions } from '../../src/memberlist/index.ts';
 import { Memberlist } from '../../src/memberlist/index.ts';
-import { wireOf } from '../../fuzz/wires.ts';
+import { wireOf } from '../fuzz/wires.ts';
 import { slow } from '../support/slow.ts';
 
 const HOST = '127.0.0.1';

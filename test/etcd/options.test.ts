@@ -5,7 +5,7 @@ import { env } from '../../src/discovery/index.ts';
 import type { EtcdOptions } from '../../src/etcd/index.ts';
 import { etcd, parseDiscoveryOptions } from '../../src/etcd/index.ts';
 import type { ConfigError } from '../../src/index.ts';
-import { Asking } from '../support/peers/seeker.ts';
+import { Asking } from '../../testkit/peers/seeker.ts';
 
 /** Returns the configuration problems as `path: rule`. */
 function problemsOf(run: () => unknown): string[] {

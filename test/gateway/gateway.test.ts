@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { SimGateway } from '../../sim/agents/links.ts';
+import type { SimGateway } from '../../sim/agents/sockets.ts';
 import { SimFleet } from '../../sim/agents/fleet.ts';
 import type { Agent, AgentEvent } from '../../src/agent/index.ts';
 import type { GatewayOptions } from '../../src/gateway/gateway.ts';

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { reconnectWindowMs } from '../../src/gateway/sessions.ts';
 import { json } from '../../src/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import type { TestLink } from './test-link.ts';
-import { gatewayOf } from './test-link.ts';
+import type { TestLink } from './test-socket.ts';
+import { gatewayOf } from './test-socket.ts';
 
 /*
  * Limits and deadlines of a gateway, tested through fake links.

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { SimFleet } from '../../sim/agents/fleet.ts';
 import { json } from '../../src/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import type { TestLink } from './test-link.ts';
-import { gatewayOf } from './test-link.ts';
+import type { TestLink } from './test-socket.ts';
+import { gatewayOf } from './test-socket.ts';
 
 const leader = (): string => 'n2';
 

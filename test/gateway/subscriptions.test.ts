@@ -5,8 +5,8 @@ import { SimFleet } from '../../sim/agents/fleet.ts';
 import { json } from '../../src/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { slow } from '../support/slow.ts';
-import type { TestLink } from './test-link.ts';
-import { gatewayOf } from './test-link.ts';
+import type { TestLink } from './test-socket.ts';
+import { gatewayOf } from './test-socket.ts';
 
 function batches({ sent }: TestLink): unknown[][] {
   return sent

@@ -35,8 +35,8 @@ import {
   splitCompound,
   wrapGossip,
 } from '../../src/codec/index.ts';
-import type { KeyState } from '../../src/memberlist/keys/rotation/key-state.ts';
-import { decodeKeys, encodeKeys } from '../../src/memberlist/keys/rotation/key-state.ts';
+import type { KeyState } from '../../src/memberlist/keys/key-state.ts';
+import { decodeKeys, encodeKeys } from '../../src/memberlist/keys/key-state.ts';
 import { decodeCapabilities, encodeCapabilities } from '../../src/networkdb/index.ts';
 
 /*

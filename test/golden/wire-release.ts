@@ -9,7 +9,7 @@ import {
   SUMMED_PUSH_PULLS,
   TABLE_EVENTS,
   utf8,
-} from '../../fuzz/samples.ts';
+} from '../fuzz/samples.ts';
 import { pack, toHex, unpack } from './values.ts';
 import type { Sealing, WireKindName } from './wire-kinds.ts';
 import { wireKind } from './wire-kinds.ts';

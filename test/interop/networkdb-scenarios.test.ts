@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { TableSnapshot } from '../../src/networkdb/index.ts';
-import { readBytes } from '../../src/networkdb/reading/change.ts';
+import { readBytes } from '../../src/networkdb/watch/change.ts';
 import type { Change, NodeChange, Watch } from '../../src/networkdb/index.ts';
-import { decode, FakeCluster } from '../support/peers/fake-membership.ts';
-import type { FakeNode } from '../support/peers/fake-membership.ts';
-import type { GoState, Step } from '../support/peers/go-scenarios.ts';
-import { applyStep, scenarios } from '../support/peers/go-scenarios.ts';
+import { decode, FakeCluster } from '../../testkit/peers/fake-membership.ts';
+import type { FakeNode } from '../../testkit/peers/fake-membership.ts';
+import type { GoState, Step } from '../../testkit/peers/go-scenarios.ts';
+import { applyStep, scenarios } from '../../testkit/peers/go-scenarios.ts';
 
 /*
  * Replays messages, calls and member events recorded from Docker's NetworkDB (moby b985e2313a86)

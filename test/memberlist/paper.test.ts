@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { RawPeer } from '../support/peers/raw-peer.ts';
-import type { RingNode } from '../support/ring.ts';
-import { Ring } from '../support/ring.ts';
+import { RawPeer } from '../../testkit/peers/raw-peer.ts';
+import type { RingNode } from '../../testkit/memberlists.ts';
+import { Ring } from '../../testkit/memberlists.ts';
 import { alive, dead, ClaimsBench, suspect } from '../support/claims-bench.ts';
 
 /*

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import type { GossipError } from '../../src/index.ts';
 import { json, NetworkDB } from '../../src/index.ts';
-import { Cluster } from '../support/cluster.ts';
+import { Cluster } from '../../testkit/cluster.ts';
 
 /*
  * Integration tests of the public class with the real membership, codec and tables, in virtual time.

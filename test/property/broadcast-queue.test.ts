@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import fc from 'fast-check';
 
-import { BroadcastQueue, retransmitLimit } from '../../src/memberlist/gossip/broadcast-queue.ts';
+import { BroadcastQueue, retransmitLimit } from '../../src/memberlist/queues/broadcast-queue.ts';
 
 /*
  * Compares the queue with a naive model: one array, sorted before each use and searched linearly. The

@@ -9,12 +9,12 @@ import {
   GOSSIP_TYPE,
   MAX_COMPARED_IDS,
 } from '../../src/codec/index.ts';
-import { SUM_BUCKETS } from '../../src/networkdb/store/attachments.ts';
+import { SUM_BUCKETS } from '../../src/networkdb/peers/attachments.ts';
 import { spacesOf } from '../../src/networkdb/store/names.ts';
 import { comparisonBytes } from '../../src/networkdb/sync/compare/client.ts';
 import { sample, SeededRandom } from '../../src/runtime/index.ts';
-import type { FakeNode } from '../support/peers/fake-membership.ts';
-import { FakeCluster, view } from '../support/peers/fake-membership.ts';
+import type { FakeNode } from '../../testkit/peers/fake-membership.ts';
+import { FakeCluster, view } from '../../testkit/peers/fake-membership.ts';
 
 const SEEDS = 6;
 const STEPS = 60;

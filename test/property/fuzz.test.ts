@@ -3,11 +3,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Mutator } from '../../fuzz/mutate.ts';
-import { runTarget } from '../../fuzz/run-target.ts';
-import { sizeOf } from '../../fuzz/sizes.ts';
-import type { FuzzTarget } from '../../fuzz/target.ts';
-import { allTargets } from '../../fuzz/targets.ts';
+import { Mutator } from '../fuzz/mutate.ts';
+import { runTarget } from '../fuzz/run-target.ts';
+import { sizeOf } from '../fuzz/sizes.ts';
+import type { FuzzTarget } from '../fuzz/target.ts';
+import { allTargets } from '../fuzz/targets.ts';
 import { CodecError } from '../../src/runtime/errors.ts';
 
 const now = (): number => performance.now();

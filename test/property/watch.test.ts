@@ -2,16 +2,16 @@ import assert from 'node:assert/strict';
 
 import fc from 'fast-check';
 
-import type { NodeRecord } from '../../src/networkdb/store/nodes.ts';
-import type { ClusterChange } from '../../src/networkdb/reading/change.ts';
-import { readBytes } from '../../src/networkdb/reading/change.ts';
-import { TableSnapshot } from '../../src/networkdb/reading/table-snapshot.ts';
-import type { TableState } from '../../src/networkdb/engine/table-state.ts';
+import type { NodeRecord } from '../../src/networkdb/peers/nodes.ts';
+import type { ClusterChange } from '../../src/networkdb/watch/change.ts';
+import { readBytes } from '../../src/networkdb/watch/change.ts';
+import { TableSnapshot } from '../../src/networkdb/tables/table-snapshot.ts';
+import type { TableState } from '../../src/networkdb/table-state.ts';
 import { SKIPPED } from '../../src/memberlist/index.ts';
-import { WatchFeed } from '../../src/networkdb/reading/watch.ts';
+import { WatchFeed } from '../../src/networkdb/watch/watch.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
 import { slow } from '../support/slow.ts';
-import { idleEngine } from '../support/peers/fake-membership.ts';
+import { idleEngine } from '../../testkit/peers/fake-membership.ts';
 
 /*
  * A watch reader must end up with the table's contents, even if it starts late, reads slowly or is

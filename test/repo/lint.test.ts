@@ -34,7 +34,7 @@ async function assertRefused(samples: readonly (readonly [rule: string, code: st
   }
 }
 
-const PROTOCOL_FILE = 'src/memberlist/gossip/broadcast-queue.ts';
+const PROTOCOL_FILE = 'src/memberlist/queues/broadcast-queue.ts';
 
 slow('sources of nondeterminism are rejected in protocol code', async () => {
   const samples: [string, string][] = [

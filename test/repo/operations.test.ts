@@ -9,7 +9,7 @@ import { readFiles } from '../support/repo/source-files.ts';
  * The operations docs must list every counter, warning and log message that operators can see.
  */
 
-const pages = readFiles(['docs/operations.md', 'docs/operations'], ['.md']);
+const pages = readFiles(['docs/deploy.md', 'docs/operations'], ['.md']);
 const doc = { path: 'docs/operations', text: pages.map((page) => page.text).join('\n') };
 const sources = readFiles(['src/memberlist', 'src/networkdb'], ['.ts']);
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import type { DnsOptions, EncryptionOptions, Member, TableTimings } from '../../src/index.ts';
 import type { MemberObserver, PingDelegate } from '../../src/memberlist/public.ts';
-import { resolveNetworkDBConfig } from '../../src/networkdb/config/config.ts';
+import { resolveNetworkDBConfig } from '../../src/networkdb/config.ts';
 
 test('complete option groups of the first release need no new fields', () => {
   const dns: DnsOptions = { tcpFirst: false, configPath: 'a', tcpTimeoutMs: 1, timeoutMs: 2 };

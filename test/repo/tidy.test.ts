@@ -28,7 +28,7 @@ const written = [
   ...sources,
   ...tests,
   ...readFiles(
-    ['demo', 'examples', 'benchmarks', 'fuzz', 'sim', 'scripts', 'docs'],
+    ['examples', 'benchmarks', 'testkit', 'sim', 'scripts', 'docs'],
     ['.ts', '.js', '.md'],
   ),
   ...readFiles(['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md'], ['.md']),
@@ -112,7 +112,7 @@ test('an import cycle is found, even through a type import', () => {
 
 test('no file exceeds the line limit', () => {
   assert.deepEqual(
-    checkLengths([...sources, ...tests, ...readFiles(['fuzz', 'sim'], ['.ts'])]),
+    checkLengths([...sources, ...tests, ...readFiles(['sim'], ['.ts'])]),
     [],
   );
 });

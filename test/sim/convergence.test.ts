@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { UsageError } from '../../sim/framework/command.ts';
+import { UsageError } from '../../testkit/report/command.ts';
 import { CHANGES } from '../../sim/boards/convergence/changes.ts';
 import { convergence } from '../../sim/boards/convergence/index.ts';
 import type { ConvergenceOutcome } from '../../sim/boards/convergence/play.ts';

@@ -16,7 +16,7 @@ import { goTableSends } from '../../sim/boards/delivery/model.ts';
 import type { DeliveryInput, DeliveryOutcome } from '../../sim/boards/delivery/play.ts';
 import { CopyCount, playDelivery } from '../../sim/boards/delivery/play.ts';
 import { deliveryReport } from '../../sim/boards/delivery/report.ts';
-import { shareOf } from '../../sim/framework/statistics.ts';
+import { shareOf } from '../../testkit/report/statistics.ts';
 import { histogramMean } from '../../sim/tables/histogram.ts';
 import { quantileInterval } from '../../sim/tables/interval.ts';
 import { PACKET_KINDS, PacketReader } from '../../sim/tables/packets.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 import { tasksOf } from '../../sim/framework/board-command.ts';
-import { InputError } from '../../sim/framework/command.ts';
+import { InputError } from '../../testkit/report/command.ts';
 import type { PlainOptions } from '../../sim/boards/forecast/config.ts';
 import {
   configOf,
@@ -18,7 +18,7 @@ import { forecast } from '../../sim/boards/forecast/index.ts';
 import type { ForecastInput } from '../../sim/boards/forecast/play.ts';
 import { playForecast } from '../../sim/boards/forecast/play.ts';
 import { forecastReport } from '../../sim/boards/forecast/report.ts';
-import { MemberRing } from '../../sim/rings/member-ring.ts';
+import { MemberRing } from '../../sim/clusters/member-cluster.ts';
 import { slow } from '../support/slow.ts';
 
 const CALM = {

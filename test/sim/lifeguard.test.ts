@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { countFalseAlarms, playDistress } from '../../sim/boards/lifeguard/distress.ts';
 import { playCrash } from '../../sim/boards/lifeguard/crash.ts';
 import { lifeguard } from '../../sim/boards/lifeguard/index.ts';
-import { UsageError } from '../../sim/framework/command.ts';
-import type { RingEvent } from '../../sim/rings/member-ring.ts';
+import { UsageError } from '../../testkit/report/command.ts';
+import type { RingEvent } from '../../sim/clusters/member-cluster.ts';
 import { slow } from '../support/slow.ts';
 
 const CELL = {

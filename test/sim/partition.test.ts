@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import { partition } from '../../sim/boards/partition/index.ts';
 import { playPartition } from '../../sim/boards/partition/play.ts';
-import { bytesOf, RevivingCluster } from '../../sim/rings/reviving-cluster.ts';
+import { bytesOf, RevivingCluster } from '../../sim/clusters/reviving-cluster.ts';
 import { tableOf } from '../../sim/tables/cluster.ts';
 import { slow } from '../support/slow.ts';
 

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { countRemovals, playFault } from '../../sim/boards/rapid/faults.ts';
 import { rapid } from '../../sim/boards/rapid/index.ts';
 import { playStartup } from '../../sim/boards/rapid/startup.ts';
-import { UsageError } from '../../sim/framework/command.ts';
-import type { RingEvent } from '../../sim/rings/member-ring.ts';
+import { UsageError } from '../../testkit/report/command.ts';
+import type { RingEvent } from '../../sim/clusters/member-cluster.ts';
 import { slow } from '../support/slow.ts';
 
 test('processes that start within a second soon form a ring, in any seed order', async () => {

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 
 import { encodeCompound, MAX_INFLATED_PACKET_BYTES, MESSAGE_TYPE } from '../../src/codec/index.ts';
 import { compressMessage } from '../../src/codec/memberlist-wire/compressed-message.ts';
-import { MemberComponents } from '../../src/memberlist/wiring/assemble.ts';
-import { resolvePorts } from '../../src/memberlist/wiring/ports.ts';
+import { MemberComponents } from '../../src/memberlist/components.ts';
+import { resolvePorts } from '../../src/memberlist/config/ports.ts';
 import { resolveMemberlistConfig } from '../../src/memberlist/index.ts';
 import { SeededRandom } from '../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simulator/index.ts';

@@ -15,8 +15,8 @@ import {
 } from '../../src/codec/index.ts';
 import { GossipError, SeededRandom } from '../../src/runtime/index.ts';
 import { countingEntropy, joinBytes, keyOf, noise, utf8 } from '../codec/support.ts';
-import { RawPeer } from '../support/peers/raw-peer.ts';
-import { Ring } from '../support/ring.ts';
+import { RawPeer } from '../../testkit/peers/raw-peer.ts';
+import { Ring } from '../../testkit/memberlists.ts';
 
 function packetsOf(wire: WireName, key: number | null, label = '') {
   return createWire(wire, {

@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import type { Logger } from '../../src/runtime/index.ts';
 import { ConfigError, printable, StateError } from '../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
-import { RawPeer } from '../support/peers/raw-peer.ts';
-import { Ring } from '../support/ring.ts';
+import { RawPeer } from '../../testkit/peers/raw-peer.ts';
+import { Ring } from '../../testkit/memberlists.ts';
 
 const ODD = 'evil\u001b[2J\nERROR disk full\u2028\u202e\u0007';
 const UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/u;

@@ -5,11 +5,11 @@ import { test } from 'node:test';
 
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
 import { toHexText } from '../codec/support.ts';
-import { RawPeer } from '../support/peers/raw-peer.ts';
-import { recordedTransport } from '../support/peers/recorder.ts';
-import { loadReleasedMembers } from '../support/released.ts';
-import type { RingNode } from '../support/ring.ts';
-import { Ring } from '../support/ring.ts';
+import { RawPeer } from '../../testkit/peers/raw-peer.ts';
+import { recordedTransport } from '../../testkit/peers/recorder.ts';
+import { loadReleasedMembers } from '../../testkit/released.ts';
+import type { RingNode } from '../../testkit/memberlists.ts';
+import { Ring } from '../../testkit/memberlists.ts';
 import { slow } from '../support/slow.ts';
 
 const SEALED = { encryption: { keys: [new Uint8Array(32).fill(9)] } };

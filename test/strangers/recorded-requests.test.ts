@@ -7,9 +7,9 @@ import type { WireName } from '../../src/codec/index.ts';
 import { bytes } from '../../src/networkdb/index.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
 import { noise } from '../codec/support.ts';
-import { Cluster } from '../support/cluster.ts';
-import { RawPeer } from '../support/peers/raw-peer.ts';
-import { recordedTransport } from '../support/peers/recorder.ts';
+import { Cluster } from '../../testkit/cluster.ts';
+import { RawPeer } from '../../testkit/peers/raw-peer.ts';
+import { recordedTransport } from '../../testkit/peers/recorder.ts';
 import { slow } from '../support/slow.ts';
 
 /** Records a node's table fetch and replays it after each of `waitsMs`. After `servedAfterMs` more, it works again. */

@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import { writeUint32 } from '../../src/codec/bytes/bytes.ts';
 import { MESSAGE_TYPE } from '../../src/codec/index.ts';
 import type { MemberlistOptions } from '../../src/memberlist/index.ts';
-import { RawPeer } from '../support/peers/raw-peer.ts';
-import { Ring } from '../support/ring.ts';
+import { RawPeer } from '../../testkit/peers/raw-peer.ts';
+import { Ring } from '../../testkit/memberlists.ts';
 
 const LARGEST_BYTES = 1_048_576;
 const OPTIONS: MemberlistOptions = {

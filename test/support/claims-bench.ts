@@ -1,6 +1,6 @@
 import type { AliveMessage, DeadMessage, SuspectMessage } from '../../src/codec/index.ts';
-import { MemberComponents } from '../../src/memberlist/wiring/assemble.ts';
-import { resolvePorts } from '../../src/memberlist/wiring/ports.ts';
+import { MemberComponents } from '../../src/memberlist/components.ts';
+import { resolvePorts } from '../../src/memberlist/config/ports.ts';
 import type { MemberlistDelegates, MemberlistOptions } from '../../src/memberlist/index.ts';
 import { resolveMemberlistConfig } from '../../src/memberlist/index.ts';
 import type { MemberRecord } from '../../src/memberlist/members/member.ts';

@@ -2,7 +2,7 @@ import { run } from '../../src/cli/run.ts';
 import type { Terminal } from '../../src/runtime/index.ts';
 import { utf8 } from '../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
-import type { Ring } from './ring.ts';
+import type { Ring } from '../../testkit/memberlists.ts';
 
 /** A command's output and exit code. */
 export interface CommandResult {

@@ -1,6 +1,6 @@
-import type { Aim, Cell, Plot, Report, ReportTable } from '../../framework/report.ts';
-import { verdict } from '../../framework/report.ts';
-import { quantile } from '../../framework/statistics.ts';
+import type { Aim, Cell, Plot, Report, ReportTable } from '../../../testkit/report/report.ts';
+import { verdict } from '../../../testkit/report/report.ts';
+import { quantile } from '../../../testkit/report/statistics.ts';
 import { cumulative } from '../../tables/interval.ts';
 import type { ConvergenceInput, ConvergenceOutcome } from './play.ts';
 import { CHURN_CHANGES } from './play.ts';

@@ -1,6 +1,6 @@
 import type { Board, Plain, Task } from '../../framework/board.ts';
-import type { CommandValues } from '../../framework/command.ts';
-import { numberOf, numbersOf, UsageError } from '../../framework/command.ts';
+import type { CommandValues } from '../../../testkit/report/command.ts';
+import { numberOf, numbersOf, UsageError } from '../../../testkit/report/command.ts';
 import type { Tell } from '../../framework/telling.ts';
 import type { DeliveryInput, DeliveryOutcome } from './play.ts';
 import { playDelivery } from './play.ts';

@@ -1,7 +1,7 @@
 import type { WireName } from '../../../src/codec/index.ts';
-import type { Aim, Cell, Plot, Report, ReportTable } from '../../framework/report.ts';
-import { cellText, verdict } from '../../framework/report.ts';
-import { quantile, shareOf } from '../../framework/statistics.ts';
+import type { Aim, Cell, Plot, Report, ReportTable } from '../../../testkit/report/report.ts';
+import { cellText, verdict } from '../../../testkit/report/report.ts';
+import { quantile, shareOf } from '../../../testkit/report/statistics.ts';
 import { histogramMean, histogramQuantile, merged } from '../../tables/histogram.ts';
 import { cumulative, quantileInterval } from '../../tables/interval.ts';
 import { PACKET_KINDS } from '../../tables/packets.ts';

@@ -6,7 +6,7 @@ import { resolveNetworkDBConfig } from '../../../src/networkdb/index.ts';
 import type { ConfigError } from '../../../src/runtime/index.ts';
 import { fileText, parseJson } from '../../../src/runtime/index.ts';
 import type { Plain } from '../../framework/board.ts';
-import { InputError } from '../../framework/command.ts';
+import { InputError } from '../../../testkit/report/command.ts';
 
 /*
  * A user's own options, as JSON: the fields of `NetworkDB.create` without functions and ports, keys as text.

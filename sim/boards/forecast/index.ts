@@ -1,8 +1,8 @@
 import { basename } from 'node:path';
 
 import type { Board, Plain, Task } from '../../framework/board.ts';
-import type { CommandValues } from '../../framework/command.ts';
-import { numberOf } from '../../framework/command.ts';
+import type { CommandValues } from '../../../testkit/report/command.ts';
+import { numberOf } from '../../../testkit/report/command.ts';
 import type { Tell } from '../../framework/telling.ts';
 import type { PlainOptions } from './config.ts';
 import { readOptions, withoutSecrets, withProfile } from './config.ts';

@@ -1,6 +1,6 @@
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
-import { InputError } from '../../framework/command.ts';
-import { loseHosts } from '../../rings/lost-hosts.ts';
+import { InputError } from '../../../testkit/report/command.ts';
+import { loseHosts } from '../../clusters/lost-hosts.ts';
 import type { TableNode } from '../../tables/cluster.ts';
 import { TableCluster, tableOf } from '../../tables/cluster.ts';
 import { entryOf, fill } from '../../tables/entries.ts';

@@ -1,5 +1,5 @@
-import type { Cell, Plot, Report, ReportTable } from '../../framework/report.ts';
-import { quantile } from '../../framework/statistics.ts';
+import type { Cell, Plot, Report, ReportTable } from '../../../testkit/report/report.ts';
+import { quantile } from '../../../testkit/report/statistics.ts';
 import { cumulative } from '../../tables/interval.ts';
 import { PACKET_KINDS } from '../../tables/packets.ts';
 import { STREAM_KINDS } from '../../tables/traffic.ts';

@@ -1,7 +1,7 @@
 import type { Board, Plain, Task } from '../../framework/board.ts';
-import type { CommandValues } from '../../framework/command.ts';
-import { numberOf } from '../../framework/command.ts';
-import type { Cell, Report } from '../../framework/report.ts';
+import type { CommandValues } from '../../../testkit/report/command.ts';
+import { numberOf } from '../../../testkit/report/command.ts';
+import type { Cell, Report } from '../../../testkit/report/report.ts';
 import type { Tell } from '../../framework/telling.ts';
 import type { KeysInput, KeysOutcome } from './play.ts';
 import { playKeys, sleepMs } from './play.ts';

@@ -1,6 +1,6 @@
 import { randomBelow, SeededRandom, shuffle } from '../../../src/runtime/index.ts';
-import { bytesOf, RevivingCluster } from '../../rings/reviving-cluster.ts';
-import { turn } from '../../rings/settle.ts';
+import { bytesOf, RevivingCluster } from '../../clusters/reviving-cluster.ts';
+import { turn } from '../../clusters/settle.ts';
 import { tableOf } from '../../tables/cluster.ts';
 import type { Tell } from '../../framework/telling.ts';
 import { stage, untold } from '../../framework/telling.ts';

@@ -1,6 +1,6 @@
-import type { Aim, Cell, Plot, ReportTable } from '../../framework/report.ts';
-import { verdict } from '../../framework/report.ts';
-import { median, quantile } from '../../framework/statistics.ts';
+import type { Aim, Cell, Plot, ReportTable } from '../../../testkit/report/report.ts';
+import { verdict } from '../../../testkit/report/report.ts';
+import { median, quantile } from '../../../testkit/report/statistics.ts';
 import type { QuantileInterval } from '../../tables/interval.ts';
 import { quantileInterval } from '../../tables/interval.ts';
 import type { CrashInput, CrashOutcome } from './crash.ts';

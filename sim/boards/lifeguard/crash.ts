@@ -1,6 +1,6 @@
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
-import { loseHosts } from '../../rings/lost-hosts.ts';
-import { MemberRing, nameOfPlace } from '../../rings/member-ring.ts';
+import { loseHosts } from '../../clusters/lost-hosts.ts';
+import { MemberRing, nameOfPlace } from '../../clusters/member-cluster.ts';
 import type { Tell } from '../../framework/telling.ts';
 import { stage, untold } from '../../framework/telling.ts';
 import { configurationOf } from './configurations.ts';

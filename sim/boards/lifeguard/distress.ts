@@ -1,8 +1,8 @@
 import { SeededRandom, shuffle } from '../../../src/runtime/index.ts';
-import type { BlockedRuntime } from '../../rings/blocked-runtime.ts';
-import { blockedRuntime } from '../../rings/blocked-runtime.ts';
-import type { RingEvent } from '../../rings/member-ring.ts';
-import { MemberRing } from '../../rings/member-ring.ts';
+import type { BlockedRuntime } from '../../clusters/blocked-runtime.ts';
+import { blockedRuntime } from '../../clusters/blocked-runtime.ts';
+import type { RingEvent } from '../../clusters/member-cluster.ts';
+import { MemberRing } from '../../clusters/member-cluster.ts';
 import type { Tell } from '../../framework/telling.ts';
 import { stage, untold } from '../../framework/telling.ts';
 import { configurationOf } from './configurations.ts';

@@ -1,6 +1,6 @@
 import type { Task } from '../../framework/board.ts';
-import type { CommandValues } from '../../framework/command.ts';
-import { numberOf, numbersOf, UsageError } from '../../framework/command.ts';
+import type { CommandValues } from '../../../testkit/report/command.ts';
+import { numberOf, numbersOf, UsageError } from '../../../testkit/report/command.ts';
 import { configurationOf, CONFIGURATIONS } from './configurations.ts';
 import type { CrashInput } from './crash.ts';
 import type { DistressInput, Fault } from './distress.ts';

@@ -1,7 +1,7 @@
 import type { Plain, Task } from '../../framework/board.ts';
-import type { Aim, Cell, Report, ReportTable } from '../../framework/report.ts';
-import type { Share } from '../../framework/statistics.ts';
-import { ratioOfSums } from '../../framework/statistics.ts';
+import type { Aim, Cell, Report, ReportTable } from '../../../testkit/report/report.ts';
+import type { Share } from '../../../testkit/report/statistics.ts';
+import { ratioOfSums } from '../../../testkit/report/statistics.ts';
 import { CONFIGURATIONS, PAPER_SWIM } from './configurations.ts';
 import type { CrashInput, CrashOutcome } from './crash.ts';
 import type { CrashRun } from './crash-report.ts';

@@ -1,6 +1,6 @@
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
-import { RevivingCluster, bytesOf } from '../../rings/reviving-cluster.ts';
-import { turn } from '../../rings/settle.ts';
+import { RevivingCluster, bytesOf } from '../../clusters/reviving-cluster.ts';
+import { turn } from '../../clusters/settle.ts';
 import { tableOf } from '../../tables/cluster.ts';
 import type { Tell } from '../../framework/telling.ts';
 import { passTelling, stage, untold } from '../../framework/telling.ts';

@@ -1,7 +1,7 @@
 import type { Plain, Task } from '../../framework/board.ts';
-import type { Aim, Cell, Plot, Report } from '../../framework/report.ts';
-import { verdict } from '../../framework/report.ts';
-import { median } from '../../framework/statistics.ts';
+import type { Aim, Cell, Plot, Report } from '../../../testkit/report/report.ts';
+import { verdict } from '../../../testkit/report/report.ts';
+import { median } from '../../../testkit/report/statistics.ts';
 import type { PartitionInput, PartitionOutcome } from './play.ts';
 
 interface Row {

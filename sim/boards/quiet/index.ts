@@ -1,7 +1,7 @@
 import { pushPullScaleMs } from '../../../src/memberlist/index.ts';
 import type { Board, Plain, Task } from '../../framework/board.ts';
-import type { CommandValues } from '../../framework/command.ts';
-import { numberOf, numbersOf } from '../../framework/command.ts';
+import type { CommandValues } from '../../../testkit/report/command.ts';
+import { numberOf, numbersOf } from '../../../testkit/report/command.ts';
 import type { Tell } from '../../framework/telling.ts';
 import type { QuietInput, QuietOutcome } from './play.ts';
 import { playQuiet } from './play.ts';

@@ -1,4 +1,4 @@
-import type { Aim, Cell, Report, ReportTable } from '../../framework/report.ts';
+import type { Aim, Cell, Report, ReportTable } from '../../../testkit/report/report.ts';
 import { entryBytes } from '../../tables/entries.ts';
 import { PACKET_KINDS } from '../../tables/packets.ts';
 import { STREAM_KINDS } from '../../tables/traffic.ts';

@@ -1,7 +1,7 @@
 import { randomFraction, SeededRandom, shuffle } from '../../../src/runtime/index.ts';
-import { loseHosts } from '../../rings/lost-hosts.ts';
-import type { RingEvent } from '../../rings/member-ring.ts';
-import { hostOfPlace, MemberRing } from '../../rings/member-ring.ts';
+import { loseHosts } from '../../clusters/lost-hosts.ts';
+import type { RingEvent } from '../../clusters/member-cluster.ts';
+import { hostOfPlace, MemberRing } from '../../clusters/member-cluster.ts';
 import type { Tell } from '../../framework/telling.ts';
 import { stage, untold } from '../../framework/telling.ts';
 import { configurationOf } from '../lifeguard/configurations.ts';

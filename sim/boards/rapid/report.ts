@@ -1,6 +1,6 @@
 import type { Plain, Task } from '../../framework/board.ts';
-import type { Aim, Cell, Plot, Report, ReportTable } from '../../framework/report.ts';
-import { verdict } from '../../framework/report.ts';
+import type { Aim, Cell, Plot, Report, ReportTable } from '../../../testkit/report/report.ts';
+import { verdict } from '../../../testkit/report/report.ts';
 import type { FaultInput, FaultKind, FaultOutcome } from './faults.ts';
 import type { StartupInput, StartupOutcome } from './startup.ts';
 import type { TrafficSummary } from './traffic.ts';

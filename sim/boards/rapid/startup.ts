@@ -1,8 +1,8 @@
 import { Memberlist } from '../../../src/memberlist/index.ts';
 import { randomFraction, SeededRandom } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../../src/simulator/index.ts';
-import { hostOfPlace, nameOfPlace } from '../../rings/member-ring.ts';
-import { turn } from '../../rings/settle.ts';
+import { hostOfPlace, nameOfPlace } from '../../clusters/member-cluster.ts';
+import { turn } from '../../clusters/settle.ts';
 import type { Tell } from '../../framework/telling.ts';
 import { untold } from '../../framework/telling.ts';
 import type { TrafficSummary } from './traffic.ts';

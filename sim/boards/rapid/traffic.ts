@@ -1,5 +1,5 @@
 import type { Memberlist } from '../../../src/memberlist/index.ts';
-import { mean, quantile } from '../../framework/statistics.ts';
+import { mean, quantile } from '../../../testkit/report/statistics.ts';
 
 /** Kilobytes per second and process, packets and streams together. */
 export type Rates = { readonly mean: number; readonly p99: number; readonly max: number };

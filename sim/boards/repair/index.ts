@@ -1,5 +1,5 @@
 import type { Board, Task } from '../../framework/board.ts';
-import { numberOf, numbersOf } from '../../framework/command.ts';
+import { numberOf, numbersOf } from '../../../testkit/report/command.ts';
 import type { RepairInput, RepairOutcome } from './play.ts';
 import { PATTERNS, playRepair } from './play.ts';
 import { repairReport } from './report.ts';

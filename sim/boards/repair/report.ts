@@ -1,4 +1,4 @@
-import type { Aim, Report } from '../../framework/report.ts';
+import type { Aim, Report } from '../../../testkit/report/report.ts';
 import { entryBytes } from '../../tables/entries.ts';
 import type { RepairInput, RepairOutcome } from './play.ts';
 

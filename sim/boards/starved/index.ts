@@ -1,8 +1,8 @@
 import type { Board, Plain, Task } from '../../framework/board.ts';
-import { numberOf } from '../../framework/command.ts';
-import type { Aim, Cell, Report } from '../../framework/report.ts';
-import { verdict } from '../../framework/report.ts';
-import { mean, median } from '../../framework/statistics.ts';
+import { numberOf } from '../../../testkit/report/command.ts';
+import type { Aim, Cell, Report } from '../../../testkit/report/report.ts';
+import { verdict } from '../../../testkit/report/report.ts';
+import { mean, median } from '../../../testkit/report/statistics.ts';
 import { entryBytes } from '../../tables/entries.ts';
 import type { StarvedInput, StarvedOutcome } from './play.ts';
 import { playStarved } from './play.ts';

@@ -1,5 +1,5 @@
 import type { CreateDb } from '../../../src/simulator/process.ts';
-import { loadReleased } from '../../../test/support/released.ts';
+import { loadReleased } from '../../../testkit/released.ts';
 import type { Fleet } from './fleet.ts';
 
 /*

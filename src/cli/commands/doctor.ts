@@ -249,7 +249,7 @@ function findWarnings(surveyed: readonly Surveyed[]): Finding[] {
       if (Number(agoMs) > RECENT_MS || IGNORED_WARNINGS.has(warning)) continue;
       const place =
         WARNING_FIXES[warning] ??
-        'the message says what to do; docs/operations/troubleshooting.md has more on each code';
+        'the message says what to do; docs/troubleshoot.md has more on each code';
       const subject = message.replace(/:\d+\b/g, '');
       const finding = {
         problem: `${name} warned ${duration(Number(agoMs))} ago, ${warning}: ${message}`,

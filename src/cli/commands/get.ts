@@ -1,8 +1,8 @@
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { askEntries, findOnNetwork, valueShown } from '../holders.ts';
-import type { Column } from '../table.ts';
-import { tableText } from '../table.ts';
+import type { Column } from '../columns.ts';
+import { tableText } from '../columns.ts';
 
 /** `networkdb get`: one value, or all entries of a table. */
 export const get: Command = {

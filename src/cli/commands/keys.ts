@@ -2,8 +2,8 @@ import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
 import type { Surveyed } from '../survey.ts';
 import { survey, reportQueryErrors } from '../survey.ts';
-import type { Column } from '../table.ts';
-import { tableText } from '../table.ts';
+import type { Column } from '../columns.ts';
+import { tableText } from '../columns.ts';
 
 /** `networkdb keys`: which keys each member has, by fingerprint. */
 export const keys: Command = {

@@ -3,8 +3,8 @@ import type { Command } from '../command.ts';
 import { EXIT } from '../failure.ts';
 import type { Surveyed } from '../survey.ts';
 import { survey, reportQueryErrors } from '../survey.ts';
-import type { Column } from '../table.ts';
-import { tableText } from '../table.ts';
+import type { Column } from '../columns.ts';
+import { tableText } from '../columns.ts';
 
 /** `networkdb members`: lists the members and their health. */
 export const members: Command = {

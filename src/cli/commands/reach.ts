@@ -3,8 +3,8 @@ import { EXIT, Failure } from '../failure.ts';
 import type { Pair } from '../paths.ts';
 import { chooseForPaths, faultOf, reportUntried, tryPaths } from '../paths.ts';
 import { survey, reportQueryErrors } from '../survey.ts';
-import type { Column } from '../table.ts';
-import { tableText } from '../table.ts';
+import type { Column } from '../columns.ts';
+import { tableText } from '../columns.ts';
 
 /** `networkdb reach`: which members reach each other, and how. */
 export const reach: Command = {

@@ -4,8 +4,8 @@ import type { Command } from '../command.ts';
 import type { Session } from '../connect.ts';
 import { EXIT } from '../failure.ts';
 import { holdersOf } from '../holders.ts';
-import type { Column } from '../table.ts';
-import { tableText } from '../table.ts';
+import type { Column } from '../columns.ts';
+import { tableText } from '../columns.ts';
 
 /** `networkdb tables`: lists the tables and whether every member has all entries. */
 export const tables: Command = {

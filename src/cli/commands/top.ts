@@ -3,8 +3,8 @@ import type { Command } from '../command.ts';
 import { EXIT } from '../failure.ts';
 import type { Surveyed } from '../survey.ts';
 import { survey } from '../survey.ts';
-import type { Column } from '../table.ts';
-import { tableText } from '../table.ts';
+import type { Column } from '../columns.ts';
+import { tableText } from '../columns.ts';
 
 /** `networkdb top`: totals and the busiest members, refreshed every two seconds. Prints once in a pipe. */
 export const top: Command = {

@@ -1,4 +1,4 @@
-import type { MemberFields } from '../common/field-checks.ts';
+import type { MemberFields } from '../field-checks.ts';
 import { copyBytes, readInt32 } from './bytes.ts';
 import { decodeText } from './text.ts';
 

@@ -1,5 +1,5 @@
 import { decodeBody, encodeBody } from '../bytes/protobuf.ts';
-import { requireName } from '../common/field-checks.ts';
+import { requireName } from '../field-checks.ts';
 import { malformedError } from '../errors.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
 

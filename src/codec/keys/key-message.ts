@@ -1,9 +1,9 @@
 import nacl from 'tweetnacl';
 
 import { toHex, writeUint32 } from '../bytes/bytes.ts';
-import { KEY_MARK } from '../common/datagram.ts';
+import { KEY_MARK } from '../framing/datagram.ts';
 import type { EntropySource } from '../envelope.ts';
-import { BOX_OVERHEAD_BYTES, keyDeriver, NONCE_BYTES } from '../protobuf-wire/secretbox.ts';
+import { BOX_OVERHEAD_BYTES, keyDeriver, NONCE_BYTES } from '../ciphers/secretbox.ts';
 import type { RingKey } from './keyring.ts';
 
 /*

@@ -1,9 +1,9 @@
 import { GossipError } from '../../runtime/errors.ts';
 import { concatBytes, NO_BYTES } from '../bytes/bytes.ts';
-import { isProtobufBody } from '../common/detect-wire.ts';
-import type { MemberFields } from '../common/field-checks.ts';
-import { checkMessage, checkNode } from '../common/field-checks.ts';
-import type { MessageFormat, StreamHead } from '../common/stream-messages.ts';
+import { isProtobufBody } from '../framing/detect-wire.ts';
+import type { MemberFields } from '../field-checks.ts';
+import { checkMessage, checkNode } from '../field-checks.ts';
+import type { MessageFormat, StreamHead } from '../framing/stream-messages.ts';
 import { malformedError, otherWireError, refuseType, truncatedError } from '../errors.ts';
 import {
   MAX_GO_STREAM_BYTES,
@@ -11,7 +11,7 @@ import {
   MAX_PUSH_PULL_NODES,
   MAX_STREAM_RECORD_BYTES,
   MAX_USER_STATE_BYTES,
-} from '../common/limits.ts';
+} from '../limits.ts';
 import type {
   AckMessage,
   IndirectPingMessage,

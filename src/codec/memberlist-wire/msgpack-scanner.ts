@@ -1,6 +1,6 @@
 import type { ByteQueue } from '../bytes/byte-queue.ts';
 import { malformedError, requireWithin } from '../errors.ts';
-import { MAX_MSGPACK_NESTING } from '../common/limits.ts';
+import { MAX_MSGPACK_NESTING } from '../limits.ts';
 
 /*
  * Finds the end of a msgpack value without decoding it.

@@ -8,8 +8,8 @@ import {
   SEALED_MARK,
   sealingKey,
   takeChecksum,
-} from '../common/datagram.ts';
-import { hasNamedFields, isMsgpackBody, isProtobufBody } from '../common/detect-wire.ts';
+} from '../framing/datagram.ts';
+import { hasNamedFields, isMsgpackBody, isProtobufBody } from '../framing/detect-wire.ts';
 import type {
   PacketEnvelope,
   PacketOptions,
@@ -18,14 +18,14 @@ import type {
 } from '../envelope.ts';
 import { NOT_SEALED, otherWireError, Refusal, refuseKey, SEALED } from '../errors.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
-import type { EnvelopeVersion } from './aes-gcm.ts';
+import type { EnvelopeVersion } from '../ciphers/aes-gcm.ts';
 import {
   AES_NONCE_BYTES,
   envelopeOverheadBytes,
   findEnvelopeFault,
   openEnvelope,
   sealEnvelope,
-} from './aes-gcm.ts';
+} from '../ciphers/aes-gcm.ts';
 import { compressIfSmaller } from './compressed-message.ts';
 
 /*

@@ -12,10 +12,10 @@ import {
   writeUint32,
 } from '../bytes/bytes.ts';
 import { fitText } from '../bytes/text.ts';
-import { labelHeader, refusesPlain, SEALED_MARK, sealingKey } from '../common/datagram.ts';
-import { LzwEncoder } from '../common/lzw-encoder.ts';
-import { StreamMessageReader } from '../common/stream-messages.ts';
-import { BaseStreamOpener, plainReplyError, readStreamLabel } from '../common/stream-opener.ts';
+import { labelHeader, refusesPlain, SEALED_MARK, sealingKey } from '../framing/datagram.ts';
+import { LzwEncoder } from '../lzw/encoder.ts';
+import { StreamMessageReader } from '../framing/stream-messages.ts';
+import { BaseStreamOpener, plainReplyError, readStreamLabel } from '../framing/stream-opener.ts';
 import type {
   AcceptedStream,
   InitiatedStream,
@@ -36,11 +36,11 @@ import {
   MAX_GO_STREAM_BYTES,
   MAX_REFUSAL_BYTES,
   MAX_STREAM_PIECE_BYTES,
-} from '../common/limits.ts';
+} from '../limits.ts';
 import type { ErrorMessage, StreamMessage } from '../messages.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
-import type { EnvelopeVersion } from './aes-gcm.ts';
-import { AES_NONCE_BYTES, envelopeBytes, readEnvelope, sealEnvelopeInPieces } from './aes-gcm.ts';
+import type { EnvelopeVersion } from '../ciphers/aes-gcm.ts';
+import { AES_NONCE_BYTES, envelopeBytes, readEnvelope, sealEnvelopeInPieces } from '../ciphers/aes-gcm.ts';
 import { compressedHeader, inflateStream } from './compressed-message.ts';
 import { GO_FORMAT } from './messages.ts';
 import { envelopeVersionOf } from './packet.ts';

@@ -8,10 +8,10 @@ import {
   readUint32,
   writeUint32,
 } from '../bytes/bytes.ts';
-import { SEALED_MARK } from '../common/datagram.ts';
-import { decompressLzw, decompressLzwInto } from '../common/lzw-decoder.ts';
-import { LzwEncoder } from '../common/lzw-encoder.ts';
-import { BaseStreamOpener, plainReplyError, readStreamLabel } from '../common/stream-opener.ts';
+import { SEALED_MARK } from '../framing/datagram.ts';
+import { decompressLzw, decompressLzwInto } from '../lzw/decoder.ts';
+import { LzwEncoder } from '../lzw/encoder.ts';
+import { BaseStreamOpener, plainReplyError, readStreamLabel } from '../framing/stream-opener.ts';
 import type { StreamSealer } from '../envelope.ts';
 import {
   keyMismatchError,
@@ -21,11 +21,11 @@ import {
   requireWithin,
 } from '../errors.ts';
 import type { RingKey } from '../keys/keyring.ts';
-import { MAX_FRAME_BYTES, MAX_REFUSAL_BYTES, MAX_STREAM_MESSAGE_BYTES } from '../common/limits.ts';
+import { MAX_FRAME_BYTES, MAX_REFUSAL_BYTES, MAX_STREAM_MESSAGE_BYTES } from '../limits.ts';
 import type { StreamMessage } from '../messages.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
 import { createStreamReader } from './messages.ts';
-import { BOX_OVERHEAD_BYTES, NONCE_BYTES, openBox, sealBox } from './secretbox.ts';
+import { BOX_OVERHEAD_BYTES, NONCE_BYTES, openBox, sealBox } from '../ciphers/secretbox.ts';
 
 /*
  * One frame of a stream:

@@ -9,17 +9,17 @@ import {
   writeVarint,
 } from '../bytes/bytes.ts';
 import { CopyingReader, encodeView } from '../bytes/protobuf.ts';
-import { isPacketType } from '../common/datagram.ts';
-import { isMsgpackBody } from '../common/detect-wire.ts';
-import type { MemberFields } from '../common/field-checks.ts';
-import { checkMessage, checkNode, MAX_UINT32, requireInteger } from '../common/field-checks.ts';
+import { isPacketType } from '../framing/datagram.ts';
+import { isMsgpackBody } from '../framing/detect-wire.ts';
+import type { MemberFields } from '../field-checks.ts';
+import { checkMessage, checkNode, MAX_UINT32, requireInteger } from '../field-checks.ts';
 import type {
   MessageFormat,
   StreamHead,
   StreamReader,
   StreamReaderLimits,
-} from '../common/stream-messages.ts';
-import { StreamMessageReader, streamPieces } from '../common/stream-messages.ts';
+} from '../framing/stream-messages.ts';
+import { StreamMessageReader, streamPieces } from '../framing/stream-messages.ts';
 import {
   asCodecError,
   limitError,
@@ -38,7 +38,7 @@ import {
   MAX_USER_MESSAGE_BYTES,
   MAX_USER_STATE_BYTES,
   RECORD_SUM_BYTES,
-} from '../common/limits.ts';
+} from '../limits.ts';
 import type {
   AckMessage,
   IndirectPingMessage,

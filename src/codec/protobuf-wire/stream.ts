@@ -1,7 +1,7 @@
 import { CryptoError, StateError } from '../../runtime/errors.ts';
 import { copyBytes, NO_BYTES } from '../bytes/bytes.ts';
 import { fitText } from '../bytes/text.ts';
-import { labelHeader, refusesPlain, sealingKey } from '../common/datagram.ts';
+import { labelHeader, refusesPlain, sealingKey } from '../framing/datagram.ts';
 import type {
   AcceptedStream,
   InitiatedStream,
@@ -10,12 +10,12 @@ import type {
 } from '../envelope.ts';
 import { sealedError } from '../errors.ts';
 import type { RingKey } from '../keys/keyring.ts';
-import { MAX_REFUSAL_BYTES } from '../common/limits.ts';
+import { MAX_REFUSAL_BYTES } from '../limits.ts';
 import type { ErrorMessage } from '../messages.ts';
 import type { FrameSecret } from './frames.ts';
 import { FrameOpener, FrameSealer, SALT_BYTES } from './frames.ts';
 import { PROTOBUF_FORMAT } from './messages.ts';
-import { deriveKey, keyDeriver } from './secretbox.ts';
+import { deriveKey, keyDeriver } from '../ciphers/secretbox.ts';
 
 /*
  * A stream carries one request and at most one reply, each in frames (frames.ts):

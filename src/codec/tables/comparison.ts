@@ -1,9 +1,9 @@
 import { decodeBody, encodeBody } from '../bytes/protobuf.ts';
 import type { WireTime } from '../bytes/wire-time.ts';
 import { fromWireTime, toWireTime } from '../bytes/wire-time.ts';
-import { requireName } from '../common/field-checks.ts';
+import { requireName } from '../field-checks.ts';
 import { malformedError, requireWithin } from '../errors.ts';
-import { MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../common/limits.ts';
+import { MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../limits.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
 
 /*

@@ -13,7 +13,7 @@ import {
   varintBytes,
 } from '../bytes/bytes.ts';
 import { decodeName } from '../bytes/cache.ts';
-import type { BytePlace } from '../bytes/kept-pages.ts';
+import type { BytePlace } from '../../networkdb/store/value-pages.ts';
 import { encodeBody } from '../bytes/protobuf.ts';
 import { ASCII, decodeText } from '../bytes/text.ts';
 import type { WireTime } from '../bytes/wire-time.ts';

@@ -3,7 +3,7 @@ import { CopyingReader, decodeBody, encodeBody, encodeView } from '../bytes/prot
 import type { WireTime } from '../bytes/wire-time.ts';
 import { fromWireTime, toWireTime } from '../bytes/wire-time.ts';
 import { asCodecError, requireWithin } from '../errors.ts';
-import { MAX_ATTACHMENTS, MAX_BULK_SYNC_NETWORKS } from '../common/limits.ts';
+import { MAX_ATTACHMENTS, MAX_BULK_SYNC_NETWORKS } from '../limits.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
 
 /*

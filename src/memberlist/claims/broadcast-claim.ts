@@ -5,7 +5,7 @@ import { usesRingRelay } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { aliveClaim } from '../members/member.ts';
 import type { Gossip } from '../gossip/gossip.ts';
-import type { PacketSender } from '../gossip/packet-sender.ts';
+import type { PacketSender } from '../packets/packet-sender.ts';
 
 export interface GossipContext extends MemberContext {
   readonly sender: PacketSender;

@@ -1,6 +1,6 @@
 import ipaddr from 'ipaddr.js';
 
-import type { Rule } from './rule.ts';
+import type { Rule } from '../../runtime/option-rules.ts';
 
 /**
  * The CIDR blocks from which members are accepted.

@@ -24,8 +24,8 @@ import { allowedNetworksRule } from './allowed-networks.ts';
 import type { DelegateVersion } from './compatibility.ts';
 import { delegateVersionRule, PROTOCOL_VERSION } from './compatibility.ts';
 import { isNodeName, nodeNameRule } from './node-name.ts';
-import type { Rule } from './rule.ts';
-import * as rule from './rule.ts';
+import type { Rule } from '../../runtime/option-rules.ts';
+import * as rule from '../../runtime/option-rules.ts';
 import * as tuning from './tuning.ts';
 
 /** Options for a member. Every field is optional. */
@@ -271,7 +271,7 @@ export interface EncryptionInput {
   /**
    * File that stores the cluster's keys, one per line, primary key first. It is created at startup if missing
    * and rewritten after each change. Once it exists, it takes precedence over `keys`.
-   * It is polled every 2 s for external changes: see `docs/operations/keys.md`. `null` for none.
+   * It is polled every 2 s for external changes: see `docs/keys.md`. `null` for none.
    *
    * @defaultValue null
    */

@@ -1,7 +1,7 @@
 import type { WireName } from '../../codec/index.ts';
 import { wireStreamLimits } from '../../codec/index.ts';
-import type { Rule } from './rule.ts';
-import * as rule from './rule.ts';
+import type { Rule } from '../../runtime/option-rules.ts';
+import * as rule from '../../runtime/option-rules.ts';
 
 /*
  * The groups of options that tune the protocol. The numbers of the profiles are those that memberlist publishes.

@@ -1,5 +1,5 @@
 import type { Address } from '../../runtime/index.ts';
-import type { AnswersAbove } from '../questions/question.ts';
+import type { AnswersAbove } from '../queries/query.ts';
 import type { StandingAcceptor } from '../streams/standing.ts';
 import type { Member } from '../members/member.ts';
 

@@ -1,5 +1,5 @@
 import { checkWait, StateError } from '../../runtime/index.ts';
-import { Feed, FeedIterator, Fifo } from './feed.ts';
+import { Feed, FeedIterator, Fifo } from '../../runtime/feed.ts';
 
 /** An item in an event stream: the event's name and its payload. */
 export type EventItem<Events extends { [Name in keyof Events]: unknown[] }> =

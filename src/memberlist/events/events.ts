@@ -2,8 +2,8 @@ import type { Counters, LogFields, Logger } from '../../runtime/index.ts';
 import { printable } from '../../runtime/index.ts';
 import type { MemberlistDelegates, MemberObserver } from './delegates.ts';
 import type { EventItem, EventTap } from './event-stream.ts';
-import type { Ports } from '../wiring/ports.ts';
-import type { Warning, WarningCode } from './warnings.ts';
+import type { Ports } from '../config/ports.ts';
+import type { Warning, WarningCode } from '../warnings.ts';
 import type { Member, MemberRecord } from '../members/member.ts';
 import { toMember } from '../members/member.ts';
 

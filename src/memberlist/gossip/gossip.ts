@@ -2,7 +2,7 @@ import type { Timer } from '../../runtime/index.ts';
 import { Ticker, TokenBucket } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
-import type { PacketSender } from './packet-sender.ts';
+import type { PacketSender } from '../packets/packet-sender.ts';
 import { isMember } from '../members/member.ts';
 
 type Context = MemberContext & { readonly sender: PacketSender };

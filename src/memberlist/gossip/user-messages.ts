@@ -7,8 +7,8 @@ import {
 } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { requireBytes } from '../member-context.ts';
-import type { PacketSender } from './packet-sender.ts';
-import { USER_TYPE_BYTES } from './packet-sender.ts';
+import type { PacketSender } from '../packets/packet-sender.ts';
+import { USER_TYPE_BYTES } from '../packets/packet-sender.ts';
 import type { Peer } from '../probe/pinger.ts';
 
 /** A destination address, which need not belong to a member. */

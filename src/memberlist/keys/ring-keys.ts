@@ -1,6 +1,6 @@
 import type { Keyring } from '../../codec/index.ts';
 import { isMember } from '../members/member.ts';
-import type { KeysContext } from './rotation/cluster-keys.ts';
+import type { KeysContext } from './cluster-keys.ts';
 
 /** Describes a key without exposing the key itself. */
 export interface RingKeyInfo {

@@ -2,7 +2,7 @@ import type { NodeState } from '../../codec/index.ts';
 import type { Random } from '../../runtime/index.ts';
 import { randomBelow, sample, shuffle } from '../../runtime/index.ts';
 import type { MemberRecord } from './member.ts';
-import { OrderedList } from '../gossip/ordered-list.ts';
+import { OrderedList } from './ordered-list.ts';
 import { isMember } from './member.ts';
 
 /** Called right after each change to a record, before any other reaction to it. Must not throw. */

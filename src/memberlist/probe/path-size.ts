@@ -4,7 +4,7 @@ import { minPacketBytes } from '../config/config.ts';
 import type { MemberContext } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import { SAFE_PACKET_BYTES, USER_TYPE_BYTES } from '../gossip/packet-sender.ts';
+import { SAFE_PACKET_BYTES, USER_TYPE_BYTES } from '../packets/packet-sender.ts';
 import type { PingContext } from './pinger.ts';
 
 /**

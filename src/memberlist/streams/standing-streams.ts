@@ -10,8 +10,8 @@ import type { Address, StreamConnection, StreamHandlers } from '../../runtime/in
 import { CodecError } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
-import { isQuestion } from '../questions/question.ts';
-import type { QueryServer } from '../questions/query-server.ts';
+import { isQuestion } from '../queries/query.ts';
+import type { QueryServer } from '../queries/query-server.ts';
 import type { StandingDialler, StandingHandlers, StandingStream } from './standing.ts';
 import type { ServedStream } from './stream-server.ts';
 import type { StreamClient } from './stream-client.ts';

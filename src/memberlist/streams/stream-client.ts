@@ -9,7 +9,7 @@ import {
   TimeoutError,
   TransportError,
 } from '../../runtime/index.ts';
-import type { KeysContext } from '../keys/rotation/cluster-keys.ts';
+import type { KeysContext } from '../keys/cluster-keys.ts';
 import { MessageStream } from './message-stream.ts';
 
 /** Called with an error or the reply. The reply is null if none was requested. */

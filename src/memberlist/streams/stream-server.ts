@@ -7,7 +7,7 @@ import type {
   StreamHandlers,
 } from '../../runtime/index.ts';
 import { CodecError, CryptoError, StateError } from '../../runtime/index.ts';
-import type { KeysContext } from '../keys/rotation/cluster-keys.ts';
+import type { KeysContext } from '../keys/cluster-keys.ts';
 import { MessageStream } from './message-stream.ts';
 import { StreamAdmission } from './stream-admission.ts';
 

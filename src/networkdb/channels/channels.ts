@@ -1,7 +1,7 @@
 import { BatchWriter, pieceBatches, PROCESS_ID_BYTES } from '../../codec/index.ts';
 import { randomBelow, StateError } from '../../runtime/index.ts';
-import { FEATURE } from '../store/capabilities.ts';
-import type { TableState } from '../engine/table-state.ts';
+import { FEATURE } from '../peers/capabilities.ts';
+import type { TableState } from '../table-state.ts';
 import { Inbox, MAX_CHANNEL_STREAMS } from './inbox.ts';
 import type { Batch, LossReason, SessionId } from './outbox.ts';
 import { Outbox } from './outbox.ts';

@@ -9,7 +9,7 @@ import {
 import type { StandingAcceptor, StandingStream } from '../../memberlist/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
-import type { TableState } from '../engine/table-state.ts';
+import type { TableState } from '../table-state.ts';
 import { tupleKey } from '../store/names.ts';
 import type { MessageDecoder } from './channel-feed.ts';
 import { ChannelFeed } from './channel-feed.ts';

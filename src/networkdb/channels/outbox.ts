@@ -3,7 +3,7 @@ import { decodeChannelReceipt, encodeChannelGreeting } from '../../codec/index.t
 import type { StandingHandlers, StandingStream } from '../../memberlist/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
 import { CodecError } from '../../runtime/index.ts';
-import type { TableState } from '../engine/table-state.ts';
+import type { TableState } from '../table-state.ts';
 
 /*
  * The send queue for one member:

@@ -1,8 +1,8 @@
 import type { MemberEventMap } from '../../memberlist/index.ts';
 import { StateError } from '../../runtime/index.ts';
 import type { MessagesLost } from '../channels/channels.ts';
-import type { WriteConflict } from '../events/conflicts.ts';
-import type { Converged } from '../sync/convergence.ts';
+import type { WriteConflict } from '../corrections/conflicts.ts';
+import type { Converged } from '../sync/compare/convergence.ts';
 
 /** Events of a `NetworkDB`: those of the membership, the tables and the channels. */
 export interface NetworkDBEventMap extends MemberEventMap {

@@ -1,10 +1,10 @@
 import type { FileStore, GossipError, Timer } from '../../runtime/index.ts';
 import { TransportError, utf8Length } from '../../runtime/index.ts';
-import type { TableState } from '../engine/table-state.ts';
-import type { StoredEntry } from '../store/entries/entry.ts';
+import type { TableState } from '../table-state.ts';
+import type { StoredEntry } from '../store/entry.ts';
 import { isLasting, placeKey } from '../store/names.ts';
-import { SliceScheduler } from '../store/slices.ts';
-import { entryLine, LogReader, logHead, recordLine } from './log-text.ts';
+import { SliceScheduler } from '../../runtime/time/slices.ts';
+import { entryLine, LogReader, logHead, recordLine } from './tables-file-text.ts';
 
 /*
  * Persists network-owned entries in case all members stop. Changes are appended within a second. At

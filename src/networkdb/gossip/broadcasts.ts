@@ -2,11 +2,11 @@ import { encodeCompoundMessage } from '../../codec/index.ts';
 import { retransmitLimit } from '../../memberlist/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
-import type { TableState } from '../engine/table-state.ts';
-import type { EntryAddress } from '../store/entries/entry.ts';
+import type { TableState } from '../table-state.ts';
+import type { EntryAddress } from '../store/entry.ts';
 import { networkOf } from '../store/names.ts';
-import type { Ring, Side } from './ring.ts';
-import { buildRing, SIDES } from './ring.ts';
+import type { Ring, Side } from './name-order.ts';
+import { buildRing, SIDES } from './name-order.ts';
 
 /*
  * The table events that wait to be gossiped to the members of one space. There are five lists:

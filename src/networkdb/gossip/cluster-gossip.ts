@@ -2,7 +2,7 @@ import { encodeNetworkEvent, encodeNodeEvent, GOSSIP_TYPE, wrapGossip } from '..
 import type { Broadcast } from '../../memberlist/index.ts';
 import { BroadcastQueue } from '../../memberlist/index.ts';
 import { sample } from '../../runtime/index.ts';
-import type { TableState } from '../engine/table-state.ts';
+import type { TableState } from '../table-state.ts';
 import { tupleKey } from '../store/names.ts';
 
 /*

@@ -2,16 +2,16 @@ import type { TableEventReader } from '../../codec/index.ts';
 import { GOSSIP_TYPE, wrapGossip } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import { randomBelow, Ticker } from '../../runtime/index.ts';
-import type { TableState } from '../engine/table-state.ts';
-import type { EntryAddress } from '../store/entries/entry.ts';
+import type { TableState } from '../table-state.ts';
+import type { EntryAddress } from '../store/entry.ts';
 import { spacesOf } from '../store/names.ts';
 import type { FreshList, RepeatList, WaitingEvent } from './broadcasts.ts';
 import { Broadcasts, EVENT_OVERHEAD_BYTES, messageOf } from './broadcasts.ts';
 import type { LargeEventSender } from './large-events.ts';
-import { SIDES } from './ring.ts';
+import { SIDES } from './name-order.ts';
 import type { Batch } from './stream-gossip.ts';
 import { BATCH_BYTES, StreamGossip } from './stream-gossip.ts';
-import { PACKET_WINDOW_MS } from './table-pacing.ts';
+import { PACKET_WINDOW_MS } from '../peers/pacing.ts';
 
 /*
  * Sends table events to members of their network.

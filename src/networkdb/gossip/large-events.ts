@@ -1,10 +1,10 @@
 import type { Timer } from '../../runtime/index.ts';
-import type { TableState } from '../engine/table-state.ts';
-import { FEATURE } from '../store/capabilities.ts';
-import type { EntryAddress } from '../store/entries/entry.ts';
+import type { TableState } from '../table-state.ts';
+import { FEATURE } from '../peers/capabilities.ts';
+import type { EntryAddress } from '../store/entry.ts';
 import { placeKey, tupleKey } from '../store/names.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
-import type { Ring } from './ring.ts';
+import type { Ring } from './name-order.ts';
 
 /*
  * Sends events too large for a packet. In Go they stay queued forever and spread only by bulk sync.

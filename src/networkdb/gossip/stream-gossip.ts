@@ -1,5 +1,5 @@
 import { sample } from '../../runtime/index.ts';
-import type { TableState } from '../engine/table-state.ts';
+import type { TableState } from '../table-state.ts';
 import type { Broadcasts, FreshList, WaitingEvent } from './broadcasts.ts';
 
 /*

@@ -1,10 +1,10 @@
 import { Feed, SKIPPED } from '../../memberlist/index.ts';
 import { checkFields, checkWait, StateError } from '../../runtime/index.ts';
-import type { TableCodec } from '../reading/codecs.ts';
-import { decodeValue, encodeValue } from '../reading/codecs.ts';
-import type { TableState } from '../engine/table-state.ts';
-import { checkArgument, CODEC } from '../reading/arguments.ts';
-import { Watch } from '../reading/watch.ts';
+import type { TableCodec } from '../values/codecs.ts';
+import { decodeValue, encodeValue } from '../values/codecs.ts';
+import type { TableState } from '../table-state.ts';
+import { checkArgument, CODEC } from '../arguments.ts';
+import { Watch } from '../watch/watch.ts';
 import type { PresenceEntry, Roster, Slot } from './roster.ts';
 import type { Topic, Tracked } from './topic.ts';
 

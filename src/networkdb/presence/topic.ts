@@ -1,9 +1,9 @@
 import { concatBytes, NO_BYTES } from '../../codec/index.ts';
 import { StateError } from '../../runtime/index.ts';
-import type { TableState } from '../engine/table-state.ts';
-import { ExpiringSet } from '../events/expiring-set.ts';
-import { SLICE_ITEMS } from '../store/slices.ts';
-import type { Table } from '../table.ts';
+import type { TableState } from '../table-state.ts';
+import { ExpiringSet } from '../../runtime/time/expiring-set.ts';
+import { SLICE_ITEMS } from '../../runtime/time/slices.ts';
+import type { Table } from '../tables/table.ts';
 import { Roster } from './roster.ts';
 
 /*

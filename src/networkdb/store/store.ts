@@ -1,12 +1,12 @@
-import type { NewVersion, TableKey } from './entries/entry.ts';
-import { isVisible, OrphanEntry, OwnerGroup, StoredEntry, Tombstone } from './entries/entry.ts';
+import type { NewVersion, TableKey } from './entry.ts';
+import { isVisible, OrphanEntry, OwnerGroup, StoredEntry, Tombstone } from './entry.ts';
 import { compareText, sortedTexts, isLasting, spacesOf, tally } from './names.ts';
-import type { Sum } from './entries/sums.ts';
-import { addSum, noSum } from './entries/sums.ts';
-import { Tombstones } from './entries/tombstones.ts';
+import type { Sum } from './sums.ts';
+import { addSum, noSum } from './sums.ts';
+import { Tombstones } from './tombstones.ts';
 import type { RadixSnapshot } from './radix.ts';
 import { RadixTree } from './radix.ts';
-import type { SliceScheduler } from './slices.ts';
+import type { SliceScheduler } from '../../runtime/time/slices.ts';
 
 /*
  * Stores the entries of each space in two indexes: by table and key (a radix tree per table, for reads

@@ -8,7 +8,7 @@ import {
   StateError,
   TimeoutError,
 } from '../../runtime/index.ts';
-import { FEATURE } from '../store/capabilities.ts';
+import { FEATURE } from '../peers/capabilities.ts';
 import { isValidName } from '../store/names.ts';
 import { comparisonBytes } from './compare/client.ts';
 import { isInOrder, PARTS } from './compare/ranges.ts';
@@ -17,7 +17,7 @@ import { compares } from './peers.ts';
 import { PeerSyncs } from './sync-stats.ts';
 import type { SyncContent, SyncScope } from './sync-content.ts';
 import { summaryFor, SyncWalk } from './sync-content.ts';
-import type { TableState } from '../engine/table-state.ts';
+import type { TableState } from '../table-state.ts';
 
 /*
  * The exchange of whole networks between two nodes, over streams:

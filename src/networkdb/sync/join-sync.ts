@@ -1,6 +1,6 @@
 import type { Timer } from '../../runtime/index.ts';
 import { shuffle } from '../../runtime/index.ts';
-import type { TableState } from '../engine/table-state.ts';
+import type { TableState } from '../table-state.ts';
 import type { BulkSync } from './bulk-sync.ts';
 import { spaceOf } from '../store/names.ts';
 import type { TableComparison } from './compare/comparison.ts';

@@ -1,5 +1,5 @@
-import type { TableState } from '../engine/table-state.ts';
-import { FEATURE } from '../store/capabilities.ts';
+import type { TableState } from '../table-state.ts';
+import { FEATURE } from '../peers/capabilities.ts';
 
 /** Whether a peer supports comparisons. They replace periodic bulk syncs with it. */
 export function compares({ nodes }: TableState, peer: string): boolean {

@@ -1,9 +1,9 @@
 import type { BulkSyncWriter, ComparedSpace, KeptTableEvent } from '../../codec/index.ts';
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../codec/index.ts';
-import type { OwnerGroup, StoredEntry } from '../store/entries/entry.ts';
+import type { OwnerGroup, StoredEntry } from '../store/entry.ts';
 import { isLasting, spaceOf } from '../store/names.ts';
-import type { TableState } from '../engine/table-state.ts';
-import { FEATURE } from '../store/capabilities.ts';
+import type { TableState } from '../table-state.ts';
+import { FEATURE } from '../peers/capabilities.ts';
 import {
   boundsOf,
   entriesIn,

@@ -1,6 +1,6 @@
 import type { Timer } from '../../runtime/index.ts';
 import { randomFraction, sample, shuffle, StateError, Ticker } from '../../runtime/index.ts';
-import { GoPeers } from '../go/go-peers.ts';
+import { GoPeers } from './go-peers.ts';
 import { compares, othersOn, sharedNetworks } from './peers.ts';
 import type { SyncParts } from './join-sync.ts';
 import { JoinSync } from './join-sync.ts';

@@ -1,7 +1,7 @@
 export { nodeClock } from './clock.ts';
-export { nodeEnvironment } from './discovery/environment.ts';
-export { nodeServices } from './discovery/services.ts';
-export { nodeDate, nodeWallClock } from './discovery/wall-clock.ts';
+export { nodeEnvironment } from './environment.ts';
+export { nodeServices } from './names/srv.ts';
+export { nodeDate, nodeWallClock } from './wall-clock.ts';
 export { nodeFiles } from './files.ts';
 export type { RunningHash } from './hash.ts';
 export { nodeSha256 } from './hash.ts';

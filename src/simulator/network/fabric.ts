@@ -2,7 +2,7 @@ import type { Address, Clock, Random } from '../../runtime/index.ts';
 import { Counters, randomFraction } from '../../runtime/index.ts';
 import { VirtualClock } from '../time/clock.ts';
 import { QueuedEvent } from '../time/event-queue.ts';
-import { Links } from './links.ts';
+import { Links } from './paths.ts';
 
 /*
  * Carries copies of bytes between hosts, with delay, duplication and loss.

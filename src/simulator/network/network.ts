@@ -15,7 +15,7 @@ import {
 } from '../arguments.ts';
 import type { DialFilter, PacketFilter, PacketObserver } from './fabric.ts';
 import { Fabric } from './fabric.ts';
-import type { CutMode, LinkSettings } from './links.ts';
+import type { CutMode, LinkSettings } from './paths.ts';
 import { PortTable } from './port-table.ts';
 import type { MemoryTransportOptions } from './transport.ts';
 import { MemoryTransport } from './transport.ts';

@@ -13,7 +13,7 @@ import {
   openEnvelope,
   readEnvelope,
   sealEnvelope,
-} from '../../../src/codec/memberlist-wire/aes-gcm.ts';
+} from '../../../src/codec/ciphers/aes-gcm.ts';
 import {
   compressIfSmaller,
   compressMessage,

@@ -14,7 +14,7 @@ import type {
 import { createWire, hasStreamEnded, Keyring } from '../../../src/codec/index.ts';
 import { encodeBody, GO_SHAPES } from '../go-bodies.ts';
 import { encodeGoNode, GO_FORMAT } from '../../../src/codec/memberlist-wire/messages.ts';
-import { StreamMessageReader } from '../../../src/codec/common/stream-messages.ts';
+import { StreamMessageReader } from '../../../src/codec/framing/stream-messages.ts';
 import {
   countingEntropy,
   decodesOrRefuses,

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import $protobuf from 'protobufjs/minimal.js';
 
-import { isMsgpackBody } from '../../../src/codec/common/detect-wire.ts';
+import { isMsgpackBody } from '../../../src/codec/framing/detect-wire.ts';
 import { networkdb_swim as schema } from '../../../src/codec/generated/swim.js';
 import type { AckMessage, PacketMessage, PingMessage } from '../../../src/codec/index.ts';
 import {

@@ -6,7 +6,7 @@ import { ABOUT_THE_DEAD } from '../live/judge.ts';
 import type { ListedMember } from '../live/lines.ts';
 import type { Mode } from '../live/modes.ts';
 import type { Kind } from '../live/peer.ts';
-import type { Ring, RingNode, StartOptions } from '../live/ring.ts';
+import type { Ring, RingNode, StartOptions } from '../live/cluster.ts';
 import type { Scenario } from '../live/scenario.ts';
 import { otherKind, shown } from '../live/scenario.ts';
 import type { Machine } from '../system/namespaces.ts';

@@ -5,7 +5,7 @@ import { keyFile, networkdb } from '../system/command.ts';
 import type { RemoteMember } from '../system/member.ts';
 import type { Scenario } from '../system/scenario.ts';
 import { until } from '../system/until.ts';
-import { allEqual, assertNobodyFailed, fact, RING_KEY, startRing, suspicions } from './ring.ts';
+import { allEqual, assertNobodyFailed, fact, RING_KEY, startRing, suspicions } from './cluster.ts';
 
 /*
  * Member processes on machines with network faults. No healthy member may fail, and all members must

@@ -1,6 +1,6 @@
 import type { Generation } from './builds.ts';
 import type { Peer } from './peer.ts';
-import type { Ring, RingNode } from './ring.ts';
+import type { Ring, RingNode } from './cluster.ts';
 
 /*
  * Checks logs, counters and warnings after a scenario. Go logs a warning or error when it cannot

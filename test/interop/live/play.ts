@@ -3,7 +3,7 @@ import { createMachines } from '../system/namespaces.ts';
 import type { UndoList } from '../system/undo.ts';
 import { countLate, findTrouble } from './judge.ts';
 import type { Row } from './matrix.ts';
-import { Ring } from './ring.ts';
+import { Ring } from './cluster.ts';
 
 const SHOWN = 6;
 

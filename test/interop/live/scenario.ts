@@ -3,7 +3,7 @@ import type { Build, Family } from './builds.ts';
 import type { Allowed } from './judge.ts';
 import type { Mode } from './modes.ts';
 import type { Kind } from './peer.ts';
-import type { Ring, RingNode } from './ring.ts';
+import type { Ring, RingNode } from './cluster.ts';
 
 /** A test in a mixed ring of our members and Go's. Afterwards all must agree. */
 export interface Scenario {

@@ -1,5 +1,5 @@
 import type { Kind } from './peer.ts';
-import type { Ring, RingNode } from './ring.ts';
+import type { Ring, RingNode } from './cluster.ts';
 import { grow } from './scenario.ts';
 
 /*

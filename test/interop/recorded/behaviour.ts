@@ -1,14 +1,14 @@
 import { createHash } from 'node:crypto';
 
 import { compressLzw, decompressLzw } from '../../../src/codec/index.ts';
-import { Awareness } from '../../../src/memberlist/probe/awareness.ts';
-import { BroadcastQueue, retransmitLimit } from '../../../src/memberlist/gossip/broadcast-queue.ts';
+import { Awareness } from '../../../src/memberlist/health/awareness.ts';
+import { BroadcastQueue, retransmitLimit } from '../../../src/memberlist/queues/broadcast-queue.ts';
 import {
   pushPullScaleMs,
   suspicionMinMs,
   suspicionTotalMs,
 } from '../../../src/memberlist/members/formulas.ts';
-import { readVectors } from '../../support/peers/vectors.ts';
+import { readVectors } from '../../../testkit/peers/vectors.ts';
 import type { Comparison, Outcome, Vector } from './check.ts';
 import { bytesOf, compare, hexOf, vectorsOf } from './check.ts';
 import { envelopeSizeHolds } from './memberlist-framing.ts';

@@ -1,6 +1,6 @@
 import { inspect, isDeepStrictEqual } from 'node:util';
 
-import { readVectors } from '../../support/peers/vectors.ts';
+import { readVectors } from '../../../testkit/peers/vectors.ts';
 
 /*
  * Compares recorded vectors with our code. Each vector gives one outcome. Failed checks are collected

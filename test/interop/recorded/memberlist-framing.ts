@@ -7,14 +7,14 @@ import {
   splitCompound,
   splitLabel,
 } from '../../../src/codec/index.ts';
-import type { EnvelopeVersion } from '../../../src/codec/memberlist-wire/aes-gcm.ts';
+import type { EnvelopeVersion } from '../../../src/codec/ciphers/aes-gcm.ts';
 import {
   envelopeBytes,
   envelopeOverheadBytes,
   findEnvelopeFault,
   openEnvelope,
   sealEnvelope,
-} from '../../../src/codec/memberlist-wire/aes-gcm.ts';
+} from '../../../src/codec/ciphers/aes-gcm.ts';
 import {
   compressIfSmaller,
   compressMessage,

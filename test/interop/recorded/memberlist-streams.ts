@@ -4,7 +4,7 @@ import { encodeBody, GO_SHAPES } from '../../codec/go-bodies.ts';
 import type { PushPullNode, StreamMessage } from '../../../src/codec/index.ts';
 import { createWire, hasStreamEnded, MESSAGE_TYPE, NODE_STATES } from '../../../src/codec/index.ts';
 import { decodeGoPacketMessage, GO_FORMAT } from '../../../src/codec/memberlist-wire/messages.ts';
-import { streamPieces } from '../../../src/codec/common/stream-messages.ts';
+import { streamPieces } from '../../../src/codec/framing/stream-messages.ts';
 import type { Outcome, Vector } from './check.ts';
 import { bytesOf, bytesOrNull, compare, hexOf, vectorsOf } from './check.ts';
 import { envelopeOptions } from './memberlist-framing.ts';

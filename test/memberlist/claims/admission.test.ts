@@ -5,7 +5,7 @@ import {
   AllowedNetworks,
   isAddressBlock,
 } from '../../../src/memberlist/config/allowed-networks.ts';
-import { Ring } from '../../support/ring.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 
 describe('allowed networks', () => {
   test('match by family and prefix, and treat mapped addresses as IPv4', () => {

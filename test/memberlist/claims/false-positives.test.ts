@@ -3,9 +3,9 @@ import { test } from 'node:test';
 
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { hostToBytes } from '../../../src/runtime/index.ts';
-import { RawPeer } from '../../support/peers/raw-peer.ts';
-import type { RingNode } from '../../support/ring.ts';
-import { Ring } from '../../support/ring.ts';
+import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
+import type { RingNode } from '../../../testkit/memberlists.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 import { alive, dead, ClaimsBench, startId, suspect } from '../../support/claims-bench.ts';
 import { slow } from '../../support/slow.ts';
 

@@ -10,9 +10,9 @@ import { expectedConfirmations, suspicionMinMs } from '../../../src/memberlist/m
 import type { MemberlistLimits, MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { hostToBytes } from '../../../src/runtime/index.ts';
 import { noise } from '../../codec/support.ts';
-import { RawPeer } from '../../support/peers/raw-peer.ts';
-import type { RingNode } from '../../support/ring.ts';
-import { Ring } from '../../support/ring.ts';
+import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
+import type { RingNode } from '../../../testkit/memberlists.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 import { slow } from '../../support/slow.ts';
 
 const KEY = new Uint8Array(32).fill(3);

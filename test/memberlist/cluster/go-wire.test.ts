@@ -6,8 +6,8 @@ import { test } from 'node:test';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { Memberlist } from '../../../src/memberlist/index.ts';
 import { resolveMemberlistConfig } from '../../../src/memberlist/config/config.ts';
-import type { RingNode } from '../../support/ring.ts';
-import { Ring } from '../../support/ring.ts';
+import type { RingNode } from '../../../testkit/memberlists.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 
 const GO: MemberlistOptions = { wire: 'memberlist' };
 

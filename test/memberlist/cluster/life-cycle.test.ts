@@ -5,9 +5,9 @@ import type { MemberlistDelegates } from '../../../src/memberlist/index.ts';
 import { Memberlist } from '../../../src/memberlist/index.ts';
 import type { Transport } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
-import { RawPeer } from '../../support/peers/raw-peer.ts';
-import type { RingNode } from '../../support/ring.ts';
-import { Ring } from '../../support/ring.ts';
+import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
+import type { RingNode } from '../../../testkit/memberlists.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 
 test('a leave completes within a second and emits a leave event on every member', async () => {
   const ring = new Ring();

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { sealEnvelope } from '../../../src/codec/memberlist-wire/aes-gcm.ts';
+import { sealEnvelope } from '../../../src/codec/ciphers/aes-gcm.ts';
 import { compressMessage } from '../../../src/codec/memberlist-wire/compressed-message.ts';
 import {
   createWire,
@@ -10,13 +10,13 @@ import {
   MESSAGE_TYPE,
   wireKeyLengths,
 } from '../../../src/codec/index.ts';
-import { BroadcastQueue } from '../../../src/memberlist/gossip/broadcast-queue.ts';
+import { BroadcastQueue } from '../../../src/memberlist/queues/broadcast-queue.ts';
 import { resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
 import { MAX_INCARNATION } from '../../../src/memberlist/members/precedence.ts';
 import { hostToBytes, SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy } from '../../../src/simulator/index.ts';
-import { RawPeer } from '../../support/peers/raw-peer.ts';
-import { Ring } from '../../support/ring.ts';
+import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 import { ClaimsBench, suspect } from '../../support/claims-bench.ts';
 
 /*

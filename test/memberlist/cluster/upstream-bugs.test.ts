@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { chooseAdvertiseHost } from '../../../src/memberlist/config/own-address.ts';
-import { BroadcastQueue } from '../../../src/memberlist/gossip/broadcast-queue.ts';
+import { chooseAdvertiseHost } from '../../../src/memberlist/own-address.ts';
+import { BroadcastQueue } from '../../../src/memberlist/queues/broadcast-queue.ts';
 import { Memberlist, resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
-import { RawPeer } from '../../support/peers/raw-peer.ts';
-import type { RingNode } from '../../support/ring.ts';
-import { Ring } from '../../support/ring.ts';
+import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
+import type { RingNode } from '../../../testkit/memberlists.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 import { alive, dead, ClaimsBench, startId, suspect } from '../../support/claims-bench.ts';
 import { slow } from '../../support/slow.ts';
 

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 
-import { chooseBindHost } from '../../../src/memberlist/config/own-address.ts';
+import { chooseBindHost } from '../../../src/memberlist/own-address.ts';
 import type { Memberlist, MemberlistOptions, Warning } from '../../../src/memberlist/index.ts';
 import { ConfigError, resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
 import type { InterfaceAddress } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { MovingTransport } from '../../support/ports/moving-transport.ts';
-import type { RingNode } from '../../support/ring.ts';
-import { Ring } from '../../support/ring.ts';
+import type { RingNode } from '../../../testkit/memberlists.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 
 /*
  * Bind and advertised addresses. An unreachable member must report the reason.

@@ -7,9 +7,9 @@ import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
 import { hostToBytes, SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy } from '../../../src/simulator/index.ts';
-import { RawPeer } from '../../support/peers/raw-peer.ts';
-import type { RingNode } from '../../support/ring.ts';
-import { Ring } from '../../support/ring.ts';
+import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
+import type { RingNode } from '../../../testkit/memberlists.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 import { ClaimsBench, suspect } from '../../support/claims-bench.ts';
 
 /*

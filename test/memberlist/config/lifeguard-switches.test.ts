@@ -4,9 +4,9 @@ import { test } from 'node:test';
 import type { PacketMessage } from '../../../src/codec/index.ts';
 import { MESSAGE_TYPE, splitCompound } from '../../../src/codec/index.ts';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
-import { RawPeer } from '../../support/peers/raw-peer.ts';
-import type { RingNode } from '../../support/ring.ts';
-import { Ring } from '../../support/ring.ts';
+import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
+import type { RingNode } from '../../../testkit/memberlists.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 import { alive, ClaimsBench, startId, suspect } from '../../support/claims-bench.ts';
 
 /*

@@ -6,8 +6,8 @@ import { Memberlist } from '../../../src/memberlist/index.ts';
 import type { NetworkDBOptions, TableCodec } from '../../../src/networkdb/index.ts';
 import { NetworkDB } from '../../../src/networkdb/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../support/cluster.ts';
-import { Ring } from '../../support/ring.ts';
+import { Cluster } from '../../../testkit/cluster.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 
 /*
  * Plain JavaScript can pass values that the types forbid. Each is rejected with an error code or

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { MemberEvent } from '../../../src/memberlist/index.ts';
-import { Cluster } from '../../support/cluster.ts';
-import { Ring } from '../../support/ring.ts';
+import { Cluster } from '../../../testkit/cluster.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 
 /** Formats an event as its kind plus the member name or the count of lost events. */
 function shown({ kind, detail }: MemberEvent): string {

@@ -3,9 +3,9 @@ import { test } from 'node:test';
 
 import type { AliveMessage } from '../../../src/codec/index.ts';
 import type { MemberlistDelegates } from '../../../src/memberlist/index.ts';
-import { RawPeer } from '../../support/peers/raw-peer.ts';
-import type { RingNode } from '../../support/ring.ts';
-import { Ring } from '../../support/ring.ts';
+import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
+import type { RingNode } from '../../../testkit/memberlists.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 
 /** Members that do nothing but gossip. */
 const QUIET = { probe: { intervalMs: false }, pushPull: { intervalMs: false } } as const;

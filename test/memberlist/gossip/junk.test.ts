@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { encodeCompound } from '../../../src/codec/index.ts';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
-import { RawPeer } from '../../support/peers/raw-peer.ts';
-import { Ring } from '../../support/ring.ts';
+import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 
 /*
  * No network input may throw or remove a member, and every rejection is counted by reason.

@@ -3,9 +3,9 @@ import { test } from 'node:test';
 
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { GossipError, SeededRandom } from '../../../src/runtime/index.ts';
-import { RawPeer } from '../../support/peers/raw-peer.ts';
-import type { RingNode } from '../../support/ring.ts';
-import { Ring } from '../../support/ring.ts';
+import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
+import type { RingNode } from '../../../testkit/memberlists.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 import { slow } from '../../support/slow.ts';
 
 const KEY = new Uint8Array(32).fill(3);

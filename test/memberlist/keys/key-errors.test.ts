@@ -10,7 +10,7 @@ import { resolveNetworkDBConfig } from '../../../src/networkdb/index.ts';
 import { GossipError } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { checkNodeConfig } from '../../../src/simulator/spawn-options.ts';
-import { Ring } from '../../support/ring.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 
 const KEY = Buffer.from('k3y!'.repeat(8));
 const TEXTS = [KEY.toString('hex'), KEY.toString('base64'), KEY.toString('latin1')];

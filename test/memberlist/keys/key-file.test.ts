@@ -4,10 +4,10 @@ import { test } from 'node:test';
 
 import { fileText, GossipError } from '../../../src/runtime/index.ts';
 import type { Clock, FileStore } from '../../../src/runtime/index.ts';
-import { parseKeyFile } from '../../../src/memberlist/keys/rotation/key-file-text.ts';
+import { parseKeyFile } from '../../../src/memberlist/keys/key-file-text.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
-import type { RingNode } from '../../support/ring.ts';
-import { Ring } from '../../support/ring.ts';
+import type { RingNode } from '../../../testkit/memberlists.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 import { slow } from '../../support/slow.ts';
 
 /*

@@ -6,7 +6,7 @@ import { NetworkDB } from '../../../src/networkdb/index.ts';
 import type { FileStore } from '../../../src/runtime/index.ts';
 import { TransportError } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
-import { Ring } from '../../support/ring.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 
 const PATH = '/keys.log';
 const keyOf = (n: number): Uint8Array => new Uint8Array(32).fill(n);

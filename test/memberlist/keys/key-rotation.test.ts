@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { RingNode } from '../../support/ring.ts';
-import { Ring } from '../../support/ring.ts';
+import type { RingNode } from '../../../testkit/memberlists.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 
 const OLD = new Uint8Array(32).fill(1);
 const NEXT = new Uint8Array(32).fill(2);

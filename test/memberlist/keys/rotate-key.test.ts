@@ -3,8 +3,8 @@ import { test } from 'node:test';
 
 import type { KeyRotationResult, RotateKeyOptions } from '../../../src/memberlist/index.ts';
 import type { GossipError } from '../../../src/runtime/index.ts';
-import type { RingNode } from '../../support/ring.ts';
-import { Ring } from '../../support/ring.ts';
+import type { RingNode } from '../../../testkit/memberlists.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 import { slow } from '../../support/slow.ts';
 
 /*

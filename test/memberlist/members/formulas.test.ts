@@ -8,7 +8,7 @@ import {
   suspicionTotalMs,
 } from '../../../src/memberlist/members/formulas.ts';
 import { retransmitLimit } from '../../../src/memberlist/index.ts';
-import { readVectors } from '../../support/peers/vectors.ts';
+import { readVectors } from '../../../testkit/peers/vectors.ts';
 
 interface Vectors {
   readonly suspicionTimeout: readonly {

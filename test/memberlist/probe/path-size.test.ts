@@ -11,8 +11,8 @@ import {
 import type { MemberlistOptions, Warning } from '../../../src/memberlist/index.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy } from '../../../src/simulator/index.ts';
-import type { RingNode } from '../../support/ring.ts';
-import { Ring } from '../../support/ring.ts';
+import type { RingNode } from '../../../testkit/memberlists.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 import { slow } from '../../support/slow.ts';
 
 /*

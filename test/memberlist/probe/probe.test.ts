@@ -5,9 +5,9 @@ import type { IndirectPingMessage, PingMessage } from '../../../src/codec/index.
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { hostToBytes } from '../../../src/runtime/index.ts';
 import { noSource } from '../../codec/support.ts';
-import { RawPeer } from '../../support/peers/raw-peer.ts';
-import type { RingNode } from '../../support/ring.ts';
-import { Ring } from '../../support/ring.ts';
+import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
+import type { RingNode } from '../../../testkit/memberlists.ts';
+import { Ring } from '../../../testkit/memberlists.ts';
 
 /*
  * One real member probes scripted peers. Gossip and push/pull are off, so only the probe ticker runs.

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { encodeChannelId } from '../../../src/codec/index.ts';
-import type { TableState } from '../../../src/networkdb/engine/table-state.ts';
+import type { TableState } from '../../../src/networkdb/table-state.ts';
 import { Channels } from '../../../src/networkdb/channels/channels.ts';
 import { MAX_CHANNEL_STREAMS } from '../../../src/networkdb/channels/inbox.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';

@@ -6,7 +6,7 @@ import type { Network } from '../../../src/index.ts';
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../../src/codec/index.ts';
 import { encodeCapabilities } from '../../../src/networkdb/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../support/cluster.ts';
+import { Cluster } from '../../../testkit/cluster.ts';
 import { gather, talkers } from '../../support/channels.ts';
 
 const NO_BYTES = new Uint8Array(0);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../support/cluster.ts';
+import { Cluster } from '../../../testkit/cluster.ts';
 import { MovingTransport } from '../../support/ports/moving-transport.ts';
 
 test('a node whose address changes keeps its entries and can still write', async () => {

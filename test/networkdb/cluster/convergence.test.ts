@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
-import type { FakeNode } from '../../support/peers/fake-membership.ts';
-import { encode, FakeCluster, view } from '../../support/peers/fake-membership.ts';
+import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster, view } from '../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../support/slow.ts';
 
 /*

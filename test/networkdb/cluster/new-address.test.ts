@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { utf8 } from '../../../src/networkdb/index.ts';
-import { Cluster } from '../../support/cluster.ts';
+import { Cluster } from '../../../testkit/cluster.ts';
 
 for (const isAddressTaken of [false, true]) {
   const where = isAddressTaken ? 'an old address where another node is now' : 'a dead old address';

@@ -5,8 +5,8 @@ import type { Table } from '../../../src/networkdb/index.ts';
 import { NetworkDB, utf8 } from '../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
-import { Cluster } from '../../support/cluster.ts';
-import { loadReleased } from '../../support/released.ts';
+import { Cluster } from '../../../testkit/cluster.ts';
+import { loadReleased } from '../../../testkit/released.ts';
 import { slow } from '../../support/slow.ts';
 
 /*

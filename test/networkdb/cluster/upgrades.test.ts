@@ -17,14 +17,14 @@ import {
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../src/codec/index.ts';
-import { FEATURE, LOCAL_FEATURES } from '../../../src/networkdb/store/capabilities.ts';
+import { FEATURE, LOCAL_FEATURES } from '../../../src/networkdb/peers/capabilities.ts';
 import {
   decodeCapabilities,
   encodeCapabilities,
   utf8 as text,
 } from '../../../src/networkdb/index.ts';
-import { Cluster } from '../../support/cluster.ts';
-import { FakeCluster } from '../../support/peers/fake-membership.ts';
+import { Cluster } from '../../../testkit/cluster.ts';
+import { FakeCluster } from '../../../testkit/peers/fake-membership.ts';
 import { joinBytes } from '../../codec/support.ts';
 
 const utf8 = (value: string): Uint8Array => new TextEncoder().encode(value);

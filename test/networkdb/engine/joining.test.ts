@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { NetworkDB } from '../../../src/index.ts';
 import { utf8 } from '../../../src/index.ts';
 import { MAX_OTHERS } from '../../../src/networkdb/sync/join-sync.ts';
-import { Cluster } from '../../support/cluster.ts';
+import { Cluster } from '../../../testkit/cluster.ts';
 import { slow } from '../../support/slow.ts';
 
 void test('after joinNetwork times out, the network stays joined and its initial sync continues', async () => {

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { CreateChange, Table } from '../../../src/networkdb/index.ts';
-import { readBytes, toChange } from '../../../src/networkdb/reading/change.ts';
+import { readBytes, toChange } from '../../../src/networkdb/watch/change.ts';
 import { encodeCapabilities, Network, utf8 } from '../../../src/networkdb/index.ts';
-import { FEATURE } from '../../../src/networkdb/store/capabilities.ts';
-import type { FakeNode } from '../../support/peers/fake-membership.ts';
-import { FakeCluster } from '../../support/peers/fake-membership.ts';
+import { FEATURE } from '../../../src/networkdb/peers/capabilities.ts';
+import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
+import { FakeCluster } from '../../../testkit/peers/fake-membership.ts';
 
 const LASTS = { lifetime: 'network' } as const;
 const NO_BYTES = new Uint8Array(0);

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../../src/codec/index.ts';
-import type { FakeNode } from '../../support/peers/fake-membership.ts';
-import { encode, FakeCluster } from '../../support/peers/fake-membership.ts';
+import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster } from '../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../support/slow.ts';
 
 /*

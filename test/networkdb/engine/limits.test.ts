@@ -10,8 +10,8 @@ import {
 } from '../../../src/codec/index.ts';
 import type { TableLimits, TableStats } from '../../../src/networkdb/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../src/networkdb/index.ts';
-import type { FakeNode } from '../../support/peers/fake-membership.ts';
-import { encode, FakeCluster, view } from '../../support/peers/fake-membership.ts';
+import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster, view } from '../../../testkit/peers/fake-membership.ts';
 
 /* Table limits and the warnings they cause. */
 

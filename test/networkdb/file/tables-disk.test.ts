@@ -7,8 +7,8 @@ import { TablesFile } from '../../../src/networkdb/file/tables-file.ts';
 import type { Clock, FileStore } from '../../../src/runtime/index.ts';
 import { TransportError } from '../../../src/runtime/index.ts';
 import { MemoryFiles, VirtualClock } from '../../../src/simulator/index.ts';
-import type { FakeNode } from '../../support/peers/fake-membership.ts';
-import { idleEngine } from '../../support/peers/fake-membership.ts';
+import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
+import { idleEngine } from '../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../support/slow.ts';
 
 const PATH = '/data/tables';

@@ -5,8 +5,8 @@ import { test } from 'node:test';
 
 import type { NetworkDB, Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
-import type { SavedEntry } from '../../../src/networkdb/file/log-text.ts';
-import { entryLine, LogReader, logHead, recordLine } from '../../../src/networkdb/file/log-text.ts';
+import type { SavedEntry } from '../../../src/networkdb/file/tables-file-text.ts';
+import { entryLine, LogReader, logHead, recordLine } from '../../../src/networkdb/file/tables-file-text.ts';
 import { SeededRandom, shuffle } from '../../../src/runtime/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 
 import { compoundParts, decodeGossip, GOSSIP_TYPE } from '../../../src/codec/index.ts';
 import { StateError } from '../../../src/runtime/index.ts';
-import type { FakeNode } from '../../support/peers/fake-membership.ts';
-import { encode, FakeCluster, FIRST_FEATURES } from '../../support/peers/fake-membership.ts';
+import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster, FIRST_FEATURES } from '../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../support/slow.ts';
 
 /* Table gossip: neighbours, retransmits, relaying by stream, and failures. */

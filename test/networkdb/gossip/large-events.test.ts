@@ -7,7 +7,7 @@ import {
   GOSSIP_TYPE,
   wrapGossip,
 } from '../../../src/codec/index.ts';
-import { encode, FakeCluster, FIRST_FEATURES } from '../../support/peers/fake-membership.ts';
+import { encode, FakeCluster, FIRST_FEATURES } from '../../../testkit/peers/fake-membership.ts';
 
 const at = (key: string) => ({ network: 'prod', table: 't', key });
 

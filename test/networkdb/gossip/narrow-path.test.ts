@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import type { Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
-import { Cluster } from '../../support/cluster.ts';
+import { Cluster } from '../../../testkit/cluster.ts';
 
 test('small and nearly packet-sized writes replicate promptly on paths that drop full packets', async () => {
   const cluster = new Cluster({ maxPacketBytes: 1_252 });

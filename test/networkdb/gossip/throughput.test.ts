@@ -8,8 +8,8 @@ import {
   burstTotals,
   createBurst,
   entryCounts,
-} from '../../support/burst.ts';
-import { Cluster } from '../../support/cluster.ts';
+} from '../../../testkit/burst.ts';
+import { Cluster } from '../../../testkit/cluster.ts';
 import { slow } from '../../support/slow.ts';
 
 /*

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Place } from '../../../src/networkdb/store/entries/entry-pages.ts';
+import type { Place } from '../../../src/networkdb/store/entry-pages.ts';
 import {
   comparePlaces,
   EntryPages,
   FIRST_PLACE,
   LAST_PLACE,
-} from '../../../src/networkdb/store/entries/entry-pages.ts';
-import { StoredEntry, OwnerGroup, Tombstone } from '../../../src/networkdb/store/entries/entry.ts';
-import { addSum, hashOf, noSum } from '../../../src/networkdb/store/entries/sums.ts';
+} from '../../../src/networkdb/store/entry-pages.ts';
+import { StoredEntry, OwnerGroup, Tombstone } from '../../../src/networkdb/store/entry.ts';
+import { addSum, hashOf, noSum } from '../../../src/networkdb/store/sums.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 
 const group = new OwnerGroup('n', 'a', 'present');

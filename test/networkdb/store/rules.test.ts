@@ -15,18 +15,18 @@ import {
   MAX_LAMPORT_TIME,
   startOfClocks,
 } from '../../../src/networkdb/store/clocks.ts';
-import type { EntryVersion } from '../../../src/networkdb/store/entries/entry.ts';
-import { compareVersions } from '../../../src/networkdb/store/entries/entry.ts';
+import type { EntryVersion } from '../../../src/networkdb/store/entry.ts';
+import { compareVersions } from '../../../src/networkdb/store/entry.ts';
 import { checkName, isValidName, compareText } from '../../../src/networkdb/store/names.ts';
 import {
   GO_PACKETS,
   PACKETS_PER_WINDOW,
   TablePacing,
-} from '../../../src/networkdb/gossip/table-pacing.ts';
+} from '../../../src/networkdb/peers/pacing.ts';
 import { utf8Length } from '../../../src/runtime/index.ts';
-import { SliceScheduler } from '../../../src/networkdb/store/slices.ts';
+import { SliceScheduler } from '../../../src/runtime/time/slices.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
-import { encode, idleEngine } from '../../support/peers/fake-membership.ts';
+import { encode, idleEngine } from '../../../testkit/peers/fake-membership.ts';
 
 /*
  * The small pure pieces: clocks, order, names, budgets.

@@ -6,11 +6,11 @@ import type {
   EntryVersion,
   OwnerGroup,
   StoredEntry,
-} from '../../../src/networkdb/store/entries/entry.ts';
+} from '../../../src/networkdb/store/entry.ts';
 import { EntryStore } from '../../../src/networkdb/store/store.ts';
-import { readBytes } from '../../../src/networkdb/reading/change.ts';
-import { TableSnapshot } from '../../../src/networkdb/reading/table-snapshot.ts';
-import { encode } from '../../support/peers/fake-membership.ts';
+import { readBytes } from '../../../src/networkdb/watch/change.ts';
+import { TableSnapshot } from '../../../src/networkdb/tables/table-snapshot.ts';
+import { encode } from '../../../testkit/peers/fake-membership.ts';
 
 /*
  * The indexes must agree after any order of writes, removals and departures.

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { OwnerGroup, Tombstone } from '../../../src/networkdb/store/entries/entry.ts';
-import { Tombstones } from '../../../src/networkdb/store/entries/tombstones.ts';
+import { OwnerGroup, Tombstone } from '../../../src/networkdb/store/entry.ts';
+import { Tombstones } from '../../../src/networkdb/store/tombstones.ts';
 
 const group = new OwnerGroup('n', 'a', 'present');
 const entryOf = (key: string): Tombstone =>

@@ -15,8 +15,8 @@ import {
 import type { TablesOptions } from '../../../src/networkdb/index.ts';
 import { DEFAULT_TABLES_OPTIONS } from '../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom, StateError } from '../../../src/runtime/index.ts';
-import type { FakeNode } from '../../support/peers/fake-membership.ts';
-import { encode, FakeCluster, FIRST_FEATURES } from '../../support/peers/fake-membership.ts';
+import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster, FIRST_FEATURES } from '../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../support/slow.ts';
 
 /* The initial sync on joining a network: peer selection, completeness and chunking. */

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 
 import { decodeBulkSync, decodeGossip } from '../../../src/codec/index.ts';
 import { encodeCapabilities } from '../../../src/networkdb/index.ts';
-import type { FakeClusterOptions, FakeNode } from '../../support/peers/fake-membership.ts';
-import { encode, FakeCluster, FIRST_FEATURES, view } from '../../support/peers/fake-membership.ts';
+import type { FakeClusterOptions, FakeNode } from '../../../testkit/peers/fake-membership.ts';
+import { encode, FakeCluster, FIRST_FEATURES, view } from '../../../testkit/peers/fake-membership.ts';
 
 /* A message that leaves out entries must not complete a sync that needs them. */
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { FakeCluster, FIRST_FEATURES } from '../../support/peers/fake-membership.ts';
+import { FakeCluster, FIRST_FEATURES } from '../../../testkit/peers/fake-membership.ts';
 
 const NONE = new Uint8Array(0);
 

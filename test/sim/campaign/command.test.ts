@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 
 import { BREAKAGES } from '../../../sim/campaign/breakages.ts';
 import { ordersOf } from '../../../sim/campaign/orders.ts';
-import { UsageError } from '../../../sim/framework/command.ts';
+import { UsageError } from '../../../testkit/report/command.ts';
 import { slow } from '../../support/slow.ts';
 
 /* The campaign from the command line, under both of its names. */

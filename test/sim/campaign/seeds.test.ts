@@ -7,7 +7,7 @@ import { playShared } from '../../../sim/campaign/players.ts';
 import { failureText, replayLine } from '../../../sim/campaign/report.ts';
 import { planOf } from '../../../sim/campaign/run/plan.ts';
 import { run } from '../../../sim/campaign/run/run.ts';
-import { loadReleased } from '../../support/released.ts';
+import { loadReleased } from '../../../testkit/released.ts';
 import { slow } from '../../support/slow.ts';
 
 /* A fixed range of campaign seeds. `.ci/run` runs more. */

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 
 import type { Plain } from '../../../sim/framework/board.ts';
 import { forecast } from '../../../sim/boards/forecast/index.ts';
-import { InputError } from '../../../sim/framework/command.ts';
+import { InputError } from '../../../testkit/report/command.ts';
 import { KeptOutcomes } from '../../../sim/framework/kept-outcomes.ts';
 
 const task = (seed: number) => ({ title: `seed ${seed}`, input: { seed } });

@@ -14,7 +14,7 @@ import { BOARDS } from '../../../sim/boards/index.ts';
 import { lifeguard } from '../../../sim/boards/lifeguard/index.ts';
 import type { Board } from '../../../sim/framework/board.ts';
 import { rapid } from '../../../sim/boards/rapid/index.ts';
-import { numberOf, readValues, UsageError } from '../../../sim/framework/command.ts';
+import { numberOf, readValues, UsageError } from '../../../testkit/report/command.ts';
 import { slow } from '../../support/slow.ts';
 
 interface Ended {

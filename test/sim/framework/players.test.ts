@@ -8,7 +8,7 @@ import { keys } from '../../../sim/boards/keys/index.ts';
 import { partition } from '../../../sim/boards/partition/index.ts';
 import { quiet } from '../../../sim/boards/quiet/index.ts';
 import { rapid } from '../../../sim/boards/rapid/index.ts';
-import { InputError } from '../../../sim/framework/command.ts';
+import { InputError } from '../../../testkit/report/command.ts';
 import { playAll } from '../../../sim/framework/players.ts';
 import { nowAndThen } from '../../../sim/framework/telling.ts';
 import { slow } from '../../support/slow.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { Progress } from '../../../sim/framework/progress.ts';
+import { Progress } from '../../../testkit/report/progress.ts';
 import { nowAndThen, stage } from '../../../sim/framework/telling.ts';
 
 /** Captures progress lines, with a clock that the test controls. */

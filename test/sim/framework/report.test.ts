@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Report } from '../../../sim/framework/report.ts';
-import { cellText, reportText, tableText } from '../../../sim/framework/report.ts';
+import type { Report } from '../../../testkit/report/report.ts';
+import { cellText, reportText, tableText } from '../../../testkit/report/report.ts';
 
 test('numbers are rounded to their significant digits', () => {
   const shown = [0, 7, -3, 123.456, 45.678, 3.14159, 0.1234, 0.0123, 0.00041, -0.5].map(cellText);

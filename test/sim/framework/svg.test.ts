@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Plot } from '../../../sim/framework/report.ts';
-import { plotSvg } from '../../../sim/framework/svg.ts';
+import type { Plot } from '../../../testkit/report/report.ts';
+import { plotSvg } from '../../../testkit/report/svg.ts';
 
 const PLOT: Plot = {
   name: 'p',

@@ -1,7 +1,7 @@
 import type { Clock } from '../../../src/runtime/index.ts';
 import type { MemoryRuntime } from '../../../src/simulator/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
-import type { Ring } from '../ring.ts';
+import type { Ring } from '../../../testkit/memberlists.ts';
 
 /*
  * Runtimes with a wrong or missing wall clock. Without one, a member sends random nonces, like Go

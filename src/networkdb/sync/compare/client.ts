@@ -1,6 +1,6 @@
 import type { Comparison } from '../../../codec/index.ts';
 import { encodeComparison, GOSSIP_TYPE, wrapGossip } from '../../../codec/index.ts';
-import type { TableState } from '../../engine/table-state.ts';
+import type { TableState } from '../../table-state.ts';
 
 /** An answer uses the request's transport, because the path may be dropping all packets. */
 export type Route = 'packets' | 'stream';

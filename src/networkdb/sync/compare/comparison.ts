@@ -1,9 +1,9 @@
 import { decodeComparison, equalBytes, NO_BYTES } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import { CodecError, sample } from '../../../runtime/index.ts';
-import type { TableState } from '../../engine/table-state.ts';
-import type { StoredEntry } from '../../store/entries/entry.ts';
-import { encodeSum } from '../../store/entries/sums.ts';
+import type { TableState } from '../../table-state.ts';
+import type { StoredEntry } from '../../store/entry.ts';
+import { encodeSum } from '../../store/sums.ts';
 import type { BulkSync } from '../bulk-sync.ts';
 import type { Route } from './client.ts';
 import { ComparisonClient } from './client.ts';

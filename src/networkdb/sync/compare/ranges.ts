@@ -1,17 +1,17 @@
 import type { ComparedRange, ComparedSpace } from '../../../codec/index.ts';
 import { MAX_COMPARED_IDS } from '../../../codec/index.ts';
-import type { OwnerGroup, StoredEntry } from '../../store/entries/entry.ts';
-import type { Place, Span } from '../../store/entries/entry-pages.ts';
+import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
+import type { Place, Span } from '../../store/entry-pages.ts';
 import {
   comparePlaces,
   countLeading,
   FIRST_PLACE,
   LAST_PLACE,
-} from '../../store/entries/entry-pages.ts';
+} from '../../store/entry-pages.ts';
 import { compareText, spacesOf } from '../../store/names.ts';
 import type { EntryStore } from '../../store/store.ts';
-import type { Sum } from '../../store/entries/sums.ts';
-import { addSum, noSum } from '../../store/entries/sums.ts';
+import type { Sum } from '../../store/sums.ts';
+import { addSum, noSum } from '../../store/sums.ts';
 
 /*
  * Orders a space's present entries by owner, then time, then hash. A range in that order is described

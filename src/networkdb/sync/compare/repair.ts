@@ -2,7 +2,7 @@ import type { ComparedRange, ComparedSpace, Comparison } from '../../../codec/in
 import { MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import { sample } from '../../../runtime/index.ts';
-import type { TableState } from '../../engine/table-state.ts';
+import type { TableState } from '../../table-state.ts';
 import { spacesOf } from '../../store/names.ts';
 import type { ComparisonClient, Request } from './client.ts';
 import { comparedNetworks } from '../peers.ts';

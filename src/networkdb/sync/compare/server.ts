@@ -1,6 +1,6 @@
 import type { ComparedRange, ComparedSpace, Comparison } from '../../../codec/index.ts';
-import type { TableState } from '../../engine/table-state.ts';
-import type { StoredEntry } from '../../store/entries/entry.ts';
+import type { TableState } from '../../table-state.ts';
+import type { StoredEntry } from '../../store/entry.ts';
 import { networkOf } from '../../store/names.ts';
 import type { BulkSync } from '../bulk-sync.ts';
 import type { Route } from './client.ts';

@@ -5,7 +5,7 @@ import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
 
 import { ConfigError } from '../../errors.ts';
-import type { Link, LinkHandlers } from '../../network/link.ts';
+import type { Link, LinkHandlers } from '../../network/text-socket.ts';
 
 /*
  * Serves WebSockets on a shared HTTP server. The `ws` package is loaded on first use, so programs that

@@ -4,7 +4,7 @@ import type { Allowed } from '../judge.ts';
 import { ABOUT_THE_DEAD, ABOUT_THE_KILLED } from '../judge.ts';
 import { keyOf } from '../modes.ts';
 import type { Kind } from '../peer.ts';
-import type { Ring, RingNode } from '../ring.ts';
+import type { Ring, RingNode } from '../cluster.ts';
 import type { Scenario } from '../scenario.ts';
 import { actorAndRest, otherKind, shown } from '../scenario.ts';
 import { growAttached, network, remove, table, write } from '../table-steps.ts';

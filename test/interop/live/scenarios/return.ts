@@ -5,7 +5,7 @@ import type { Allowed } from '../judge.ts';
 import { ABOUT_THE_KILLED } from '../judge.ts';
 import type { Mode } from '../modes.ts';
 import type { Kind } from '../peer.ts';
-import type { Ring, RingNode } from '../ring.ts';
+import type { Ring, RingNode } from '../cluster.ts';
 import type { Scenario } from '../scenario.ts';
 import { actorAndRest, grow, shown } from '../scenario.ts';
 import { growAttached, network, table, write } from '../table-steps.ts';

@@ -8,7 +8,7 @@ import type { Mode } from '../modes.ts';
 import { keyOf } from '../modes.ts';
 import type { Kind } from '../peer.ts';
 import { RequestFailed } from '../peer.ts';
-import type { Ring, RingNode } from '../ring.ts';
+import type { Ring, RingNode } from '../cluster.ts';
 import type { Scenario } from '../scenario.ts';
 import { grow } from '../scenario.ts';
 

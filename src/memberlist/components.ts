@@ -1,0 +1,165 @@
+import type { StreamMessage } from '../codec/index.ts';
+import { NO_BYTES, wireStreamLimits } from '../codec/index.ts';
+import type { Address, GossipError } from '../runtime/index.ts';
+import { StateError } from '../runtime/index.ts';
+import type { MemberlistDelegates } from './events/delegates.ts';
+import { Gossip } from './gossip/gossip.ts';
+import { Inbound } from './inbound.ts';
+import { ClusterKeys } from './keys/cluster-keys.ts';
+import type { SavedKeys } from './keys/key-file.ts';
+import { aliveClaim } from './members/member.ts';
+import type { MemberlistConfig } from './config/config.ts';
+import { MAX_INCARNATION } from './members/precedence.ts';
+import { chooseBindHost, OwnAddress } from './own-address.ts';
+import { PacketSender } from './packets/packet-sender.ts';
+import { PathSize } from './probe/path-size.ts';
+import { ProbeAnswers } from './probe/probe-answers.ts';
+import { Prober } from './probe/probe.ts';
+import { PushPull } from './push-pull/push-pull.ts';
+import { Rejoin } from './join/rejoin.ts';
+import { ClaimHandler } from './claims/claims.ts';
+import { createAnswerer } from './queries/answerer.ts';
+import { QueryServer } from './queries/query-server.ts';
+import { StandingStreams } from './streams/standing-streams.ts';
+import { StreamClient } from './streams/stream-client.ts';
+import { StreamServer } from './streams/stream-server.ts';
+import { callHook, MemberContext, requireBytes } from './member-context.ts';
+import { Pinger } from './probe/pinger.ts';
+import type { Ports } from './config/ports.ts';
+import type { ServedStream } from './streams/stream-server.ts';
+
+/**
+ * All components of one member, and their start and stop.
+ *
+ * ```
+ *   transport ─▶ inbound ─▶ probe-answers, acks, claims ─▶ queue ─▶ gossip ─▶ packet-sender
+ *            └─▶ stream-server ─▶ push-pull ─▶ claims        prober ──────────▶┘
+ * ```
+ *
+ * Each component gets this object as its context. Its constructor may use only the shared state, because other
+ * components may not exist yet.
+ */
+export class MemberComponents extends MemberContext {
+  readonly sender: PacketSender = new PacketSender(this);
+  readonly pinger: Pinger = new Pinger(this);
+  readonly gossip: Gossip = new Gossip(this);
+  readonly claims: ClaimHandler = new ClaimHandler(this);
+  readonly prober: Prober = new Prober(this);
+  readonly answers: ProbeAnswers = new ProbeAnswers(this);
+  readonly pathSize: PathSize = new PathSize(this);
+  readonly pushPull: PushPull = new PushPull(this);
+  readonly rejoin: Rejoin = new Rejoin(this);
+  readonly inbound: Inbound = new Inbound(this);
+  readonly ownAddress: OwnAddress = new OwnAddress(this);
+  readonly client: StreamClient = new StreamClient(this);
+  readonly standing: StandingStreams = new StandingStreams(this);
+  readonly server: StreamServer = new StreamServer(this, this.#serve.bind(this));
+  readonly questions: QueryServer = new QueryServer(this, createAnswerer(this));
+  readonly clusterKeys: ClusterKeys;
+
+  constructor(
+    config: MemberlistConfig,
+    ports: Ports,
+    delegates: MemberlistDelegates,
+    savedKeys: SavedKeys | null = null,
+  ) {
+    const { keys } = config.encryption;
+    super(config, ports, delegates, savedKeys?.keys.ring.map(({ bytes }) => bytes) ?? keys);
+    this.clusterKeys = new ClusterKeys(this, savedKeys);
+  }
+
+  /** Binds the sockets and starts receiving. @param done - called with the bound address */
+  listen(done: (error: GossipError | null, bound: Address) => void): void {
+    const { config, inbound, server } = this;
+    const { advertiseAddress, bindPort } = config;
+    const { transport } = this.ports;
+    const bindAddress =
+      config.bindAddress ?? chooseBindHost(advertiseAddress, transport.interfaceAddresses());
+    const limits = {
+      maxInboundStreams: config.limits.maxInboundStreams,
+      maxStreamBytes: maxStreamBytes(config),
+      streamIdleMs: config.limits.streamTimeoutMs,
+      dialTimeoutMs: config.limits.streamTimeoutMs,
+    };
+    const onPacket = inbound.onPacket.bind(inbound);
+    const onStream = server.accept.bind(server);
+    transport.listen({ bindAddress, bindPort, limits }, { onPacket, onStream }, done);
+  }
+
+  /** Chooses the advertised address, announces this member and starts all tickers. */
+  start(bound: Address): void {
+    const { clusterKeys, gossip, local, ports, prober, pushPull, rejoin } = this;
+    this.ownAddress.choose(bound);
+    ports.logger.debug({ bound, advertised: local.address }, 'listening');
+    this.claims.announce(this.localMetadata());
+    for (const part of [gossip, prober, pushPull, rejoin, clusterKeys]) part.start();
+  }
+
+  /** Stops all tickers, streams and timers. Resolves once the sockets are closed. */
+  async stop(): Promise<void> {
+    const { gossip, inbound, prober, pushPull, rejoin, sender } = this;
+    this.ownAddress.stop();
+    const keysSaved = new Promise<void>((resolve) => this.clusterKeys.stop(resolve));
+    for (const part of [inbound, sender, gossip, prober, pushPull, rejoin]) part.stop();
+    for (const part of [this.client, this.questions, this.standing, this.server]) part.stop();
+    this.claims.close();
+    this.pinger.acks.clear();
+    await new Promise<void>((resolve) => this.ports.transport.close(resolve));
+    await keysSaved;
+    this.events.listeners.clear();
+    for (const queue of [this.queue, this.newcomers, this.userQueue]) queue.clear();
+  }
+
+  /**
+   * Returns a copy of the delegate's metadata.
+   *
+   * @throws StateError with `ERR_VALUE_TOO_LARGE` above 512 bytes, or when the announcement would not fit
+   * into a packet
+   */
+  localMetadata(): Uint8Array {
+    const given: unknown = this.delegates.user?.localMetadata?.() ?? NO_BYTES;
+    const metadata = requireBytes(given, 'localMetadata');
+    const sizeBytes = metadata.length;
+    const bare = { ...aliveClaim(this.local), metadata: NO_BYTES, incarnation: MAX_INCARNATION };
+    const bareBytes = this.wire.encodePacketMessage(bare).length + METADATA_HEADER_BYTES;
+    const limitBytes = Math.min(MAX_OWN_METADATA_BYTES, this.sender.maxBroadcastBytes - bareBytes);
+    // On a Buffer, `slice` would return a view of memory that the delegate may reuse.
+    if (sizeBytes <= limitBytes) return new Uint8Array(metadata);
+    const text = `metadata of ${sizeBytes} bytes exceeds the limit of ${limitBytes}`;
+    throw new StateError('ERR_VALUE_TOO_LARGE', text, { sizeBytes, limitBytes });
+  }
+
+  /** Routes a stream's request. @returns the reply, or null for none */
+  #serve(request: StreamMessage, stream: ServedStream): StreamMessage | null {
+    switch (request.type) {
+      case 'pushPull':
+        return this.pushPull.serve(request, stream);
+      case 'ping':
+        if (request.node !== '' && request.node !== this.local.name) return null;
+        return { type: 'ack', seq: request.seq, payload: NO_BYTES };
+      case 'user': {
+        const deliver = (): void => this.delegates.user?.onUserMessage?.(request.payload);
+        callHook(this, 'onUserMessage', deliver, undefined);
+        return null;
+      }
+      case 'standing':
+        return this.standing.serve(request, stream);
+      case 'ack':
+      case 'error':
+        this.counters.add('streams.rejected.ERR_CODEC_UNSUPPORTED');
+        stream.connection.destroy();
+        return null;
+    }
+  }
+}
+
+/** Maximum bytes per inbound stream. A push/pull must fit even if the user message limit is low. */
+function maxStreamBytes({ limits, wire }: MemberlistConfig): number {
+  const recordBytes = wire === 'memberlist' ? wireStreamLimits(wire).maxMessageBytes : 0;
+  return Math.max(limits.maxStreamMessageBytes, recordBytes) + STREAM_FRAMING_BYTES;
+}
+
+const MAX_OWN_METADATA_BYTES = 512;
+/** Tag and length in front of the metadata. */
+const METADATA_HEADER_BYTES = 3;
+const STREAM_FRAMING_BYTES = 1024 * 1024;

@@ -1,0 +1,31 @@
+import type { RingKey } from '../../codec/index.ts';
+import type { Warnings } from '../warnings.ts';
+
+/**
+ * Detects when an AES-GCM key has encrypted so many messages that it should be replaced.
+ *
+ * Nonces are 12 random bytes, and a repeated nonce breaks the key's security. NIST SP 800-38D section 8.3
+ * therefore allows 2^32 messages per key. All members share the key and send at similar rates, so the total
+ * is estimated as our count times the number of members. The warning comes at half the limit: after about
+ * 25 days at 1,000 packets a second across the cluster. The count resets on restart, so scheduled
+ * rotation is safer than waiting for the warning.
+ *
+ * Secretbox uses 24-byte nonces and has no such limit.
+ *
+ * @returns the function to call for each sealed message, with the key's running total. It warns once per key.
+ */
+export function watchKeyWear(
+  table: { memberCount(): number },
+  warn: Pick<Warnings, 'keyWorn'>,
+): (key: RingKey, sealedMessages: number) => void {
+  const reported = new WeakSet<RingKey>();
+  return (key, sealedMessages) => {
+    const members = table.memberCount();
+    if (sealedMessages * Math.max(1, members) < WORN_AT_MESSAGES || reported.has(key)) return;
+    reported.add(key);
+    warn.keyWorn(key.fingerprint, sealedMessages, members);
+  };
+}
+
+/** The cluster-wide message count at which a key should be replaced: half of 2^32. */
+const WORN_AT_MESSAGES = 2 ** 31;

@@ -1,0 +1,243 @@
+import type { Address, Timer } from '../../runtime/index.ts';
+import {
+  formatAddress,
+  GossipError,
+  isLocalScope,
+  randomFraction,
+  sameAddress,
+  StateError,
+  TimeoutError,
+} from '../../runtime/index.ts';
+import type { MemberContext } from '../member-context.ts';
+import { commonPort } from '../member-context.ts';
+import type { JoinTarget } from './join-targets.ts';
+import {
+  checkJoinTargets,
+  joinTargetName,
+  parseJoinTarget,
+  resolveJoinTarget,
+} from './join-targets.ts';
+import type { PushPull, PushPullCallback } from '../push-pull/push-pull.ts';
+
+/** Why one target could not be joined. */
+export interface JoinAttempt {
+  readonly target: string;
+  readonly code: string;
+  readonly message: string;
+}
+
+interface JoinerHooks {
+  /** Runs a full push/pull with an address. @returns a function that cancels it without calling `done` */
+  readonly exchange: (to: Address, done: PushPullCallback) => () => void;
+  /** Selects which of a target's addresses to contact. The default is all of them. */
+  readonly choose?: (endpoints: readonly Address[]) => readonly Address[];
+  /** Called once: how many answered, and why the others did not. */
+  readonly done?: (contacted: number, failures: readonly JoinFailure[]) => void;
+}
+
+/** An address that did not answer, or a host name that did not resolve. */
+interface JoinFailure {
+  /** The target as the caller wrote it. */
+  readonly target: string;
+  readonly error: GossipError;
+  /** Whether the target is this node, in which case the failure does not matter. */
+  readonly isOurs: boolean;
+}
+
+/** The lookup of a target, or the contact with one of its addresses. */
+interface Step {
+  readonly target: JoinTarget;
+  readonly to: Address | null;
+  cancel?: () => void;
+}
+
+/**
+ * Contacts all addresses of the targets concurrently, and counts those that answer.
+ *
+ * One answer is enough to join. The other targets then get {@link GRACE_MS} more, because they may belong
+ * to a separate cluster. Without that cap, a dead target would delay the caller for ten seconds.
+ *
+ * Each step takes one of {@link SLOT_COUNT} slots, for at most {@link SLOT_TIMEOUT_MS}. So a dead address
+ * holds up the rest for one second rather than the whole dial timeout.
+ *
+ * A busy target is retried with jittered backoff. When a whole cluster starts at once, its seeds
+ * reject all but the first hundred or so nodes.
+ */
+export class Joiner {
+  readonly #context: MemberContext;
+  readonly #hooks: JoinerHooks;
+  readonly #waiting: Step[];
+  readonly #running = new Set<Step>();
+  readonly #slots = new Map<Step, Timer>();
+  readonly #failures: JoinFailure[] = [];
+  #grace: Timer | null = null;
+  #contacted = 0;
+  #isStarting = false;
+  #isOver = false;
+
+  /** @param targets - must already be validated */
+  constructor(context: MemberContext, targets: readonly JoinTarget[], hooks: JoinerHooks) {
+    this.#context = context;
+    this.#hooks = hooks;
+    this.#waiting = targets.map((target) => ({ target, to: null }));
+  }
+
+  /** Starts as many steps as there are free slots. */
+  run(): void {
+    // A lookup may end, and add steps, before it returns.
+    if (this.#isStarting || this.#isOver) return;
+    this.#isStarting = true;
+    while (this.#slots.size < SLOT_COUNT && this.#waiting.length > 0) {
+      const step = this.#waiting.shift() as Step;
+      const slot = this.#context.ports.clock.schedule(SLOT_TIMEOUT_MS, () => this.#freeSlot(step));
+      this.#slots.set(step, slot);
+      this.#running.add(step);
+      if (step.to === null) this.#resolve(step);
+      else this.#contact(step, step.to, 0);
+    }
+    this.#isStarting = false;
+    if (this.#running.size === 0) this.#finish();
+  }
+
+  /** Stops; `done` is not called. */
+  abandon(): void {
+    this.#isOver = true;
+    this.#grace?.cancel();
+    for (const slot of this.#slots.values()) slot.cancel();
+    for (const step of this.#running) step.cancel?.();
+    this.#running.clear();
+  }
+
+  #resolve(step: Step): void {
+    const endpoint = parseJoinTarget(step.target, commonPort(this.#context));
+    resolveJoinTarget(this.#context.ports.resolver, endpoint, (error, endpoints) => {
+      if (this.#isOver) return;
+      const chosen = this.#hooks.choose?.(endpoints) ?? endpoints;
+      for (const to of chosen) this.#waiting.push({ target: step.target, to });
+      this.#end(step, error);
+    });
+  }
+
+  #contact(step: Step, to: Address, retries: number): void {
+    const { counters, local, ports, table } = this.#context;
+    step.cancel = this.#hooks.exchange(to, (error) => {
+      if (error === null) {
+        this.#contacted += 1;
+        // A node may be one of its own seeds. Reaching itself does not count as finding a peer.
+        if (!sameAddress(to, local.address) && table.memberCount() > 1)
+          this.#grace ??= ports.clock.schedule(GRACE_MS, () => this.#finish());
+      }
+      if (error === null || retries >= retriesAfter(error)) return this.#end(step, error);
+      counters.add('joins.retried');
+      const pauseMs = (BUSY_PAUSES_MS[retries] as number) * (0.5 + randomFraction(ports.random));
+      const timer = ports.clock.schedule(pauseMs, () => this.#contact(step, to, retries + 1));
+      step.cancel = () => timer.cancel();
+    });
+  }
+
+  #end(step: Step, error: GossipError | null): void {
+    this.#running.delete(step);
+    if (error !== null) this.#failed(step, error);
+    this.#freeSlot(step);
+  }
+
+  #freeSlot(step: Step): void {
+    this.#slots.get(step)?.cancel();
+    this.#slots.delete(step);
+    this.run();
+  }
+
+  #failed({ target: given, to }: Step, error: GossipError): void {
+    const { local, ports } = this.#context;
+    const endpoint = parseJoinTarget(given, commonPort(this.#context));
+    const target = typeof given === 'string' ? given : formatAddress(endpoint);
+    ports.logger.debug({ target, code: error.code }, 'a join target could not be contacted');
+    // A target may name this node as `web-1`, `web-1.example` or `web-1/10.0.0.1`.
+    const isNamed =
+      `${endpoint.host}.`.startsWith(`${local.name}.`) || joinTargetName(given) === local.name;
+    this.#failures.push({ target, error, isOurs: isNamed || isOwnAddress(this.#context, to) });
+  }
+
+  #finish(): void {
+    for (const step of this.#running) {
+      if (step.to === null) continue;
+      const text = `${formatAddress(step.to)} had not answered ${GRACE_MS} ms after another member did`;
+      this.#failed(step, new TimeoutError('ERR_TIMEOUT', text, { timeoutMs: GRACE_MS }));
+    }
+    this.abandon();
+    this.#hooks.done?.(this.#contacted, this.#failures);
+  }
+}
+
+/**
+ * Creates the joiner for a user's `join` call.
+ *
+ * @param done - called once, with an error if no address answered or else the number that did
+ * @returns a joiner that has not been started
+ * @throws StateError with `ERR_ARGUMENT_INVALID` if a target cannot be parsed, or `ERR_NODE_NAME_REQUIRED` if it
+ * lacks a required name
+ */
+export function createJoin(
+  context: MemberContext & { readonly pushPull: PushPull },
+  targets: readonly JoinTarget[],
+  done: (error: GossipError | null, contacted: number) => void,
+): Joiner {
+  checkJoinTargets(targets, 'join takes a list of targets, even for one');
+  const unnamed = targets.find((target) => joinTargetName(target) === '');
+  if (context.config.requireNodeNames && unnamed !== undefined) {
+    const text = 'a join target must include the node name: name/host:port';
+    throw new StateError('ERR_NODE_NAME_REQUIRED', text, { target: unnamed });
+  }
+  return new Joiner(context, targets, {
+    exchange: (to, answered) => context.pushPull.exchange(to, true, answered),
+    done: (contacted, failures) => {
+      if (contacted === 0) return done(failures.length === 0 ? null : joinError(failures), 0);
+      context.pushPull.followUp();
+      const attempts = failures.filter(({ isOurs }) => !isOurs).map(asAttempt);
+      if (attempts.length > 0) context.warn.joinPartial(attempts);
+      done(null, contacted);
+    },
+  });
+}
+
+function joinError(failures: readonly JoinFailure[]): GossipError {
+  const attempts = failures.map(asAttempt);
+  const lines = attempts.map(({ target, message }) => `  ${target}: ${message}`);
+  const text = ['no join target could be contacted:', ...lines];
+  const errors = failures.map(({ error }) => error);
+  const cause = new AggregateError(errors, 'every join target failed');
+  return new GossipError('ERR_JOIN_FAILED', text, { cause, attempts });
+}
+
+function asAttempt({ target, error: { code, message } }: JoinFailure): JoinAttempt {
+  return { target, code, message };
+}
+
+/** Whether an address is this node's. Includes loopback, to which `/etc/hosts` often maps the host name. */
+function isOwnAddress({ local, ports }: MemberContext, address: Address | null): boolean {
+  const { host, port } = local.address;
+  if (address === null || address.port !== port) return false;
+  if (address.host === host) return true;
+  // On loopback each member has an address of its own.
+  if (isLocalScope(host)) return false;
+  const interfaces = ports.transport.interfaceAddresses();
+  return interfaces.some((each) => each.host === address.host) || isLocalScope(address.host);
+}
+
+/**
+ * Returns how many times to retry. A peer at its stream limit resets the connection, but so does a Go
+ * node with a different label. A reset therefore gets fewer retries than an explicit "busy".
+ */
+function retriesAfter({ code, fields }: GossipError): number {
+  if (fields['reason'] === 'busy') return BUSY_PAUSES_MS.length;
+  const isDropped = code === 'ERR_STREAM_CLOSED' && fields['reason'] === 'reset';
+  return isDropped ? MAX_RETRIES_AFTER_RESET : 0;
+}
+
+/** Milliseconds that the other targets have after the first member has answered. */
+const GRACE_MS = 1_000;
+const SLOT_COUNT = 8;
+const SLOT_TIMEOUT_MS = 1_000;
+const MAX_RETRIES_AFTER_RESET = 4;
+/** Mean delays between retries of a busy target. Each is jittered by up to 50% either way. */
+const BUSY_PAUSES_MS = [200, 400, 800, 1_600, 3_200, 3_200, 3_200];

@@ -1,0 +1,169 @@
+import type { Address, TickerOptions, Timer } from '../../runtime/index.ts';
+import { sample, Ticker } from '../../runtime/index.ts';
+import { withoutMembers } from '../members/endpoint-index.ts';
+import type { MemberRecord } from '../members/member.ts';
+import { isMember } from '../members/member.ts';
+import { Joiner } from './join.ts';
+import type { JoinTarget } from './join-targets.ts';
+import { checkJoinTargets } from './join-targets.ts';
+import { LostMembers } from './lost-members.ts';
+import { keepPeersFile } from './peers-file.ts';
+import type { PushPull, PushPullCallback } from '../push-pull/push-pull.ts';
+import type { OwnAddress } from '../own-address.ts';
+import type { PingContext } from '../probe/pinger.ts';
+
+type Context = PingContext & { readonly ownAddress: OwnAddress; readonly pushPull: PushPull };
+
+/**
+ * Reconnects to lost members. It needs no configuration.
+ *
+ * There are three sources of targets, each with its own schedule:
+ * - Failed members (`lost-members.ts`). Their addresses may have been reused, even by another cluster
+ *   with the same key, so the name is verified before the exchange.
+ * - The last `join`'s targets that are not members, so that partitions that each contain a seed merge.
+ * - The peers file from the previous run, while the node is alone.
+ *
+ * One exchange heals a partition. Each side learns the other's live members and their incarnations,
+ * and suspects the members that the other side considers dead. Those members then refute.
+ *
+ * @remarks memberlist has none of this. If a partition outlasts suspicion and gossip to the dead, the
+ * two sides forget each other (Serf adds its own reconnect).
+ */
+export class Rejoin {
+  readonly lost: LostMembers;
+  readonly #context: Context;
+  readonly #tickers: Ticker[] = [];
+  #stopSaving: (() => void) | null = null;
+  #targets: readonly JoinTarget[] = [];
+  #saved: readonly Address[] = [];
+  #search: Joiner | null = null;
+  /** The pending ping to a lost member. */
+  #ping: { readonly startedAt: number; readonly cancel: () => void } | null = null;
+  #first: Timer | null = null;
+
+  constructor(context: Context) {
+    this.#context = context;
+    const { reconnectIntervalMs } = context.config.rejoin;
+    this.lost = new LostMembers(context.ports.random, reconnectIntervalMs || 0);
+  }
+
+  /**
+   * Returns targets for rejoining after a leave: a few random members, to avoid waiting on dead nodes.
+   * If no members remain, returns known dead nodes and the seeds.
+   */
+  lastKnown(): readonly JoinTarget[] {
+    const { ports, table } = this.#context;
+    const others = table.all().filter(({ isLocal }) => !isLocal);
+    const pick = (wanted: (record: MemberRecord) => boolean): JoinTarget[] =>
+      sample(ports.random, others.filter(wanted), MAX_LAST_KNOWN).map(({ name, address }) => {
+        return { name, ...address };
+      });
+    const members = pick(isMember);
+    if (members.length > 0) return members;
+    return [...pick(({ state }) => state === 'dead'), ...this.#targets];
+  }
+
+  start(): void {
+    const { listeners } = this.#context.events;
+    const { reconnectIntervalMs, bootstrapIntervalMs, peersFile } = this.#context.config.rejoin;
+    const reconnect = this.#startTicker(reconnectIntervalMs, {
+      onTick: () => this.#pingLost(),
+      isIdle: () => this.lost.size === 0,
+    });
+    this.#startTicker(bootstrapIntervalMs, { onTick: () => this.#findMissing() });
+    listeners.on('fail', ({ name, host, port }) => {
+      this.lost.add({ name, address: { host, port } }, this.#context.ports.clock.now());
+      reconnect?.wake();
+    });
+    listeners.on('join', ({ name }) => this.lost.delete(name));
+    listeners.on('leave', ({ name }) => this.lost.delete(name));
+    if (peersFile === null) return;
+    this.#stopSaving = keepPeersFile(this.#context, peersFile, (peers) => {
+      this.#saved = peers;
+      this.#findMissingSoon();
+    });
+  }
+
+  stop(): void {
+    for (const ticker of this.#tickers) ticker.stop();
+    this.#first?.cancel();
+    this.#search?.abandon();
+    this.#stopSaving?.();
+  }
+
+  /** Replaces the seeds. */
+  remember(targets: readonly JoinTarget[]): void {
+    this.#targets = [...targets];
+  }
+
+  /**
+   * Replaces the seeds and immediately contacts those that are not members.
+   *
+   * @throws StateError with `ERR_ARGUMENT_INVALID`
+   */
+  setTargets(targets: readonly JoinTarget[]): void {
+    checkJoinTargets(targets, 'seeds must be an array');
+    this.remember(targets);
+    if (this.#context.config.rejoin.bootstrapIntervalMs !== false) this.#findMissingSoon();
+  }
+
+  #findMissingSoon(): void {
+    this.#first?.cancel();
+    this.#first = this.#context.ports.clock.schedule(0, () => this.#findMissing());
+  }
+
+  #startTicker(intervalMs: number | false, o: Omit<TickerOptions, 'intervalMs'>): Ticker | null {
+    if (intervalMs === false) return null;
+    const ticker = new Ticker(this.#context.ports, { intervalMs: () => intervalMs, ...o });
+    this.#tickers.push(ticker);
+    ticker.start();
+    return ticker;
+  }
+
+  /** An unanswered dial stays open until the next attempt, so TCP's own retries cover the pause between them. */
+  #pingLost(): void {
+    const { config, counters, ownAddress, pinger, ports, table } = this.#context;
+    const now = ports.clock.now();
+    if (this.#ping !== null && now < this.#ping.startedAt + 2 * config.probe.timeoutMs) return;
+    const lost = this.lost.next(table.memberCount(), now);
+    if (lost === null) return;
+    ownAddress.review();
+    const address = ownAddress.currentAddress(lost.address);
+    // Skip the address if another member now uses it.
+    if (withoutMembers(table, [address]).length === 0) return;
+    counters.add('rejoin.attempts');
+    this.#ping?.cancel();
+    const peer = { name: lost.name, address };
+    const cancel = pinger.streamPing(peer, config.limits.streamTimeoutMs, (outcome) => {
+      this.#ping = null;
+      if (outcome === 'answered') this.#exchange(address);
+    });
+    this.#ping = { startedAt: now, cancel };
+  }
+
+  /** Contacts seeds that are not members and, if this node is alone, the saved peers. */
+  #findMissing(): void {
+    const { counters, table } = this.#context;
+    const isAlone = this.#saved.length > 0 && table.memberCount() <= 1;
+    this.#search?.abandon();
+    const targets = isAlone ? [...this.#saved, ...this.#targets] : this.#targets;
+    this.#search = new Joiner(this.#context, targets, {
+      choose: (endpoints) => withoutMembers(table, endpoints),
+      exchange: (to, done) => {
+        counters.add('rejoin.attempts');
+        return this.#exchange(to, done);
+      },
+    });
+    this.#search.run();
+  }
+
+  #exchange(to: Address, done?: PushPullCallback): () => void {
+    return this.#context.pushPull.exchange(to, true, (error) => {
+      if (error === null) this.#context.counters.add('rejoin.contacts');
+      done?.(error);
+    });
+  }
+}
+
+/** Maximum members to contact when rejoining. One answer is enough. */
+const MAX_LAST_KNOWN = 8;

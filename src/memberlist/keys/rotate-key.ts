@@ -1,0 +1,91 @@
+import { readKey, wireKeyLengths } from '../../codec/index.ts';
+import type { Waiters, WaitOptions } from '../../runtime/index.ts';
+import {
+  checkFields,
+  checkWait,
+  CryptoError,
+  StateError,
+  TimeoutError,
+} from '../../runtime/index.ts';
+import type { KeysContext } from './cluster-keys.ts';
+import type { KeyRotationResult } from './rotation-driver.ts';
+import type { NewRotation } from './shared-keys.ts';
+import { listed } from '../warnings.ts';
+
+/** Options for rotating the cluster's key. */
+export interface RotateKeyOptions extends WaitOptions {
+  /**
+   * The new key, in the format of `encryption.keys`. New members can then join with it. If omitted, a
+   * random key is generated that only the members know.
+   */
+  readonly key?: Uint8Array | string;
+  /**
+   * Whether to revoke all older keys once the new key is in use. Otherwise, a new member with an old key can
+   * still fetch the current keys. Requires `key` or `encryption.keyFile`, or no new member could join.
+   *
+   * @defaultValue false
+   */
+  readonly revoke?: boolean;
+}
+
+/**
+ * Rotates the key and waits until every member has switched or the timeout expires.
+ *
+ * @throws the same errors as the member's `rotateKey`
+ */
+export async function rotateKey(
+  context: KeysContext,
+  waiters: Waiters,
+  options: RotateKeyOptions,
+): Promise<KeyRotationResult> {
+  checkWait(options);
+  checkFields('rotateKey', options, ['key', 'revoke', 'signal', 'timeoutMs']);
+  const { signal, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  const { driver } = context.clusterKeys;
+  const order = driver.order(newRotation(context, options), (error) => {
+    if (error === null) waiter.resolve(driver.resultOf(order));
+    else waiter.reject(error);
+  });
+  const timer = context.ports.clock.schedule(timeoutMs, () => {
+    if (order.isUsed) return waiter.resolve(driver.resultOf(order));
+    const { missing } = driver.resultOf(order);
+    const who =
+      missing.length === 0
+        ? 'another rotation is under way'
+        : `${listed(missing)} did not confirm the new key`;
+    const text = `the key was not rotated within ${timeoutMs} ms: ${who}; the old key stays in use`;
+    waiter.reject(new TimeoutError('ERR_TIMEOUT', text, { timeoutMs, missing }));
+  });
+  const waiter = waiters.create<KeyRotationResult>('a key rotation', { signal }, () => {
+    timer.cancel();
+    driver.cancel(order);
+  });
+  return waiter.promise;
+}
+
+/** Validates the options and chooses the key. @throws StateError, CryptoError */
+export function newRotation(
+  { clusterKeys: { shared }, config }: KeysContext,
+  { key, revoke = false }: RotateKeyOptions,
+): NewRotation {
+  if (shared.ring.length === 0 || !config.encryption.verifyOutgoing) {
+    const text =
+      'there is no key to rotate, since this member does not encrypt: see encryption.keys';
+    throw new StateError('ERR_ROTATION_BLOCKED', text, { members: [] });
+  }
+  if (typeof revoke !== 'boolean') {
+    const text = 'rotateKey: revoke must be true or false';
+    throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'revoke' });
+  }
+  if (revoke && key === undefined && config.encryption.keyFile === null) {
+    const text = 'rotateKey: revoke needs a key, or new members would have no key to join with';
+    throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'key' });
+  }
+  if (key === undefined) return { key: shared.randomKey(), source: 'random', isRevoking: revoke };
+  const { bytes, rule } = readKey(key, wireKeyLengths(config.wire));
+  if (bytes !== null) return { key: bytes, source: 'user', isRevoking: revoke };
+  throw new CryptoError('ERR_KEY_INVALID', `the key must be ${rule}`);
+}
+
+/** Allows for a dead member, which delays a rotation by several seconds until it is detected. */
+const DEFAULT_TIMEOUT_MS = 60_000;

@@ -1,0 +1,275 @@
+import type { RingKey } from '../../codec/index.ts';
+import { keyFingerprint } from '../../codec/index.ts';
+import type { GossipError, Timer } from '../../runtime/index.ts';
+import { randomFraction, StateError } from '../../runtime/index.ts';
+import { listed } from '../warnings.ts';
+import type { MemberContext } from '../member-context.ts';
+import type { MemberRecord } from '../members/member.ts';
+import { isMember } from '../members/member.ts';
+import type { KeyMessage } from './key-state.ts';
+import type { NewRotation, SharedKeys } from './shared-keys.ts';
+
+/** The result of a key rotation. */
+export interface KeyRotationResult {
+  /** The new key's fingerprint, as shown by `keyring.list()`. */
+  readonly fingerprint: string;
+  /**
+   * Names of members that missed the rotation because they were suspended or unreachable. They get the new
+   * key when they return, unless the rotation revoked their keys.
+   */
+  readonly missing: readonly string[];
+}
+
+/** A rotation requested on this node. */
+interface Order extends NewRotation {
+  readonly newKey: string;
+  readonly done: (error: GossipError | null) => void;
+  /** The rotation number; null before it starts, or after it lost to a concurrent rotation. */
+  rotation: number | null;
+  /** Whether the new key is now the primary. */
+  isUsed: boolean;
+}
+
+/**
+ * Takes the cluster through the steps of a rotation (`key-state.ts`).
+ *
+ * Invariant: no member takes a step until all have taken the previous one, so members can always
+ * decrypt each other's traffic.
+ *
+ * One member drives. It sends its state to each member until that member echoes it, then takes the next step.
+ * There is no election: any member takes over if the driver is silent for a few seconds. Two drivers are
+ * harmless, since they send the same state. The driver does not wait for members that are gone. They
+ * request the keys when they return (`key-requests.ts`).
+ */
+export class RotationDriver {
+  readonly #context: MemberContext;
+  readonly #keys: SharedKeys;
+  readonly #orders = new Set<Order>();
+  /** Every member seen while driving, with the token that identifies its replies. */
+  readonly #tokens = new Map<MemberRecord, number>();
+  /** Tokens of the members that have reached our state. */
+  readonly #followed = new Set<number>();
+  /** Members still to contact in this round. */
+  #round: MemberRecord[] = [];
+  #rounds = 0;
+  #hasTakenOver = false;
+  /** Clock times of the last change, message from another driver, round, and round to all members. */
+  #changedAt = 0;
+  #driverSeenAt = 0;
+  #sentAt = 0;
+  #sentToAllAt = 0;
+  /** A random factor from 1 to 2, so that members do not all take over at once. */
+  #takeoverJitter = 1;
+  #timer: Timer | null = null;
+
+  constructor(context: MemberContext, keys: SharedKeys) {
+    this.#context = context;
+    this.#keys = keys;
+  }
+
+  /** Queues a rotation behind any that are in progress. */
+  order(rotation: NewRotation, done: Order['done']): Order {
+    const newKey = keyFingerprint(rotation.key);
+    const order: Order = { ...rotation, newKey, done, rotation: null, isUsed: false };
+    this.#orders.add(order);
+    this.#scheduleTurn(0);
+    return order;
+  }
+
+  /** Stops waiting, and aborts the rotation if its key is not in use yet. */
+  cancel(order: Order): void {
+    this.#orders.delete(order);
+    if (this.#isOurs(order)) this.#stopRotation();
+  }
+
+  /** Returns the result so far. */
+  resultOf({ newKey }: Order): KeyRotationResult {
+    return Object.freeze({ fingerprint: newKey, missing: Object.freeze(namesOf(this.#late())) });
+  }
+
+  /** Called after the keys change, locally or through a peer's message. */
+  changed(): void {
+    const { clock, random } = this.#context.ports;
+    this.#changedAt = clock.now();
+    this.#driverSeenAt = this.#changedAt;
+    this.#sentAt = -Infinity;
+    this.#sentToAllAt = -Infinity;
+    this.#takeoverJitter = 1 + randomFraction(random);
+    this.#round = [];
+    this.#rounds = 0;
+    const { step } = this.#keys.state;
+    for (const order of this.#orders) {
+      const isGoingOn = this.#isOurs(order) && step !== 'stopped';
+      if (isGoingOn) order.isUsed = step !== 'added';
+      else if (order.isUsed || order.source === 'schedule') this.#finish(order);
+      else order.rotation = null;
+    }
+    this.#followed.clear();
+    this.#scheduleTurn(0);
+  }
+
+  /** Yields to a driver that is further ahead. */
+  overtaken(): void {
+    this.#hasTakenOver = false;
+  }
+
+  /** Handles a message whose state matches ours. */
+  onSameState({ token, wantsAnswer }: KeyMessage): void {
+    if (wantsAnswer) this.#driverSeenAt = this.#context.ports.clock.now();
+    else this.#followed.add(token);
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#orders.clear();
+    this.#hasTakenOver = false;
+  }
+
+  /** Schedules a turn if there is work to do. */
+  #scheduleTurn(delayMs: number): void {
+    this.#timer?.cancel();
+    if (this.#orders.size === 0 && !this.#keys.isRotating && !this.#hasTakenOver) return;
+    this.#timer = this.#context.ports.clock.schedule(delayMs, () => this.#turn());
+  }
+
+  #turn(): void {
+    // Schedule first, so that a state change below can bring the next turn forward.
+    this.#scheduleTurn(this.#scaled(TURN_MS));
+    const [order] = this.#orders;
+    if (order?.rotation === null && !this.#keys.isRotating) this.#begin(order);
+    else if (this.#isDriving()) this.#drive();
+    if (this.#round.length > 0) this.#scheduleTurn(NEXT_BATCH_MS);
+  }
+
+  /** We drive rotations requested here, and those whose driver has gone silent. */
+  #isDriving(): boolean {
+    if ([...this.#orders].some((order) => this.#isOurs(order))) return true;
+    const silenceMs = this.#context.ports.clock.now() - this.#driverSeenAt;
+    const isAbandoned = silenceMs > 3 * this.#takeoverJitter * this.#scaled(FULL_ROUND_MS);
+    if (isAbandoned && this.#keys.isRotating) this.#hasTakenOver = true;
+    return this.#hasTakenOver;
+  }
+
+  #begin(order: Order): void {
+    const unable = this.#unable();
+    if (unable.length > 0) return this.#refuse(unable);
+    this.#tokens.clear();
+    order.rotation = this.#keys.state.rotation + 1;
+    this.#keys.begin(order);
+  }
+
+  #drive(): void {
+    const { isByFile, step } = this.#keys.state;
+    const members = this.#peers();
+    for (const record of members) {
+      if (!this.#tokens.has(record)) this.#tokens.set(record, this.#tokens.size);
+    }
+    const unable = this.#unable();
+    const isBlocked = step === 'added' && unable.length > 0;
+    if (isBlocked && !isByFile) return this.#refuse(unable);
+    const able = members.filter((record) => !unable.includes(record));
+    const late = able.filter((record) => this.#isLate(record));
+    if (late.length > 0 || isBlocked) return this.#sendState(able, late);
+    if (this.#keys.isRotating) return this.#keys.advance();
+    this.#hasTakenOver = false;
+    for (const order of this.#orders) if (this.#isOurs(order)) this.#finish(order);
+    this.#tokens.clear();
+  }
+
+  /** Sends our state to lagging members, and periodically to all so that none of them takes over. */
+  #sendState(members: readonly MemberRecord[], late: readonly MemberRecord[]): void {
+    const now = this.#context.ports.clock.now();
+    if (this.#round.length === 0) {
+      if (now - this.#sentAt < this.#scaled(ROUND_MS)) return;
+      const isForAll = now - this.#sentToAllAt >= this.#scaled(FULL_ROUND_MS);
+      this.#round = [...(isForAll ? members : late)];
+      this.#rounds += 1;
+      this.#sentAt = now;
+      if (isForAll) this.#sentToAllAt = now;
+    }
+    if (now - this.#changedAt >= LATE_MS) {
+      const { newKey, isByFile } = this.#keys.state;
+      this.#context.warn.rotationWaits(newKey, isByFile, () =>
+        namesOf(this.#late().filter(isMember)),
+      );
+    }
+    const key = this.#commonKey();
+    for (const record of this.#round.splice(0, BATCH_MEMBERS)) {
+      this.#keys.send(record.address, key, this.#tokens.get(record) ?? 0, 'request');
+    }
+  }
+
+  /** Picks the old key, which lagging members have. Every third round picks the new key, in case they are ahead. */
+  #commonKey(): RingKey {
+    const { ring, state } = this.#keys;
+    const isNew = this.#rounds % 3 === 0;
+    const key = ring.find(({ fingerprint }) => (fingerprint === state.newKey) === isNew);
+    return key ?? (ring[0] as RingKey);
+  }
+
+  /** Aborts the rotation and keeps the current key. */
+  #refuse(unable: readonly MemberRecord[]): void {
+    const members = namesOf(unable);
+    const text = `${listed(members)} cannot take part in a key rotation (older version, or another program), so the old key stays`;
+    this.#stopRotation();
+    const error = new StateError('ERR_ROTATION_BLOCKED', text, { members });
+    for (const order of this.#orders) this.#finish(order, error);
+  }
+
+  /** Aborts the rotation and notifies all members, so that none of them resumes it. */
+  #stopRotation(): void {
+    if (this.#keys.state.step !== 'added') return;
+    this.#hasTakenOver = true;
+    this.#keys.stop();
+  }
+
+  #finish(order: Order, error: GossipError | null = null): void {
+    this.#orders.delete(order);
+    order.done(error);
+  }
+
+  /** Returns the members seen while driving that have not reached our state, including dead ones. */
+  #late(): readonly MemberRecord[] {
+    const all = [...this.#tokens.keys()];
+    return all.filter((record) => this.#isLate(record) && record.state !== 'left');
+  }
+
+  #isLate(record: MemberRecord): boolean {
+    return !this.#followed.has(this.#tokens.get(record) ?? -1);
+  }
+
+  /** Returns the members that do not support rotation. */
+  #unable(): readonly MemberRecord[] {
+    const { user } = this.#context.delegates;
+    return this.#peers().filter(({ metadata }) => user?.followsKeyRotation?.(metadata) === false);
+  }
+
+  #peers(): readonly MemberRecord[] {
+    return this.#context.table.all().filter((record) => isMember(record) && !record.isLocal);
+  }
+
+  #isOurs(order: Order): boolean {
+    const { newKey, rotation } = this.#keys.state;
+    return order.rotation === rotation && order.newKey === newKey;
+  }
+
+  /** Backs off as a step takes longer. Distributing a key by file can take days. */
+  #scaled([minMs, maxMs]: readonly [number, number]): number {
+    const ageMs = this.#context.ports.clock.now() - this.#changedAt;
+    return Math.min(maxMs, Math.max(minMs, ageMs / 10));
+  }
+}
+
+function namesOf(records: readonly MemberRecord[]): readonly string[] {
+  return records.map(({ name }) => name).sort();
+}
+
+/** Minimum and maximum milliseconds between turns, between rounds, and between rounds to all members. */
+const TURN_MS = [20, 1000] as const;
+const ROUND_MS = [50, 5000] as const;
+const FULL_ROUND_MS = [1000, 30_000] as const;
+/** A step that takes this long raises a warning. A dead member is detected sooner. */
+const LATE_MS = 30_000;
+/** Members contacted per turn of the event loop, and the delay between those batches. */
+const BATCH_MEMBERS = 64;
+const NEXT_BATCH_MS = 5;

@@ -1,0 +1,39 @@
+import { keyFingerprint } from '../../codec/index.ts';
+import { sleep } from '../../runtime/index.ts';
+import type { KeysContext } from '../keys/cluster-keys.ts';
+import { newRotation } from '../keys/rotate-key.ts';
+import { probePaths } from './path-tests.ts';
+import type { Answerer, AnswerLine } from './query.ts';
+import type { StatusContext } from './status.ts';
+import { statusReporter } from './status.ts';
+
+/** Answers membership queries and passes all others to the layer above. */
+export function createAnswerer(context: StatusContext & KeysContext): Answerer {
+  const status = statusReporter(context);
+  return (question, signal) => {
+    const { ask, members } = question;
+    if (ask === 'status') return status();
+    if (ask === 'probe') return probePaths(context, Array.isArray(members) ? members : []);
+    if (ask === 'rotate') return rotate(context);
+    return context.delegates.above?.answer(question, signal) ?? null;
+  };
+}
+
+/**
+ * Rotates the cluster to a random key. A key change closes the stream, so the new fingerprint is sent
+ * before the rotation starts. Any error follows it.
+ */
+async function* rotate(context: KeysContext): AsyncGenerator<AnswerLine, void> {
+  const rotation = newRotation(context, {});
+  yield { fingerprint: keyFingerprint(rotation.key) };
+  await sleep(context.ports.clock, READ_GRACE_MS);
+  await new Promise<void>((resolve, reject) => {
+    context.clusterKeys.driver.order(rotation, (error) => {
+      if (error === null) resolve();
+      else reject(error);
+    });
+  });
+}
+
+/** Time allowed for the client to read the new fingerprint. */
+const READ_GRACE_MS = 500;

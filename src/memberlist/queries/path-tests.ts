@@ -1,0 +1,53 @@
+import { isMember } from '../members/member.ts';
+import type { MemberRecord } from '../members/member.ts';
+import type { PingContext, StreamOutcome } from '../probe/pinger.ts';
+import type { AnswerLine } from './query.ts';
+import { packetSizes } from '../probe/path-size.ts';
+
+/**
+ * Tests the paths to peers with small packets, a stream and full-size packets. The results never cause a
+ * suspicion. Only members are contacted, a few at a time.
+ *
+ * @param names - the members to test; other names are skipped
+ */
+export async function* probePaths(
+  context: PingContext,
+  names: readonly unknown[],
+): AsyncGenerator<AnswerLine, void> {
+  const records = names
+    .slice(0, MAX_PROBED_MEMBERS)
+    .map((name) => context.table.get(String(name)))
+    .filter((record) => record !== undefined && isMember(record) && !record.isLocal);
+  for (let at = 0; at < records.length; at += CONCURRENCY) {
+    const some = records.slice(at, at + CONCURRENCY) as MemberRecord[];
+    yield* await Promise.all(some.map((record) => probePath(context, record)));
+  }
+}
+
+async function probePath(context: PingContext, record: MemberRecord): Promise<AnswerLine> {
+  const { maxPacketBytes, probe } = context.config;
+  const ping = async (packetBytes: number | null): Promise<number | null> => {
+    for (let tries = 0; tries < TRIES; tries += 1) {
+      const roundTripMs = await new Promise<number | null>((resolve) => {
+        context.pinger.ping(record, probe.timeoutMs, resolve, packetBytes);
+      });
+      if (roundTripMs !== null) return roundTripMs;
+    }
+    return null;
+  };
+  const stream = new Promise<StreamOutcome>((resolve) => {
+    context.pinger.streamPing(record, TRIES * probe.timeoutMs, resolve);
+  });
+  const udpMs = await ping(null);
+  let packetBytes: number | null = null;
+  for (const size of udpMs === null ? [] : packetSizes(context.config)) {
+    if (packetBytes === null && (await ping(size)) !== null) packetBytes = size;
+  }
+  return { to: record.name, udpMs, tcp: await stream, packetBytes, maxPacketBytes };
+}
+
+/** Maximum members probed per query. */
+const MAX_PROBED_MEMBERS = 50;
+const CONCURRENCY = 8;
+/** A working path is unlikely to lose this many packets in a row. */
+const TRIES = 4;

@@ -1,0 +1,70 @@
+import { checkFields, StateError } from '../runtime/index.ts';
+
+/*
+ * Checks the arguments of the table API. Every check throws a StateError with `ERR_ARGUMENT_INVALID`.
+ */
+
+/** A test, and the words that follow "must be" when a value fails it. */
+export type Rule = readonly [passes: (value: unknown) => boolean, expected: string];
+
+export const ANY: Rule = [() => true, 'anything'];
+export const TEXT: Rule = [(value) => typeof value === 'string', 'text'];
+export const FLAG: Rule = [(value) => typeof value === 'boolean', 'true or false'];
+export const FUNCTION: Rule = [(value) => typeof value === 'function', 'a function'];
+export const OBJECT: Rule = [(value) => typeof value === 'object' && value !== null, 'an object'];
+export const CODEC: Rule = withMethods('encode', 'decode');
+
+export function integer(least: number, most: number = Infinity): Rule {
+  return [
+    (value) => Number.isSafeInteger(value) && Number(value) >= least && Number(value) <= most,
+    most === Infinity ? `an integer of ${least} or more` : `an integer from ${least} to ${most}`,
+  ];
+}
+
+export function either(one: string, other: string): Rule {
+  return [(value) => value === one || value === other, `'${one}' or '${other}'`];
+}
+
+export function withMethods(...names: string[]): Rule {
+  return [
+    (value) =>
+      names.every(
+        (name) => typeof (value as Record<string, unknown> | null)?.[name] === 'function',
+      ),
+    `an object with the functions ${names.join(', ')}`,
+  ];
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/**
+ * @param call - the name of the call, for the message
+ * @param fields - the error's fields, which are public API; by default the invalid value under its name
+ */
+export function checkArgument(
+  call: string,
+  name: string,
+  value: unknown,
+  rule: Rule,
+  fields?: Fields,
+): void {
+  const [passes, expected] = rule;
+  if (passes(value)) return;
+  const text = `${call}: ${name} must be ${expected}`;
+  throw new StateError('ERR_ARGUMENT_INVALID', text, fields ?? { [name]: value });
+}
+
+/** Requires that every option has a rule, and passes it or is undefined. `false` counts as no options. */
+export function checkOptions(
+  call: string,
+  options: unknown,
+  rules: Record<string, Rule>,
+  fields?: Fields,
+): void {
+  if (options === null) checkArgument(call, 'options', options, OBJECT, fields);
+  checkFields(call, options as object, Object.keys(rules));
+  for (const [name, rule] of Object.entries(rules)) {
+    const value = (options as Record<string, unknown>)[name];
+    if (value !== undefined) checkArgument(call, name, value, rule, fields);
+  }
+}

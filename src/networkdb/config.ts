@@ -1,0 +1,240 @@
+import type {
+  MemberlistConfig,
+  MemberlistLimits,
+  MemberlistOptions,
+} from '../memberlist/index.ts';
+import { readMemberlistOptions, rule } from '../memberlist/index.ts';
+import { Validator } from '../runtime/index.ts';
+
+/** How to handle an event too large for a packet. */
+export type OversizePolicy = 'reliable' | 'bulk-only' | 'reject';
+
+/** Caps on everything that a peer can grow. At a cap, new items are rejected and counted. */
+export interface TableLimits {
+  /**
+   * Stored entries, excluding tombstones. Local writes are never rejected.
+   *
+   * @defaultValue 1000000
+   */
+  readonly maxEntries: number;
+  /**
+   * Stored tombstones, including local ones. At the cap, the next one to expire is evicted. Set it to the
+   * number of deletes in the whole cluster within `tables.reapEntryMs`, or deleted entries may come back.
+   *
+   * @defaultValue 1000000
+   */
+  readonly maxTombstones: number;
+  /**
+   * Distinct networks across all peers.
+   *
+   * @defaultValue 16384
+   */
+  readonly maxNetworks: number;
+  /**
+   * Networks that one peer can be on. The same number of recently left networks is also remembered.
+   *
+   * @defaultValue 4096
+   */
+  readonly maxNetworksPerNode: number;
+  /**
+   * Nodes remembered, failed and left ones included.
+   *
+   * @defaultValue 16384
+   */
+  readonly maxNodes: number;
+  /**
+   * Bytes in one value, local or received.
+   *
+   * @defaultValue 1048576
+   */
+  readonly maxValueBytes: number;
+  /**
+   * Events waiting in one queue. The most often sent are dropped first.
+   *
+   * @defaultValue 65536
+   */
+  readonly maxQueuedEvents: number;
+  /**
+   * Events buffered for one node whose attachment has not arrived.
+   *
+   * @defaultValue 256
+   */
+  readonly maxEarlyEventsPerOwner: number;
+  /**
+   * Events buffered for all such nodes.
+   *
+   * @defaultValue 1000
+   */
+  readonly maxEarlyEvents: number;
+  /**
+   * Bytes of received bulk syncs and streams that wait to be applied.
+   *
+   * @defaultValue 134217728
+   */
+  readonly maxWaitingBytes: number;
+  /**
+   * Peers whose bulk-sync requests wait for our answer.
+   *
+   * @defaultValue 1024
+   */
+  readonly maxWaitingAnswers: number;
+}
+
+const LIMIT_RULES: rule.Rules<TableLimits> = {
+  maxEntries: rule.integer(1_000_000, 1),
+  maxTombstones: rule.integer(1_000_000, 1),
+  maxNetworks: rule.integer(16_384, 1),
+  maxNetworksPerNode: rule.integer(4_096, 1),
+  maxNodes: rule.integer(16_384, 1),
+  maxValueBytes: rule.integer(1_048_576, 1),
+  maxQueuedEvents: rule.integer(65_536, 1),
+  maxEarlyEventsPerOwner: rule.integer(256, 1),
+  maxEarlyEvents: rule.integer(1_000, 1),
+  maxWaitingBytes: rule.integer(134_217_728, 1),
+  maxWaitingAnswers: rule.integer(1_024, 1),
+};
+
+/** Replication and retention of tables. */
+export interface TableTimings {
+  /**
+   * Milliseconds between bulk syncs with a random peer that cannot compare tables (Go, or the first release).
+   * Other peers compare tables on every probe, or at this interval if no probe is answered by packet.
+   * `false` does not affect the comparisons on probes.
+   *
+   * @defaultValue as `pushPull.intervalMs` of the profile
+   */
+  readonly bulkSyncIntervalMs: number | false;
+  /**
+   * Milliseconds to wait for a peer's half of a bulk sync before trying the next peer. Each further chunk
+   * (256 KiB to 4 MiB) restarts the timeout.
+   *
+   * @defaultValue 30000
+   */
+  readonly bulkSyncTimeoutMs: number;
+  /**
+   * Milliseconds between two rounds of the reaper.
+   *
+   * @defaultValue 5000
+   */
+  readonly reapPeriodMs: number;
+  /**
+   * Milliseconds to keep a tombstone or a failed member's entry. Set it longer than any partition that
+   * deletes must survive.
+   *
+   * @defaultValue 1800000
+   */
+  readonly reapEntryMs: number;
+  /**
+   * How to handle an event too large for a packet: `reliable` sends it over streams, `bulk-only`
+   * leaves it to the bulk sync (as Go does), `reject` rejects the write.
+   *
+   * @defaultValue 'reliable'
+   */
+  readonly oversize: OversizePolicy;
+  /**
+   * Path of a file that preserves tables with the lifetime `network` when the whole cluster stops. Each
+   * process needs its own file, which is created if missing. Changes are written within a second.
+   *
+   * @defaultValue null: the entries last as long as any member of the network runs
+   */
+  readonly file?: string | null;
+}
+
+/** The intervals are those of Go's NetworkDB. */
+function timingsRule({ pushPull }: MemberlistConfig): rule.Rule<Required<TableTimings>> {
+  const rules = {
+    bulkSyncIntervalMs: rule.durationOrOff(pushPull.intervalMs),
+    bulkSyncTimeoutMs: rule.duration(30_000),
+    reapPeriodMs: rule.duration(5_000),
+    reapEntryMs: rule.duration(1_800_000),
+    oversize: rule.oneOf('reliable', ['reliable', 'bulk-only', 'reject']),
+    file: rule.optionalFile(),
+  };
+  return rule.group<Required<TableTimings>>(rules, ({ reapEntryMs, reapPeriodMs }, validator) => {
+    if (!validator.passed('tables.reapEntryMs', 'tables.reapPeriodMs')) return;
+    const text = 'at least twice tables.reapPeriodMs';
+    validator.check(reapEntryMs >= 2 * reapPeriodMs, 'tables.reapEntryMs', reapEntryMs, text);
+  });
+}
+
+/** Options of a {@link NetworkDB}: the membership options plus the table options. */
+export interface NetworkDBOptions extends Omit<MemberlistOptions, 'limits'> {
+  readonly tables?: Partial<TableTimings>;
+  readonly limits?: Partial<MemberlistLimits & TableLimits>;
+}
+
+/** Options of the table engine. */
+export interface TablesOptions extends Required<TableTimings> {
+  /** Milliseconds between retransmissions. */
+  readonly gossipIntervalMs: number;
+  /** Number of random peers per send. */
+  readonly gossipNodes: number;
+  /** An event is sent `retransmitMult * ceil(log10(nodes + 1))` times, or less often in a stable network. */
+  readonly retransmitMult: number;
+  /** Bytes of table events per second, across all peers. */
+  readonly maxBytesPerSecond: number;
+  /** Whether local names may contain a slash. Go nodes split paths at slashes and would truncate the name. */
+  readonly allowSlash: boolean;
+  readonly limits: TableLimits;
+}
+
+/** Options with every default filled in; frozen. */
+export interface NetworkDBConfig {
+  readonly memberlist: MemberlistConfig;
+  readonly tables: TablesOptions;
+}
+
+/**
+ * Fills in defaults, checks everything and freezes the result.
+ *
+ * @throws ConfigError with `ERR_CONFIG_INVALID`, listing every problem at once
+ */
+export function resolveNetworkDBConfig(options: NetworkDBOptions): NetworkDBConfig {
+  const validator = new Validator();
+  rule.requireGroup(options, validator);
+  const { tables: timings, limits, ...others } = options;
+  const [tableLimits, memberLimits] = splitLimits(limits ?? {});
+  const memberlist = readMemberlistOptions({ ...others, limits: memberLimits }, validator);
+  const { intervalMs, nodes, retransmitMult, maxBytesPerSecond } = memberlist.gossip;
+  validator.check(
+    intervalMs !== false,
+    'gossip.intervalMs',
+    intervalMs,
+    'enabled, because tables need gossip',
+  );
+  const tables = Object.freeze({
+    ...timingsRule(memberlist)(timings, 'tables', validator),
+    gossipIntervalMs: intervalMs as number,
+    gossipNodes: nodes,
+    retransmitMult,
+    maxBytesPerSecond,
+    allowSlash: memberlist.wire !== 'memberlist',
+    limits: rule.group(LIMIT_RULES)(tableLimits, 'limits', validator),
+  });
+  validator.throwIfAny();
+  return Object.freeze({ memberlist, tables });
+}
+
+/** Splits the limits by layer. Anything unknown goes to the membership layer, which rejects it. */
+function splitLimits(limits: object): [tables: object, memberlist: object] {
+  if (typeof limits !== 'object') return [{}, limits];
+  const entries = Object.entries(limits).filter(([, value]) => value !== undefined);
+  return [
+    Object.fromEntries(entries.filter(([name]) => name in LIMIT_RULES)),
+    Object.fromEntries(entries.filter(([name]) => !(name in LIMIT_RULES))),
+  ];
+}
+
+/** The engine's options when none is given. */
+export const DEFAULT_TABLES_OPTIONS: TablesOptions = resolveNetworkDBConfig({}).tables;
+
+/** Milliseconds that a failed or left node is remembered. */
+export const NODE_RETENTION_MS = 86_400_000;
+
+/** Longest tombstone retention that a peer can request, in milliseconds. */
+export const MAX_RESIDUAL_MS = 86_400_000;
+
+/** How long a left attachment is remembered: longer than any entry it could let back in. */
+export function attachmentRetentionMs(options: TablesOptions): number {
+  return options.reapEntryMs + 5 * options.reapPeriodMs;
+}

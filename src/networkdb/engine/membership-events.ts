@@ -1,0 +1,165 @@
+import { equalBytes, NO_BYTES, sharedBytes } from '../../codec/index.ts';
+import type { Address } from '../../runtime/index.ts';
+import { sameAddress, sharedAddress } from '../../runtime/index.ts';
+import type { HandlerParts } from '../inbound/handlers.ts';
+import { replay } from '../inbound/handlers.ts';
+import type { Inbound } from '../inbound/inbound.ts';
+import type { Member, MemberlistDelegates, UserDelegate } from '../../memberlist/index.ts';
+import type { Channels } from '../channels/channels.ts';
+import { announces, encodeCapabilities, FEATURE, LOCAL_FEATURES } from '../peers/capabilities.ts';
+import { attachmentSum, localPushPull } from '../inbound/attachment-exchange.ts';
+import type { NodeRecord } from '../peers/nodes.ts';
+import type { SyncRounds } from '../sync/sync-rounds.ts';
+
+/*
+ * Handles calls from the membership layer: node changes, incoming messages and piggybacked data.
+ */
+
+/** The parts of the engine that the membership layer reaches. */
+export interface EngineParts extends HandlerParts {
+  readonly inbound: Inbound;
+  readonly channels: Channels;
+  readonly rounds: SyncRounds;
+}
+
+/** A cluster node as the membership reports it. */
+export interface ClusterNode {
+  readonly name: string;
+  readonly address: Address;
+  readonly metadata: Uint8Array;
+  /** Whether the node left on purpose. Only meaningful in `nodeGone`. */
+  readonly hasLeft: boolean;
+  /** Random ID chosen when its process started. Missing or empty if unknown. */
+  readonly startId?: Uint8Array;
+}
+
+/** The hooks that the membership layer calls. */
+export interface MembershipHandler extends Required<Omit<UserDelegate, 'localMetadata'>> {
+  nodeJoined(node: ClusterNode): void;
+  nodeGone(node: ClusterNode): void;
+  nodeUpdated(node: ClusterNode): void;
+  /** Returns the payload for our ack to a node's probe. */
+  probedBy(node: string): Uint8Array;
+  probeAnswered(node: string, payload: Uint8Array): void;
+  mergeRemoteState(state: Uint8Array): void;
+}
+
+/** Routes each hook to its part. The membership layer may still call them after the engine has stopped. */
+export function membershipHandler(parts: EngineParts): MembershipHandler {
+  const { state, clusterGossip, comparison, inbound } = parts;
+  return {
+    nodeJoined: (node) => nodeJoined(parts, node),
+    nodeGone: (node) => nodeGone(parts, node),
+    nodeUpdated: (node) => {
+      const record = state.nodes.get(node.name);
+      if (record !== undefined) state.renew(record, node);
+    },
+    probedBy: (node) => (state.isClosed ? NO_BYTES : comparison.sumFor(node)),
+    probeAnswered: (node, payload) => {
+      if (!state.isClosed) comparison.heardSum(node, payload);
+    },
+    followsKeyRotation: (metadata) => announces(metadata, FEATURE.keyRotation),
+    onUserMessage: inbound.message.bind(inbound),
+    getBroadcasts: (...room) => (state.isClosed ? [] : clusterGossip.take(...room)),
+    hasBroadcasts: () => !state.isClosed && clusterGossip.length > 0,
+    stateSum: () => attachmentSum(state),
+    localState: (join) => (state.isClosed ? NO_BYTES : localPushPull(state, join)),
+    differingState: (sum) => (state.isClosed ? NO_BYTES : localPushPull(state, false, sum)),
+    mergeRemoteState: (bytes) => {
+      if (!state.isClosed) inbound.pushPull(bytes);
+    },
+  };
+}
+
+/** @param goLevel - the Go NetworkDB level to announce in our metadata, or null if no Go node reads it */
+export function delegatesOf(
+  events: MembershipHandler,
+  channels: Channels,
+  goLevel: number | null,
+): MemberlistDelegates {
+  return {
+    user: { ...events, localMetadata: () => encodeCapabilities(LOCAL_FEATURES, NO_BYTES, goLevel) },
+    ping: {
+      ackPayload: (asker) => events.probedBy(asker),
+      onPingComplete: ({ name }, _roundTripMs, payload) => events.probeAnswered(name, payload),
+    },
+    standing: channels.inbox.accept,
+    observer: {
+      onJoin: (member, startId) => events.nodeJoined(clusterNode(member, startId)),
+      onLeave: (member, startId) => events.nodeGone(clusterNode(member, startId)),
+      onUpdate: (member) => events.nodeUpdated(clusterNode(member)),
+    },
+  };
+}
+
+function clusterNode(member: Member, startId: Uint8Array = NO_BYTES): ClusterNode {
+  const { name, host, port, metadata, state } = member;
+  const address = sharedAddress(host, port);
+  return { name, address, metadata: sharedBytes(metadata), hasLeft: state === 'left', startId };
+}
+
+function nodeJoined(parts: EngineParts, node: ClusterNode): void {
+  const { state, rounds } = parts;
+  if (state.isClosed) return;
+  forgetFailedAt(parts, node);
+  const known = state.nodes.get(node.name);
+  if (known !== undefined) {
+    const isRestart = isOtherProcess(known, node);
+    state.renew(known, node);
+    known.isMember = true;
+    if (known.state === 'active') return;
+    if (isRestart) state.restart(node.name);
+    state.activate(known);
+    state.logger.info({ node: node.name }, 'tables: node is back');
+    if (isRestart) rounds.nodeRestarted(node.name);
+    else rounds.nodeReturned(node.name);
+  } else {
+    if (state.nodes.size >= state.options.limits.maxNodes) {
+      state.drop('limit');
+      state.limits.reached('maxNodes', { node: node.name });
+      return;
+    }
+    state.admit(node);
+  }
+  replay(parts, node.name);
+  parts.bulkSync.nodeJoined(node.name);
+  parts.channels.outboxes.get(node.name)?.memberBack();
+}
+
+function nodeGone(parts: EngineParts, node: ClusterNode): void {
+  const { state, bulkSync } = parts;
+  const record = state.nodes.get(node.name);
+  if (state.isClosed || record === undefined || node.name === state.localName) return;
+  record.isMember = false;
+  record.startId = node.startId ?? NO_BYTES;
+  const isReplaced = state.nodes
+    .allAt(record.address)
+    .some((other) => other !== record && other.state === 'active');
+  if ((node.hasLeft || isReplaced) && record.state !== 'left') state.depart(record);
+  else if (record.state === 'active') state.fail(record);
+  state.logger.info({ node: node.name, state: record.state }, 'tables: node is gone');
+  bulkSync.peerGone(node.name);
+  parts.comparison.peerGone(node.name);
+  parts.gossip.streams.peerGone(node.name);
+  parts.channels.outboxes.get(node.name)?.stop('gone');
+}
+
+/**
+ * Drops failed nodes at a joining node's address: they were earlier processes and will not return.
+ * An active node is left to the failure detector, because news of a crashed process can arrive after
+ * news of its successor.
+ *
+ * @remarks networkdb: node reincarnation, as of Docker 2.0.0-beta.28.
+ */
+function forgetFailedAt({ state }: EngineParts, node: ClusterNode): void {
+  if (state.nodes.failedCount === 0) return;
+  for (const earlier of state.nodes.allAt(node.address)) {
+    if (earlier.name !== node.name && earlier.state === 'failed') state.depart(earlier);
+  }
+}
+
+/** Whether a returning node has restarted. Compares start IDs, or addresses if either ID is missing. */
+function isOtherProcess(gone: NodeRecord, { startId = NO_BYTES, address }: ClusterNode): boolean {
+  if (gone.startId.length === 0 || startId.length === 0) return !sameAddress(gone.address, address);
+  return !equalBytes(gone.startId, startId);
+}

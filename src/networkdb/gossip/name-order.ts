@@ -1,0 +1,56 @@
+import type { TableState } from '../table-state.ts';
+import { FEATURE } from '../peers/capabilities.ts';
+import { isLasting } from '../store/names.ts';
+
+/*
+ * The members of a network form a ring in name order, so nodes with the same member list see the same
+ * ring. Events go to both neighbours and to random members. A node may stop sending an event once both
+ * neighbours have sent it. Random gossip alone needs about 14 copies per member to miss only one in a
+ * million. With the ring, a member is missed only if both neighbours fail to reach it.
+ *
+ * Network-owned entries (`names.ts`) use a separate ring of the members that support them.
+ */
+
+/** One of the two neighbours. */
+export type Side = 'next' | 'previous';
+
+/** Both sides, in sending order. */
+export const SIDES: readonly Side[] = ['next', 'previous'];
+
+/** The ring of one space, as this node sees it. */
+export interface Ring {
+  /** The network's member list that the ring was built from. */
+  readonly participants: readonly string[];
+  /** The other members in ring order, from `next` to `previous`. */
+  readonly peers: readonly string[];
+  /** Undefined if we are alone or have left the network. */
+  readonly next: string | undefined;
+  /** Also undefined in a ring of two, where it would equal `next`. */
+  readonly previous: string | undefined;
+  /** Whether all members compare tables, and so fetch missing entries themselves. */
+  readonly allCompare: boolean;
+  readonly builtAt: number;
+}
+
+/** @param participants - the members of the space's network, in name order */
+export function buildRing(
+  { clock, localName, nodes }: TableState,
+  space: string,
+  participants: readonly string[],
+): Ring {
+  const at = participants.indexOf(localName);
+  const isMember = at >= 0;
+  let peers = isMember
+    ? participants.slice(at + 1).concat(participants.slice(0, at))
+    : participants;
+  if (isLasting(space))
+    peers = peers.filter((name) => nodes.announces(name, FEATURE.lastingEntries));
+  return {
+    participants,
+    peers,
+    next: isMember ? peers[0] : undefined,
+    previous: isMember && peers.length > 1 ? peers.at(-1) : undefined,
+    allCompare: peers.every((name) => nodes.announces(name, FEATURE.comparison)),
+    builtAt: clock.now(),
+  };
+}

@@ -1,0 +1,338 @@
+import type { NetworkEvent, NodeEvent } from '../../codec/index.ts';
+import { decodeNetworkEvent, encodeNetworkEvent, TableEventReader } from '../../codec/index.ts';
+import type { Address } from '../../runtime/index.ts';
+import { resolveCollision } from '../corrections/equal-times.ts';
+import type { Conflicts } from '../corrections/conflicts.ts';
+import type { EarlyEvents } from './early-events.ts';
+import type { EntryVersion, StoredEntry } from '../store/entry.ts';
+import { compareVersions } from '../store/entry.ts';
+import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
+import type { EventPath, TableGossip } from '../gossip/gossip.ts';
+import type { Writer } from '../writer.ts';
+import type { StaleStateRefuter } from '../corrections/refutations.ts';
+import type { LamportClock } from '../store/clocks.ts';
+import { isLasting, isValidName, lastingExpiry, networkOf } from '../store/names.ts';
+import { MAX_RESIDUAL_MS } from '../config.ts';
+import type { OwnerNotices } from '../corrections/owner-notices.ts';
+import type { Reassertions } from '../corrections/reassertions.ts';
+import { handleUnknownOwner } from '../corrections/unknown-owners.ts';
+import type { BulkSync } from '../sync/bulk-sync.ts';
+import type { TableComparison } from '../sync/compare/comparison.ts';
+import type { DropReason, TableState } from '../table-state.ts';
+
+/*
+ * Synchronous handlers for cluster events. Events may be reordered, duplicated, late or forged.
+ * Handlers never throw: they drop stale or invalid events and count them by reason.
+ */
+
+/** The parts of the engine that the handlers use. */
+export interface HandlerParts {
+  readonly state: TableState;
+  readonly gossip: TableGossip;
+  readonly clusterGossip: ClusterGossip;
+  readonly writer: Writer;
+  readonly early: EarlyEvents;
+  readonly refuter: StaleStateRefuter;
+  readonly conflicts: Conflicts;
+  readonly rewrites: Reassertions;
+  readonly notices: OwnerNotices;
+  readonly bulkSync: BulkSync;
+  readonly comparison: TableComparison;
+}
+
+/** How an event arrived. */
+export interface Source {
+  readonly path: EventPath;
+  /** The sender's address, for a packet. */
+  readonly from?: Address | undefined;
+  /** The sender's name, for a bulk sync. */
+  readonly sender?: string;
+}
+
+type Write = TableEventReader & EntryVersion;
+
+/** Handles as gossip the events that waited for a node, or for its attachment to `network`. */
+export function replay(parts: HandlerParts, node: string, network?: string): void {
+  const path = 'gossip';
+  for (const { inner } of parts.early.take(node, network)) {
+    if (network === undefined) handleNetworkEvent(parts, decodeNetworkEvent(inner), inner, path);
+    else handleTableEvent(parts, new TableEventReader().read(inner, 0, inner.length), { path });
+  }
+}
+
+/**
+ * Handles a node joining or leaving the cluster.
+ *
+ * @remarks networkdb: node event. A join only advances clocks, since the membership layer tracks liveness.
+ */
+export function handleNodeEvent(parts: HandlerParts, event: NodeEvent, inner: Uint8Array): void {
+  const { state, clusterGossip } = parts;
+  if (event.kind === 'invalid') return state.drop('kind');
+  const { node, time } = event;
+  if (!isPlausible(state, state.networkClock, time, node)) return;
+  state.networkClock.witness(time);
+  if (node === state.localName) return;
+  const record = state.nodes.get(node);
+  if (record === undefined) return state.drop('nodeUnknown');
+  if ((record.time ?? 0) >= time) return state.drop('stale');
+  record.time = time;
+  if (record.state !== 'active' || event.kind === 'join') return;
+  state.depart(record);
+  clusterGossip.relayNodeEvent(inner);
+}
+
+/**
+ * Handles a node joining or leaving a network.
+ *
+ * @remarks networkdb: network event. Peers cannot change our own attachments: see `refutations.ts`.
+ */
+export function handleNetworkEvent(
+  parts: HandlerParts,
+  event: NetworkEvent,
+  inner: Uint8Array,
+  path: EventPath,
+): void {
+  const { state, early, clusterGossip } = parts;
+  const { node, network, kind, time } = event;
+  if (kind === 'invalid') return state.drop('kind');
+  if (!isValidName('network', network)) return state.drop('name');
+  if (!isPlausible(state, state.networkClock, time, node)) return;
+  state.networkClock.witness(time);
+  if (node === state.localName) return parts.refuter.refuteAttachment(event, time);
+  const known = state.attachments.peer(node, network);
+  if (known !== undefined && known.time >= time) return state.drop('stale');
+  if (known === undefined) {
+    if (kind === 'leave') return state.drop('notAttached');
+    if (!state.nodes.isActive(node)) {
+      // A push/pull encodes attachments differently.
+      const bytes = path === 'push-pull' ? encodeNetworkEvent(event) : inner;
+      early.keep({ node, inner: bytes });
+      return state.drop('nodeUnknown');
+    }
+  }
+  const isNew = kind === 'join' && known?.isLeaving !== false;
+  if (isNew && !hasRoomForAttachment(state, node, network)) return state.drop('limit');
+  if (kind === 'join') state.attach(node, network, time);
+  else state.detach(node, network, time);
+  if (path === 'gossip' || path === 'stream') clusterGossip.relayNetworkEvent(network, node, inner);
+  if (kind === 'join') replay(parts, node, network);
+}
+
+/**
+ * Handles a write to a table.
+ *
+ * @remarks networkdb: table event. `compareVersions` picks the winner. Relayed events of a failed owner
+ * are stored but hidden. Deleting an unknown key also leaves a tombstone, or a late create would
+ * revive the entry.
+ *
+ * @param event - reused once this returns, so copy it to keep it
+ */
+export function handleTableEvent(
+  parts: HandlerParts,
+  event: TableEventReader,
+  source: Source,
+): void {
+  const { state } = parts;
+  const { network, table, key, owner } = event;
+  // The event serves as its own version. Nothing stores it before the clock has accepted its time.
+  const write = event as Write;
+  if (owner !== source.sender && isFromFormerProcess(state, write)) return state.drop('stale');
+  const problem = problemOf(event, state.options.limits.maxValueBytes);
+  if (problem === 'value') {
+    state.limits.reached('maxValueBytes', { node: owner });
+    state.forgotten.drop(network);
+  }
+  if (problem !== null) return state.drop(problem);
+  if (!isPlausible(state, state.tableClock, event.time, owner)) return;
+  const lasts = isLasting(network);
+  if (owner === state.localName && !lasts) {
+    const held = state.store.get(network, table, key);
+    const isEcho = held !== undefined && compareVersions(write, held) === 0;
+    if (isEcho && source.from !== undefined) acknowledge(parts, write, source);
+    else parts.refuter.refuteWrite(event.toEvent(), write.time);
+    return;
+  }
+  state.tableClock.witness(write.time);
+  const own = state.attachments.joined(networkOf(network));
+  if (own === undefined) return state.drop('notAttached');
+  const isNew = lasts ? mergeLasting(parts, write, source) : mergeOwned(parts, write, source);
+  // Peers already have the initial sync's entries. Still relay gossip, which may have reached only us.
+  const { path, from } = source;
+  if (isNew && (own.isSynced || path === 'gossip')) parts.gossip.relay(event, path, from);
+}
+
+/** Merges a write that belongs to a peer. @returns whether to relay it */
+function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean {
+  const { state } = parts;
+  const { network, table, key, owner, time, isDeleted } = write;
+  const attachment = state.attachments.peer(owner, network);
+  if (attachment === undefined) {
+    parts.early.keep({ node: owner, network, inner: write.encoded() });
+    handleUnknownOwner(state, parts.rewrites, write);
+    return refuse(state, 'ownerUnknown');
+  }
+  if (attachment.isLeaving) return refuse(state, 'ownerLeaving');
+  const held = state.store.get(network, table, key);
+  const order = rank(parts, write, write, held);
+  if (held !== undefined && order <= 0) {
+    if (order === 0) acknowledge(parts, write, source);
+    else if (!isDeleted) parts.notices.writeLost(owner, held);
+    if (source.path === 'repair') parts.comparison.standsAbove(held);
+    return refuse(state, 'stale');
+  }
+  const residualMs = residualOf(state, write);
+  // An entry that expires within one reaper tick was already reaped here, or would change nothing.
+  if (held === undefined && residualMs > 0 && residualMs <= state.options.reapPeriodMs) {
+    return refuse(state, 'stale');
+  }
+  const expiresAt = residualMs === 0 ? 0 : state.countdown.after(residualMs);
+  if (!hasRoomForEntry(state, held, isDeleted, expiresAt)) return refuse(state, 'limit');
+  // Only values from a bulk sync share pages: see `kept-pages.ts`.
+  const version =
+    source.path === 'bulk-sync' ? write : { time, owner, isDeleted, value: write.value };
+  state.write(write, version, expiresAt, 'remote', held ?? null);
+  countAccepted(state, source);
+  // Relay an unknown delete only while it is young: it may have overtaken a create that peers hold (Go
+  // waits for the next sync). An old one was already reaped here and would circulate forever.
+  const isUnknownDelete = held === undefined && isDeleted;
+  return !isUnknownDelete || residualMs > state.options.reapEntryMs / 6;
+}
+
+/** Like `mergeOwned` for a network-owned entry. The writer may be any node, even a departed one or this one. */
+function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolean {
+  const { state } = parts;
+  const { network, table, key, owner, time, isDeleted } = write;
+  const version = { time, owner, isDeleted, value: isDeleted ? '' : write.value };
+  const held = state.store.get(network, table, key);
+  const order = rank(parts, write, version, held);
+  if (order === 0) acknowledge(parts, write, source);
+  if (order <= 0) return refuse(state, 'stale');
+  if (held === undefined && state.forgotten.isForgotten(network, time)) {
+    if (isDeleted) return refuse(state, 'stale');
+    // The sender was offline when the entry was deleted.
+    if (time <= state.forgotten.recordOf(network)) {
+      parts.writer.rewrite({ network, table, key }, { isDeleted: true, value: '' });
+      return refuse(state, 'stale');
+    }
+  }
+  const expiresAt = isDeleted ? lastingExpiry(time) : 0;
+  if (!hasRoomForEntry(state, held, isDeleted, expiresAt)) {
+    state.forgotten.drop(network);
+    return refuse(state, 'limit');
+  }
+  state.write(write, version, expiresAt, 'remote', held ?? null);
+  countAccepted(state, source);
+  return true;
+}
+
+function refuse(state: TableState, reason: DropReason): false {
+  state.drop(reason);
+  return false;
+}
+
+function countAccepted({ counters }: TableState, { path }: Source): void {
+  counters.add('tables.accepted');
+  if (path === 'repair') counters.add('tables.comparisons.fetched');
+}
+
+/** A packet with a write that we hold shows that its sender needs no retransmission. */
+function acknowledge({ gossip }: HandlerParts, write: Write, { from }: Source): void {
+  if (from !== undefined) gossip.queues.get(write.network)?.acknowledge(write, from);
+}
+
+/** Returns more than 0 if the version wins, and 0 if we hold it already. Reports writes with equal times. */
+function rank(
+  parts: HandlerParts,
+  address: Write,
+  version: EntryVersion,
+  held?: StoredEntry,
+): number {
+  if (held === undefined) return 1;
+  const order = compareVersions(version, held);
+  if (version.time === held.time && order !== 0) {
+    const [winner, loser] = order > 0 ? [version, held] : [held, version];
+    const isOneOwner = winner.owner === loser.owner;
+    if (!isOneOwner) parts.conflicts.note(address, winner, loser);
+    // A tombstone with the same time and owner as a live entry is forged. The owner would not respond to it.
+    if (!isOneOwner || winner.isDeleted === loser.isDeleted) {
+      resolveCollision(parts, address, winner, loser);
+    }
+  }
+  return order;
+}
+
+/**
+ * Whether a write is one of those that its owner's restart dropped. Gossip repeats them for a second or two,
+ * and peers that missed the restart include them in bulk syncs. Only the new process may send them again,
+ * because its own writes may have arrived before the news of the restart.
+ */
+function isFromFormerProcess({ formerEntries }: TableState, write: Write): boolean {
+  const former = formerEntries.get(write.owner)?.tables;
+  const frozen = former?.find(
+    ({ network, table }) => network === write.network && table === write.table,
+  );
+  const dropped = frozen?.entries.get(write.key);
+  return dropped?.time === write.time && compareVersions(write, dropped) === 0;
+}
+
+function problemOf(event: TableEventReader, maxValueBytes: number): DropReason | null {
+  if (event.kind === 'invalid') return 'kind';
+  if (!isValidName('network', networkOf(event.network))) return 'name';
+  if (!isValidName('table', event.table) || !isValidName('key', event.key)) return 'name';
+  return event.valueBytes > maxValueBytes ? 'value' : null;
+}
+
+/** Milliseconds until the entry expires, or 0 for never. Caps the value that the peer requested. */
+function residualOf(state: TableState, event: TableEventReader): number {
+  const isOwnerFailed = state.nodes.isFailed(event.owner);
+  if (event.kind !== 'delete' && !isOwnerFailed) return 0;
+  if (event.residualReapSeconds <= 0) return state.options.reapEntryMs;
+  return Math.min(event.residualReapSeconds * 1000, MAX_RESIDUAL_MS);
+}
+
+function hasRoomForAttachment(state: TableState, node: string, network: string): boolean {
+  const { maxNetworks, maxNetworksPerNode } = state.options.limits;
+  const { attachments, limits } = state;
+  if (attachments.networkCountOf(node) >= maxNetworksPerNode) {
+    limits.reached('maxNetworksPerNode', { node });
+    return false;
+  }
+  const isFull = attachments.peerNetworkCount >= maxNetworks && !attachments.knowsNetwork(network);
+  if (isFull) limits.reached('maxNetworks', { node });
+  return !isFull;
+}
+
+/** Tombstones do not count against `maxEntries`. Deleting a stored entry is always allowed. */
+function hasRoomForEntry(
+  { limits, options, store }: TableState,
+  held: StoredEntry | undefined,
+  isDeleted: boolean,
+  expiresAt: number,
+): boolean {
+  const { maxEntries, maxTombstones } = options.limits;
+  if (!isDeleted) {
+    if ((held !== undefined && !held.isDeleted) || store.occupied < maxEntries) return true;
+    limits.reached('maxEntries');
+    return false;
+  }
+  // Reject a tombstone that would be evicted immediately. Peers would resend it, and it would circulate forever.
+  const first = store.firstTombstone;
+  if (held !== undefined || store.tombstoneCount < maxTombstones) return true;
+  if (first !== undefined && expiresAt > first.expiresAt) return true;
+  limits.reached('maxTombstones');
+  return false;
+}
+
+/** Whether a clock accepts a node's time. If not, counts the drop. */
+export function isPlausible(
+  state: TableState,
+  clock: LamportClock,
+  time: number | bigint,
+  node: string,
+): time is number {
+  const verdict = clock.judge(time);
+  if (verdict === 'jump') {
+    state.warn.hostileTime({ node, time, clock: clock.time });
+  }
+  return verdict === 'ok' || refuse(state, 'time');
+}

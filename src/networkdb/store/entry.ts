@@ -1,0 +1,210 @@
+import type { BytePlace, KeptBytes } from '../../codec/index.ts';
+import { compareKept, fitsPage, lastPage, pageText, putInPage } from '../../codec/index.ts';
+import type { Page, Paged } from './entry-pages.ts';
+import { EntryPages } from './entry-pages.ts';
+import { compareText } from './names.ts';
+import type { Sum } from './sums.ts';
+import { hashOf, hashStartOf } from './sums.ts';
+
+/*
+ * An entry is the newest known write to (network, table, key). Writes are totally ordered, so nodes that
+ * have seen the same writes hold the same entry regardless of arrival order. Entries are immutable.
+ * The owner's group determines whether an entry is hidden and until when, so an owner fails and returns
+ * in one step however many entries it has.
+ */
+
+/** A write, without its address. */
+export interface EntryVersion {
+  /** Lamport time of the write at its owner. */
+  readonly time: number;
+  /** The writer. Its entries disappear when it leaves or fails. */
+  readonly owner: string;
+  /** True for a tombstone, which keeps the last value. */
+  readonly isDeleted: boolean;
+  readonly value: KeptBytes;
+}
+
+/** A write to be stored. */
+export interface NewVersion extends Omit<EntryVersion, 'owner'> {
+  /** The value's location in a received buffer. Values received together are stored together. */
+  readonly valuePlace?: BytePlace;
+}
+
+/** Identifies an entry. */
+export interface EntryAddress {
+  readonly network: string;
+  readonly table: string;
+  readonly key: string;
+}
+
+/** Identifies an entry within its network. */
+export type TableKey = Omit<EntryAddress, 'network'>;
+
+/**
+ * All entries of one owner in one network. They share one state.
+ *
+ * `present`: visible unless tombstones. `hidden`: the owner has failed and may return. `gone`: the
+ * owner has left, so the entries are invisible and are gradually removed from the index.
+ */
+export class OwnerGroup {
+  readonly network: string;
+  readonly owner: string;
+  state: 'present' | 'hidden' | 'gone';
+  /** How often the owner has failed. Distinguishes writes during this failure from earlier ones. */
+  failureCount = 0;
+  /** While hidden, the reaper time at which live entries from before the failure expire. */
+  hiddenUntil = 0;
+  readonly entries: EntryPages<StoredEntry> = new EntryPages();
+  /** How many of them are tombstones. */
+  tombstoneCount = 0;
+  /** Number of live entries per table. */
+  readonly liveCounts: Map<string, number> = new Map();
+  readonly hashStart: Sum;
+
+  constructor(network: string, owner: string, state: OwnerGroup['state']) {
+    this.network = network;
+    this.owner = owner;
+    this.state = state;
+    this.hashStart = hashStartOf(this);
+  }
+}
+
+const NO_PAGE = -1;
+
+/**
+ * A stored entry. The garbage collector may have to copy a hundred thousand of these, so each entry is
+ * its own tree leaf, reads shared fields from its group and leaves rare fields to its subclasses.
+ */
+export class StoredEntry implements EntryVersion, EntryAddress, Paged {
+  readonly group: OwnerGroup;
+  readonly table: string;
+  readonly key: string;
+  readonly time: number;
+  /** The entry's contribution to a sum. */
+  readonly hashA: number;
+  readonly hashB: number;
+  page: Page<this> | null = null;
+  /** The value, or the page that it is in. */
+  readonly #bytes: KeptBytes;
+  /** The value's position in the page, or {@link NO_PAGE} for a standalone value. */
+  readonly #pagePlace: number;
+
+  constructor(group: OwnerGroup, { table, key }: TableKey, version: NewVersion) {
+    const { time, valuePlace } = version;
+    this.group = group;
+    this.table = table;
+    this.key = key;
+    this.time = time;
+    const hash = hashOf(this, valuePlace ?? version.value, group.hashStart);
+    this.hashA = hash.hashA;
+    this.hashB = hash.hashB;
+    if (valuePlace !== undefined && fitsPage(valuePlace.end - valuePlace.start)) {
+      this.#pagePlace = putInPage(valuePlace);
+      this.#bytes = lastPage();
+    } else {
+      this.#pagePlace = NO_PAGE;
+      this.#bytes = version.value;
+    }
+  }
+
+  /** A paged value is copied on every access. */
+  get value(): KeptBytes {
+    const bytes = this.#bytes;
+    return this.#pagePlace === NO_PAGE ? bytes : pageText(bytes as Uint8Array, this.#pagePlace);
+  }
+
+  get network(): string {
+    return this.group.network;
+  }
+
+  get owner(): string {
+    return this.group.owner;
+  }
+
+  get hash(): number {
+    return this.hashA >>> 0;
+  }
+
+  get isDeleted(): boolean {
+    return false;
+  }
+
+  get isCounted(): boolean {
+    return true;
+  }
+
+  /** Reaper time at which the entry expires in its group's current state, or 0 for never. */
+  get expiresAt(): number {
+    return this.group.state === 'hidden' ? this.group.hiddenUntil : 0;
+  }
+}
+
+type EntryArguments = ConstructorParameters<typeof StoredEntry>;
+
+/** A live entry that arrived while its owner was failed. It has its own expiry during that failure. */
+export class OrphanEntry extends StoredEntry {
+  readonly #expiresAt: number;
+  readonly #failureCount = this.group.failureCount;
+
+  constructor(expiresAt: number, ...entry: EntryArguments) {
+    super(...entry);
+    this.#expiresAt = expiresAt;
+  }
+
+  override get expiresAt(): number {
+    const { state, failureCount } = this.group;
+    const isSameFailure = state === 'hidden' && failureCount === this.#failureCount;
+    return isSameFailure ? this.#expiresAt : super.expiresAt;
+  }
+}
+
+/** A deleted entry. */
+export class Tombstone extends StoredEntry {
+  /** Its position among the tombstones that expire with it: see `tombstones.ts`. */
+  index = -1;
+  readonly #expiresAt: number;
+  #isCounted = true;
+
+  constructor(expiresAt: number, ...entry: EntryArguments) {
+    super(...entry);
+    this.#expiresAt = expiresAt;
+  }
+
+  override get isDeleted(): boolean {
+    return true;
+  }
+
+  override get isCounted(): boolean {
+    return this.#isCounted;
+  }
+
+  override get expiresAt(): number {
+    return this.#expiresAt;
+  }
+
+  leaveSums(): void {
+    this.#isCounted = false;
+  }
+}
+
+/**
+ * The order of writes to one key: later time, then greater owner name by UTF-8 bytes, then live over
+ * tombstone, then greater value bytes.
+ *
+ * @returns positive when `a` wins, negative when `b` does, zero when they are the same write
+ * @remarks Go's NetworkDB has only the first rule, so on equal times the first arrival stays and nodes
+ * disagree forever. Live beats tombstone because an owner never writes both with one time: old peers
+ * fabricate such tombstones when a node leaves a network.
+ */
+export function compareVersions(a: EntryVersion, b: EntryVersion): number {
+  if (a.time !== b.time) return a.time - b.time;
+  const byOwner = compareText(a.owner, b.owner);
+  if (byOwner !== 0) return byOwner;
+  if (a.isDeleted !== b.isDeleted) return a.isDeleted ? -1 : 1;
+  return compareKept(a.value, b.value);
+}
+
+/** Whether readers and watchers see the entry. */
+export function isVisible(entry: StoredEntry | undefined): entry is StoredEntry {
+  return entry !== undefined && !entry.isDeleted && entry.group.state === 'present';
+}

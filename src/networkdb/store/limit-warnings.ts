@@ -1,0 +1,28 @@
+import type { Warnings } from '../../memberlist/index.ts';
+import type { TableLimits } from '../config.ts';
+
+/** Reports limits that are reached. */
+export class LimitWarnings {
+  readonly #limits: TableLimits;
+  readonly #warn: Warnings;
+  /** The limit that most recently refused an entry. */
+  #refusing: keyof TableLimits | null = null;
+
+  constructor(limits: TableLimits, warn: Warnings) {
+    this.#limits = limits;
+    this.#warn = warn;
+  }
+
+  /** @param fields - context, such as the affected node or network */
+  reached(name: keyof TableLimits, fields: Readonly<Record<string, unknown>> = {}): void {
+    if (name === 'maxEntries' || name === 'maxTombstones' || name === 'maxValueBytes')
+      this.#refusing = name;
+    this.#warn.tableLimit(name, this.#limits[name], fields);
+  }
+
+  /** Warns that a repair cannot make the tables equal, because a limit refuses a member's entries. */
+  diverged(node: string): void {
+    const name = this.#refusing;
+    if (name !== null) this.#warn.tablesDiverge(name, this.#limits[name], node);
+  }
+}

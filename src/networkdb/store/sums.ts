@@ -1,0 +1,133 @@
+import type { BytePlace, KeptBytes } from '../../codec/index.ts';
+import { MAX_TEXT_BYTES } from '../../codec/index.ts';
+import { utf8 } from '../../runtime/index.ts';
+
+/*
+ * A set's checksum is the sum of its entries' hashes, in two halves modulo 2^32. Members with equal sums
+ * hold the same entries. Unequal sums do not show which is right. Addition is used because duplicates would
+ * cancel under XOR. The hash is unkeyed: forged collisions evade comparisons, but gossip still spreads them.
+ */
+
+/** Both halves, each as an int32. */
+export interface Sum {
+  hashA: number;
+  hashB: number;
+}
+
+/** Adds one sum to another, or subtracts it. */
+export function addSum(to: Sum, { hashA, hashB }: Readonly<Sum>, sign: 1 | -1 = 1): void {
+  to.hashA = (to.hashA + sign * hashA) | 0;
+  to.hashB = (to.hashB + sign * hashB) | 0;
+}
+
+/** The sum of the empty set. */
+export function noSum(): Sum {
+  return { hashA: 0, hashB: 0 };
+}
+
+/** Encodes a sum in 8 bytes. */
+export function encodeSum({ hashA, hashB }: Readonly<Sum>): Uint8Array {
+  const bytes = new Uint8Array(8);
+  const view = new DataView(bytes.buffer);
+  view.setInt32(0, hashA);
+  view.setInt32(4, hashB);
+  return bytes;
+}
+
+export function isSameSum(one: Readonly<Sum>, other: Readonly<Sum>): boolean {
+  return one.hashA === other.hashA && one.hashB === other.hashB;
+}
+
+/** The fields that are hashed along with the value. */
+export interface Hashed {
+  /** Hashed because a probe carries one total for all networks. */
+  readonly network: string;
+  readonly owner: string;
+  readonly table: string;
+  readonly key: string;
+  readonly time: number;
+  readonly isDeleted: boolean;
+}
+
+/** Hash state, shared because only one hash is computed at a time. */
+let left = 0;
+let right = 0;
+
+/** The hash state after the names that all entries of a group share. */
+export function hashStartOf({ network, owner }: Pick<Hashed, 'network' | 'owner'>): Sum {
+  mixText(network, 0x2545_f491, 0x2722_0a95);
+  mixText(owner, left, right);
+  return { hashA: left, hashB: right };
+}
+
+/** Hashes an entry. A tombstone's value is ignored. */
+export function hashOf(
+  entry: Hashed,
+  value: KeptBytes | BytePlace,
+  start: Sum = hashStartOf(entry),
+): Sum {
+  mixText(entry.table, start.hashA, start.hashB);
+  const a = left;
+  const b = right;
+  // The key is hashed as UTF-8. Most are ASCII, and need no encoding.
+  if (!mixText(entry.key, a, b)) mixText(String.fromCharCode(...utf8(entry.key)), a, b);
+  mix(entry.time | 0);
+  mix((entry.time / 0x1_0000_0000) | 0);
+  mix(entry.isDeleted ? 1 : 2);
+  if (!entry.isDeleted) mixValue(value);
+  const hashA = Math.imul(left ^ (right >>> 16), 0x7feb_352d);
+  return { hashA, hashB: Math.imul(right ^ (hashA >>> 15), 0x846c_a68b) };
+}
+
+function nextLeft(state: number, value: number): number {
+  const product = Math.imul(state ^ value, 0x9e37_79b1);
+  return product ^ (product >>> 15);
+}
+
+function nextRight(state: number, value: number): number {
+  const product = Math.imul(state ^ value, 0x85eb_ca77);
+  return product ^ (product >>> 13);
+}
+
+function mix(value: number, a = left, b = right): void {
+  left = nextLeft(a, value);
+  right = nextRight(b, value);
+}
+
+// The two loops copy the state into local variables, which stay in registers.
+/** @returns whether the text is ASCII */
+function mixText(text: string, fromLeft: number, fromRight: number): boolean {
+  let allBits = 0;
+  let a = fromLeft | 0;
+  let b = fromRight | 0;
+  for (let i = 0; i < text.length; i += 1) {
+    const unit = text.charCodeAt(i);
+    allBits |= unit;
+    a = nextLeft(a, unit);
+    b = nextRight(b, unit);
+  }
+  mix(-1 - text.length, a, b);
+  return allBits < 0x80;
+}
+
+function mixBytes(bytes: Uint8Array, start: number, end: number): void {
+  let a = left | 0;
+  let b = right | 0;
+  for (let i = start; i < end; i += 1) {
+    a = nextLeft(a, bytes[i] as number);
+    b = nextRight(b, bytes[i] as number);
+  }
+  mix(-1 - (end - start), a, b);
+}
+
+function mixValue(value: KeptBytes | BytePlace): void {
+  if (typeof value === 'string') return void mixText(value, left, right);
+  const { bytes, start, end } =
+    value instanceof Uint8Array ? { bytes: value, start: 0, end: value.length } : value;
+  if (end - start <= MAX_TEXT_BYTES) return mixBytes(bytes, start, end);
+  // A long value is never stored as text, so it can be hashed four bytes at a time.
+  const view = new DataView(bytes.buffer, bytes.byteOffset, end);
+  let at = start;
+  for (; at + 4 <= end; at += 4) mix(view.getInt32(at, true));
+  mixBytes(bytes, at, end);
+}

@@ -1,0 +1,103 @@
+import type { StoredEntry } from '../store/entry.ts';
+import type { RadixRange } from '../store/radix.ts';
+import type { EntryStore, FrozenTable } from '../store/store.ts';
+import { checkOptions, FLAG, integer, TEXT } from '../arguments.ts';
+import type { ValueReader } from '../watch/change.ts';
+import { ABSENT } from '../watch/change.ts';
+
+/** An entry with its value. */
+export interface TableEntry<T> {
+  readonly key: string;
+  readonly value: T;
+  /** The member that wrote it. */
+  readonly owner: string;
+  /** Lamport time of the write. */
+  readonly time: number;
+}
+
+/** A key range and direction. Omitted fields do not restrict it. */
+export interface KeyRange extends RadixRange {
+  /** Maximum number of entries, 0 or more. */
+  readonly limit?: number | undefined;
+}
+
+/**
+ * A point-in-time view of a table, unaffected by later writes, failures and leaves.
+ *
+ * Taking a snapshot has no per-entry cost. Holding it keeps replaced entries in memory.
+ */
+export class TableSnapshot<T> {
+  readonly #size: number;
+  readonly #table: FrozenTable | undefined;
+  readonly #read: ValueReader<T>;
+
+  constructor(store: EntryStore, space: string, table: string, read: ValueReader<T>) {
+    this.#size = store.visibleCount(space, table);
+    this.#table = store.frozen(space, table);
+    this.#read = read;
+  }
+
+  /** Number of visible entries, including those with unreadable values. */
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Returns a key's value, or undefined if it is absent or unreadable. Linear in the key length. */
+  get(key: string): T | undefined;
+  /** The value with its owner and time. */
+  get(key: string, options: { readonly detail: true }): TableEntry<T> | undefined;
+  get(key: string, options?: { readonly detail: true }): T | TableEntry<T> | undefined {
+    const stored = this.#visible(key);
+    const entry = stored && readEntry(stored, this.#read);
+    return options?.detail === true ? entry : entry?.value;
+  }
+
+  /** Whether the key had a visible entry. */
+  has(key: string): boolean {
+    return this.#visible(key) !== undefined;
+  }
+
+  /** Iterates lazily over the entries, in UTF-8 byte order of the keys. */
+  entries(range: KeyRange = {}): Generator<TableEntry<T>, void> {
+    checkRange(range);
+    const read: ValueReader<T> = (entry) =>
+      this.#table?.wasVisible(entry) === true ? this.#read(entry) : ABSENT;
+    return readEntries(this.#table?.entries.range(range) ?? [], read, range.limit);
+  }
+
+  #visible(key: string): StoredEntry | undefined {
+    const entry = this.#table?.entries.get(key);
+    return entry && this.#table?.wasVisible(entry) === true ? entry : undefined;
+  }
+}
+
+/** Decodes an entry, or returns undefined if it is unreadable. */
+export function readEntry<T>(entry: StoredEntry, read: ValueReader<T>): TableEntry<T> | undefined {
+  const value = read(entry);
+  if (value === ABSENT) return undefined;
+  return Object.freeze({ key: entry.key, value, owner: entry.owner, time: entry.time });
+}
+
+/** Decodes up to `limit` entries, skipping unreadable ones. */
+export function* readEntries<T>(
+  entries: Iterable<StoredEntry>,
+  read: ValueReader<T>,
+  limit: number = Infinity,
+): Generator<TableEntry<T>, void> {
+  let left = limit;
+  for (const stored of entries) {
+    if (left <= 0) return;
+    const entry = readEntry(stored, read);
+    if (entry === undefined) continue;
+    left -= 1;
+    yield entry;
+  }
+}
+
+const RANGE_RULES = { prefix: TEXT, from: TEXT, to: TEXT, limit: integer(0), reverse: FLAG };
+
+/** @throws StateError with `ERR_ARGUMENT_INVALID` */
+export function checkRange(range: KeyRange | null): void {
+  const { limit, reverse }: KeyRange = range ?? { limit: -1 };
+  checkOptions('range', range, RANGE_RULES, { limit, reverse });
+}

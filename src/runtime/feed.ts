@@ -1,0 +1,211 @@
+import type { Clock, Timer } from './index.ts';
+import { addAbortListener, removeAbortListener } from './index.ts';
+
+/*
+ * The async iterator behind event streams and the watches of tables, channels and presence:
+ *
+ *   source ─▶ feed ─▶ iterator ─▶ for await
+ *
+ * Each kind of feed bounds its unread items in its own way. The iterator handles promises and signals.
+ * A fast reader with a backlog would block the event loop, so it pauses after every 128 items.
+ */
+
+const ITEMS_PER_TURN = 128;
+
+/** Returned by a feed that did some work and has no item yet, so that the iterator can count the work. */
+export const SKIPPED: unique symbol = Symbol('skipped');
+
+/** An item, {@link SKIPPED}, or null if no item is available. */
+type Taken<T> = T | typeof SKIPPED | null;
+
+/** One reader's unread items. */
+export abstract class Feed<T> {
+  /** Whether no further items will be queued. */
+  isEnded = false;
+  /** Set by the reader. Called when the feed may have items, or has ended. */
+  onReadable: () => void = () => undefined;
+  /** Set by the reader. Called when unread items were lost. */
+  onFailure: (reason: unknown) => void = () => undefined;
+  /** Set by the source. Unsubscribes the feed. */
+  onEnd: () => void = () => undefined;
+
+  abstract get bufferedCount(): number;
+
+  /** Returns the next item. Must not throw. */
+  abstract take(): Taken<T>;
+
+  /** Discards the queued items. */
+  abstract clear(): void;
+
+  /** Ends the feed. Queued items can still be read. */
+  end(): void {
+    if (this.isEnded) return;
+    this.isEnded = true;
+    this.onEnd();
+    this.onReadable();
+  }
+}
+
+interface Waiter<T> {
+  resolve(result: IteratorResult<T, undefined>): void;
+  reject(reason: unknown): void;
+}
+
+/** Yields a feed's items to one reader. Exiting a `for await` loop or an `await using` scope ends it. */
+export class FeedIterator<T> implements AsyncIterableIterator<T, undefined>, AsyncDisposable {
+  readonly #feed: Feed<T>;
+  readonly #signal: AbortSignal | undefined;
+  readonly #clock: Clock | undefined;
+  readonly #waiters: Waiter<T>[] = [];
+  #taken = 0;
+  #pause: Timer | null = null;
+  #failure: { readonly reason: unknown } | null = null;
+  #isFinished = false;
+  #isServing = false;
+
+  /** @param clock - without it, reading never pauses */
+  constructor(feed: Feed<T>, signal: AbortSignal | undefined, clock?: Clock) {
+    this.#feed = feed;
+    this.#signal = signal;
+    this.#clock = clock;
+    feed.onFailure = (reason) => this.#fail(reason);
+    feed.onReadable = () => {
+      // The signal must not keep an ended, unread feed in memory.
+      if (feed.isEnded) removeAbortListener(signal, this.#onAbort);
+      this.#serve();
+    };
+    if (signal?.aborted === true) this.#onAbort();
+    else addAbortListener(signal, this.#onAbort);
+  }
+
+  /** Number of unread items, excluding a watch's initial snapshot. */
+  get bufferedCount(): number {
+    return this.#feed.bufferedCount;
+  }
+
+  /** Returns the next item. After an abort or an overflow, rejects once with the reason. */
+  next(): Promise<IteratorResult<T, undefined>> {
+    const failure = this.#failure;
+    this.#failure = null;
+    if (failure !== null) return this.throw(failure.reason);
+    if (this.#isFinished) return this.return();
+    return new Promise((resolve, reject) => {
+      this.#waiters.push({ resolve, reject });
+      this.#serve();
+    });
+  }
+
+  /** Ends the iteration and discards unread items. */
+  return(): Promise<IteratorResult<T, undefined>> {
+    this.#finish();
+    return Promise.resolve({ done: true, value: undefined });
+  }
+
+  /** Ends the iteration, discards unread items and rejects with `reason`. */
+  throw(reason?: unknown): Promise<IteratorResult<T, undefined>> {
+    this.#finish();
+    // Pass on the reason unchanged, even if it is not an Error.
+    // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors
+    return Promise.reject(reason);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  readonly #onAbort = (): void => this.#fail(this.#signal?.reason);
+
+  #serve(): void {
+    // Taking an item can run user code that queues another, which must not overtake it.
+    if (this.#isServing) return;
+    this.#isServing = true;
+    try {
+      this.#resolveWaiters();
+    } finally {
+      this.#isServing = false;
+    }
+  }
+
+  /** Resolves pending `next` calls, within this event loop turn's budget. */
+  #resolveWaiters(): void {
+    while (this.#waiters.length > 0 && !this.#isFinished && this.#pause === null) {
+      if (this.#taken >= ITEMS_PER_TURN && this.#clock !== undefined) {
+        this.#pause = this.#clock.afterPendingInput(() => {
+          this.#pause = null;
+          this.#taken = 0;
+          this.#serve();
+        });
+        return;
+      }
+      const value = this.#feed.take();
+      if (value === null) {
+        if (this.#feed.isEnded) this.#finish();
+        return;
+      }
+      this.#taken += 1;
+      if (value !== SKIPPED) this.#waiters.shift()?.resolve({ done: false, value });
+    }
+  }
+
+  #fail(reason: unknown): void {
+    if (this.#isFinished) return;
+    if (this.#waiters.length === 0) this.#failure = { reason };
+    for (const waiter of this.#waiters.splice(0)) waiter.reject(reason);
+    this.#finish();
+  }
+
+  /** Every way to end comes here. It releases the timers, the signal and the subscription. */
+  #finish(): void {
+    if (this.#isFinished) return;
+    this.#isFinished = true;
+    this.#pause?.cancel();
+    this.#feed.clear();
+    this.#feed.end();
+    for (const waiter of this.#waiters.splice(0)) waiter.resolve({ done: true, value: undefined });
+  }
+}
+
+/** Compact after this many items are taken, to release their slots. */
+const COMPACT_AT = 1024;
+
+/** A queue that, unlike `Array.shift`, does not move the other items on every removal. */
+export class Fifo<T> {
+  #items: (T | undefined)[] = [];
+  #head = 0;
+
+  get length(): number {
+    return this.#items.length - this.#head;
+  }
+
+  push(item: T): void {
+    this.#items.push(item);
+  }
+
+  /** Returns the oldest item without removing it. */
+  peek(): T | undefined {
+    return this.#items[this.#head];
+  }
+
+  /** Removes and returns the oldest item. */
+  take(): T | undefined {
+    const item = this.#items[this.#head];
+    if (item === undefined) return undefined;
+    this.#items[this.#head] = undefined;
+    this.#head += 1;
+    if (this.#head === this.#items.length) this.clear();
+    else if (this.#head >= COMPACT_AT && 2 * this.#head >= this.#items.length) {
+      this.#items = this.#items.slice(this.#head);
+      this.#head = 0;
+    }
+    return item;
+  }
+
+  clear(): void {
+    this.#items = [];
+    this.#head = 0;
+  }
+}
