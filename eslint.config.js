@@ -123,7 +123,11 @@ export default defineConfig(
     rules: { 'no-restricted-imports': ['error', nodeModulesOfCiphers] },
   },
   {
-    files: ['src/codec/bytes/bytes.ts', 'src/socket.io/message.ts'],
+    files: [
+      'src/codec/bytes/bytes.ts',
+      'src/codec/bytes/kept-bytes.ts',
+      'src/socket.io/message.ts',
+    ],
     rules: { 'no-restricted-imports': ['error', nodeModulesOfBytes] },
   },
   {

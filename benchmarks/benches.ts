@@ -40,7 +40,7 @@ export const TABLE_BENCHES: readonly AnyBench[] = [
 ];
 
 /** Clusters on loopback. */
-export const RING_BENCHES: readonly AnyBench[] = [
+export const CLUSTER_BENCHES: readonly AnyBench[] = [
   sync,
   syncCold,
   syncGoWire,
@@ -54,7 +54,7 @@ export const RING_BENCHES: readonly AnyBench[] = [
 export const BENCHES: readonly AnyBench[] = [
   ...CODEC_BENCHES,
   ...TABLE_BENCHES,
-  ...RING_BENCHES,
+  ...CLUSTER_BENCHES,
   besideSwim,
   besideSwimFast,
   besideRedis,

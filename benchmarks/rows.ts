@@ -158,7 +158,7 @@ const coldRow = (entries: string, size: number): Row[] =>
     [`bulk sync of ${entries}, the first of both processes`, 'ms', null],
   ]);
 
-const ringRows = (size: number): Row[] => [
+const clusterRows = (size: number): Row[] => [
   ...rowsOf({ bench: 'one-create', size, runs: 3, unit: 'ms' }, [
     [`one create until all of ${size}, median of 10`, 'ms', 0.5],
     [`one create until all of ${size}, longest of 10`, 'most-ms', null],
@@ -177,7 +177,7 @@ const ringRows = (size: number): Row[] => [
   ]),
 ];
 
-const rings: readonly Row[] = [
+const clusters: readonly Row[] = [
   ...syncRows('10,000', 10_000),
   ...coldRow('10,000', 10_000),
   ...syncRows('100,000', 100_000),
@@ -186,8 +186,8 @@ const rings: readonly Row[] = [
     ['24 MB in 24 entries', 'ms', null],
     ['24 MB in 24 entries, bytes sent by both', 'bytes', null, 'bytes'],
   ]),
-  ...ringRows(5),
-  ...ringRows(20),
+  ...clusterRows(5),
+  ...clusterRows(20),
   ...rowsOf({ bench: 'one-create', size: 50, runs: 1, unit: 'ms' }, [
     ['one create until all of 50, median of 10', 'ms', null],
   ]),
@@ -205,7 +205,7 @@ const rings: readonly Row[] = [
 ];
 
 /** All rows, in run order. */
-export const ROWS: readonly Row[] = [...codec, ...tables, ...rings];
+export const ROWS: readonly Row[] = [...codec, ...tables, ...clusters];
 
 const writes = rowsOf({ bench: 'writes', size: 10_000, runs: 5, unit: 'ns' }, [
   ['create, one of 10,000', 'create', null],

@@ -42,6 +42,7 @@ export type {
   Converged,
   FlushOptions,
   FlushResult,
+  LocalNode,
   MemberLag,
   MembersForOptions,
   MessagesLost,
@@ -80,7 +81,16 @@ export type {
   WritersPolicy,
 } from './networkdb/index.ts';
 export { bytes, json, NetworkDB, NODE_TABLE, protobuf, utf8 } from './networkdb/index.ts';
-export type { ConfigProblem, ErrorCode, LogFields, Logger, WaitOptions } from './runtime/index.ts';
+export type {
+  Clock,
+  ConfigProblem,
+  ErrorCode,
+  LogFields,
+  Logger,
+  Random,
+  Timer,
+  WaitOptions,
+} from './runtime/index.ts';
 export {
   CodecError,
   ConfigError,

@@ -2,7 +2,7 @@ import type { NetworkDBOptions } from '../src/networkdb/index.ts';
 import { NetworkDB } from '../src/networkdb/index.ts';
 import type { MemoryRuntime } from '../src/simulator/index.ts';
 import { createMemoryRuntime } from '../src/simulator/index.ts';
-import { Ring } from './memberlists.ts';
+import { MemberCluster } from './memberlists.ts';
 
 /** One simulated process with a NetworkDB in it. */
 export interface ClusterNode {
@@ -12,7 +12,7 @@ export interface ClusterNode {
 }
 
 /** A cluster of NetworkDB nodes in virtual time: membership, codec and tables all real. */
-export class Cluster extends Ring {
+export class Cluster extends MemberCluster {
   readonly dbs: ClusterNode[] = [];
   #spawned = 0;
 

@@ -1,30 +1,26 @@
 import type { MemberlistDelegates, MemberlistOptions } from '../src/memberlist/index.ts';
 import { Memberlist } from '../src/memberlist/index.ts';
 import { SeededRandom } from '../src/runtime/index.ts';
-import type {
-  MemoryFiles,
-  MemoryNetworkOptions,
-  MemoryRuntime,
-} from '../src/simulator/index.ts';
+import type { MemoryFiles, MemoryNetworkOptions, MemoryRuntime } from '../src/simulator/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../src/simulator/index.ts';
 
 /*
- * A ring in virtual time. Members run the real code on the in-memory transport; only `settle` and the
+ * A cluster in virtual time. Members run the real code on the in-memory transport; only `settle` and the
  * `run` methods move time, so a test says exactly when things happen.
  */
 
 /** One simulated process with a member in it. */
-export interface RingNode {
+export interface MemberNode {
   readonly member: Memberlist;
   readonly runtime: MemoryRuntime;
   readonly host: string;
 }
 
 /** A simulated network and the processes on it. */
-export class Ring {
+export class MemberCluster {
   readonly clock: VirtualClock;
   readonly network: MemoryNetwork;
-  readonly nodes: RingNode[] = [];
+  readonly nodes: MemberNode[] = [];
   #spawned = 0;
   readonly #seed: number;
 
@@ -51,7 +47,7 @@ export class Ring {
   async spawn(
     options: MemberlistOptions = {},
     o: { host?: string; delegates?: MemberlistDelegates; files?: MemoryFiles } = {},
-  ): Promise<RingNode> {
+  ): Promise<MemberNode> {
     this.#spawned += 1;
     const host = o.host ?? `10.0.0.${this.#spawned}`;
     const seed = this.#seed * 1000 + this.#spawned;
@@ -75,13 +71,13 @@ export class Ring {
   }
 
   /** Starts `count` members and joins them through the first. */
-  async spawnJoined(count: number, options: MemberlistOptions = {}): Promise<RingNode[]> {
-    const nodes: RingNode[] = [];
+  async spawnJoined(count: number, options: MemberlistOptions = {}): Promise<MemberNode[]> {
+    const nodes: MemberNode[] = [];
     for (let i = 0; i < count; i += 1) nodes.push(await this.spawn(options));
-    const [seed, ...others] = nodes as [RingNode, ...RingNode[]];
+    const [seed, ...others] = nodes as [MemberNode, ...MemberNode[]];
     for (const node of others) await this.settle(node.member.join([seed.host]));
     const isWhole = this.runUntil(() => nodes.every((n) => n.member.memberCount === count), 30_000);
-    if (!isWhole) throw new Error(`a ring of ${count} did not form in 30 s`);
+    if (!isWhole) throw new Error(`a cluster of ${count} did not form in 30 s`);
     return nodes;
   }
 

@@ -12,7 +12,7 @@ const POLL_MS = 1;
 const PATIENCE_MS = 60_000;
 
 /** One member, and its table once it is on the network. */
-export interface RingMember {
+export interface ClusterMember {
   readonly db: NetworkDB;
   readonly port: number;
   table: Table<Uint8Array> | null;
@@ -29,7 +29,7 @@ export interface MemberOptions {
 
 export const noneSent = (): Sent => ({ packets: 0, packetBytes: 0, streamBytes: 0 });
 
-export async function startMember(at: number, options: MemberOptions = {}): Promise<RingMember> {
+export async function startMember(at: number, options: MemberOptions = {}): Promise<ClusterMember> {
   const { wire = 'protobuf', sent, maxQueuedEvents } = options;
   const db = await NetworkDB.create({
     nodeName: nodeName(at),
@@ -43,12 +43,12 @@ export async function startMember(at: number, options: MemberOptions = {}): Prom
   return { db, port: db.localMember.port, table: null };
 }
 
-export const join = (member: RingMember, port: number): Promise<number> =>
+export const join = (member: ClusterMember, port: number): Promise<number> =>
   member.db.join([`127.0.0.1:${port}`]);
 
 /** Joins a network and returns the member's table. */
 export async function joinNetwork(
-  member: RingMember,
+  member: ClusterMember,
   name: string = NETWORK,
 ): Promise<Table<Uint8Array>> {
   const network = await member.db.joinNetwork(name);
@@ -57,14 +57,17 @@ export async function joinNetwork(
 }
 
 /** Starts `size` members and waits until all see each other. */
-export async function startRing(size: number, options: MemberOptions = {}): Promise<RingMember[]> {
-  const members: RingMember[] = [];
+export async function startCluster(
+  size: number,
+  options: MemberOptions = {},
+): Promise<ClusterMember[]> {
+  const members: ClusterMember[] = [];
   for (let at = 1; at <= size; at += 1) {
     const member = await startMember(at, options);
     members.push(member);
     if (at > 1) await join(member, members[0]?.port ?? 0);
   }
-  const all = (count: (member: RingMember) => number) => () =>
+  const all = (count: (member: ClusterMember) => number) => () =>
     members.every((member) => count(member) === size);
   await until(
     all(({ db }) => db.members().length),
@@ -79,12 +82,12 @@ export async function startRing(size: number, options: MemberOptions = {}): Prom
 }
 
 /** Whether a member has no pending syncs or queued gossip. */
-export function isSettled({ db }: RingMember): boolean {
+export function isSettled({ db }: ClusterMember): boolean {
   const { pendingSyncs, queued } = db.stats().tables;
   return pendingSyncs + queued.own + queued.relay + queued.oversize === 0;
 }
 
-export const closeAll = async (members: readonly RingMember[]): Promise<void> => {
+export const closeAll = async (members: readonly ClusterMember[]): Promise<void> => {
   await Promise.all(members.map(({ db }) => db.close()));
 };
 

@@ -2,9 +2,9 @@ import type { AnyBench } from '../framework/bench.ts';
 import { benchOf, check } from '../framework/bench.ts';
 import { cpuMs } from '../framework/timing.ts';
 import { OtherProcess } from './other-process.ts';
-import { closeAll, noneSent, pause, startRing, until } from './cluster.ts';
+import { closeAll, noneSent, pause, startCluster, until } from './cluster.ts';
 
-/** The cost of an idle ring, and the time to detect a killed process. */
+/** The cost of an idle cluster, and the time to detect a killed process. */
 
 const SETTLE_MS = 5_000;
 const IDLE_MS = 30_000;
@@ -15,7 +15,7 @@ export const idle: AnyBench = benchOf({
   subject: {},
   async play(_, { size }) {
     const sent = noneSent();
-    const members = await startRing(size, { sent });
+    const members = await startCluster(size, { sent });
     await pause(SETTLE_MS);
     const before = { ...sent };
     const cpu = cpuMs();
@@ -41,7 +41,7 @@ export const killed: AnyBench = benchOf({
   name: 'killed',
   subject: {},
   async play(_, { size }) {
-    const members = await startRing(size - 1);
+    const members = await startCluster(size - 1);
     const others = { entries: 0, warmUp: 0, valueBytes: 0, wire: 'protobuf' } as const;
     const victim = await OtherProcess.start({ at: size, port: members[0]?.port ?? 0, ...others });
     const all = (count: number) => () => members.every(({ db }) => db.members().length === count);

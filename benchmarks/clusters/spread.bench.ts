@@ -3,8 +3,8 @@ import type { AnyBench } from '../framework/bench.ts';
 import { benchOf, check } from '../framework/bench.ts';
 import { cpuMs } from '../framework/timing.ts';
 import { keyOf, valueOf } from '../framework/workload.ts';
-import type { RingMember } from './cluster.ts';
-import { closeAll, isSettled, pause, startRing, until } from './cluster.ts';
+import type { ClusterMember } from './cluster.ts';
+import { closeAll, isSettled, pause, startCluster, until } from './cluster.ts';
 
 /** Time for one member's creates to reach all `size` members, all in this process. */
 
@@ -13,15 +13,15 @@ const SINGLES = 10;
 const BETWEEN_MS = 137;
 const MANY = 1_000;
 
-/** Starts a ring and waits until it is idle. On a busy machine the initial syncs can outlast the pause. */
-async function ringAtRest(size: number): Promise<RingMember[]> {
-  const members = await startRing(size);
+/** Starts a cluster and waits until it is idle. On a busy machine the initial syncs can outlast the pause. */
+async function clusterAtRest(size: number): Promise<ClusterMember[]> {
+  const members = await startCluster(size);
   await pause(SETTLE_MS);
   await until(() => members.every(isSettled), 'rest');
   return members;
 }
 
-async function waitForAll(members: readonly RingMember[], count: number): Promise<void> {
+async function waitForAll(members: readonly ClusterMember[], count: number): Promise<void> {
   await until(
     () => members.every(({ table }) => table?.size === count),
     'the entries to reach all members',
@@ -32,7 +32,7 @@ export const oneCreate: AnyBench = benchOf({
   name: 'one-create',
   subject: {},
   async play(_, { size }) {
-    const members = await ringAtRest(size);
+    const members = await clusterAtRest(size);
     const took: number[] = [];
     for (let at = 0; at < SINGLES; at += 1) {
       const startedAt = performance.now();
@@ -50,7 +50,7 @@ export const manyCreates: AnyBench = benchOf({
   name: 'many-creates',
   subject: {},
   async play(_, { size }) {
-    const members = await ringAtRest(size);
+    const members = await clusterAtRest(size);
     const before = cpuMs();
     const startedAt = performance.now();
     for (let at = 0; at < MANY; at += 1) members[0]?.table?.create(keyOf(at), valueOf(at));

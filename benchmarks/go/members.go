@@ -16,9 +16,9 @@ import (
 	"github.com/moby/moby/v2/daemon/libnetwork/networkdb"
 )
 
-var ringKey = bytes.Repeat([]byte{7}, 32)
+var clusterKey = bytes.Repeat([]byte{7}, 32)
 
-// A member of a ring on loopback, encrypted.
+// A member of a cluster on loopback, encrypted.
 type member struct {
 	db   *networkdb.NetworkDB
 	name string
@@ -33,7 +33,7 @@ func startMember(at int) (*member, error) {
 		c.Hostname = c.NodeID
 		c.BindAddr = "127.0.0.1"
 		c.AdvertiseAddr = "127.0.0.1"
-		c.Keys = [][]byte{ringKey}
+		c.Keys = [][]byte{clusterKey}
 		port, err := freePort()
 		if err != nil {
 			return nil, err
@@ -63,12 +63,12 @@ func (m *member) join(port int) error {
 
 func (m *member) count() int { return len(m.db.GetTableByNetwork(tableName, networkName)) }
 
-// joinPatience is how long a ring may take to form. Above 32 members a push/pull comes once in a minute or more, and it
+// joinPatience is how long a cluster may take to form. Above 32 members a push/pull comes once in a minute or more, and it
 // is what tells of a newcomer whose gossip was lost.
 const joinPatience = 4 * time.Minute
 
-// ring starts so many members in this process, all of them known to all, on one network.
-func ring(size int) ([]*member, error) {
+// cluster starts so many members in this process, all of them known to all, on one network.
+func cluster(size int) ([]*member, error) {
 	var members []*member
 	for i := range size {
 		m, err := startMember(i + 1)

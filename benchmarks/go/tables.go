@@ -13,7 +13,7 @@ func millis(since time.Time) float64 { return float64(time.Since(since).Microsec
 func cpuMillis() float64 { return float64(cpu().Microseconds()) / 1000 }
 
 func creates(size int, _ time.Duration) (Figures, error) {
-	members, err := ring(2)
+	members, err := cluster(2)
 	if err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func eventsFrom(owner string, size, perMessage int) ([][]byte, error) {
 }
 
 func bulkEvents(size int, _ time.Duration) (Figures, error) {
-	members, err := ring(2)
+	members, err := cluster(2)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func bulkEvents(size int, _ time.Duration) (Figures, error) {
 }
 
 func gossipEvents(size int, _ time.Duration) (Figures, error) {
-	members, err := ring(2)
+	members, err := cluster(2)
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func gossipEvents(size int, _ time.Duration) (Figures, error) {
 }
 
 func get(size int, budget time.Duration) (Figures, error) {
-	members, err := ring(1)
+	members, err := cluster(1)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func get(size int, budget time.Duration) (Figures, error) {
 }
 
 func memory(size int, _ time.Duration) (Figures, error) {
-	members, err := ring(2)
+	members, err := cluster(2)
 	if err != nil {
 		return nil, err
 	}

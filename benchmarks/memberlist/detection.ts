@@ -1,5 +1,5 @@
 import { isMember } from '../../src/memberlist/members/member.ts';
-import { Ring } from '../../testkit/memberlists.ts';
+import { MemberCluster } from '../../testkit/memberlists.ts';
 
 /*
  * Measures the time until all members declare a crashed member dead. Virtual time, 1 ms links, eight seeds.
@@ -14,20 +14,20 @@ async function detectionMs(
   members: number,
   seed: number,
 ): Promise<number> {
-  const ring = new Ring({ seed });
-  const nodes = await ring.spawnJoined(members, { profile });
-  ring.runFor(3000 + seed * 370);
+  const cluster = new MemberCluster({ seed });
+  const nodes = await cluster.spawnJoined(members, { profile });
+  cluster.runFor(3000 + seed * 370);
   const [victim, ...others] = nodes.reverse();
-  if (victim === undefined) throw new Error('a ring needs members');
+  if (victim === undefined) throw new Error('a cluster needs members');
   victim.runtime.crash();
-  const crashedAt = ring.clock.now();
+  const crashedAt = cluster.clock.now();
   const { name } = victim.member;
-  ring.runUntil(
+  cluster.runUntil(
     () => others.every(({ member }) => !isMember({ state: member.member(name)?.state ?? 'dead' })),
     600_000,
   );
-  const tookMs = ring.clock.now() - crashedAt;
-  await ring.close();
+  const tookMs = cluster.clock.now() - crashedAt;
+  await cluster.close();
   return tookMs;
 }
 

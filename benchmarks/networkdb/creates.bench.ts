@@ -1,7 +1,7 @@
 import type { Table } from '../../src/networkdb/index.ts';
 import type { AnyBench } from '../framework/bench.ts';
 import { benchOf, check, checkSame } from '../framework/bench.ts';
-import { closeAll, startRing } from '../clusters/cluster.ts';
+import { closeAll, startCluster } from '../clusters/cluster.ts';
 import { cpuMs } from '../framework/timing.ts';
 import { keyOf, valueOf } from '../framework/workload.ts';
 
@@ -17,7 +17,7 @@ export const creates: AnyBench = benchOf({
     },
   },
   async play({ create }, { size }) {
-    const members = await startRing(2);
+    const members = await startCluster(2);
     const table = members[0]?.table;
     if (!table) throw new Error('the first member has no table');
     const keys = Array.from({ length: size }, (_, at) => keyOf(at));

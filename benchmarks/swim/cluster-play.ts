@@ -2,11 +2,11 @@ import { median } from '../../testkit/report/statistics.ts';
 import type { Figures } from '../framework/bench.ts';
 import { check } from '../framework/bench.ts';
 import { pause, until } from '../clusters/cluster.ts';
-import type { RingNode } from './node.ts';
+import type { MemberNode } from './node.ts';
 import { FIRST_METADATA } from './node.ts';
 
 /**
- * Measures a small ring of either implementation: startup time, idle cost, metadata spread, crash detection, and false
+ * Measures a small cluster of either implementation: startup time, idle cost, metadata spread, crash detection, and false
  * failures after an event loop stall. Results are verified, and figures that time out are omitted.
  */
 
@@ -34,15 +34,15 @@ export const PACE: Pace = {
 
 const METADATA_CHANGES = 5;
 
-/** Makes the processes of a ring; they have not joined yet. */
-export type MakeRing = () => Promise<readonly RingNode[]>;
+/** Makes the processes of a cluster; they have not joined yet. */
+export type MakeCluster = () => Promise<readonly MemberNode[]>;
 
-/** Runs all measurements, with a fresh ring for each stall. */
-export async function playRings(make: MakeRing, pace: Pace): Promise<Figures> {
-  let figures: Figures = await withRing(make, pace, async (ring, startMs) => {
-    const rest = await idle(ring, pace);
-    const metadataMs = await metadata(ring, pace);
-    const killedMs = await killed(ring, pace);
+/** Runs all measurements, with a fresh cluster for each stall. */
+export async function playClusters(make: MakeCluster, pace: Pace): Promise<Figures> {
+  let figures: Figures = await withCluster(make, pace, async (cluster, startMs) => {
+    const rest = await idle(cluster, pace);
+    const metadataMs = await metadata(cluster, pace);
+    const killedMs = await killed(cluster, pace);
     return {
       ...{ 'start-ms': startMs, ...rest },
       ...(metadataMs !== null && { 'metadata-ms': metadataMs }),
@@ -50,30 +50,32 @@ export async function playRings(make: MakeRing, pace: Pace): Promise<Figures> {
     };
   });
   for (const durationMs of pace.stallsMs) {
-    const blame = await withRing(make, pace, async (ring) => stall(ring, durationMs, pace));
+    const blame = await withCluster(make, pace, async (cluster) =>
+      stall(cluster, durationMs, pace),
+    );
     figures = { ...figures, ...blame };
   }
   return figures;
 }
 
-async function withRing(
-  make: MakeRing,
+async function withCluster(
+  make: MakeCluster,
   pace: Pace,
-  play: (ring: readonly RingNode[], startMs: number) => Promise<Figures>,
+  play: (cluster: readonly MemberNode[], startMs: number) => Promise<Figures>,
 ): Promise<Figures> {
-  const ring = await make();
+  const cluster = await make();
   try {
     const from = performance.now();
-    const [first, ...others] = ring;
-    check(first !== undefined && others.length > 0, 'a ring has several members');
+    const [first, ...others] = cluster;
+    check(first !== undefined && others.length > 0, 'a cluster has several members');
     first?.join(null);
     for (const other of others) other.join(first?.name ?? null);
-    await until(() => knowAll(ring), 'a ring that knows all its members', pace.patienceMs);
+    await until(() => knowAll(cluster), 'a cluster that knows all its members', pace.patienceMs);
     const startMs = performance.now() - from;
     await pause(pace.settleMs);
-    return await play(ring, startMs);
+    return await play(cluster, startMs);
   } finally {
-    for (const node of ring) node.kill();
+    for (const node of cluster) node.kill();
   }
 }
 
@@ -81,38 +83,41 @@ async function withRing(
  * Whether each member has seen every other, with its metadata, at some point. On a busy machine swim declares so many
  * members faulty that all views may never be complete at once.
  */
-function knowAll(ring: readonly RingNode[]): boolean {
-  return ring.every((node) =>
-    ring.every((other) => other === node || node.hasSeen(other.name, FIRST_METADATA)),
+function knowAll(cluster: readonly MemberNode[]): boolean {
+  return cluster.every((node) =>
+    cluster.every((other) => other === node || node.hasSeen(other.name, FIRST_METADATA)),
   );
 }
 
-async function idle(ring: readonly RingNode[], { idleMs }: Pace): Promise<Figures> {
-  const faultyBefore = blamed(ring);
-  const before = await Promise.all(ring.map(async (node) => node.cost()));
+async function idle(cluster: readonly MemberNode[], { idleMs }: Pace): Promise<Figures> {
+  const faultyBefore = blamed(cluster);
+  const before = await Promise.all(cluster.map(async (node) => node.cost()));
   const from = performance.now();
   await pause(idleMs);
-  const after = await Promise.all(ring.map(async (node) => node.cost()));
-  const per = ((performance.now() - from) / 1000) * ring.length;
+  const after = await Promise.all(cluster.map(async (node) => node.cost()));
+  const per = ((performance.now() - from) / 1000) * cluster.length;
   const sum = (key: 'packets' | 'bytes' | 'cpuMs'): number =>
     after.reduce((total, cost, at) => total + cost[key] - (before[at]?.[key] ?? 0), 0) / per;
   const figures = {
     'packets-per-s': sum('packets'),
     'bytes-per-s': sum('bytes'),
     'cpu-ms-per-s': sum('cpuMs'),
-    'idle-blamed': blamed(ring) - faultyBefore,
+    'idle-blamed': blamed(cluster) - faultyBefore,
   };
   check(figures['packets-per-s'] > 0 && figures['bytes-per-s'] > 0, 'traffic');
   return figures;
 }
 
 /** Median time for a metadata change to reach all other members, or null if one times out. */
-async function metadata(ring: readonly RingNode[], { patienceMs }: Pace): Promise<number | null> {
+async function metadata(
+  cluster: readonly MemberNode[],
+  { patienceMs }: Pace,
+): Promise<number | null> {
   const took: number[] = [];
   for (let at = 0; at < METADATA_CHANGES; at += 1) {
     const text = `change ${at}`;
-    const node = ring[at % ring.length] as RingNode;
-    const others = ring.filter((each) => each !== node);
+    const node = cluster[at % cluster.length] as MemberNode;
+    const others = cluster.filter((each) => each !== node);
     check(
       others.every((other) => !other.hasSeen(node.name, text)),
       'metadata that nobody has set',
@@ -129,9 +134,12 @@ async function metadata(ring: readonly RingNode[], { patienceMs }: Pace): Promis
   return median(took);
 }
 
-async function killed(ring: readonly RingNode[], { patienceMs }: Pace): Promise<number | null> {
-  const victim = ring.at(-1) as RingNode;
-  const others = ring.slice(0, -1);
+async function killed(
+  cluster: readonly MemberNode[],
+  { patienceMs }: Pace,
+): Promise<number | null> {
+  const victim = cluster.at(-1) as MemberNode;
+  const others = cluster.slice(0, -1);
   const from = performance.now();
   victim.kill();
   const isGone = (): boolean => others.every(({ view }) => !(victim.name in view.members));
@@ -140,19 +148,19 @@ async function killed(ring: readonly RingNode[], { patienceMs }: Pace): Promise<
 
 /** Counts failure reports after one member stalls: those about it, and those by it. */
 async function stall(
-  ring: readonly RingNode[],
+  cluster: readonly MemberNode[],
   durationMs: number,
   { watchMs }: Pace,
 ): Promise<Figures> {
-  const stalled = ring.at(-1) as RingNode;
-  const others = ring.slice(0, -1);
-  const before = ring.map(({ view }) => view.faulty.length);
-  const fresh = (node: RingNode): readonly string[] =>
-    node.view.faulty.slice(before[ring.indexOf(node)] ?? 0);
+  const stalled = cluster.at(-1) as MemberNode;
+  const others = cluster.slice(0, -1);
+  const before = cluster.map(({ view }) => view.faulty.length);
+  const fresh = (node: MemberNode): readonly string[] =>
+    node.view.faulty.slice(before[cluster.indexOf(node)] ?? 0);
   stalled.stall(durationMs);
   await pause(durationMs + watchMs);
-  const isMissing = ring.flatMap((node) =>
-    ring.filter((other) => other !== node && !(other.name in node.view.members)),
+  const isMissing = cluster.flatMap((node) =>
+    cluster.filter((other) => other !== node && !(other.name in node.view.members)),
   );
   return {
     [`stall-${durationMs}-blamed`]: others.filter((node) => fresh(node).includes(stalled.name))
@@ -163,8 +171,8 @@ async function stall(
 }
 
 /** Total failure reports so far. */
-function blamed(ring: readonly RingNode[]): number {
-  return ring.reduce((sum, { view }) => sum + view.faulty.length, 0);
+function blamed(cluster: readonly MemberNode[]): number {
+  return cluster.reduce((sum, { view }) => sum + view.faulty.length, 0);
 }
 
 async function comes(holds: () => boolean, patienceMs: number): Promise<boolean> {

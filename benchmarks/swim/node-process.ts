@@ -2,10 +2,10 @@ import type { ChildProcess } from 'node:child_process';
 import { fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-import type { Cost, Kind, Order, RingNode, Told, View } from './node.ts';
+import type { Cost, Kind, Order, MemberNode, Told, View } from './node.ts';
 
 /** A member in its own child process. */
-export class NodeProcess implements RingNode {
+export class NodeProcess implements MemberNode {
   readonly #child: ChildProcess;
   #name = '';
   #view: View = { members: {}, faulty: [] };

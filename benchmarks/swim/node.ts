@@ -20,7 +20,7 @@ export interface Cost {
 }
 
 /** A member in another process. */
-export interface RingNode {
+export interface MemberNode {
   /** Host and port. */
   readonly name: string;
   /** The last reported view. */

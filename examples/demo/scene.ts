@@ -16,7 +16,7 @@ export interface Scene {
   readonly ledger: Ledger;
   readonly expectations: Expectations;
   readonly measured: Measured;
-  /** The ring's key; rotation replaces it. */
+  /** The cluster's key; rotation replaces it. */
   key: Uint8Array;
 }
 

@@ -4,7 +4,7 @@ import type { GatewayOptions } from '../../src/gateway/gateway.ts';
 import { Gateway } from '../../src/gateway/gateway.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
 import type { SimGateway } from './sockets.ts';
-import { Links } from './sockets.ts';
+import { Sockets } from './sockets.ts';
 
 /** The URL of the gateway of a node. */
 export function urlOf({ name }: { readonly name: string }): string {
@@ -13,12 +13,12 @@ export function urlOf({ name }: { readonly name: string }): string {
 
 /** Gateways and agents in a simulated world. The token of an agent is its id. */
 export class SimFleet {
-  readonly links: Links;
+  readonly sockets: Sockets;
   readonly gateways: SimGateway[] = [];
   readonly #options: Partial<GatewayOptions>;
 
   constructor(world: World, options: Partial<GatewayOptions> = {}) {
-    this.links = new Links(world);
+    this.sockets = new Sockets(world);
     this.#options = options;
   }
 
@@ -29,12 +29,12 @@ export class SimFleet {
     const authorize: GatewayOptions['authorize'] = ({ token }) => token;
     const given = { url, authorize, heartbeatMs: 5_000, ...this.#options, ...options };
     const gateway = new Gateway(network, given, () => {
-      this.links.ended(url);
+      this.sockets.ended(url);
     });
     const served = { url, node, gateway };
     const at = this.gateways.findIndex((each) => each.url === url);
     this.gateways.splice(at < 0 ? this.gateways.length : at, at < 0 ? 0 : 1, served);
-    this.links.add(served);
+    this.sockets.add(served);
     return served;
   }
 
@@ -46,6 +46,6 @@ export class SimFleet {
   ): Agent<State> {
     const gateways = this.gateways.map(({ url }) => url);
     const allowedHosts = ['*.test'];
-    return startAgent({ gateways, token: id, allowedHosts, ...options }, this.links.ports(heard));
+    return startAgent({ gateways, token: id, allowedHosts, ...options }, this.sockets.ports(heard));
   }
 }

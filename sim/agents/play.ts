@@ -174,7 +174,7 @@ class Scenario {
     this.#faults[fault] += 1;
     switch (fault) {
       case 'kill':
-        this.#fleet.links.kill(gateway);
+        this.#fleet.sockets.kill(gateway);
         await world.sleep(this.#below(20_000));
         return this.#serve(await world.restart(node));
       case 'pause':
@@ -186,9 +186,9 @@ class Scenario {
         gateway.gateway.setWeight(1);
         return;
       case 'cut':
-        this.#fleet.links.cut.add(url);
+        this.#fleet.sockets.cut.add(url);
         await world.sleep(this.#below(30_000));
-        this.#fleet.links.cut.delete(url);
+        this.#fleet.sockets.cut.delete(url);
         return;
       case 'partition':
         world.partition([[node], world.nodes.filter((each) => each !== node)]);

@@ -1,12 +1,12 @@
 import type { AgentPorts, AgentSocket } from '../../src/agent/ports.ts';
 import type { Gateway } from '../../src/gateway/gateway.ts';
-import type { Link, LinkHandlers } from '../../src/runtime/index.ts';
+import type { TextSocket, TextSocketHandlers } from '../../src/runtime/index.ts';
 import { randomFraction } from '../../src/runtime/index.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
 
 /*
  * Simulated WebSockets. Messages arrive on the gateway's own clock, so a paused gateway receives them
- * late. The links of a dead process are closed, while a cut link silently drops everything.
+ * late. The sockets of a dead process are closed, while a cut socket silently drops everything.
  */
 
 const LATENCY_MS = 5;
@@ -19,8 +19,8 @@ export interface SimGateway {
   readonly gateway: Gateway;
 }
 
-/** All links of a simulated world. */
-export class Links {
+/** All sockets of a simulated world. */
+export class Sockets {
   readonly #world: World;
   readonly #gateways = new Map<string, SimGateway>();
   readonly #sockets = new Set<SimSocket>();
@@ -42,7 +42,7 @@ export class Links {
     this.ended(url);
   }
 
-  /** Closes the links of a gateway that has stopped, as its operating system would. */
+  /** Closes the sockets of a gateway that has stopped, as its operating system would. */
   ended(url: string): void {
     this.#gateways.delete(url);
     for (const socket of this.#sockets) {
@@ -87,21 +87,21 @@ export class SimSocket implements AgentSocket {
   onclose: AgentSocket['onclose'] = null;
   onerror: AgentSocket['onerror'] = null;
   readonly url: string;
-  readonly #links: Links;
+  readonly #sockets: Sockets;
   readonly #later: (ms: number, run: () => void) => void;
   readonly #heard: () => void;
-  #handlers: LinkHandlers | null = null;
+  #handlers: TextSocketHandlers | null = null;
   #isOpen = true;
 
   constructor(
     url: string,
-    links: Links,
+    sockets: Sockets,
     later: (ms: number, run: () => void) => void,
     heard: () => void,
   ) {
     this.#heard = heard;
     this.url = url;
-    this.#links = links;
+    this.#sockets = sockets;
     this.#later = later;
     this.#toGateway(({ gateway }) => {
       if (gateway.isFull('')) return this.closeLater(CLOSED_ABNORMALLY, '');
@@ -109,7 +109,7 @@ export class SimSocket implements AgentSocket {
       this.#toAgent(() => this.onopen?.(undefined as never));
     });
     this.#later(LATENCY_MS, () => {
-      if (links.find(url) === undefined) this.closeLater(CLOSED_ABNORMALLY, '');
+      if (sockets.find(url) === undefined) this.closeLater(CLOSED_ABNORMALLY, '');
     });
   }
 
@@ -129,16 +129,16 @@ export class SimSocket implements AgentSocket {
     this.closeLater(code, '');
   }
 
-  /** The agent learns that the link is closed. */
+  /** The agent learns that the socket is closed. */
   closeLater(code: number, reason: string): void {
     this.#toAgent(() => {
       this.#isOpen = false;
-      this.#links.drop(this);
+      this.#sockets.drop(this);
       this.onclose?.({ code, reason });
     });
   }
 
-  #gatewayEnd(): Link {
+  #gatewayEnd(): TextSocket {
     const close = (code: number, reason: string): void => {
       const handlers = this.#handlers;
       this.#handlers = null;
@@ -159,15 +159,15 @@ export class SimSocket implements AgentSocket {
   }
 
   #toAgent(run: () => void): void {
-    if (this.#links.cut.has(this.url)) return;
+    if (this.#sockets.cut.has(this.url)) return;
     this.#later(LATENCY_MS, () => {
       if (this.#isOpen) run();
     });
   }
 
   #toGateway(run: (gateway: SimGateway) => void): void {
-    const found = this.#links.find(this.url);
-    if (found === undefined || !this.#isOpen || this.#links.cut.has(this.url)) return;
+    const found = this.#sockets.find(this.url);
+    if (found === undefined || !this.#isOpen || this.#sockets.cut.has(this.url)) return;
     found.node.runtime.clock.schedule(LATENCY_MS, () => {
       run(found);
     });

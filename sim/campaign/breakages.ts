@@ -53,14 +53,14 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'entries of failed members are not hidden',
-    file: 'networkdb/table-state.js',
+    file: 'networkdb/replica.js',
     find: 'this.store.setState(group, state);',
     replace: "if (state !== 'hidden') this.store.setState(group, state);",
     noticedBy: 8,
   },
   {
     name: 'entries of returned members stay hidden',
-    file: 'networkdb/table-state.js',
+    file: 'networkdb/replica.js',
     find: 'group.hiddenUntil = hiddenUntil;',
     replace: "if (state === 'present') return; group.hiddenUntil = hiddenUntil;",
     noticedBy: 9,
@@ -116,7 +116,7 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'what a member wrote stays when it leaves the network',
-    file: 'networkdb/table-state.js',
+    file: 'networkdb/replica.js',
     find: "if (group !== undefined) this.#setGroup(group, 'gone');",
     replace: '',
     noticedBy: 5,
@@ -124,7 +124,7 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'members given up wrongly are not taken back',
     file: 'networkdb/reaper.js',
-    find: 'state.activate(record);',
+    find: 'state.replica.activate(record);',
     replace: 'return;',
     noticedBy: 'networkdb/sync/reinstatement',
   },
@@ -145,7 +145,7 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'values too large for a packet wait for the next exchange',
     file: 'networkdb/gossip/gossip.js',
-    find: 'this.#largeEvents.send(address, message, queue.ring);',
+    find: 'this.#largeEvents.send(address, message, queue.circle);',
     replace: '',
     noticedBy: 'networkdb/gossip/large-events',
   },
@@ -200,7 +200,7 @@ export const BREAKAGES: readonly Breakage[] = [
   },
   {
     name: 'entries of failed members are dropped at once',
-    file: 'networkdb/table-state.js',
+    file: 'networkdb/replica.js',
     find: 'this.store.setState(group, state);',
     replace: "this.store.setState(group, state === 'hidden' ? 'gone' : state);",
     noticedBy: 8,

@@ -8,24 +8,24 @@ import { untold } from '../framework/telling.ts';
 import { settle } from './settle.ts';
 
 /**
- * A ring of plain memberlists in virtual time, with a log of all membership events. The log identifies members by index
+ * A cluster of plain memberlists in virtual time, with a log of all membership events. The log identifies members by index
  * ("place") to stay small in long runs.
  */
 
 /**
- * Timeout for forming a ring. Under Go's rules, gossip about one of 200 joiners can miss a member. That member then
+ * Timeout for forming a cluster. Under Go's rules, gossip about one of 200 joiners can miss a member. That member then
  * needs one or two push/pulls, which are two minutes apart at this size.
  */
 const WHOLE_WITHIN_MS = 600_000;
 
 /** The kind of a membership event. */
-export type RingEventKind = 'join' | 'suspect' | 'fail' | 'leave';
+export type ClusterEventKind = 'join' | 'suspect' | 'fail' | 'leave';
 
 /** A membership event at one member. */
-export interface RingEvent {
+export interface ClusterEvent {
   /** Virtual milliseconds. */
   readonly at: number;
-  readonly kind: RingEventKind;
+  readonly kind: ClusterEventKind;
   /** Place of the member that emitted the event. */
   readonly observer: number;
   /** Place of the member that it is about. */
@@ -33,14 +33,14 @@ export interface RingEvent {
 }
 
 /** One process with a member in it. */
-export interface RingNode {
+export interface MemberNode {
   readonly member: Memberlist;
   readonly runtime: MemoryRuntime;
   readonly host: string;
 }
 
-/** Options of a ring. */
-export interface MemberRingOptions {
+/** Options of a cluster. */
+export interface MemberClusterOptions {
   /** The random seed. */
   readonly seed: number;
   /** Options of every member. */
@@ -51,17 +51,17 @@ export interface MemberRingOptions {
 }
 
 /** A simulated network and the members on it. */
-export class MemberRing {
+export class MemberCluster {
   readonly clock: VirtualClock = new VirtualClock();
   readonly network: MemoryNetwork;
-  readonly nodes: RingNode[] = [];
+  readonly nodes: MemberNode[] = [];
   /** The events of all members, in time order. */
-  readonly events: RingEvent[] = [];
-  readonly #options: MemberRingOptions;
+  readonly events: ClusterEvent[] = [];
+  readonly #options: MemberClusterOptions;
   readonly #placeOf = new Map<string, number>();
   #lives = 0;
 
-  constructor(options: MemberRingOptions) {
+  constructor(options: MemberClusterOptions) {
     this.#options = options;
     this.network = new MemoryNetwork({
       clock: this.clock,
@@ -81,7 +81,7 @@ export class MemberRing {
       readonly host?: string;
       readonly config?: MemberlistOptions;
     } = {},
-  ): Promise<RingNode> {
+  ): Promise<MemberNode> {
     const place = o.place ?? this.nodes.length;
     const host = o.host ?? hostOfPlace(place);
     const nodeName = nameOfPlace(place);
@@ -103,7 +103,7 @@ export class MemberRing {
   /** Starts `count` members, joins them through the first, and waits until all see each other. */
   async startJoined(count: number, tell: Tell = untold): Promise<void> {
     while (this.nodes.length < count) await this.start();
-    const [first, ...others] = this.nodes as [RingNode, ...RingNode[]];
+    const [first, ...others] = this.nodes as [MemberNode, ...MemberNode[]];
     for (const [at, { member }] of others.entries()) {
       tell(at / count, `joined: ${at} of ${count}`);
       await this.settle(member.join([first.host]));

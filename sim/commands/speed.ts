@@ -12,7 +12,7 @@ import type { Tell } from '../framework/telling.ts';
 import { stage, untold } from '../framework/telling.ts';
 
 /*
- * Measures the speed and memory of a simulated ring. This is the speed of the real protocol code, since every
+ * Measures the speed and memory of a simulated cluster. This is the speed of the real protocol code, since every
  * byte is encrypted, sent, decrypted and decoded as in production.
  *
  *   start-up    nodes join one by one until all see each other; then until the join gossip ends and each node
@@ -31,14 +31,14 @@ export interface SpeedReport {
   readonly untilQuiet: Pace;
   readonly quiet: Pace;
   readonly memory: {
-    /** Growth of heap and external memory once the ring is quiet, after garbage collection. */
+    /** Growth of heap and external memory once the cluster is quiet, after garbage collection. */
     readonly quietBytes: number;
     /** The same when it has been quiet for `seconds`. */
     readonly endBytes: number;
     /** Peak resident set size. */
     readonly peakResidentBytes: number;
   };
-  /** Per virtual second of the quiet ring. */
+  /** Per virtual second of the quiet cluster. */
   readonly packets: number;
   readonly pushPulls: number;
   /** Share of time per source folder in the quiet phase. Empty without `--layers`. */
@@ -62,12 +62,12 @@ export interface SpeedOptions {
   readonly nodes: number;
   readonly wire: WireName;
   readonly seed: number;
-  /** Virtual seconds of the quiet ring. */
+  /** Virtual seconds of the quiet cluster. */
   readonly seconds: number;
   readonly isLayered: boolean;
 }
 
-/** Starts a ring, lets it settle, and measures it while idle. @param tell - receives progress */
+/** Starts a cluster, lets it settle, and measures it while idle. @param tell - receives progress */
 export async function measureSpeed(
   options: SpeedOptions,
   tell: Tell = untold,

@@ -19,30 +19,30 @@ export interface GoRingOptions extends HostsOptions {
 
 const RETRANSMIT_MULT = 4;
 
-/** A ring of members that spread messages by Go's rules. */
+/** A circle of members that spread messages by Go's rules. */
 export class GoRing extends Hosts {
   readonly #members: GoMember[] = [];
   /** Messages still queued, over all members. */
   #waiting = 0;
 
   static async form({ nodes, ...made }: GoRingOptions, tell: Tell = untold): Promise<GoRing> {
-    const ring = new GoRing(made);
-    for (let i = 0; i < nodes; i += 1) await ring.#spawn();
-    const members = ring.#members;
-    await joinAll(ring, members, tell);
+    const circle = new GoRing(made);
+    for (let i = 0; i < nodes; i += 1) await circle.#spawn();
+    const members = circle.#members;
+    await joinAll(circle, members, tell);
     const isWhole = (): boolean => members.every((each) => each.memberCount === nodes);
     // Gossip without repair sometimes misses a member, so members with an incomplete view join again.
     for (
       let tries = 0;
-      tries < MAX_JOINS && !ring.clock.runUntil(isWhole, FORMING_MS);
+      tries < MAX_JOINS && !circle.clock.runUntil(isWhole, FORMING_MS);
       tries += 1
     ) {
       const [seed, ...others] = members;
       const lacking = others.filter((each) => each.memberCount < nodes);
-      await joinAll(ring, seed === undefined ? [] : [seed, ...lacking]);
+      await joinAll(circle, seed === undefined ? [] : [seed, ...lacking]);
     }
     if (!isWhole()) throw new Error(`a cluster of ${nodes} did not form`);
-    return ring;
+    return circle;
   }
 
   get size(): number {

@@ -3,7 +3,7 @@ import type { Address } from '../runtime/index.ts';
 import { hostFromBytes } from '../runtime/index.ts';
 import type { Session } from './connect.ts';
 import { EXIT, Failure } from './failure.ts';
-import { answersQuestions } from './survey.ts';
+import { answersQueries } from './survey.ts';
 
 /** A member that supports queries. */
 export interface Holder {
@@ -13,7 +13,7 @@ export interface Holder {
 
 /** Returns the members that support queries, seed first. @throws Failure when there are none */
 export function holdersOf({ nodes, seed }: Session): readonly Holder[] {
-  const holders = nodes.filter(answersQuestions).map(({ name, address, port }) => {
+  const holders = nodes.filter(answersQueries).map(({ name, address, port }) => {
     return { name, address: { host: hostFromBytes(address) ?? '', port } };
   });
   if (holders.length === 0) {

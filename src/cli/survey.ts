@@ -36,12 +36,12 @@ export async function survey(session: Session): Promise<readonly Surveyed[]> {
 }
 
 /** Whether a member is alive or suspect and supports queries. */
-export function answersQuestions(node: PushPullNode): boolean {
+export function answersQueries(node: PushPullNode): boolean {
   return (node.state === 'alive' || node.state === 'suspect') && announcesAnswers(node);
 }
 
 function announcesAnswers({ metadata }: PushPullNode): boolean {
-  return (decodeCapabilities(metadata).features & FEATURE.questions) !== 0;
+  return (decodeCapabilities(metadata).features & FEATURE.queries) !== 0;
 }
 
 async function visit({ client }: Session, node: PushPullNode, endsAt: number): Promise<Surveyed> {

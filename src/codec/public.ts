@@ -29,18 +29,18 @@ export type {
   StreamOpener,
   StreamSealer,
 } from './envelope.ts';
-export type { GossipMessage, GossipType, TableEvent } from './tables/gossip.ts';
+export type { GossipMessage, GossipType } from './tables/envelope.ts';
+export type { TableEvent } from './tables/table-event.ts';
 export {
   compoundMessageBytes,
   compoundPartBytes,
   compoundParts,
   decodeGossip,
-  decodeTableEvent,
   encodeCompoundMessage,
-  encodeTableEvent,
   GOSSIP_TYPE,
   wrapGossip,
-} from './tables/gossip.ts';
+} from './tables/envelope.ts';
+export { decodeTableEvent, encodeTableEvent } from './tables/table-event.ts';
 export type { KeyInfo, RingKey } from './keys/keyring.ts';
 export { AES_KEY_LENGTHS, keyFingerprint, Keyring } from './keys/keyring.ts';
 export type { SplitLabel } from './framing/datagram.ts';
@@ -66,7 +66,8 @@ export {
   joinNetworkPushPull,
   networkPushPullEntries,
 } from './tables/messages.ts';
-export { PacketCodec, SECRETBOX_KEY_LENGTHS } from './ciphers/secretbox.ts';
+export { SECRETBOX_KEY_LENGTHS } from './ciphers/secretbox.ts';
+export { PacketCodec } from './protobuf-wire/packet.ts';
 /** @internal */
 export { StreamCodec } from './protobuf-wire/stream.ts';
 export { hasStreamEnded } from './framing/stream-messages.ts';

@@ -1,9 +1,10 @@
 import { CodecError } from '../runtime/errors.ts';
 import { cachedDecoder, cachedEncoder } from './bytes/cache.ts';
-import type { MessageFormat, StreamReader, StreamReaderLimits } from './framing/stream-messages.ts';
-import { StreamMessageReader, streamPieces } from './framing/stream-messages.ts';
+import { SECRETBOX_KEY_LENGTHS } from './ciphers/secretbox.ts';
 import type { PacketEnvelope, StreamEnvelope, StreamEnvelopeOptions } from './envelope.ts';
 import { otherWireError } from './errors.ts';
+import type { MessageFormat, StreamReader, StreamReaderLimits } from './framing/stream-messages.ts';
+import { StreamMessageReader, streamPieces } from './framing/stream-messages.ts';
 import { AES_KEY_LENGTHS } from './keys/keyring.ts';
 import { inflateMessage } from './memberlist-wire/compressed-message.ts';
 import { GO_FORMAT } from './memberlist-wire/messages.ts';
@@ -12,7 +13,7 @@ import { GoStreamCodec } from './memberlist-wire/stream.ts';
 import type { AliveMessage, PacketMessage, PushPullNode, StreamMessage } from './messages.ts';
 import { MESSAGE_TYPE } from './messages.ts';
 import { PROTOBUF_FORMAT } from './protobuf-wire/messages.ts';
-import { PacketCodec, SECRETBOX_KEY_LENGTHS } from './ciphers/secretbox.ts';
+import { PacketCodec } from './protobuf-wire/packet.ts';
 import { StreamCodec } from './protobuf-wire/stream.ts';
 
 /** The supported wire formats. A cluster uses the same one for its whole life. */

@@ -41,7 +41,7 @@ export class Claims {
   #isOver = false;
 
   constructor(network: Network) {
-    this.#localName = network.node.localName;
+    this.#localName = network.node.name;
     this.#clock = network.node.clock;
     this.#table = network.table('cron', json(checkClaim));
     for (const { owner, value } of this.#table.entries()) this.#note(owner, value);

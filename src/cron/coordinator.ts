@@ -123,7 +123,7 @@ export class CronCoordinator {
   async #isOurs(run: Run): Promise<boolean> {
     const isLate = this.#now() - run.dueAt > this.#stepMs / 2;
     if (await this.#isTaken(run, 0)) return false;
-    const { localName } = this.#network.node;
+    const { name: localName } = this.#network.node;
     const holder = this.#claims.holder(run.task);
     if (holder === localName && !isLate) return this.#members(run).includes(localName);
     // Recompute ranks each turn, because membership changes. A member that missed its turn gets another.

@@ -67,7 +67,7 @@ export function diagnostics(db: NetworkDB, options: DiagnosticsOptions = {}): Di
       const missing = missingOf(db);
       return missing === null ? plain(200, 'ready\n') : plain(503, `${missing}\n`);
     }
-    if (!db.isOpen) return plain(503, 'the node is closed\n');
+    if (!db.node.isOpen) return plain(503, 'the node is closed\n');
     if (page === 'metrics') return { ...plain(200, metricsText(db)), 'content-type': METRICS_TYPE };
     if (page !== '' && page !== 'cluster.json' && page !== 'style.css') {
       return plain(404, 'not found: try /, cluster.json, ready or metrics\n');
@@ -95,7 +95,7 @@ export function diagnostics(db: NetworkDB, options: DiagnosticsOptions = {}): Di
 
 /** Returns why the node is not ready, or null if it is. */
 function missingOf(db: NetworkDB): string | null {
-  if (!db.isOpen) return 'the node is closed';
+  if (!db.node.isOpen) return 'the node is closed';
   if (db.localMember.state === 'left') return 'the node has left its cluster';
   const isWhole = db.networks().every((name) => db.network(name)?.isSynced !== false);
   return isWhole ? null : 'the node is still joining a network';

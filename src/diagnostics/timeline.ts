@@ -32,7 +32,7 @@ export class Timeline {
 
   /** The newest first. */
   latest(): readonly Happening[] {
-    const now = this.#db.clock.now();
+    const now = this.#db.node.clock.now();
     return this.#events
       .map(({ at, kind, text }) => ({ agoMs: Math.round(now - at), kind, text }))
       .reverse();
@@ -40,7 +40,7 @@ export class Timeline {
 
   #keep(kind: string, text: string): void {
     const shown = printable(text).slice(0, MAX_TEXT);
-    this.#events.push({ at: this.#db.clock.now(), kind, text: shown });
+    this.#events.push({ at: this.#db.node.clock.now(), kind, text: shown });
     if (this.#events.length > MAX_EVENTS) this.#events.shift();
   }
 }

@@ -46,7 +46,7 @@ export class GatewayDirectory {
 
   /** Publishes this gateway with the given weight. */
   setWeight(weight: number): void {
-    this.#gateways.set(this.#network.node.localName, { url: this.#url, weight });
+    this.#gateways.set(this.#network.node.name, { url: this.#url, weight });
     this.#list = null;
   }
 

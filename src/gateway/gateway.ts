@@ -1,6 +1,6 @@
 import type { Network, Presence } from '../networkdb/index.ts';
 import { json } from '../networkdb/index.ts';
-import type { Link, LinkHandlers, WaitOptions } from '../runtime/index.ts';
+import type { TextSocket, TextSocketHandlers, WaitOptions } from '../runtime/index.ts';
 import {
   checkFields,
   checkWait,
@@ -126,7 +126,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
    */
   constructor(network: Network, options: GatewayOptions<State, Request>, onClose: () => void) {
     const { authorize, tables, onRequest, leader, weight = 1, heartbeatMs = 20_000 } = options;
-    const { clock, random, logger, localName } = network.node;
+    const { clock, random, logger, name: localName } = network.node;
     const [counters, { signal }] = [this.#counters, this.#end];
     this.#network = network;
     this.#onClose = onClose;
@@ -164,8 +164,8 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
   }
 
   /** Accepts a new connection. @internal */
-  accept(link: Link, request: Request, socket: RawSocket): LinkHandlers {
-    return this.#handshakes.accept(link, request, socket);
+  accept(socket: TextSocket, request: Request, raw: RawSocket): TextSocketHandlers {
+    return this.#handshakes.accept(socket, request, raw);
   }
 
   /** Whether another connection from this address must be refused. @internal */
@@ -275,8 +275,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
   ): Promise<void> {
     for await (const { joins, updates } of presence.watch({ signal })) {
       for (const { id, member, status } of [...joins, ...updates]) {
-        if (status === 'up' && member !== this.#network.node.localName)
-          this.#sessions.noteDuplicate(id);
+        if (status === 'up' && member !== this.#network.node.name) this.#sessions.noteDuplicate(id);
       }
     }
   }

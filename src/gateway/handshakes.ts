@@ -1,4 +1,4 @@
-import type { Clock, Counters, Link, LinkHandlers, Logger } from '../runtime/index.ts';
+import type { Clock, Counters, TextSocket, TextSocketHandlers, Logger } from '../runtime/index.ts';
 import { isWellFormed, utf8Length, WarningThrottle } from '../runtime/index.ts';
 import type { Credentials, Hello, RefusalKind } from './messages.ts';
 import { MAX_HELLO_BYTES, readAgentMessage, refuse } from './messages.ts';
@@ -7,7 +7,7 @@ import { MAX_HELLO_BYTES, readAgentMessage, refuse } from './messages.ts';
  * Unauthenticated connections are limited in number, and each gets 5 s and 4 KiB for its hello.
  */
 
-/** The socket underneath a link. */
+/** The TCP socket underneath a WebSocket. */
 export interface RawSocket {
   readonly remoteAddress?: string | undefined;
   cork?(): void;
@@ -18,7 +18,7 @@ export interface RawSocket {
 export interface Admission {
   readonly id: string;
   readonly hello: Hello;
-  readonly link: Link;
+  readonly socket: TextSocket;
 }
 
 /** Dependencies of {@link Handshakes}. */
@@ -28,7 +28,7 @@ export interface HandshakeParts<Request> {
   readonly logger: Logger;
   /** Returns the agent's id. To refuse the agent, it throws or returns nothing. */
   readonly authorize: (hello: Credentials, request: Request) => unknown;
-  readonly admit: (admission: Admission) => LinkHandlers;
+  readonly admit: (admission: Admission) => TextSocketHandlers;
 }
 
 /** Reads and authorizes the first message of each connection. */
@@ -56,9 +56,9 @@ export class Handshakes<Request> {
   }
 
   /** Starts the handshake of a new connection. */
-  accept(link: Link, request: Request, socket: RawSocket): LinkHandlers {
-    const address = socket.remoteAddress ?? '';
-    let session: LinkHandlers | null = null;
+  accept(socket: TextSocket, request: Request, raw: RawSocket): TextSocketHandlers {
+    const address = raw.remoteAddress ?? '';
+    let session: TextSocketHandlers | null = null;
     let hasHello = false;
     let isWaiting = true;
     const done = (): void => {
@@ -71,7 +71,7 @@ export class Handshakes<Request> {
       if (!isWaiting) return;
       done();
       this.#parts.counters.add(`refused.${kind}`);
-      refuse(link, kind);
+      refuse(socket, kind);
     };
     const timer = this.#parts.clock.schedule(HELLO_MS, () => {
       reject('silent');
@@ -86,9 +86,9 @@ export class Handshakes<Request> {
       if (!isWaiting) return null;
       done();
       // The gateway list, the heartbeat interval and the tables leave in one system call.
-      socket.cork?.();
-      session = this.#parts.admit({ id, hello: message.hello, link });
-      socket.uncork?.();
+      raw.cork?.();
+      session = this.#parts.admit({ id, hello: message.hello, socket });
+      raw.uncork?.();
       return null;
     };
     return {

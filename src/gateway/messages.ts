@@ -1,4 +1,4 @@
-import type { Link } from '../runtime/index.ts';
+import type { TextSocket } from '../runtime/index.ts';
 
 /*
  * The agent protocol and its close codes. All messages are JSON text:
@@ -99,13 +99,13 @@ const REFUSALS = {
   drained: [4000, ''],
 } as const;
 
-/** A reason to close a link. */
+/** A reason to close a socket. */
 export type RefusalKind = keyof typeof REFUSALS;
 
-/** Closes a link with the code of the reason. */
-export function refuse(link: Link, kind: RefusalKind): void {
+/** Closes a socket with the code of the reason. */
+export function refuse(socket: TextSocket, kind: RefusalKind): void {
   const [code, reason] = REFUSALS[kind];
-  link.close(code, reason);
+  socket.close(code, reason);
 }
 
 const MAX_SESSION = 64;

@@ -105,9 +105,9 @@ export class Recorder {
 
   #isResponsible(id: string, status: 'up' | 'down', gateway: string): boolean {
     const { network } = this.#parts;
-    if (gateway === network.node.localName) return true;
+    if (gateway === network.node.name) return true;
     const isGone = status === 'down' && !network.peers().includes(gateway);
-    return isGone && network.membersFor(id, { count: 1 })[0] === network.node.localName;
+    return isGone && network.membersFor(id, { count: 1 })[0] === network.node.name;
   }
 
   #add(recording: AgentRecording): void {

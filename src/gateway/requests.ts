@@ -69,7 +69,7 @@ export class RequestRouter {
   sweep(): void {
     if (this.#pending.size === 0) return;
     const { network } = this.#parts;
-    const alive = new Set([network.node.localName, ...network.peers()]);
+    const alive = new Set([network.node.name, ...network.peers()]);
     for (const [number, { leader }] of this.#pending) {
       if (leader !== undefined && !alive.has(leader)) this.#end(number, LOST);
     }
@@ -84,7 +84,7 @@ export class RequestRouter {
     request: Extract<RelayMessage, { ask: number }>,
     pending: Pending,
   ): Promise<void> {
-    const { localName, clock } = this.#parts.network.node;
+    const { name: localName, clock } = this.#parts.network.node;
     const { ask, id, body } = request;
     pending.leader = this.#leader();
     if (pending.leader === undefined) {
@@ -103,7 +103,7 @@ export class RequestRouter {
     try {
       const { network } = this.#parts;
       const name = this.#parts.leader() ?? '';
-      return name === network.node.localName || network.peers().includes(name) ? name : undefined;
+      return name === network.node.name || network.peers().includes(name) ? name : undefined;
     } catch (error) {
       this.#logger.error({ error }, 'gateway: leader threw');
       return undefined;
@@ -138,7 +138,7 @@ export class RequestRouter {
   }
 
   async #answer(from: string, ask: Extract<RelayMessage, { ask: number }>): Promise<void> {
-    const isLeader = this.#leader() === this.#parts.network.node.localName;
+    const isLeader = this.#leader() === this.#parts.network.node.name;
     const answer = isLeader ? await this.#handle(ask.id, ask.body) : UNKNOWN;
     try {
       await this.#channel.send(from, { answer: ask.ask, text: answer });

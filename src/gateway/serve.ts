@@ -49,7 +49,7 @@ export async function serveAgents<State = unknown>(
         if (origin !== undefined && !origins.includes(origin)) return 403;
         return gateway.isFull(socket.remoteAddress ?? '') ? 503 : null;
       },
-      accept: (link, request) => gateway.accept(link, request, request.socket),
+      accept: (socket, request) => gateway.accept(socket, request, request.socket),
     });
   } catch (error) {
     gateway.close();

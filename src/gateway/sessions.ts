@@ -2,8 +2,8 @@ import type { Presence, Tracked } from '../networkdb/index.ts';
 import type {
   Clock,
   Counters,
-  Link,
-  LinkHandlers,
+  TextSocket,
+  TextSocketHandlers,
   Logger,
   Random,
   Timer,
@@ -23,7 +23,7 @@ import type { TableView } from './views.ts';
 /*
  *   heartbeat ──> silent for 1.5 intervals ──> probed ──> silent for 3 intervals ──> down
  *
- * An agent is down when its deadline passes, not when its link closes, because it may be reconnecting.
+ * An agent is down when its deadline passes, not when its socket closes, because it may be reconnecting.
  * Hidden browser tabs delay timers by up to a minute but still answer messages, hence the probe.
  * If this process stalls, all deadlines are extended by the length of the stall.
  */
@@ -53,9 +53,9 @@ interface Session<State> {
   tracked: Tracked<AgentRecord<State>> | null;
   publishTimer: Timer | null;
   /** Null while the agent is disconnected. */
-  link: Link | null;
+  socket: TextSocket | null;
   readonly views: readonly TableView[];
-  /** The last gateway list that was sent on this link. */
+  /** The last gateway list that was sent on this socket. */
   gatewayList: Uint8Array | null;
   /** Bytes queued on admission. They do not count against the agent's unread answers. */
   snapshotBytes: number;
@@ -100,18 +100,18 @@ export class Sessions<State> {
 
   /** Returns the ids of all connected agents. */
   connected(): readonly string[] {
-    return [...this.#sessions.values()].filter(({ link }) => link !== null).map(({ id }) => id);
+    return [...this.#sessions.values()].filter(({ socket }) => socket !== null).map(({ id }) => id);
   }
 
   /** Starts or resumes the session of an authorized agent. */
-  admit({ id, hello, link }: Admission): LinkHandlers {
+  admit({ id, hello, socket }: Admission): TextSocketHandlers {
     const { dial } = hello;
     const previous = this.#sessions.get(id);
-    if (this.#isClosed) return this.#reject(link, 'elsewhere');
+    if (this.#isClosed) return this.#reject(socket, 'elsewhere');
     const isSame = previous?.record.session === hello.session;
     // An older connection of the same agent can arrive late.
-    if (isSame && previous.record.dial > dial) return this.#reject(link, 'replaced');
-    if (previous?.link) this.#disconnect(previous, isSame ? 'elsewhere' : 'replaced');
+    if (isSame && previous.record.dial > dial) return this.#reject(socket, 'replaced');
+    if (previous?.socket) this.#disconnect(previous, isSame ? 'elsewhere' : 'replaced');
     let session: Session<State>;
     try {
       const views = this.#parts.viewsOf(id);
@@ -129,23 +129,24 @@ export class Sessions<State> {
       );
       // With several old entries, each of their gateways may drop its own in favour of another's.
       const isMove = isListed && known.length === 1 && previous === undefined;
-      session = this.#open({ id, record, link, views }, isMove ? this.#publishDelayMs() : 0);
+      session = this.#open({ id, record, socket, views }, isMove ? this.#publishDelayMs() : 0);
       if (known.length > 0) this.noteDuplicate(id);
     } catch (error) {
       this.#parts.logger.error({ agent: id, error }, 'gateway: failed to admit an agent');
-      return this.#reject(link, 'failed');
+      return this.#reject(socket, 'failed');
     }
     this.#scheduleHeartbeat(session);
     this.#guard(session, () => {
-      for (const view of session.views) this.#parts.subscriptions.subscribe(link, view);
+      for (const view of session.views) this.#parts.subscriptions.subscribe(socket, view);
     });
-    session.snapshotBytes = link.waitingBytes;
+    session.snapshotBytes = socket.waitingBytes;
     return {
       message: (text) => {
-        if (session.link === link) this.#guard(session, () => this.#receive(session, link, text));
+        if (session.socket === socket)
+          this.#guard(session, () => this.#receive(session, socket, text));
       },
       closed: (code) => {
-        if (session.link !== link) return;
+        if (session.socket !== socket) return;
         this.#release(session);
         if (code === NORMAL_CLOSURE) this.#down(session);
       },
@@ -161,7 +162,7 @@ export class Sessions<State> {
   /** Sends an agent to another gateway as soon as its pending requests are answered or have timed out. */
   drain(id: string): void {
     const session = this.#sessions.get(id);
-    if (!session?.link) return;
+    if (!session?.socket) return;
     if (session.requests.pending === 0) this.#disconnect(session, 'drained');
     else this.#draining.add(session);
   }
@@ -169,9 +170,9 @@ export class Sessions<State> {
   /** Sends the gateway list if it has changed. A slow reader gets it with a later heartbeat. */
   sendGatewayList(id: string): void {
     const session = this.#sessions.get(id);
-    if (!session?.link || session.link.waitingBytes > MAX_UNREAD_BYTES) return;
+    if (!session?.socket || session.socket.waitingBytes > MAX_UNREAD_BYTES) return;
     const { message } = this.#parts.directory;
-    if (session.gatewayList !== message) session.link.send(message);
+    if (session.gatewayList !== message) session.socket.send(message);
     session.gatewayList = message;
   }
 
@@ -179,7 +180,8 @@ export class Sessions<State> {
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
-    for (const { link } of this.#sessions.values()) if (link !== null) refuse(link, 'elsewhere');
+    for (const { socket } of this.#sessions.values())
+      if (socket !== null) refuse(socket, 'elsewhere');
     for (const { publishTimer } of this.#sessions.values()) publishTimer?.cancel();
     this.#sessions.clear();
     this.#duplicates.clear();
@@ -197,17 +199,17 @@ export class Sessions<State> {
   }
 
   #open(
-    given: Pick<Session<State>, 'id' | 'record' | 'link' | 'views'>,
+    given: Pick<Session<State>, 'id' | 'record' | 'socket' | 'views'>,
     publishAfterMs: number,
   ): Session<State> {
-    const { id, record, link, views } = given;
+    const { id, record, socket, views } = given;
     const { clock, requestsPerSecond: perSecond } = this.#parts;
     const previous = this.#sessions.get(id);
     previous?.publishTimer?.cancel();
     const session: Session<State> = {
       id,
       record,
-      link,
+      socket,
       views,
       gatewayList: null,
       snapshotBytes: 0,
@@ -250,10 +252,10 @@ export class Sessions<State> {
     else session.tracked = this.#parts.presence.track(session.id, session.record);
   }
 
-  #receive(session: Session<State>, link: Link, text: string | null): void {
+  #receive(session: Session<State>, socket: TextSocket, text: string | null): void {
     const message = readAgentMessage(text);
     if (message === null || message.kind === 'hello') return this.#evict(session, 'message');
-    if (message.kind === 'ask') return this.#ask(session, link, message);
+    if (message.kind === 'ask') return this.#ask(session, socket, message);
     if (!this.#isAllowed(session)) return this.#evict(session, 'limit');
     if (message.kind === 'beat') return this.#scheduleHeartbeat(session);
     if (utf8Length(text ?? '') > MAX_HELLO_BYTES) return this.#evict(session, 'tooLarge');
@@ -263,16 +265,16 @@ export class Sessions<State> {
 
   #ask(
     session: Session<State>,
-    link: Link,
+    socket: TextSocket,
     { ask, body }: Extract<AgentMessage, { kind: 'ask' }>,
   ): void {
     // The agent resends this request to its next gateway.
     if (this.#draining.has(session)) return;
     const answer = (given: Answer): void => {
-      link.send(`{"answer":${ask},${given.slice(1)}`);
+      socket.send(`{"answer":${ask},${given.slice(1)}`);
     };
     // The agent sends requests but does not read the answers.
-    const unreadBytes = link.waitingBytes - session.snapshotBytes;
+    const unreadBytes = socket.waitingBytes - session.snapshotBytes;
     if (unreadBytes > MAX_UNREAD_BYTES) return this.#evict(session, 'limit');
     const { requests } = session;
     if (requests.pending >= MAX_PENDING_REQUESTS) {
@@ -302,9 +304,9 @@ export class Sessions<State> {
     session.downAt = clock.now() + DOWN_AFTER * beatMs;
     session.isProbed = false;
     // Do not queue more messages for an agent that is not reading.
-    if (session.link === null || session.link.waitingBytes > MAX_UNREAD_BYTES) return;
+    if (session.socket === null || session.socket.waitingBytes > MAX_UNREAD_BYTES) return;
     this.sendGatewayList(session.id);
-    session.link.send(`{"next":${next},"spread":${reconnectWindowMs(this.#sessions.size)}}`);
+    session.socket.send(`{"next":${next},"spread":${reconnectWindowMs(this.#sessions.size)}}`);
   }
 
   #isAllowed({ messages }: Session<State>): boolean {
@@ -342,14 +344,14 @@ export class Sessions<State> {
       if (now >= session.downAt) this.#down(session);
       else if (!session.isProbed) {
         session.isProbed = true;
-        session.link?.send('{"ask":1}');
+        session.socket?.send('{"ask":1}');
       }
     }
   }
 
   /**
-   * Two gateways track the same id. Usually the agent has moved, and the gateway with the closed link
-   * drops its entry. If both links stay open, there are two agents, and the older one is closed.
+   * Two gateways track the same id. Usually the agent has moved, and the gateway with the closed socket
+   * drops its entry. If both sockets stay open, there are two agents, and the older one is closed.
    */
   #resolveDuplicate(id: string, forMs: number): void {
     const session = this.#sessions.get(id);
@@ -358,12 +360,12 @@ export class Sessions<State> {
       this.#duplicates.delete(id);
       return;
     }
-    if (forMs < (session.link === null ? HANDOVER_MS : REPLACE_MS)) return;
+    if (forMs < (session.socket === null ? HANDOVER_MS : REPLACE_MS)) return;
     const entries = this.#parts.presence.entries({ id });
     const own = entries.find(({ member }) => member === this.#parts.localName);
     const isOlder = own !== undefined && others.some((other) => isNewer(other, own));
-    if (session.link !== null && !isOlder) return;
-    if (session.link !== null) this.#evict(session, 'replaced');
+    if (session.socket !== null && !isOlder) return;
+    if (session.socket !== null) this.#evict(session, 'replaced');
     this.#down(session);
   }
 
@@ -380,33 +382,33 @@ export class Sessions<State> {
   }
 
   #disconnect(session: Session<State>, kind: RefusalKind): void {
-    const { link } = session;
+    const { socket } = session;
     this.#release(session);
-    if (link !== null) refuse(link, kind);
+    if (socket !== null) refuse(socket, kind);
   }
 
   #release(session: Session<State>): void {
-    if (session.link === null) return;
-    for (const view of session.views) this.#parts.subscriptions.unsubscribe(session.link, view);
-    session.link = null;
+    if (session.socket === null) return;
+    for (const view of session.views) this.#parts.subscriptions.unsubscribe(session.socket, view);
+    session.socket = null;
     this.#draining.delete(session);
   }
 
   /** Ends the session and its presence entry. */
   #down(session: Session<State>): void {
-    const { link } = session;
+    const { socket } = session;
     this.#disconnect(session, 'silent');
     // A silent agent would not finish the closing handshake.
-    link?.drop();
+    socket?.drop();
     if (this.#sessions.get(session.id) !== session) return;
     this.#sessions.delete(session.id);
     session.publishTimer?.cancel();
     session.tracked?.end();
   }
 
-  #reject(link: Link, kind: RefusalKind): LinkHandlers {
+  #reject(socket: TextSocket, kind: RefusalKind): TextSocketHandlers {
     this.#parts.counters.add(`refused.${kind}`);
-    refuse(link, kind);
+    refuse(socket, kind);
     return { message: () => undefined, closed: () => undefined };
   }
 }

@@ -1,5 +1,5 @@
 import { Table } from '../networkdb/index.ts';
-import type { Clock, Counters, Link, Logger, Timer } from '../runtime/index.ts';
+import type { Clock, Counters, TextSocket, Logger, Timer } from '../runtime/index.ts';
 import { MAX_UNREAD_BYTES, refuse } from './messages.ts';
 import type { PrefixListener } from './prefix-watch.ts';
 import { PrefixWatch } from './prefix-watch.ts';
@@ -19,7 +19,7 @@ import { encodeChanges, encodeSnapshot, MAX_VIEW_ENTRIES } from './views.ts';
  */
 
 interface Subscriber {
-  readonly link: Link;
+  readonly socket: TextSocket;
   readonly feed: Feed;
   /** Number of the last batch that it has. */
   version: number;
@@ -29,7 +29,7 @@ interface Subscriber {
 
 interface Feed extends PrefixListener {
   readonly view: TableView;
-  readonly subscribers: Map<Link, Subscriber>;
+  readonly subscribers: Map<TextSocket, Subscriber>;
   /** Keys that still have to be sent; null if the whole view does. */
   dirty: Set<string> | null;
   version: number;
@@ -76,27 +76,27 @@ export class Subscriptions {
   }
 
   /** Sends a snapshot of the view, and its changes from then on. */
-  subscribe(link: Link, view: TableView): void {
+  subscribe(socket: TextSocket, view: TableView): void {
     const known = this.#watchOf(view)?.get(view.prefix ?? '');
     const snapshot = known ? this.#snapshotOf(known) : this.#encode(view);
-    link.send(snapshot.message);
+    socket.send(snapshot.message);
     const feed = known ?? this.#openFeed(view);
     if (snapshot.isTooLarge) feed.snapshot = snapshot;
-    feed.subscribers.set(link, {
-      link,
+    feed.subscribers.set(socket, {
+      socket,
       feed,
       version: feed.version,
       isRefused: snapshot.isTooLarge,
     });
   }
 
-  unsubscribe(link: Link, view: TableView): void {
+  unsubscribe(socket: TextSocket, view: TableView): void {
     const { table, prefix = '' } = view;
     const watch = this.#watchOf(view);
-    const subscriber = watch?.get(prefix)?.subscribers.get(link);
+    const subscriber = watch?.get(prefix)?.subscribers.get(socket);
     if (watch === undefined || subscriber === undefined) return;
     this.#behind.delete(subscriber);
-    subscriber.feed.subscribers.delete(link);
+    subscriber.feed.subscribers.delete(socket);
     if (subscriber.feed.subscribers.size > 0) return;
     watch.delete(prefix);
     this.#oversized.delete(subscriber.feed);
@@ -113,9 +113,9 @@ export class Subscriptions {
     for (const [subscriber, since] of this.#behind) {
       this.#catchUp(subscriber);
       if (!this.#behind.has(subscriber) || clock.now() - since < UNREAD_MS) continue;
-      this.unsubscribe(subscriber.link, subscriber.feed.view);
+      this.unsubscribe(subscriber.socket, subscriber.feed.view);
       counters.add('closed.unread');
-      refuse(subscriber.link, 'limit');
+      refuse(subscriber.socket, 'limit');
     }
     this.#retryOversized();
   }
@@ -251,19 +251,20 @@ export class Subscriptions {
   }
 
   #send(subscriber: Subscriber, update: Uint8Array | ViewSnapshot): void {
-    const { link, feed } = subscriber;
+    const { socket, feed } = subscriber;
     if (this.#behind.has(subscriber)) return this.#catchUp(subscriber);
     // It received a snapshot while this batch was being sent.
     if (subscriber.version === feed.version) return;
     subscriber.version = feed.version;
-    if (link.waitingBytes > MAX_UNREAD_BYTES) this.#behind.set(subscriber, this.#parts.clock.now());
+    if (socket.waitingBytes > MAX_UNREAD_BYTES)
+      this.#behind.set(subscriber, this.#parts.clock.now());
     else if ('message' in update) sendSnapshot(subscriber, update);
-    else if (!subscriber.isRefused) link.send(update);
+    else if (!subscriber.isRefused) socket.send(update);
   }
 
   #catchUp(subscriber: Subscriber): void {
-    const { feed, link } = subscriber;
-    if (link.waitingBytes > 0) return;
+    const { feed, socket } = subscriber;
+    if (socket.waitingBytes > 0) return;
     this.#behind.delete(subscriber);
     subscriber.version = feed.version;
     sendSnapshot(subscriber, this.#snapshotOf(feed));
@@ -286,7 +287,7 @@ export class Subscriptions {
 
 function sendSnapshot(subscriber: Subscriber, { message, isTooLarge }: ViewSnapshot): void {
   subscriber.isRefused = isTooLarge;
-  subscriber.link.send(message);
+  subscriber.socket.send(message);
 }
 
 const BATCH_SIZE = 100;

@@ -54,7 +54,7 @@ export class MemberComponents extends MemberContext {
   readonly client: StreamClient = new StreamClient(this);
   readonly standing: StandingStreams = new StandingStreams(this);
   readonly server: StreamServer = new StreamServer(this, this.#serve.bind(this));
-  readonly questions: QueryServer = new QueryServer(this, createAnswerer(this));
+  readonly queries: QueryServer = new QueryServer(this, createAnswerer(this));
   readonly clusterKeys: ClusterKeys;
 
   constructor(
@@ -101,7 +101,7 @@ export class MemberComponents extends MemberContext {
     this.ownAddress.stop();
     const keysSaved = new Promise<void>((resolve) => this.clusterKeys.stop(resolve));
     for (const part of [inbound, sender, gossip, prober, pushPull, rejoin]) part.stop();
-    for (const part of [this.client, this.questions, this.standing, this.server]) part.stop();
+    for (const part of [this.client, this.queries, this.standing, this.server]) part.stop();
     this.claims.close();
     this.pinger.acks.clear();
     await new Promise<void>((resolve) => this.ports.transport.close(resolve));

@@ -18,8 +18,6 @@ export type { MemberRecord } from './members/member.ts';
 export type { RecordWatcher } from './members/member-table.ts';
 export { randomNodeName } from './config/node-name.ts';
 export type { MemberlistConfig } from './config/config.ts';
-export * as rule from '../runtime/option-rules.ts';
 export type * from './queries/query.ts';
 export { QueryClient } from './query-client.ts';
 export type * from './streams/standing.ts';
-export { Feed, FeedIterator, Fifo, SKIPPED } from '../runtime/feed.ts';

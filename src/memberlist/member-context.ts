@@ -36,7 +36,7 @@ export class MemberContext {
   readonly endpoints: EndpointIndex;
   /** Membership claims queued for gossip. */
   readonly queue: BroadcastQueue;
-  /** Newcomer announcements queued to go around the ring. */
+  /** Newcomer announcements queued to go around the circle. */
   readonly newcomers: JoinAnnouncements;
   /** User broadcasts queued for gossip. */
   readonly userQueue: BroadcastQueue;
@@ -159,10 +159,10 @@ export function commonPort({ config, local }: MemberContext): number {
 }
 
 /**
- * Whether newcomer announcements go around the ring. They use random gossip instead on the Go wire,
+ * Whether newcomer announcements go around the circle. They use random gossip instead on the Go wire,
  * and when gossip rounds or prompt sends are off.
  */
-export function usesRingRelay({ wire, gossip }: MemberlistConfig): boolean {
+export function usesCircleRelay({ wire, gossip }: MemberlistConfig): boolean {
   return wire !== 'memberlist' && gossip.intervalMs !== false && gossip.prompt;
 }
 

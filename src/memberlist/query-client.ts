@@ -8,7 +8,7 @@ import type { MemberlistOptions } from './config/config.ts';
 import { Inbound } from './inbound.ts';
 import type { StreamOutcome } from './probe/pinger.ts';
 import type { StandingHandlers, StandingStream } from './streams/standing.ts';
-import type { AnswerLine, Question } from './queries/query.ts';
+import type { AnswerLine, Query } from './queries/query.ts';
 import { LineReader, readLine } from './queries/query.ts';
 
 /** An empty name matches any node at the address. */
@@ -79,7 +79,7 @@ export class QueryClient {
    */
   async *ask(
     at: Address,
-    question: Question,
+    query: Query,
     timeoutMs: number | null = ANSWER_MS,
   ): AsyncGenerator<AnswerLine, void> {
     const { ports, standing } = this.#parts;
@@ -119,7 +119,7 @@ export class QueryClient {
     };
     const onTimeout = (): void => put(fault('did not answer in time'));
     const timeout = timeoutMs === null ? null : ports.clock.schedule(timeoutMs, onTimeout);
-    const greeting = utf8(JSON.stringify(question));
+    const greeting = utf8(JSON.stringify(query));
     const cancel = standing.dial({ endpoint: at }, greeting, { onAnswer, onFailed: put });
     try {
       for (;;) {

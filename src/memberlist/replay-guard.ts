@@ -15,7 +15,7 @@ export class ReplayGuard {
   readonly #time: ClusterTime;
   #recent = new NonceSet();
   #older = new NonceSet();
-  /** When the period of `#recent` began, in clock time and in ring time. */
+  /** When the period of `#recent` began, in clock time and in cluster time. */
   #begunAt: number;
   #begunTime: number;
   #forgottenAt: number;
@@ -40,7 +40,7 @@ export class ReplayGuard {
     return !this.#older.has(id) && this.#recent.add(id);
   }
 
-  /** Advances ring time from the reply to our request. @returns whether our time was behind */
+  /** Advances cluster time from the reply to our request. @returns whether our time was behind */
   followAnswer(nonce: Uint8Array, from: Address): boolean {
     this.#rotateIfDue();
     const sealedAt = dateOfNonce(nonce);
@@ -48,7 +48,7 @@ export class ReplayGuard {
   }
 
   /**
-   * Drops the older set. The cutoff is when that set ended, so a later jump in ring time locks no peer out.
+   * Drops the older set. The cutoff is when that set ended, so a later jump in cluster time locks no peer out.
    * A late rotation is backdated to when it was due; otherwise a quiet member would accept older messages.
    */
   #rotateIfDue(): void {

@@ -7,12 +7,7 @@ import type {
   LogFields,
   Transport,
 } from '../runtime/index.ts';
-import {
-  formatAddress,
-  NO_DESCRIPTORS,
-  TokenBucket,
-  WarningThrottle,
-} from '../runtime/index.ts';
+import { formatAddress, NO_DESCRIPTORS, TokenBucket, WarningThrottle } from '../runtime/index.ts';
 
 /** Something an operator should know, which does not stop the protocol. */
 export interface Warning {

@@ -1,10 +1,6 @@
-import type {
-  MemberlistConfig,
-  MemberlistLimits,
-  MemberlistOptions,
-} from '../memberlist/index.ts';
-import { readMemberlistOptions, rule } from '../memberlist/index.ts';
-import { Validator } from '../runtime/index.ts';
+import type { MemberlistConfig, MemberlistLimits, MemberlistOptions } from '../memberlist/index.ts';
+import { readMemberlistOptions } from '../memberlist/index.ts';
+import { rule, Validator } from '../runtime/index.ts';
 
 /** How to handle an event too large for a packet. */
 export type OversizePolicy = 'reliable' | 'bulk-only' | 'reject';

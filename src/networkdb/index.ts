@@ -60,9 +60,12 @@ export type {
 } from './watch/watch-options.ts';
 export { Watch } from './watch/watch.ts';
 export type { WritersPolicy } from './writer.ts';
-export type { TableLifetime } from './store/names.ts';
-export { isLasting, networkOf } from './store/names.ts';
+export type { TableLifetime } from './store/spaces.ts';
+export { isLasting, networkOf } from './store/spaces.ts';
 export type { NetworkDBConfig, NetworkDBOptions, TableTimings } from './config.ts';
 export { resolveNetworkDBConfig } from './config.ts';
 export type { JoinNetworkWait, NetworkDBStats } from './networkdb.ts';
 export { NetworkDB } from './networkdb.ts';
+export type { LocalNode } from './local-node.ts';
+export type { Inspector } from './inspector.ts';
+export { inspect } from './inspector.ts';

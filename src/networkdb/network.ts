@@ -1,28 +1,28 @@
-import type { TableState } from './table-state.ts';
+import { checkFields, StateError, Validator } from '../runtime/index.ts';
 import { Channel } from './channels/channel.ts';
-import type { Change } from './watch/change.ts';
-import type { TableCodec } from './values/codecs.ts';
-import { bytes } from './values/codecs.ts';
 import type { TableEngine } from './engine/engine.ts';
-import { readBytes } from './watch/change.ts';
+import type { LocalNode } from './local-node.ts';
 import type { MembersForOptions } from './members-for.ts';
 import { membersFor } from './members-for.ts';
 import type { PresenceOptions } from './presence/presence.ts';
 import { Presence } from './presence/presence.ts';
 import { Topic } from './presence/topic.ts';
+import type { TableLifetime } from './store/spaces.ts';
+import { spaceOf, spacesOf } from './store/spaces.ts';
+import type { FlushOptions, FlushResult } from './tables/flush.ts';
+import { flush } from './tables/flush.ts';
 import type { TableOptions } from './tables/table.ts';
 import { Table } from './tables/table.ts';
+import type { TableCodec } from './values/codecs.ts';
+import { bytes } from './values/codecs.ts';
+import type { Change } from './watch/change.ts';
+import { readBytes } from './watch/change.ts';
 import type {
-  BatchNetworkWatchOptions,
   AnyWatchOptions,
+  BatchNetworkWatchOptions,
   NetworkWatchOptions,
 } from './watch/watch-options.ts';
 import type { Watch } from './watch/watch.ts';
-import { checkFields, StateError, Validator } from '../runtime/index.ts';
-import type { FlushOptions, FlushResult } from './tables/flush.ts';
-import { flush } from './tables/flush.ts';
-import type { TableLifetime } from './store/names.ts';
-import { spaceOf, spacesOf } from './store/names.ts';
 
 /*
  * A handle to a joined network. After a leave, writes through it are rejected and reads find no
@@ -72,12 +72,9 @@ export class Network {
     return this.#isSynced;
   }
 
-  /** This node's name and ports, for parts that are built on networks. @internal */
-  get node(): Pick<
-    TableState,
-    'localName' | 'clock' | 'random' | 'logger' | 'warn' | 'membership'
-  > {
-    return this.#engine.state;
+  /** This node, as packages that build on a network see it. */
+  get node(): LocalNode {
+    return this.#engine.node;
   }
 
   /**
@@ -171,7 +168,7 @@ export class Network {
 
   /** Returns the entry count of each non-empty table, in byte order of the names. */
   tables(): ReadonlyMap<string, number> {
-    this.#engine.state.assertOpen();
+    this.#engine.state.life.assertOpen();
     return this.#engine.state.store.visibleCounts(this.name);
   }
 
@@ -184,7 +181,7 @@ export class Network {
    * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
    */
   async flush(options: FlushOptions = {}): Promise<FlushResult> {
-    this.#engine.state.assertOpen();
+    this.#engine.state.life.assertOpen();
     return flush(this.#engine.state, this.#engine.comparison.client, this.name, options);
   }
 

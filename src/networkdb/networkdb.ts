@@ -5,50 +5,42 @@ import type {
   Listener,
   Member,
   MemberlistStats,
-  RecordWatcher,
   RingKeys,
   RotateKeyOptions,
   Seeds,
 } from '../memberlist/index.ts';
 import { EventStream, Memberlist, randomNodeName, resolvePorts } from '../memberlist/index.ts';
-import type { Clock, WaitOptions } from '../runtime/index.ts';
+import type { WaitOptions } from '../runtime/index.ts';
 import { checkWait, closedError, StateError, Waiters } from '../runtime/index.ts';
-import { LOCAL_GO_LEVEL } from './peers/capabilities.ts';
-import { tableAnswers } from './query-answers.ts';
-import type { ClusterChange } from './watch/change.ts';
 import type { NetworkDBConfig, NetworkDBOptions } from './config.ts';
 import { resolveNetworkDBConfig } from './config.ts';
+import { TableEngine } from './engine/engine.ts';
 import type { NetworkDBEventMap } from './engine/event-map.ts';
 import { checkListener, FORWARDED_EVENTS } from './engine/event-map.ts';
-import { TableEngine } from './engine/engine.ts';
 import { delegatesOf } from './engine/membership-events.ts';
-import { MembershipLink } from './peers/membership.ts';
+import type { TableStats } from './engine/stats.ts';
 import { TablesFile } from './file/tables-file.ts';
+import { inspectorOf, setInspector } from './inspector.ts';
+import type { LocalNode } from './local-node.ts';
 import { Network } from './network.ts';
-import { readBytes } from './watch/change.ts';
+import { LOCAL_GO_LEVEL } from './peers/capabilities.ts';
+import { MembershipBridge } from './peers/membership.ts';
+import { tableAnswers } from './query-answers.ts';
 import { SeedFollower } from './seeds/seed-follower.ts';
 import { seedsFromEnvironment } from './seeds/seeds-variable.ts';
-import type { TableStats } from './engine/stats.ts';
-import type { PresenceWatcher } from './peers/nodes.ts';
-import type { StoreWatcher } from './store/store.ts';
+import type { ClusterChange } from './watch/change.ts';
+import { readBytes } from './watch/change.ts';
 import type {
-  BatchFilteredWatchOptions,
   AnyWatchOptions,
+  BatchFilteredWatchOptions,
   FilteredWatchOptions,
 } from './watch/watch-options.ts';
 import type { Watch } from './watch/watch.ts';
 
-/** The result of {@link NetworkDB.stats}. */
+/** The result of {@membership NetworkDB.stats}. */
 export interface NetworkDBStats {
   readonly membership: MemberlistStats;
   readonly tables: TableStats;
-}
-
-/** Observes every state change in a node. See `NetworkDB.watchState`. */
-export interface NodeWatcher {
-  readonly record: RecordWatcher;
-  readonly presence: PresenceWatcher;
-  readonly store: StoreWatcher;
 }
 
 /** How to join a network. */
@@ -82,7 +74,6 @@ export class NetworkDB implements AsyncDisposable {
   #seeds: SeedFollower | null = null;
   #leaving: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
-  #onClosed: (() => void) | null = null;
 
   private constructor(
     memberlist: Memberlist,
@@ -98,6 +89,7 @@ export class NetworkDB implements AsyncDisposable {
     this.#nameCheckMs = 2 * config.memberlist.probe.timeoutMs;
     this.#followSeeds = () => new SeedFollower(ports, memberlist, (targets) => this.#join(targets));
     this.#waiters = new Waiters(ports.clock);
+    setInspector(this, inspectorOf(memberlist, engine, this.#waiters));
     for (const name of FORWARDED_EVENTS) {
       memberlist.on(name, (...args: unknown[]) => engine.listeners.emit(name, ...(args as never)));
     }
@@ -119,8 +111,8 @@ export class NetworkDB implements AsyncDisposable {
     const config = resolveNetworkDBConfig(options);
     const ports = resolvePorts(options.runtime, config.memberlist.dns);
     const nodeName = config.memberlist.nodeName ?? randomNodeName(ports.entropy);
-    const link = new MembershipLink(nodeName, ports.clock);
-    const engine = new TableEngine(ports, link, config.tables);
+    const membership = new MembershipBridge(nodeName, ports.clock);
+    const engine = new TableEngine(ports, membership, config.tables);
     const abort = (error: unknown): never => {
       engine.stop();
       throw error;
@@ -137,7 +129,7 @@ export class NetworkDB implements AsyncDisposable {
       { runtime: ports },
       { ...delegatesOf(engine.events, engine.channels, goLevel), above: tableAnswers(engine) },
     ).catch(abort);
-    link.attach(memberlist);
+    membership.attach(memberlist);
     engine.start();
     const db = new NetworkDB(memberlist, engine, file, ports, config);
     const seeds = await seedsFromEnvironment(options.runtime);
@@ -161,9 +153,9 @@ export class NetworkDB implements AsyncDisposable {
     return this.#memberlist.localMember;
   }
 
-  /** The clock of this node, for parts that are built on it. @internal */
-  get clock(): Clock {
-    return this.#engine.state.clock;
+  /** This node, as packages that build on it see it. */
+  get node(): LocalNode {
+    return this.#engine.node;
   }
 
   /** 0 is healthy. Higher values suggest that this node itself is slow or poorly connected. */
@@ -177,7 +169,7 @@ export class NetworkDB implements AsyncDisposable {
    * The targets are remembered, and contacted again if they later go missing. The next `join` or
    * `setBootstrap` replaces them.
    *
-   * `targets` may be a function that yields lists for the node's lifetime: see {@link Seeds} and
+   * `targets` may be a function that yields lists for the node's lifetime: see {@membership Seeds} and
    * `networkdb/discovery`. Finding no peers is then not an error: the node is the first, and keeps looking.
    *
    * @param targets - `host`, `host:port`, `[v6]:port`; names are resolved to all their addresses
@@ -257,11 +249,6 @@ export class NetworkDB implements AsyncDisposable {
     return this.#memberlist.members();
   }
 
-  /** Whether the members are exactly `names`. @internal */
-  hasMembers(names: readonly string[]): boolean {
-    return this.#memberlist.hasMembers(names);
-  }
-
   /** Returns the node with this name, in any state, or undefined. */
   member(name: string): Member | undefined {
     return this.#memberlist.member(name);
@@ -286,7 +273,7 @@ export class NetworkDB implements AsyncDisposable {
    * @throws StateError with `ERR_CLOSED`
    */
   knownNetworks(): readonly string[] {
-    this.#engine.state.assertOpen();
+    this.#engine.state.life.assertOpen();
     return this.#engine.state.attachments.populatedNetworks();
   }
 
@@ -367,7 +354,8 @@ export class NetworkDB implements AsyncDisposable {
    * Waits for a leave in progress first. Without a leave, peers detect this node as failed.
    */
   async close(): Promise<void> {
-    if (this.#engine.state.death !== null) return;
+    if (this.#engine.state.life.death !== null) return;
+    this.#engine.state.life.isClosing = true;
     this.#closing ??= this.#close();
     return this.#closing;
   }
@@ -379,7 +367,7 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   /**
-   * Adds an event listener. See {@link NetworkDBEventMap}.
+   * Adds an event listener. See {@membership NetworkDBEventMap}.
    *
    * @throws StateError with `ERR_CLOSED`
    */
@@ -427,56 +415,6 @@ export class NetworkDB implements AsyncDisposable {
     return { membership: this.#memberlist.stats(), tables: this.#engine.stats() };
   }
 
-  /**
-   * Reports the current member records, then every change to records and entries. Simulations use it to
-   * check invariants, from before the node joins anything. @internal
-   */
-  watchState(watcher: NodeWatcher): void {
-    this.#memberlist.watchRecords(watcher.record);
-    const { attachments, nodes, store } = this.#engine.state;
-    attachments.watcher = watcher.presence;
-    nodes.watch(watcher.presence);
-    store.watch(watcher.store);
-  }
-
-  /** The sums that a push/pull compares. For simulations. @internal */
-  pushPullSums(): Readonly<Record<'records' | 'state', Uint8Array>> {
-    return this.#memberlist.pushPullSums();
-  }
-
-  /** Reports every entry stored from now on, local or remote. For simulations. @internal */
-  watchEntries(stored: StoreWatcher['stored']): void {
-    this.#engine.state.store.watch({ stored });
-  }
-
-  /** Counts leaked resources by name. All should be 0 after closing. @internal */
-  leftBehind(): Readonly<Record<string, number>> {
-    const { watchers, pendingSyncs, waitingBytes, queued } = this.#engine.stats();
-    const events = queued.own + queued.relay;
-    return { listeners: this.#engine.listeners.size, watchers, pendingSyncs, waitingBytes, events };
-  }
-
-  /** False once closing has started or the simulated process has died. @internal */
-  get isOpen(): boolean {
-    return this.#closing === null && this.#engine.state.death === null;
-  }
-
-  /** Sets a callback for when closing finishes. Simulations use it to end the process. @internal */
-  hearClosed(onClosed: () => void): void {
-    this.#onClosed = onClosed;
-  }
-
-  /**
-   * Marks the simulated process as dead. Every call throws, and every promise rejects with, the error
-   * from `death`. Nothing is sent or emitted. @internal
-   */
-  abandon(death: () => StateError): void {
-    this.#engine.state.death = death;
-    this.#engine.state.waiters.abandonAll(death());
-    this.#memberlist.abandon(death);
-    this.#waiters.abandonAll(death());
-  }
-
   async #leave(wait: WaitOptions): Promise<void> {
     const limited = { ...wait, timeoutMs: wait.timeoutMs ?? LEAVE_TIMEOUT_MS };
     const told = this.#memberlist.untilGossiped(limited, {
@@ -492,17 +430,17 @@ export class NetworkDB implements AsyncDisposable {
   async #close(): Promise<void> {
     await this.#leaving?.catch(ignore);
     if (this.#seeds !== null) await this.#seeds.end();
-    if (this.#engine.state.death !== null) return;
+    if (this.#engine.state.life.death !== null) return;
     this.#engine.stop();
     await this.#file?.close();
     await this.#memberlist.close();
     this.#waiters.failAll(closedError());
     this.#engine.listeners.clear();
-    this.#onClosed?.();
+    this.#engine.state.life.onClosed?.();
   }
 
   #assertOpen(): void {
-    this.#engine.state.assertOpen();
+    this.#engine.state.life.assertOpen();
     if (this.#closing !== null) throw closedError();
   }
 

@@ -1,22 +1,22 @@
-import type { AnswerLine, AnswersAbove, Question } from '../memberlist/index.ts';
+import type { AnswerLine, AnswersAbove, Query } from '../memberlist/index.ts';
 import type { TableEngine } from './engine/engine.ts';
 import { valueText } from './file/tables-file-text.ts';
-import { spacesOf } from './store/names.ts';
-import { readBytes } from './watch/change.ts';
+import { spacesOf } from './store/spaces.ts';
 import { TableSnapshot } from './tables/table-snapshot.ts';
+import { readBytes } from './watch/change.ts';
 
 /*
- * Answers operators' questions about this node's tables. See `memberlist/queries/query.ts`.
+ * Answers operators' queries about this node's tables. See `memberlist/queries/query.ts`.
  */
 
-/** Answers questions about the networks that this node is on. */
+/** Answers queries about the networks that this node is on. */
 export function tableAnswers(engine: TableEngine): AnswersAbove {
   return {
     status: () => statusLines(engine),
-    answer: (question, signal) => {
-      if (question.ask === 'tables') return tableLines(engine);
-      if (question.ask === 'entries') return entryLines(engine, question);
-      return question.ask === 'watch' ? changeLines(engine, question, signal) : null;
+    answer: (query, signal) => {
+      if (query.ask === 'tables') return tableLines(engine);
+      if (query.ask === 'entries') return entryLines(engine, query);
+      return query.ask === 'watch' ? changeLines(engine, query, signal) : null;
     },
   };
 }
@@ -42,7 +42,7 @@ function* tableLines(engine: TableEngine): Generator<AnswerLine, void> {
 
 function* entryLines(
   engine: TableEngine,
-  { network, table, key, prefix, limit }: Question,
+  { network, table, key, prefix, limit }: Query,
 ): Generator<AnswerLine, void> {
   const isHere = typeof network === 'string' && engine.networks().includes(network);
   if (!isHere || typeof table !== 'string') {
@@ -67,7 +67,7 @@ function* entryLines(
 
 async function* changeLines(
   engine: TableEngine,
-  { network, table, prefix }: Question,
+  { network, table, prefix }: Query,
   signal: AbortSignal,
 ): AsyncGenerator<AnswerLine, void> {
   const filter = { network: textOf(network), table: textOf(table), prefix: textOf(prefix) };

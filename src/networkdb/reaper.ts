@@ -1,17 +1,32 @@
 import { Ticker } from '../runtime/index.ts';
-import type { TableGossip } from './gossip/gossip.ts';
-import type { StoredEntry } from './store/entry.ts';
 import { NODE_RETENTION_MS } from './config.ts';
-import { spaceOf } from './store/names.ts';
+import type { Uses } from './context.ts';
+import type { TableGossip } from './gossip/gossip.ts';
 import type { NodeRecord } from './peers/nodes.ts';
+import type { StoredEntry } from './store/entry.ts';
+import { spaceOf } from './store/spaces.ts';
 import { REMOVAL_BYTES } from './store/store.ts';
-import type { TableState } from './table-state.ts';
 
 /*
  * Removes expired tombstones, failed nodes' entries, left attachments and departed nodes. Each tick counts
  * as one period, however long it really took (`clocks.ts`). Removals update the indexes, so they run
  * in slices. Watchers were already notified when the entries became invisible.
  */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'countdown'
+  | 'counters'
+  | 'forgotten'
+  | 'nodes'
+  | 'options'
+  | 'random'
+  | 'replica'
+  | 'slices'
+  | 'store'
+  | 'tableClock'
+>;
 
 /** Entries expire a second early: remaining retention is sent in whole seconds and must not round to 0. */
 const LAST_SECOND_MS = 1_000;
@@ -24,7 +39,7 @@ const REINSTATE_MS = 10_000;
 
 /** The periodic clean-up. */
 export class Reaper {
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #gossip: TableGossip;
   readonly #onReinstated: (node: string) => void;
   readonly #ticker: Ticker;
@@ -33,7 +48,7 @@ export class Reaper {
   #isReaping = false;
 
   /** @param onReinstated - called for a reactivated node, whose state must be fetched again */
-  constructor(state: TableState, gossip: TableGossip, onReinstated: (node: string) => void) {
+  constructor(state: Context, gossip: TableGossip, onReinstated: (node: string) => void) {
     this.#state = state;
     this.#gossip = gossip;
     this.#onReinstated = onReinstated;
@@ -60,7 +75,7 @@ export class Reaper {
     for (const record of [...state.nodes.inactive()]) {
       if (state.countdown.leftMs(record.expiresAt) > 0) this.#reinstate(record);
       else {
-        if (record.state === 'failed') state.forgetState(record.name);
+        if (record.state === 'failed') state.replica.forgetState(record.name);
         state.nodes.remove(record.name);
       }
     }
@@ -141,7 +156,7 @@ export class Reaper {
     const state = this.#state;
     const goneMs = NODE_RETENTION_MS - state.countdown.leftMs(record.expiresAt);
     if (record.state !== 'left' || !record.isMember || goneMs < REINSTATE_MS) return;
-    state.activate(record);
+    state.replica.activate(record);
     state.counters.add('tables.strays');
     this.#onReinstated(record.name);
   }

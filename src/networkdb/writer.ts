@@ -1,16 +1,28 @@
 import { compareKept, encodeTableEventMessage, keepBytes } from '../codec/index.ts';
 import type { ErrorCode } from '../runtime/index.ts';
 import { StateError } from '../runtime/index.ts';
+import type { Uses } from './context.ts';
+import type { TableGossip } from './gossip/gossip.ts';
 import type { EntryAddress, EntryVersion, StoredEntry } from './store/entry.ts';
 import { isVisible } from './store/entry.ts';
-import { checkName, isLasting, lastingExpiry, networkOf } from './store/names.ts';
-import type { TableGossip } from './gossip/gossip.ts';
-import type { TableState } from './table-state.ts';
+import { checkName } from './store/names.ts';
+import { isLasting, lastingExpiry, networkOf } from './store/spaces.ts';
 
 /*
  * Local writes. Validating, advancing the clock and storing are one step, then the event is queued.
  * Writing a key takes ownership of it, unless the table restricts writes to the current owner.
  */
+
+type Context = Uses<
+  | 'attachments'
+  | 'countdown'
+  | 'life'
+  | 'localName'
+  | 'options'
+  | 'replica'
+  | 'store'
+  | 'tableClock'
+>;
 
 /** Which nodes may change an existing key: any node, or only its owner. */
 export type WritersPolicy = 'any' | 'owner';
@@ -22,13 +34,13 @@ const RESIDUAL_BYTES = 6;
 
 /** Makes local writes. `Table` documents the errors, which leave the table unchanged. */
 export class Writer {
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #gossip: TableGossip;
   /** The most recently validated names. */
   #lastNetwork: string | null = null;
   #lastTable: string | null = null;
 
-  constructor(state: TableState, gossip: TableGossip) {
+  constructor(state: Context, gossip: TableGossip) {
     this.#state = state;
     this.#gossip = gossip;
   }
@@ -70,7 +82,7 @@ export class Writer {
     const expiry = isLasting(address.network)
       ? lastingExpiry(time)
       : countdown.after(options.reapEntryMs);
-    this.#state.write(address, version, isDeleted ? expiry : 0, 'local', held);
+    this.#state.replica.write(address, version, isDeleted ? expiry : 0, 'local', held);
     this.#gossip.publish(address, this.encode(isDeleted ? 'delete' : 'update', address, version));
   }
 
@@ -91,7 +103,7 @@ export class Writer {
 
   /** Checks that we may write a key. Returns its entry, which may be hidden or a tombstone. */
   #lookUp(address: EntryAddress, writers: WritersPolicy): StoredEntry | undefined {
-    this.#state.assertWritable();
+    this.#state.life.assertWritable();
     const { attachments, localName, options, store } = this.#state;
     const { table, key } = address;
     const network = networkOf(address.network);
@@ -122,7 +134,7 @@ export class Writer {
       // A later delete must fit too, and it adds the retention time.
       checkSize(address, message.length + RESIDUAL_BYTES, this.#gossip.eventRoomBytes);
     }
-    this.#state.write(address, version, 0, 'local', held ?? null);
+    this.#state.replica.write(address, version, 0, 'local', held ?? null);
     this.#gossip.publish(address, message);
   }
 }

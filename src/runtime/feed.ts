@@ -1,5 +1,5 @@
-import type { Clock, Timer } from './index.ts';
-import { addAbortListener, removeAbortListener } from './index.ts';
+import type { Clock, Timer } from './time/clock.ts';
+import { addAbortListener, removeAbortListener } from './time/waiters.ts';
 
 /*
  * The async iterator behind event streams and the watches of tables, channels and presence:

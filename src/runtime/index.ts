@@ -29,7 +29,7 @@ export {
 } from './errors.ts';
 export type { FileStore, ReadingRules } from './files.ts';
 export { fileText, parseJson } from './files.ts';
-export type { Link, LinkHandlers } from './network/text-socket.ts';
+export type { TextSocket, TextSocketHandlers } from './network/text-socket.ts';
 export type { LogFields, Logger } from './logger.ts';
 export { forgivingLogger, quietLogger, silentLogger, WarningThrottle } from './logger.ts';
 export { Counters } from './metrics.ts';
@@ -72,3 +72,8 @@ export {
   removeAbortListener,
   Waiters,
 } from './time/waiters.ts';
+export * from './feed.ts';
+export * from './time/slices.ts';
+export * from './time/expiring-set.ts';
+export * as rule from './option-rules.ts';
+export type { Rule, Rules } from './option-rules.ts';

@@ -1,4 +1,4 @@
-import type { Validator } from './index.ts';
+import type { Validator } from './config.ts';
 
 /*
  * Each interface of options is followed by a table with one rule per option: its default and its check.

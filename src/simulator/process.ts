@@ -1,6 +1,6 @@
 import { bytesOf } from '../codec/index.ts';
-import type { NetworkDBOptions } from '../networkdb/index.ts';
-import { NetworkDB, networkOf } from '../networkdb/index.ts';
+import type { Inspector, NetworkDBOptions } from '../networkdb/index.ts';
+import { inspect, NetworkDB, networkOf } from '../networkdb/index.ts';
 import type { Logger } from '../runtime/index.ts';
 import { StateError } from '../runtime/index.ts';
 import { checkAboveZero, checkClockRate, checkDuration, checkFunction } from './arguments.ts';
@@ -257,7 +257,7 @@ export class SimNode extends SimProcess {
 
   /** The node if it is open; null while it is starting, closing or closed. @internal */
   get openDb(): NetworkDB | null {
-    return this.#db?.isOpen === true ? this.#db : null;
+    return this.#inspector?.isOpen() === true ? this.#db : null;
   }
 
   /** The node's advertised port; null until it is bound. @internal */
@@ -270,7 +270,7 @@ export class SimNode extends SimProcess {
     const base = { ...this.config, nodeName: this.name, bindAddress: this.host };
     const db = await create({ ...base, runtime: this.runtime });
     this.#db = db;
-    db.hearClosed(() => {
+    inspect(db).hearClosed(() => {
       this.#closed();
     });
     this.#port = db.localMember.port;
@@ -314,7 +314,7 @@ export class SimNode extends SimProcess {
     super.crash();
     const { name, network } = this;
     const text = `${name} crashed at ${network.clock.now()} ms, so its db is unusable; use the node that restart() returns`;
-    this.#db?.abandon(() => new StateError('ERR_CLOSED', text, { process: name }));
+    this.#inspector?.abandon(() => new StateError('ERR_CLOSED', text, { process: name }));
   }
 
   override halt(): void {
@@ -327,9 +327,13 @@ export class SimNode extends SimProcess {
     this.#lifeEnds();
   }
 
+  get #inspector(): Inspector | undefined {
+    return this.#db === null ? undefined : inspect(this.#db);
+  }
+
   #traceWrites(db: NetworkDB): void {
     const { name } = this;
-    db.watchEntries((entry) => {
+    inspect(db).watchEntries((entry) => {
       const { network, table, key, owner, time, isDeleted, value } = entry;
       const isOwn = owner === name;
       const verb = isOwn ? (isDeleted ? 'deletes' : 'writes') : 'takes';
@@ -347,7 +351,7 @@ export class SimNode extends SimProcess {
   #closed(): void {
     if (!this.isRunning) return;
     const { timers = 0, ...held } = this.runtime.held();
-    const left = { timers: timers - this.ownTimers, ...held, ...this.#db?.leftBehind() };
+    const left = { timers: timers - this.ownTimers, ...held, ...this.#inspector?.leftBehind() };
     if (this.#life !== null) this.#checks?.closed(this.#life, left);
     this.ended();
   }

@@ -1,4 +1,5 @@
 import type { NetworkDBOptions } from '../networkdb/index.ts';
+import { inspect } from '../networkdb/index.ts';
 import type { Address, Random } from '../runtime/index.ts';
 import { canonicalHost, SeededRandom, StateError, TimeoutError } from '../runtime/index.ts';
 import type { CutDirection } from './arguments.ts';
@@ -17,11 +18,12 @@ import {
   checkTwoHosts,
 } from './arguments.ts';
 import { Checks } from './checkers/checks.ts';
-import { VirtualClock } from './time/clock.ts';
 import { callSite, notConverged } from './failure.ts';
-import type { CutMode, LinkSettings } from './network/paths.ts';
 import { MemoryNames } from './network/names.ts';
 import { MemoryNetwork } from './network/network.ts';
+import type { CutMode, LinkSettings } from './network/paths.ts';
+import type { Place, UntilOptions, WorldOptions } from './places.ts';
+import { addressOf, joinTargets, placeName, sourceOf, textOf } from './places.ts';
 import type { CreateDb, ProcessParts } from './process.ts';
 import { SimNode, SimProcess } from './process.ts';
 import type { SpawnOptions, StartOptions } from './spawn-options.ts';
@@ -32,10 +34,9 @@ import {
   SPAWN_MANY_FIELDS,
   START_FIELDS,
 } from './spawn-options.ts';
-import { Trace } from './trace.ts';
-import { addressOf, joinTargets, placeName, sourceOf, textOf } from './places.ts';
-import type { Place, UntilOptions, WorldOptions } from './places.ts';
+import { VirtualClock } from './time/clock.ts';
 import { Waits } from './time/waits.ts';
+import { Trace } from './trace.ts';
 
 /*
  * Processes on a simulated network, and the one clock that moves them all.
@@ -272,7 +273,8 @@ export class World {
   hasOneView(): boolean {
     const { nodes } = this;
     const names = [...nodes.map(({ name }) => name), ...this.#guestsOf(nodes)];
-    const hasAll = ({ openDb }: SimNode): boolean => openDb?.hasMembers(names) ?? false;
+    const hasAll = ({ openDb }: SimNode): boolean =>
+      openDb !== null && inspect(openDb).hasMembers(names);
     // This runs on every time step and is usually false, so check the last lagging node first.
     if (this.#lagging !== null && this.#lagging.isRunning && !hasAll(this.#lagging)) return false;
     this.#lagging = nodes.find((node) => !hasAll(node)) ?? null;

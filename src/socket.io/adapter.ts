@@ -49,7 +49,7 @@ export class NamespaceAdapter extends ClusterAdapter implements NamespaceListene
       throw new ConfigError([{ path: 'connectionStateRecovery', value, rule }]);
     }
     const processId = this.uid;
-    this.uid = network.node.localName;
+    this.uid = network.node.name;
     this.server = server;
     this.#name = name;
     this.#servers = servers;

@@ -12,7 +12,7 @@ import { TimeoutError } from '../runtime/index.ts';
 /** The parts of `Network.node` that requests use. */
 export interface NodeView {
   readonly clock: Clock;
-  readonly membership: { isSuspect(member: string): boolean };
+  isSuspect(member: string): boolean;
 }
 
 /** The result of a request. */
@@ -134,7 +134,7 @@ export class Requests {
 
   /** Returns null if every missing server is suspect. */
   #timeoutError({ asked, waiting }: Request): TimeoutError | null {
-    const missing = [...waiting].filter((server) => !this.#node.membership.isSuspect(server));
+    const missing = [...waiting].filter((server) => !this.#node.isSuspect(server));
     if (missing.length === 0) return null;
     const count = asked.size - waiting.size;
     // The wording of the other adapters.

@@ -77,7 +77,7 @@ export class Servers {
     this.#end.abort();
     this.#others.clear();
     try {
-      this.#table.delete(this.#network.node.localName);
+      this.#table.delete(this.#network.node.name);
     } catch {
       // The node has left or closed, so the entry is already gone.
     }
@@ -102,9 +102,9 @@ export class Servers {
     this.#end = new AbortController();
     const { signal } = this.#end;
     const heard = this.#channel.watch({ signal });
-    this.#table.set(this.#network.node.localName, processId);
+    this.#table.set(this.#network.node.name, processId);
     for (const { key } of this.#table.entries()) {
-      if (key !== this.#network.node.localName) this.#others.add(key);
+      if (key !== this.#network.node.name) this.#others.add(key);
     }
     void this.#listen(heard, signal);
     void this.#follow(signal);
@@ -169,7 +169,7 @@ export class Servers {
     } catch (error) {
       if (!(error instanceof GossipError) || error.code === 'ERR_TABLE_CODEC') throw error;
       if (!LIMITS.includes(error.code)) return;
-      this.#network.node.warn.featureLimit(`socket.io: ${error.message}`, error.fields);
+      this.#network.node.warnOfLimit(`socket.io: ${error.message}`, error.fields);
     }
   }
 }

@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 import type { Figures } from '../../benchmarks/framework/bench.ts';
-import type { Cost, RingNode, View } from '../../benchmarks/swim/node.ts';
+import type { Cost, MemberNode, View } from '../../benchmarks/swim/node.ts';
 import { FIRST_METADATA } from '../../benchmarks/swim/node.ts';
 import type { Pace } from '../../benchmarks/swim/cluster-play.ts';
-import { playRings } from '../../benchmarks/swim/cluster-play.ts';
+import { playClusters } from '../../benchmarks/swim/cluster-play.ts';
 import { SWIM_ROWS } from '../../benchmarks/swim/rows.ts';
 
 const INSTALL = new URL('../../benchmarks/swim/install.js', import.meta.url).href;
@@ -20,18 +20,18 @@ type Fault =
   'nobody hears' | 'wrong metadata' | 'no news' | 'news too early' | 'silence' | 'blame' | 'no end';
 
 /** A member that sees all changes instantly. */
-class FakeNode implements RingNode {
+class FakeNode implements MemberNode {
   readonly name: string;
-  readonly #ring: FakeNode[];
+  readonly #cluster: FakeNode[];
   readonly #fault: Fault | null;
   #members: Record<string, string> = {};
   #faulty: string[] = [];
   #packets = 0;
   readonly #seen = new Set<string>();
 
-  constructor(name: string, ring: FakeNode[], fault: Fault | null) {
+  constructor(name: string, cluster: FakeNode[], fault: Fault | null) {
     this.name = name;
-    this.#ring = ring;
+    this.#cluster = cluster;
     this.#fault = fault;
   }
 
@@ -56,7 +56,7 @@ class FakeNode implements RingNode {
   }
 
   get #others(): readonly FakeNode[] {
-    return this.#ring.filter((node) => node !== this);
+    return this.#cluster.filter((node) => node !== this);
   }
 
   join(): void {
@@ -76,7 +76,7 @@ class FakeNode implements RingNode {
   stall(): void {
     if (this.#fault !== 'blame') return;
     for (const node of this.#others) node.lose(this.name);
-    this.lose(this.#ring[0]?.name ?? '');
+    this.lose(this.#cluster[0]?.name ?? '');
   }
 
   async cost(): Promise<Cost> {
@@ -91,14 +91,14 @@ class FakeNode implements RingNode {
 }
 
 async function play(fault: Fault | null): Promise<Figures> {
-  return playRings(async () => {
-    const ring: FakeNode[] = [];
-    for (const name of ['a', 'b', 'c', 'd']) ring.push(new FakeNode(name, ring, fault));
-    return Promise.resolve(ring);
+  return playClusters(async () => {
+    const cluster: FakeNode[] = [];
+    for (const name of ['a', 'b', 'c', 'd']) cluster.push(new FakeNode(name, cluster, fault));
+    return Promise.resolve(cluster);
   }, PACE);
 }
 
-test('a healthy ring gives figures for all rows and no false positives', async () => {
+test('a healthy cluster gives figures for all rows and no false positives', async () => {
   const figures = await play(null);
   const named = SWIM_ROWS.map(({ figure }) => figure).filter((name) => !name.startsWith('stall-'));
   for (const name of named) assert.ok(Number.isFinite(figures[name]), name);

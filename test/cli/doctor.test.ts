@@ -6,7 +6,7 @@ import type { Surveyed } from '../../src/cli/survey.ts';
 import { json } from '../../src/networkdb/index.ts';
 import { Cluster } from '../../testkit/cluster.ts';
 import { recordingTerminal, runCommand } from '../support/command.ts';
-import { Ring } from '../../testkit/memberlists.ts';
+import { MemberCluster } from '../../testkit/memberlists.ts';
 
 /*
  * Tests `networkdb doctor` and `networkdb reach` on simulated clusters with injected faults.
@@ -119,18 +119,18 @@ test('five staged faults are found, each with its fix', async () => {
 });
 
 test('doctor pings Go members from this machine, and reach explains why it cannot probe them', async () => {
-  const ring = new Ring();
-  await ring.spawnJoined(3, { wire: 'memberlist' });
-  const healthy = await runCommand(ring, ['doctor', '-s', '10.0.0.1']);
+  const group = new MemberCluster();
+  await group.spawnJoined(3, { wire: 'memberlist' });
+  const healthy = await runCommand(group, ['doctor', '-s', '10.0.0.1']);
   assert.match(healthy.output, /^3 members, 0 of them answered queries: nothing is wrong/);
-  ring.network.dropPacket = (_from, to) => to.host === '10.0.0.2';
-  const { output, exitCode } = await runCommand(ring, ['doctor', '-s', '10.0.0.1']);
+  group.network.dropPacket = (_from, to) => to.host === '10.0.0.2';
+  const { output, exitCode } = await runCommand(group, ['doctor', '-s', '10.0.0.1']);
   assert.match(output, /n2 at \S+ does not answer UDP pings from this machine/);
   assert.equal(exitCode, 1);
-  const reach = await runCommand(ring, ['reach', '-s', '10.0.0.1']);
+  const reach = await runCommand(group, ['reach', '-s', '10.0.0.1']);
   assert.equal(reach.exitCode, 3);
   assert.match(reach.told[0] ?? '', /no member can test its connections/);
-  await ring.close();
+  await group.close();
 });
 
 test('at most 50 members are probed, and the command says so', () => {

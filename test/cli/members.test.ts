@@ -5,7 +5,7 @@ import { json } from '../../src/networkdb/index.ts';
 import { Cluster } from '../../testkit/cluster.ts';
 import { runCommand } from '../support/command.ts';
 import { RawPeer } from '../../testkit/peers/raw-peer.ts';
-import { Ring } from '../../testkit/memberlists.ts';
+import { MemberCluster } from '../../testkit/memberlists.ts';
 import { slow } from '../support/slow.ts';
 
 /*
@@ -73,13 +73,13 @@ test('an unreachable member is listed with its accusers, and the exit code is 1'
 });
 
 test('the memberlist wire is detected, and unknown fields show dashes', async () => {
-  const ring = new Ring();
-  await ring.spawnJoined(2, { wire: 'memberlist' });
-  const { output, exitCode } = await runCommand(ring, ['members', '-s', '10.0.0.1']);
+  const group = new MemberCluster();
+  await group.spawnJoined(2, { wire: 'memberlist' });
+  const { output, exitCode } = await runCommand(group, ['members', '-s', '10.0.0.1']);
   const [, first = ''] = output.split('\n');
   assert.match(first, /^n1 +10\.0\.0\.1:7946 +alive +- +[\d.]+( +-){5}$/);
   assert.equal(exitCode, 0);
-  await ring.close();
+  await group.close();
 });
 
 test('without a key, members answer only their own machine, and the command says so', async () => {
@@ -154,32 +154,32 @@ test('keys are read from every key file format and from an environment file', as
 });
 
 test('the command reads seeds from NETWORKDB_SEEDS', async () => {
-  const ring = new Ring();
-  await ring.spawnJoined(2);
+  const group = new MemberCluster();
+  await group.spawnJoined(2);
   process.env['NETWORKDB_SEEDS'] = '10.0.0.2';
   try {
-    const { output } = await runCommand(ring, ['members']);
+    const { output } = await runCommand(group, ['members']);
     assert.match(output, /^n1 /m);
   } finally {
     delete process.env['NETWORKDB_SEEDS'];
   }
-  await ring.close();
+  await group.close();
 });
 
 slow('2,000 unresponsive members are still listed in time', async () => {
-  const ring = new Ring();
-  const peer = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const group = new MemberCluster();
+  const peer = await RawPeer.start(group, { host: '10.0.9.9' });
   const nodes = Array.from({ length: 2_000 }, (_, at) => {
     const address = Uint8Array.of(10, 5, at >> 8, at & 255);
     return peer.node({ name: `m${at}\u001b[2J`, address });
   });
   peer.onRequest = () => peer.pushPull(nodes, false);
-  const began = ring.clock.now();
-  const { output, told, exitCode } = await runCommand(ring, ['members', '-s', '10.0.9.9']);
-  assert.ok(ring.clock.now() - began < 20_000);
+  const began = group.clock.now();
+  const { output, told, exitCode } = await runCommand(group, ['members', '-s', '10.0.9.9']);
+  assert.ok(group.clock.now() - began < 20_000);
   assert.equal(output.split('\n').length, 2_002);
   assert.ok(!output.includes('\u001b') && output.includes('m7\\u{1b}[2J'));
   assert.match(told[0] ?? '', /and \d+ more: not asked/);
   assert.equal(exitCode, 0);
-  await ring.settle(peer.close());
+  await group.settle(peer.close());
 });

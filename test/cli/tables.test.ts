@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { bytes, json, utf8 } from '../../src/networkdb/index.ts';
 import { Cluster } from '../../testkit/cluster.ts';
 import { runCommand } from '../support/command.ts';
-import { Ring } from '../../testkit/memberlists.ts';
+import { MemberCluster } from '../../testkit/memberlists.ts';
 import { slow } from '../support/slow.ts';
 
 /*
@@ -118,14 +118,14 @@ slow('top shows totals and rates within 100 columns and 30 lines', async () => {
 });
 
 test('table commands fail against Go members', async () => {
-  const ring = new Ring();
-  await ring.spawnJoined(2, { wire: 'memberlist' });
+  const group = new MemberCluster();
+  await group.spawnJoined(2, { wire: 'memberlist' });
   for (const args of [['tables'], ['get', 'a', 'b'], ['watch']]) {
-    const { told, exitCode } = await runCommand(ring, [...args, '-s', '10.0.0.1']);
+    const { told, exitCode } = await runCommand(group, [...args, '-s', '10.0.0.1']);
     assert.deepEqual([exitCode, told.length], [1, 1]);
     assert.match(told[0] ?? '', /only members that run networkdb can/);
   }
-  await ring.close();
+  await group.close();
 });
 
 test('rotate-key installs a new key, and the command still works with the old one', async () => {

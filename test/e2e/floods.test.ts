@@ -28,7 +28,7 @@ interface Flooded {
   readonly lost: string[];
 }
 
-async function startRing(): Promise<Flooded> {
+async function startCluster(): Promise<Flooded> {
   const members = await Promise.all([1, 2, 3].map(() => Memberlist.create(OPTIONS)));
   const [seed, ...others] = members as [Memberlist, ...Memberlist[]];
   const lost: string[] = [];
@@ -61,7 +61,7 @@ async function probed(members: readonly Memberlist[], rounds: number): Promise<v
 }
 
 slow('a flood of junk and well-formed outsider packets fails no member', async () => {
-  const { members, lost } = await startRing();
+  const { members, lost } = await startCluster();
   const foreign = wireOf({ keys: [9] });
   const ping = foreign.encodePacketMessage({
     ...{ type: 'ping', seq: 1, node: '', sourcePort: 0, sourceNode: '' },
@@ -101,7 +101,7 @@ slow('a flood of junk and well-formed outsider packets fails no member', async (
 });
 
 test('idle, slow and flooding outsider streams do not block a join', async () => {
-  const { members, lost } = await startRing();
+  const { members, lost } = await startCluster();
   const [target] = members as [Memberlist];
   const sockets: Socket[] = [];
   const beginning = Buffer.from([0x0a, 0xe2, ...new Uint8Array(16), 0, 0, 4, 0]);

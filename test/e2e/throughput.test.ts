@@ -3,7 +3,13 @@ import { test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 
 import { NetworkDB } from '../../src/networkdb/index.ts';
-import { burstName, burstTables, burstTotals, createBurst, entryCounts } from '../../testkit/burst.ts';
+import {
+  burstName,
+  burstTables,
+  burstTotals,
+  createBurst,
+  entryCounts,
+} from '../../testkit/burst.ts';
 
 /*
  * Encrypted bursts over real sockets between five members in this process. Speed depends on the

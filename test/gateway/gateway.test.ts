@@ -86,7 +86,7 @@ test('agents of a killed gateway reconnect within a second, and none is reported
     await world.sleep(2_000);
     const reported = follow(world, gateways[1]!);
     await world.sleep(100);
-    fleet.links.kill(gateways[0]!);
+    fleet.sockets.kill(gateways[0]!);
     await world.sleep(10);
     assert.ok(!connected(agents));
     const since = world.now;
@@ -109,13 +109,13 @@ test('a silent agent is down after three heartbeats, and up again when it reconn
     const [first] = gateways;
     fleet.connect('ann', { gateways: [first!.url], allowedHosts: ['n1.test'] });
     await world.sleep(1_000);
-    // Cut the link without notifying either side.
-    fleet.links.cut.add(first!.url);
+    // Cut the socket without notifying either side.
+    fleet.sockets.cut.add(first!.url);
     await world.sleep(10_000);
     assert.deepEqual(reported, ['ann up']);
     await world.until(() => reported.length > 1, { withinMs: 8_000 });
     assert.deepEqual(reported, ['ann up', 'ann down']);
-    fleet.links.cut.clear();
+    fleet.sockets.cut.clear();
     await world.until(() => reported.length > 2, { withinMs: 60_000 });
     assert.equal(reported[2], 'ann up');
   });
@@ -126,13 +126,13 @@ test('the heartbeat interval applies to all gateways and outlives the gateway th
     const { fleet, gateways } = await served(world);
     gateways[0]!.gateway.setHeartbeat(60_000);
     await world.sleep(1_000);
-    fleet.links.kill(gateways[0]!);
+    fleet.sockets.kill(gateways[0]!);
     await world.sleep(20_000);
     const later = await fleet.serve(await world.spawn({ name: 'late' }));
     const reported = follow(world, later);
     fleet.connect('ann', { gateways: [later.url], allowedHosts: ['late.test'] });
     await world.sleep(1_000);
-    fleet.links.cut.add(later.url);
+    fleet.sockets.cut.add(later.url);
     await world.sleep(170_000);
     assert.deepEqual(reported, ['ann up']);
     await world.sleep(12_000);
@@ -192,7 +192,7 @@ test('the leader answers requests, and agents stay connected when it changes', a
     leader = 'n1';
     const lost = failed('hold', 'ERR_REQUEST_LOST');
     await world.until(() => held.length === 1);
-    fleet.links.kill(gateways[0]!);
+    fleet.sockets.kill(gateways[0]!);
     await lost;
     assert.equal(ann.status, 'connected');
     leader = 'n3';
@@ -313,7 +313,7 @@ test('reconnecting agents choose gateways by their latest weights', async () => 
     gateways[1]!.gateway.setWeight(4);
     gateways[3]!.gateway.setWeight(0);
     await world.sleep(1_000);
-    fleet.links.kill(gateways[0]!);
+    fleet.sockets.kill(gateways[0]!);
     await world.sleep(1_000);
     const [, heavy, light, none] = gateways.map(({ gateway }) => gateway.stats().agents);
     assert.ok(connected(agents));
@@ -331,7 +331,7 @@ test('after a failover a gateway accepts the agents first and publishes them wit
     const reported = follow(world, gateways[1]!);
     const moved = (): number =>
       gateways[1]!.gateway.agents.list().filter(({ gateway }) => gateway === 'n2').length;
-    fleet.links.kill(gateways[0]!);
+    fleet.sockets.kill(gateways[0]!);
     await world.sleep(200);
     assert.ok(connected(agents) && moved() < 100);
     await world.sleep(1_000);

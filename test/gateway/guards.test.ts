@@ -4,27 +4,27 @@ import { test } from 'node:test';
 import { reconnectWindowMs } from '../../src/gateway/sessions.ts';
 import { json } from '../../src/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import type { TestLink } from './test-socket.ts';
+import type { TestSocket } from './test-socket.ts';
 import { gatewayOf } from './test-socket.ts';
 
 /*
- * Limits and deadlines of a gateway, tested through fake links.
+ * Limits and deadlines of a gateway, tested through fake sockets.
  */
 
-test('links without a hello close after 5 s and are limited in total and per address', async () => {
+test('sockets without a hello close after 5 s and are limited in total and per address', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { gateway, open } = await gatewayOf(world);
-    const links = Array.from({ length: 1_023 }, () => open());
+    const sockets = Array.from({ length: 1_023 }, () => open());
     assert.ok(!gateway.isFull('one'));
-    links.push(open());
+    sockets.push(open());
     assert.ok(gateway.isFull('one') && !gateway.isFull('two'));
-    for (let at = 0; at < 3 * 1_024; at += 1) links.push(open(`other ${at}`));
+    for (let at = 0; at < 3 * 1_024; at += 1) sockets.push(open(`other ${at}`));
     assert.ok(gateway.isFull('two'));
     assert.equal(gateway.stats().waiting, 4_096);
     await world.sleep(4_900);
-    assert.ok(links.every(({ end }) => end === ''));
+    assert.ok(sockets.every(({ end }) => end === ''));
     await world.sleep(200);
-    assert.ok(links.every(({ end }) => end === '4508 ERR_TIMEOUT'));
+    assert.ok(sockets.every(({ end }) => end === '4508 ERR_TIMEOUT'));
     assert.equal(gateway.stats().waiting, 0);
     assert.ok(!gateway.isFull('one'));
   });
@@ -33,21 +33,21 @@ test('links without a hello close after 5 s and are limited in total and per add
 test('a hanging authorize times out after 5 s', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { enter } = await gatewayOf(world, { authorize: () => new Promise(() => undefined) });
-    const link = await enter('ann');
+    const socket = await enter('ann');
     await world.sleep(5_100);
-    assert.equal(link.end, '4508 ERR_TIMEOUT');
+    assert.equal(socket.end, '4508 ERR_TIMEOUT');
   });
 });
 
-test('too many heartbeats or states close the link, and the agent can reconnect', async () => {
+test('too many heartbeats or states close the socket, and the agent can reconnect', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { enter } = await gatewayOf(world);
-    const link = await enter('ann');
-    for (let at = 0; at < 40; at += 1) link.handlers?.message('{"beat":1}');
-    assert.equal(link.end, '');
+    const socket = await enter('ann');
+    for (let at = 0; at < 40; at += 1) socket.handlers?.message('{"beat":1}');
+    assert.equal(socket.end, '');
     await world.sleep(1_000);
-    for (let at = 0; at < 16; at += 1) link.handlers?.message(`{"state":${at}}`);
-    assert.equal(link.end, '4529 ERR_AGENT_LIMIT');
+    for (let at = 0; at < 16; at += 1) socket.handlers?.message(`{"state":${at}}`);
+    assert.equal(socket.end, '4529 ERR_AGENT_LIMIT');
     assert.equal((await enter('ann')).end, '');
   });
 });
@@ -58,8 +58,9 @@ test('a slow reader gets a snapshot when it catches up, or is dropped after 30 s
     const table = prod.table('news', json<number>());
     const { gateway, enter } = await gatewayOf(world, { tables: () => [{ table }] });
     const [slow, deaf] = [await enter('slow'), await enter('deaf')];
-    for (const link of [slow, deaf]) link.waitingBytes = 300_000;
-    const tables = ({ sent }: TestLink): string[] => sent.filter((each) => each.includes('"news"'));
+    for (const socket of [slow, deaf]) socket.waitingBytes = 300_000;
+    const tables = ({ sent }: TestSocket): string[] =>
+      sent.filter((each) => each.includes('"news"'));
     for (let at = 1; at <= 50; at += 1) {
       table.set('last', at);
       await world.sleep(200);
@@ -69,7 +70,7 @@ test('a slow reader gets a snapshot when it catches up, or is dropped after 30 s
     await world.sleep(1_100);
     assert.deepEqual(tables(slow).slice(1), ['{"table":"news","all":[["last",50]]}']);
     for (let at = 0; at < 10; at += 1) {
-      for (const link of [slow, deaf]) link.handlers?.message('{"beat":1}');
+      for (const socket of [slow, deaf]) socket.handlers?.message('{"beat":1}');
       await world.sleep(2_500);
     }
     assert.equal(slow.end, '');
@@ -81,32 +82,32 @@ test('a slow reader gets a snapshot when it catches up, or is dropped after 30 s
 test('an agent that does not read its answers is disconnected', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { enter } = await gatewayOf(world, { onRequest: () => 'x'.repeat(1_000) });
-    const link = await enter('ann');
-    link.handlers?.message('{"ask":1}');
+    const socket = await enter('ann');
+    socket.handlers?.message('{"ask":1}');
     await world.sleep(1);
-    assert.match(link.sent.at(-1)!, /^\{"answer":1,"body":"x+"\}$/);
-    link.waitingBytes = 300_000;
-    link.handlers?.message('{"ask":2}');
-    assert.equal(link.end, '4529 ERR_AGENT_LIMIT');
+    assert.match(socket.sent.at(-1)!, /^\{"answer":1,"body":"x+"\}$/);
+    socket.waitingBytes = 300_000;
+    socket.handlers?.message('{"ask":2}');
+    assert.equal(socket.end, '4529 ERR_AGENT_LIMIT');
   });
 });
 
 test('nothing more is queued for an agent that sends heartbeats but does not read', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { gateway, enter } = await gatewayOf(world);
-    const link = await enter('ann');
-    const sent = link.sent.length;
-    link.handlers?.message('{"beat":1}');
-    assert.equal(link.sent.length, sent + 1);
-    link.waitingBytes = 300_000;
+    const socket = await enter('ann');
+    const sent = socket.sent.length;
+    socket.handlers?.message('{"beat":1}');
+    assert.equal(socket.sent.length, sent + 1);
+    socket.waitingBytes = 300_000;
     for (let beat = 0; beat < 100; beat += 1) {
       await world.sleep(1_000);
-      link.handlers?.message('{"beat":1}');
+      socket.handlers?.message('{"beat":1}');
     }
     gateway.setWeight(3);
     await world.sleep(1_000);
-    assert.equal(link.sent.length, sent + 1);
-    assert.equal(link.end, '');
+    assert.equal(socket.sent.length, sent + 1);
+    assert.equal(socket.end, '');
     assert.equal(gateway.agents.get('ann')?.status, 'up');
   });
 });
@@ -114,16 +115,16 @@ test('nothing more is queued for an agent that sends heartbeats but does not rea
 test('a silent agent is probed before it is declared down', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { gateway, enter } = await gatewayOf(world);
-    const link = await enter('ann');
+    const socket = await enter('ann');
     for (let minute = 0; minute < 60; minute += 1) {
       await world.sleep(9_000);
-      assert.equal(link.sent.pop(), '{"ask":1}');
-      link.handlers?.message('{"beat":1}');
+      assert.equal(socket.sent.pop(), '{"ask":1}');
+      socket.handlers?.message('{"beat":1}');
     }
     assert.equal(gateway.agents.get('ann')?.status, 'up');
     await world.sleep(17_000);
     assert.equal(gateway.agents.get('ann'), undefined);
-    assert.equal(link.end, '4508 ERR_TIMEOUT');
+    assert.equal(socket.end, '4508 ERR_TIMEOUT');
   });
 });
 
@@ -155,33 +156,33 @@ test('the reconnect window grows with the number of agents', async () => {
 test('a stall of the gateway extends the deadlines by its length', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { gateway, enter } = await gatewayOf(world);
-    const link = await enter('ann');
+    const socket = await enter('ann');
     world.node('n1').pause(60_000);
     await world.sleep(72_000);
     assert.equal(gateway.agents.get('ann')?.status, 'up');
     await world.sleep(5_000);
-    assert.equal(link.end, '4508 ERR_TIMEOUT');
+    assert.equal(socket.end, '4508 ERR_TIMEOUT');
   });
 });
 
-test('requests above the rate are delayed, then refused, and a flood closes the link', async () => {
+test('requests above the rate are delayed, then refused, and a flood closes the socket', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     let handled = 0;
     const { enter } = await gatewayOf(world, {
       requestsPerSecond: 10,
       onRequest: () => (handled += 1),
     });
-    const ask = ({ handlers }: TestLink, count: number): void => {
+    const ask = ({ handlers }: TestSocket, count: number): void => {
       for (let at = 1; at <= count; at += 1) handlers?.message(`{"body":0,"ask":${at}}`);
     };
-    const link = await enter('ann');
-    ask(link, 65);
+    const socket = await enter('ann');
+    ask(socket, 65);
     assert.equal(handled, 10);
-    assert.equal(link.sent.at(-1), '{"answer":65,"error":"ERR_AGENT_LIMIT"}');
+    assert.equal(socket.sent.at(-1), '{"answer":65,"error":"ERR_AGENT_LIMIT"}');
     await world.sleep(1_050);
     assert.equal(handled, 20);
-    ask(link, 100);
-    assert.equal(link.end, '4529 ERR_AGENT_LIMIT');
+    ask(socket, 100);
+    assert.equal(socket.end, '4529 ERR_AGENT_LIMIT');
     const again = await enter('ann');
     ask(again, 1);
     assert.match(again.sent.at(-1)!, /ERR_AGENT_LIMIT/);
@@ -194,12 +195,12 @@ test('a request that the local handler never answers fails after 30 s', async ()
   await simulate({ nodes: 1 }, async (world) => {
     const onRequest = (): Promise<never> => new Promise(() => undefined);
     const { enter } = await gatewayOf(world, { heartbeatMs: 60_000, onRequest });
-    const link = await enter('ann');
-    link.handlers?.message('{"ask":1}');
+    const socket = await enter('ann');
+    socket.handlers?.message('{"ask":1}');
     await world.sleep(29_900);
-    assert.equal(link.sent.length, 2);
+    assert.equal(socket.sent.length, 2);
     await world.sleep(200);
-    assert.equal(link.sent[2], '{"answer":1,"error":"ERR_REQUEST_LOST"}');
+    assert.equal(socket.sent[2], '{"answer":1,"error":"ERR_REQUEST_LOST"}');
   });
 });
 
@@ -218,12 +219,12 @@ test('an id with markup is refused if it has a slash, and is otherwise kept as d
 test('a slow reader gets the gateway list that it missed, once', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const { gateway, enter } = await gatewayOf(world);
-    const link = await enter('ann');
-    link.waitingBytes = 300_000;
+    const socket = await enter('ann');
+    socket.waitingBytes = 300_000;
     gateway.setWeight(3);
     await world.sleep(1_000);
-    link.waitingBytes = 0;
-    for (let beat = 0; beat < 2; beat += 1) link.handlers?.message('{"beat":1}');
-    assert.equal(link.sent.filter((text) => text.includes('"weight":3')).length, 1);
+    socket.waitingBytes = 0;
+    for (let beat = 0; beat < 2; beat += 1) socket.handlers?.message('{"beat":1}');
+    assert.equal(socket.sent.filter((text) => text.includes('"weight":3')).length, 1);
   });
 });

@@ -47,7 +47,7 @@ slow('a store receives status changes in batches, and no heartbeats', async () =
     assert.deepEqual(await counts(), { 'agent up': 200, 'agent down': 50 });
     // All gateways and agents die at once. A new gateway cleans up their records.
     for (const agent of agents) agent.close();
-    for (const gateway of fleet.gateways) fleet.links.kill(gateway);
+    for (const gateway of fleet.gateways) fleet.sockets.kill(gateway);
     const late = await world.spawn({ join: false, name: 'late' });
     await fleet.serve(late, { store: storeOf(late) });
     stores[2] = storeOf(late);

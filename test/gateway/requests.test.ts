@@ -4,12 +4,12 @@ import { test } from 'node:test';
 import { SimFleet } from '../../sim/agents/fleet.ts';
 import { json } from '../../src/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
-import type { TestLink } from './test-socket.ts';
+import type { TestSocket } from './test-socket.ts';
 import { gatewayOf } from './test-socket.ts';
 
 const leader = (): string => 'n2';
 
-function answers({ sent }: TestLink): string[] {
+function answers({ sent }: TestSocket): string[] {
   return sent.filter((text) => text.startsWith('{"answer"'));
 }
 
@@ -30,10 +30,10 @@ test('a late answer does not reach another agent after the gateway restarts', as
 
 test('an answer that JSON cannot represent fails the request', async () => {
   await simulate({ nodes: 1 }, async (world) => {
-    const link = await (await gatewayOf(world, { onRequest: () => leader })).enter('ann');
-    link.handlers?.message('{"ask":1}');
+    const socket = await (await gatewayOf(world, { onRequest: () => leader })).enter('ann');
+    socket.handlers?.message('{"ask":1}');
     await world.sleep(1);
-    assert.deepEqual(answers(link), ['{"answer":1,"error":"ERR_REQUEST_FAILED"}']);
+    assert.deepEqual(answers(socket), ['{"answer":1,"error":"ERR_REQUEST_FAILED"}']);
   });
 });
 
@@ -42,16 +42,16 @@ test('an agent may send a request while it downloads its first snapshot', async 
     const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json());
     for (let at = 0; at < 400; at += 1) table.set(`k${at}`, 'x'.repeat(800));
     const { open } = await gatewayOf(world, { tables: () => [{ table }], onRequest: () => 1 });
-    const link = open();
-    const send = t.mock.method(link, 'send', ({ length }: string | Uint8Array) => {
-      link.waitingBytes += length;
+    const socket = open();
+    const send = t.mock.method(socket, 'send', ({ length }: string | Uint8Array) => {
+      socket.waitingBytes += length;
     });
-    link.handlers?.message('{"hello":{"token":"ann","session":"s","dial":1}}');
+    socket.handlers?.message('{"hello":{"token":"ann","session":"s","dial":1}}');
     await world.sleep(1);
     send.mock.restore();
-    link.handlers?.message('{"ask":1}');
+    socket.handlers?.message('{"ask":1}');
     await world.sleep(1);
-    assert.deepEqual(answers(link), ['{"answer":1,"body":1}']);
+    assert.deepEqual(answers(socket), ['{"answer":1,"body":1}']);
   });
 });
 
@@ -84,11 +84,11 @@ test('drain waits for a hanging request only until it times out', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const onRequest = (): Promise<never> => new Promise(() => undefined);
     const { gateway, enter } = await gatewayOf(world, { heartbeatMs: 60_000, onRequest });
-    const link = await enter('ann');
-    link.handlers?.message('{"ask":1}');
+    const socket = await enter('ann');
+    socket.handlers?.message('{"ask":1}');
     await gateway.drain();
-    assert.deepEqual(answers(link), ['{"answer":1,"error":"ERR_REQUEST_LOST"}']);
-    assert.equal(link.end, '4000 ');
+    assert.deepEqual(answers(socket), ['{"answer":1,"error":"ERR_REQUEST_LOST"}']);
+    assert.equal(socket.end, '4000 ');
   });
 });
 
@@ -108,10 +108,10 @@ test('an answer above 256 KiB fails the request, whether local or relayed', asyn
 test('a leader that is no member, or runs no gateway, is unknown', async () => {
   for (const nodes of [1, 2]) {
     await simulate({ nodes }, async (world) => {
-      const link = await (await gatewayOf(world, { leader })).enter('ann');
-      link.handlers?.message('{"ask":1}');
+      const socket = await (await gatewayOf(world, { leader })).enter('ann');
+      socket.handlers?.message('{"ask":1}');
       await world.sleep(1);
-      assert.deepEqual(answers(link), ['{"answer":1,"error":"ERR_LEADER_UNKNOWN"}']);
+      assert.deepEqual(answers(socket), ['{"answer":1,"error":"ERR_LEADER_UNKNOWN"}']);
     });
   }
 });

@@ -5,10 +5,10 @@ import { SimFleet } from '../../sim/agents/fleet.ts';
 import { json } from '../../src/index.ts';
 import { simulate } from '../../src/simulator/index.ts';
 import { slow } from '../support/slow.ts';
-import type { TestLink } from './test-socket.ts';
+import type { TestSocket } from './test-socket.ts';
 import { gatewayOf } from './test-socket.ts';
 
-function batches({ sent }: TestLink): unknown[][] {
+function batches({ sent }: TestSocket): unknown[][] {
   return sent
     .map((text) => (JSON.parse(text) as { changes?: unknown[] }).changes)
     .filter((rows) => rows !== undefined);
@@ -19,18 +19,18 @@ test('the first change goes out at once, and later ones every 100 ms', async () 
     const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json<number>());
     table.set('old', 0);
     const { enter } = await gatewayOf(world, { tables: () => [{ table }] });
-    const link = await enter('ann');
+    const socket = await enter('ann');
     for (const key of ['a', 'b', 'c']) {
       table.set(key, 1);
       await world.sleep(30);
-      assert.deepEqual(batches(link), [[['a', 1]]]);
+      assert.deepEqual(batches(socket), [[['a', 1]]]);
     }
     await world.sleep(15);
-    assert.equal(batches(link)[1]?.length, 2);
+    assert.equal(batches(socket)[1]?.length, 2);
     await world.sleep(150);
     table.delete('old');
     await world.sleep(5);
-    assert.deepEqual(batches(link)[2], [['old']]);
+    assert.deepEqual(batches(socket)[2], [['old']]);
   });
 });
 
@@ -38,11 +38,11 @@ test('a batch holds at most 100 changes, and a full batch does not wait', async 
   await simulate({ nodes: 1 }, async (world) => {
     const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json<number>());
     const { enter } = await gatewayOf(world, { tables: () => [{ table }] });
-    const link = await enter('ann');
+    const socket = await enter('ann');
     table.set('first', 0);
     await world.sleep(5);
     for (let at = 0; at < 250; at += 1) table.set(`k${at}`, at);
-    const sizes = (): number[] => batches(link).map(({ length }) => length);
+    const sizes = (): number[] => batches(socket).map(({ length }) => length);
     await world.sleep(20);
     assert.deepEqual(sizes(), [1, 100, 100]);
     await world.sleep(100);
@@ -55,13 +55,13 @@ test('agents with their own prefixes share watches, which end with the last agen
     const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json<number>());
     const watch = t.mock.method(table, 'watch');
     const { enter } = await gatewayOf(world, { tables: ({ id }) => [{ table, prefix: `${id}/` }] });
-    const links: TestLink[] = [];
-    for (let at = 0; at < 300; at += 1) links.push(await enter(`a${at}`));
-    for (const at of links.keys()) table.set(`a${at}/task`, at);
+    const sockets: TestSocket[] = [];
+    for (let at = 0; at < 300; at += 1) sockets.push(await enter(`a${at}`));
+    for (const at of sockets.keys()) table.set(`a${at}/task`, at);
     await world.sleep(200);
-    for (const [at, link] of links.entries()) {
-      assert.deepEqual(batches(link), [[[`a${at}/task`, at]]]);
-      link.drop();
+    for (const [at, socket] of sockets.entries()) {
+      assert.deepEqual(batches(socket), [[[`a${at}/task`, at]]]);
+      socket.drop();
     }
     assert.deepEqual(
       watch.mock.calls.map((call) => call.arguments[0]?.signal?.aborted),
@@ -78,11 +78,11 @@ test('tables of the same name in different networks stay separate', async () => 
     const { enter } = await gatewayOf(world, {
       tables: ({ id }) => [{ table: id === 'red' ? red : blue }],
     });
-    const links = [await enter('red'), await enter('blue')];
+    const sockets = [await enter('red'), await enter('blue')];
     red.set('r', 1);
     blue.set('b', 2);
     await world.sleep(200);
-    assert.deepEqual(links.map(batches), [[[['r', 1]]], [[['b', 2]]]]);
+    assert.deepEqual(sockets.map(batches), [[[['r', 1]]], [[['b', 2]]]]);
   });
 });
 
@@ -108,14 +108,14 @@ slow('agents get a snapshot when the watch overflows', async () => {
     const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json<number>());
     table.set('old', 0);
     const { enter } = await gatewayOf(world, { tables: () => [{ table }] });
-    const link = await enter('ann');
+    const socket = await enter('ann');
     for (let at = 1; at <= 70_000; at += 1) table.set('count', at);
     table.delete('old');
     await world.sleep(1_000);
-    assert.equal(link.sent.at(-1), '{"table":"news","all":[["count",70000]]}');
+    assert.equal(socket.sent.at(-1), '{"table":"news","all":[["count",70000]]}');
     table.set('count', 0);
     await world.sleep(200);
-    assert.deepEqual(batches(link).at(-1), [['count', 0]]);
+    assert.deepEqual(batches(socket).at(-1), [['count', 0]]);
   });
 });
 
@@ -128,12 +128,12 @@ test('handles opened in the tables callback share watches, unless their codecs d
       tables: ({ id }) => [{ table: prod.table('news', id === 'guest' ? redacted : json()) }],
     });
     const watch = t.mock.method(Object.getPrototypeOf(table) as typeof table, 'watch');
-    const [first, ...links] = [await enter('ann'), await enter('bob'), await enter('guest')];
+    const [first, ...sockets] = [await enter('ann'), await enter('bob'), await enter('guest')];
     first.drop();
     table.set('a', 'secret');
     await world.sleep(200);
-    assert.deepEqual(links.map(batches), [[[['a', 'secret']]], [[['a', 'hidden']]]]);
-    for (const link of links) link.drop();
+    assert.deepEqual(sockets.map(batches), [[[['a', 'secret']]], [[['a', 'hidden']]]]);
+    for (const socket of sockets) socket.drop();
     assert.deepEqual(
       watch.mock.calls.map((call) => call.arguments[0]?.signal?.aborted),
       [true, true],
@@ -153,16 +153,16 @@ test('an invalid result of the tables callback refuses the agent before it is li
   });
 });
 
-test('a subscription ends with its link even if the caller has changed its views', async () => {
+test('a subscription ends with its socket even if the caller has changed its views', async () => {
   await simulate({ nodes: 1 }, async (world) => {
     const table = (await world.node('n1').db.joinNetwork('prod')).table('news', json());
     const views = [{ table }];
-    const link = await (await gatewayOf(world, { tables: () => views })).enter('ann');
+    const socket = await (await gatewayOf(world, { tables: () => views })).enter('ann');
     views.pop();
-    link.drop();
+    socket.drop();
     table.set('a', 1);
     await world.sleep(200);
-    assert.deepEqual(batches(link), []);
+    assert.deepEqual(batches(socket), []);
   });
 });
 
@@ -190,20 +190,20 @@ test('a view that is too large is encoded once, and arrives when it has shrunk',
     for (let at = 0; at < 1_400; at += 1) table.set(`k${at}`, 'x'.repeat(800));
     const { enter } = await gatewayOf(world, { tables: () => [{ table }] });
     const entries = t.mock.method(table, 'entries');
-    const links: TestLink[] = [];
+    const sockets: TestSocket[] = [];
     for (const id of ['ann', 'bob', 'eve']) {
-      links.push(await enter(id));
+      sockets.push(await enter(id));
       table.set('last', id);
       await world.sleep(10);
     }
     assert.equal(entries.mock.callCount(), 1);
     await world.sleep(2_000);
-    for (const { sent } of links) assert.match(sent.at(-1)!, /ERR_AGENT_LIMIT/);
+    for (const { sent } of sockets) assert.match(sent.at(-1)!, /ERR_AGENT_LIMIT/);
     for (let at = 0; at < 1_400; at += 1) table.delete(`k${at}`);
     await world.sleep(2_000);
     table.delete('last');
     await world.sleep(200);
-    for (const { sent } of links) {
+    for (const { sent } of sockets) {
       assert.deepEqual(sent.slice(3), [
         '{"table":"news","all":[["last","eve"]]}',
         '{"table":"news","changes":[["last"]]}',

@@ -1,14 +1,14 @@
 import type { GatewayOptions } from '../../src/gateway/gateway.ts';
 import { Gateway } from '../../src/gateway/gateway.ts';
-import type { Link, LinkHandlers } from '../../src/runtime/index.ts';
+import type { TextSocket, TextSocketHandlers } from '../../src/runtime/index.ts';
 import type { World } from '../../src/simulator/index.ts';
 
-/** A link that records what it is sent. */
-export class TestLink implements Link {
+/** A socket that records what it is sent. */
+export class TestSocket implements TextSocket {
   waitingBytes = 0;
   readonly sent: string[] = [];
   end = '';
-  handlers: LinkHandlers | null = null;
+  handlers: TextSocketHandlers | null = null;
 
   send(text: string | Uint8Array): void {
     this.sent.push(typeof text === 'string' ? text : new TextDecoder().decode(text));
@@ -27,9 +27,9 @@ export class TestLink implements Link {
 
 interface TestGateway {
   readonly gateway: Gateway;
-  readonly open: (address?: string) => TestLink;
-  /** Opens a link and sends a valid hello. */
-  readonly enter: (id: string) => Promise<TestLink>;
+  readonly open: (address?: string) => TestSocket;
+  /** Opens a socket and sends a valid hello. */
+  readonly enter: (id: string) => Promise<TestSocket>;
 }
 
 /** Starts a gateway on n1, with a heartbeat of 5 s. */
@@ -42,16 +42,16 @@ export async function gatewayOf(
   const given = { url: 'ws://n1.test/', authorize, heartbeatMs: 5_000, ...options };
   const gateway = new Gateway(await db.joinNetwork('networkdb.agents'), given, () => undefined);
   await world.sleep(200); // Let the gateway push its first list.
-  const open = (address = 'one'): TestLink => {
-    const link = new TestLink();
-    link.handlers = gateway.accept(link, {}, { remoteAddress: address });
-    return link;
+  const open = (address = 'one'): TestSocket => {
+    const socket = new TestSocket();
+    socket.handlers = gateway.accept(socket, {}, { remoteAddress: address });
+    return socket;
   };
-  const enter = async (id: string): Promise<TestLink> => {
-    const link = open();
-    link.handlers?.message(JSON.stringify({ hello: { token: id, session: id, dial: 1 } }));
+  const enter = async (id: string): Promise<TestSocket> => {
+    const socket = open();
+    socket.handlers?.message(JSON.stringify({ hello: { token: id, session: id, dial: 1 } }));
     await world.sleep(1);
-    return link;
+    return socket;
   };
   return { gateway, open, enter };
 }

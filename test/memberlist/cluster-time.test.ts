@@ -1,4 +1,4 @@
-// An encrypted ring forms and stays intact despite wrong clocks and members that send no timestamp.
+// An encrypted cluster forms and stays intact despite wrong clocks and members that send no timestamp.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -9,37 +9,37 @@ import type { MemoryRuntime } from '../../src/simulator/index.ts';
 import type { ClusterNode } from '../../testkit/cluster.ts';
 import { Cluster } from '../../testkit/cluster.ts';
 import { runtimeAhead, runtimeWithoutDate } from '../support/ports/dates.ts';
-import type { RingNode } from '../../testkit/memberlists.ts';
-import { Ring } from '../../testkit/memberlists.ts';
+import type { MemberNode } from '../../testkit/memberlists.ts';
+import { MemberCluster } from '../../testkit/memberlists.ts';
 
 const SEALED: MemberlistOptions = { encryption: { keys: [new Uint8Array(32).fill(9)] } };
 const MINUTE = 60_000;
 
 /** Starts members whose clocks are `aheadMs` ahead. Each joins through the previous one. */
-async function ringOf(aheadMs: readonly number[]) {
-  const ring = new Ring();
-  const nodes: RingNode[] = [];
+async function memberlistsOf(aheadMs: readonly number[]) {
+  const group = new MemberCluster();
+  const nodes: MemberNode[] = [];
   const runtimes: MemoryRuntime[] = [];
   const warnings: string[] = [];
   const lost: string[] = [];
   for (const [i, ms] of aheadMs.entries()) {
     const host = `10.0.5.${i + 1}`;
-    const runtime = runtimeAhead(ring, host, ms);
-    const node = await ring.spawn({ ...SEALED, runtime }, { host });
+    const runtime = runtimeAhead(group, host, ms);
+    const node = await group.spawn({ ...SEALED, runtime }, { host });
     node.member.on('warning', ({ code }) => warnings.push(`${code} ${i}`));
     node.member.on('fail', ({ name }) => lost.push(name));
     const before = nodes.at(-1);
     if (before !== undefined) {
-      assert.equal(await ring.settle(node.member.join([before.host])), 1);
+      assert.equal(await group.settle(node.member.join([before.host])), 1);
     }
     nodes.push(node);
     runtimes.push(runtime);
   }
-  ring.runFor(10_000);
-  return { ring, nodes, runtimes, warnings, lost };
+  group.runFor(10_000);
+  return { group, nodes, runtimes, warnings, lost };
 }
 
-function counterOf({ member }: RingNode, name: string): number {
+function counterOf({ member }: MemberNode, name: string): number {
   return member.stats().counters[name] ?? 0;
 }
 
@@ -50,33 +50,33 @@ for (const [what, aheadMs, warned] of [
   ['31 seconds ahead', [0, 31_000], ['WARN_CLOCK_BEHIND 0']],
   ['twenty seconds ahead', [0, 20_000, 0], []],
 ] as const) {
-  test(`an encrypted ring forms with a clock that is ${what}, and warns only of large skew`, async () => {
-    const { ring, nodes, warnings, lost } = await ringOf(aheadMs);
-    ring.runFor(5 * MINUTE);
+  test(`an encrypted cluster forms with a clock that is ${what}, and warns only of large skew`, async () => {
+    const { group, nodes, warnings, lost } = await memberlistsOf(aheadMs);
+    group.runFor(5 * MINUTE);
     assert.ok(nodes.every(({ member }) => member.memberCount === aheadMs.length));
     assert.deepEqual(warnings.sort(), warned);
     assert.deepEqual(lost, []);
     for (const { member } of nodes) {
       assert.equal(member.stats().counters['packets.dropped.ERR_REPLAYED'], undefined);
     }
-    await ring.close();
+    await group.close();
   });
 }
 
 test('a machine that slept for ten minutes corrects its time from the first packet it receives', async () => {
-  const { ring, nodes, runtimes, warnings } = await ringOf([0, 0, 0]);
+  const { group, nodes, runtimes, warnings } = await memberlistsOf([0, 0, 0]);
   for (const runtime of runtimes.slice(0, 2)) runtime.jumpClock(10 * MINUTE);
   const isWhole = (): boolean => nodes.every(({ member }) => member.memberCount === 3);
-  ring.runFor(2 * MINUTE);
+  group.runFor(2 * MINUTE);
   assert.ok(isWhole());
   const heard = counterOf(nodes[0]!, 'packets.received');
   const refused = counterOf(nodes[0]!, 'packets.dropped.ERR_REPLAYED');
-  ring.runFor(5 * MINUTE);
+  group.runFor(5 * MINUTE);
   assert.ok(isWhole());
   assert.ok(counterOf(nodes[0]!, 'packets.received') > heard + 100);
   assert.equal(counterOf(nodes[0]!, 'packets.dropped.ERR_REPLAYED'), refused);
   assert.deepEqual(warnings, ['WARN_CLOCK_BEHIND 2']);
-  await ring.close();
+  await group.close();
 });
 
 test('members with and without timestamps agree on membership and tables', async () => {

@@ -8,7 +8,7 @@ import { createMemoryRuntime } from '../../src/simulator/index.ts';
 import { Cluster } from '../../testkit/cluster.ts';
 import { RawPeer } from '../../testkit/peers/raw-peer.ts';
 import { recordingLogger } from '../support/ports/recording-logger.ts';
-import { Ring } from '../../testkit/memberlists.ts';
+import { MemberCluster } from '../../testkit/memberlists.ts';
 import { alive, ClaimsBench } from '../support/claims-bench.ts';
 
 /** Formats a warning, for example `WARN_LIMIT limits.maxMembers`. */
@@ -71,10 +71,10 @@ test('user state above 60 % of the push/pull limit warns on both sides', async (
     [12_582_912, []],
     [12_582_913, ['sent', 'received']],
   ] as const) {
-    const ring = new Ring();
+    const group = new MemberCluster();
     const big = { user: { localState: () => new Uint8Array(sizeBytes) } };
-    const a = await ring.spawn({}, { delegates: big });
-    const b = await ring.spawn();
+    const a = await group.spawn({}, { delegates: big });
+    const b = await group.spawn();
     const told: string[] = [];
     for (const { member } of [a, b]) {
       member.on('warning', ({ code, fields }) => {
@@ -83,25 +83,25 @@ test('user state above 60 % of the push/pull limit warns on both sides', async (
         told.push(String(fields['way']));
       });
     }
-    await ring.settle(b.member.join([a.host]));
-    await ring.close();
+    await group.settle(b.member.join([a.host]));
+    await group.close();
     assert.deepEqual(told, expected);
   }
 });
 
 test('a member table warns before it reaches its cap', async () => {
-  const ring = new Ring();
+  const group = new MemberCluster();
   const nodes = [];
-  for (let i = 0; i < 5; i += 1) nodes.push(await ring.spawn({ limits: { maxMembers: 8 } }));
+  for (let i = 0; i < 5; i += 1) nodes.push(await group.spawn({ limits: { maxMembers: 8 } }));
   const told: string[] = [];
   nodes[0]!.member.on('warning', (warning) => told.push(shown(warning)));
-  for (const { member } of nodes.slice(1, 4)) await ring.settle(member.join(['10.0.0.1']));
-  ring.runFor(31_000);
+  for (const { member } of nodes.slice(1, 4)) await group.settle(member.join(['10.0.0.1']));
+  group.runFor(31_000);
   assert.deepEqual(told, [], '4 of 8');
-  await ring.settle(nodes[4]!.member.join(['10.0.0.1']));
-  ring.runFor(59_000);
+  await group.settle(nodes[4]!.member.join(['10.0.0.1']));
+  group.runFor(59_000);
   assert.deepEqual(told, ['WARN_LIMIT limits.maxMembers'], '5 of 8, told once');
-  await ring.close();
+  await group.close();
 });
 
 test('on the memberlist wire, member records count towards the push/pull limit', () => {
@@ -122,25 +122,25 @@ test('on the memberlist wire, member records count towards the push/pull limit',
 });
 
 test('exceeding the push/pull or relayed probe cap causes a warning', async () => {
-  const ring = new Ring();
+  const group = new MemberCluster();
   const limits = { maxConcurrentPushPulls: 1, maxRelayedProbes: 1 };
-  const node = await ring.spawn({ limits });
+  const node = await group.spawn({ limits });
   const told: string[] = [];
   node.member.on('warning', (warning) => told.push(shown(warning)));
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const raw = await RawPeer.start(group, { host: '10.0.9.9' });
   const requests = [1, 2, 3].map(() => raw.request(node, raw.pushPull()));
-  await ring.settle(Promise.all(requests));
+  await group.settle(Promise.all(requests));
   const source = { sourceAddress: Uint8Array.of(10, 0, 9, 9), sourcePort: 7946, sourceNode: 'raw' };
   const target = { target: Uint8Array.of(10, 0, 9, 8), port: 7946, wantsNack: false };
   for (const seq of [1, 2, 3])
     raw.send(node, { type: 'indirectPing', seq, node: 'x', ...source, ...target });
-  ring.runFor(10);
+  group.runFor(10);
   assert.deepEqual(told, [
     'WARN_LIMIT limits.maxConcurrentPushPulls',
     'WARN_LIMIT limits.maxRelayedProbes',
   ]);
-  await ring.close();
-  await ring.settle(raw.close());
+  await group.close();
+  await group.settle(raw.close());
 });
 
 test('a hostile Lamport time causes a warning that is emitted, counted and logged', async () => {

@@ -10,151 +10,151 @@ import { utf8 } from '../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom } from '../../src/runtime/index.ts';
 import { Cluster } from '../../testkit/cluster.ts';
 import { RawPeer } from '../../testkit/peers/raw-peer.ts';
-import { Ring } from '../../testkit/memberlists.ts';
+import { MemberCluster } from '../../testkit/memberlists.ts';
 
 const KEY = new Uint8Array(32).fill(3);
 const SEALED = { encryption: { keys: [KEY] } };
 
 /** Records every datagram on the network until stopped. */
-function record(ring: Ring): { datagrams: Uint8Array[]; stop: () => void } {
+function record(group: MemberCluster): { datagrams: Uint8Array[]; stop: () => void } {
   const datagrams: Uint8Array[] = [];
-  ring.network.onPacket = (_from, _to, bytes) => datagrams.push(bytes.slice());
-  return { datagrams, stop: () => (ring.network.onPacket = null) };
+  group.network.onPacket = (_from, _to, bytes) => datagrams.push(bytes.slice());
+  return { datagrams, stop: () => (group.network.onPacket = null) };
 }
 
-test('replaying all traffic of an encrypted ring does not change its membership', async () => {
-  const ring = new Ring();
-  const recorded = record(ring);
-  const nodes = await ring.spawnJoined(4, SEALED);
-  ring.runFor(30_000);
+test('replaying all traffic of an encrypted cluster does not change its membership', async () => {
+  const group = new MemberCluster();
+  const recorded = record(group);
+  const nodes = await group.spawnJoined(4, SEALED);
+  group.runFor(30_000);
   recorded.stop();
   const lost: string[] = [];
   for (const { member } of nodes) member.on('fail', ({ name }) => lost.push(name));
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const raw = await RawPeer.start(group, { host: '10.9.0.1' });
   const random = new SeededRandom(3);
   for (const [i, datagram] of recorded.datagrams.entries()) {
     raw.sendBytes(nodes[randomBelow(random, 4)]!, datagram);
-    if (i % 10 === 0) ring.runFor(100);
+    if (i % 10 === 0) group.runFor(100);
   }
-  ring.runFor(30_000);
+  group.runFor(30_000);
   assert.ok(recorded.datagrams.length > 200);
   assert.deepEqual(lost, []);
   for (const { member } of nodes) {
     assert.equal(member.memberCount, 4);
     assert.ok(member.members().every(({ state }) => state === 'alive'));
   }
-  await ring.close();
-  await ring.settle(raw.close());
+  await group.close();
+  await group.settle(raw.close());
 });
 
 test('a member that has returned survives a replay of its leave', async () => {
-  const ring = new Ring();
-  const nodes = await ring.spawnJoined(3, SEALED);
+  const group = new MemberCluster();
+  const nodes = await group.spawnJoined(3, SEALED);
   const leaver = nodes[2]!;
-  const recorded = record(ring);
-  await ring.settle(leaver.member.leave());
+  const recorded = record(group);
+  await group.settle(leaver.member.leave());
   recorded.stop();
-  await ring.settle(leaver.member.close());
-  const back = await ring.spawn({ ...SEALED, nodeName: leaver.member.name });
-  await ring.settle(back.member.join([nodes[0]!.host]));
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  await group.settle(leaver.member.close());
+  const back = await group.spawn({ ...SEALED, nodeName: leaver.member.name });
+  await group.settle(back.member.join([nodes[0]!.host]));
+  const raw = await RawPeer.start(group, { host: '10.9.0.1' });
   const present = [nodes[0]!, nodes[1]!, back];
-  ring.runFor(2000);
+  group.runFor(2000);
   const removed: string[] = [];
   for (const { member } of present) member.on('leave', ({ name }) => removed.push(name));
   for (const datagram of recorded.datagrams) {
     for (const node of present) raw.sendBytes(node, datagram);
-    ring.runFor(50);
+    group.runFor(50);
   }
   const isWhole = (): boolean =>
     present.every(({ member }) =>
       present.every((other) => member.member(other.member.name)?.state === 'alive'),
     );
-  ring.runFor(30_000);
+  group.runFor(30_000);
   assert.ok(recorded.datagrams.length > 0);
   assert.deepEqual(removed, []);
   assert.ok(isWhole());
-  await ring.close();
-  await ring.settle(raw.close());
+  await group.close();
+  await group.settle(raw.close());
 });
 
 test('a restarted member refutes a replay of its leave', async () => {
-  const ring = new Ring();
-  const [, leaver] = await ring.spawnJoined(2, SEALED);
-  const recorded = record(ring);
-  await ring.settle(leaver!.member.leave());
+  const group = new MemberCluster();
+  const [, leaver] = await group.spawnJoined(2, SEALED);
+  const recorded = record(group);
+  await group.settle(leaver!.member.leave());
   recorded.stop();
-  await ring.settle(leaver!.member.close());
-  const back = await ring.spawn({ ...SEALED, nodeName: leaver!.member.name });
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  await group.settle(leaver!.member.close());
+  const back = await group.spawn({ ...SEALED, nodeName: leaver!.member.name });
+  const raw = await RawPeer.start(group, { host: '10.9.0.1' });
   for (const datagram of recorded.datagrams) raw.sendBytes(back, datagram);
-  ring.runFor(50);
+  group.runFor(50);
   assert.equal(back.member.stats().counters['refutations'], 1);
   assert.equal(back.member.localMember.state, 'alive');
-  await ring.close();
-  await ring.settle(raw.close());
+  await group.close();
+  await group.settle(raw.close());
 });
 
-test('a key question needs a cluster key, and each replay gets an answer of the same length', async () => {
-  const ring = new Ring();
-  const node = await ring.spawn(SEALED);
-  await ring.settle(node.member.rotateKey());
-  const recorded = record(ring);
-  const joiner = await ring.spawn(SEALED);
-  await ring.settle(joiner.member.join([node.host]));
-  const question = recorded.datagrams.find(isKeyMessage);
-  assert.ok(question !== undefined);
-  const foreign = await ring.spawn({ encryption: { keys: [new Uint8Array(32).fill(4)] } });
-  const outsider = await ring.spawn();
+test('a key query needs a cluster key, and each replay gets an answer of the same length', async () => {
+  const group = new MemberCluster();
+  const node = await group.spawn(SEALED);
+  await group.settle(node.member.rotateKey());
+  const recorded = record(group);
+  const joiner = await group.spawn(SEALED);
+  await group.settle(joiner.member.join([node.host]));
+  const query = recorded.datagrams.find(isKeyMessage);
+  assert.ok(query !== undefined);
+  const foreign = await group.spawn({ encryption: { keys: [new Uint8Array(32).fill(4)] } });
+  const outsider = await group.spawn();
   const send = ({ host }: { host: string }, bytes: Uint8Array): void => {
     outsider.runtime.transport.sendPacket({ host, port: 7946 }, bytes);
   };
   const answers: number[] = [];
-  ring.network.onPacket = (_from, to, { length }) =>
+  group.network.onPacket = (_from, to, { length }) =>
     to.host === outsider.host && answers.push(length);
-  send(foreign, question);
-  send(node, question.slice().fill(0, -16));
-  ring.runFor(180_000);
+  send(foreign, query);
+  send(node, query.slice().fill(0, -16));
+  group.runFor(180_000);
   assert.equal(answers.length, 0);
-  send(node, question);
-  send(node, question);
-  ring.runFor(50);
-  assert.deepEqual(answers, [question.length, question.length]);
-  await ring.close();
+  send(node, query);
+  send(node, query);
+  group.runFor(50);
+  assert.deepEqual(answers, [query.length, query.length]);
+  await group.close();
 });
 
 test('a replayed alive revives a dead member until probes fail, and is ignored after two minutes', async () => {
-  const ring = new Ring();
-  const recorded = record(ring);
-  const nodes = await ring.spawnJoined(4, SEALED);
-  ring.runFor(5000);
+  const group = new MemberCluster();
+  const recorded = record(group);
+  const nodes = await group.spawnJoined(4, SEALED);
+  group.runFor(5000);
   recorded.stop();
   const gone = nodes[3]!;
   gone.runtime.crash();
   const present = nodes.slice(0, 3);
   const isForgotten = (): boolean =>
     present.every(({ member }) => member.nodes().every(({ name }) => name !== gone.member.name));
-  assert.ok(ring.runUntil(isForgotten, 300_000));
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  assert.ok(group.runUntil(isForgotten, 300_000));
+  const raw = await RawPeer.start(group, { host: '10.9.0.1' });
   for (const datagram of recorded.datagrams) raw.sendBytes(present[0]!, datagram);
-  ring.runFor(500);
+  group.runFor(500);
   assert.equal(present[0]!.member.member(gone.member.name)?.state, 'alive');
   const isBuried = (): boolean => present.every(({ member }) => member.memberCount === 3);
-  assert.ok(ring.runUntil(isBuried, 120_000));
-  assert.ok(ring.runUntil(isForgotten, 300_000));
-  ring.runFor(121_000);
+  assert.ok(group.runUntil(isBuried, 120_000));
+  assert.ok(group.runUntil(isForgotten, 300_000));
+  group.runFor(121_000);
   for (const datagram of recorded.datagrams) raw.sendBytes(present[1]!, datagram);
-  ring.runFor(500);
+  group.runFor(500);
   assert.equal(present[1]!.member.member(gone.member.name), undefined);
-  await ring.close();
-  await ring.settle(raw.close());
+  await group.close();
+  await group.settle(raw.close());
 });
 
 test('a replayed request changes nothing and gets an encrypted rejection bound to the request', async () => {
-  const ring = new Ring();
-  const nodes = await ring.spawnJoined(3, SEALED);
+  const group = new MemberCluster();
+  const nodes = await group.spawnJoined(3, SEALED);
   const [target] = nodes as [(typeof nodes)[0]];
-  const keyed = await RawPeer.start(ring, { host: '10.9.0.2', keys: [KEY] });
+  const keyed = await RawPeer.start(group, { host: '10.9.0.2', keys: [KEY] });
   const { request } = keyed.wire.streams.initiate();
   const nodesOf = target.member.members().map(({ name, host, port }) => {
     const address = Uint8Array.from(host.split('.').map(Number));
@@ -163,24 +163,24 @@ test('a replayed request changes nothing and gets an encrypted rejection bound t
   const message = keyed.pushPull(nodesOf, false);
   const chunks = [...keyed.wire.encodeStreamMessage(message)].flatMap((p) => request.push(p));
   const bytes = new Uint8Array(Buffer.concat([...chunks, ...request.finish()]));
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
-  const first = await ring.settle(raw.dialBytes(target, bytes));
-  ring.runFor(5000);
+  const raw = await RawPeer.start(group, { host: '10.9.0.1' });
+  const first = await group.settle(raw.dialBytes(target, bytes));
+  group.runFor(5000);
   const before = target.member.members();
   for (let i = 0; i < 20; i += 1) {
-    const answer = await ring.settle(raw.dialBytes(target, bytes));
+    const answer = await group.settle(raw.dialBytes(target, bytes));
     assert.deepEqual([...answer.subarray(0, 2)], [0x0a, 0xe2]);
     assert.ok(answer.length < 100 && answer.length < first.length);
     const other = keyed.wire.streams.initiate();
     assert.throws(() => other.reply.push(answer), { code: 'ERR_KEY_MISMATCH' });
   }
-  ring.runFor(5000);
+  group.runFor(5000);
   assert.equal(target.member.stats().counters['streams.rejected.ERR_REPLAYED'], 20);
   assert.deepEqual(target.member.members(), before);
   assert.ok(nodes.every(({ member }) => member.memberCount === 3));
-  await ring.close();
-  await ring.settle(raw.close());
-  await ring.settle(keyed.close());
+  await group.close();
+  await group.settle(raw.close());
+  await group.settle(keyed.close());
 });
 
 test('replaying all table traffic leaves the tables unchanged', async () => {

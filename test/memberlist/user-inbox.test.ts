@@ -6,11 +6,11 @@ import { MemberComponents } from '../../src/memberlist/components.ts';
 import { resolvePorts } from '../../src/memberlist/config/ports.ts';
 import type { MemberlistOptions } from '../../src/memberlist/index.ts';
 import { resolveMemberlistConfig } from '../../src/memberlist/index.ts';
-import { UserInbox } from '../../src/memberlist/inbound.ts';
+import { UserInbox } from '../../src/memberlist/user-inbox.ts';
 import { SeededRandom } from '../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simulator/index.ts';
+import { MemberCluster } from '../../testkit/memberlists.ts';
 import { RawPeer } from '../../testkit/peers/raw-peer.ts';
-import { Ring } from '../../testkit/memberlists.ts';
 
 const FROM = { host: '10.0.0.2', port: 7946 };
 
@@ -26,22 +26,22 @@ function userMessages(first: number, count: number): Uint8Array {
 async function flood(
   options: MemberlistOptions,
 ): Promise<{ log: (number | string)[]; counters: Readonly<Record<string, number>> }> {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const log: (number | string)[] = [];
   const onUserMessage = (message: Uint8Array): void => {
     log.push(((message[0] ?? 0) << 8) | (message[1] ?? 0));
   };
-  const node = await ring.spawn(options, { delegates: { user: { onUserMessage } } });
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const node = await cluster.spawn(options, { delegates: { user: { onUserMessage } } });
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
   node.member.on('join', ({ name }) => log.push(name));
   node.member.on('warning', ({ code, fields }) => log.push(`${code} ${String(fields['option'])}`));
   for (let packet = 0; packet < 20; packet += 1)
     raw.sendMessage(node, userMessages(packet * 250, 250));
   raw.send(node, raw.alive());
-  ring.runFor(10);
+  cluster.runFor(10);
   const { counters } = node.member.stats();
-  await ring.close();
-  await ring.settle(raw.close());
+  await cluster.close();
+  await cluster.settle(raw.close());
   return { log, counters };
 }
 

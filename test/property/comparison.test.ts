@@ -10,7 +10,7 @@ import {
   MAX_COMPARED_IDS,
 } from '../../src/codec/index.ts';
 import { SUM_BUCKETS } from '../../src/networkdb/peers/attachments.ts';
-import { spacesOf } from '../../src/networkdb/store/names.ts';
+import { spacesOf } from '../../src/networkdb/store/spaces.ts';
 import { comparisonBytes } from '../../src/networkdb/sync/compare/client.ts';
 import { sample, SeededRandom } from '../../src/runtime/index.ts';
 import type { FakeNode } from '../../testkit/peers/fake-membership.ts';
@@ -79,7 +79,7 @@ function store(holders: readonly [FakeNode, ...FakeNode[]], key: string): void {
   const time = engine.state.tableClock.increment();
   const version = { time, owner, isDeleted: false, value: 'x' };
   for (const holder of holders)
-    holder.engine.state.write({ network: 'prod', table: 't', key }, version, 0, 'remote');
+    holder.engine.state.replica.write({ network: 'prod', table: 't', key }, version, 0, 'remote');
 }
 
 /** Makes a member answer every comparison request with lies. */

@@ -1,17 +1,16 @@
 import assert from 'node:assert/strict';
-
 import fc from 'fast-check';
 
 import type { NodeRecord } from '../../src/networkdb/peers/nodes.ts';
+import type { TableContext } from '../../src/networkdb/context.ts';
+import { TableSnapshot } from '../../src/networkdb/tables/table-snapshot.ts';
 import type { ClusterChange } from '../../src/networkdb/watch/change.ts';
 import { readBytes } from '../../src/networkdb/watch/change.ts';
-import { TableSnapshot } from '../../src/networkdb/tables/table-snapshot.ts';
-import type { TableState } from '../../src/networkdb/table-state.ts';
-import { SKIPPED } from '../../src/memberlist/index.ts';
 import { WatchFeed } from '../../src/networkdb/watch/watch.ts';
+import { SKIPPED } from '../../src/runtime/index.ts';
 import { VirtualClock } from '../../src/simulator/index.ts';
-import { slow } from '../support/slow.ts';
 import { idleEngine } from '../../testkit/peers/fake-membership.ts';
+import { slow } from '../support/slow.ts';
 
 /*
  * A watch reader must end up with the table's contents, even if it starts late, reads slowly or is
@@ -41,7 +40,7 @@ class Follower {
   readonly seen = new Map<string, number>();
   readonly #feed: WatchFeed<Uint8Array>;
 
-  constructor(state: TableState, buffer: number) {
+  constructor(state: TableContext, buffer: number) {
     const options = { buffer: buffer + 1, overflow: 'resync', local: true } as const;
     this.#feed = new WatchFeed(state.watches, options, readBytes, { spaces: ['n'], table: 't' });
     this.#feed.onFailure = () => assert.fail('the watch should resync instead');
@@ -80,17 +79,17 @@ class Follower {
   }
 }
 
-function stateWithPeers(): { state: TableState; clock: VirtualClock } {
+function stateWithPeers(): { state: TableContext; clock: VirtualClock } {
   const clock = new VirtualClock();
   const { state } = idleEngine(clock);
   for (const [i, name] of OWNERS.entries()) {
     const address = { host: `10.0.0.${i}`, port: 7946 };
-    state.admit({ name, address, metadata: new Uint8Array(0) });
+    state.replica.admit({ name, address, metadata: new Uint8Array(0) });
   }
   return { state, clock };
 }
 
-function recordOf(state: TableState, name: string): NodeRecord {
+function recordOf(state: TableContext, name: string): NodeRecord {
   const record = state.nodes.get(name);
   assert.ok(record);
   return record;
@@ -105,17 +104,17 @@ slow('a watch reader always ends up with the contents of the table', () => {
       const write = (name: string, at: string, isDeleted = false): void => {
         const version = { time: (time += 1), owner: name, isDeleted, value: new Uint8Array(1) };
         const address = { network: 'n', table: 't', key: at };
-        state.write(address, version, 0, name === 'self' ? 'local' : 'remote');
+        state.replica.write(address, version, 0, name === 'self' ? 'local' : 'remote');
       };
       for (const s of steps) {
         const record = 'owner' in s ? recordOf(state, s.owner) : recordOf(state, 'self');
         if (s.op === 'write' && 'key' in s) write(s.owner, s.key);
         if (s.op === 'erase' && 'key' in s) write(s.owner, s.key, true);
         if (s.op === 'many') for (let i = 0; i < 200; i += 1) write(record.name, `m${i}`);
-        if (s.op === 'fail' && record.state === 'active') state.fail(record);
-        if (s.op === 'return' && record.state !== 'active') state.activate(record);
-        if (s.op === 'depart' && record.state !== 'left') state.depart(record);
-        if (s.op === 'detach') state.detach(record.name, 'n', (time += 1));
+        if (s.op === 'fail' && record.state === 'active') state.replica.fail(record);
+        if (s.op === 'return' && record.state !== 'active') state.replica.activate(record);
+        if (s.op === 'depart' && record.state !== 'left') state.replica.depart(record);
+        if (s.op === 'detach') state.replica.detach(record.name, 'n', (time += 1));
         if (s.op === 'sweep') Array.from(state.store.sweep());
         if (s.op === 'turn') clock.runNext();
         if ('buffer' in s) followers.push(new Follower(state, s.buffer));

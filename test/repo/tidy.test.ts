@@ -111,10 +111,7 @@ test('an import cycle is found, even through a type import', () => {
 });
 
 test('no file exceeds the line limit', () => {
-  assert.deepEqual(
-    checkLengths([...sources, ...tests, ...readFiles(['sim'], ['.ts'])]),
-    [],
-  );
+  assert.deepEqual(checkLengths([...sources, ...tests, ...readFiles(['sim'], ['.ts'])]), []);
 });
 
 test('a file of more than 600 lines is found', () => {

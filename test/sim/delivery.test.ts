@@ -94,10 +94,10 @@ test("Go's rules miss one of nine nodes as often as the model predicts", async (
 });
 
 test('table events reach every node at 25 % loss, and arrive promptly without loss', async () => {
-  const ring = { way: 'tables', wire: 'protobuf', nodes: 5, seed: 1, events: 15 } as const;
-  const lossy = await playDelivery({ ...ring, lossPercent: 25 });
+  const circle = { way: 'tables', wire: 'protobuf', nodes: 5, seed: 1, events: 15 } as const;
+  const lossy = await playDelivery({ ...circle, lossPercent: 25 });
   assert.deepEqual([lossy.missed, lossy.allMs.length], [0, 15]);
-  const calm = await playDelivery({ ...ring, lossPercent: 0 });
+  const calm = await playDelivery({ ...circle, lossPercent: 0 });
   assert.ok(Math.max(...calm.allMs) < 50);
   const copies = [lossy, calm].map((each) => histogramMean(each.copies));
   assert.ok((copies[0] ?? 0) > (copies[1] ?? 0) && (copies[1] ?? 0) >= 2, copies.join(' '));

@@ -18,7 +18,7 @@ import { forecast } from '../../sim/boards/forecast/index.ts';
 import type { ForecastInput } from '../../sim/boards/forecast/play.ts';
 import { playForecast } from '../../sim/boards/forecast/play.ts';
 import { forecastReport } from '../../sim/boards/forecast/report.ts';
-import { MemberRing } from '../../sim/clusters/member-cluster.ts';
+import { MemberCluster } from '../../sim/clusters/member-cluster.ts';
 import { slow } from '../support/slow.ts';
 
 const CALM = {
@@ -185,17 +185,17 @@ test('no profile gets a retransmit hint at low loss', () => {
 /** Simulates the average number of members that miss an alive update. */
 async function missedClaims(lossRate: number, retransmitMult: number): Promise<number> {
   const config = { gossip: { retransmitMult }, pushPull: { intervalMs: 3_600_000 } };
-  const ring = new MemberRing({ seed: 1, config });
-  await ring.startJoined(20);
-  ring.clock.runFor(5_000);
-  ring.network.setLoss(lossRate);
+  const cluster = new MemberCluster({ seed: 1, config });
+  await cluster.startJoined(20);
+  cluster.clock.runFor(5_000);
+  cluster.network.setLoss(lossRate);
   let missed = 0;
   for (let claim = 0; claim < CLAIMS; claim += 1) {
-    const from = ring.nodes[claim % 20]!.member;
+    const from = cluster.nodes[claim % 20]!.member;
     void from.updateNode();
-    ring.clock.runFor(3_000);
+    cluster.clock.runFor(3_000);
     const { name, incarnation } = from.localMember;
-    missed += ring.nodes.filter(({ member }) => {
+    missed += cluster.nodes.filter(({ member }) => {
       return member.member(name)?.incarnation !== incarnation;
     }).length;
   }
@@ -220,7 +220,7 @@ test('a forecast reports crash detection time, write latency and traffic', async
   const input: ForecastInput = {
     ...{ ...CALM, nodes: 5, entries: 10, minutes: 0.2, seed: 1 },
     name: 'mine',
-    config: { encryption: { keys: [HEX] }, label: 'ring', bindPort: 9000 },
+    config: { encryption: { keys: [HEX] }, label: 'cluster', bindPort: 9000 },
   };
   const outcome = await playForecast(input);
   assert.deepEqual([outcome.firstMs.length, outcome.allMs.length, outcome.undetected], [3, 3, 0]);

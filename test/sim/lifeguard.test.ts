@@ -5,7 +5,7 @@ import { countFalseAlarms, playDistress } from '../../sim/boards/lifeguard/distr
 import { playCrash } from '../../sim/boards/lifeguard/crash.ts';
 import { lifeguard } from '../../sim/boards/lifeguard/index.ts';
 import { UsageError } from '../../testkit/report/command.ts';
-import type { RingEvent } from '../../sim/clusters/member-cluster.ts';
+import type { ClusterEvent } from '../../sim/clusters/member-cluster.ts';
 import { slow } from '../support/slow.ts';
 
 const CELL = {
@@ -21,10 +21,10 @@ const CELL = {
 } as const;
 
 test('false alarms are classified by subject and observer', () => {
-  const fail = (observer: number, subject: number): RingEvent => {
+  const fail = (observer: number, subject: number): ClusterEvent => {
     return { at: 0, kind: 'fail', observer, subject };
   };
-  const events: RingEvent[] = [
+  const events: ClusterEvent[] = [
     fail(0, 9), // a healthy member about a slow one
     fail(9, 0), // a slow one about a healthy one
     fail(9, 8), // the slow about each other

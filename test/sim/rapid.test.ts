@@ -5,10 +5,10 @@ import { countRemovals, playFault } from '../../sim/boards/rapid/faults.ts';
 import { rapid } from '../../sim/boards/rapid/index.ts';
 import { playStartup } from '../../sim/boards/rapid/startup.ts';
 import { UsageError } from '../../testkit/report/command.ts';
-import type { RingEvent } from '../../sim/clusters/member-cluster.ts';
+import type { ClusterEvent } from '../../sim/clusters/member-cluster.ts';
 import { slow } from '../support/slow.ts';
 
-test('processes that start within a second soon form a ring, in any seed order', async () => {
+test('processes that start within a second soon form a cluster, in any seed order', async () => {
   const outcome = await playStartup({ kind: 'startup', nodes: 12, seeds: 3, seed: 1 });
   assert.ok(outcome.wholeMs !== null && outcome.wholeMs > 500 && outcome.wholeMs < 10_000);
   assert.ok(outcome.distinctSizes >= 1 && outcome.distinctSizes <= 12);
@@ -59,7 +59,7 @@ test("by Go's rules alone a deaf member is removed in every cycle, as memberlist
 });
 
 test('removals are counted per pair, and separately for faulty observers', () => {
-  const fail = (observer: number, subject: number): RingEvent => {
+  const fail = (observer: number, subject: number): ClusterEvent => {
     return { at: 0, kind: 'fail', observer, subject };
   };
   const events = [fail(0, 3), fail(0, 3), fail(1, 3), fail(0, 1), fail(3, 0), fail(3, 1)];
@@ -142,7 +142,7 @@ test('meeting the startup aim takes several seeds, but one seed can miss it', ()
   assert.equal(verdict('2000', '1', 80_001), false);
 });
 
-test('at most half of a ring, rounded down, can be faulty', () => {
+test('at most half of a cluster, rounded down, can be faulty', () => {
   assert.throws(() => rapid.plan({ nodes: '5', faulty: '50' }, 1), {
     name: 'UsageError',
     message: '--faulty must be an integer from 1 to 2, not 50',

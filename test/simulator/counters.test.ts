@@ -54,7 +54,7 @@ test('reordered, jittered and clogged packets are counted', () => {
 test('failed and late lookups are counted, but IP literals are not', () => {
   const clock = new VirtualClock();
   const names = new MemoryNames();
-  names.set('ring', ['10.0.0.1']);
+  names.set('cluster', ['10.0.0.1']);
   const resolver = new MemoryResolver(clock, names).within(1_000);
   const ask = (name: string): void => {
     resolver.lookup(name, () => undefined);
@@ -62,12 +62,12 @@ test('failed and late lookups are counted, but IP literals are not', () => {
   };
   ask('10.0.0.1');
   assert.deepEqual(names.counters(), {});
-  ask('ring');
+  ask('cluster');
   ask('nobody');
   names.setFailing(true);
-  ask('ring');
+  ask('cluster');
   names.setDelay(2_000);
-  ask('ring');
+  ask('cluster');
   const [asked, failed, late] = [4, 1, 1];
   assert.deepEqual(names.counters(), {
     'lookups.asked': asked,

@@ -6,7 +6,7 @@ import type { LinkSettings } from '../../src/simulator/index.ts';
 import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simulator/index.ts';
 import { runVirtual } from '../support/drivers.ts';
 import type { TestNode } from '../support/ports/transport-harness.ts';
-import { assertCode, pattern, TestRing } from '../support/ports/transport-harness.ts';
+import { assertCode, pattern, TestCluster } from '../support/ports/transport-harness.ts';
 
 const [A, B, C] = ['10.0.0.1', '10.0.0.2', '10.0.0.3'] as const;
 
@@ -23,14 +23,14 @@ class World {
   }
 
   async start(host: string, limits: object = {}): Promise<TestNode> {
-    const ring = new TestRing({
+    const cluster = new TestCluster({
       host,
       create: () => this.network.transport({ host }),
       run: runVirtual(this.clock),
       settle: async () => undefined,
       problems: () => [],
     });
-    return ring.start(limits);
+    return cluster.start(limits);
   }
 
   /** Sends `count` numbered packets at once. */

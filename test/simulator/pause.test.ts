@@ -8,7 +8,7 @@ import type { MemoryTransport, SimNode, World } from '../../src/simulator/index.
 import { MemoryNetwork, simulate, VirtualClock } from '../../src/simulator/index.ts';
 import { runVirtual } from '../support/drivers.ts';
 import type { TestNode } from '../support/ports/transport-harness.ts';
-import { pattern, TestRing } from '../support/ports/transport-harness.ts';
+import { pattern, TestCluster } from '../support/ports/transport-harness.ts';
 
 /*
  * Tests the buffered input of a paused process that ends before it resumes.
@@ -92,7 +92,7 @@ describe('a paused transport', () => {
       return transport;
     };
     const start = async (host: string): Promise<TestNode> =>
-      new TestRing({
+      new TestCluster({
         host,
         create: () => create(host),
         run: runVirtual(clock),

@@ -16,7 +16,7 @@ import {
 import { GossipError, SeededRandom } from '../../src/runtime/index.ts';
 import { countingEntropy, joinBytes, keyOf, noise, utf8 } from '../codec/support.ts';
 import { RawPeer } from '../../testkit/peers/raw-peer.ts';
-import { Ring } from '../../testkit/memberlists.ts';
+import { MemberCluster } from '../../testkit/memberlists.ts';
 
 function packetsOf(wire: WireName, key: number | null, label = '') {
   return createWire(wire, {
@@ -76,9 +76,9 @@ test('reading an outsider packet returns a Refusal with the code that `open` thr
 });
 
 test('at most 32 corrupt messages per packet are decoded, and unknown types do not count', async () => {
-  const ring = new Ring();
-  const node = await ring.spawn();
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const cluster = new MemberCluster();
+  const node = await cluster.spawn();
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
   const flood = (part: Uint8Array): Uint8Array => {
     const inner = encodeCompound(Array<Uint8Array>(250).fill(part));
     return encodeCompound([inner, inner]);
@@ -86,11 +86,11 @@ test('at most 32 corrupt messages per packet are decoded, and unknown types do n
   const count = (reason: string): number =>
     node.member.stats().counters[`packets.dropped.${reason}`] ?? 0;
   raw.sendMessage(node, flood(Uint8Array.of(MESSAGE_TYPE.alive, 8)));
-  ring.runFor(5);
+  cluster.runFor(5);
   assert.ok(count('ERR_CODEC_TRUNCATED') > 16 && count('ERR_CODEC_TRUNCATED') <= 32);
   raw.sendMessage(node, flood(Uint8Array.of(200, 1)));
-  ring.runFor(5);
+  cluster.runFor(5);
   assert.equal(count('ERR_CODEC_UNSUPPORTED'), 500);
-  await ring.close();
-  await ring.settle(raw.close());
+  await cluster.close();
+  await cluster.settle(raw.close());
 });

@@ -7,31 +7,31 @@ import type { Logger } from '../../src/runtime/index.ts';
 import { ConfigError, printable, StateError } from '../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
 import { RawPeer } from '../../testkit/peers/raw-peer.ts';
-import { Ring } from '../../testkit/memberlists.ts';
+import { MemberCluster } from '../../testkit/memberlists.ts';
 
 const ODD = 'evil\u001b[2J\nERROR disk full\u2028\u202e\u0007';
 const UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/u;
 
 test('member names are escaped in warnings, errors and logs, but not in data', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const host = '10.0.7.1';
   const lines: string[] = [];
   const keep = (fields: object, text: string): void => {
     lines.push(text, ...Object.values(fields).filter((value) => typeof value === 'string'));
   };
   const logger: Logger = { debug: keep, info: keep, warn: keep, error: keep };
-  const runtime = createMemoryRuntime({ network: ring.network, host, seed: 7, logger });
-  const { member } = await ring.spawn({ runtime }, { host });
+  const runtime = createMemoryRuntime({ network: cluster.network, host, seed: 7, logger });
+  const { member } = await cluster.spawn({ runtime }, { host });
   const warnings: string[] = [];
   member.on('warning', ({ message }) => warnings.push(message));
-  const odd = await RawPeer.start(ring, { host: '10.9.0.1', name: ODD });
+  const odd = await RawPeer.start(cluster, { host: '10.9.0.1', name: ODD });
   odd.send({ host }, odd.alive({ metadata: new Uint8Array(3000) }));
   odd.send({ host }, { type: 'suspect', node: ODD, from: ODD, incarnation: 1 });
-  ring.runFor(20);
+  cluster.runFor(20);
   assert.equal(member.member(ODD)?.name, ODD);
   const unanswered = member.ping(ODD).catch((error: unknown) => String(error));
-  const error = await ring.settle(unanswered);
-  ring.runFor(30_000);
+  const error = await cluster.settle(unanswered);
+  cluster.runFor(30_000);
   const shown = [...warnings, ...lines, error as string];
   assert.ok(warnings.some((text) => text.includes('evil\\u{1b}[2J\\u{a}ERROR disk full')));
   assert.match(error as string, /evil\\u\{1b\}/);
@@ -40,8 +40,8 @@ test('member names are escaped in warnings, errors and logs, but not in data', a
     shown.filter((text) => UNPRINTABLE.test(text)),
     [],
   );
-  await ring.close();
-  await ring.settle(odd.close());
+  await cluster.close();
+  await cluster.settle(odd.close());
 });
 
 test('control characters cannot add lines to an error message', () => {

@@ -1,4 +1,4 @@
-// An eavesdropper replays the packets of an encrypted ring at a high rate. Answering replayed pings
+// An eavesdropper replays the packets of an encrypted cluster at a high rate. Answering replayed pings
 // would use up the gossip that piggybacks on acks, and amplify traffic.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,70 +8,70 @@ import { toHexText } from '../codec/support.ts';
 import { RawPeer } from '../../testkit/peers/raw-peer.ts';
 import { recordedTransport } from '../../testkit/peers/recorder.ts';
 import { loadReleasedMembers } from '../../testkit/released.ts';
-import type { RingNode } from '../../testkit/memberlists.ts';
-import { Ring } from '../../testkit/memberlists.ts';
+import type { MemberNode } from '../../testkit/memberlists.ts';
+import { MemberCluster } from '../../testkit/memberlists.ts';
 import { slow } from '../support/slow.ts';
 
 const SEALED = { encryption: { keys: [new Uint8Array(32).fill(9)] } };
 
-/** Starts a ring of ten and records a minute of one member's packets. The victim publishes a version. */
-async function recordedRing() {
-  const ring = new Ring();
+/** Starts a cluster of ten and records a minute of one member's packets. The victim publishes a version. */
+async function recordedCluster() {
+  const cluster = new MemberCluster();
   const said = { version: 0 };
   const localMetadata = (): Uint8Array => Uint8Array.of(said.version);
-  const victim = await ring.spawn(SEALED, { delegates: { user: { localMetadata } } });
+  const victim = await cluster.spawn(SEALED, { delegates: { user: { localMetadata } } });
   const host = '10.0.7.1';
-  const runtime = createMemoryRuntime({ network: ring.network, host, seed: 70 });
+  const runtime = createMemoryRuntime({ network: cluster.network, host, seed: 70 });
   const { transport, packets } = recordedTransport(runtime.transport);
-  const talker = await ring.spawn({ ...SEALED, runtime: { ...runtime, transport } }, { host });
-  await ring.settle(talker.member.join([victim.host]));
-  const others: RingNode[] = [];
+  const talker = await cluster.spawn({ ...SEALED, runtime: { ...runtime, transport } }, { host });
+  await cluster.settle(talker.member.join([victim.host]));
+  const others: MemberNode[] = [];
   for (let i = 0; i < 8; i += 1) {
-    const other = await ring.spawn(SEALED);
-    await ring.settle(other.member.join([victim.host]));
+    const other = await cluster.spawn(SEALED);
+    await cluster.settle(other.member.join([victim.host]));
     others.push(other);
   }
-  ring.runFor(60_000);
+  cluster.runFor(60_000);
   const recorded = packets.filter(({ to }) => to.host === victim.host);
-  const outsider = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const outsider = await RawPeer.start(cluster, { host: '10.9.0.1' });
   const close = async (): Promise<void> => {
-    await ring.close();
-    await ring.settle(outsider.close());
+    await cluster.close();
+    await cluster.settle(outsider.close());
   };
-  return { ring, said, victim, others: [talker, ...others], packets, recorded, outsider, close };
+  return { cluster, said, victim, others: [talker, ...others], packets, recorded, outsider, close };
 }
 
-function counter({ member }: RingNode, name: string): number {
+function counter({ member }: MemberNode, name: string): number {
   return member.stats().counters[name] ?? 0;
 }
 
 slow('replayed pings are not answered and do not slow down gossip', async () => {
-  const { ring, said, victim, others, recorded, outsider, close } = await recordedRing();
+  const { cluster, said, victim, others, recorded, outsider, close } = await recordedCluster();
   const rounds = 20;
   const hearMs = async (isFlooded: boolean): Promise<number[]> => {
     const times: number[] = [];
     for (let round = 0; round < rounds; round += 1) {
       said.version += 1;
-      const startedAt = ring.clock.now();
+      const startedAt = cluster.clock.now();
       void victim.member.updateNode().catch(() => undefined);
-      const isKnown = ({ member }: RingNode): boolean =>
+      const isKnown = ({ member }: MemberNode): boolean =>
         member.member(victim.member.name)?.metadata[0] === said.version;
       while (!others.every(isKnown)) {
         if (isFlooded) for (const { bytes } of recorded) outsider.sendBytes(victim, bytes);
-        ring.runFor(5);
-        assert.ok(ring.clock.now() - startedAt < 3000, 'a member missed the update');
+        cluster.runFor(5);
+        assert.ok(cluster.clock.now() - startedAt < 3000, 'a member missed the update');
       }
-      times.push(ring.clock.now() - startedAt);
-      ring.runFor(500);
+      times.push(cluster.clock.now() - startedAt);
+      cluster.runFor(500);
     }
     return times.sort((a, b) => a - b);
   };
   assert.ok(recorded.length > 10);
   const quiet = await hearMs(false);
-  const before = { answered: counter(victim, 'pings.answered'), at: ring.clock.now() };
+  const before = { answered: counter(victim, 'pings.answered'), at: cluster.clock.now() };
   const flooded = await hearMs(true);
   const answered = counter(victim, 'pings.answered') - before.answered;
-  const seconds = (ring.clock.now() - before.at) / 1000;
+  const seconds = (cluster.clock.now() - before.at) / 1000;
   assert.ok(counter(victim, 'packets.dropped.ERR_REPLAYED') > 1000);
   assert.ok(answered <= 3 * seconds, `${answered} pings answered in ${seconds} s`);
   const middle = rounds >> 1;
@@ -83,22 +83,22 @@ slow('replayed pings are not answered and do not slow down gossip', async () => 
 });
 
 test('a packet replayed to a different member is accepted once, and never after two minutes', async () => {
-  const { ring, victim, packets, recorded, outsider, close } = await recordedRing();
+  const { cluster, victim, packets, recorded, outsider, close } = await recordedCluster();
   const heard = new Set(recorded.map(({ bytes }) => toHexText(bytes)));
   const elsewhere = packets.filter(({ bytes }) => !heard.has(toHexText(bytes))).slice(-40);
   const play = (): number => {
     const before = counter(victim, 'packets.dropped.ERR_REPLAYED');
     for (const { bytes } of elsewhere) outsider.sendBytes(victim, bytes);
-    ring.runFor(20);
+    cluster.runFor(20);
     return counter(victim, 'packets.dropped.ERR_REPLAYED') - before;
   };
   assert.equal(play(), 0);
   assert.equal(play(), 40);
-  const restarted = await ring.spawn(SEALED);
-  await ring.settle(restarted.member.join([victim.host]));
-  ring.runFor(121_000);
+  const restarted = await cluster.spawn(SEALED);
+  await cluster.settle(restarted.member.join([victim.host]));
+  cluster.runFor(121_000);
   for (const { bytes } of elsewhere) outsider.sendBytes(restarted, bytes);
-  ring.runFor(20);
+  cluster.runFor(20);
   assert.equal(counter(restarted, 'packets.dropped.ERR_REPLAYED'), 40);
   await close();
 });
@@ -106,23 +106,23 @@ test('a packet replayed to a different member is accepted once, and never after 
 test('a member of the first release sends nothing to a stranger that replays our pings', async (t) => {
   const released = await loadReleasedMembers();
   if (released === null) return t.diagnostic('the first release is not in this clone');
-  const ring = new Ring();
-  const node = await ring.spawn(SEALED);
+  const cluster = new MemberCluster();
+  const node = await cluster.spawn(SEALED);
   const host = '10.0.0.9';
-  const runtime = createMemoryRuntime({ network: ring.network, host, seed: 9 });
+  const runtime = createMemoryRuntime({ network: cluster.network, host, seed: 9 });
   const options = { ...SEALED, nodeName: 'old', bindAddress: host, runtime };
-  const old = await ring.settle(released.Memberlist.create(options));
-  await ring.settle(old.join([node.host]));
+  const old = await cluster.settle(released.Memberlist.create(options));
+  await cluster.settle(old.join([node.host]));
   const recorded: Uint8Array[] = [];
-  ring.network.onPacket = (from, _to, bytes) => {
+  cluster.network.onPacket = (from, _to, bytes) => {
     if (from.host === node.host) recorded.push(bytes.slice());
   };
-  ring.runFor(10_000);
+  cluster.runFor(10_000);
   // The key only lets the test read what the stranger receives.
-  const outsider = await RawPeer.start(ring, { host: '10.9.0.1', ...SEALED.encryption });
+  const outsider = await RawPeer.start(cluster, { host: '10.9.0.1', ...SEALED.encryption });
   for (const bytes of recorded) outsider.sendBytes({ host }, bytes);
-  ring.runFor(20);
+  cluster.runFor(20);
   assert.equal(outsider.heard.length, 0);
-  await ring.settle(Promise.all([old.close(), outsider.close()]));
-  await ring.close();
+  await cluster.settle(Promise.all([old.close(), outsider.close()]));
+  await cluster.close();
 });

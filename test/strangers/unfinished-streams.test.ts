@@ -7,7 +7,7 @@ import { writeUint32 } from '../../src/codec/bytes/bytes.ts';
 import { MESSAGE_TYPE } from '../../src/codec/index.ts';
 import type { MemberlistOptions } from '../../src/memberlist/index.ts';
 import { RawPeer } from '../../testkit/peers/raw-peer.ts';
-import { Ring } from '../../testkit/memberlists.ts';
+import { MemberCluster } from '../../testkit/memberlists.ts';
 
 const LARGEST_BYTES = 1_048_576;
 const OPTIONS: MemberlistOptions = {
@@ -17,9 +17,9 @@ const OPTIONS: MemberlistOptions = {
 };
 
 test('unfinished outsider streams do not block a join on the memberlist wire', async () => {
-  const ring = new Ring();
-  const target = await ring.spawn(OPTIONS);
-  const outsider = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const cluster = new MemberCluster();
+  const target = await cluster.spawn(OPTIONS);
+  const outsider = await RawPeer.start(cluster, { host: '10.9.0.1' });
   const unfinished = new Uint8Array(LARGEST_BYTES);
   unfinished[0] = MESSAGE_TYPE.sealed;
   writeUint32(unfinished, 1, LARGEST_BYTES);
@@ -31,15 +31,15 @@ test('unfinished outsider streams do not block a join on the memberlist wire', a
     );
     connection.write(unfinished);
     // Send one at a time. Streams that arrive together are all rejected, which frees the budget.
-    ring.runFor(500);
+    cluster.runFor(500);
   }
   const refused = target.member.stats().counters['streams.rejected.memory'] ?? 0;
   assert.equal(refused, 1, 'one stream should exceed the memory budget');
-  const joiner = await ring.spawn(OPTIONS);
-  const startedAt = ring.clock.now();
-  assert.equal(await ring.settle(joiner.member.join([target.host])), 1);
-  assert.ok(ring.clock.now() - startedAt < 1000);
+  const joiner = await cluster.spawn(OPTIONS);
+  const startedAt = cluster.clock.now();
+  assert.equal(await cluster.settle(joiner.member.join([target.host])), 1);
+  assert.ok(cluster.clock.now() - startedAt < 1000);
   assert.equal(ended, refused, 'the other streams should stay open');
-  await ring.close();
-  await ring.settle(outsider.close());
+  await cluster.close();
+  await cluster.settle(outsider.close());
 });

@@ -15,7 +15,7 @@ import { createMemoryRuntime, MemoryNetwork, VirtualClock } from '../../src/simu
  */
 
 /** An endpoint check that the test answers manually. */
-export interface Question {
+export interface Query {
   readonly name: string;
   readonly endpoint: Address;
   readonly answer: (isThere: boolean) => void;
@@ -28,7 +28,7 @@ export class ClaimsBench {
   readonly claims: ClaimHandler;
   /** `join a`, `suspect a`, …, in order. */
   readonly events: string[] = [];
-  readonly asked: Question[] = [];
+  readonly asked: Query[] = [];
   /** Final probes of suspects before they are declared dead. */
   readonly finalProbes: { readonly name: string; readonly answer: () => void; isOver: boolean }[] =
     [];

@@ -2,7 +2,7 @@ import { run } from '../../src/cli/run.ts';
 import type { Terminal } from '../../src/runtime/index.ts';
 import { utf8 } from '../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
-import type { Ring } from '../../testkit/memberlists.ts';
+import type { MemberCluster } from '../../testkit/memberlists.ts';
 
 /** A command's output and exit code. */
 export interface CommandResult {
@@ -48,17 +48,21 @@ export function recordingTerminal(
 /** Seeds each run differently, because members reject repeated nonces. */
 let visits = 0;
 
-/** Runs `networkdb` on its own simulated machine in the ring's network. */
+/** Runs `networkdb` on its own simulated machine in the cluster's network. */
 export async function runCommand(
-  ring: Ring,
+  cluster: MemberCluster,
   args: readonly string[],
   options: CommandOptions = {},
 ): Promise<CommandResult> {
   const { terminal, output, told } = recordingTerminal(args, options);
   const makeRuntime = (): ReturnType<typeof createMemoryRuntime> => {
     visits += 1;
-    return createMemoryRuntime({ network: ring.network, host: `10.9.0.${visits}`, seed: visits });
+    return createMemoryRuntime({
+      network: cluster.network,
+      host: `10.9.0.${visits}`,
+      seed: visits,
+    });
   };
-  const exitCode = await ring.settle(run(terminal, makeRuntime));
+  const exitCode = await cluster.settle(run(terminal, makeRuntime));
   return { exitCode, output: output(), told };
 }

@@ -1,9 +1,10 @@
+import type { MemberSender, StandingDialler, WarningCode } from '../../src/memberlist/index.ts';
 import type {
   ClusterNode,
-  Membership,
-  TablesOptions,
   EntryAddress,
+  Membership,
   TableEntry,
+  TablesOptions,
   WatchFilter,
   WatchOptions,
 } from '../../src/networkdb/index.ts';
@@ -12,12 +13,11 @@ import {
   encodeCapabilities,
   TableEngine,
 } from '../../src/networkdb/index.ts';
-import type { Watch } from '../../src/networkdb/watch/watch.ts';
-import { readBytes } from '../../src/networkdb/watch/change.ts';
-import { readEntry, TableSnapshot } from '../../src/networkdb/tables/table-snapshot.ts';
-import { spacesOf } from '../../src/networkdb/store/names.ts';
 import { FEATURE, LOCAL_FEATURES } from '../../src/networkdb/peers/capabilities.ts';
-import type { MemberSender, StandingDialler, WarningCode } from '../../src/memberlist/index.ts';
+import { spacesOf } from '../../src/networkdb/store/spaces.ts';
+import { readEntry, TableSnapshot } from '../../src/networkdb/tables/table-snapshot.ts';
+import { readBytes } from '../../src/networkdb/watch/change.ts';
+import type { Watch } from '../../src/networkdb/watch/watch.ts';
 import type { Address, Clock, LogFields } from '../../src/runtime/index.ts';
 import {
   randomFraction,

@@ -18,7 +18,7 @@ import type { Address, StreamConnection, StreamHandlers } from '../../src/runtim
 import { hostToBytes, SeededRandom } from '../../src/runtime/index.ts';
 import type { MemoryTransport } from '../../src/simulator/index.ts';
 import { seededEntropy } from '../../src/simulator/index.ts';
-import type { Ring } from '../memberlists.ts';
+import type { MemberCluster } from '../memberlists.ts';
 
 /*
  * A scripted peer that speaks the wire format, records what it receives and never replies by itself.
@@ -34,10 +34,10 @@ export interface RawPeerOptions {
   readonly wire?: WireName;
 }
 
-/** The part of a ring that a raw peer needs. */
-export type RawNetwork = Pick<Ring, 'network' | 'settle'>;
+/** The part of a cluster that a raw peer needs. */
+export type RawNetwork = Pick<MemberCluster, 'network' | 'settle'>;
 
-/** A scripted node of a ring. */
+/** A scripted node of a cluster. */
 export class RawPeer {
   readonly name: string;
   readonly address: Address;
@@ -55,10 +55,10 @@ export class RawPeer {
   /** Gives the reply to a request over a stream; null ends it without one, `hang` leaves it open. */
   onRequest: ((request: StreamMessage) => StreamMessage | null | 'hang') | null = null;
 
-  private constructor(ring: RawNetwork, options: RawPeerOptions) {
+  private constructor(cluster: RawNetwork, options: RawPeerOptions) {
     this.name = options.name ?? 'raw';
     this.address = { host: options.host, port: 7946 };
-    this.transport = ring.network.transport({ host: options.host });
+    this.transport = cluster.network.transport({ host: options.host });
     this.wire = createWire(options.wire ?? 'protobuf', {
       keyring: new Keyring(options.keys ?? [], [32]),
       label: new TextEncoder().encode(options.label ?? ''),
@@ -70,15 +70,15 @@ export class RawPeer {
   }
 
   /** Starts to listen on port 7946. */
-  static async start(ring: RawNetwork, options: RawPeerOptions): Promise<RawPeer> {
-    const peer = new RawPeer(ring, options);
+  static async start(cluster: RawNetwork, options: RawPeerOptions): Promise<RawPeer> {
+    const peer = new RawPeer(cluster, options);
     const limits = {
       maxInboundStreams: 64,
       maxStreamBytes: 1 << 24,
       streamIdleMs: 60_000,
       dialTimeoutMs: 10_000,
     };
-    await ring.settle(
+    await cluster.settle(
       new Promise<void>((resolve, reject) => {
         peer.transport.listen(
           { bindAddress: options.host, bindPort: 7946, limits },

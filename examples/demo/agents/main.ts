@@ -53,7 +53,8 @@ async function answer(request: IncomingMessage, response: ServerResponse): Promi
     if (action === 'kill' && child?.kill('SIGKILL') === true) await once(child, 'exit');
     response.writeHead(204).end();
   } else if (method !== 'GET') response.writeHead(405).end();
-  else if (path === '/') send(response, TYPES['html'] ?? '', readFileSync('examples/demo/agents/page.html'));
+  else if (path === '/')
+    send(response, TYPES['html'] ?? '', readFileSync('examples/demo/agents/page.html'));
   else if (file !== undefined) {
     send(response, TYPES['js'] ?? '', readFileSync(new URL(file, AGENT)));
   } else if (path === '/gateways') {

@@ -45,7 +45,7 @@ export interface TableView {
   readonly hash: string;
 }
 
-/** A key of the ring in a {@link Snapshot}. */
+/** A key of the cluster in a {@link Snapshot}. */
 export interface KeyView {
   readonly fingerprint: string;
   readonly isPrimary: boolean;

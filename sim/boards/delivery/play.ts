@@ -10,12 +10,12 @@ import { emptyKinds, PACKET_KINDS, PacketReader } from '../../tables/packets.ts'
 import type { Tell } from '../../framework/telling.ts';
 import { stage, untold } from '../../framework/telling.ts';
 
-/** Sends events through one ring, each after the previous one has finished spreading. */
+/** Sends events through one circle, each after the previous one has finished spreading. */
 
 /** How events travel: by Go's rules alone, or as writes to a table with everything on. */
 export type Way = 'go' | 'tables';
 
-/** One ring with its events. */
+/** One circle with its events. */
 export interface DeliveryInput {
   readonly way: Way;
   readonly wire: WireName;
@@ -26,7 +26,7 @@ export interface DeliveryInput {
   readonly seed: number;
 }
 
-/** The outcome for one ring. */
+/** The outcome for one circle. */
 export interface DeliveryOutcome {
   readonly events: number;
   /** Events that a live node missed: permanently under Go's rules, or for five seconds in a table. */
@@ -41,7 +41,7 @@ export interface DeliveryOutcome {
   readonly seconds: number;
 }
 
-/** Simulates the events of one ring. */
+/** Simulates the events of one circle. */
 export async function playDelivery(
   input: DeliveryInput,
   tell: Tell = untold,
@@ -52,34 +52,34 @@ export async function playDelivery(
 async function playGo(input: DeliveryInput, tell: Tell): Promise<DeliveryOutcome> {
   const { nodes, lossPercent, events, seed } = input;
   const formedAt = nodes / (nodes + events);
-  const ring = await GoRing.form({ nodes, seed }, stage(tell, 0, formedAt));
+  const circle = await GoRing.form({ nodes, seed }, stage(tell, 0, formedAt));
   const telling = stage(tell, formedAt, 1);
-  ring.clock.runFor(SETTLE_MS);
-  ring.network.setLoss(lossPercent / 100);
+  circle.clock.runFor(SETTLE_MS);
+  circle.network.setLoss(lossPercent / 100);
   const copies = new CopyCount(nodes);
   let message = 0;
-  // This ring sends no other packets.
-  ring.network.onPacket = ({ host }) => {
+  // This circle sends no other packets.
+  circle.network.onPacket = ({ host }) => {
     copies.add(String(message), host);
   };
   const allMs: number[] = [];
   for (; message < events; message += 1) {
     telling(message / events, `event ${message + 1} of ${events}`);
     // Gossip ticks have fixed phases, so start each event at a random offset.
-    ring.clock.runFor(randomFraction(ring.random) * TICK_MS);
+    circle.clock.runFor(randomFraction(circle.random) * TICK_MS);
     copies.open(String(message));
-    const heardMs = ring.tell(randomBelow(ring.random, nodes), message);
+    const heardMs = circle.tell(randomBelow(circle.random, nodes), message);
     if (heardMs.every((ms) => ms !== null)) allMs.push(Math.max(...heardMs));
   }
   telling(1, 'done');
-  ring.crash();
+  circle.crash();
   const missed = events - allMs.length;
   return { events, missed, allMs, copies: copies.close(), bytes: emptyKinds(), seconds: 0 };
 }
 
 async function playTables(input: DeliveryInput, tell: Tell): Promise<DeliveryOutcome> {
   const { wire, nodes, lossPercent, events, seed } = input;
-  // In a large ring, startup is most of the work.
+  // In a large circle, startup is most of the work.
   const formedAt = nodes / (nodes + events / 4);
   const made = { nodes, seed, config: { wire } };
   const cluster = await TableCluster.form(made, stage(tell, 0, 0.3 * formedAt));

@@ -8,7 +8,7 @@ import { PACKET_KINDS } from '../../tables/packets.ts';
 import { goTableSends, modelOf } from './model.ts';
 import type { DeliveryInput, DeliveryOutcome, Way } from './play.ts';
 
-/** One ring and its outcome. */
+/** One circle and its outcome. */
 export interface PlayedRing {
   readonly input: DeliveryInput;
   readonly outcome: DeliveryOutcome;
@@ -48,10 +48,10 @@ export function deliveryReport(rings: readonly PlayedRing[]): Report {
 
 function cellsOf(rings: readonly PlayedRing[]): readonly CellOfRings[] {
   const groups = new Map<string, PlayedRing[]>();
-  for (const ring of rings) {
-    const { way, wire, nodes, lossPercent } = ring.input;
+  for (const circle of rings) {
+    const { way, wire, nodes, lossPercent } = circle.input;
     const key = [way, wire, nodes, lossPercent].join(' ');
-    groups.set(key, [...(groups.get(key) ?? []), ring]);
+    groups.set(key, [...(groups.get(key) ?? []), circle]);
   }
   return [...groups.values()].map((group) => {
     const [{ input }] = group as [PlayedRing, ...PlayedRing[]];

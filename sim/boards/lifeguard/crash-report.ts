@@ -91,7 +91,7 @@ const ALPHA_4: Readonly<Record<number, readonly [number, number]>> = {
   2000: [14.9, 19],
 };
 
-/** Plots the time to full detection in the largest ring. */
+/** Plots the time to full detection in the largest cluster. */
 export function crashPlot(runs: readonly CrashRun[]): Plot {
   const largest = Math.max(...runs.map(({ input }) => input.nodes));
   const shown = runs.filter(({ input }) => input.nodes === largest);
@@ -121,7 +121,7 @@ export function crashAims(runs: readonly CrashRun[]): readonly Aim[] {
   return [{ what, ours, peer: 84.5, aim: '<= 84 %', isMet: verdict(ours <= 84, isEnough) }];
 }
 
-/** Median of full detection by row, in the largest ring. */
+/** Median of full detection by row, in the largest cluster. */
 function medians(runs: readonly CrashRun[]): {
   readonly largest: number;
   readonly msOf: (row: string) => number | null;

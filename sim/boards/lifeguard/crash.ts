@@ -1,13 +1,13 @@
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { loseHosts } from '../../clusters/lost-hosts.ts';
-import { MemberRing, nameOfPlace } from '../../clusters/member-cluster.ts';
+import { MemberCluster, nameOfPlace } from '../../clusters/member-cluster.ts';
 import type { Tell } from '../../framework/telling.ts';
 import { stage, untold } from '../../framework/telling.ts';
 import { configurationOf } from './configurations.ts';
 
 /**
- * Measures how long the ring takes to detect a lost host. Hosts fail one at a time and return once all members have
- * noticed. The ring settles in between, so the samples are independent.
+ * Measures how long the cluster takes to detect a lost host. Hosts fail one at a time and return once all members have
+ * noticed. The cluster settles in between, so the samples are independent.
  */
 
 /** One run. */
@@ -25,27 +25,27 @@ export type CrashOutcome = { readonly firstMs: number[]; readonly fullMs: number
 /** Simulates one run. */
 export async function playCrash(input: CrashInput, tell: Tell = untold): Promise<CrashOutcome> {
   const { nodes, crashes, seed } = input;
-  const ring = new MemberRing({ seed, config: configurationOf(input.configuration).options });
-  await ring.startJoined(nodes, stage(tell, 0, FORMED_SHARE));
+  const cluster = new MemberCluster({ seed, config: configurationOf(input.configuration).options });
+  await cluster.startJoined(nodes, stage(tell, 0, FORMED_SHARE));
   const telling = stage(tell, FORMED_SHARE, 1);
   const random = new SeededRandom(seed * 3 + 1);
   const firstMs: number[] = [];
   const fullMs: number[] = [];
   while (fullMs.length < crashes) {
     telling(fullMs.length / crashes, `crash ${fullMs.length + 1} of ${crashes}`);
-    ring.clock.runFor(REST_MS + randomBelow(random, 1_000));
+    cluster.clock.runFor(REST_MS + randomBelow(random, 1_000));
     const place = randomBelow(random, nodes);
-    const victim = ring.nodes[place];
-    const seedHost = ring.nodes[(place + 1) % nodes]?.host ?? '';
-    ring.events.length = 0;
-    const diedAt = ring.clock.now();
-    loseHosts(ring.network, new Set([victim?.host ?? '']));
+    const victim = cluster.nodes[place];
+    const seedHost = cluster.nodes[(place + 1) % nodes]?.host ?? '';
+    cluster.events.length = 0;
+    const diedAt = cluster.clock.now();
+    loseHosts(cluster.network, new Set([victim?.host ?? '']));
     victim?.runtime.crash();
     let reports = 0;
     let seen = 0;
     const isKnown = (): boolean => {
-      for (; seen < ring.events.length; seen += 1) {
-        const event = ring.events[seen];
+      for (; seen < cluster.events.length; seen += 1) {
+        const event = cluster.events[seen];
         if (event?.kind !== 'fail' || event.subject !== place) continue;
         if (reports === 0) firstMs.push(event.at - diedAt);
         reports += 1;
@@ -53,20 +53,20 @@ export async function playCrash(input: CrashInput, tell: Tell = untold): Promise
       return reports >= nodes - 1;
     };
     const name = nameOfPlace(place);
-    if (!ring.clock.runUntil(isKnown, MAX_MS))
+    if (!cluster.clock.runUntil(isKnown, MAX_MS))
       throw new Error(`not every member detected the crash of ${name}`);
-    fullMs.push(ring.clock.now() - diedAt);
-    loseHosts(ring.network, new Set());
-    const { member } = await ring.start({ place });
-    await ring.settle(member.join([seedHost]));
-    const isWhole = (): boolean => ring.nodes.every((n) => n.member.memberCount === nodes);
-    if (!ring.clock.runUntil(isWhole, MAX_MS)) throw new Error(`${name} did not rejoin`);
+    fullMs.push(cluster.clock.now() - diedAt);
+    loseHosts(cluster.network, new Set());
+    const { member } = await cluster.start({ place });
+    await cluster.settle(member.join([seedHost]));
+    const isWhole = (): boolean => cluster.nodes.every((n) => n.member.memberCount === nodes);
+    if (!cluster.clock.runUntil(isWhole, MAX_MS)) throw new Error(`${name} did not rejoin`);
   }
   telling(1, 'done');
   return { firstMs, fullMs };
 }
 
-/** The fraction of a run's work spent forming the ring. */
+/** The fraction of a run's work spent forming the cluster. */
 const FORMED_SHARE = 0.1;
 const REST_MS = 3_000;
 const MAX_MS = 300_000;

@@ -1,8 +1,8 @@
 import { SeededRandom, shuffle } from '../../../src/runtime/index.ts';
 import type { BlockedRuntime } from '../../clusters/blocked-runtime.ts';
 import { blockedRuntime } from '../../clusters/blocked-runtime.ts';
-import type { RingEvent } from '../../clusters/member-cluster.ts';
-import { MemberRing } from '../../clusters/member-cluster.ts';
+import type { ClusterEvent } from '../../clusters/member-cluster.ts';
+import { MemberCluster } from '../../clusters/member-cluster.ts';
 import type { Tell } from '../../framework/telling.ts';
 import { stage, untold } from '../../framework/telling.ts';
 import { configurationOf } from './configurations.ts';
@@ -60,41 +60,41 @@ export async function playDistress(
   const { fault, nodes, distressed, stillMs, runMs, forMs, seed } = input;
   const { options } = configurationOf(input.configuration);
   const blocked: BlockedRuntime[] = [];
-  const ring = new MemberRing({
+  const cluster = new MemberCluster({
     seed,
     config: options,
     portsOf: (runtime, place) =>
       (blocked[place] = blockedRuntime(runtime, { readMs: input.readMs })).ports,
   });
-  await ring.startJoined(nodes, stage(tell, 0, FORMED_SHARE));
+  await cluster.startJoined(nodes, stage(tell, 0, FORMED_SHARE));
   const telling = stage(tell, FORMED_SHARE, 1);
-  ring.clock.runFor(SETTLE_MS);
-  const before = ring.network.counters();
-  ring.events.length = 0;
-  const places = shuffle(new SeededRandom(seed * 3 + 1), [...ring.nodes.keys()]);
+  cluster.clock.runFor(SETTLE_MS);
+  const before = cluster.network.counters();
+  cluster.events.length = 0;
+  const places = shuffle(new SeededRandom(seed * 3 + 1), [...cluster.nodes.keys()]);
   const slow = places.slice(0, distressed);
-  for (const end = ring.clock.now() + forMs; ring.clock.now() < end;) {
-    telling(1 - (end - ring.clock.now()) / forMs, `${forMs / 1000} s of slow members`);
+  for (const end = cluster.clock.now() + forMs; cluster.clock.now() < end;) {
+    telling(1 - (end - cluster.clock.now()) / forMs, `${forMs / 1000} s of slow members`);
     for (const place of slow) {
       if (fault === 'messages') blocked[place]?.block(stillMs);
-      else ring.nodes[place]?.runtime.pause(stillMs);
+      else cluster.nodes[place]?.runtime.pause(stillMs);
     }
-    ring.clock.runFor(stillMs + runMs);
+    cluster.clock.runFor(stillMs + runMs);
   }
   telling(1, 'done');
-  const after = ring.network.counters();
+  const after = cluster.network.counters();
   const grown = (name: string): number => (after[name] ?? 0) - (before[name] ?? 0);
   return {
-    ...countFalseAlarms(ring.events, new Set(slow)),
+    ...countFalseAlarms(cluster.events, new Set(slow)),
     packets: grown('packets.sent'),
     bytes: grown('packets.bytes') + grown('streams.bytes'),
     overflowed: grown('packets.overflowed') + blocked.reduce((sum, b) => sum + b.overflowed, 0),
   };
 }
 
-/** Counts reports of deaths in a ring in which nobody died. */
+/** Counts reports of deaths in a cluster in which nobody died. */
 export function countFalseAlarms(
-  events: readonly RingEvent[],
+  events: readonly ClusterEvent[],
   slow: ReadonlySet<number>,
 ): FalseAlarms {
   const alarms = events.filter(({ kind }) => kind === 'fail');
@@ -107,7 +107,7 @@ export function countFalseAlarms(
   };
 }
 
-/** The fraction of a run's work spent forming the ring. */
+/** The fraction of a run's work spent forming the cluster. */
 const FORMED_SHARE = 0.1;
-/** Time for the ring to settle before the first stall. */
+/** Time for the cluster to settle before the first stall. */
 const SETTLE_MS = 3_000;

@@ -1,7 +1,7 @@
 import { randomFraction, SeededRandom, shuffle } from '../../../src/runtime/index.ts';
 import { loseHosts } from '../../clusters/lost-hosts.ts';
-import type { RingEvent } from '../../clusters/member-cluster.ts';
-import { hostOfPlace, MemberRing } from '../../clusters/member-cluster.ts';
+import type { ClusterEvent } from '../../clusters/member-cluster.ts';
+import { hostOfPlace, MemberCluster } from '../../clusters/member-cluster.ts';
 import type { Tell } from '../../framework/telling.ts';
 import { stage, untold } from '../../framework/telling.ts';
 import { configurationOf } from '../lifeguard/configurations.ts';
@@ -42,7 +42,7 @@ export type FaultOutcome = {
   readonly flapsMean: number;
   /** Milliseconds until all healthy members had removed the crashed ones, or null if they never did. */
   readonly goneMs: number | null;
-  /** Smallest ring that a healthy member saw. */
+  /** Smallest cluster that a healthy member saw. */
   readonly leastSize: number;
   /** Mean size that healthy members saw, by milliseconds. */
   readonly curve: [number, number][];
@@ -53,42 +53,44 @@ export type FaultOutcome = {
 export async function playFault(input: FaultInput, tell: Tell = untold): Promise<FaultOutcome> {
   const { nodes, forMs, seed, fault } = input;
   const go = { config: configurationOf('Lifeguard-4').options };
-  const ring = new MemberRing({ seed, ...(input.rules === 'go' && go) });
-  await ring.startJoined(nodes, stage(tell, 0, FORMED_SHARE));
+  const cluster = new MemberCluster({ seed, ...(input.rules === 'go' && go) });
+  await cluster.startJoined(nodes, stage(tell, 0, FORMED_SHARE));
   const telling = stage(tell, FORMED_SHARE, 1);
-  ring.clock.runFor(REST_MS);
-  ring.events.length = 0;
+  cluster.clock.runFor(REST_MS);
+  cluster.events.length = 0;
   const random = new SeededRandom(seed * 3 + 1);
-  const places = shuffle(random, [...ring.nodes.keys()]);
+  const places = shuffle(random, [...cluster.nodes.keys()]);
   const faulty = new Set(places.slice(0, input.faulty));
-  const healthy = ring.nodes.filter((_, place) => !faulty.has(place)).map(({ member }) => member);
+  const healthy = cluster.nodes
+    .filter((_, place) => !faulty.has(place))
+    .map(({ member }) => member);
   const traffic = new Traffic(healthy);
-  const startedAt = ring.clock.now();
+  const startedAt = cluster.clock.now();
   const curve: [number, number][] = [];
   let goneMs: number | null = null;
   let leastSize = nodes;
   if (fault === 'crash') {
-    loseHosts(ring.network, new Set([...faulty].map((place) => hostOfPlace(place))));
-    for (const place of faulty) ring.nodes[place]?.runtime.crash();
+    loseHosts(cluster.network, new Set([...faulty].map((place) => hostOfPlace(place))));
+    for (const place of faulty) cluster.nodes[place]?.runtime.crash();
   }
-  if (fault === 'lossyOut' || fault === 'lossyIn') makeLossy(ring, fault, faulty, random);
+  if (fault === 'lossyOut' || fault === 'lossyIn') makeLossy(cluster, fault, faulty, random);
   for (let second = 0; second < forMs / 1000; second += 1) {
     telling((1000 * second) / forMs, `second ${second} of ${forMs / 1000}`);
     if (fault === 'deaf' && second % DEAF_S === 0) {
-      setDeaf(ring, faulty, (second / DEAF_S) % 2 === 0);
+      setDeaf(cluster, faulty, (second / DEAF_S) % 2 === 0);
     }
-    ring.clock.runFor(1_000);
+    cluster.clock.runFor(1_000);
     traffic.sample();
     const seen = healthy.map(({ memberCount }) => memberCount);
     leastSize = seen.reduce((least, each) => Math.min(least, each), leastSize);
-    const passedMs = ring.clock.now() - startedAt;
+    const passedMs = cluster.clock.now() - startedAt;
     curve.push([passedMs, seen.reduce((sum, each) => sum + each, 0) / seen.length]);
     const isGone = fault === 'crash' && seen.every((size) => size === nodes - faulty.size);
     if (isGone) goneMs ??= passedMs;
   }
   telling(1, 'done');
   return {
-    ...countRemovals(ring.events, faulty, nodes),
+    ...countRemovals(cluster.events, faulty, nodes),
     goneMs,
     leastSize,
     curve,
@@ -98,13 +100,13 @@ export async function playFault(input: FaultInput, tell: Tell = untold): Promise
 
 /** Counts failure reports about healthy and faulty members. */
 export function countRemovals(
-  events: readonly RingEvent[],
+  events: readonly ClusterEvent[],
   faulty: ReadonlySet<number>,
   nodes: number,
 ): Pick<FaultOutcome, 'healthyRemoved' | 'healthyRemovedByFaulty' | 'flapsMost' | 'flapsMean'> {
   const deaths = events.filter(({ kind }) => kind === 'fail');
   const ofHealthy = deaths.filter(({ subject }) => !faulty.has(subject));
-  const byHealthy = (event: RingEvent): boolean => !faulty.has(event.observer);
+  const byHealthy = (event: ClusterEvent): boolean => !faulty.has(event.observer);
   const flaps = new Map<string, number>();
   for (const { observer, subject } of deaths) {
     if (faulty.has(observer) || !faulty.has(subject)) continue;
@@ -121,39 +123,39 @@ export function countRemovals(
   };
 }
 
-function setDeaf(ring: MemberRing, faulty: ReadonlySet<number>, isDeaf: boolean): void {
+function setDeaf(cluster: MemberCluster, faulty: ReadonlySet<number>, isDeaf: boolean): void {
   for (const place of faulty) {
-    for (const other of ring.nodes.keys()) {
+    for (const other of cluster.nodes.keys()) {
       if (other === place) continue;
       const link = [hostOfPlace(other), hostOfPlace(place), 'oneWay'] as const;
-      if (isDeaf) ring.network.cut(...link);
-      else ring.network.mend(...link);
+      if (isDeaf) cluster.network.cut(...link);
+      else cluster.network.mend(...link);
     }
   }
 }
 
 function makeLossy(
-  ring: MemberRing,
+  cluster: MemberCluster,
   fault: 'lossyOut' | 'lossyIn',
   faulty: ReadonlySet<number>,
   random: SeededRandom,
 ): void {
   const hosts = new Set([...faulty].map(hostOfPlace));
   for (const host of hosts) {
-    for (const { host: other } of ring.nodes) {
+    for (const { host: other } of cluster.nodes) {
       if (other === host) continue;
       const [from, to] = fault === 'lossyOut' ? [host, other] : [other, host];
-      ring.network.setLink(from, to, { lossRate: LOSS });
+      cluster.network.setLink(from, to, { lossRate: LOSS });
     }
   }
-  ring.network.dropDial = (fromHost, to) =>
+  cluster.network.dropDial = (fromHost, to) =>
     (hosts.has(fromHost) || hosts.has(to.host)) &&
     randomFraction(random) >= (1 - LOSS) ** PACKETS_OF_A_DIAL;
 }
 
 const REST_MS = 3_000;
 const DEAF_S = 20;
-/** The fraction of a run's work spent forming the ring. */
+/** The fraction of a run's work spent forming the cluster. */
 const FORMED_SHARE = 0.1;
 const LOSS = 0.8;
 const PACKETS_OF_A_DIAL = 2;

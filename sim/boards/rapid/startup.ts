@@ -9,7 +9,7 @@ import type { TrafficSummary } from './traffic.ts';
 import { Traffic } from './traffic.ts';
 
 /*
- * All processes of a ring start within a second and join through the same few seeds, as after a power cut. A
+ * All processes of a cluster start within a second and join through the same few seeds, as after a power cut. A
  * process whose seeds are not up yet retries, as a service would.
  */
 

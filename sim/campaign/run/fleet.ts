@@ -47,7 +47,7 @@ export interface Former {
 /** Some names are prefixes of others, on purpose. */
 const NETWORKS = ['prod', 'pro', 'prod2', 'p', 'x'];
 /** The name under which nodes look each other up. */
-const SEED_NAME = 'ring.sim';
+const SEED_NAME = 'cluster.sim';
 const JOIN_AGAIN_MS = 1_000;
 
 /** The nodes of a run, and what was exercised. */
@@ -64,7 +64,7 @@ export class Fleet {
   readonly model = new Model();
   /** The old peer that forges tombstones; null where there is none. */
   forger: Memberlist | null = null;
-  /** Keys of the ring, the primary first. */
+  /** Keys of the cluster, the primary first. */
   keys: Uint8Array[];
   /** Watches that were opened and have not ended. */
   readonly open = new Set<Fold>();
@@ -112,7 +112,7 @@ export class Fleet {
     return `10.4.0.${this.#hosts}`;
   }
 
-  /** A ring key that was never used. */
+  /** A cluster key that was never used. */
   nextKey(): Uint8Array {
     this.#keysMade += 1;
     const n = this.settings.seed * 7 + this.#keysMade;

@@ -1,3 +1,5 @@
+import type { Inspector } from '../../../src/networkdb/inspector.ts';
+import { setInspector } from '../../../src/networkdb/inspector.ts';
 import type { CreateDb } from '../../../src/simulator/process.ts';
 import { loadReleased } from '../../../testkit/released.ts';
 import type { Fleet } from './fleet.ts';
@@ -7,6 +9,28 @@ import type { Fleet } from './fleet.ts';
  * checkers are translated. docs/internals/campaigns.md lists the known faults that these nodes are excused for.
  */
 
+/** The hooks that earlier releases have on `NetworkDB` itself. */
+type ReleasedHooks = Omit<Inspector, 'isOpen' | 'watchState'> & {
+  readonly isOpen: boolean;
+  watchState(watcher: object): void;
+};
+
+function inspectorOfReleased(db: ReleasedHooks): Inspector {
+  return {
+    isOpen: () => db.isOpen,
+    hasMembers: (names) => db.hasMembers(names),
+    watchState({ attachments, ...others }) {
+      const farewell = (time: number): void => attachments.leaving(time);
+      db.watchState({ ...others, presence: { ...attachments, farewell } });
+    },
+    watchEntries: (stored) => db.watchEntries(stored),
+    pushPullSums: () => db.pushPullSums(),
+    leftBehind: () => db.leftBehind(),
+    hearClosed: (onClosed) => db.hearClosed(onClosed),
+    abandon: (death) => db.abandon(death),
+  };
+}
+
 /** Loads the first release, and builds it if needed. @throws Error if the git history lacks it */
 export async function releasedFactory(): Promise<CreateDb> {
   const released = await loadReleased();
@@ -15,12 +39,7 @@ export async function releasedFactory(): Promise<CreateDb> {
   }
   return async (options) => {
     const db = await released.NetworkDB.create(options);
-    const watchState = db.watchState.bind(db);
-    db.watchState = (watcher) => {
-      const farewell = (time: number): void => watcher.presence.leaving(time);
-      const presence = { ...watcher.presence, farewell };
-      watchState({ ...watcher, presence });
-    };
+    setInspector(db, inspectorOfReleased(db as unknown as ReleasedHooks));
     return db;
   };
 }

@@ -268,24 +268,24 @@ function rotate(fleet: Fleet, step: Step): void {
   const { keys, vessels, settings, world } = fleet;
   const [first, second] = keys;
   if (!settings.isEncrypted || first === undefined) return;
-  const rings = vessels.map(({ node }) => node.db.keyring);
-  if (fleet.forger !== null) rings.push(fleet.forger.keyring);
+  const clusters = vessels.map(({ node }) => node.db.keyring);
+  if (fleet.forger !== null) clusters.push(fleet.forger.keyring);
   if (second === undefined) {
     const next = fleet.nextKey();
     fleet.keys = [first, next];
-    for (const ring of rings) ring.add(next);
+    for (const cluster of clusters) cluster.add(next);
     fleet.count('keys added');
     world.note('all add a key');
   } else if (step.key % 3 === 0 && !settings.isPrompt) {
-    for (const ring of rings) ring.use(first);
-    for (const ring of rings) ring.remove(second);
+    for (const cluster of clusters) cluster.use(first);
+    for (const cluster of clusters) cluster.remove(second);
     fleet.keys = [first];
     fleet.count('keys removed');
     world.note('all use one key and remove the other');
   } else {
     // Only some at first, as when an operator goes from host to host.
-    const some = rings.filter((_, i) => ((step.other >> (i % 12)) & 1) === 0);
-    for (const ring of some) ring.use(second);
+    const some = clusters.filter((_, i) => ((step.other >> (i % 12)) & 1) === 0);
+    for (const cluster of some) cluster.use(second);
     fleet.keys = [second, first];
     fleet.count('keys used');
     world.note(`${some.length} use the other key`);

@@ -16,8 +16,8 @@ export const watch: Command = {
       network === undefined
         ? (holdersOf(session)[0] as Holder)
         : await findOnNetwork(session, network);
-    const question = { ask: 'watch', network, table };
-    for await (const line of session.client.ask(holder.address, question, null)) {
+    const query = { ask: 'watch', network, table };
+    for await (const line of session.client.ask(holder.address, query, null)) {
       const { change, network: at, table: within, key, owner, value } = line;
       if (options.isJson) {
         await terminal.write(`${JSON.stringify(line)}\n`);

@@ -1,8 +1,9 @@
 import $protobuf from 'protobufjs/minimal.js';
 
 import { asCodecError } from '../errors.ts';
-import { copyBytes, copyRange, FieldReader } from './bytes.ts';
+import { copyBytes, copyRange } from './bytes.ts';
 import { decodeName } from './cache.ts';
+import { FieldReader } from './field-reader.ts';
 import { requireText } from './text.ts';
 
 /* Runs the generated code. Text is strict UTF-8 in both directions. */

@@ -1,12 +1,8 @@
-import {
-  ByteWriter,
-  FieldReader,
-  NO_BYTES,
-  slabCopy,
-  slicesOf,
-  writeVarint,
-} from '../bytes/bytes.ts';
+import { ByteWriter, writeVarint } from '../bytes/byte-writer.ts';
+import { NO_BYTES, slicesOf } from '../bytes/bytes.ts';
+import { FieldReader } from '../bytes/field-reader.ts';
 import { CopyingReader } from '../bytes/protobuf.ts';
+import { slabCopy } from '../bytes/slab.ts';
 import { encodeText } from '../bytes/text.ts';
 import { asCodecError, malformedError } from '../errors.ts';
 

@@ -2,7 +2,8 @@ import { createCipheriv, createDecipheriv } from 'node:crypto';
 
 import { CodecError } from '../../runtime/errors.ts';
 import type { ByteQueue, Parser } from '../bytes/byte-queue.ts';
-import { copyBytes, plainBytes, slabAlloc, totalBytes } from '../bytes/bytes.ts';
+import { copyBytes, plainBytes, totalBytes } from '../bytes/bytes.ts';
+import { slabAlloc } from '../bytes/slab.ts';
 import {
   accepted,
   keyMismatchError,

@@ -7,11 +7,10 @@ import {
   NO_BYTES,
   plainBytes,
   readUint32,
-  slabAlloc,
-  slabCopy,
   totalBytes,
   writeUint32,
 } from '../bytes/bytes.ts';
+import { slabAlloc, slabCopy } from '../bytes/slab.ts';
 import { encodeText } from '../bytes/text.ts';
 import { requireWithin } from '../errors.ts';
 import { decryptFrom, encryptInto, TAG_BYTES } from './aes-gcm.ts';

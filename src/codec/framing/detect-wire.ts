@@ -1,4 +1,4 @@
-import { textAt } from '../bytes/bytes.ts';
+import { textAt } from '../bytes/kept-bytes.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
 
 /* Guesses from a few bytes which wire a peer uses, so that an error can name the wrong setting. */

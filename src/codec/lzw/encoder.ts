@@ -1,4 +1,5 @@
-import { ByteWriter, NO_BYTES } from '../bytes/bytes.ts';
+import { ByteWriter } from '../bytes/byte-writer.ts';
+import { NO_BYTES } from '../bytes/bytes.ts';
 
 /*
  * LZW as Go's compress/lzw writes it: least significant bit first, literal width 8, codes of 9 to

@@ -1,10 +1,11 @@
 import { CodecError } from '../../runtime/errors.ts';
 import type { Parser } from '../bytes/byte-queue.ts';
 import { ByteQueue } from '../bytes/byte-queue.ts';
-import { concatBytes, NO_BYTES, slabAlloc } from '../bytes/bytes.ts';
+import { concatBytes, NO_BYTES } from '../bytes/bytes.ts';
+import { slabAlloc } from '../bytes/slab.ts';
+import { malformedError, requireWithin, truncatedError } from '../errors.ts';
 import { decompressLzw, LzwDecoder } from '../lzw/decoder.ts';
 import { compressLzw } from '../lzw/encoder.ts';
-import { malformedError, requireWithin, truncatedError } from '../errors.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
 import type { GoStruct } from './go-struct.ts';
 import { decodeStruct, KEY } from './go-struct.ts';

@@ -1,6 +1,7 @@
-import type { KeptBytes } from '../bytes/bytes.ts';
-import { ByteWriter, copyRange, NO_BYTES, readInt32, writeUint32 } from '../bytes/bytes.ts';
+import { ByteWriter } from '../bytes/byte-writer.ts';
+import { copyRange, NO_BYTES, readInt32, writeUint32 } from '../bytes/bytes.ts';
 import { decodeName } from '../bytes/cache.ts';
+import type { KeptBytes } from '../bytes/kept-bytes.ts';
 import { ASCII, decodeText, encodeText, requireText } from '../bytes/text.ts';
 import { malformedError, truncatedError } from '../errors.ts';
 import { lengthBytesOf, MsgpackScanner } from './msgpack-scanner.ts';

@@ -1,8 +1,8 @@
 import { StateError } from '../../runtime/errors.ts';
 import type { Parser } from '../bytes/byte-queue.ts';
 import { ByteQueue } from '../bytes/byte-queue.ts';
+import { ByteWriter } from '../bytes/byte-writer.ts';
 import {
-  ByteWriter,
   concatBytes,
   copyBytes,
   NO_BYTES,
@@ -12,10 +12,13 @@ import {
   writeUint32,
 } from '../bytes/bytes.ts';
 import { fitText } from '../bytes/text.ts';
-import { labelHeader, refusesPlain, SEALED_MARK, sealingKey } from '../framing/datagram.ts';
-import { LzwEncoder } from '../lzw/encoder.ts';
-import { StreamMessageReader } from '../framing/stream-messages.ts';
-import { BaseStreamOpener, plainReplyError, readStreamLabel } from '../framing/stream-opener.ts';
+import type { EnvelopeVersion } from '../ciphers/aes-gcm.ts';
+import {
+  AES_NONCE_BYTES,
+  envelopeBytes,
+  readEnvelope,
+  sealEnvelopeInPieces,
+} from '../ciphers/aes-gcm.ts';
 import type {
   AcceptedStream,
   InitiatedStream,
@@ -30,6 +33,9 @@ import {
   sealedError,
   truncatedError,
 } from '../errors.ts';
+import { labelHeader, refusesPlain, SEALED_MARK, sealingKey } from '../framing/datagram.ts';
+import { StreamMessageReader } from '../framing/stream-messages.ts';
+import { BaseStreamOpener, plainReplyError, readStreamLabel } from '../framing/stream-opener.ts';
 import type { RingKey } from '../keys/keyring.ts';
 import {
   MAX_GO_SEALED_BYTES,
@@ -37,10 +43,9 @@ import {
   MAX_REFUSAL_BYTES,
   MAX_STREAM_PIECE_BYTES,
 } from '../limits.ts';
+import { LzwEncoder } from '../lzw/encoder.ts';
 import type { ErrorMessage, StreamMessage } from '../messages.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
-import type { EnvelopeVersion } from '../ciphers/aes-gcm.ts';
-import { AES_NONCE_BYTES, envelopeBytes, readEnvelope, sealEnvelopeInPieces } from '../ciphers/aes-gcm.ts';
 import { compressedHeader, inflateStream } from './compressed-message.ts';
 import { GO_FORMAT } from './messages.ts';
 import { envelopeVersionOf } from './packet.ts';

@@ -1,17 +1,8 @@
 import { CryptoError, StateError } from '../../runtime/errors.ts';
 import type { ByteQueue, Parser } from '../bytes/byte-queue.ts';
-import {
-  ByteWriter,
-  concatBytes,
-  copyBytes,
-  NO_BYTES,
-  readUint32,
-  writeUint32,
-} from '../bytes/bytes.ts';
-import { SEALED_MARK } from '../framing/datagram.ts';
-import { decompressLzw, decompressLzwInto } from '../lzw/decoder.ts';
-import { LzwEncoder } from '../lzw/encoder.ts';
-import { BaseStreamOpener, plainReplyError, readStreamLabel } from '../framing/stream-opener.ts';
+import { ByteWriter } from '../bytes/byte-writer.ts';
+import { concatBytes, copyBytes, NO_BYTES, readUint32, writeUint32 } from '../bytes/bytes.ts';
+import { BOX_OVERHEAD_BYTES, NONCE_BYTES, openBox, sealBox } from '../ciphers/secretbox.ts';
 import type { StreamSealer } from '../envelope.ts';
 import {
   keyMismatchError,
@@ -20,12 +11,15 @@ import {
   otherWireError,
   requireWithin,
 } from '../errors.ts';
+import { SEALED_MARK } from '../framing/datagram.ts';
+import { BaseStreamOpener, plainReplyError, readStreamLabel } from '../framing/stream-opener.ts';
 import type { RingKey } from '../keys/keyring.ts';
 import { MAX_FRAME_BYTES, MAX_REFUSAL_BYTES, MAX_STREAM_MESSAGE_BYTES } from '../limits.ts';
+import { decompressLzw, decompressLzwInto } from '../lzw/decoder.ts';
+import { LzwEncoder } from '../lzw/encoder.ts';
 import type { StreamMessage } from '../messages.ts';
 import { MESSAGE_TYPE } from '../messages.ts';
 import { createStreamReader } from './messages.ts';
-import { BOX_OVERHEAD_BYTES, NONCE_BYTES, openBox, sealBox } from '../ciphers/secretbox.ts';
 
 /*
  * One frame of a stream:

@@ -1,25 +1,7 @@
 import type { ByteQueue } from '../bytes/byte-queue.ts';
-import {
-  ByteWriter,
-  copyBytes,
-  copyInto,
-  equalBytes,
-  NO_BYTES,
-  varintBytes,
-  writeVarint,
-} from '../bytes/bytes.ts';
+import { ByteWriter } from '../bytes/byte-writer.ts';
+import { copyBytes, equalBytes, NO_BYTES } from '../bytes/bytes.ts';
 import { CopyingReader, encodeView } from '../bytes/protobuf.ts';
-import { isPacketType } from '../framing/datagram.ts';
-import { isMsgpackBody } from '../framing/detect-wire.ts';
-import type { MemberFields } from '../field-checks.ts';
-import { checkMessage, checkNode, MAX_UINT32, requireInteger } from '../field-checks.ts';
-import type {
-  MessageFormat,
-  StreamHead,
-  StreamReader,
-  StreamReaderLimits,
-} from '../framing/stream-messages.ts';
-import { StreamMessageReader, streamPieces } from '../framing/stream-messages.ts';
 import {
   asCodecError,
   limitError,
@@ -29,6 +11,18 @@ import {
   requireWithin,
   truncatedError,
 } from '../errors.ts';
+import type { MemberFields } from '../field-checks.ts';
+import { checkMessage, checkNode } from '../field-checks.ts';
+import { isPacketType } from '../framing/datagram.ts';
+import { isMsgpackBody } from '../framing/detect-wire.ts';
+import type {
+  MessageFormat,
+  StreamHead,
+  StreamReader,
+  StreamReaderLimits,
+} from '../framing/stream-messages.ts';
+import { StreamMessageReader, streamPieces } from '../framing/stream-messages.ts';
+import { networkdb_swim as schema } from '../generated/swim.js';
 import {
   MAX_PUSH_PULL_NODES,
   MAX_RECORD_BUCKETS,
@@ -49,22 +43,17 @@ import type {
   StreamMessage,
 } from '../messages.ts';
 import { MESSAGE_TYPE, NODE_STATES, REFUSAL_REASONS } from '../messages.ts';
-import { networkdb_swim as schema } from '../generated/swim.js';
 
 /*
  * SWIM messages on the default wire: a type byte, then protobuf (schema/swim.proto). Protobuf is not
  * self-delimiting, so each record on a stream has a varint length prefix.
  *
  * An invalid field rejects the whole message (field-checks.ts). Unknown fields are skipped.
- *
- * Pings and acks are nearly all the traffic of an idle cluster. They avoid the generated code, which would
- * add a tenth to the cost of sending and receiving one.
  */
 
 const START_ID_BYTES = 4;
 /** The vector that alive messages omit: protocol 1 to 5, currently 2, and no delegate versions. */
 const DEFAULT_VERSIONS = Uint8Array.of(1, 5, 2, 0, 0, 0);
-const TAG = { seq: 0x08, node: 0x12, payload: 0x12, address: 0x1a, port: 0x20, source: 0x2a };
 const out = new ByteWriter();
 const reader = new CopyingReader(NO_BYTES);
 
@@ -93,58 +82,16 @@ export const PROTOBUF_FORMAT: MessageFormat = {
  * @throws CodecError `ERR_CODEC_MALFORMED` for an invalid message, `ERR_CODEC_LIMIT` for too much metadata
  */
 export function encodePacketMessage(m: PacketMessage): Uint8Array {
-  return m.type === 'ping' ? encodePing(m) : m.type === 'ack' ? encodeAck(m) : encodeOther(m);
-}
-
-/** All pings of a member have the same source, so the last one stays encoded. */
-let source = { address: NO_BYTES, port: 0, node: '', fields: NO_BYTES };
-const sourceWriter = new ByteWriter();
-
-function encodePing(m: PingMessage): Uint8Array {
-  // Checked first, so that the error does not depend on whether the source is cached.
-  if (m.seq >>> 0 !== m.seq) checkMessage(m);
-  const { sourceAddress: address, sourcePort: port, sourceNode: node } = m;
-  if (node !== source.node || port !== source.port || !equalBytes(address, source.address)) {
-    checkMessage(m);
-    sourceWriter.begin().bytesField(TAG.address, address).numberField(TAG.port, port);
-    const fields = sourceWriter.textField(TAG.source, node).finish();
-    source = { address: sourceWriter.put(address).finish(), port, node, fields };
-  }
-  const { fields } = source;
-  // The name only passes through the writer: a view of it would cost more than the copy.
-  const end = out.begin().textField(TAG.node, m.node).at;
-  const nameBytes = end - out.begin().at;
-  const ping = allocProbe(MESSAGE_TYPE.ping, m.seq, nameBytes + fields.length);
-  copyInto(ping, ping.length - fields.length - nameBytes, out.bytes, out.at, end);
-  ping.set(fields, ping.length - fields.length);
-  return ping;
-}
-
-function encodeAck({ seq, payload }: AckMessage): Uint8Array {
-  if (payload.length === 0) return allocProbe(MESSAGE_TYPE.ack, seq, 0);
-  const field = out.begin().bytesField(TAG.payload, payload).finish();
-  const ack = allocProbe(MESSAGE_TYPE.ack, seq, field.length);
-  ack.set(field, ack.length - field.length);
-  return ack;
-}
-
-/** Starts a ping or an ack in an array of its own, which callers of the first release may transfer. */
-function allocProbe(type: number, seq: number, restBytes: number): Uint8Array {
-  requireInteger('seq', seq, MAX_UINT32);
-  const bytes = new Uint8Array((seq === 0 ? 1 : 2 + varintBytes(seq)) + restBytes);
-  bytes[0] = type;
-  if (seq === 0) return bytes;
-  bytes[1] = TAG.seq;
-  writeVarint(bytes, 2, seq);
-  return bytes;
-}
-
-function encodeOther(m: Exclude<PacketMessage, PingMessage | AckMessage>): Uint8Array {
   checkMessage(m);
   out.begin();
   switch (m.type) {
+    // Pings and acks get arrays of their own, which a caller may transfer.
+    case 'ping':
+      return copyBytes(withType(m, encodeView(schema.Ping, m)));
+    case 'ack':
+      return copyBytes(withType(m, encodeView(schema.Ack, m)));
     case 'nack':
-      return out.byte(MESSAGE_TYPE.nack).numberField(TAG.seq, m.seq).finish();
+      return withType(m, encodeView(schema.Nack, m));
     case 'indirectPing':
       return withType(m, encodeView(schema.IndirectPing, indirectPingOf(m)));
     case 'suspect':
@@ -179,8 +126,6 @@ function decodeMessage(type: number, bytes: Uint8Array, at: number): PacketMessa
   if (isMsgpackBody(bytes, at)) throw otherWireError('message', 'memberlist', { type });
   try {
     reader.reset(bytes, at);
-    // Any ack that can be read is valid.
-    if (type === MESSAGE_TYPE.ack) return readAck();
     const message = readBody(type);
     checkMessage(message);
     return message;
@@ -191,8 +136,14 @@ function decodeMessage(type: number, bytes: Uint8Array, at: number): PacketMessa
 
 function readBody(type: number): PacketMessage {
   switch (type) {
-    case MESSAGE_TYPE.ping:
-      return readPing();
+    case MESSAGE_TYPE.ping: {
+      const { seq, node, sourceAddress, sourcePort, sourceNode } = schema.Ping.decode(reader);
+      return { type: 'ping', seq, node, sourceAddress, sourcePort, sourceNode };
+    }
+    case MESSAGE_TYPE.ack: {
+      const { seq, payload } = schema.Ack.decode(reader);
+      return { type: 'ack', seq, payload };
+    }
     case MESSAGE_TYPE.indirectPing:
       return indirectPingOf(schema.IndirectPing.decode(reader));
     case MESSAGE_TYPE.nack:
@@ -208,35 +159,6 @@ function readBody(type: number): PacketMessage {
       return { type: type === MESSAGE_TYPE.dead ? 'dead' : 'suspect', incarnation, node, from };
     }
   }
-}
-
-function readPing(): PingMessage {
-  let seq = 0;
-  let node = '';
-  let sourceAddress = NO_BYTES;
-  let sourcePort = 0;
-  let sourceNode = '';
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    if (tag === TAG.seq) seq = reader.uint32();
-    else if (tag === TAG.node) node = reader.stringVerify();
-    else if (tag === TAG.address) sourceAddress = reader.bytes();
-    else if (tag === TAG.port) sourcePort = reader.uint32();
-    else if (tag === TAG.source) sourceNode = reader.stringVerify();
-    else reader.skipField(tag);
-  }
-  return { type: 'ping', seq, node, sourceAddress, sourcePort, sourceNode };
-}
-
-function readAck(): AckMessage {
-  const ack = { type: 'ack' as const, seq: 0, payload: NO_BYTES };
-  while (reader.pos < reader.len) {
-    const tag = reader.tag();
-    if (tag === TAG.seq) ack.seq = reader.uint32();
-    else if (tag === TAG.payload) ack.payload = reader.bytes();
-    else reader.skipField(tag);
-  }
-  return ack;
 }
 
 /**

@@ -1,5 +1,5 @@
-import { ByteWriter, NO_BYTES } from '../bytes/bytes.ts';
-import type { KeptTableEvent } from './gossip.ts';
+import { ByteWriter } from '../bytes/byte-writer.ts';
+import { NO_BYTES } from '../bytes/bytes.ts';
 import {
   compoundMessageBytes,
   compoundPartBytes,
@@ -8,10 +8,11 @@ import {
   gossipBytes,
   writeGossipHeader,
   writePartHeader,
-  writeTableEvent,
-} from './gossip.ts';
+} from './envelope.ts';
 import type { BulkSync } from './messages.ts';
 import { encodeBulkSync, OWN_ONLY_TAG, PAYLOAD_TAG } from './messages.ts';
+import type { KeptTableEvent } from './table-event.ts';
+import { writeTableEvent } from './table-event.ts';
 
 /*
  * Builds a bulk sync message by encoding entries directly into the outgoing buffer:

@@ -1,10 +1,11 @@
-import { concatBytes, copyBytes, FieldReader, NO_BYTES, plainBytes } from '../bytes/bytes.ts';
+import { concatBytes, copyBytes, NO_BYTES, plainBytes } from '../bytes/bytes.ts';
+import { FieldReader } from '../bytes/field-reader.ts';
 import { CopyingReader, decodeBody, encodeBody, encodeView } from '../bytes/protobuf.ts';
 import type { WireTime } from '../bytes/wire-time.ts';
 import { fromWireTime, toWireTime } from '../bytes/wire-time.ts';
 import { asCodecError, requireWithin } from '../errors.ts';
-import { MAX_ATTACHMENTS, MAX_BULK_SYNC_NETWORKS } from '../limits.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
+import { MAX_ATTACHMENTS, MAX_BULK_SYNC_NETWORKS } from '../limits.ts';
 
 /*
  * NetworkDB message bodies, byte-compatible with Docker's NetworkDB: fields are in ascending order, and

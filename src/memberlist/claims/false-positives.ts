@@ -5,7 +5,7 @@ import { probeIntervalMs } from '../members/formulas.ts';
 import type { MemberRecord } from '../members/member.ts';
 
 /**
- * Keeps a live member on a bad link from being removed again and again. `claims.ts` applies these rules if
+ * Keeps a live member on a bad path from being removed again and again. `claims.ts` applies these rules if
  * `suspicion.secondChance` is on:
  *
  * - A node accused at an incarnation that it already refuted repeats the refutation, to the accuser and

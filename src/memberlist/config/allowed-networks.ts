@@ -1,6 +1,6 @@
 import ipaddr from 'ipaddr.js';
 
-import type { Rule } from '../../runtime/option-rules.ts';
+import type { Rule } from '../../runtime/index.ts';
 
 /**
  * The CIDR blocks from which members are accepted.

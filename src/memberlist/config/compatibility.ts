@@ -1,7 +1,7 @@
 import type { NodeState, VersionVector } from '../../codec/index.ts';
 import { isMember } from '../members/member.ts';
-import type { Rule } from '../../runtime/option-rules.ts';
-import * as rule from '../../runtime/option-rules.ts';
+import type { Rule } from '../../runtime/index.ts';
+import { rule } from '../../runtime/index.ts';
 
 /** The protocol versions that this node supports, in memberlist's numbering. */
 export const PROTOCOL_VERSION = { min: 1, max: 5, current: 2 } as const;

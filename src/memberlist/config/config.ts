@@ -24,8 +24,8 @@ import { allowedNetworksRule } from './allowed-networks.ts';
 import type { DelegateVersion } from './compatibility.ts';
 import { delegateVersionRule, PROTOCOL_VERSION } from './compatibility.ts';
 import { isNodeName, nodeNameRule } from './node-name.ts';
-import type { Rule } from '../../runtime/option-rules.ts';
-import * as rule from '../../runtime/option-rules.ts';
+import type { Rule } from '../../runtime/index.ts';
+import { rule } from '../../runtime/index.ts';
 import * as tuning from './tuning.ts';
 
 /** Options for a member. Every field is optional. */

@@ -1,8 +1,8 @@
 import { toHex } from '../../codec/index.ts';
 import type { Entropy } from '../../runtime/index.ts';
 import { isWellFormed, utf8Length } from '../../runtime/index.ts';
-import type { Rule } from '../../runtime/option-rules.ts';
-import * as rule from '../../runtime/option-rules.ts';
+import type { Rule } from '../../runtime/index.ts';
+import { rule } from '../../runtime/index.ts';
 
 /**
  * Generates a default node name in Docker's format: twelve hex digits, not all of them decimal.

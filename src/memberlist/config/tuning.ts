@@ -1,7 +1,7 @@
 import type { WireName } from '../../codec/index.ts';
 import { wireStreamLimits } from '../../codec/index.ts';
-import type { Rule } from '../../runtime/option-rules.ts';
-import * as rule from '../../runtime/option-rules.ts';
+import type { Rule } from '../../runtime/index.ts';
+import { rule } from '../../runtime/index.ts';
 
 /*
  * The groups of options that tune the protocol. The numbers of the profiles are those that memberlist publishes.
@@ -90,10 +90,10 @@ export interface SuspicionOptions {
    */
   readonly buddySystem: boolean;
   /**
-   * Protect live members on bad links. Missed refutations and accusations are repeated, and a suspect is pinged
+   * Protect live members on bad paths. Missed refutations and accusations are repeated, and a suspect is pinged
    * before it is declared dead. A member wrongly declared dead gets up to nine times the timeout next time
    * (except on the memberlist wire, which cannot tell that from a restart). When this is off, a member on a
-   * bad link keeps failing and returning.
+   * bad path keeps failing and returning.
    *
    * @defaultValue true
    */

@@ -1,5 +1,4 @@
-import { checkWait, StateError } from '../../runtime/index.ts';
-import { Feed, FeedIterator, Fifo } from '../../runtime/feed.ts';
+import { checkWait, Feed, FeedIterator, Fifo, StateError } from '../../runtime/index.ts';
 
 /** An item in an event stream: the event's name and its payload. */
 export type EventItem<Events extends { [Name in keyof Events]: unknown[] }> =

@@ -21,13 +21,13 @@ export interface KeysContext extends MemberContext {
  * ```
  *   datagram ─▶ shared-keys ◀─ driver      sends each step to every member
  *                    ▲  └────▶ key-file    stores the keys across restarts
- *                    └──────── questions   fetches the keys after a missed rotation
+ *                    └──────── requests    fetches the keys after a missed rotation
  * ```
  */
 export class ClusterKeys {
   readonly shared: SharedKeys;
   readonly driver: RotationDriver;
-  readonly questions: KeyRequests;
+  readonly requests: KeyRequests;
   readonly #context: MemberContext;
   readonly #file: KeyFile | null;
   readonly #logKeys: (() => void) | null;
@@ -45,7 +45,7 @@ export class ClusterKeys {
       this.#file?.save();
     });
     this.driver = new RotationDriver(context, this.shared);
-    this.questions = new KeyRequests(context, this.shared);
+    this.requests = new KeyRequests(context, this.shared);
     this.#file = keyFile === null ? null : new KeyFile(context, this, keyFile, saved);
     if (rotateEveryMs === false) return;
     this.#schedule = new Ticker(context.ports, {
@@ -65,7 +65,7 @@ export class ClusterKeys {
   /** Cancels all timers. @param done - called once the last change is saved to the key file */
   stop(done: () => void): void {
     this.driver.stop();
-    this.questions.stop();
+    this.requests.stop();
     this.#schedule?.stop();
     for (const timer of this.#pendingWarnings.values()) timer.cancel();
     if (this.#file === null) done();
@@ -82,7 +82,7 @@ export class ClusterKeys {
     if (this.shared.follow(message)) this.driver.overtaken();
     const { state, token, wantsAnswer } = message;
     if (wantsAnswer) this.shared.send(from, key, token, 'answer');
-    if (!wantsAnswer && token >= FIRST_REQUEST_TOKEN) this.questions.end(token, true);
+    if (!wantsAnswer && token >= FIRST_REQUEST_TOKEN) this.requests.end(token, true);
     else if (compareKeyStates(state, this.shared.state) === 0) this.driver.onSameState(message);
   }
 
@@ -100,7 +100,7 @@ export class ClusterKeys {
     };
     if (refusal.code !== 'ERR_KEY_MISMATCH') return warn();
     const isMember = this.#context.endpoints.find(from) !== undefined;
-    if (isMember) this.questions.ask(from);
+    if (isMember) this.requests.ask(from);
     else if (this.shared.state.rotation === 0) return warn();
     if (this.#pendingWarnings.has(from.host) || this.#pendingWarnings.size >= MAX_PENDING_WARNINGS)
       return;

@@ -16,7 +16,7 @@ import {
 } from '../../runtime/index.ts';
 import { findIncompatible } from '../config/compatibility.ts';
 import type { MemberContext } from '../member-context.ts';
-import { callHook, requireBytes, usesRingRelay } from '../member-context.ts';
+import { callHook, requireBytes, usesCircleRelay } from '../member-context.ts';
 import { pushPullScaleMs } from '../members/formulas.ts';
 import type { MemberFacts } from '../members/member.ts';
 import { isLivePeer, toMember } from '../members/member.ts';
@@ -101,7 +101,7 @@ export class PushPull {
     this.#countStart(to, isJoin);
     let isWanted = true;
     const { claims, config, table } = this.#context;
-    const isFirstContact = isJoin && usesRingRelay(config) && table.size <= 1;
+    const isFirstContact = isJoin && usesCircleRelay(config) && table.size <= 1;
     const first = isFirstContact ? (this.#firstContacts ??= new InitialExchanges()) : null;
     const finish: PushPullCallback = (error) => {
       if (table.size > 1) this.#firstContacts = null;
@@ -158,14 +158,14 @@ export class PushPull {
    * Schedules one more exchange soon after a join. Nodes that join at the same moment can miss each
    * other, and the next regular round may be half a minute away.
    *
-   * Large clusters that pass announcements around the ring (`join-announcements.ts`) skip this. There the joiner's
+   * Large clusters that pass announcements around the circle (`join-announcements.ts`) skip this. There the joiner's
    * neighbours fill the gaps, and a mass start would cause one redundant exchange per node. The first regular
    * round still comes within half a minute, because it was scheduled while this node was alone.
    */
   followUp(): void {
     if (this.#ticker === null || this.#followUp !== null) return;
     const { config, ports, table } = this.#context;
-    if (usesRingRelay(config) && table.size > MAX_FOLLOW_UP_MEMBERS) return;
+    if (usesCircleRelay(config) && table.size > MAX_FOLLOW_UP_MEMBERS) return;
     const { clock, random } = ports;
     const delayMs = FOLLOW_UP_MS * (1 + randomFraction(random));
     this.#followUp = clock.schedule(delayMs, () => {

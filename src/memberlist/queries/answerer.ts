@@ -10,12 +10,12 @@ import { statusReporter } from './status.ts';
 /** Answers membership queries and passes all others to the layer above. */
 export function createAnswerer(context: StatusContext & KeysContext): Answerer {
   const status = statusReporter(context);
-  return (question, signal) => {
-    const { ask, members } = question;
+  return (query, signal) => {
+    const { ask, members } = query;
     if (ask === 'status') return status();
     if (ask === 'probe') return probePaths(context, Array.isArray(members) ? members : []);
     if (ask === 'rotate') return rotate(context);
-    return context.delegates.above?.answer(question, signal) ?? null;
+    return context.delegates.above?.answer(query, signal) ?? null;
   };
 }
 

@@ -4,7 +4,7 @@ import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
 import type { AcceptedStream, StandingStream } from '../streams/standing.ts';
 import type { Answer, Answerer, AnswerLine } from './query.ts';
-import { readQuestion } from './query.ts';
+import { readQuery } from './query.ts';
 
 /** The client that sent a query. */
 export interface Asker {
@@ -35,8 +35,8 @@ export class QueryServer {
   accept(greeting: Uint8Array, stream: StandingStream, asker: Asker): AcceptedStream {
     const over = new AbortController();
     const refusal = this.#refusalOf(asker);
-    const question = refusal === null ? readQuestion(greeting) : null;
-    const ask = () => question && this.#answer(question, over.signal);
+    const query = refusal === null ? readQuery(greeting) : null;
+    const ask = () => query && this.#answer(query, over.signal);
     const answer = callHook(this.#context, 'answer', ask, null);
     this.#context.counters.add(answer === null ? 'questions.refused' : 'questions.answered');
     const reply = answer === null ? { refused: refusal ?? UNKNOWN } : {};

@@ -16,7 +16,7 @@ import { CodecError } from '../../runtime/index.ts';
  */
 
 /** A query's name and arguments. */
-export interface Question {
+export interface Query {
   readonly ask: string;
   readonly [field: string]: unknown;
 }
@@ -28,7 +28,7 @@ export type AnswerLine = Readonly<Record<string, unknown>>;
 export type Answer = Iterable<AnswerLine> | AsyncIterable<AnswerLine>;
 
 /** Answers a query, or returns null if it is unknown. The signal aborts when the client disconnects. */
-export type Answerer = (question: Question, signal: AbortSignal) => Answer | Promise<Answer> | null;
+export type Answerer = (query: Query, signal: AbortSignal) => Answer | Promise<Answer> | null;
 
 /** The query handlers of the layer above. */
 export interface AnswersAbove {
@@ -37,17 +37,17 @@ export interface AnswersAbove {
   readonly answer: Answerer;
 }
 
-/** Whether the greeting of a stream is a question. */
-export function isQuestion(greeting: Uint8Array): boolean {
+/** Whether the greeting of a stream is a query. */
+export function isQuery(greeting: Uint8Array): boolean {
   return greeting[0] === OPENING_BRACE;
 }
 
 /** Parses a greeting. Returns null if it is too long or not a query. */
-export function readQuestion(greeting: Uint8Array): Question | null {
+export function readQuery(greeting: Uint8Array): Query | null {
   if (greeting.length > MAX_QUESTION_BYTES) return null;
   try {
-    const question = readLine(new TextDecoder().decode(greeting));
-    return typeof question['ask'] === 'string' ? (question as Question) : null;
+    const query = readLine(new TextDecoder().decode(greeting));
+    return typeof query['ask'] === 'string' ? (query as Query) : null;
   } catch {
     return null;
   }

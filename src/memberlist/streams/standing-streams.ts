@@ -10,7 +10,7 @@ import type { Address, StreamConnection, StreamHandlers } from '../../runtime/in
 import { CodecError } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
-import { isQuestion } from '../queries/query.ts';
+import { isQuery } from '../queries/query.ts';
 import type { QueryServer } from '../queries/query-server.ts';
 import type { StandingDialler, StandingHandlers, StandingStream } from './standing.ts';
 import type { ServedStream } from './stream-server.ts';
@@ -31,7 +31,7 @@ import type { StreamClient } from './stream-client.ts';
 
 interface Context extends MemberContext {
   readonly client: StreamClient;
-  readonly questions: QueryServer;
+  readonly queries: QueryServer;
   readonly prober: { probeSoon(node: string): void };
 }
 
@@ -77,14 +77,14 @@ export class StandingStreams {
   serve({ payload }: StandingMessage, stream: ServedStream): StandingMessage | null {
     if (payload.length < STANDING_SECRET_BYTES) return null;
     const [theirs, greeting] = splitSecret(payload);
-    const { delegates, questions } = this.#context;
+    const { delegates, queries } = this.#context;
     const secret = this.#newSecret();
     const keys = standingKeys(theirs, secret);
     const { end, attach } = this.#seal(stream.connection, keys.ofAcceptor, keys.ofDialler);
     const asker = { host: stream.connection.remote.host, isSealed: stream.isSealed };
     const accept = () =>
-      isQuestion(greeting)
-        ? questions.accept(greeting, end, asker)
+      isQuery(greeting)
+        ? queries.accept(greeting, end, asker)
         : delegates.standing?.(greeting, end);
     const accepted = callHook(this.#context, 'standing', accept, null);
     if (!accepted) {

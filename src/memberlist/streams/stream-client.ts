@@ -54,7 +54,7 @@ export class StreamClient {
       if (error?.code === 'ERR_REPLAYED') return retry();
       if (error === null || !isOtherKey(error)) return done(error, reply);
       // We may have missed a key rotation, so ask the peer for the current keys.
-      this.#context.clusterKeys.questions.ask(to, (isAnswered) => {
+      this.#context.clusterKeys.requests.ask(to, (isAnswered) => {
         if (isCancelled) return;
         if (isAnswered) retry();
         else done(error, null);

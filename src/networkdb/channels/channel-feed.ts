@@ -1,8 +1,6 @@
 import type { BatchMessages, MessageReader } from '../../codec/index.ts';
-import type { Clock, Timer } from '../../runtime/index.ts';
-import { StateError } from '../../runtime/index.ts';
-import type { SKIPPED } from '../../memberlist/index.ts';
-import { Feed, Fifo } from '../../memberlist/index.ts';
+import type { Clock, SKIPPED, Timer } from '../../runtime/index.ts';
+import { Feed, Fifo, StateError } from '../../runtime/index.ts';
 
 /*
  * Senders pause once a megabyte is queued for a reader. If the reader then takes nothing for 10 s, its

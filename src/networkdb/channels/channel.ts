@@ -1,16 +1,23 @@
 import { encodeChannelId } from '../../codec/index.ts';
-import { SKIPPED } from '../../memberlist/index.ts';
 import type { WaitOptions } from '../../runtime/index.ts';
-import { checkFields, checkWait, StateError } from '../../runtime/index.ts';
-import type { TableEngine } from '../engine/engine.ts';
+import { checkFields, checkWait, SKIPPED, StateError } from '../../runtime/index.ts';
+import { checkArgument, CODEC, TEXT } from '../arguments.ts';
+import type { Uses } from '../context.ts';
+import { checkName } from '../store/names.ts';
 import type { TableCodec } from '../values/codecs.ts';
 import { decodeValue, encodeValue } from '../values/codecs.ts';
 import { Watch } from '../watch/watch.ts';
-import { checkArgument, CODEC, TEXT } from '../arguments.ts';
-import { checkName } from '../store/names.ts';
 import type { ChannelMessage } from './channel-feed.ts';
-import type { ChannelId } from './channels.ts';
+import type { ChannelId, Channels } from './channels.ts';
 import type { Outbox } from './outbox.ts';
+
+type Context = Uses<'attachments' | 'clock' | 'counters' | 'life' | 'logger'>;
+
+/** What a channel handle uses of its node. */
+interface ChannelParts {
+  readonly state: Context;
+  readonly channels: Channels;
+}
 
 /** How to read a channel. */
 export interface ChannelWatchOptions {
@@ -26,16 +33,16 @@ export interface ChannelWatchOptions {
  */
 export class Channel<T> {
   readonly name: string;
-  readonly #engine: TableEngine;
+  readonly #parts: ChannelParts;
   readonly #codec: TableCodec<T>;
   readonly #id: ChannelId;
 
   /** @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID` */
-  constructor(engine: TableEngine, network: string, name: string, codec: TableCodec<T>) {
+  constructor(parts: ChannelParts, network: string, name: string, codec: TableCodec<T>) {
     checkName('channel', name);
     checkArgument('channel', 'codec', codec, CODEC);
     this.name = name;
-    this.#engine = engine;
+    this.#parts = parts;
     this.#codec = codec;
     this.#id = { network, channel: name, bytes: encodeChannelId(network, name) };
   }
@@ -77,7 +84,7 @@ export class Channel<T> {
     checkWait(options);
     checkFields('channel', options, ['signal']);
     this.#assertJoined();
-    const { state, channels } = this.#engine;
+    const { state, channels } = this.#parts;
     const { network, channel } = this.#id;
     const feed = channels.inbox.subscribe<ChannelMessage<T>>(network, channel, (bytes, from) => {
       try {
@@ -98,7 +105,7 @@ export class Channel<T> {
     checkWait(wait);
     wait.signal?.throwIfAborted();
     this.#assertJoined();
-    const { channels } = this.#engine;
+    const { channels } = this.#parts;
     const { outboxes, without } = channels.send(this.#id, to, encodeValue(this.#codec, message));
     if (outboxes.some(({ hasRoom }) => !hasRoom)) await untilRoom(outboxes, wait);
     if (without.length === 0) return;
@@ -107,8 +114,8 @@ export class Channel<T> {
   }
 
   #assertJoined(): void {
-    this.#engine.state.assertWritable();
-    this.#engine.state.attachments.requireJoined(this.#id.network);
+    this.#parts.state.life.assertWritable();
+    this.#parts.state.attachments.requireJoined(this.#id.network);
   }
 }
 

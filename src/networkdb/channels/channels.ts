@@ -1,7 +1,7 @@
 import { BatchWriter, pieceBatches, PROCESS_ID_BYTES } from '../../codec/index.ts';
 import { randomBelow, StateError } from '../../runtime/index.ts';
+import type { Uses } from '../context.ts';
 import { FEATURE } from '../peers/capabilities.ts';
-import type { TableState } from '../table-state.ts';
 import { Inbox, MAX_CHANNEL_STREAMS } from './inbox.ts';
 import type { Batch, LossReason, SessionId } from './outbox.ts';
 import { Outbox } from './outbox.ts';
@@ -13,6 +13,10 @@ import { Outbox } from './outbox.ts';
  *
  * Messages sent in one event loop turn to the same channel and members form one batch, encoded once.
  */
+
+type Context = Uses<
+  'attachments' | 'clock' | 'life' | 'localName' | 'membership' | 'nodes' | 'random' | 'waiters'
+>;
 
 /** Messages from one member to another were lost, on any of their channels. */
 export interface MessagesLost {
@@ -53,7 +57,7 @@ export class Channels {
   readonly inbox: Inbox;
   /** By member. */
   readonly outboxes: Map<string, Outbox> = new Map();
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #lost: (loss: MessagesLost) => void;
   #process: Uint8Array | null = null;
   #sessions = 0;
@@ -63,7 +67,7 @@ export class Channels {
   /** Whether the last batch was large. */
   #isBurst = false;
 
-  constructor(state: TableState, lost: (loss: MessagesLost) => void) {
+  constructor(state: Context, lost: (loss: MessagesLost) => void) {
     this.#state = state;
     this.#lost = lost;
     this.inbox = new Inbox(state, (from) => lost({ from, to: state.localName, reason: 'missed' }));
@@ -130,7 +134,7 @@ export class Channels {
 
   #flushDue(): void {
     this.#isFlushScheduled = false;
-    if (!this.#state.isClosed) this.#flush();
+    if (!this.#state.life.isClosed) this.#flush();
   }
 
   #flush(): void {

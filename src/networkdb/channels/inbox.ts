@@ -9,8 +9,8 @@ import {
 import type { StandingAcceptor, StandingStream } from '../../memberlist/index.ts';
 import type { Timer } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
-import type { TableState } from '../table-state.ts';
-import { tupleKey } from '../store/names.ts';
+import type { Uses } from '../context.ts';
+import { tupleKey } from '../store/map-keys.ts';
 import type { MessageDecoder } from './channel-feed.ts';
 import { ChannelFeed } from './channel-feed.ts';
 
@@ -21,6 +21,8 @@ import { ChannelFeed } from './channel-feed.ts';
  * A receipt is sent after 256 KiB, after half a second, or on request. While a reader's queue is full,
  * receipts ask the sender to pause. They repeat, because the sender drops a session after 10 s of silence.
  */
+
+type Context = Uses<'clock' | 'life' | 'localName' | 'membership'>;
 
 /** The session of one sender. It outlives its streams. */
 class Session {
@@ -55,14 +57,14 @@ class Session {
 
 /** Receives and acknowledges the batches of all senders, and passes their messages to the readers. */
 export class Inbox {
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #onMissed: (from: string) => void;
   /** By sender, least recently connected first. */
   readonly #sessions = new Map<string, Session>();
   /** By network and channel. */
   readonly #feeds = new Map<string, Set<ChannelFeed<unknown>>>();
 
-  constructor(state: TableState, onMissed: (from: string) => void) {
+  constructor(state: Context, onMissed: (from: string) => void) {
     this.#state = state;
     this.#onMissed = onMissed;
   }
@@ -83,7 +85,7 @@ export class Inbox {
   /** Accepts a sender's stream, unless it belongs to an earlier session or there are too many. */
   readonly accept: StandingAcceptor = (bytes, stream) => {
     const greeting = decodeChannelGreeting(bytes);
-    if (this.#state.isClosed || greeting.to !== this.#state.localName) return null;
+    if (this.#state.life.isClosed || greeting.to !== this.#state.localName) return null;
     const session = this.#sessionFor(greeting);
     if (session === null) return null;
     this.#sessions.get(greeting.from)?.disconnect();
@@ -147,7 +149,8 @@ export class Inbox {
     }
     const isUrgent = session.unackedBytes >= RECEIPT_BYTES || (session.isPaused && !wasPaused);
     if (isUrgent) this.#sendReceipt(session);
-    else session.receiptTimer ??= this.#state.after(RECEIPT_MS, () => this.#sendReceipt(session));
+    else
+      session.receiptTimer ??= this.#state.life.after(RECEIPT_MS, () => this.#sendReceipt(session));
   }
 
   /** Adds a piece to a large message. @returns the message once it is whole */
@@ -187,7 +190,8 @@ export class Inbox {
     const receipt = encodeChannelReceipt({ arrived, isFull });
     // Disconnect a sender that has left 64 KiB of receipts unread.
     if (stream?.write([receipt]) === false) return session.disconnect();
-    if (isFull) session.receiptTimer = this.#state.after(FULL_MS, () => this.#sendReceipt(session));
+    if (isFull)
+      session.receiptTimer = this.#state.life.after(FULL_MS, () => this.#sendReceipt(session));
   }
 }
 

@@ -3,7 +3,7 @@ import { decodeChannelReceipt, encodeChannelGreeting } from '../../codec/index.t
 import type { StandingHandlers, StandingStream } from '../../memberlist/index.ts';
 import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
 import { CodecError } from '../../runtime/index.ts';
-import type { TableState } from '../table-state.ts';
+import type { Uses } from '../context.ts';
 
 /*
  * The send queue for one member:
@@ -16,6 +16,8 @@ import type { TableState } from '../table-state.ts';
  * The queue is dropped and a new session starts if the member acknowledges nothing for 10 s, fails or leaves,
  * or if the queue overflows. The member detects the loss from the new session number.
  */
+
+type Context = Uses<'clock' | 'life' | 'membership' | 'waiters'>;
 
 /** One batch, in parts. */
 export type Batch = readonly Uint8Array[];
@@ -31,7 +33,7 @@ export class Outbox {
   readonly member: string;
   /** Whether the member has gone; the outbox waits for its return. */
   isGone = false;
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #newSession: () => SessionId;
   readonly #onLost: (reason: LossReason) => void;
   #session: SessionId;
@@ -56,7 +58,7 @@ export class Outbox {
   /** Each waits for the queue to shrink to a number of bytes. */
   readonly #waiters = new Map<Waiter<boolean>, number>();
 
-  constructor(state: TableState, newSession: () => SessionId, lost: (reason: LossReason) => void) {
+  constructor(state: Context, newSession: () => SessionId, lost: (reason: LossReason) => void) {
     this.#state = state;
     this.#newSession = newSession;
     this.#onLost = lost;
@@ -164,7 +166,7 @@ export class Outbox {
   #redialLater(): void {
     this.#disconnect();
     if (this.isGone || (this.#batches.length === 0 && !this.#mustAnnounce)) return;
-    this.#retry ??= this.#state.after(RETRY_MS, () => {
+    this.#retry ??= this.#state.life.after(RETRY_MS, () => {
       this.#retry = null;
       this.#dial();
     });

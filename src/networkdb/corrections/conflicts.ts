@@ -1,5 +1,6 @@
 import type { EntryAddress, EntryVersion } from '../store/entry.ts';
-import { networkOf, placeKey, tupleKey } from '../store/names.ts';
+import { placeKey, tupleKey } from '../store/map-keys.ts';
+import { networkOf } from '../store/spaces.ts';
 
 /*
  * Two nodes can write the same key at the same Lamport time. All nodes pick the same winner. The other

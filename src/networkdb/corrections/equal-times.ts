@@ -1,11 +1,11 @@
 import { randomFraction } from '../../runtime/index.ts';
-import { placeKey, tupleKey } from '../store/names.ts';
-import type { Writer } from '../writer.ts';
+import type { Uses } from '../context.ts';
 import type { EntryAddress, EntryVersion } from '../store/entry.ts';
+import { placeKey, tupleKey } from '../store/map-keys.ts';
 import { othersOn } from '../sync/peers.ts';
+import type { Writer } from '../writer.ts';
 import type { OwnerNotices } from './owner-notices.ts';
 import type { Reassertions } from './reassertions.ts';
-import type { TableState } from '../table-state.ts';
 
 /*
  * Resolves concurrent writes on networks with Go nodes. For equal Lamport times Go keeps the first write
@@ -20,12 +20,14 @@ import type { TableState } from '../table-state.ts';
  * the lesser is forwarded to the owner, which refutes it (`refutations.ts`).
  */
 
+type Context = Uses<'attachments' | 'localName' | 'nodes' | 'random'>;
+
 const DELAY_MIN_MS = 1_000;
 const DELAY_SPAN_MS = 1_000;
 
 /** Makes Go nodes agree with the others on two writes with equal times. They may have been seen before. */
 export function resolveCollision(
-  parts: { state: TableState; writer: Writer; rewrites: Reassertions; notices: OwnerNotices },
+  parts: { state: Context; writer: Writer; rewrites: Reassertions; notices: OwnerNotices },
   address: EntryAddress,
   winner: EntryVersion,
   loser: EntryVersion,

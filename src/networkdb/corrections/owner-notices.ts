@@ -1,12 +1,12 @@
 import { encodeTableEventMessage } from '../../codec/index.ts';
-import type { TableGossip } from '../gossip/gossip.ts';
 import { TokenBucket } from '../../runtime/index.ts';
-import { placeKey, tupleKey } from '../store/names.ts';
+import type { Uses } from '../context.ts';
+import type { TableGossip } from '../gossip/gossip.ts';
 import { FEATURE } from '../peers/capabilities.ts';
 import type { StoredEntry } from '../store/entry.ts';
+import { placeKey, tupleKey } from '../store/map-keys.ts';
 import { eventOf } from '../sync/sync-content.ts';
 import { Cooldown } from './cooldown.ts';
-import type { TableState } from '../table-state.ts';
 
 /*
  * Forwards a write to the owner that must react to it. Only an owner may rewrite its entry, and it may
@@ -14,16 +14,30 @@ import type { TableState } from '../table-state.ts';
  * thousands of keys. Each write too large for a packet takes a stream and uses the shared send budget.
  */
 
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'countdown'
+  | 'counters'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'pacer'
+  | 'store'
+  | 'tableClock'
+>;
+
 const NOTICE_RATE = { perSecond: 100, burst: 1_000 };
 
 /** Forwards writes to their affected owners, each at most once in 30 s. */
 export class OwnerNotices {
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #gossip: TableGossip;
   readonly #limit: TokenBucket;
   readonly #sent = new Cooldown();
 
-  constructor(state: TableState, gossip: TableGossip) {
+  constructor(state: Context, gossip: TableGossip) {
     this.#state = state;
     this.#gossip = gossip;
     this.#limit = new TokenBucket(state.clock, NOTICE_RATE);

@@ -1,9 +1,9 @@
 import type { Timer } from '../../runtime/index.ts';
-import { placeKey } from '../store/names.ts';
+import type { Uses } from '../context.ts';
 import type { EntryAddress, EntryVersion, StoredEntry } from '../store/entry.ts';
+import { placeKey } from '../store/map-keys.ts';
 import type { Writer } from '../writer.ts';
-import { MAX_RECENT, Cooldown } from './cooldown.ts';
-import type { TableState } from '../table-state.ts';
+import { Cooldown, MAX_RECENT } from './cooldown.ts';
 
 /*
  * Rewrites local entries with a later time when members disagree about them, as detected by
@@ -11,6 +11,8 @@ import type { TableState } from '../table-state.ts';
  * owners cannot trigger each other in a tight loop. All state is bounded. If the queue is full, the
  * next bulk sync finds the disagreement again.
  */
+
+type Context = Uses<'attachments' | 'clock' | 'counters' | 'life' | 'slices' | 'store'>;
 
 /** Cap on the size of queued values. */
 const MAX_WAITING_BYTES = 8_388_608;
@@ -27,14 +29,14 @@ export interface Rewrite {
 
 /** Schedules and performs rewrites of local entries. */
 export class Reassertions {
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #writer: Writer;
   readonly #waiting = new Map<string, { readonly mine: EntryVersion; readonly timer: Timer }>();
   /** Recently rewritten keys. */
   readonly #done = new Cooldown();
   #waitingBytes = 0;
 
-  constructor(state: TableState, writer: Writer) {
+  constructor(state: Context, writer: Writer) {
     this.#state = state;
     this.#writer = writer;
   }
@@ -66,7 +68,7 @@ export class Reassertions {
       isNeeded,
     });
     const waitMs = Math.max(delayMs, this.#done.freeAt(place) - now);
-    const timer = this.#state.after(waitMs, () => this.#state.slices.run(steps));
+    const timer = this.#state.life.after(waitMs, () => this.#state.slices.run(steps));
     earlier?.timer.cancel();
     this.#waiting.set(place, { mine, timer });
     this.#waitingBytes = bytes;

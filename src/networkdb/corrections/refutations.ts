@@ -1,11 +1,11 @@
 import type { NetworkEvent, ReadTableEvent } from '../../codec/index.ts';
 import type { Timer } from '../../runtime/index.ts';
+import { TokenBucket } from '../../runtime/index.ts';
+import type { Uses } from '../context.ts';
+import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
 import type { EntryVersion } from '../store/entry.ts';
 import { compareVersions } from '../store/entry.ts';
-import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
-import { TokenBucket } from '../../runtime/index.ts';
 import type { Writer } from '../writer.ts';
-import type { TableState } from '../table-state.ts';
 
 /*
  * Refutes state left by this node's previous process. After a restart under the same name, peers still
@@ -20,6 +20,18 @@ import type { TableState } from '../table-state.ts';
  * forever. Around a join, answers are deferred until the membership layer has had time to check for that.
  */
 
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'counters'
+  | 'life'
+  | 'localName'
+  | 'networkClock'
+  | 'slices'
+  | 'store'
+  | 'tableClock'
+>;
+
 const ANSWERS = { perSecond: 1_000, burst: 4_000 };
 
 /** Caps on deferred events and their value bytes. The next sync repeats any that do not fit. */
@@ -31,7 +43,7 @@ const ANSWER_BYTES = 1_024;
 
 /** Answers events about ourselves. */
 export class StaleStateRefuter {
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #writer: Writer;
   readonly #clusterGossip: ClusterGossip;
   readonly #limit: TokenBucket;
@@ -40,7 +52,7 @@ export class StaleStateRefuter {
   #heldBytes = 0;
   #holdTimer: Timer | null = null;
 
-  constructor(state: TableState, writer: Writer, clusterGossip: ClusterGossip) {
+  constructor(state: Context, writer: Writer, clusterGossip: ClusterGossip) {
     this.#state = state;
     this.#writer = writer;
     this.#clusterGossip = clusterGossip;
@@ -56,7 +68,7 @@ export class StaleStateRefuter {
   hold(durationMs: number): void {
     this.#holdTimer?.cancel();
     this.#held ??= [];
-    this.#holdTimer = this.#state.after(durationMs, () => {
+    this.#holdTimer = this.#state.life.after(durationMs, () => {
       const held = this.#held ?? [];
       this.#held = null;
       this.#heldBytes = 0;

@@ -1,9 +1,9 @@
 import type { TableEvent } from '../../codec/index.ts';
+import { MAX_RESIDUAL_MS } from '../config.ts';
+import type { Uses } from '../context.ts';
 import type { EntryAddress, EntryVersion, StoredEntry } from '../store/entry.ts';
 import { compareVersions } from '../store/entry.ts';
-import { MAX_RESIDUAL_MS } from '../config.ts';
 import type { Reassertions } from './reassertions.ts';
-import type { TableState } from '../table-state.ts';
 
 /*
  * Handles a live write that loses to a failed owner's hidden entry. Members that knew the failed owner
@@ -24,6 +24,10 @@ import type { TableState } from '../table-state.ts';
  * neither rewrites.
  */
 
+type Context = Uses<
+  'attachments' | 'countdown' | 'localName' | 'nodes' | 'options' | 'replica' | 'store'
+>;
+
 /** An owner that stays unknown for this long counts as gone. */
 const GONE_AFTER_MS = 30_000;
 
@@ -32,7 +36,7 @@ const MAX_OWNER_LENGTH = 1_400;
 
 /** Handles a write whose owner is not known to be on the network. */
 export function handleUnknownOwner(
-  state: TableState,
+  state: Context,
   rewrites: Reassertions,
   write: EntryAddress & EntryVersion & Pick<TableEvent, 'residualReapSeconds'>,
 ): void {
@@ -62,5 +66,5 @@ export function handleUnknownOwner(
   const residualMs = Math.min(residualReapSeconds * 1000, MAX_RESIDUAL_MS);
   if (residualMs <= state.options.reapPeriodMs) return;
   const expiresAt = state.countdown.after(residualMs);
-  state.write(write, { ...version, value: write.value }, expiresAt, 'remote', held);
+  state.replica.write(write, { ...version, value: write.value }, expiresAt, 'remote', held);
 }

@@ -1,36 +1,40 @@
 import { Listeners } from '../../memberlist/index.ts';
-import { StateError } from '../../runtime/index.ts';
+import { closedError, StateError } from '../../runtime/index.ts';
 import { Channels } from '../channels/channels.ts';
+import type { TablesOptions } from '../config.ts';
+import { attachmentRetentionMs } from '../config.ts';
+import type { TableContext } from '../context.ts';
+import { tableContext } from '../context.ts';
 import { Conflicts } from '../corrections/conflicts.ts';
-import { replay } from '../inbound/handlers.ts';
-import { Inbound } from '../inbound/inbound.ts';
-import { EarlyEvents } from '../inbound/early-events.ts';
-import { StaleStateRefuter } from '../corrections/refutations.ts';
-import { Writer } from '../writer.ts';
 import { OwnerNotices } from '../corrections/owner-notices.ts';
 import { Reassertions } from '../corrections/reassertions.ts';
+import { StaleStateRefuter } from '../corrections/refutations.ts';
 import { ClusterGossip } from '../gossip/cluster-gossip.ts';
 import { TableGossip } from '../gossip/gossip.ts';
 import { LargeEventSender } from '../gossip/large-events.ts';
+import { EarlyEvents } from '../inbound/early-events.ts';
+import { replay } from '../inbound/handlers.ts';
+import { Inbound } from '../inbound/inbound.ts';
+import type { LocalNode } from '../local-node.ts';
+import { localNode } from '../local-node.ts';
+import type { EnginePorts } from '../node-services.ts';
+import { nodeServices } from '../node-services.ts';
+import type { Membership } from '../peers/membership.ts';
+import { Reaper } from '../reaper.ts';
+import { checkName } from '../store/names.ts';
 import { BulkSync } from '../sync/bulk-sync.ts';
 import { TableComparison } from '../sync/compare/comparison.ts';
-import { Reaper } from '../reaper.ts';
+import { ConvergenceMonitor } from '../sync/compare/convergence.ts';
 import { SyncRounds } from '../sync/sync-rounds.ts';
+import { Writer } from '../writer.ts';
 import type { NetworkDBEventMap } from './event-map.ts';
 import type { MembershipHandler } from './membership-events.ts';
 import { membershipHandler } from './membership-events.ts';
-import type { Membership } from '../peers/membership.ts';
-import { checkName } from '../store/names.ts';
-import type { TablesOptions } from '../config.ts';
-import { attachmentRetentionMs } from '../config.ts';
 import type { TableStats } from './stats.ts';
 import { collectStats } from './stats.ts';
-import { ConvergenceMonitor } from '../sync/compare/convergence.ts';
-import type { EnginePorts } from '../table-state.ts';
-import { TableState } from '../table-state.ts';
 
 /*
- * Creates the parts of one node's tables around their shared `TableState`, and joins and leaves networks.
+ * Creates the parts of one node's tables around its services and its replica, and joins and leaves networks.
  * The rules are in the parts. Each part calls those created before it directly. The few calls in the other
  * direction are the callbacks in the constructor.
  */
@@ -40,7 +44,8 @@ const LEAVE_TIMEOUT_MS = 5_000;
 
 /** The table engine of one node. */
 export class TableEngine {
-  readonly state: TableState;
+  readonly state: TableContext;
+  readonly node: LocalNode;
   readonly listeners: Listeners<NetworkDBEventMap>;
   readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
@@ -62,13 +67,14 @@ export class TableEngine {
   readonly events: MembershipHandler;
 
   constructor(ports: EnginePorts, membership: Membership, options: TablesOptions) {
-    const state = new TableState(ports, membership, options);
-    state.onParticipant = (network, node) => {
+    const state = tableContext(nodeServices(ports, membership, options));
+    state.replica.onParticipant = (network, node) => {
       this.gossip.sendSoon();
       this.largeEvents.participantAdded(network, node);
       this.rounds.participantAdded(network, node);
     };
     this.state = state;
+    this.node = localNode(state);
     this.listeners = new Listeners((event, error) => {
       state.logger.error({ event, error }, 'a listener threw');
       state.onListenerThrow?.(error);
@@ -104,7 +110,7 @@ export class TableEngine {
 
   /** Starts the periodic tasks. */
   start(): void {
-    this.state.assertOpen();
+    this.state.life.assertOpen();
     this.gossip.start();
     this.rounds.start();
     this.reaper.start();
@@ -112,8 +118,8 @@ export class TableEngine {
 
   /** Stops immediately without announcing a leave. Idempotent. */
   stop(): void {
-    if (this.state.isClosed) return;
-    this.state.isClosed = true;
+    if (this.state.life.isClosed) return;
+    this.state.life.isClosed = true;
     this.gossip.stop();
     this.largeEvents.stop();
     this.early.stop();
@@ -123,7 +129,11 @@ export class TableEngine {
     this.bulkSync.stop();
     this.channels.stop();
     // After the parts, whose last callbacks may still queue sliced work.
-    this.state.close();
+    const { life, slices, waiters, watches } = this.state;
+    life.close();
+    slices.stop();
+    waiters.failAll(closedError());
+    watches.end();
   }
 
   /**
@@ -133,7 +143,7 @@ export class TableEngine {
    * @throws StateError `ERR_NETWORK_JOINED`, `ERR_NAME_INVALID`, `ERR_CLOSED`
    */
   joinNetwork(network: string, options: { done?: (reason: Error | null) => void } = {}): void {
-    this.state.assertOpen();
+    this.state.life.assertOpen();
     checkName('network', network, this.state.options.allowSlash);
     const { attachments, networkClock } = this.state;
     if (attachments.joined(network) !== undefined) {
@@ -151,7 +161,7 @@ export class TableEngine {
       hasMetPeers: false,
     };
     attachments.setOwn(own);
-    this.state.joinNetwork(network);
+    this.state.replica.joinNetwork(network);
     this.clusterGossip.announceNetwork('join', network, time);
     this.rounds.joinSync(network, (reason) => {
       own.isSynced = true;
@@ -166,30 +176,30 @@ export class TableEngine {
    * @throws StateError `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
    */
   leaveNetwork(network: string): void {
-    this.state.assertOpen();
+    this.state.life.assertOpen();
     const own = this.state.attachments.requireJoined(network);
     const time = this.state.networkClock.increment();
     this.state.attachments.stampOwn(own, time, true);
     own.expiresAt = this.state.countdown.after(attachmentRetentionMs(this.state.options));
-    this.state.slices.start(this.state.leaveNetwork(network));
+    this.state.slices.start(this.state.replica.leaveNetwork(network));
     this.clusterGossip.announceNetwork('leave', network, time);
   }
 
   /** Names of the active nodes on a network, ourselves included, in byte order. */
   peers(network: string): readonly string[] {
-    this.state.assertOpen();
+    this.state.life.assertOpen();
     return this.state.attachments.participants(network);
   }
 
   /** Names of the networks that we are on, in byte order. */
   networks(): readonly string[] {
-    this.state.assertOpen();
+    this.state.life.assertOpen();
     return this.state.attachments.joinedNetworks();
   }
 
   /** Announces this node to the cluster. This only advances the peers' clocks. */
   announceJoin(): void {
-    this.state.assertOpen();
+    this.state.life.assertOpen();
     this.clusterGossip.announceNode('join', this.state.networkClock.increment());
   }
 
@@ -199,12 +209,12 @@ export class TableEngine {
    * @param done - called when all retransmissions are sent, or after 5 seconds. It may be called again later
    */
   announceLeave(done: () => void): void {
-    this.state.assertOpen();
-    this.state.hasLeft = true;
+    this.state.life.assertOpen();
+    this.state.life.hasLeft = true;
     const time = this.state.networkClock.increment();
     this.state.nodes.watcher?.leaving(time);
     if (this.state.nodes.activeCount <= 1) return done();
-    this.state.after(LEAVE_TIMEOUT_MS, done);
+    this.state.life.after(LEAVE_TIMEOUT_MS, done);
     this.clusterGossip.announceNode('leave', time, done);
   }
 

@@ -1,13 +1,14 @@
 import { equalBytes, NO_BYTES, sharedBytes } from '../../codec/index.ts';
+import type { Member, MemberlistDelegates, UserDelegate } from '../../memberlist/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { sameAddress, sharedAddress } from '../../runtime/index.ts';
+import type { Channels } from '../channels/channels.ts';
+import type { TableContext } from '../context.ts';
+import { attachmentSum, localPushPull } from '../inbound/attachment-exchange.ts';
 import type { HandlerParts } from '../inbound/handlers.ts';
 import { replay } from '../inbound/handlers.ts';
 import type { Inbound } from '../inbound/inbound.ts';
-import type { Member, MemberlistDelegates, UserDelegate } from '../../memberlist/index.ts';
-import type { Channels } from '../channels/channels.ts';
 import { announces, encodeCapabilities, FEATURE, LOCAL_FEATURES } from '../peers/capabilities.ts';
-import { attachmentSum, localPushPull } from '../inbound/attachment-exchange.ts';
 import type { NodeRecord } from '../peers/nodes.ts';
 import type { SyncRounds } from '../sync/sync-rounds.ts';
 
@@ -17,6 +18,7 @@ import type { SyncRounds } from '../sync/sync-rounds.ts';
 
 /** The parts of the engine that the membership layer reaches. */
 export interface EngineParts extends HandlerParts {
+  readonly state: TableContext;
   readonly inbound: Inbound;
   readonly channels: Channels;
   readonly rounds: SyncRounds;
@@ -52,21 +54,21 @@ export function membershipHandler(parts: EngineParts): MembershipHandler {
     nodeGone: (node) => nodeGone(parts, node),
     nodeUpdated: (node) => {
       const record = state.nodes.get(node.name);
-      if (record !== undefined) state.renew(record, node);
+      if (record !== undefined) state.replica.renew(record, node);
     },
-    probedBy: (node) => (state.isClosed ? NO_BYTES : comparison.sumFor(node)),
+    probedBy: (node) => (state.life.isClosed ? NO_BYTES : comparison.sumFor(node)),
     probeAnswered: (node, payload) => {
-      if (!state.isClosed) comparison.heardSum(node, payload);
+      if (!state.life.isClosed) comparison.heardSum(node, payload);
     },
     followsKeyRotation: (metadata) => announces(metadata, FEATURE.keyRotation),
     onUserMessage: inbound.message.bind(inbound),
-    getBroadcasts: (...room) => (state.isClosed ? [] : clusterGossip.take(...room)),
-    hasBroadcasts: () => !state.isClosed && clusterGossip.length > 0,
+    getBroadcasts: (...room) => (state.life.isClosed ? [] : clusterGossip.take(...room)),
+    hasBroadcasts: () => !state.life.isClosed && clusterGossip.length > 0,
     stateSum: () => attachmentSum(state),
-    localState: (join) => (state.isClosed ? NO_BYTES : localPushPull(state, join)),
-    differingState: (sum) => (state.isClosed ? NO_BYTES : localPushPull(state, false, sum)),
+    localState: (join) => (state.life.isClosed ? NO_BYTES : localPushPull(state, join)),
+    differingState: (sum) => (state.life.isClosed ? NO_BYTES : localPushPull(state, false, sum)),
     mergeRemoteState: (bytes) => {
-      if (!state.isClosed) inbound.pushPull(bytes);
+      if (!state.life.isClosed) inbound.pushPull(bytes);
     },
   };
 }
@@ -100,16 +102,16 @@ function clusterNode(member: Member, startId: Uint8Array = NO_BYTES): ClusterNod
 
 function nodeJoined(parts: EngineParts, node: ClusterNode): void {
   const { state, rounds } = parts;
-  if (state.isClosed) return;
+  if (state.life.isClosed) return;
   forgetFailedAt(parts, node);
   const known = state.nodes.get(node.name);
   if (known !== undefined) {
     const isRestart = isOtherProcess(known, node);
-    state.renew(known, node);
+    state.replica.renew(known, node);
     known.isMember = true;
     if (known.state === 'active') return;
-    if (isRestart) state.restart(node.name);
-    state.activate(known);
+    if (isRestart) state.replica.restart(node.name);
+    state.replica.activate(known);
     state.logger.info({ node: node.name }, 'tables: node is back');
     if (isRestart) rounds.nodeRestarted(node.name);
     else rounds.nodeReturned(node.name);
@@ -119,7 +121,7 @@ function nodeJoined(parts: EngineParts, node: ClusterNode): void {
       state.limits.reached('maxNodes', { node: node.name });
       return;
     }
-    state.admit(node);
+    state.replica.admit(node);
   }
   replay(parts, node.name);
   parts.bulkSync.nodeJoined(node.name);
@@ -129,14 +131,14 @@ function nodeJoined(parts: EngineParts, node: ClusterNode): void {
 function nodeGone(parts: EngineParts, node: ClusterNode): void {
   const { state, bulkSync } = parts;
   const record = state.nodes.get(node.name);
-  if (state.isClosed || record === undefined || node.name === state.localName) return;
+  if (state.life.isClosed || record === undefined || node.name === state.localName) return;
   record.isMember = false;
   record.startId = node.startId ?? NO_BYTES;
   const isReplaced = state.nodes
     .allAt(record.address)
     .some((other) => other !== record && other.state === 'active');
-  if ((node.hasLeft || isReplaced) && record.state !== 'left') state.depart(record);
-  else if (record.state === 'active') state.fail(record);
+  if ((node.hasLeft || isReplaced) && record.state !== 'left') state.replica.depart(record);
+  else if (record.state === 'active') state.replica.fail(record);
   state.logger.info({ node: node.name, state: record.state }, 'tables: node is gone');
   bulkSync.peerGone(node.name);
   parts.comparison.peerGone(node.name);
@@ -154,7 +156,7 @@ function nodeGone(parts: EngineParts, node: ClusterNode): void {
 function forgetFailedAt({ state }: EngineParts, node: ClusterNode): void {
   if (state.nodes.failedCount === 0) return;
   for (const earlier of state.nodes.allAt(node.address)) {
-    if (earlier.name !== node.name && earlier.state === 'failed') state.depart(earlier);
+    if (earlier.name !== node.name && earlier.state === 'failed') state.replica.depart(earlier);
   }
 }
 

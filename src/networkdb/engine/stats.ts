@@ -1,11 +1,11 @@
 import type { LimitUse } from '../../memberlist/index.ts';
-import type { EngineParts } from './membership-events.ts';
+import type { SliceCounts } from '../../runtime/index.ts';
+import type { TableLimits } from '../config.ts';
 import type { LargeEventSender } from '../gossip/large-events.ts';
+import { spacesOf } from '../store/spaces.ts';
 import type { MemberLag } from '../sync/compare/lag.ts';
 import type { PeerSyncStats } from '../sync/sync-stats.ts';
-import type { TableLimits } from '../config.ts';
-import { spacesOf } from '../store/names.ts';
-import type { SliceCounts } from '../../runtime/time/slices.ts';
+import type { EngineParts } from './membership-events.ts';
 
 /** Sizes and counters of the tables of one node. */
 export interface TableStats {

@@ -1,30 +1,10 @@
 import type { KeptBytes } from '../../codec/index.ts';
 import { bytesOf, crc32, keepBytes, toHex } from '../../codec/index.ts';
 import { isWellFormed, utf8 } from '../../runtime/index.ts';
-import type { EntryAddress, EntryVersion } from '../store/entry.ts';
-import { isValidName, networkOf, spaceOf } from '../store/names.ts';
 import { MAX_ACCEPTED_TIME } from '../store/clocks.ts';
-
-/*
- * The file format for network-owned entries:
- *
- *   networkdb-tables 1                                             version of the format
- *   cluster "prod"                                                 label of the cluster, if it has one
- *   5f3a1c20 ["prod","flags","dark-mode","true","api-1",2012345]   checksum, network, table, key, value, writer, time
- *   9a02bb11 ["prod","flags","old",null,"api-2",2012399]           a deleted entry
- *   0c5e77d2 ["prod",1500000]                                      a record, see `forgotten-deletes.ts`
- *
- * Binary values are written as {"hex":"00ff"}. `#` starts a comment. The usual version order picks a
- * key's newest write, regardless of line order. Incomplete lines and lines with a bad checksum are
- * skipped, so truncation or corruption loses only the affected lines. A record follows all the entries
- * that it covers, and is ignored in a damaged file.
- */
-
-/** An entry read from the file. */
-export interface SavedEntry {
-  readonly address: EntryAddress;
-  readonly version: EntryVersion;
-}
+import type { EntryAddress, EntryVersion, SavedEntry } from '../store/entry.ts';
+import { isValidName } from '../store/names.ts';
+import { networkOf, spaceOf } from '../store/spaces.ts';
 
 /** Formats the file header. */
 export function logHead(label: string): string {

@@ -1,10 +1,10 @@
 import type { FileStore, GossipError, Timer } from '../../runtime/index.ts';
-import { TransportError, utf8Length } from '../../runtime/index.ts';
-import type { TableState } from '../table-state.ts';
+import { SliceScheduler, TransportError, utf8Length } from '../../runtime/index.ts';
+import type { Uses } from '../context.ts';
 import type { StoredEntry } from '../store/entry.ts';
-import { isLasting, placeKey } from '../store/names.ts';
-import { SliceScheduler } from '../../runtime/time/slices.ts';
-import { entryLine, LogReader, logHead, recordLine } from './tables-file-text.ts';
+import { placeKey } from '../store/map-keys.ts';
+import { isLasting } from '../store/spaces.ts';
+import { entryLine, logHead, LogReader, recordLine } from './tables-file-text.ts';
 
 /*
  * Persists network-owned entries in case all members stop. Changes are appended within a second. At
@@ -20,11 +20,13 @@ import { entryLine, LogReader, logHead, recordLine } from './tables-file-text.ts
  * failures are warnings: every member still has the entries in memory, and the write is retried.
  */
 
+type Context = Uses<'clock' | 'forgotten' | 'replica' | 'store' | 'warn'>;
+
 type Failure = GossipError | null;
 
 /** An append-only log of network-owned entries, with compaction. */
 export class TablesFile {
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #files: FileStore;
   readonly #path: string;
   readonly #label: string;
@@ -46,7 +48,7 @@ export class TablesFile {
   #closed: (() => void) | null = null;
 
   /** @param label - the label of the cluster; empty for none */
-  constructor(state: TableState, files: FileStore, path: string, label: Uint8Array) {
+  constructor(state: Context, files: FileStore, path: string, label: Uint8Array) {
     this.#state = state;
     this.#files = files;
     this.#path = path;
@@ -115,7 +117,7 @@ export class TablesFile {
     try {
       for (const line of text.split('\n')) {
         const saved = reader.read(line);
-        if (saved !== null) this.#state.restore(saved);
+        if (saved !== null) this.#state.replica.restore(saved);
         yield line.length;
       }
       for (const [space, record] of reader.end()) this.#state.forgotten.restore(space, record);

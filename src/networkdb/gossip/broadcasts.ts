@@ -2,11 +2,11 @@ import { encodeCompoundMessage } from '../../codec/index.ts';
 import { retransmitLimit } from '../../memberlist/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
-import type { TableState } from '../table-state.ts';
+import type { Uses } from '../context.ts';
 import type { EntryAddress } from '../store/entry.ts';
-import { networkOf } from '../store/names.ts';
-import type { Ring, Side } from './name-order.ts';
-import { buildRing, SIDES } from './name-order.ts';
+import { networkOf } from '../store/spaces.ts';
+import type { Circle, Side } from './name-order.ts';
+import { buildCircle, SIDES } from './name-order.ts';
 
 /*
  * The table events that wait to be gossiped to the members of one space. There are five lists:
@@ -26,6 +26,10 @@ import { buildRing, SIDES } from './name-order.ts';
  * event of each key is queued.
  */
 
+type Context = Uses<
+  'attachments' | 'clock' | 'counters' | 'limits' | 'localName' | 'membership' | 'nodes' | 'options'
+>;
+
 /** Maximum overhead per part of a compound. Exact for parts of 128 bytes to 16 KiB. */
 const PART_OVERHEAD_BYTES = 6;
 
@@ -38,13 +42,13 @@ const COMPOUND_OVERHEAD_BYTES = 5;
 /** Overhead of a table event that is alone in its packet. */
 export const EVENT_OVERHEAD_BYTES: number = PART_OVERHEAD_BYTES + COMPOUND_OVERHEAD_BYTES;
 
-/** Minimum sends to a silent neighbour until the ring is stable. At 25% loss, they miss 1 event in 65,000. */
+/** Minimum sends to a silent neighbour until the circle is stable. At 25% loss, they miss 1 event in 65,000. */
 const NEIGHBOUR_SENDS = 8;
 
-/** After this long without a change, all members are assumed to see the same ring. */
+/** After this long without a change, all members are assumed to see the same circle. */
 const STABLE_AFTER_MS = 5_000;
 
-/** Share of the sends that a stable ring needs: 5 instead of 8 to a neighbour. */
+/** Share of the sends that a stable circle needs: 5 instead of 8 to a neighbour. */
 const STABLE_SHARE = 0.6;
 
 /** How many events may be skipped because they do not fit in the rest of a packet. */
@@ -80,12 +84,12 @@ export class Broadcasts {
   readonly space: string;
   readonly lists: Readonly<Record<FreshList | Side, EventList>>;
   readonly #all: readonly EventList[];
-  readonly #state: TableState;
-  #ring: Ring | null = null;
+  readonly #state: Context;
+  #circle: Circle | null = null;
   /** When a neighbour last needed a retransmission. */
   #lossSeenAt = -Infinity;
 
-  constructor(state: TableState, space: string) {
+  constructor(state: Context, space: string) {
     this.#state = state;
     this.space = space;
     const onFull = (): void => state.limits.reached('maxQueuedEvents', { network: space });
@@ -94,12 +98,12 @@ export class Broadcasts {
     this.#all = Object.values(this.lists);
   }
 
-  /** The recipients. The ring is rebuilt only when the members change. */
-  get ring(): Ring {
+  /** The recipients. The circle is rebuilt only when the members change. */
+  get circle(): Circle {
     const participants = this.#state.attachments.participants(networkOf(this.space));
-    if (this.#ring?.participants === participants) return this.#ring;
-    this.#ring = buildRing(this.#state, this.space, participants);
-    return this.#ring;
+    if (this.#circle?.participants === participants) return this.#circle;
+    this.#circle = buildCircle(this.#state, this.space, participants);
+    return this.#circle;
   }
 
   /** Length of the longest list. */
@@ -153,7 +157,7 @@ export class Broadcasts {
     const events = own.concat(this.lists.relay.take(budget));
     this.#retransmit('own', own);
     for (const side of SIDES) {
-      if (this.ring[side] === undefined) continue;
+      if (this.circle[side] === undefined) continue;
       const unacked = events.filter(({ ackedBy }) => ackedBy !== side && ackedBy !== 'both');
       this.#retransmit(side, unacked);
     }
@@ -191,13 +195,13 @@ export class Broadcasts {
   }
 
   /**
-   * A stable ring reaches every member whatever its size, and comparison repairs the rare miss. So the limit
-   * then does not grow with the ring, and the last sends are saved. Local writes keep all
+   * A stable circle reaches every member whatever its size, and comparison repairs the rare miss. So the limit
+   * then does not grow with the circle, and the last sends are saved. Local writes keep all
    * their sends while packets get lost, because those shorten the slowest deliveries.
    */
   #sendLimit(list: RepeatList): number {
     const { clock, options } = this.#state;
-    const { allCompare, builtAt, participants } = this.ring;
+    const { allCompare, builtAt, participants } = this.circle;
     const minSends = list === 'own' ? 0 : NEIGHBOUR_SENDS;
     const stableSince = list === 'own' ? Math.max(builtAt, this.#lossSeenAt) : builtAt;
     return allCompare && clock.now() - stableSince >= STABLE_AFTER_MS
@@ -212,9 +216,9 @@ export class Broadcasts {
   }
 
   #sideOf(from: Address): Side | null {
-    const { ring } = this;
+    const { circle } = this;
     for (const side of SIDES) {
-      const name = ring[side];
+      const name = circle[side];
       const record = name === undefined ? undefined : this.#state.nodes.get(name);
       if (record !== undefined && sameAddress(record.address, from)) return side;
     }
@@ -234,11 +238,11 @@ export interface TakeBudget {
   maxEventBytes?: number;
 }
 
-/** A link of a circular list. Only the head has no event. */
-class Link {
+/** A cell of a circular list. Only the head has no event. */
+class Cell {
   readonly event: WaitingEvent | null;
-  older: Link = this;
-  newer: Link = this;
+  older: Cell = this;
+  newer: Cell = this;
 
   constructor(event: WaitingEvent | null) {
     this.event = event;
@@ -261,9 +265,9 @@ export class EventList {
   readonly #maxEvents: number;
   readonly #onFull: () => void;
   /** By send count. */
-  readonly #heads: Link[] = [];
+  readonly #heads: Cell[] = [];
   /** By table, then by key. One joined key would have to be built and hashed for every event. */
-  readonly #links = new Map<string, Map<string, Link>>();
+  readonly #cells = new Map<string, Map<string, Cell>>();
 
   /** Above `maxEvents`, the list evicts the oldest of the most often sent events and calls `onFull`. */
   constructor(maxEvents: number, onFull: () => void) {
@@ -272,22 +276,22 @@ export class EventList {
   }
 
   get({ table, key }: Place): WaitingEvent | undefined {
-    return this.#links.get(table)?.get(key)?.event ?? undefined;
+    return this.#cells.get(table)?.get(key)?.event ?? undefined;
   }
 
   /** Adds an event, replacing any with the same key. */
   put(event: WaitingEvent): void {
     this.delete(event);
-    while (this.#heads.length <= event.sends) this.#heads.push(new Link(null));
-    const head = this.#heads[event.sends] as Link;
-    const link = new Link(event);
-    link.older = head.older;
-    link.newer = head;
-    head.older.newer = link;
-    head.older = link;
-    const links = this.#links.get(event.table) ?? new Map<string, Link>();
-    if (links.size === 0) this.#links.set(event.table, links);
-    links.set(event.key, link);
+    while (this.#heads.length <= event.sends) this.#heads.push(new Cell(null));
+    const head = this.#heads[event.sends] as Cell;
+    const cell = new Cell(event);
+    cell.older = head.older;
+    cell.newer = head;
+    head.older.newer = cell;
+    head.older = cell;
+    const cells = this.#cells.get(event.table) ?? new Map<string, Cell>();
+    if (cells.size === 0) this.#cells.set(event.table, cells);
+    cells.set(event.key, cell);
     this.#count(event, 1);
     this.work += 1;
     if (this.length > this.#maxEvents) this.#dropOne();
@@ -295,14 +299,14 @@ export class EventList {
 
   /** @returns whether the key had an event */
   delete({ table, key }: Place): boolean {
-    const links = this.length === 0 ? undefined : this.#links.get(table);
-    const link = links?.get(key);
-    if (links === undefined || link === undefined) return false;
-    if (links.size === 1) this.#links.delete(table);
-    else links.delete(key);
-    link.older.newer = link.newer;
-    link.newer.older = link.older;
-    this.#count(link.event as WaitingEvent, -1);
+    const cells = this.length === 0 ? undefined : this.#cells.get(table);
+    const cell = cells?.get(key);
+    if (cells === undefined || cell === undefined) return false;
+    if (cells.size === 1) this.#cells.delete(table);
+    else cells.delete(key);
+    cell.older.newer = cell.newer;
+    cell.newer.older = cell.older;
+    this.#count(cell.event as WaitingEvent, -1);
     return true;
   }
 
@@ -318,8 +322,8 @@ export class EventList {
     let left = limitBytes - overheadBytes;
     let skips = LOOKAHEAD;
     for (const head of sentUntil === undefined ? this.#heads.slice(0, 1) : this.#heads.slice(1)) {
-      for (let link = head.newer; link.event !== null && left > 0 && skips > 0; link = link.newer) {
-        const { event } = link;
+      for (let cell = head.newer; cell.event !== null && left > 0 && skips > 0; cell = cell.newer) {
+        const { event } = cell;
         this.work += 1;
         if (sentUntil !== undefined && event.sentAt > sentUntil) break;
         if (event.message.length <= left) {

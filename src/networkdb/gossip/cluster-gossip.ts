@@ -2,13 +2,17 @@ import { encodeNetworkEvent, encodeNodeEvent, GOSSIP_TYPE, wrapGossip } from '..
 import type { Broadcast } from '../../memberlist/index.ts';
 import { BroadcastQueue } from '../../memberlist/index.ts';
 import { sample } from '../../runtime/index.ts';
-import type { TableState } from '../table-state.ts';
-import { tupleKey } from '../store/names.ts';
+import type { Uses } from '../context.ts';
+import { tupleKey } from '../store/map-keys.ts';
 
 /*
  * Gossips joins and leaves, of the cluster (node events) and of networks (network events). They go to the
  * whole cluster in membership packets. Relayed events keep their bytes, so that unknown fields survive.
  */
+
+type Context = Uses<
+  'attachments' | 'limits' | 'localName' | 'membership' | 'nodes' | 'options' | 'pacer' | 'random'
+>;
 
 /** Maximum number of members notified directly when we join or leave a network. */
 const MAX_NOTIFIED = 128;
@@ -16,9 +20,9 @@ const MAX_NOTIFIED = 128;
 /** The queue of node and network events. */
 export class ClusterGossip {
   readonly #events: BroadcastQueue;
-  readonly #state: TableState;
+  readonly #state: Context;
 
-  constructor(state: TableState) {
+  constructor(state: Context) {
     const { retransmitMult, limits } = state.options;
     const nodeCount = (): number => state.nodes.activeCount;
     const options = { nodeCount, retransmitMult, maxQueued: limits.maxQueuedEvents };

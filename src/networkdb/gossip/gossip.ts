@@ -2,21 +2,21 @@ import type { TableEventReader } from '../../codec/index.ts';
 import { GOSSIP_TYPE, wrapGossip } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import { randomBelow, Ticker } from '../../runtime/index.ts';
-import type { TableState } from '../table-state.ts';
+import type { Uses } from '../context.ts';
+import { PACKET_WINDOW_MS } from '../peers/pacing.ts';
 import type { EntryAddress } from '../store/entry.ts';
-import { spacesOf } from '../store/names.ts';
+import { spacesOf } from '../store/spaces.ts';
 import type { FreshList, RepeatList, WaitingEvent } from './broadcasts.ts';
 import { Broadcasts, EVENT_OVERHEAD_BYTES, messageOf } from './broadcasts.ts';
 import type { LargeEventSender } from './large-events.ts';
 import { SIDES } from './name-order.ts';
 import type { Batch } from './stream-gossip.ts';
 import { BATCH_BYTES, StreamGossip } from './stream-gossip.ts';
-import { PACKET_WINDOW_MS } from '../peers/pacing.ts';
 
 /*
  * Sends table events to members of their network.
  *
- *   fresh      batched and sent within 4 ms to both ring neighbours and to random members, so that a
+ *   fresh      batched and sent within 4 ms to both circle neighbours and to random members, so that a
  *              few short hops reach every member
  *   ticker     retransmits local writes to random members, and relayed events to any neighbour that
  *              has not sent them back. Each tick covers the whole queue as pacing allows. The ticker
@@ -31,6 +31,21 @@ import { PACKET_WINDOW_MS } from '../peers/pacing.ts';
  * slice by slice would trickle them out as packets. Nothing is drained while there are no peers,
  * because each event has a limited number of sends.
  */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'counters'
+  | 'life'
+  | 'limits'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'pacer'
+  | 'random'
+  | 'slices'
+>;
 
 const PROMPT_DELAY_MS = 4;
 /** The first local write after a pause waits less, since it is rarely followed by others to batch it with. */
@@ -58,7 +73,7 @@ export class TableGossip {
   readonly streams: StreamGossip;
   /** Received stream messages that are still being applied. */
   incomingStreams = 0;
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #largeEvents: LargeEventSender;
   /** The queues with events, so that idle ones are never scanned. Emptied ones are removed lazily. */
   readonly #busy = new Set<Broadcasts>();
@@ -75,7 +90,7 @@ export class TableGossip {
   #sentPackets = 0;
   #isStarted = false;
 
-  constructor(state: TableState, largeEvents: LargeEventSender) {
+  constructor(state: Context, largeEvents: LargeEventSender) {
     this.#state = state;
     this.#largeEvents = largeEvents;
     this.streams = new StreamGossip(state, (batch) => {
@@ -126,7 +141,7 @@ export class TableGossip {
       this.#busy.add(queue);
       this.sendSoon(isFirst ? FIRST_DELAY_MS : PROMPT_DELAY_MS);
     } else if (options.oversize === 'reliable') {
-      this.#largeEvents.send(address, message, queue.ring);
+      this.#largeEvents.send(address, message, queue.circle);
     } else counters.add('tables.oversize.bulkOnly');
   }
 
@@ -139,7 +154,7 @@ export class TableGossip {
   relay(event: TableEventReader, path: EventPath, from?: Address): void {
     const { counters, nodes, options } = this.#state;
     const queue = this.#queueOf(event.network);
-    if (path === 'repair' && queue.ring.allCompare) return;
+    if (path === 'repair' && queue.circle.allCompare) return;
     const isSynced = path === 'bulk-sync';
     if (isSynced && queue.relayLength > MAX_RELAYED_ON_SYNC) {
       counters.add('tables.relay.skipped');
@@ -152,14 +167,14 @@ export class TableGossip {
       this.#busy.add(queue);
       this.sendSoon();
     } else if (isSynced && nodes.isForeign(event.owner) && options.oversize === 'reliable') {
-      this.#largeEvents.send(event, message, queue.ring, event.owner);
+      this.#largeEvents.send(event, message, queue.circle, event.owner);
     }
   }
 
   /** Schedules a send, after a new event was queued or a new peer appeared. */
   sendSoon(delayMs: number = PROMPT_DELAY_MS): void {
     if (this.#prompt !== null || !this.#isStarted || this.#busy.size === 0) return;
-    this.#prompt = this.#state.after(delayMs, () => this.#sendFresh());
+    this.#prompt = this.#state.life.after(delayMs, () => this.#sendFresh());
   }
 
   #queueOf(space: string): Broadcasts {
@@ -210,7 +225,7 @@ export class TableGossip {
 
   /** @returns whether any events were deferred */
   #sendFreshOf(queue: Broadcasts): boolean {
-    if (queue.ring.peers.length === 0) return false;
+    if (queue.circle.peers.length === 0) return false;
     const { own, relay, streamed } = queue.lists;
     // Local writes always go first.
     this.#spread(queue, 'own', STREAM_ABOVE_BYTES);
@@ -250,7 +265,7 @@ export class TableGossip {
     const { pacer } = this.#state;
     if (!pacer.hasCredit()) return false;
     this.#tries += 1;
-    const { next, previous, peers } = queue.ring;
+    const { next, previous, peers } = queue.circle;
     // A neighbour that has the event gets it too. That acts as our acknowledgement.
     const neighbours = [next, previous].filter((name) => name !== undefined);
     const recipients = this.#choose(peers, neighbours);
@@ -262,22 +277,25 @@ export class TableGossip {
   /** Retransmits queued events, least often sent first, over several event loop turns if needed. */
   #repeat(): void {
     const isDone = this.#takeTurns(this.#due.repeats, (queue) => {
-      const { ring } = queue;
-      if (ring.next !== undefined && ring.previous === undefined) queue.joinSides();
-      // Neighbours go first, because the ring guarantees that every member is reached.
-      const lists = [...SIDES.filter((side) => ring[side] !== undefined), 'own' as const];
+      const { circle } = queue;
+      if (circle.next !== undefined && circle.previous === undefined) queue.joinSides();
+      // Neighbours go first, because the circle guarantees that every member is reached.
+      const lists = [...SIDES.filter((side) => circle[side] !== undefined), 'own' as const];
       return lists.map((list) => this.#repeatList(queue, list)).includes(true);
     });
-    this.#restOfRound = isDone ? null : this.#state.after(PACKET_WINDOW_MS, () => this.#repeat());
+    this.#restOfRound = isDone
+      ? null
+      : this.#state.life.after(PACKET_WINDOW_MS, () => this.#repeat());
   }
 
   /** Retransmits to a neighbour, or else to random members. @returns whether any events were deferred */
   #repeatList(queue: Broadcasts, list: RepeatList): boolean {
-    const neighbour = list === 'own' ? undefined : queue.ring[list];
+    const neighbour = list === 'own' ? undefined : queue.circle[list];
     const { pacer } = this.#state;
     while (queue.lists[list].repeatBytes > 0) {
       this.#tries += 1;
-      const recipients = neighbour === undefined ? this.#choose(queue.ring.peers, []) : [neighbour];
+      const recipients =
+        neighbour === undefined ? this.#choose(queue.circle.peers, []) : [neighbour];
       if (recipients.length === 0) return false;
       if (!pacer.hasSpareCredit() || !pacer.hasRoomFor(recipients)) return true;
       if (!this.#send(recipients, queue.takeRepeats(list, this.#sentUntil))) return false;
@@ -294,7 +312,7 @@ export class TableGossip {
     const skipped = neighbours.length === 2 && peers.length - 4 > wanted ? 4 : neighbours.length;
     const first = Math.ceil(skipped / 2);
     const others = peers.length - skipped;
-    // Floyd's sampling algorithm: one draw per result, whatever the size of the ring.
+    // Floyd's sampling algorithm: one draw per result, whatever the size of the circle.
     for (let last = Math.max(0, others - wanted); last < others; last += 1) {
       const drawn = peers[first + randomBelow(random, last + 1)] as string;
       chosen.push(chosen.includes(drawn) ? (peers[first + last] as string) : drawn);

@@ -1,10 +1,10 @@
 import type { Timer } from '../../runtime/index.ts';
-import type { TableState } from '../table-state.ts';
+import type { Uses } from '../context.ts';
 import { FEATURE } from '../peers/capabilities.ts';
 import type { EntryAddress } from '../store/entry.ts';
-import { placeKey, tupleKey } from '../store/names.ts';
+import { placeKey, tupleKey } from '../store/map-keys.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
-import type { Ring } from './name-order.ts';
+import type { Circle } from './name-order.ts';
 
 /*
  * Sends events too large for a packet. In Go they stay queued forever and spread only by bulk sync.
@@ -19,6 +19,19 @@ import type { Ring } from './name-order.ts';
  * For an event from a Go node, the first non-Go member that receives it by bulk sync does the sending.
  */
 
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'counters'
+  | 'life'
+  | 'limits'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'pacer'
+>;
+
 const MAX_STREAMS = 8;
 
 /** Late joiners that are served at once. Each gets all our entries. */
@@ -32,7 +45,7 @@ const SETTLE_MS = 500;
 
 /** Sends large events by stream. */
 export class LargeEventSender {
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #bulkSync: BulkSync;
   readonly #queue = new Map<string, { message: Uint8Array; peers: string[] }>();
   /** By network and peer, oldest first. */
@@ -43,7 +56,7 @@ export class LargeEventSender {
   #inFlight = 0;
   #timer: Timer | null = null;
 
-  constructor(state: TableState, bulkSync: BulkSync) {
+  constructor(state: Context, bulkSync: BulkSync) {
     this.#state = state;
     this.#bulkSync = bulkSync;
   }
@@ -58,11 +71,11 @@ export class LargeEventSender {
    *
    * @param owner - the writer, which is skipped
    */
-  send(address: EntryAddress, message: Uint8Array, ring: Ring, owner?: string): void {
+  send(address: EntryAddress, message: Uint8Array, circle: Circle, owner?: string): void {
     const { clock, counters, limits, options } = this.#state;
     if (owner === undefined) this.#lastWriteAt = clock.now();
     const { maxQueuedEvents, maxWaitingBytes } = options.limits;
-    const peers = ring.peers.filter((name) => name !== owner);
+    const peers = circle.peers.filter((name) => name !== owner);
     if (peers.length === 0) return;
     const key = placeKey(address);
     this.#remove(key);
@@ -90,7 +103,7 @@ export class LargeEventSender {
     }
     const joiner = { network, peer, isDue: false };
     this.#lateJoiners.set(id, joiner);
-    this.#state.after(SETTLE_MS, () => {
+    this.#state.life.after(SETTLE_MS, () => {
       joiner.isDue = true;
       this.#pushToJoiners();
     });
@@ -121,7 +134,7 @@ export class LargeEventSender {
       const [next] = this.#queue;
       if (next === undefined || this.#timer !== null) return;
       if (!pacer.hasCredit()) {
-        this.#timer = this.#state.after(pacer.msUntilCredit(), () => {
+        this.#timer = this.#state.life.after(pacer.msUntilCredit(), () => {
           this.#timer = null;
           this.#pump();
         });

@@ -1,15 +1,17 @@
-import type { TableState } from '../table-state.ts';
+import type { Uses } from '../context.ts';
 import { FEATURE } from '../peers/capabilities.ts';
-import { isLasting } from '../store/names.ts';
+import { isLasting } from '../store/spaces.ts';
 
 /*
- * The members of a network form a ring in name order, so nodes with the same member list see the same
- * ring. Events go to both neighbours and to random members. A node may stop sending an event once both
+ * The members of a network form a circle in name order, so nodes with the same member list see the same
+ * circle. Events go to both neighbours and to random members. A node may stop sending an event once both
  * neighbours have sent it. Random gossip alone needs about 14 copies per member to miss only one in a
- * million. With the ring, a member is missed only if both neighbours fail to reach it.
+ * million. With the circle, a member is missed only if both neighbours fail to reach it.
  *
- * Network-owned entries (`names.ts`) use a separate ring of the members that support them.
+ * Network-owned entries (`names.ts`) use a separate circle of the members that support them.
  */
+
+type Context = Uses<'clock' | 'localName' | 'nodes'>;
 
 /** One of the two neighbours. */
 export type Side = 'next' | 'previous';
@@ -17,15 +19,15 @@ export type Side = 'next' | 'previous';
 /** Both sides, in sending order. */
 export const SIDES: readonly Side[] = ['next', 'previous'];
 
-/** The ring of one space, as this node sees it. */
-export interface Ring {
-  /** The network's member list that the ring was built from. */
+/** The circle of one space, as this node sees it. */
+export interface Circle {
+  /** The network's member list that the circle was built from. */
   readonly participants: readonly string[];
-  /** The other members in ring order, from `next` to `previous`. */
+  /** The other members in circle order, from `next` to `previous`. */
   readonly peers: readonly string[];
   /** Undefined if we are alone or have left the network. */
   readonly next: string | undefined;
-  /** Also undefined in a ring of two, where it would equal `next`. */
+  /** Also undefined in a circle of two, where it would equal `next`. */
   readonly previous: string | undefined;
   /** Whether all members compare tables, and so fetch missing entries themselves. */
   readonly allCompare: boolean;
@@ -33,11 +35,11 @@ export interface Ring {
 }
 
 /** @param participants - the members of the space's network, in name order */
-export function buildRing(
-  { clock, localName, nodes }: TableState,
+export function buildCircle(
+  { clock, localName, nodes }: Context,
   space: string,
   participants: readonly string[],
-): Ring {
+): Circle {
   const at = participants.indexOf(localName);
   const isMember = at >= 0;
   let peers = isMember

@@ -1,11 +1,11 @@
 import { sample } from '../../runtime/index.ts';
-import type { TableState } from '../table-state.ts';
+import type { Uses } from '../context.ts';
 import type { Broadcasts, FreshList, WaitingEvent } from './broadcasts.ts';
 
 /*
  * Sends large backlogs by stream. Streams are reliable, so each member relays an event only once: to its
- * successor in the ring and to one random member. The random member adds speed, since each hop doubles
- * the coverage. The ring guarantees that every member is reached. An unreachable successor is skipped,
+ * successor in the circle and to one random member. The random member adds speed, since each hop doubles
+ * the coverage. The circle guarantees that every member is reached. An unreachable successor is skipped,
  * and after a few failures in a row the batch falls back to packets.
  *
  * Each peer has its own queue (lane), so a slow peer delays no other. A full lane counts as a failure.
@@ -13,6 +13,8 @@ import type { Broadcasts, FreshList, WaitingEvent } from './broadcasts.ts';
  * resent to the following member if the successor fails. Members that compare tables repair that gap sooner
  * by themselves. Among nine that cannot, the slowest of 8 crashes delays a batch by 5 s with this and 25 s without.
  */
+
+type Context = Uses<'clock' | 'counters' | 'membership' | 'pacer' | 'random'>;
 
 /** Maximum size of a batch. */
 export const BATCH_BYTES = 262_144;
@@ -45,14 +47,14 @@ type Lane = { readonly message: Uint8Array; readonly failed: () => void }[];
 
 /** Sends batches of fresh events by stream. */
 export class StreamGossip {
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #onUndeliverable: (batch: Batch) => void;
   readonly #lanes = new Map<string, Lane>();
   /** Recent batches for successors, oldest first. */
   readonly #served = new Set<Served>();
   #servedBytes = 0;
 
-  constructor(state: TableState, onUndeliverable: (batch: Batch) => void) {
+  constructor(state: Context, onUndeliverable: (batch: Batch) => void) {
     this.#state = state;
     this.#onUndeliverable = onUndeliverable;
   }
@@ -65,7 +67,7 @@ export class StreamGossip {
   /** Sends a batch to our successor and to one random member. */
   spread(batch: Batch): void {
     this.#serve(batch);
-    const [lucky] = sample(this.#state.random, batch.queue.ring.peers.slice(1), 1);
+    const [lucky] = sample(this.#state.random, batch.queue.circle.peers.slice(1), 1);
     if (lucky !== undefined) this.#deliver(lucky, batch, () => undefined);
   }
 
@@ -79,7 +81,7 @@ export class StreamGossip {
   }
 
   /** Sends to the first successor, or to those after it when that fails. */
-  #serve(batch: Batch, successors = batch.queue.ring.peers.slice(0, 1 + MAX_PASSED_OVER)): void {
+  #serve(batch: Batch, successors = batch.queue.circle.peers.slice(0, 1 + MAX_PASSED_OVER)): void {
     const [peer, ...later] = successors;
     if (peer === undefined) return this.#onUndeliverable(batch);
     const served = { peer, batch, at: this.#state.clock.now() };

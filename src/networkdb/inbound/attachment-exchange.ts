@@ -10,12 +10,12 @@ import {
   NO_BYTES,
   wrapGossip,
 } from '../../codec/index.ts';
+import type { Uses } from '../context.ts';
 import type { Attachment } from '../peers/attachments.ts';
 import { bucketOf, SUM_BUCKETS } from '../peers/attachments.ts';
 import { addSum, encodeSum, noSum } from '../store/sums.ts';
 import type { HandlerParts } from './handlers.ts';
 import { handleNetworkEvent, handleNodeEvent } from './handlers.ts';
-import type { TableState } from '../table-state.ts';
 
 /*
  * Exchanges attachments (which node is on which network) in the membership push/pull. They are not
@@ -25,6 +25,8 @@ import type { TableState } from '../table-state.ts';
  * cached per peer. Incoming state is merged entry by entry, in slices. The same slices re-encode the
  * changed peers, so that the cache is ready for the next exchange.
  */
+
+type Context = Uses<'attachments' | 'counters' | 'drop' | 'localName' | 'networkClock'>;
 
 /** Space reserved for the local name, the clock and the envelope. */
 const FRAME_BYTES = 1_024;
@@ -44,7 +46,7 @@ const BUCKET_BYTES = 4;
  * Sums exclude leaves and the attachments of failed nodes, because a later member never learns of those.
  * A missed leave still shows, as a join that only one side counts.
  */
-export function attachmentSum({ attachments, localName }: TableState): Uint8Array {
+export function attachmentSum({ attachments, localName }: Context): Uint8Array {
   const { count, buckets } = attachments.sums(localName);
   if (count > MAX_IN_ONE_SUM)
     return Uint8Array.from(buckets.flatMap((sum) => [...encodeSum(sum).subarray(0, BUCKET_BYTES)]));
@@ -54,7 +56,7 @@ export function attachmentSum({ attachments, localName }: TableState): Uint8Arra
 }
 
 /** Returns the peers in the buckets whose sums differ. Returns all unless both sides have buckets. */
-function peersToSend(state: TableState, theirs: Uint8Array): Iterable<string> {
+function peersToSend(state: Context, theirs: Uint8Array): Iterable<string> {
   const peers = state.attachments.peers();
   if (theirs.length !== SUM_BUCKETS * BUCKET_BYTES) return peers;
   const ours = attachmentSum(state);
@@ -72,7 +74,7 @@ function peersToSend(state: TableState, theirs: Uint8Array): Iterable<string> {
  * @param peerSum - the peer's {@link attachmentSum}, if it sent one
  */
 export function localPushPull(
-  state: TableState,
+  state: Context,
   join: boolean,
   peerSum: Uint8Array = NO_BYTES,
 ): Uint8Array {
@@ -132,7 +134,7 @@ export function* mergePushPull(parts: HandlerParts, bytes: Uint8Array): Generato
   }
 }
 
-function encodedPeer({ attachments }: TableState, node: string): Uint8Array {
+function encodedPeer({ attachments }: Context, node: string): Uint8Array {
   return attachments.encodedPeer(node, (networks) =>
     encodeAttachments(
       [...networks].map(([network, attachment]) => entryOf(node, network, attachment)),

@@ -1,5 +1,5 @@
-import type { TableState } from '../table-state.ts';
-import { ExpiringSet } from '../../runtime/time/expiring-set.ts';
+import { ExpiringSet } from '../../runtime/index.ts';
+import type { Uses } from '../context.ts';
 
 /*
  * Buffers events that arrive before their prerequisite: a write before its owner's attachment, or an
@@ -7,6 +7,8 @@ import { ExpiringSet } from '../../runtime/time/expiring-set.ts';
  * the event is kept for a few seconds and replayed when it arrives. Go rejects such events, so an entry
  * written right after a join may wait for the next bulk sync.
  */
+
+type Context = Uses<'clock' | 'counters' | 'limits' | 'options'>;
 
 /** Milliseconds that an early event is kept. */
 export const EARLY_EVENT_MS = 5_000;
@@ -25,12 +27,12 @@ export interface EarlyEvent {
 
 /** The buffered events, oldest first. */
 export class EarlyEvents {
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #byNode = new Map<string, Set<EarlyEvent>>();
   readonly #all: ExpiringSet<EarlyEvent>;
   #bytes = 0;
 
-  constructor(state: TableState) {
+  constructor(state: Context) {
     this.#state = state;
     this.#all = new ExpiringSet(state.clock, EARLY_EVENT_MS, (event) => this.#drop(event));
   }

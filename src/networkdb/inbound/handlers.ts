@@ -1,33 +1,53 @@
 import type { NetworkEvent, NodeEvent } from '../../codec/index.ts';
 import { decodeNetworkEvent, encodeNetworkEvent, TableEventReader } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
-import { resolveCollision } from '../corrections/equal-times.ts';
-import type { Conflicts } from '../corrections/conflicts.ts';
-import type { EarlyEvents } from './early-events.ts';
-import type { EntryVersion, StoredEntry } from '../store/entry.ts';
-import { compareVersions } from '../store/entry.ts';
-import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
-import type { EventPath, TableGossip } from '../gossip/gossip.ts';
-import type { Writer } from '../writer.ts';
-import type { StaleStateRefuter } from '../corrections/refutations.ts';
-import type { LamportClock } from '../store/clocks.ts';
-import { isLasting, isValidName, lastingExpiry, networkOf } from '../store/names.ts';
 import { MAX_RESIDUAL_MS } from '../config.ts';
+import type { Uses } from '../context.ts';
+import type { Conflicts } from '../corrections/conflicts.ts';
+import { resolveCollision } from '../corrections/equal-times.ts';
 import type { OwnerNotices } from '../corrections/owner-notices.ts';
 import type { Reassertions } from '../corrections/reassertions.ts';
+import type { StaleStateRefuter } from '../corrections/refutations.ts';
 import { handleUnknownOwner } from '../corrections/unknown-owners.ts';
+import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
+import type { EventPath, TableGossip } from '../gossip/gossip.ts';
+import type { DropReason } from '../node-services.ts';
+import type { LamportClock } from '../store/clocks.ts';
+import type { EntryVersion, StoredEntry } from '../store/entry.ts';
+import { compareVersions } from '../store/entry.ts';
+import { isValidName } from '../store/names.ts';
+import { isLasting, lastingExpiry, networkOf } from '../store/spaces.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import type { TableComparison } from '../sync/compare/comparison.ts';
-import type { DropReason, TableState } from '../table-state.ts';
+import type { Writer } from '../writer.ts';
+import type { EarlyEvents } from './early-events.ts';
 
 /*
  * Synchronous handlers for cluster events. Events may be reordered, duplicated, late or forged.
  * Handlers never throw: they drop stale or invalid events and count them by reason.
  */
 
+type Context = Uses<
+  | 'attachments'
+  | 'countdown'
+  | 'counters'
+  | 'drop'
+  | 'forgotten'
+  | 'limits'
+  | 'localName'
+  | 'networkClock'
+  | 'nodes'
+  | 'options'
+  | 'random'
+  | 'replica'
+  | 'store'
+  | 'tableClock'
+  | 'warn'
+>;
+
 /** The parts of the engine that the handlers use. */
 export interface HandlerParts {
-  readonly state: TableState;
+  readonly state: Context;
   readonly gossip: TableGossip;
   readonly clusterGossip: ClusterGossip;
   readonly writer: Writer;
@@ -77,7 +97,7 @@ export function handleNodeEvent(parts: HandlerParts, event: NodeEvent, inner: Ui
   if ((record.time ?? 0) >= time) return state.drop('stale');
   record.time = time;
   if (record.state !== 'active' || event.kind === 'join') return;
-  state.depart(record);
+  state.replica.depart(record);
   clusterGossip.relayNodeEvent(inner);
 }
 
@@ -112,8 +132,8 @@ export function handleNetworkEvent(
   }
   const isNew = kind === 'join' && known?.isLeaving !== false;
   if (isNew && !hasRoomForAttachment(state, node, network)) return state.drop('limit');
-  if (kind === 'join') state.attach(node, network, time);
-  else state.detach(node, network, time);
+  if (kind === 'join') state.replica.attach(node, network, time);
+  else state.replica.detach(node, network, time);
   if (path === 'gossip' || path === 'stream') clusterGossip.relayNetworkEvent(network, node, inner);
   if (kind === 'join') replay(parts, node, network);
 }
@@ -190,7 +210,7 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean 
   // Only values from a bulk sync share pages: see `kept-pages.ts`.
   const version =
     source.path === 'bulk-sync' ? write : { time, owner, isDeleted, value: write.value };
-  state.write(write, version, expiresAt, 'remote', held ?? null);
+  state.replica.write(write, version, expiresAt, 'remote', held ?? null);
   countAccepted(state, source);
   // Relay an unknown delete only while it is young: it may have overtaken a create that peers hold (Go
   // waits for the next sync). An old one was already reaped here and would circulate forever.
@@ -220,17 +240,17 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
     state.forgotten.drop(network);
     return refuse(state, 'limit');
   }
-  state.write(write, version, expiresAt, 'remote', held ?? null);
+  state.replica.write(write, version, expiresAt, 'remote', held ?? null);
   countAccepted(state, source);
   return true;
 }
 
-function refuse(state: TableState, reason: DropReason): false {
+function refuse(state: Context, reason: DropReason): false {
   state.drop(reason);
   return false;
 }
 
-function countAccepted({ counters }: TableState, { path }: Source): void {
+function countAccepted({ counters }: Context, { path }: Source): void {
   counters.add('tables.accepted');
   if (path === 'repair') counters.add('tables.comparisons.fetched');
 }
@@ -266,7 +286,7 @@ function rank(
  * and peers that missed the restart include them in bulk syncs. Only the new process may send them again,
  * because its own writes may have arrived before the news of the restart.
  */
-function isFromFormerProcess({ formerEntries }: TableState, write: Write): boolean {
+function isFromFormerProcess({ replica: { formerEntries } }: Context, write: Write): boolean {
   const former = formerEntries.get(write.owner)?.tables;
   const frozen = former?.find(
     ({ network, table }) => network === write.network && table === write.table,
@@ -283,14 +303,14 @@ function problemOf(event: TableEventReader, maxValueBytes: number): DropReason |
 }
 
 /** Milliseconds until the entry expires, or 0 for never. Caps the value that the peer requested. */
-function residualOf(state: TableState, event: TableEventReader): number {
+function residualOf(state: Context, event: TableEventReader): number {
   const isOwnerFailed = state.nodes.isFailed(event.owner);
   if (event.kind !== 'delete' && !isOwnerFailed) return 0;
   if (event.residualReapSeconds <= 0) return state.options.reapEntryMs;
   return Math.min(event.residualReapSeconds * 1000, MAX_RESIDUAL_MS);
 }
 
-function hasRoomForAttachment(state: TableState, node: string, network: string): boolean {
+function hasRoomForAttachment(state: Context, node: string, network: string): boolean {
   const { maxNetworks, maxNetworksPerNode } = state.options.limits;
   const { attachments, limits } = state;
   if (attachments.networkCountOf(node) >= maxNetworksPerNode) {
@@ -304,7 +324,7 @@ function hasRoomForAttachment(state: TableState, node: string, network: string):
 
 /** Tombstones do not count against `maxEntries`. Deleting a stored entry is always allowed. */
 function hasRoomForEntry(
-  { limits, options, store }: TableState,
+  { limits, options, store }: Context,
   held: StoredEntry | undefined,
   isDeleted: boolean,
   expiresAt: number,
@@ -325,7 +345,7 @@ function hasRoomForEntry(
 
 /** Whether a clock accepts a node's time. If not, counts the drop. */
 export function isPlausible(
-  state: TableState,
+  state: Context,
   clock: LamportClock,
   time: number | bigint,
   node: string,

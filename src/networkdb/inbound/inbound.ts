@@ -11,11 +11,11 @@ import {
   TableEventReader,
 } from '../../codec/index.ts';
 import type { Address } from '../../runtime/index.ts';
-import { CodecError } from '../../runtime/index.ts';
+import { CodecError, SLICE_BYTES } from '../../runtime/index.ts';
+import type { Uses } from '../context.ts';
+import { mergePushPull } from './attachment-exchange.ts';
 import type { HandlerParts, Source } from './handlers.ts';
 import { handleNetworkEvent, handleNodeEvent, handleTableEvent, isPlausible } from './handlers.ts';
-import { mergePushPull } from './attachment-exchange.ts';
-import { SLICE_BYTES } from '../../runtime/time/slices.ts';
 
 /*
  * Decodes messages and calls the handlers. Packets are handled immediately. Stream messages can be
@@ -42,24 +42,26 @@ const STREAM: Source = { path: 'stream' };
 /** Called once: when a message has been handled, or with false if the queue is full. */
 type Done = (isHandled: boolean) => void;
 
+type Parts = HandlerParts & { readonly state: Uses<'life' | 'slices'> };
+
 /** Dispatches received messages. */
 export class Inbound {
   /** Bytes received but not yet applied. */
   waitingBytes = 0;
-  readonly #parts: HandlerParts;
+  readonly #parts: Parts;
   readonly #afterMerges: (() => void)[] = [];
   /** The current event. Safe to reuse because handlers never overlap. */
   readonly #event = new TableEventReader();
   #merges = 0;
 
-  constructor(parts: HandlerParts) {
+  constructor(parts: Parts) {
     this.#parts = parts;
   }
 
   /** Handles a message from the membership layer. @param from - undefined for a stream */
   message(bytes: Uint8Array, from?: Address): void {
     const { state } = this.#parts;
-    if (bytes.length === 0 || state.isClosed) return;
+    if (bytes.length === 0 || state.life.isClosed) return;
     if (bytes.length <= MAX_INLINE_BYTES) {
       state.slices.start(this.#read(bytes, { path: 'gossip', from }));
     } else if (isBulkSync(bytes)) {

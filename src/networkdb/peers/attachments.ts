@@ -1,8 +1,9 @@
 import { StateError } from '../../runtime/index.ts';
+import { tally } from '../store/map-keys.ts';
 import type { Sum } from '../store/sums.ts';
 import { addSum, hashOf, noSum } from '../store/sums.ts';
-import { sortedTexts, tally } from '../store/names.ts';
-import type { PresenceWatcher } from './nodes.ts';
+import { sortedTexts } from '../store/text-order.ts';
+import type { AttachmentObserver } from './nodes.ts';
 
 /*
  * Tracks which nodes are on which networks. Local attachments are stored separately, and only this node
@@ -38,7 +39,7 @@ export interface OwnAttachment extends Attachment {
 /** Local and peer attachments, and the participants derived from them. */
 export class Attachments {
   /** Set only in simulations. */
-  watcher: PresenceWatcher | null = null;
+  watcher: AttachmentObserver | null = null;
   readonly #own = new Map<string, OwnAttachment>();
   /** By peer name: its current networks, and the networks it has left, oldest first. */
   readonly #peers = new Map<string, ByNetwork>();

@@ -39,8 +39,8 @@ export const FEATURE = {
   keyRotation: 4,
   /** Accepts channel messages over a persistent stream. */
   channels: 8,
-  /** Answers operators' questions. */
-  questions: 16,
+  /** Answers operators' queries. */
+  queries: 16,
   /** Compares tables by sums, and fetches what it lacks: see `comparison.ts`. */
   comparison: 32,
 } as const;

@@ -8,13 +8,13 @@ import type { Address, Clock, LogFields } from '../../runtime/index.ts';
 import { StateError } from '../../runtime/index.ts';
 
 /** Calls from the tables to the membership layer. Tests use a small fake. */
-export type Membership = Omit<MembershipLink, 'attach'>;
+export type Membership = Omit<MembershipBridge, 'attach'>;
 
 /**
- * Links the tables to a `Memberlist`. They must exist first, because it announces the local node during
- * startup. Until it is attached, the link behaves as a single-node cluster that cannot send.
+ * Connects the tables to a `Memberlist`. They must exist first, because it announces the local node during
+ * startup. Until it is attached, the bridge behaves as a single-node cluster that cannot send.
  */
-export class MembershipLink {
+export class MembershipBridge {
   readonly localName: string;
   /** The memberlist's own packet sender. */
   sender: MemberSender = { packetRoomBytes: 0, sendToMembers: () => undefined };

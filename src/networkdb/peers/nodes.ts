@@ -1,7 +1,7 @@
 import type { Address } from '../../runtime/index.ts';
 import { formatAddress, sharedAddressText } from '../../runtime/index.ts';
+import { sortedTexts } from '../store/text-order.ts';
 import { LOCAL_GO_LEVEL } from './capabilities.ts';
-import { sortedTexts } from '../store/names.ts';
 
 /*
  * The nodes of the cluster as the tables see them. A node is in exactly one of three states:
@@ -10,7 +10,7 @@ import { sortedTexts } from '../store/names.ts';
  *                           |                |
  *                           +--left on purpose, or replaced at its address--> left --joined--> active
  *
- * Failed and left nodes are remembered for a day. This file holds only the records. `table-state.ts`
+ * Failed and left nodes are remembered for a day. This file holds only the records. `replica.ts`
  * applies the transitions to entries and attachments.
  */
 
@@ -42,7 +42,7 @@ type ObservedAttachment = Readonly<{ time: number; isLeaving: boolean }>;
  * Observes this node and its peers joining and leaving networks and the cluster. It is called right after
  * each change, before any consequences. Only simulations use it. It must not throw or modify its arguments.
  */
-export interface PresenceWatcher {
+export interface AttachmentObserver {
   /** This node announced that it is, or is not, on a network. */
   announced(network: string, attachment: ObservedAttachment): void;
   /** This node announced that it is leaving the cluster. */
@@ -59,7 +59,7 @@ export interface PresenceWatcher {
 /** Node records, indexed by name and address. */
 export class NodeTable {
   /** Set only in simulations. */
-  watcher: PresenceWatcher | null = null;
+  watcher: AttachmentObserver | null = null;
   readonly #records = new Map<string, NodeRecord>();
   /** Nearly always a single record. A set per address would be a fifth of a large cluster's memory. */
   readonly #byAddress = new Map<string, NodeRecord | Set<NodeRecord>>();
@@ -81,7 +81,7 @@ export class NodeTable {
   }
 
   /** Reports the current records to the watcher, then every change. */
-  watch(watcher: PresenceWatcher): void {
+  watch(watcher: AttachmentObserver): void {
     for (const record of this.#records.values()) watcher.node(record, 'changed');
     this.watcher = watcher;
   }

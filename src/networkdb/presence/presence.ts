@@ -1,12 +1,13 @@
-import { Feed, SKIPPED } from '../../memberlist/index.ts';
-import { checkFields, checkWait, StateError } from '../../runtime/index.ts';
+import { checkFields, checkWait, Feed, SKIPPED, StateError } from '../../runtime/index.ts';
+import { checkArgument, CODEC } from '../arguments.ts';
+import type { Uses } from '../context.ts';
 import type { TableCodec } from '../values/codecs.ts';
 import { decodeValue, encodeValue } from '../values/codecs.ts';
-import type { TableState } from '../table-state.ts';
-import { checkArgument, CODEC } from '../arguments.ts';
 import { Watch } from '../watch/watch.ts';
 import type { PresenceEntry, Roster, Slot } from './roster.ts';
 import type { Topic, Tracked } from './topic.ts';
+
+type Context = Uses<'clock' | 'counters'>;
 
 /** Options of `network.presence`. */
 export interface PresenceOptions {
@@ -34,13 +35,13 @@ export interface PresenceChanges<T> {
  * Eventually consistent, like every table: no leader is needed, and in a partition each side keeps what it sees.
  */
 export class Presence<T> {
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #topic: Topic;
   readonly #codec: TableCodec<T>;
   readonly #read = new WeakMap<PresenceEntry<Uint8Array>, PresenceEntry<T> | null>();
 
   /** @throws StateError `ERR_ARGUMENT_INVALID` */
-  constructor(state: TableState, topic: Topic, codec: TableCodec<T>) {
+  constructor(state: Context, topic: Topic, codec: TableCodec<T>) {
     checkArgument('presence', 'codec', codec, CODEC);
     this.#state = state;
     this.#topic = topic;

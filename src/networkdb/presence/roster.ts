@@ -1,5 +1,5 @@
 import type { Clock } from '../../runtime/index.ts';
-import { ExpiringSet } from '../../runtime/time/expiring-set.ts';
+import { ExpiringSet } from '../../runtime/index.ts';
 
 /*
  * The life cycle of an entry:

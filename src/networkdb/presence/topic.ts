@@ -1,8 +1,6 @@
 import { concatBytes, NO_BYTES } from '../../codec/index.ts';
-import { StateError } from '../../runtime/index.ts';
-import type { TableState } from '../table-state.ts';
-import { ExpiringSet } from '../../runtime/time/expiring-set.ts';
-import { SLICE_ITEMS } from '../../runtime/time/slices.ts';
+import { ExpiringSet, SLICE_ITEMS, StateError } from '../../runtime/index.ts';
+import type { Uses } from '../context.ts';
 import type { Table } from '../tables/table.ts';
 import { Roster } from './roster.ts';
 
@@ -12,6 +10,8 @@ import { Roster } from './roster.ts';
  * As in any table, a process's entries disappear when it ends. To distinguish that from a deliberate
  * leave, `end` first writes an empty value and deletes the key later.
  */
+
+type Context = Uses<'attachments' | 'clock' | 'life' | 'localName'>;
 
 /** An entry that this member tracks. */
 export interface Tracked<T> {
@@ -30,7 +30,7 @@ export class Topic {
   readonly graceMs: number;
   readonly roster: Roster;
   readonly #table: Table<Uint8Array>;
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #network: string;
   /** Numbers in use by this member, by id. */
   readonly #own = new Map<string, Set<number>>();
@@ -38,7 +38,7 @@ export class Topic {
   readonly #ended: ExpiringSet<string>;
   readonly #leaving = new AbortController();
 
-  constructor(state: TableState, network: string, table: Table<Uint8Array>, graceMs: number) {
+  constructor(state: Context, network: string, table: Table<Uint8Array>, graceMs: number) {
     this.graceMs = graceMs;
     this.roster = new Roster(state.clock, graceMs);
     this.#table = table;
@@ -53,7 +53,8 @@ export class Topic {
 
   /** Once the node has left or closed, its entries are already gone. */
   get #isWritable(): boolean {
-    const { attachments, death, hasLeft, isClosed } = this.#state;
+    const { attachments, life } = this.#state;
+    const { death, hasLeft, isClosed } = life;
     if (hasLeft || isClosed || death !== null) return false;
     return attachments.joined(this.#network) !== undefined;
   }
@@ -95,7 +96,7 @@ export class Topic {
   /** @throws StateError with `ERR_CLOSED` or `ERR_NETWORK_NOT_JOINED` */
   assertOpen(): void {
     this.#leaving.signal.throwIfAborted();
-    this.#state.assertOpen();
+    this.#state.life.assertOpen();
   }
 
   #write(key: string, value: Uint8Array): void {

@@ -1,10 +1,11 @@
 import type { BytePlace, KeptBytes } from '../../codec/index.ts';
-import { compareKept, fitsPage, lastPage, pageText, putInPage } from '../../codec/index.ts';
+import { compareKept } from '../../codec/index.ts';
 import type { Page, Paged } from './entry-pages.ts';
 import { EntryPages } from './entry-pages.ts';
-import { compareText } from './names.ts';
 import type { Sum } from './sums.ts';
 import { hashOf, hashStartOf } from './sums.ts';
+import { compareText } from './text-order.ts';
+import { fitsPage, lastPage, pageText, putInPage } from './value-pages.ts';
 
 /*
  * An entry is the newest known write to (network, table, key). Writes are totally ordered, so nodes that
@@ -207,4 +208,25 @@ export function compareVersions(a: EntryVersion, b: EntryVersion): number {
 /** Whether readers and watchers see the entry. */
 export function isVisible(entry: StoredEntry | undefined): entry is StoredEntry {
   return entry !== undefined && !entry.isDeleted && entry.group.state === 'present';
+}
+
+/*
+ * The file format for network-owned entries:
+ *
+ *   networkdb-tables 1                                             version of the format
+ *   cluster "prod"                                                 label of the cluster, if it has one
+ *   5f3a1c20 ["prod","flags","dark-mode","true","api-1",2012345]   checksum, network, table, key, value, writer, time
+ *   9a02bb11 ["prod","flags","old",null,"api-2",2012399]           a deleted entry
+ *   0c5e77d2 ["prod",1500000]                                      a record, see `forgotten-deletes.ts`
+ *
+ * Binary values are written as {"hex":"00ff"}. `#` starts a comment. The usual version order picks a
+ * key's newest write, regardless of line order. Incomplete lines and lines with a bad checksum are
+ * skipped, so truncation or corruption loses only the affected lines. A record follows all the entries
+ * that it covers, and is ignored in a damaged file.
+ */
+
+/** An entry read from the file. */
+export interface SavedEntry {
+  readonly address: EntryAddress;
+  readonly version: EntryVersion;
 }

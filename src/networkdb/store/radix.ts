@@ -1,4 +1,4 @@
-import { compareText, rankAt } from './names.ts';
+import { compareText, rankAt } from './text-order.ts';
 
 /*
  * A binary radix tree (a crit-bit tree), walked in the order of `compareText`, whose snapshots cost

@@ -1,12 +1,14 @@
+import type { SliceScheduler } from '../../runtime/index.ts';
 import type { NewVersion, TableKey } from './entry.ts';
 import { isVisible, OrphanEntry, OwnerGroup, StoredEntry, Tombstone } from './entry.ts';
-import { compareText, sortedTexts, isLasting, spacesOf, tally } from './names.ts';
-import type { Sum } from './sums.ts';
-import { addSum, noSum } from './sums.ts';
-import { Tombstones } from './tombstones.ts';
+import { tally } from './map-keys.ts';
 import type { RadixSnapshot } from './radix.ts';
 import { RadixTree } from './radix.ts';
-import type { SliceScheduler } from '../../runtime/time/slices.ts';
+import { isLasting, spacesOf } from './spaces.ts';
+import type { Sum } from './sums.ts';
+import { addSum, noSum } from './sums.ts';
+import { compareText, sortedTexts } from './text-order.ts';
+import { Tombstones } from './tombstones.ts';
 
 /*
  * Stores the entries of each space in two indexes: by table and key (a radix tree per table, for reads

@@ -1,4 +1,5 @@
-import { MAX_TEXT_BYTES, textAt } from '../../codec/bytes/bytes.ts';
+import type { BytePlace } from '../../codec/index.ts';
+import { MAX_TEXT_BYTES, textAt } from '../../codec/index.ts';
 
 /*
  * Packs short values that arrive together into pages. A string is a heap object, which the garbage
@@ -17,13 +18,6 @@ const PLACE_UNIT = 512;
 
 let page = new Uint8Array(0);
 let used = 0;
-
-/** A byte range that is valid only while its message is being handled. */
-export interface BytePlace {
-  readonly bytes: Uint8Array;
-  readonly start: number;
-  readonly end: number;
-}
 
 /** Whether a value of this length belongs in a page. Empty and long values are stored separately. */
 export function fitsPage(length: number): boolean {

@@ -8,16 +8,16 @@ import {
   StateError,
   TimeoutError,
 } from '../../runtime/index.ts';
+import type { Uses } from '../context.ts';
 import { FEATURE } from '../peers/capabilities.ts';
 import { isValidName } from '../store/names.ts';
 import { comparisonBytes } from './compare/client.ts';
 import { isInOrder, PARTS } from './compare/ranges.ts';
 import { OrderedCompletions } from './ordered-completions.ts';
 import { compares } from './peers.ts';
-import { PeerSyncs } from './sync-stats.ts';
 import type { SyncContent, SyncScope } from './sync-content.ts';
 import { summaryFor, SyncWalk } from './sync-content.ts';
-import type { TableState } from '../table-state.ts';
+import { PeerSyncs } from './sync-stats.ts';
 
 /*
  * The exchange of whole networks between two nodes, over streams:
@@ -29,7 +29,7 @@ import type { TableState } from '../table-state.ts';
  * Only the last chunk carries a Lamport time, so only it can answer a request. As in Go, any message from
  * the peer with a time above L counts as the answer, unless it has a narrower scope or omits a requested
  * network that the peer is on. A missing answer is a failure and another peer is tried, whereas Go counts
- * it as done. The timeout is per chunk: large tables on a slow link can outlast any fixed timeout, and
+ * it as done. The timeout is per chunk: large tables on a slow path can outlast any fixed timeout, and
  * a retry would send them twice.
  *
  * Each side sends all entries of the networks, or only its own if the request says so. That flag is our
@@ -39,6 +39,22 @@ import type { TableState } from '../table-state.ts';
  * answer to the scope `own` also names the requested networks that its sender is not on. The first release
  * omits them. If its answer could belong to another request, we wait briefly for a second one.
  */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'countdown'
+  | 'counters'
+  | 'life'
+  | 'limits'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'options'
+  | 'slices'
+  | 'store'
+  | 'tableClock'
+>;
 
 /** Size of the first chunk. The peer applies it while the next one is in transit. */
 const FIRST_CHUNK_BYTES = 262_144;
@@ -85,7 +101,7 @@ export class BulkSync {
   readonly peerSyncs: PeerSyncs = new PeerSyncs();
   /** The messages that are being applied, by sender. */
   readonly incoming: OrderedCompletions = new OrderedCompletions();
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #pending = new Map<string, Set<Pending>>();
   readonly #answers = new Map<string, QueuedAnswer>();
   /** The latest answer to each peer, oldest first. */
@@ -93,7 +109,7 @@ export class BulkSync {
   /** Peers that are being answered. */
   readonly #answering = new Set<string>();
 
-  constructor(state: TableState) {
+  constructor(state: Context) {
     this.#state = state;
   }
 
@@ -301,7 +317,7 @@ export class BulkSync {
     };
     this.#answers.set(peer, wanted);
     if (nodes.get(peer) !== undefined) return this.#pumpAnswers();
-    wanted.expiry = this.#state.after(UNKNOWN_SENDER_MS, () => {
+    wanted.expiry = this.#state.life.after(UNKNOWN_SENDER_MS, () => {
       this.#answers.delete(peer);
       counters.add('tables.sync.unanswered');
     });
@@ -355,7 +371,7 @@ export class BulkSync {
     const networks = [...content.networks, ...(compares(state, state.localName) ? absent : [])];
     if ((state.nodes.get(peer)?.state ?? 'left') === 'left') {
       const error = new StateError('ERR_MEMBER_UNKNOWN', `cannot sync with ${peer}`, { peer });
-      state.after(0, () => done(error));
+      state.life.after(0, () => done(error));
       return;
     }
     const walk = new SyncWalk(state, content);
@@ -400,7 +416,7 @@ export class BulkSync {
     counters.add('tables.sync.bytes', message.length);
     const record = nodes.get(peer);
     membership.sendStream(record?.state === 'failed' ? record.address : peer, message, (error) => {
-      if (error === null) done(this.#state.isClosed ? closedError() : null);
+      if (error === null) done(this.#state.life.isClosed ? closedError() : null);
       else if (error instanceof GossipError) done(error);
       else
         done(

@@ -1,6 +1,6 @@
+import type { Uses } from '../context.ts';
 import type { BulkSync } from './bulk-sync.ts';
 import type { SyncContent } from './sync-content.ts';
-import type { TableState } from '../table-state.ts';
 
 /*
  * Helps the Go nodes on our networks converge in bounded time:
@@ -14,6 +14,8 @@ import type { TableState } from '../table-state.ts';
  * the participants, a Go node may be served twice, or not at all and rely on its own sync rounds.
  */
 
+type Context = Uses<'attachments' | 'counters' | 'life' | 'localName' | 'nodes'>;
+
 /** Time for news of a return to spread. A peer rejects a reminder about a node that it considers failed. */
 const SETTLE_MS = 1_500;
 
@@ -22,15 +24,15 @@ const MAX_REMINDERS = 256;
 
 /** Serves the Go nodes assigned to this node. */
 export class GoPeers {
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #bulkSync: BulkSync;
   readonly #waiting: Omit<SyncContent, 'scope'>[] = [];
-  /** Visits in progress. On a slow link one may span rounds, and a second would send everything twice. */
+  /** Visits in progress. On a slow path one may span rounds, and a second would send everything twice. */
   readonly #visited = new Set<string>();
   #isSending = false;
   #turn = 0;
 
-  constructor(state: TableState, bulkSync: BulkSync) {
+  constructor(state: Context, bulkSync: BulkSync) {
     this.#state = state;
     this.#bulkSync = bulkSync;
   }
@@ -54,7 +56,7 @@ export class GoPeers {
 
   /** Schedules reminders after failed members return, for the Go nodes on either side of the outage. */
   returned(names: readonly string[]): void {
-    this.#state.after(SETTLE_MS, () => this.#remind(new Set(names)));
+    this.#state.life.after(SETTLE_MS, () => this.#remind(new Set(names)));
   }
 
   #remind(returned: ReadonlySet<string>): void {
@@ -74,7 +76,7 @@ export class GoPeers {
   #sendNext(): void {
     const next = this.#waiting.shift();
     this.#isSending = next !== undefined;
-    if (next !== undefined && !this.#state.isClosed)
+    if (next !== undefined && !this.#state.life.isClosed)
       this.#bulkSync.tell(next, () => this.#sendNext());
   }
 

@@ -1,11 +1,11 @@
 import type { Timer } from '../../runtime/index.ts';
 import { shuffle } from '../../runtime/index.ts';
-import type { TableState } from '../table-state.ts';
+import type { Uses } from '../context.ts';
+import { spaceOf } from '../store/spaces.ts';
 import type { BulkSync } from './bulk-sync.ts';
-import { spaceOf } from '../store/names.ts';
 import type { TableComparison } from './compare/comparison.ts';
-import { compares, othersOn } from './peers.ts';
 import { summarizeOwners, summarizeSpace } from './compare/ranges.ts';
+import { compares, othersOn } from './peers.ts';
 
 /*
  * The initial sync of a network. One member sends all its entries. Each of the others then confirms, by
@@ -28,6 +28,8 @@ import { summarizeOwners, summarizeSpace } from './compare/ranges.ts';
  * joins then end without an earlier write. With this sync none does.
  */
 
+type Context = Uses<'attachments' | 'clock' | 'life' | 'localName' | 'nodes' | 'random' | 'store'>;
+
 const SYNCS_AT_ONCE = 8;
 
 /** Maximum number of nodes asked that were not known members when the sync started. */
@@ -47,7 +49,7 @@ const CONFIRM_MAX_MS = 250;
 
 /** The parts of the engine that syncs use. */
 export interface SyncParts {
-  readonly state: TableState;
+  readonly state: Context;
   readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
   readonly inbound: { whenMerged(run: () => void): void };
@@ -92,7 +94,7 @@ export class JoinSync {
     const members = shuffle(state.random, othersOn(state, this.#network));
     this.#unasked = [...members, ...(this.#awaitsAnnouncements ? [] : others)];
     if (others.length > 0) {
-      this.#othersTimer = state.after(
+      this.#othersTimer = state.life.after(
         this.#awaitsAnnouncements ? ANNOUNCEMENT_MS : OTHERS_MS,
         () => {
           this.#othersTimer = null;
@@ -163,7 +165,7 @@ export class JoinSync {
       this.#running.delete(peer);
       this.#run();
     };
-    const timer = state.after(this.#confirmMs, () => {
+    const timer = state.life.after(this.#confirmMs, () => {
       this.#confirmMs = 0;
       end(false);
     });
@@ -205,7 +207,7 @@ export class JoinSync {
   #awaitCopy(peer: string): void {
     const { bulkSync, state } = this.#parts;
     const since = state.clock.now();
-    this.#copyTimer = state.after(COPY_STALL_MS, () => {
+    this.#copyTimer = state.life.after(COPY_STALL_MS, () => {
       if (bulkSync.hasProgressed(peer, since)) this.#awaitCopy(peer);
       else this.#copyTimer = null;
       this.#run();

@@ -1,9 +1,9 @@
 import type { BulkSyncWriter, ComparedSpace, KeptTableEvent } from '../../codec/index.ts';
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../codec/index.ts';
-import type { OwnerGroup, StoredEntry } from '../store/entry.ts';
-import { isLasting, spaceOf } from '../store/names.ts';
-import type { TableState } from '../table-state.ts';
+import type { Uses } from '../context.ts';
 import { FEATURE } from '../peers/capabilities.ts';
+import type { OwnerGroup, StoredEntry } from '../store/entry.ts';
+import { isLasting, spaceOf } from '../store/spaces.ts';
 import {
   boundsOf,
   entriesIn,
@@ -31,6 +31,10 @@ import {
  * The answer leaves out the ranges with equal sums.
  */
 
+type Context = Uses<
+  'attachments' | 'countdown' | 'localName' | 'nodes' | 'options' | 'store' | 'tableClock'
+>;
+
 /** Whether a sync carries all entries or only the sender's. */
 export type SyncScope = 'all' | 'own';
 
@@ -54,7 +58,7 @@ export interface SyncContent {
 }
 
 /** Summarizes what we hold of the entries that a peer would send for the scope `own`. */
-export function summaryFor({ store }: TableState, peer: string, network: string): ComparedSpace[] {
+export function summaryFor({ store }: Context, peer: string, network: string): ComparedSpace[] {
   const summary: ComparedSpace[] = [];
   if (store.findGroup(network, peer) !== undefined) {
     const range = rangeOfOwner(peer);
@@ -70,14 +74,14 @@ export function summaryFor({ store }: TableState, peer: string, network: string)
 export class SyncWalk {
   /** Whether everything has been put into chunks. */
   isDone = false;
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #networks: readonly string[];
   readonly #hasAttachments: boolean;
   /** Owners whose attachments are sent even without entries. Cleared after the first chunk. */
   #owners: readonly string[];
   readonly #entries: Iterator<StoredEntry, void>;
 
-  constructor(state: TableState, content: SyncContent) {
+  constructor(state: Context, content: SyncContent) {
     const { peer, networks, owners } = content;
     this.#state = state;
     this.#networks = networks;
@@ -133,7 +137,7 @@ export class SyncWalk {
 }
 
 /** Converts an entry to an event that carries its remaining retention. */
-export function eventOf({ countdown, options }: TableState, entry: StoredEntry): KeptTableEvent {
+export function eventOf({ countdown, options }: Context, entry: StoredEntry): KeptTableEvent {
   const { time, owner, network, table, key, value, isDeleted, expiresAt } = entry;
   const isExpiring = (isDeleted || expiresAt > 0) && !isLasting(network);
   // Retention shrinks only on reaper ticks, so an entry passed between nodes between ticks would never
@@ -155,7 +159,7 @@ function* concat(parts: readonly Iterable<StoredEntry>[]): Generator<StoredEntry
   for (const part of parts) yield* part;
 }
 
-function select(state: TableState, content: SyncContent): Iterable<StoredEntry>[] {
+function select(state: Context, content: SyncContent): Iterable<StoredEntry>[] {
   const { localName, nodes, store } = state;
   const { peer, networks, scope, owners, entries, isRequest = false, summary = [] } = content;
   // Entries are immutable, so a copy of a list is a snapshot.
@@ -186,7 +190,7 @@ function select(state: TableState, content: SyncContent): Iterable<StoredEntry>[
 
 /** Our own entries, without the ranges that a peer's sums show to be equal. Reads them as it goes. */
 function* differingEntries(
-  { localName, store, tableClock }: TableState,
+  { localName, store, tableClock }: Context,
   { name, ranges }: ComparedSpace,
 ): Generator<StoredEntry, void> {
   const start = rangeOfOwner(localName, tableClock.time).upTo;

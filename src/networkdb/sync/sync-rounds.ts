@@ -1,10 +1,11 @@
 import type { Timer } from '../../runtime/index.ts';
 import { randomFraction, sample, shuffle, StateError, Ticker } from '../../runtime/index.ts';
+import type { Uses } from '../context.ts';
+import { spacesOf } from '../store/spaces.ts';
 import { GoPeers } from './go-peers.ts';
-import { compares, othersOn, sharedNetworks } from './peers.ts';
 import type { SyncParts } from './join-sync.ts';
 import { JoinSync } from './join-sync.ts';
-import { spacesOf } from '../store/names.ts';
+import { compares, othersOn, sharedNetworks } from './peers.ts';
 
 /*
  * Schedules bulk syncs:
@@ -30,13 +31,16 @@ const RETURN_DELAY_MAX_MS = 5_000;
 
 /**
  * After a full sync, pause for this multiple of its duration, up to one interval. Otherwise syncs would
- * starve other work on a busy machine or a slow link.
+ * starve other work on a busy machine or a slow path.
  */
 const REST_FACTOR = 9;
 
+type Context = Uses<'counters' | 'options'>;
+type Parts = SyncParts & { readonly state: Context };
+
 /** Schedules bulk syncs. */
 export class SyncRounds {
-  readonly #parts: SyncParts;
+  readonly #parts: Parts;
   readonly #goPeers: GoPeers;
   #ticker: Ticker | null = null;
   readonly #returned = new Set<string>();
@@ -49,7 +53,7 @@ export class SyncRounds {
   #restsUntil = 0;
   #isRoundRunning = false;
 
-  constructor(parts: SyncParts) {
+  constructor(parts: Parts) {
     this.#parts = parts;
     this.#goPeers = new GoPeers(parts.state, parts.bulkSync);
   }
@@ -110,11 +114,14 @@ export class SyncRounds {
     const entries = state.store.sizeOf(spacesOf(network));
     const holdingMs = CATCH_UP_HOLDING_MS + entries / CATCH_UP_ENTRIES_PER_MS;
     this.#catchUps.add(network);
-    state.after(entries === 0 ? CATCH_UP_EMPTY_MS : Math.min(holdingMs, CATCH_UP_MAX_MS), () => {
-      this.#catchUps.delete(network);
-      if (state.attachments.joined(network)?.hasMetPeers !== false) return;
-      this.joinSync(network, () => undefined, false);
-    });
+    state.life.after(
+      entries === 0 ? CATCH_UP_EMPTY_MS : Math.min(holdingMs, CATCH_UP_MAX_MS),
+      () => {
+        this.#catchUps.delete(network);
+        if (state.attachments.joined(network)?.hasMetPeers !== false) return;
+        this.joinSync(network, () => undefined, false);
+      },
+    );
   }
 
   /**
@@ -136,7 +143,7 @@ export class SyncRounds {
     this.#returned.add(node);
     const spreadMs = randomFraction(state.random) * RETURN_DELAY_MAX_MS;
     const delayMs = Math.max(spreadMs, this.#restsUntil - state.clock.now());
-    this.#returnTimer ??= state.after(delayMs, () => {
+    this.#returnTimer ??= state.life.after(delayMs, () => {
       this.#returnTimer = null;
       const returned = [...this.#returned].sort();
       this.#returned.clear();
@@ -187,7 +194,7 @@ export class SyncRounds {
     const networks = sharedNetworks(state, peer);
     const startedAt = state.clock.now();
     bulkSync.request(peer, networks, 'all', (error) => {
-      if (state.isClosed) return;
+      if (state.life.isClosed) return;
       const now = state.clock.now();
       const longestMs = state.options.bulkSyncIntervalMs || 0;
       const restMs = Math.min(REST_FACTOR * (now - startedAt), longestMs);

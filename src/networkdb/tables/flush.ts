@@ -1,15 +1,19 @@
 import type { Timer, WaitOptions } from '../../runtime/index.ts';
 import { checkFields, checkWait, StateError, TimeoutError } from '../../runtime/index.ts';
-import type { TableState } from '../table-state.ts';
-import { spacesOf } from '../store/names.ts';
+import type { Uses } from '../context.ts';
+import { spacesOf } from '../store/spaces.ts';
 import type { ComparisonClient } from '../sync/compare/client.ts';
-import { compares, othersOn } from '../sync/peers.ts';
 import { summarizeOwners } from '../sync/compare/ranges.ts';
+import { compares, othersOn } from '../sync/peers.ts';
 
 /*
  * Waits until peers have this node's writes. Each peer is asked to check the sum of our writes so far,
  * with retries until it matches.
  */
+
+type Context = Uses<
+  'attachments' | 'clock' | 'localName' | 'nodes' | 'store' | 'tableClock' | 'waiters'
+>;
 
 /** Options of `Network.flush`. */
 export interface FlushOptions extends WaitOptions {
@@ -44,7 +48,7 @@ const TIMEOUT_MS = 30_000;
  * `fields.missing`; the signal's reason
  */
 export async function flush(
-  state: TableState,
+  state: Context,
   client: ComparisonClient,
   network: string,
   options: FlushOptions = {},

@@ -1,20 +1,25 @@
 import { StateError } from '../../runtime/index.ts';
-import type { TableEngine } from '../engine/engine.ts';
-import type { WritersPolicy } from '../writer.ts';
 import { ANY, checkArgument, checkOptions, CODEC, either, FUNCTION } from '../arguments.ts';
-import type { Change, Unreadable, ValueReader } from '../watch/change.ts';
-import { ABSENT, readWith } from '../watch/change.ts';
+import type { Uses } from '../context.ts';
+import type { EntryAddress, StoredEntry } from '../store/entry.ts';
+import { checkName } from '../store/names.ts';
+import { RadixTree } from '../store/radix.ts';
+import type { TableLifetime } from '../store/spaces.ts';
+import { spaceOf } from '../store/spaces.ts';
+import type { EntryStore } from '../store/store.ts';
 import type { TableCodec } from '../values/codecs.ts';
 import { encodeValue } from '../values/codecs.ts';
-import type { KeyRange, TableEntry } from './table-snapshot.ts';
-import { checkRange, readEntries, readEntry, TableSnapshot } from './table-snapshot.ts';
+import type { Change, Unreadable, ValueReader } from '../watch/change.ts';
+import { ABSENT, readWith } from '../watch/change.ts';
 import type { AnyWatchOptions, BatchWatchOptions, WatchOptions } from '../watch/watch-options.ts';
 import type { Watch } from '../watch/watch.ts';
-import type { EntryAddress, StoredEntry } from '../store/entry.ts';
-import type { TableLifetime } from '../store/names.ts';
-import { checkName, spaceOf } from '../store/names.ts';
-import { RadixTree } from '../store/radix.ts';
-import type { EntryStore } from '../store/store.ts';
+import type { Writer, WritersPolicy } from '../writer.ts';
+import type { KeyRange, TableEntry } from './table-snapshot.ts';
+import { checkRange, readEntries, readEntry, TableSnapshot } from './table-snapshot.ts';
+
+type Context = Uses<
+  'counters' | 'life' | 'localName' | 'logger' | 'onListenerThrow' | 'store' | 'watches'
+>;
 
 /** Options of a table handle. */
 export interface TableOptions {
@@ -58,6 +63,12 @@ const OPTION_RULES = {
   onUnreadable: FUNCTION,
 };
 
+/** What a table handle uses of its node. */
+interface TableParts {
+  readonly state: Context;
+  readonly writer: Writer;
+}
+
 /**
  * One table of a network, with typed values. Handles are light and hold no state.
  *
@@ -66,7 +77,7 @@ const OPTION_RULES = {
  */
 export class Table<T> {
   readonly name: string;
-  readonly #engine: TableEngine;
+  readonly #parts: TableParts;
   readonly #codec: TableCodec<T>;
   /** The space that holds its entries. */
   readonly #space: string;
@@ -76,7 +87,7 @@ export class Table<T> {
 
   /** @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID` */
   constructor(
-    engine: TableEngine,
+    parts: TableParts,
     network: string,
     name: string,
     codec: TableCodec<T>,
@@ -94,18 +105,18 @@ export class Table<T> {
       throw new StateError('ERR_ARGUMENT_INVALID', text, { writers, lifetime });
     }
     this.name = name;
-    this.#engine = engine;
+    this.#parts = parts;
     this.#codec = codec;
     this.#space = spaceOf(network, lifetime);
     this.#writers = writers;
     this.#onUnreadable = onUnreadable;
     this.#read = readWith(codec, (unreadable) => {
-      engine.state.counters.add('tables.unreadable');
+      parts.state.counters.add('tables.unreadable');
       try {
         onUnreadable?.(unreadable);
       } catch (error) {
-        engine.state.logger.error({ error }, 'tables: a listener of unreadable values threw');
-        engine.state.onListenerThrow?.(error);
+        parts.state.logger.error({ error }, 'tables: a listener of unreadable values threw');
+        parts.state.onListenerThrow?.(error);
       }
     });
   }
@@ -116,7 +127,7 @@ export class Table<T> {
    * @throws StateError `ERR_ENTRY_EXISTS`, and what {@link Table.set} throws
    */
   create(key: string, value: T): void {
-    this.#engine.writer.create(this.#at(key), encodeValue(this.#codec, value));
+    this.#parts.writer.create(this.#at(key), encodeValue(this.#codec, value));
   }
 
   /**
@@ -125,7 +136,7 @@ export class Table<T> {
    * @throws StateError `ERR_ENTRY_NOT_FOUND`, and what {@link Table.set} throws
    */
   update(key: string, value: T): void {
-    this.#engine.writer.update(this.#at(key), encodeValue(this.#codec, value), this.#writers);
+    this.#parts.writer.update(this.#at(key), encodeValue(this.#codec, value), this.#writers);
   }
 
   /**
@@ -136,7 +147,7 @@ export class Table<T> {
    * left unchanged
    */
   set(key: string, value: T): void {
-    this.#engine.writer.set(this.#at(key), encodeValue(this.#codec, value), this.#writers);
+    this.#parts.writer.set(this.#at(key), encodeValue(this.#codec, value), this.#writers);
   }
 
   /**
@@ -146,7 +157,7 @@ export class Table<T> {
    * `ERR_CLOSED`
    */
   delete(key: string): void {
-    this.#engine.writer.delete(this.#at(key), this.#writers);
+    this.#parts.writer.delete(this.#at(key), this.#writers);
   }
 
   /**
@@ -200,7 +211,7 @@ export class Table<T> {
    */
   ownEntries(range: KeyRange = {}): Generator<TableEntry<T>, void> {
     checkRange(range);
-    const own = this.#store().findGroup(this.#space, this.#engine.state.localName);
+    const own = this.#store().findGroup(this.#space, this.#parts.state.localName);
     const sorted = new RadixTree<StoredEntry>();
     for (const entry of own?.entries ?? []) {
       const isWanted = entry.table === this.name && entry.key.startsWith(range.prefix ?? '');
@@ -231,15 +242,15 @@ export class Table<T> {
   watch(options?: TableWatchOptions): Watch<Change<T>>;
   watch(options: AnyWatchOptions = {}): Watch<Change<T>> | Watch<readonly Change<T>[]> {
     const scope = { spaces: [this.#space], table: this.name };
-    return this.#engine.state.watches.open(options, this.#read, scope);
+    return this.#parts.state.watches.open(options, this.#read, scope);
   }
 
-  /** Whether both handles read the same entries in the same way. @internal */
+  /** Whether both handles read the same entries in the same way, so that one watch can serve both. */
   readsLike(other: Table<unknown>): boolean {
     return (
       this.#codec === other.#codec &&
       this.name === other.name &&
-      this.#engine === other.#engine &&
+      this.#parts === other.#parts &&
       this.#onUnreadable === other.#onUnreadable &&
       this.#space === other.#space
     );
@@ -257,7 +268,7 @@ export class Table<T> {
 
   /** @throws StateError `ERR_CLOSED` */
   #store(): EntryStore {
-    this.#engine.state.assertOpen();
-    return this.#engine.state.store;
+    this.#parts.state.life.assertOpen();
+    return this.#parts.state.store;
   }
 }

@@ -1,8 +1,8 @@
-import type { Address, GossipError } from '../../runtime/index.ts';
-import type { EntryAddress, StoredEntry } from '../store/entry.ts';
 import { bytesOf } from '../../codec/index.ts';
+import type { Address, GossipError } from '../../runtime/index.ts';
 import { utf8 } from '../../runtime/index.ts';
-import { networkOf } from '../store/names.ts';
+import type { EntryAddress, StoredEntry } from '../store/entry.ts';
+import { networkOf } from '../store/spaces.ts';
 import type { TableCodec } from '../values/codecs.ts';
 import { decodeValue } from '../values/codecs.ts';
 

@@ -1,5 +1,5 @@
-import { Feed, SKIPPED } from '../../memberlist/index.ts';
 import type { Clock, Timer } from '../../runtime/index.ts';
+import { Feed, SKIPPED } from '../../runtime/index.ts';
 import type { BatchOptions } from './watch-options.ts';
 
 type TimedFeed<T> = Feed<T> & { readonly readableSince: number };

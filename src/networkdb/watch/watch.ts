@@ -1,10 +1,8 @@
-import { Feed, FeedIterator, Fifo, SKIPPED } from '../../memberlist/index.ts';
-import type { Address, Clock } from '../../runtime/index.ts';
-import { StateError } from '../../runtime/index.ts';
-import type { OwnerGroup, StoredEntry } from '../store/entry.ts';
-import { isLasting, spacesOf } from '../store/names.ts';
+import type { Address, Clock, SliceScheduler } from '../../runtime/index.ts';
+import { Feed, FeedIterator, Fifo, SKIPPED, StateError } from '../../runtime/index.ts';
 import type { NodeRecord, NodeTable } from '../peers/nodes.ts';
-import type { SliceScheduler } from '../../runtime/time/slices.ts';
+import type { OwnerGroup, StoredEntry } from '../store/entry.ts';
+import { isLasting, spacesOf } from '../store/spaces.ts';
 import type { EntryStore, FrozenTable } from '../store/store.ts';
 import type { Change, NodeChange, Notice, ValueReader } from './change.ts';
 import { NODE_TABLE, toChange } from './change.ts';
@@ -37,14 +35,14 @@ export class Watch<R = Change> extends FeedIterator<R> {}
 /** Where a change came from: a call on this node, or the cluster. */
 export type Origin = 'local' | 'remote';
 
-/** The part of `TableState` that watches need. */
+/** What watches need of the node and its replica. */
 interface WatchedState {
   readonly store: EntryStore;
   readonly nodes: NodeTable;
   readonly localName: string;
   readonly clock: Clock;
   readonly slices: SliceScheduler;
-  assertOpen(): void;
+  readonly life: { assertOpen(): void };
 }
 
 type SingleOrBatched<C> = Watch<C> | Watch<readonly C[]>;
@@ -87,7 +85,7 @@ export class WatchHub {
   open<T>(options: AnyWatchOptions, read: ValueReader<T>, scope: Scope): SingleOrBatched<Change<T>>;
   open<T>(options: AnyWatchOptions, read: ValueReader<T>): SingleOrBatched<Change<T> | NodeChange>;
   open<T>(options: AnyWatchOptions, read: ValueReader<T>, scope?: Scope): Watch<unknown> {
-    this.state.assertOpen();
+    this.state.life.assertOpen();
     checkWatch(options, scope);
     const { clock } = this.state;
     const changes = new WatchFeed(this, options, read, scope);

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../index.ts';
+import type { Clock, Timer } from './clock.ts';
 
 /** Items that expire a fixed time after they were added, oldest first. All share one timer. */
 export class ExpiringSet<T> {

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../index.ts';
+import type { Clock, Timer } from './clock.ts';
 
 /*
  * Splits long work into slices. Probes are answered only between event loop turns, so a node that builds

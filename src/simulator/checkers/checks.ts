@@ -1,4 +1,5 @@
 import type { NetworkDB, NetworkDBConfig, NetworkDBOptions } from '../../networkdb/index.ts';
+import { inspect } from '../../networkdb/index.ts';
 import type { Checker } from './checker.ts';
 import { CheckError } from './checker.ts';
 import { convergenceBoundMs } from './convergence-bound.ts';
@@ -175,7 +176,7 @@ export class Checks {
   sampleNow(): void {
     const atMs = this.#parts.now();
     for (const [life, { db, config, sums }] of this.#watched) {
-      if (!db.isOpen) continue;
+      if (!inspect(db).isOpen()) continue;
       for (const fact of sizesOf(db, { life, atMs }, config)) this.report(fact);
       for (const fact of sums.sample(db, { life, atMs })) this.report(fact);
     }
@@ -211,7 +212,7 @@ export class Checks {
   /** Lists disagreements between nodes, ignoring queued messages. */
   disagreements(): string[] {
     const networks = new Map(
-      [...this.#watched].map(([life, { db }]) => [life, db.isOpen ? db.networks() : []]),
+      [...this.#watched].map(([life, { db }]) => [life, inspect(db).isOpen() ? db.networks() : []]),
     );
     const { isGuest } = this.#parts;
     const guests = this.membership.guests(isGuest);

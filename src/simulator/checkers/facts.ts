@@ -265,7 +265,7 @@ export function isRelated(earlier: Fact, fact: Fact): boolean {
   if (fact.kind === 'lasting') {
     return earlier.kind === 'lasting' && placeText(earlier) === placeText(fact);
   }
-  if (isPresence(fact) && isPresence(earlier)) {
+  if (isAboutAttachment(fact) && isAboutAttachment(earlier)) {
     const isSame = ownerOf(fact) === ownerOf(earlier);
     const isRelevant =
       earlier.kind === 'farewell' || (earlier.kind === 'attachment' && earlier.isOwn);
@@ -274,12 +274,12 @@ export function isRelated(earlier: Fact, fact: Fact): boolean {
   return earlier.life === fact.life && earlier.kind === fact.kind;
 }
 
-type PresenceFact = OwnerFact | AttachmentFact | FarewellFact | NodeFact;
+type AttachingFact = OwnerFact | AttachmentFact | FarewellFact | NodeFact;
 
-function isPresence(fact: Fact): fact is PresenceFact {
+function isAboutAttachment(fact: Fact): fact is AttachingFact {
   return ['owner', 'attachment', 'farewell', 'node'].includes(fact.kind);
 }
 
-function ownerOf(fact: PresenceFact): string {
+function ownerOf(fact: AttachingFact): string {
   return fact.kind === 'owner' ? fact.owner : fact.node;
 }

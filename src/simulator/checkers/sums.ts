@@ -1,6 +1,7 @@
 import { bytesOf } from '../../codec/index.ts';
 import type { MemberRecord } from '../../memberlist/index.ts';
 import type { EntryStore, NetworkDB, StoredEntry, Sum } from '../../networkdb/index.ts';
+import { inspect } from '../../networkdb/index.ts';
 import { digestOf } from '../trace.ts';
 import type { Checker } from './checker.ts';
 import { CheckError } from './checker.ts';
@@ -102,7 +103,7 @@ export class SumSampler {
       const state = digestOf(what, items.sort().join());
       return { kind: 'sum', ...at, what, sum: `${what}:${sum.join('.')}`, state };
     };
-    const { records, state } = db.pushPullSums();
+    const { records, state } = inspect(db).pushPullSums();
     yield fact('members', records, Array.from(this.#records.values(), recordText));
     // An empty sum is never compared.
     if (state.length === 0) return;

@@ -6,7 +6,7 @@ import type {
   OwnerGroup,
   StoredEntry,
 } from '../../networkdb/index.ts';
-import { isLasting, networkOf, resolveNetworkDBConfig } from '../../networkdb/index.ts';
+import { inspect, isLasting, networkOf, resolveNetworkDBConfig } from '../../networkdb/index.ts';
 import type { AttachmentFact, Fact, LastingFact, SizeFact } from './facts.ts';
 import { Growth } from './growth.ts';
 import type { SumSampler } from './sums.ts';
@@ -51,7 +51,7 @@ export function watchNode(
     const network = networkOf(entry.network);
     return { kind: 'lasting', atMs: now(), life, ...entryOf(entry), network, isForgotten };
   };
-  db.watchState({
+  inspect(db).watchState({
     record: (record, what) => {
       sums.recordChanged(record);
       const node = { atMs: now(), life, node: record.name };
@@ -60,7 +60,7 @@ export function watchNode(
       const about = { state, incarnation, endpoint: endpointText(address), isOwn: isLocal };
       report({ kind: 'member', ...node, ...about });
     },
-    presence: {
+    attachments: {
       announced: (network, attached) => {
         report({ ...attachment(name, network, attached), isOwn: true });
       },

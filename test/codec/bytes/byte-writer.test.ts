@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { ByteWriter, varintBytes } from '../../../src/codec/bytes/bytes.ts';
+import { ByteWriter, varintBytes } from '../../../src/codec/bytes/byte-writer.ts';
 import { createWire, Keyring, WIRE_NAMES } from '../../../src/codec/index.ts';
 import { countingEntropy, noise } from '../support.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { slabAlloc } from '../../../src/codec/bytes/bytes.ts';
+import { slabAlloc } from '../../../src/codec/bytes/slab.ts';
 
 test('slab allocations are zeroed and never overlap', () => {
   const pieces = Array.from({ length: 200 }, (_, i) => slabAlloc(300 + i).fill(i + 1));

@@ -2,25 +2,24 @@
 // step does bounded work, and no plaintext is released before the whole message is authenticated.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-
 import fc from 'fast-check';
 
-import { ByteWriter } from '../../../src/codec/bytes/bytes.ts';
+import { ByteQueue } from '../../../src/codec/bytes/byte-queue.ts';
+import { ByteWriter } from '../../../src/codec/bytes/byte-writer.ts';
+import type { StreamEnvelopeOptions } from '../../../src/codec/index.ts';
+import { compressLzw, createWire, decompressLzw, Keyring } from '../../../src/codec/index.ts';
+import { LzwDecoder } from '../../../src/codec/lzw/decoder.ts';
+import { LzwEncoder } from '../../../src/codec/lzw/encoder.ts';
 import {
   compressedHeader,
   compressMessage,
   INFLATE_STEP_BYTES,
   inflateStream,
 } from '../../../src/codec/memberlist-wire/compressed-message.ts';
-import { encodeBody, GO_SHAPES } from '../go-bodies.ts';
-import type { StreamEnvelopeOptions } from '../../../src/codec/index.ts';
-import { compressLzw, createWire, decompressLzw, Keyring } from '../../../src/codec/index.ts';
-import { ByteQueue } from '../../../src/codec/bytes/byte-queue.ts';
-import { LzwDecoder } from '../../../src/codec/lzw/decoder.ts';
-import { LzwEncoder } from '../../../src/codec/lzw/encoder.ts';
 import { MESSAGE_TYPE } from '../../../src/codec/messages.ts';
-import { countingEntropy, fromHex, joinBytes, noise, openAll } from '../support.ts';
 import { slow } from '../../support/slow.ts';
+import { encodeBody, GO_SHAPES } from '../go-bodies.ts';
+import { countingEntropy, fromHex, joinBytes, noise, openAll } from '../support.ts';
 
 const NO_BYTES = new Uint8Array(0);
 const MIB = 1024 * 1024;

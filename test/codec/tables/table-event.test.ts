@@ -4,10 +4,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-
 import fc from 'fast-check';
 import $protobuf from 'protobufjs/minimal.js';
 
+import { slabAlloc } from '../../../src/codec/bytes/slab.ts';
+import { fromWireTime, toWireTime } from '../../../src/codec/bytes/wire-time.ts';
+import { networkdb as schema } from '../../../src/codec/generated/networkdb.js';
 import type { TableEvent, WireTime } from '../../../src/codec/index.ts';
 import {
   decodeGossip,
@@ -17,10 +19,7 @@ import {
   GossipError,
   wrapGossip,
 } from '../../../src/codec/index.ts';
-import { networkdb as schema } from '../../../src/codec/generated/networkdb.js';
-import { slabAlloc } from '../../../src/codec/bytes/bytes.ts';
-import { TableEventReader } from '../../../src/codec/tables/gossip.ts';
-import { fromWireTime, toWireTime } from '../../../src/codec/bytes/wire-time.ts';
+import { TableEventReader } from '../../../src/codec/tables/table-event.ts';
 
 const KINDS = ['invalid', 'create', 'update', 'delete'] as const;
 const text = new TextEncoder();

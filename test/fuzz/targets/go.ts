@@ -1,5 +1,9 @@
 import type { StreamOpener, Wire } from '../../../src/codec/index.ts';
-import { hasStreamEnded, MAX_INFLATED_PACKET_BYTES, MESSAGE_TYPE } from '../../../src/codec/index.ts';
+import {
+  hasStreamEnded,
+  MAX_INFLATED_PACKET_BYTES,
+  MESSAGE_TYPE,
+} from '../../../src/codec/index.ts';
 import { CodecError } from '../../../src/runtime/index.ts';
 import { joined, PACKET_MESSAGES, STREAM_MESSAGES } from '../samples.ts';
 import type { FuzzTarget, OutputBound } from '../target.ts';

@@ -1,5 +1,9 @@
 import type { StreamMessage } from '../../../src/codec/index.ts';
-import { encodePacketMessage, encodeStreamMessage, MESSAGE_TYPE } from '../../../src/codec/index.ts';
+import {
+  encodePacketMessage,
+  encodeStreamMessage,
+  MESSAGE_TYPE,
+} from '../../../src/codec/index.ts';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { NetworkDB } from '../../../src/networkdb/index.ts';
 import type {

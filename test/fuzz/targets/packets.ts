@@ -15,11 +15,7 @@ import {
   splitCompound,
   splitLabel,
 } from '../../../src/codec/index.ts';
-import {
-  decodeKeys,
-  encodeKeys,
-  NO_ROTATION,
-} from '../../../src/memberlist/keys/key-state.ts';
+import { decodeKeys, encodeKeys, NO_ROTATION } from '../../../src/memberlist/keys/key-state.ts';
 import { CodecError, GossipError } from '../../../src/runtime/index.ts';
 import { PACKET_MESSAGES, joined, utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';

@@ -18,7 +18,7 @@ import { wireOf } from '../wires.ts';
  */
 
 const LZW_SEEDS: readonly Uint8Array[] = [
-  utf8('to be or not to be, that is the question; '.repeat(20)),
+  utf8('to be or not to be, that is the query; '.repeat(20)),
   new Uint8Array(3000),
   Uint8Array.from({ length: 600 }, (_, i) => (i * i * 31) >>> 3),
   new Uint8Array(0),

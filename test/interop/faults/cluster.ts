@@ -13,12 +13,12 @@ import { until } from '../system/until.ts';
 
 const NETWORK = 'prod';
 const TABLE = 'facts';
-/** The ring's encryption key. */
+/** The cluster's encryption key. */
 export const RING_KEY: Uint8Array = new Uint8Array(32).fill(7);
 const START_LIMIT_MS = 60_000;
 
-/** A ring, and the machines it runs on. */
-export interface Ring {
+/** A cluster, and the machines it runs on. */
+export interface Cluster {
   readonly members: readonly RemoteMember[];
   readonly machines: readonly Machine[];
 }
@@ -28,8 +28,8 @@ export function fact(key: string): EntryPlace {
   return { network: NETWORK, table: TABLE, key };
 }
 
-/** Starts a sealed ring on the wire that the mode names; each member publishes its name. */
-export async function startRing(context: ScenarioContext, count: number): Promise<Ring> {
+/** Starts a sealed cluster on the wire that the mode names; each member publishes its name. */
+export async function startCluster(context: ScenarioContext, count: number): Promise<Cluster> {
   const wire = context.mode === 'memberlist' ? 'memberlist' : 'protobuf';
   const machines = createMachines(context, count);
   const keys = [Buffer.from(RING_KEY).toString('hex')];
@@ -42,9 +42,9 @@ export async function startRing(context: ScenarioContext, count: number): Promis
     await member.set(fact(member.name), `born ${member.name}`);
     members.push(member);
   }
-  const ring = { members, machines };
-  await allEqual(ring, count, START_LIMIT_MS);
-  return ring;
+  const cluster = { members, machines };
+  await allEqual(cluster, count, START_LIMIT_MS);
+  return cluster;
 }
 
 /**
@@ -54,7 +54,7 @@ export async function startRing(context: ScenarioContext, count: number): Promis
  * @returns the elapsed milliseconds and the common state
  */
 export async function allEqual(
-  { members }: Ring,
+  { members }: Cluster,
   entries: number,
   limitMs: number,
 ): Promise<{ tookMs: number; state: MemberState }> {

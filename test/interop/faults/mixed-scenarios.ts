@@ -6,7 +6,7 @@ import { ABOUT_THE_DEAD } from '../live/judge.ts';
 import type { ListedMember } from '../live/lines.ts';
 import type { Mode } from '../live/modes.ts';
 import type { Kind } from '../live/peer.ts';
-import type { Ring, RingNode, StartOptions } from '../live/cluster.ts';
+import type { Cluster, MemberNode, StartOptions } from '../live/cluster.ts';
 import type { Scenario } from '../live/scenario.ts';
 import { otherKind, shown } from '../live/scenario.ts';
 import type { Machine } from '../system/namespaces.ts';
@@ -39,96 +39,98 @@ const LAN: StartOptions = {
   pushPullIntervalMs: 10_000,
 };
 
-/** A ring with one machine per member, and its write workload. */
+/** A cluster with one machine per member, and its write workload. */
 class Field {
-  readonly ring: Ring;
-  readonly nodes: RingNode[] = [];
+  readonly cluster: Cluster;
+  readonly nodes: MemberNode[] = [];
   #rounds = 0;
 
-  private constructor(ring: Ring) {
-    this.ring = ring;
+  private constructor(cluster: Cluster) {
+    this.cluster = cluster;
   }
 
   /** Starts members of alternating kinds. Members with tables join a network. */
-  static async start(ring: Ring, acting: Kind): Promise<Field> {
-    const field = new Field(ring);
+  static async start(cluster: Cluster, acting: Kind): Promise<Field> {
+    const field = new Field(cluster);
     for (let at = 0; at < COUNT; at += 1) {
-      field.nodes.push(await ring.add(at % 2 === 0 ? acting : otherKind(acting), LAN));
+      field.nodes.push(await cluster.add(at % 2 === 0 ? acting : otherKind(acting), LAN));
     }
-    await ring.agree(START_LIMIT_MS);
-    if (ring.build.family === 'networkdb') await ring.attach(NETWORK);
-    await ring.agree(START_LIMIT_MS);
+    await cluster.agree(START_LIMIT_MS);
+    if (cluster.build.family === 'networkdb') await cluster.attach(NETWORK);
+    await cluster.agree(START_LIMIT_MS);
     return field;
   }
 
   get limitMs(): number {
-    return HEAL_LIMIT_MS[this.ring.build.family];
+    return HEAL_LIMIT_MS[this.cluster.build.family];
   }
 
   /** All members write once a second for `ms`. Throws if a side loses one of its own members. */
-  async write(ms: number, sides: readonly (readonly RingNode[])[]): Promise<void> {
+  async write(ms: number, sides: readonly (readonly MemberNode[])[]): Promise<void> {
     const end = performance.now() + ms;
     while (performance.now() < end) {
       this.#rounds += 1;
       await Promise.all(this.nodes.map((node) => this.#tell(node, `${node.name} ${this.#rounds}`)));
-      for (const side of sides) await isWhole(this.ring, side);
+      for (const side of sides) await isWhole(this.cluster, side);
       await pause(WRITE_EVERY_MS);
     }
   }
 
-  async #tell(node: RingNode, value: string): Promise<void> {
-    const { ring } = this;
-    if (ring.build.family === 'memberlist') {
+  async #tell(node: MemberNode, value: string): Promise<void> {
+    const { cluster } = this;
+    if (cluster.build.family === 'memberlist') {
       node.metadata = value;
-      await ring.ask(node, { do: 'metadata', text: value });
+      await cluster.ask(node, { do: 'metadata', text: value });
       return;
     }
-    const entries = ring.expected(NETWORK, TABLE);
+    const entries = cluster.expected(NETWORK, TABLE);
     const at = { network: NETWORK, table: TABLE };
     const first = `${node.name}-same`;
     const do_ = entries.has(first) ? 'updateEntry' : 'createEntry';
-    await ring.ask(node, { do: do_, ...at, key: first, value });
+    await cluster.ask(node, { do: do_, ...at, key: first, value });
     entries.set(first, value);
     const key = `${node.name}-${this.#rounds}`;
-    await ring.ask(node, { do: 'createEntry', ...at, key, value });
+    await cluster.ask(node, { do: 'createEntry', ...at, key, value });
     entries.set(key, value);
     const old = `${node.name}-${this.#rounds - 3}`;
     if (!entries.delete(old)) return;
-    await ring.ask(node, { do: 'deleteEntry', ...at, key: old });
+    await cluster.ask(node, { do: 'deleteEntry', ...at, key: old });
   }
 
   /** Waits for convergence and returns a summary for the report. */
   async heal(): Promise<string> {
-    const tookMs = await this.ring.agree(this.limitMs);
-    const { size } = this.ring.expected(NETWORK, TABLE);
+    const tookMs = await this.cluster.agree(this.limitMs);
+    const { size } = this.cluster.expected(NETWORK, TABLE);
     const what =
-      this.ring.build.family === 'memberlist' ? `${this.#rounds} updates each` : `${size} entries`;
+      this.cluster.build.family === 'memberlist'
+        ? `${this.#rounds} updates each`
+        : `${size} entries`;
     return `${what}, converged ${shown(tookMs)} after`;
   }
 }
 
-function machineOf(node: RingNode): Machine {
+function machineOf(node: MemberNode): Machine {
   if (node.machine === null) throw new Error(`${node.name} has no machine of its own`);
   return node.machine;
 }
 
 /** Throws unless every member of `side` lists all the others. */
-async function isWhole(ring: Ring, side: readonly RingNode[]): Promise<void> {
+async function isWhole(cluster: Cluster, side: readonly MemberNode[]): Promise<void> {
   await Promise.all(
     side.map(async (node) => {
-      const { members } = await ring.ask(node, { do: 'members' });
+      const { members } = await cluster.ask(node, { do: 'members' });
       const names = (members as readonly ListedMember[]).map(({ name }) => name);
       const lost = side.filter(({ name }) => !names.includes(name));
       if (lost.length === 0) return;
       const who = lost.map(({ name }) => name).join(', ');
-      throw new Error(`${node.name} has lost ${who}; ${doubtsOf(ring, lost).join('; ')}`);
+      throw new Error(`${node.name} has lost ${who}; ${doubtsOf(cluster, lost).join('; ')}`);
     }),
   );
 }
 
 /** Returns the membership events reported about `those`. */
-function doubtsOf(ring: Ring, those: readonly RingNode[]): string[] {
-  return ring.peers.flatMap(({ events }) =>
+function doubtsOf(cluster: Cluster, those: readonly MemberNode[]): string[] {
+  return cluster.peers.flatMap(({ events }) =>
     events
       .filter(({ event, name }) => {
         return DOUBTS.includes(event) && those.some((one) => one.name === name);
@@ -139,14 +141,14 @@ function doubtsOf(ring: Ring, those: readonly RingNode[]): string[] {
 
 /** Waits until no member in `of` lists a member in `those`. */
 async function loseSight(
-  ring: Ring,
-  of: readonly RingNode[],
-  those: readonly RingNode[],
+  cluster: Cluster,
+  of: readonly MemberNode[],
+  those: readonly MemberNode[],
 ): Promise<void> {
   const end = performance.now() + APART_MS;
   for (const node of of) {
     for (;;) {
-      const { members } = await ring.ask(node, { do: 'members' });
+      const { members } = await cluster.ask(node, { do: 'members' });
       const names = (members as readonly ListedMember[]).map(({ name }) => name);
       const seen = those.filter(({ name }) => names.includes(name));
       if (seen.length === 0) break;
@@ -157,8 +159,8 @@ async function loseSight(
   }
 }
 
-async function losesPackets(ring: Ring, acting: Kind): Promise<string> {
-  const field = await Field.start(ring, acting);
+async function losesPackets(cluster: Cluster, acting: Kind): Promise<string> {
+  const field = await Field.start(cluster, acting);
   for (const node of field.nodes) await machineOf(node).lose(0.2);
   await field.write(LOSS_MS, [field.nodes]);
   for (const node of field.nodes) await machineOf(node).heal();
@@ -166,9 +168,9 @@ async function losesPackets(ring: Ring, acting: Kind): Promise<string> {
 }
 
 /** The first member drops traffic from the second, which is of the other kind. */
-async function hearsNotAll(ring: Ring, acting: Kind): Promise<string> {
-  const field = await Field.start(ring, acting);
-  const [first, second] = field.nodes as [RingNode, RingNode];
+async function hearsNotAll(cluster: Cluster, acting: Kind): Promise<string> {
+  const field = await Field.start(cluster, acting);
+  const [first, second] = field.nodes as [MemberNode, MemberNode];
   await machineOf(first).dropFrom(machineOf(second));
   await field.write(ONE_WAY_MS, [field.nodes]);
   const text = await field.heal();
@@ -176,20 +178,20 @@ async function hearsNotAll(ring: Ring, acting: Kind): Promise<string> {
 }
 
 /** The first member can send but not receive. It accuses all others, and they refute. */
-async function hearsNobody(ring: Ring, acting: Kind): Promise<string> {
-  const field = await Field.start(ring, acting);
-  const [sick, ...well] = field.nodes as [RingNode, ...RingNode[]];
+async function hearsNobody(cluster: Cluster, acting: Kind): Promise<string> {
+  const field = await Field.start(cluster, acting);
+  const [sick, ...well] = field.nodes as [MemberNode, ...MemberNode[]];
   for (const other of well) await machineOf(sick).dropFrom(machineOf(other));
   await field.write(DEAF_MS, [well]);
-  await loseSight(ring, well, [sick]);
-  await isWhole(ring, well);
+  await loseSight(cluster, well, [sick]);
+  await isWhole(cluster, well);
   await machineOf(sick).heal();
   return field.heal();
 }
 
 /** Partitions two members, one of each kind, from the other three. */
-async function areApart(ring: Ring, acting: Kind): Promise<string> {
-  const field = await Field.start(ring, acting);
+async function areApart(cluster: Cluster, acting: Kind): Promise<string> {
+  const field = await Field.start(cluster, acting);
   const [left, right] = [field.nodes.slice(0, 2), field.nodes.slice(2)];
   for (const one of left) {
     for (const other of right) {
@@ -198,8 +200,8 @@ async function areApart(ring: Ring, acting: Kind): Promise<string> {
     }
   }
   await field.write(APART_MS, [left, right]);
-  await loseSight(ring, left, right);
-  await loseSight(ring, right, left);
+  await loseSight(cluster, left, right);
+  await loseSight(cluster, right, left);
   for (const node of field.nodes) await machineOf(node).heal();
   return field.heal();
 }

@@ -5,7 +5,14 @@ import { keyFile, networkdb } from '../system/command.ts';
 import type { RemoteMember } from '../system/member.ts';
 import type { Scenario } from '../system/scenario.ts';
 import { until } from '../system/until.ts';
-import { allEqual, assertNobodyFailed, fact, RING_KEY, startRing, suspicions } from './cluster.ts';
+import {
+  allEqual,
+  assertNobodyFailed,
+  fact,
+  RING_KEY,
+  startCluster,
+  suspicions,
+} from './cluster.ts';
 
 /*
  * Member processes on machines with network faults. No healthy member may fail, and all members must
@@ -42,13 +49,13 @@ const loss: Scenario = {
   modes: MODES,
   needs: FAULT_NEEDS,
   run: async (context) => {
-    const ring = await startRing(context, COUNT);
-    for (const machine of ring.machines) await machine.lose(0.2);
-    const written = await writeFor(ring.members, 30_000);
-    for (const machine of ring.machines) await machine.heal();
-    const { tookMs } = await allEqual(ring, COUNT + written, HEAL_LIMIT_MS);
-    await assertNobodyFailed(ring.members);
-    const doubts = await suspicions(ring.members);
+    const cluster = await startCluster(context, COUNT);
+    for (const machine of cluster.machines) await machine.lose(0.2);
+    const written = await writeFor(cluster.members, 30_000);
+    for (const machine of cluster.machines) await machine.heal();
+    const { tookMs } = await allEqual(cluster, COUNT + written, HEAL_LIMIT_MS);
+    await assertNobodyFailed(cluster.members);
+    const doubts = await suspicions(cluster.members);
     context.log(`${written} writes, ${doubts} suspicions refuted, converged in ${tookMs} ms`);
   },
 };
@@ -59,12 +66,12 @@ const oneWay: Scenario = {
   modes: MODES,
   needs: FAULT_NEEDS,
   run: async (context) => {
-    const ring = await startRing(context, COUNT);
-    const [first, second] = ring.machines;
+    const cluster = await startCluster(context, COUNT);
+    const [first, second] = cluster.machines;
     await first!.dropFrom(second!);
-    const written = await writeFor(ring.members, 30_000);
-    const { tookMs } = await allEqual(ring, COUNT + written, HEAL_LIMIT_MS);
-    await assertNobodyFailed(ring.members);
+    const written = await writeFor(cluster.members, 30_000);
+    const { tookMs } = await allEqual(cluster, COUNT + written, HEAL_LIMIT_MS);
+    await assertNobodyFailed(cluster.members);
     context.log(`${written} writes, converged in ${tookMs} ms with the link still cut`);
   },
 };
@@ -75,15 +82,15 @@ const deaf: Scenario = {
   modes: MODES,
   needs: FAULT_NEEDS,
   run: async (context) => {
-    const ring = await startRing(context, COUNT);
-    const [sick, ...well] = ring.members;
-    const [machine, ...others] = ring.machines;
+    const cluster = await startCluster(context, COUNT);
+    const [sick, ...well] = cluster.members;
+    const [machine, ...others] = cluster.machines;
     for (const other of others) await machine!.dropFrom(other);
-    const written = await writeFor(ring.members, 45_000);
+    const written = await writeFor(cluster.members, 45_000);
     await assertNobodyFailed(well);
     for (const each of well) await loses(each, sick!.name);
     await machine!.heal();
-    const { tookMs } = await allEqual(ring, COUNT + written, HEAL_LIMIT_MS);
+    const { tookMs } = await allEqual(cluster, COUNT + written, HEAL_LIMIT_MS);
     await assertNobodyFailed(well);
     context.log(`converged ${tookMs} ms after healing`);
   },
@@ -95,8 +102,8 @@ const diagnosis: Scenario = {
   modes: MODES,
   needs: FAULT_NEEDS,
   run: async (context) => {
-    const ring = await startRing(context, COUNT);
-    const [first, second, third] = ring.machines;
+    const cluster = await startCluster(context, COUNT);
+    const [first, second, third] = cluster.machines;
     const keys = keyFile(context, [RING_KEY]);
     const asked = ['--seed', `${first!.host}:7946`, '--key-file', keys];
     const healthy = await networkdb(context, third!, 'doctor', ...asked);
@@ -109,7 +116,7 @@ const diagnosis: Scenario = {
     const doctor = await networkdb(context, third!, 'doctor', ...asked);
     assert.match(doctor.said, /TCP works but UDP is blocked between m1 and m2\n +fix: /);
     assert.deepEqual([healthy.exitCode, reach.exitCode, doctor.exitCode], [0, 1, 1]);
-    await assertNobodyFailed(ring.members);
+    await assertNobodyFailed(cluster.members);
   },
 };
 
@@ -119,24 +126,24 @@ const partition: Scenario = {
   modes: MODES,
   needs: FAULT_NEEDS,
   run: async (context) => {
-    const ring = await startRing(context, COUNT);
+    const cluster = await startCluster(context, COUNT);
     const split = 2;
-    for (const left of ring.machines.slice(0, split)) {
-      for (const right of ring.machines.slice(split)) {
+    for (const left of cluster.machines.slice(0, split)) {
+      for (const right of cluster.machines.slice(split)) {
         await left.dropFrom(right);
         await right.dropFrom(left);
       }
     }
-    const [left, right] = [ring.members.slice(0, split), ring.members.slice(split)];
-    const written = await writeFor(ring.members, 60_000);
+    const [left, right] = [cluster.members.slice(0, split), cluster.members.slice(split)];
+    const written = await writeFor(cluster.members, 60_000);
     for (const each of left) for (const other of right) await loses(each, other.name);
     for (const each of right) for (const other of left) await loses(each, other.name);
     await left[0]!.set(fact('shared'), 'left');
     await right[0]!.set(fact('shared'), 'right');
     await left[0]!.delete(fact('m1-0'));
     for (const side of [left, right]) await assertNobodyFailed(side);
-    for (const machine of ring.machines) await machine.heal();
-    const { tookMs, state } = await allEqual(ring, COUNT + written, HEAL_LIMIT_MS);
+    for (const machine of cluster.machines) await machine.heal();
+    const { tookMs, state } = await allEqual(cluster, COUNT + written, HEAL_LIMIT_MS);
     const shared = state.entries.find(({ key }) => key === 'shared');
     const value = Buffer.from(shared?.value ?? '', 'hex').toString();
     assert.ok(value === 'left' || value === 'right');
@@ -152,13 +159,13 @@ const stopped: Scenario = {
   modes: MODES,
   needs: FAULT_NEEDS,
   run: async (context) => {
-    const ring = await startRing(context, COUNT);
-    const [still, ...others] = ring.members;
+    const cluster = await startCluster(context, COUNT);
+    const [still, ...others] = cluster.members;
     still!.program.child.kill('SIGSTOP');
     const written = await writeFor(others, 30_000);
     for (const each of others) await loses(each, still!.name);
     still!.program.child.kill('SIGCONT');
-    const { tookMs } = await allEqual(ring, COUNT + written, HEAL_LIMIT_MS);
+    const { tookMs } = await allEqual(cluster, COUNT + written, HEAL_LIMIT_MS);
     await assertNobodyFailed(others);
     const { events } = await still!.state();
     assert.ok(!events.some((event) => event.startsWith('fail ')), events.join(', '));

@@ -9,8 +9,8 @@ import { digestOf } from './our-tables.ts';
 import type { Kind } from './peer.ts';
 import { Peer } from './peer.ts';
 
-/** A member of the ring under test. */
-export interface RingNode {
+/** A member of the cluster under test. */
+export interface MemberNode {
   readonly name: string;
   readonly kind: Kind;
   readonly peer: Peer;
@@ -32,7 +32,7 @@ export interface StartOptions extends Partial<NodeOptions> {
 
 export type Counters = Readonly<Record<string, number>>;
 
-/** What {@link Ring.agreeOnAny} found. */
+/** What {@link Cluster.agreeOnAny} found. */
 export interface AnyAgreement {
   /** The first few entries, as `key=value`. */
   readonly first: readonly string[];
@@ -48,24 +48,24 @@ const PORT = 7946;
 const BUDGET_FACTOR = 2;
 
 /**
- * The members of one row, ours and Go's. The ring keeps a model of the expected members and live
+ * The members of one row, ours and Go's. The cluster keeps a model of the expected members and live
  * entries, and members must agree with the model, not only with each other.
  */
-export class Ring {
+export class Cluster {
   readonly build: Build;
   readonly mode: Mode;
   readonly #program: string;
   /** Unused machines. Null when all members run on loopback. */
   readonly #machines: Machine[] | null;
   readonly #peers = new Set<Peer>();
-  readonly #nodes = new Map<string, RingNode>();
+  readonly #nodes = new Map<string, MemberNode>();
   /** Every member started, including outsiders and departed members. */
-  readonly #started: RingNode[] = [];
-  readonly #members = new Set<RingNode>();
+  readonly #started: MemberNode[] = [];
+  readonly #members = new Set<MemberNode>();
   /** The final counters of our closed or killed members. */
-  readonly #lastCounters = new Map<RingNode, Counters>();
+  readonly #lastCounters = new Map<MemberNode, Counters>();
   readonly #entries = new Map<string, Map<string, string>>();
-  readonly #attached = new Map<string, Set<RingNode>>();
+  readonly #attached = new Map<string, Set<MemberNode>>();
   readonly #count: Record<Kind, number> = { ours: 0, go: 0 };
 
   constructor(o: {
@@ -80,8 +80,8 @@ export class Ring {
     this.#machines = o.machines === null ? null : [...o.machines];
   }
 
-  /** Members that belong to the ring now. */
-  get nodes(): readonly RingNode[] {
+  /** Members that belong to the cluster now. */
+  get nodes(): readonly MemberNode[] {
     return [...this.#nodes.values()];
   }
 
@@ -96,24 +96,24 @@ export class Ring {
   }
 
   /** Every member started in this row. */
-  get started(): readonly RingNode[] {
+  get started(): readonly MemberNode[] {
     return this.#started;
   }
 
-  /** Whether the node was ever admitted to the ring. */
-  wasMember(node: RingNode): boolean {
+  /** Whether the node was ever admitted to the cluster. */
+  wasMember(node: MemberNode): boolean {
     return this.#members.has(node);
   }
 
   /** Returns our member's counters, or its final counters if it is gone. */
-  async countersOf(node: RingNode): Promise<Counters> {
+  async countersOf(node: MemberNode): Promise<Counters> {
     const last = this.#lastCounters.get(node);
     if (last !== undefined) return last;
     const { counters } = await this.ask(node, { do: 'stats' });
     return counters as Counters;
   }
 
-  ofKind(kind: Kind): RingNode[] {
+  ofKind(kind: Kind): MemberNode[] {
     return this.nodes.filter((node) => node.kind === kind);
   }
 
@@ -126,8 +126,8 @@ export class Ring {
     return peer;
   }
 
-  /** Starts a member that is not in the ring yet. */
-  async start(kind: Kind, options: StartOptions = {}): Promise<RingNode> {
+  /** Starts a member that is not in the cluster yet. */
+  async start(kind: Kind, options: StartOptions = {}): Promise<MemberNode> {
     const { name: given, peer: host, ...more } = options;
     this.#count[kind] += 1;
     const name = given ?? `${kind}${this.#count[kind]}`;
@@ -138,7 +138,7 @@ export class Ring {
     const all = optionsIn(this.mode, this.build.family, { metadata, ...place, ...more });
     const { port } = await peer.ask({ node: name, do: 'create', options: all });
     const where = all.address.includes(':') ? `[${all.address}]` : all.address;
-    const node: RingNode = {
+    const node: MemberNode = {
       name,
       kind,
       peer,
@@ -151,32 +151,32 @@ export class Ring {
     return node;
   }
 
-  /** Joins a started member to the ring, by default through the first node. */
-  async admit(node: RingNode, through: RingNode | undefined = this.nodes[0]): Promise<void> {
+  /** Joins a started member to the cluster, by default through the first node. */
+  async admit(node: MemberNode, through: MemberNode | undefined = this.nodes[0]): Promise<void> {
     this.#members.add(node);
     if (through !== undefined) await this.ask(node, { do: 'join', targets: [through.target] });
     this.#nodes.set(node.name, node);
   }
 
-  async add(kind: Kind, options: StartOptions = {}): Promise<RingNode> {
+  async add(kind: Kind, options: StartOptions = {}): Promise<MemberNode> {
     const node = await this.start(kind, options);
     await this.admit(node);
     return node;
   }
 
   /** Removes a member from the model, so the others must drop it too. */
-  drop(node: RingNode): void {
+  drop(node: MemberNode): void {
     this.#nodes.delete(node.name);
     for (const attached of this.#attached.values()) attached.delete(node);
   }
 
   /** Puts a dropped member back in the model, and on `network` if given. */
-  takeBack(node: RingNode, network?: string): void {
+  takeBack(node: MemberNode, network?: string): void {
     this.#nodes.set(node.name, node);
     if (network !== undefined) this.#attached.get(network)?.add(node);
   }
 
-  async ask(node: RingNode, request: Omit<Request, 'id' | 'node'>): Promise<Reply> {
+  async ask(node: MemberNode, request: Omit<Request, 'id' | 'node'>): Promise<Reply> {
     const reply = await node.peer.ask({ node: node.name, ...request });
     const { counters } = reply;
     // The reply to `close` carries the final counters.
@@ -187,7 +187,7 @@ export class Ring {
   }
 
   /** Saves a member's counters and kills its process. */
-  async crash(node: RingNode): Promise<void> {
+  async crash(node: MemberNode): Promise<void> {
     if (node.kind === 'ours') this.#lastCounters.set(node, await this.countersOf(node));
     await node.peer.kill();
   }
@@ -197,7 +197,7 @@ export class Ring {
    *
    * @throws Error when it does not come within the budget
    */
-  async expectEvent(node: RingNode, event: string, like: Fields = {}): Promise<PeerEvent> {
+  async expectEvent(node: MemberNode, event: string, like: Fields = {}): Promise<PeerEvent> {
     const fits = (one: PeerEvent): boolean =>
       one.node === node.name &&
       one.event === event &&
@@ -211,7 +211,7 @@ export class Ring {
   }
 
   /** Joins a network with all nodes given. */
-  async attach(network: string, nodes: readonly RingNode[] = this.nodes): Promise<void> {
+  async attach(network: string, nodes: readonly MemberNode[] = this.nodes): Promise<void> {
     for (const node of nodes) {
       await this.ask(node, { do: 'joinNetwork', network });
       const attached = this.#attached.get(network) ?? new Set();
@@ -220,7 +220,7 @@ export class Ring {
   }
 
   /** Leaves a network with one node. */
-  async detach(network: string, node: RingNode): Promise<void> {
+  async detach(network: string, node: MemberNode): Promise<void> {
     await this.ask(node, { do: 'leaveNetwork', network });
     this.#attached.get(network)?.delete(node);
   }
@@ -295,7 +295,7 @@ export class Ring {
     return found.flat();
   }
 
-  async #differencesAt(node: RingNode): Promise<string[]> {
+  async #differencesAt(node: MemberNode): Promise<string[]> {
     const { members } = (await this.ask(node, { do: 'members' })) as unknown as {
       readonly members: readonly ListedMember[];
     };

@@ -1,6 +1,6 @@
 import type { Generation } from './builds.ts';
 import type { Peer } from './peer.ts';
-import type { Ring, RingNode } from './cluster.ts';
+import type { Cluster, MemberNode } from './cluster.ts';
 
 /*
  * Checks logs, counters and warnings after a scenario. Go logs a warning or error when it cannot
@@ -16,7 +16,7 @@ export interface Allowed {
   readonly counters?: readonly RegExp[];
   /** Our warnings, as code and cause separated by a space. */
   readonly warnings?: readonly RegExp[];
-  /** The same for a node outside the ring. By default nothing is allowed. */
+  /** The same for a node outside the cluster. By default nothing is allowed. */
   readonly stranger?: Omit<Allowed, 'stranger'>;
 }
 
@@ -55,7 +55,7 @@ const FLAWS: Readonly<Partial<Record<Generation, readonly RegExp[]>>> = {
   G23: [/Bulk sync to node .* timed out/],
 };
 
-/** Counters that stay at zero in a healthy ring. */
+/** Counters that stay at zero in a healthy cluster. */
 const TROUBLE: readonly RegExp[] = [
   /^packets\.(dropped|lostParts|oversized|sendFailed)/,
   /^streams\.(rejected|replyFailed)/,
@@ -64,7 +64,7 @@ const TROUBLE: readonly RegExp[] = [
   /^pings\.(badTarget|wrongName)/,
   /^hooks\./,
   /^warnings\./,
-  // Dropping late events from a member that left a network or the ring is normal.
+  // Dropping late events from a member that left a network or the cluster is normal.
   /^tables\.dropped\.(?!stale$|ownerLeaving$|ownerUnknown$|nodeUnknown$|notAttached$)/,
   /^tables\.(early\.dropped|oversize\.(dropped|failed)|unreadable|sync\.(answerFailed|failed|timedOut|unanswered))/,
 ];
@@ -85,23 +85,23 @@ const LATE_COUNTER = 'streams.failed';
 const GIVEN_UP_COUNTER = 'streams.rejected.ERR_CODEC_TRUNCATED';
 
 /** Counts late probes. They are not protocol errors, so the report only notes them. */
-export async function countLate(ring: Ring): Promise<number> {
-  const logs = ring.peers.flatMap(linesOf);
+export async function countLate(cluster: Cluster): Promise<number> {
+  const logs = cluster.peers.flatMap(linesOf);
   let count = logs.filter((line) => LATE.some((one) => one.test(line))).length;
-  for (const node of ring.started.filter(isOurs)) {
-    count += (await ring.countersOf(node))[LATE_COUNTER] ?? 0;
+  for (const node of cluster.started.filter(isOurs)) {
+    count += (await cluster.countersOf(node))[LATE_COUNTER] ?? 0;
   }
   return count;
 }
 
 /** Returns the diagnostics of members and outsiders that the scenario does not allow. */
-export async function findTrouble(ring: Ring, allowed: Allowed): Promise<string[]> {
-  const { generation } = ring.build;
+export async function findTrouble(cluster: Cluster, allowed: Allowed): Promise<string[]> {
+  const { generation } = cluster.build;
   const flaws = generation === undefined ? [] : (FLAWS[generation] ?? []);
-  const strangers = ring.started.filter((node) => !ring.wasMember(node));
+  const strangers = cluster.started.filter((node) => !cluster.wasMember(node));
   const found = new Set<string>();
-  let givenUp = await countLate(ring);
-  for (const peer of ring.peers) {
+  let givenUp = await countLate(cluster);
+  for (const peer of cluster.peers) {
     const isStranger = strangers.some((node) => node.peer === peer);
     const { logs = [], warnings = [] } = isStranger ? (allowed.stranger ?? {}) : allowed;
     const meant = [...LATE, ...flaws, ...logs];
@@ -114,9 +114,9 @@ export async function findTrouble(ring: Ring, allowed: Allowed): Promise<string[
       if (event.event === 'warning' && !matches(warnings, text)) found.add(`${node}: ${text}`);
     }
   }
-  for (const node of ring.started.filter(isOurs)) {
+  for (const node of cluster.started.filter(isOurs)) {
     const { counters = [] } = strangers.includes(node) ? (allowed.stranger ?? {}) : allowed;
-    for (const [name, value] of Object.entries(await ring.countersOf(node))) {
+    for (const [name, value] of Object.entries(await cluster.countersOf(node))) {
       if (value === 0 || !matches(TROUBLE, name) || matches(counters, name)) continue;
       if (name === GIVEN_UP_COUNTER) givenUp -= value;
       if (name !== GIVEN_UP_COUNTER || givenUp < 0)
@@ -126,7 +126,7 @@ export async function findTrouble(ring: Ring, allowed: Allowed): Promise<string[
   return [...found];
 }
 
-function isOurs({ kind }: RingNode): boolean {
+function isOurs({ kind }: MemberNode): boolean {
   return kind === 'ours';
 }
 

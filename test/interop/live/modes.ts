@@ -6,7 +6,7 @@ import type { NodeOptions } from './lines.ts';
  * family. All use loopback.
  */
 
-/** A way to run a ring. */
+/** A way to run a cluster. */
 export interface Mode {
   readonly name: string;
   readonly options: Partial<NodeOptions>;

@@ -34,11 +34,11 @@ export function commonOptions(name: string, options: NodeOptions): MemberlistOpt
 }
 
 /** The key operations, the same for both kinds of member. */
-export function changeKeys(ring: Memberlist['keyring'], request: Request): boolean {
+export function changeKeys(cluster: Memberlist['keyring'], request: Request): boolean {
   const key = new Uint8Array(Buffer.from(request.key ?? '', 'hex'));
-  if (request.do === 'addKey') ring.add(key);
-  else if (request.do === 'useKey') ring.use(key);
-  else if (request.do === 'removeKey') ring.remove(key);
+  if (request.do === 'addKey') cluster.add(key);
+  else if (request.do === 'useKey') cluster.use(key);
+  else if (request.do === 'removeKey') cluster.remove(key);
   else return false;
   return true;
 }

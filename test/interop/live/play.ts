@@ -3,7 +3,7 @@ import { createMachines } from '../system/namespaces.ts';
 import type { UndoList } from '../system/undo.ts';
 import { countLate, findTrouble } from './judge.ts';
 import type { Row } from './matrix.ts';
-import { Ring } from './cluster.ts';
+import { Cluster } from './cluster.ts';
 
 const SHOWN = 6;
 
@@ -16,16 +16,16 @@ export async function playLive(row: Row, program: string, undo: UndoList): Promi
   try {
     const machines =
       scenario.machines === undefined ? null : createMachines(context, scenario.machines);
-    const ring = new Ring({ build, mode, program, machines });
-    undo.add(() => ring.end());
+    const cluster = new Cluster({ build, mode, program, machines });
+    undo.add(() => cluster.end());
     try {
-      note = (await scenario.run(ring, acting)) ?? '';
-      const late = await countLate(ring);
+      note = (await scenario.run(cluster, acting)) ?? '';
+      const late = await countLate(cluster);
       if (late > 0) note += `${note === '' ? '' : ', '}${late} probes late`;
     } catch (error) {
       problems.push(String(error));
     }
-    const trouble = await findTrouble(ring, scenario.allowed ?? {});
+    const trouble = await findTrouble(cluster, scenario.allowed ?? {});
     problems.push(...trouble.slice(0, SHOWN));
   } catch (error) {
     problems.push(String(error));

@@ -3,9 +3,9 @@ import type { Build, Family } from './builds.ts';
 import type { Allowed } from './judge.ts';
 import type { Mode } from './modes.ts';
 import type { Kind } from './peer.ts';
-import type { Ring, RingNode } from './cluster.ts';
+import type { Cluster, MemberNode } from './cluster.ts';
 
-/** A test in a mixed ring of our members and Go's. Afterwards all must agree. */
+/** A test in a mixed cluster of our members and Go's. Afterwards all must agree. */
 export interface Scenario {
   readonly name: string;
   readonly family: Family;
@@ -24,7 +24,7 @@ export interface Scenario {
    * @param acting - the kind of node that performs the scenario's action
    * @returns an optional note for the report
    */
-  readonly run: (ring: Ring, acting: Kind) => Promise<string | undefined>;
+  readonly run: (cluster: Cluster, acting: Kind) => Promise<string | undefined>;
 }
 
 export function otherKind(kind: Kind): Kind {
@@ -32,12 +32,12 @@ export function otherKind(kind: Kind): Kind {
 }
 
 /** Adds members of alternating kinds, starting with `acting`, and waits until all agree. */
-export async function grow(ring: Ring, acting: Kind, size: number): Promise<RingNode[]> {
+export async function grow(cluster: Cluster, acting: Kind, size: number): Promise<MemberNode[]> {
   for (let at = 0; at < size; at += 1) {
-    await ring.add(at % 2 === 0 ? acting : otherKind(acting));
+    await cluster.add(at % 2 === 0 ? acting : otherKind(acting));
   }
-  await ring.agree();
-  return [...ring.nodes];
+  await cluster.agree();
+  return [...cluster.nodes];
 }
 
 /** Formats a duration for the report. */
@@ -46,7 +46,9 @@ export function shown(ms: number): string {
 }
 
 /** The nodes as a tuple of at least two; the first is the acting one. */
-export function actorAndRest(nodes: readonly RingNode[]): [RingNode, RingNode, ...RingNode[]] {
+export function actorAndRest(
+  nodes: readonly MemberNode[],
+): [MemberNode, MemberNode, ...MemberNode[]] {
   const [actor, second, ...rest] = nodes;
   if (actor === undefined || second === undefined)
     throw new Error('the scenario needs at least two members');

@@ -68,7 +68,7 @@ export class SerfAgent {
     return run([this.#serf, name, `-rpc-addr=${this.#rpc}`, ...args]);
   }
 
-  /** The ring as the agent sees it. */
+  /** The cluster as the agent sees it. */
   async members(): Promise<SerfMember[]> {
     const text = await this.command('members', '-format=json');
     return (JSON.parse(text) as { members: SerfMember[] }).members;

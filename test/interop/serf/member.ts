@@ -4,7 +4,7 @@ import type { Tags } from './messages.ts';
 import { encodeTags } from './messages.ts';
 
 /*
- * Our member in a Serf ring: it uses Serf's wire format and delegate versions, with tags as metadata.
+ * Our member in a Serf cluster: it uses Serf's wire format and delegate versions, with tags as metadata.
  *
  * Serf gossips intents and events as user messages, and every agent relays the new ones. Without
  * relaying, a leave intent sent only to us would be lost and the leaver marked failed. So this member

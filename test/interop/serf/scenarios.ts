@@ -11,7 +11,7 @@ import type { Tags } from './messages.ts';
 import { decodeTags, encodeLeaveIntent, encodeUserEvent, userEventName } from './messages.ts';
 
 /*
- * Our member in a ring of Serf agents, plain and encrypted. Serf adds its own layer on top of
+ * Our member in a cluster of Serf agents, plain and encrypted. Serf adds its own layer on top of
  * memberlist, which we see as metadata and user messages.
  */
 

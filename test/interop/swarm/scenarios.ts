@@ -125,7 +125,7 @@ const containers: Scenario = {
   },
 };
 
-/** Whether the daemon can rename an attached container while alone in its ring. */
+/** Whether the daemon can rename an attached container while alone in its cluster. */
 async function renamesAlone(daemon: DockerDaemon): Promise<boolean> {
   await createOverlay(daemon, 'before');
   await startContainer(daemon, { name: 'alone', network: 'before' });

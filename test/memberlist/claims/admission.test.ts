@@ -5,7 +5,7 @@ import {
   AllowedNetworks,
   isAddressBlock,
 } from '../../../src/memberlist/config/allowed-networks.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 
 describe('allowed networks', () => {
   test('match by family and prefix, and treat mapped addresses as IPv4', () => {
@@ -37,15 +37,15 @@ describe('allowed networks', () => {
     }
   });
 
-  test('exclude members at other addresses, which can still see the ring', async () => {
-    const ring = new Ring();
+  test('exclude members at other addresses, which can still see the cluster', async () => {
+    const cluster = new MemberCluster();
     const strict = { allowedNetworks: ['10.0.0.0/24'] };
-    const a = await ring.spawn(strict);
-    const b = await ring.spawn(strict);
-    const foreign = await ring.spawn({}, { host: '10.9.0.1' });
-    await ring.settle(b.member.join([a.host]));
-    await ring.settle(foreign.member.join([a.host]));
-    ring.runFor(5000);
+    const a = await cluster.spawn(strict);
+    const b = await cluster.spawn(strict);
+    const foreign = await cluster.spawn({}, { host: '10.9.0.1' });
+    await cluster.settle(b.member.join([a.host]));
+    await cluster.settle(foreign.member.join([a.host]));
+    cluster.runFor(5000);
     assert.deepEqual(
       [a, b].map(({ member }) => member.members().map(({ name }) => name)),
       [
@@ -55,13 +55,13 @@ describe('allowed networks', () => {
     );
     assert.equal(foreign.member.memberCount, 3);
     assert.ok((a.member.stats().counters['claims.refused.admission'] ?? 0) > 0);
-    await ring.close();
+    await cluster.close();
   });
 
   test('reject an empty list or a non-CIDR entry', async () => {
-    const ring = new Ring();
-    await assert.rejects(ring.spawn({ allowedNetworks: [] }), { code: 'ERR_CONFIG_INVALID' });
-    await assert.rejects(ring.spawn({ allowedNetworks: ['10.0.0.1'] }), {
+    const cluster = new MemberCluster();
+    await assert.rejects(cluster.spawn({ allowedNetworks: [] }), { code: 'ERR_CONFIG_INVALID' });
+    await assert.rejects(cluster.spawn({ allowedNetworks: ['10.0.0.1'] }), {
       code: 'ERR_CONFIG_INVALID',
     });
   });
@@ -69,7 +69,7 @@ describe('allowed networks', () => {
 
 describe('the admission delegate', () => {
   test('can reject a member, and is not called for the local node', async () => {
-    const ring = new Ring();
+    const cluster = new MemberCluster();
     const asked: string[] = [];
     const delegates = {
       admission: {
@@ -79,22 +79,22 @@ describe('the admission delegate', () => {
         },
       },
     };
-    const a = await ring.spawn({}, { delegates });
-    const b = await ring.spawn();
-    const c = await ring.spawn();
-    await ring.settle(b.member.join([a.host]));
-    await ring.settle(c.member.join([a.host]));
-    ring.runFor(2000);
+    const a = await cluster.spawn({}, { delegates });
+    const b = await cluster.spawn();
+    const c = await cluster.spawn();
+    await cluster.settle(b.member.join([a.host]));
+    await cluster.settle(c.member.join([a.host]));
+    cluster.runFor(2000);
     assert.deepEqual([...new Set(asked)].sort(), ['n2', 'n3']);
     assert.deepEqual(
       a.member.members().map(({ name }) => name),
       ['n1', 'n2'],
     );
-    await ring.close();
+    await cluster.close();
   });
 
   test('fails the join and merges nothing if it rejects the merge on the joiner', async () => {
-    const ring = new Ring();
+    const cluster = new MemberCluster();
     const heard: string[][] = [];
     const delegates = {
       admission: {
@@ -104,10 +104,10 @@ describe('the admission delegate', () => {
         },
       },
     };
-    const a = await ring.spawn();
-    const b = await ring.spawn({}, { delegates });
+    const a = await cluster.spawn();
+    const b = await cluster.spawn({}, { delegates });
     await assert.rejects(
-      ring.settle(b.member.join([a.host])),
+      cluster.settle(b.member.join([a.host])),
       (error: { cause?: AggregateError }) => {
         const [cause] = (error.cause?.errors ?? []) as { code: string }[];
         return cause?.code === 'ERR_MERGE_REFUSED';
@@ -115,11 +115,11 @@ describe('the admission delegate', () => {
     );
     assert.deepEqual(heard, [['n1']]);
     assert.equal(b.member.memberCount, 1);
-    await ring.close();
+    await cluster.close();
   });
 
   test('rejects the member if it throws, and the failure is counted', async () => {
-    const ring = new Ring();
+    const cluster = new MemberCluster();
     let isArmed = false;
     const delegates = {
       admission: {
@@ -129,21 +129,21 @@ describe('the admission delegate', () => {
         },
       },
     };
-    const a = await ring.spawn({}, { delegates });
+    const a = await cluster.spawn({}, { delegates });
     isArmed = true;
-    const b = await ring.spawn();
-    await ring.settle(b.member.join([a.host]));
-    ring.runFor(1000);
+    const b = await cluster.spawn();
+    await cluster.settle(b.member.join([a.host]));
+    cluster.runFor(1000);
     assert.equal(a.member.memberCount, 1);
     assert.ok((a.member.stats().counters['hooks.failed'] ?? 0) > 0);
-    await ring.close();
+    await cluster.close();
   });
 });
 
 test('the ping delegate supplies ack payloads and receives round-trip times of direct probes', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const heard: [string, number, string][] = [];
-  const a = await ring.spawn(
+  const a = await cluster.spawn(
     {},
     {
       delegates: {
@@ -155,10 +155,13 @@ test('the ping delegate supplies ack payloads and receives round-trip times of d
       },
     },
   );
-  const b = await ring.spawn({}, { delegates: { ping: { ackPayload: () => Buffer.from('hi') } } });
-  await ring.settle(b.member.join([a.host]));
-  ring.runFor(3000);
+  const b = await cluster.spawn(
+    {},
+    { delegates: { ping: { ackPayload: () => Buffer.from('hi') } } },
+  );
+  await cluster.settle(b.member.join([a.host]));
+  cluster.runFor(3000);
   assert.ok(heard.length >= 2);
   assert.deepEqual(heard[0], ['n2', 2, 'hi']);
-  await ring.close();
+  await cluster.close();
 });

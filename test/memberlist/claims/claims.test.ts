@@ -9,14 +9,14 @@ type State = 'unknown' | 'alive' | 'suspect' | 'dead' | 'left';
 
 /** A bench with node `a` at incarnation 5 in a state, at 10.0.0.2, start id 1. */
 function bench(state: State): ClaimsBench {
-  const ring = new ClaimsBench();
-  if (state === 'unknown') return ring;
-  ring.claims.alive(alive('a', 5));
-  if (state === 'suspect') ring.claims.suspect(suspect('a', 5, 'first'));
-  if (state === 'dead') ring.claims.dead(dead('a', 5));
-  if (state === 'left') ring.claims.dead(dead('a', 5, 'a'));
-  ring.forget();
-  return ring;
+  const cluster = new ClaimsBench();
+  if (state === 'unknown') return cluster;
+  cluster.claims.alive(alive('a', 5));
+  if (state === 'suspect') cluster.claims.suspect(suspect('a', 5, 'first'));
+  if (state === 'dead') cluster.claims.dead(dead('a', 5));
+  if (state === 'left') cluster.claims.dead(dead('a', 5, 'a'));
+  cluster.forget();
+  return cluster;
 }
 
 /** Claim, state afterwards, events, and what is queued for gossip. */
@@ -72,126 +72,126 @@ const TABLE: Record<State, Cell[]> = {
   ],
 };
 
-function apply(ring: ClaimsBench, claim: string): void {
+function apply(cluster: ClaimsBench, claim: string): void {
   const [kind, number] = claim.split(' ');
   const incarnation = Number(number);
-  if (kind === 'alive') ring.claims.alive(alive('a', incarnation));
-  if (kind === 'suspect') ring.claims.suspect(suspect('a', incarnation));
-  if (kind === 'dead') ring.claims.dead(dead('a', incarnation));
-  if (kind === 'leave') ring.claims.dead(dead('a', incarnation, 'a'));
+  if (kind === 'alive') cluster.claims.alive(alive('a', incarnation));
+  if (kind === 'suspect') cluster.claims.suspect(suspect('a', incarnation));
+  if (kind === 'dead') cluster.claims.dead(dead('a', incarnation));
+  if (kind === 'leave') cluster.claims.dead(dead('a', incarnation, 'a'));
 }
 
 for (const [state, cells] of Object.entries(TABLE)) {
   test(`each claim has the expected effect on a node that is ${state}`, () => {
     for (const [claim, after, events, queued] of cells) {
-      const ring = bench(state as State);
-      apply(ring, claim);
+      const cluster = bench(state as State);
+      apply(cluster, claim);
       const what = `${state} and ${claim}`;
-      assert.equal(ring.stateOf('a'), after, what);
-      assert.deepEqual(ring.events, events, what);
-      assert.deepEqual(ring.queued(), queued, what);
-      assert.equal(ring.nudges, queued.length, `${what}: fresh news is announced to gossip`);
+      assert.equal(cluster.stateOf('a'), after, what);
+      assert.deepEqual(cluster.events, events, what);
+      assert.deepEqual(cluster.queued(), queued, what);
+      assert.equal(cluster.nudges, queued.length, `${what}: fresh news is announced to gossip`);
     }
   });
 }
 
 test('a new node is stored as it was claimed', () => {
-  const ring = new ClaimsBench();
+  const cluster = new ClaimsBench();
   const claim = alive('a', 3, { metadata: Uint8Array.of(1, 2), port: 99 });
-  ring.claims.alive(claim);
-  const record = ring.record('a');
+  cluster.claims.alive(claim);
+  const record = cluster.record('a');
   assert.deepEqual(record.address, { host: '10.0.0.2', port: 99 });
   assert.deepEqual(record.metadata, Uint8Array.of(1, 2));
   assert.deepEqual(record.startId, startId(1));
-  assert.equal(ring.parts.table.size, 2);
+  assert.equal(cluster.parts.table.size, 2);
 });
 
 test('a newer incarnation in the same state keeps the time of the last state change', () => {
-  const ring = bench('alive');
-  const since = ring.record('a').stateChangedAt;
-  ring.clock.runFor(1000);
-  ring.claims.alive(alive('a', 6));
-  assert.equal(ring.record('a').stateChangedAt, since);
-  ring.claims.dead(dead('a', 6));
-  assert.equal(ring.record('a').stateChangedAt, since + 1000);
+  const cluster = bench('alive');
+  const since = cluster.record('a').stateChangedAt;
+  cluster.clock.runFor(1000);
+  cluster.claims.alive(alive('a', 6));
+  assert.equal(cluster.record('a').stateChangedAt, since);
+  cluster.claims.dead(dead('a', 6));
+  assert.equal(cluster.record('a').stateChangedAt, since + 1000);
 });
 
 test('changed metadata emits update, and a return at a new address emits only join', () => {
-  const ring = bench('alive');
-  ring.claims.alive(alive('a', 6, { metadata: Uint8Array.of(1) }));
-  assert.deepEqual(ring.events, ['update a']);
-  ring.claims.dead(dead('a', 6, 'a'));
-  ring.claims.alive(alive('a', 7, { port: 8000, startId: startId(2) }));
-  assert.deepEqual(ring.events, ['update a', 'leave a', 'join a']);
+  const cluster = bench('alive');
+  cluster.claims.alive(alive('a', 6, { metadata: Uint8Array.of(1) }));
+  assert.deepEqual(cluster.events, ['update a']);
+  cluster.claims.dead(dead('a', 6, 'a'));
+  cluster.claims.alive(alive('a', 7, { port: 8000, startId: startId(2) }));
+  assert.deepEqual(cluster.events, ['update a', 'leave a', 'join a']);
 });
 
 test('a suspect that refutes is a member again without a join', () => {
-  const ring = bench('suspect');
-  ring.claims.alive(alive('a', 6));
-  assert.deepEqual(ring.events, []);
-  ring.clock.runFor(100_000);
-  assert.equal(ring.stateOf('a'), 'alive 6', 'the timer is off');
+  const cluster = bench('suspect');
+  cluster.claims.alive(alive('a', 6));
+  assert.deepEqual(cluster.events, []);
+  cluster.clock.runFor(100_000);
+  assert.equal(cluster.stateOf('a'), 'alive 6', 'the timer is off');
 });
 
 test('a suspect that refuted can be suspected again with a full timeout', () => {
-  const ring = bench('suspect');
-  ring.claims.alive(alive('a', 6));
-  ring.clock.runFor(3000);
-  ring.claims.suspect(suspect('a', 6, 'first'));
-  assert.equal(ring.stateOf('a'), 'suspect 6');
-  ring.clock.runFor(3999);
-  assert.equal(ring.stateOf('a'), 'suspect 6');
-  ring.clock.runFor(1);
-  assert.equal(ring.stateOf('a'), 'dead 6');
+  const cluster = bench('suspect');
+  cluster.claims.alive(alive('a', 6));
+  cluster.clock.runFor(3000);
+  cluster.claims.suspect(suspect('a', 6, 'first'));
+  assert.equal(cluster.stateOf('a'), 'suspect 6');
+  cluster.clock.runFor(3999);
+  assert.equal(cluster.stateOf('a'), 'suspect 6');
+  cluster.clock.runFor(1);
+  assert.equal(cluster.stateOf('a'), 'dead 6');
 });
 
 test('an unrefuted suspicion ends in a dead broadcast', () => {
-  const ring = bench('suspect');
-  ring.clock.runFor(3999);
-  assert.equal(ring.stateOf('a'), 'suspect 5');
-  ring.clock.runFor(1);
-  assert.equal(ring.stateOf('a'), 'dead 5');
-  assert.deepEqual(ring.events, ['fail a']);
-  assert.deepEqual(ring.queued(), ['dead a 5']);
+  const cluster = bench('suspect');
+  cluster.clock.runFor(3999);
+  assert.equal(cluster.stateOf('a'), 'suspect 5');
+  cluster.clock.runFor(1);
+  assert.equal(cluster.stateOf('a'), 'dead 5');
+  assert.deepEqual(cluster.events, ['fail a']);
+  assert.deepEqual(cluster.queued(), ['dead a 5']);
 });
 
 test('each independent confirmation, up to the expected number, is relayed and shortens the timeout', () => {
-  const ring = new ClaimsBench();
+  const cluster = new ClaimsBench();
   for (const name of ['b', 'c', 'd', 'e']) {
-    ring.claims.alive(
+    cluster.claims.alive(
       alive(name, 1, { address: hostToBytes('10.0.1.1'), port: name.charCodeAt(0) }),
     );
   }
-  ring.claims.alive(alive('a', 5));
-  ring.claims.suspect(suspect('a', 5, 'b'));
-  ring.forget();
-  ring.claims.suspect(suspect('a', 5, 'b'));
-  assert.deepEqual(ring.queued(), [], 'the first accuser again');
-  ring.claims.suspect(suspect('a', 5, 'c'));
-  assert.deepEqual(ring.queued(), ['suspect a 5']);
-  ring.clock.runFor(11_380);
-  assert.equal(ring.stateOf('a'), 'suspect 5');
-  ring.forget();
-  ring.claims.suspect(suspect('a', 5, 'd'));
-  assert.deepEqual(ring.queued(), ['suspect a 5']);
-  ring.clock.runFor(0);
-  assert.equal(ring.stateOf('a'), 'dead 5');
-  ring.forget();
-  ring.claims.suspect(suspect('a', 5, 'e'));
-  assert.deepEqual(ring.queued(), []);
+  cluster.claims.alive(alive('a', 5));
+  cluster.claims.suspect(suspect('a', 5, 'b'));
+  cluster.forget();
+  cluster.claims.suspect(suspect('a', 5, 'b'));
+  assert.deepEqual(cluster.queued(), [], 'the first accuser again');
+  cluster.claims.suspect(suspect('a', 5, 'c'));
+  assert.deepEqual(cluster.queued(), ['suspect a 5']);
+  cluster.clock.runFor(11_380);
+  assert.equal(cluster.stateOf('a'), 'suspect 5');
+  cluster.forget();
+  cluster.claims.suspect(suspect('a', 5, 'd'));
+  assert.deepEqual(cluster.queued(), ['suspect a 5']);
+  cluster.clock.runFor(0);
+  assert.equal(cluster.stateOf('a'), 'dead 5');
+  cluster.forget();
+  cluster.claims.suspect(suspect('a', 5, 'e'));
+  assert.deepEqual(cluster.queued(), []);
 });
 
 test('a suspicion that expires with too few confirmations is counted', () => {
-  const ring = new ClaimsBench({ suspicion: { mult: 3 } });
-  for (const name of ['b', 'c', 'd']) ring.claims.alive(alive(name, 1));
-  ring.claims.suspect(suspect('b', 1));
-  ring.clock.runFor(60_000);
-  assert.equal(ring.stateOf('b'), 'dead 1');
-  assert.equal(ring.parts.counters.get('suspicions.unconfirmed'), 1);
+  const cluster = new ClaimsBench({ suspicion: { mult: 3 } });
+  for (const name of ['b', 'c', 'd']) cluster.claims.alive(alive(name, 1));
+  cluster.claims.suspect(suspect('b', 1));
+  cluster.clock.runFor(60_000);
+  assert.equal(cluster.stateOf('b'), 'dead 1');
+  assert.equal(cluster.parts.counters.get('suspicions.unconfirmed'), 1);
 });
 
 test('the local node refutes every current accusation with a higher incarnation', () => {
-  const cells: [string, (ring: ClaimsBench) => void, string, number][] = [
+  const cells: [string, (cluster: ClaimsBench) => void, string, number][] = [
     ['suspect of now', (r) => r.claims.suspect(suspect('me', 1)), 'alive 2', 1],
     ['suspect of later', (r) => r.claims.suspect(suspect('me', 8)), 'alive 9', 1],
     ['dead of now', (r) => r.claims.dead(dead('me', 1)), 'alive 2', 1],
@@ -200,209 +200,213 @@ test('the local node refutes every current accusation with a higher incarnation'
     ['dead of before', (r) => r.claims.dead(dead('me', 0)), 'alive 1', 0],
   ];
   for (const [what, accuse, after, score] of cells) {
-    const ring = new ClaimsBench();
-    accuse(ring);
-    assert.equal(ring.stateOf('me'), after, what);
-    assert.equal(ring.parts.awareness.score, score, what);
-    assert.deepEqual(ring.queued(), score === 0 ? [] : [`alive me ${after.split(' ')[1]}`], what);
-    assert.deepEqual(ring.events, [], what);
+    const cluster = new ClaimsBench();
+    accuse(cluster);
+    assert.equal(cluster.stateOf('me'), after, what);
+    assert.equal(cluster.parts.awareness.score, score, what);
+    assert.deepEqual(
+      cluster.queued(),
+      score === 0 ? [] : [`alive me ${after.split(' ')[1]}`],
+      what,
+    );
+    assert.deepEqual(cluster.events, [], what);
   }
 });
 
 test('a wrong alive claim about the local node is refuted and does not overwrite its record', () => {
   const ours = { address: hostToBytes('10.0.0.1') };
-  const ring = new ClaimsBench();
-  const { startId: ownStart } = ring.record('me');
+  const cluster = new ClaimsBench();
+  const { startId: ownStart } = cluster.record('me');
   const claim = { ...ours, startId: ownStart };
-  ring.claims.alive(alive('me', 1, claim));
-  assert.equal(ring.stateOf('me'), 'alive 1', 'our own echo');
-  ring.claims.alive(alive('me', 1, { ...claim, metadata: Uint8Array.of(6) }));
-  assert.equal(ring.stateOf('me'), 'alive 2', 'other metadata');
-  ring.claims.alive(alive('me', 9, claim));
-  assert.equal(ring.stateOf('me'), 'alive 10', 'a number we never used');
-  ring.claims.alive(alive('me', 10, ours));
-  assert.equal(ring.stateOf('me'), 'alive 11', 'another start in our place');
-  ring.claims.alive(alive('me', 3, ours));
-  assert.equal(ring.stateOf('me'), 'alive 11', 'old news');
-  assert.equal(ring.record('me').metadata.length, 0);
-  assert.deepEqual(ring.record('me').startId, ownStart);
-  assert.equal(ring.asked.length, 0);
+  cluster.claims.alive(alive('me', 1, claim));
+  assert.equal(cluster.stateOf('me'), 'alive 1', 'our own echo');
+  cluster.claims.alive(alive('me', 1, { ...claim, metadata: Uint8Array.of(6) }));
+  assert.equal(cluster.stateOf('me'), 'alive 2', 'other metadata');
+  cluster.claims.alive(alive('me', 9, claim));
+  assert.equal(cluster.stateOf('me'), 'alive 10', 'a number we never used');
+  cluster.claims.alive(alive('me', 10, ours));
+  assert.equal(cluster.stateOf('me'), 'alive 11', 'another start in our place');
+  cluster.claims.alive(alive('me', 3, ours));
+  assert.equal(cluster.stateOf('me'), 'alive 11', 'old news');
+  assert.equal(cluster.record('me').metadata.length, 0);
+  assert.deepEqual(cluster.record('me').startId, ownStart);
+  assert.equal(cluster.asked.length, 0);
 });
 
 test('the local name at another address is a conflict if that address answers', () => {
   for (const incarnation of [1, 50]) {
-    const ring = new ClaimsBench();
-    ring.claims.suspect(suspect('me', 10));
-    ring.forget();
-    ring.claims.alive(alive('me', incarnation));
+    const cluster = new ClaimsBench();
+    cluster.claims.suspect(suspect('me', 10));
+    cluster.forget();
+    cluster.claims.alive(alive('me', incarnation));
     assert.deepEqual(
-      ring.asked.map(({ name, endpoint }) => [name, endpoint.host]),
+      cluster.asked.map(({ name, endpoint }) => [name, endpoint.host]),
       [['me', '10.0.0.2']],
     );
-    ring.asked[0]!.answer(true);
-    assert.deepEqual(ring.events, ['conflict me 10.0.0.2']);
-    assert.deepEqual(ring.shown, []);
-    assert.equal(ring.stateOf('me'), 'alive 11');
-    assert.deepEqual(ring.queued(), []);
+    cluster.asked[0]!.answer(true);
+    assert.deepEqual(cluster.events, ['conflict me 10.0.0.2']);
+    assert.deepEqual(cluster.shown, []);
+    assert.equal(cluster.stateOf('me'), 'alive 11');
+    assert.deepEqual(cluster.queued(), []);
   }
 });
 
 test('the local name at an old address that does not answer is not a conflict', () => {
-  const ring = new ClaimsBench();
-  ring.claims.alive(alive('me', 50));
-  ring.asked[0]!.answer(false);
-  assert.deepEqual(ring.events, []);
-  assert.equal(ring.stateOf('me'), 'alive 1');
+  const cluster = new ClaimsBench();
+  cluster.claims.alive(alive('me', 50));
+  cluster.asked[0]!.answer(false);
+  assert.deepEqual(cluster.events, []);
+  assert.equal(cluster.stateOf('me'), 'alive 1');
 });
 
 test('an accusation at the maximum incarnation cannot be refuted and warns once a minute', () => {
-  const ring = new ClaimsBench();
-  ring.claims.suspect(suspect('me', MAX_INCARNATION));
-  ring.claims.suspect(suspect('me', MAX_INCARNATION));
-  assert.equal(ring.stateOf('me'), 'alive 1');
-  assert.deepEqual(ring.events, ['WARN_INCARNATION_EXHAUSTED']);
-  assert.deepEqual(ring.queued(), []);
-  ring.claims.suspect(suspect('me', 1));
-  assert.equal(ring.stateOf('me'), 'alive 2', 'lower ones still can');
-  ring.clock.runFor(60_000);
-  ring.claims.suspect(suspect('me', MAX_INCARNATION));
-  assert.equal(ring.events.length, 2);
+  const cluster = new ClaimsBench();
+  cluster.claims.suspect(suspect('me', MAX_INCARNATION));
+  cluster.claims.suspect(suspect('me', MAX_INCARNATION));
+  assert.equal(cluster.stateOf('me'), 'alive 1');
+  assert.deepEqual(cluster.events, ['WARN_INCARNATION_EXHAUSTED']);
+  assert.deepEqual(cluster.queued(), []);
+  cluster.claims.suspect(suspect('me', 1));
+  assert.equal(cluster.stateOf('me'), 'alive 2', 'lower ones still can');
+  cluster.clock.runFor(60_000);
+  cluster.claims.suspect(suspect('me', MAX_INCARNATION));
+  assert.equal(cluster.events.length, 2);
 });
 
 test('incarnations near the maximum are counted', () => {
-  const ring = new ClaimsBench();
-  ring.claims.alive(alive('a', MAX_INCARNATION - 65_536));
-  assert.equal(ring.parts.counters.get('claims.highIncarnation'), 0);
-  ring.claims.alive(alive('b', MAX_INCARNATION - 65_535));
-  assert.equal(ring.parts.counters.get('claims.highIncarnation'), 1);
+  const cluster = new ClaimsBench();
+  cluster.claims.alive(alive('a', MAX_INCARNATION - 65_536));
+  assert.equal(cluster.parts.counters.get('claims.highIncarnation'), 0);
+  cluster.claims.alive(alive('b', MAX_INCARNATION - 65_535));
+  assert.equal(cluster.parts.counters.get('claims.highIncarnation'), 1);
 });
 
 test('a node that restarts in place is accepted once its incarnation is newer', () => {
-  const ring = bench('alive');
-  ring.claims.alive(alive('a', 1, { startId: startId(2), metadata: Uint8Array.of(1) }));
-  assert.equal(ring.stateOf('a'), 'alive 5', 'it does not know its number yet');
-  ring.claims.alive(alive('a', 6, { startId: startId(2), metadata: Uint8Array.of(1) }));
-  assert.equal(ring.stateOf('a'), 'alive 6');
-  assert.deepEqual(ring.record('a').startId, startId(2));
-  assert.deepEqual(ring.events, ['update a']);
-  assert.deepEqual(ring.asked, []);
+  const cluster = bench('alive');
+  cluster.claims.alive(alive('a', 1, { startId: startId(2), metadata: Uint8Array.of(1) }));
+  assert.equal(cluster.stateOf('a'), 'alive 5', 'it does not know its number yet');
+  cluster.claims.alive(alive('a', 6, { startId: startId(2), metadata: Uint8Array.of(1) }));
+  assert.equal(cluster.stateOf('a'), 'alive 6');
+  assert.deepEqual(cluster.record('a').startId, startId(2));
+  assert.deepEqual(cluster.events, ['update a']);
+  assert.deepEqual(cluster.asked, []);
 });
 
 const THERE = { address: hostToBytes('10.0.0.3'), startId: startId(2) };
 
 test('a live name at a new endpoint replaces the old one once that fails a direct probe', () => {
   for (const state of ['alive', 'suspect'] as const) {
-    const ring = bench(state);
-    ring.claims.alive(alive('a', 1, THERE));
-    assert.equal(ring.record('a').address.host, '10.0.0.2', 'not before it was asked');
+    const cluster = bench(state);
+    cluster.claims.alive(alive('a', 1, THERE));
+    assert.equal(cluster.record('a').address.host, '10.0.0.2', 'not before it was asked');
     assert.deepEqual(
-      ring.asked.map(({ name, endpoint }) => [name, endpoint.host]),
+      cluster.asked.map(({ name, endpoint }) => [name, endpoint.host]),
       [['a', '10.0.0.2']],
     );
-    ring.asked[0]!.answer(false);
-    assert.equal(ring.stateOf('a'), 'alive 1');
-    assert.equal(ring.record('a').address.host, '10.0.0.3');
-    assert.deepEqual(ring.events, ['fail a', 'join a'], 'what the old one held goes with it');
-    assert.deepEqual(ring.queued(), ['alive a 1']);
-    ring.clock.runFor(100_000);
-    assert.equal(ring.stateOf('a'), 'alive 1', 'no timer of the old one is left');
+    cluster.asked[0]!.answer(false);
+    assert.equal(cluster.stateOf('a'), 'alive 1');
+    assert.equal(cluster.record('a').address.host, '10.0.0.3');
+    assert.deepEqual(cluster.events, ['fail a', 'join a'], 'what the old one held goes with it');
+    assert.deepEqual(cluster.queued(), ['alive a 1']);
+    cluster.clock.runFor(100_000);
+    assert.equal(cluster.stateOf('a'), 'alive 1', 'no timer of the old one is left');
   }
 });
 
 test('a live name at a new endpoint is a conflict while the old one answers', () => {
-  const ring = bench('alive');
-  ring.claims.alive(alive('a', 9, THERE));
-  ring.asked[0]!.answer(true);
-  assert.equal(ring.stateOf('a'), 'alive 5');
-  assert.equal(ring.record('a').address.host, '10.0.0.2');
-  assert.deepEqual(ring.events, ['conflict a 10.0.0.3']);
-  assert.deepEqual(ring.shown, ['alive a 9 to 10.0.0.2'], 'so that the old one knows');
-  assert.deepEqual(ring.queued(), []);
+  const cluster = bench('alive');
+  cluster.claims.alive(alive('a', 9, THERE));
+  cluster.asked[0]!.answer(true);
+  assert.equal(cluster.stateOf('a'), 'alive 5');
+  assert.equal(cluster.record('a').address.host, '10.0.0.2');
+  assert.deepEqual(cluster.events, ['conflict a 10.0.0.3']);
+  assert.deepEqual(cluster.shown, ['alive a 9 to 10.0.0.2'], 'so that the old one knows');
+  assert.deepEqual(cluster.queued(), []);
 });
 
 test('only one check runs per name, and a conflict is reported once a minute', () => {
-  const ring = bench('alive');
-  ring.claims.alive(alive('a', 9, THERE));
-  ring.claims.alive(alive('a', 9, THERE));
-  assert.equal(ring.asked.length, 1);
-  ring.asked[0]!.answer(true);
-  ring.claims.alive(alive('a', 9, THERE));
-  ring.asked[1]!.answer(true);
-  assert.equal(ring.events.length, 1);
-  ring.clock.runFor(60_000);
-  ring.claims.alive(alive('a', 9, THERE));
-  ring.asked[2]!.answer(true);
-  assert.equal(ring.events.length, 2);
+  const cluster = bench('alive');
+  cluster.claims.alive(alive('a', 9, THERE));
+  cluster.claims.alive(alive('a', 9, THERE));
+  assert.equal(cluster.asked.length, 1);
+  cluster.asked[0]!.answer(true);
+  cluster.claims.alive(alive('a', 9, THERE));
+  cluster.asked[1]!.answer(true);
+  assert.equal(cluster.events.length, 1);
+  cluster.clock.runFor(60_000);
+  cluster.claims.alive(alive('a', 9, THERE));
+  cluster.asked[2]!.answer(true);
+  assert.equal(cluster.events.length, 2);
 });
 
 test('gossip about the old process during the check does not prevent its replacement', () => {
-  const ring = bench('alive');
-  ring.claims.alive(alive('a', 1, THERE));
-  ring.claims.alive(alive('a', 6));
-  ring.asked[0]!.answer(false);
-  assert.equal(ring.record('a').address.host, '10.0.0.3');
+  const cluster = bench('alive');
+  cluster.claims.alive(alive('a', 1, THERE));
+  cluster.claims.alive(alive('a', 6));
+  cluster.asked[0]!.answer(false);
+  assert.equal(cluster.record('a').address.host, '10.0.0.3');
 });
 
 test('a check result is ignored if the process has changed in the meantime', () => {
-  const ring = bench('alive');
-  ring.claims.alive(alive('a', 1, THERE));
-  ring.claims.alive(alive('a', 6, { startId: startId(3) }));
-  ring.asked[0]!.answer(false);
-  assert.equal(ring.record('a').address.host, '10.0.0.2');
-  assert.equal(ring.stateOf('a'), 'alive 6');
+  const cluster = bench('alive');
+  cluster.claims.alive(alive('a', 1, THERE));
+  cluster.claims.alive(alive('a', 6, { startId: startId(3) }));
+  cluster.asked[0]!.answer(false);
+  assert.equal(cluster.record('a').address.host, '10.0.0.2');
+  assert.equal(cluster.stateOf('a'), 'alive 6');
 });
 
 test('a dead or left name at a new endpoint is replaced immediately, at any incarnation', () => {
   for (const state of ['dead', 'left'] as const) {
-    const ring = bench(state);
-    ring.claims.alive(alive('a', 1, THERE));
-    assert.equal(ring.stateOf('a'), 'alive 1');
-    assert.equal(ring.record('a').address.host, '10.0.0.3');
-    assert.deepEqual(ring.events, ['join a']);
-    assert.deepEqual(ring.asked, []);
+    const cluster = bench(state);
+    cluster.claims.alive(alive('a', 1, THERE));
+    assert.equal(cluster.stateOf('a'), 'alive 1');
+    assert.equal(cluster.record('a').address.host, '10.0.0.3');
+    assert.deepEqual(cluster.events, ['join a']);
+    assert.deepEqual(cluster.asked, []);
   }
 });
 
 test('old gossip about a replaced process does not bring it back', () => {
-  const ring = bench('dead');
-  ring.claims.alive(alive('a', 1, THERE));
-  ring.forget();
+  const cluster = bench('dead');
+  cluster.claims.alive(alive('a', 1, THERE));
+  cluster.forget();
   for (const incarnation of [1, 77]) {
-    ring.claims.alive(alive('a', incarnation));
-    assert.equal(ring.stateOf('a'), 'alive 1');
-    assert.equal(ring.record('a').address.host, '10.0.0.3');
-    assert.deepEqual(ring.record('a').addressBytes, hostToBytes('10.0.0.3'));
+    cluster.claims.alive(alive('a', incarnation));
+    assert.equal(cluster.stateOf('a'), 'alive 1');
+    assert.equal(cluster.record('a').address.host, '10.0.0.3');
+    assert.deepEqual(cluster.record('a').addressBytes, hostToBytes('10.0.0.3'));
   }
-  assert.deepEqual(ring.queued(), []);
-  assert.deepEqual(ring.asked, []);
+  assert.deepEqual(cluster.queued(), []);
+  assert.deepEqual(cluster.asked, []);
 });
 
 test('without start IDs, only a member that has left can move to a new address', () => {
   const none = { address: hostToBytes('10.0.0.3'), startId: new Uint8Array(0) };
   for (const state of ['alive', 'suspect', 'dead'] as const) {
-    const ring = bench(state);
-    ring.claims.alive(alive('a', 9, none));
-    assert.equal(ring.record('a').address.host, '10.0.0.2', state);
-    assert.deepEqual(ring.events, ['conflict a 10.0.0.3']);
+    const cluster = bench(state);
+    cluster.claims.alive(alive('a', 9, none));
+    assert.equal(cluster.record('a').address.host, '10.0.0.2', state);
+    assert.deepEqual(cluster.events, ['conflict a 10.0.0.3']);
   }
-  const ring = bench('left');
-  ring.claims.alive(alive('a', 1, none));
-  assert.equal(ring.stateOf('a'), 'alive 1');
+  const cluster = bench('left');
+  cluster.claims.alive(alive('a', 1, none));
+  assert.equal(cluster.stateOf('a'), 'alive 1');
 });
 
 test('both byte forms of one address are the same address, and the latest form is relayed', () => {
   const mapped = hostToBytes('::ffff:10.0.0.2');
   const bytes =
     mapped.length === 16 ? mapped : Uint8Array.from([...new Uint8Array(10), 255, 255, 10, 0, 0, 2]);
-  const ring = bench('alive');
-  ring.claims.alive(alive('a', 6, { address: bytes, startId: startId(1) }));
-  assert.equal(ring.stateOf('a'), 'alive 6');
-  assert.deepEqual(ring.events, []);
-  assert.deepEqual(ring.record('a').addressBytes, bytes);
-  assert.deepEqual(ring.record('a').address, { host: '10.0.0.2', port: 7946 });
-  ring.claims.alive(alive('a', 6));
+  const cluster = bench('alive');
+  cluster.claims.alive(alive('a', 6, { address: bytes, startId: startId(1) }));
+  assert.equal(cluster.stateOf('a'), 'alive 6');
+  assert.deepEqual(cluster.events, []);
+  assert.deepEqual(cluster.record('a').addressBytes, bytes);
+  assert.deepEqual(cluster.record('a').address, { host: '10.0.0.2', port: 7946 });
+  cluster.claims.alive(alive('a', 6));
   assert.deepEqual(
-    ring.record('a').addressBytes,
+    cluster.record('a').addressBytes,
     hostToBytes('10.0.0.2'),
     'known news, other form',
   );
@@ -423,62 +427,62 @@ test('malformed claims are rejected and counted, and never stored or relayed', (
     { metadata: new Uint8Array(65_537) },
   ];
   for (const changes of bad) {
-    const ring = new ClaimsBench();
-    ring.claims.alive(alive('a', 1, changes));
-    assert.equal(ring.stateOf('a'), 'unknown', JSON.stringify(changes).slice(0, 80));
-    assert.equal(ring.parts.counters.get('claims.refused.malformed'), 1);
-    assert.deepEqual(ring.queued(), []);
+    const cluster = new ClaimsBench();
+    cluster.claims.alive(alive('a', 1, changes));
+    assert.equal(cluster.stateOf('a'), 'unknown', JSON.stringify(changes).slice(0, 80));
+    assert.equal(cluster.parts.counters.get('claims.refused.malformed'), 1);
+    assert.deepEqual(cluster.queued(), []);
   }
 });
 
 test('metadata too large for a packet is stored but not gossiped, and older claims are dropped', () => {
-  const ring = bench('alive');
-  ring.claims.suspect(suspect('a', 5));
-  ring.claims.alive(alive('a', 6, { metadata: new Uint8Array(60_000) }));
-  assert.equal(ring.record('a').metadata.length, 60_000);
-  assert.deepEqual(ring.queued(), []);
-  assert.equal(ring.parts.counters.get('claims.notGossiped'), 1);
+  const cluster = bench('alive');
+  cluster.claims.suspect(suspect('a', 5));
+  cluster.claims.alive(alive('a', 6, { metadata: new Uint8Array(60_000) }));
+  assert.equal(cluster.record('a').metadata.length, 60_000);
+  assert.deepEqual(cluster.queued(), []);
+  assert.equal(cluster.parts.counters.get('claims.notGossiped'), 1);
 });
 
 test('the table takes no more nodes than its cap', () => {
-  const ring = new ClaimsBench({ limits: { maxMembers: 3 } });
-  for (const name of ['a', 'b', 'c', 'd']) ring.claims.alive(alive(name, 1));
-  assert.equal(ring.parts.table.size, 3);
-  assert.equal(ring.parts.counters.get('claims.refused.limit'), 2);
-  ring.claims.alive(alive('a', 2));
-  assert.equal(ring.stateOf('a'), 'alive 2', 'known ones go on');
+  const cluster = new ClaimsBench({ limits: { maxMembers: 3 } });
+  for (const name of ['a', 'b', 'c', 'd']) cluster.claims.alive(alive(name, 1));
+  assert.equal(cluster.parts.table.size, 3);
+  assert.equal(cluster.parts.counters.get('claims.refused.limit'), 2);
+  cluster.claims.alive(alive('a', 2));
+  assert.equal(cluster.stateOf('a'), 'alive 2', 'known ones go on');
 });
 
 test('leave marks the local node as left, broadcasts it and ignores later claims about the node', () => {
-  const ring = new ClaimsBench();
+  const cluster = new ClaimsBench();
   let isTold = false;
-  ring.claims.leave(() => {
+  cluster.claims.leave(() => {
     isTold = true;
   });
-  assert.equal(ring.stateOf('me'), 'left 1');
-  assert.deepEqual(ring.events, ['leave me']);
+  assert.equal(cluster.stateOf('me'), 'left 1');
+  assert.deepEqual(cluster.events, ['leave me']);
   assert.equal(isTold, false);
-  ring.claims.alive(alive('me', 9, { address: hostToBytes('10.0.0.1') }));
-  ring.claims.suspect(suspect('me', 9));
-  ring.claims.dead(dead('me', 9));
-  assert.equal(ring.stateOf('me'), 'left 1');
-  assert.equal(ring.parts.awareness.score, 0);
-  ring.queued();
-  for (let i = 0; i < 8; i += 1) ring.queued();
+  cluster.claims.alive(alive('me', 9, { address: hostToBytes('10.0.0.1') }));
+  cluster.claims.suspect(suspect('me', 9));
+  cluster.claims.dead(dead('me', 9));
+  assert.equal(cluster.stateOf('me'), 'left 1');
+  assert.equal(cluster.parts.awareness.score, 0);
+  cluster.queued();
+  for (let i = 0; i < 8; i += 1) cluster.queued();
   assert.equal(isTold, true);
 });
 
 test('a push/pull merges dead members as suspect and left members as left', () => {
-  const ring = bench('alive');
+  const cluster = bench('alive');
   const base = alive('x', 1);
   const record = (name: string, state: 'alive' | 'suspect' | 'dead' | 'left', incarnation = 5) => {
     const { address, port, metadata, versions, startId: id } = base;
     return { name, state, incarnation, address, port, metadata, versions, startId: id };
   };
-  ring.claims.alive(alive('b', 5));
-  ring.claims.alive(alive('c', 5));
-  ring.forget();
-  ring.claims.merge([
+  cluster.claims.alive(alive('b', 5));
+  cluster.claims.alive(alive('c', 5));
+  cluster.forget();
+  cluster.claims.merge([
     record('a', 'dead'),
     record('b', 'left'),
     record('c', 'suspect'),
@@ -486,13 +490,13 @@ test('a push/pull merges dead members as suspect and left members as left', () =
     record('gone', 'dead'),
     record('me', 'dead', 1),
   ]);
-  assert.equal(ring.stateOf('a'), 'suspect 5');
-  assert.equal(ring.stateOf('b'), 'left 5');
-  assert.equal(ring.stateOf('c'), 'suspect 5');
-  assert.equal(ring.stateOf('new'), 'alive 3');
-  assert.equal(ring.stateOf('gone'), 'unknown');
-  assert.equal(ring.stateOf('me'), 'alive 2');
-  assert.deepEqual(ring.events, ['suspect a', 'leave b', 'suspect c', 'join new']);
+  assert.equal(cluster.stateOf('a'), 'suspect 5');
+  assert.equal(cluster.stateOf('b'), 'left 5');
+  assert.equal(cluster.stateOf('c'), 'suspect 5');
+  assert.equal(cluster.stateOf('new'), 'alive 3');
+  assert.equal(cluster.stateOf('gone'), 'unknown');
+  assert.equal(cluster.stateOf('me'), 'alive 2');
+  assert.deepEqual(cluster.events, ['suspect a', 'leave b', 'suspect c', 'join new']);
 });
 
 test('a merge applies records in their order', () => {
@@ -510,17 +514,17 @@ test('a merge applies records in their order', () => {
 });
 
 test('announcing again emits update only if the metadata changed', () => {
-  const ring = new ClaimsBench();
-  ring.claims.announce(Uint8Array.of(1));
-  assert.equal(ring.stateOf('me'), 'alive 2');
-  ring.claims.announce(Uint8Array.of(1));
-  assert.equal(ring.stateOf('me'), 'alive 3');
-  assert.deepEqual(ring.events, ['update me']);
-  assert.deepEqual(ring.queued(), ['alive me 3'], 'the newer announcement replaced the older');
+  const cluster = new ClaimsBench();
+  cluster.claims.announce(Uint8Array.of(1));
+  assert.equal(cluster.stateOf('me'), 'alive 2');
+  cluster.claims.announce(Uint8Array.of(1));
+  assert.equal(cluster.stateOf('me'), 'alive 3');
+  assert.deepEqual(cluster.events, ['update me']);
+  assert.deepEqual(cluster.queued(), ['alive me 3'], 'the newer announcement replaced the older');
 });
 
 test('closing ends every suspicion', () => {
-  const ring = bench('suspect');
-  ring.claims.close();
-  assert.equal(ring.clock.pendingCount, 0);
+  const cluster = bench('suspect');
+  cluster.claims.close();
+  assert.equal(cluster.clock.pendingCount, 0);
 });

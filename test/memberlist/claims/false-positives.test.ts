@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { hostToBytes } from '../../../src/runtime/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
-import type { RingNode } from '../../../testkit/memberlists.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import type { MemberNode } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { alive, dead, ClaimsBench, startId, suspect } from '../../support/claims-bench.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -188,23 +188,23 @@ test('a stale accuser is sent the refutation directly, up to a limit per probe i
 
 for (const spokeAgoMs of [300, 700, 1_200]) {
   test(`a member that refuted ${spokeAgoMs} ms ago answers an accuser that missed the refutation`, async () => {
-    const ring = new Ring();
-    const nodes = await ring.spawnJoined(30);
-    ring.runFor(10_000);
-    const asker = await RawPeer.start(ring, { host: '10.0.9.1', name: 'asker' });
-    const [node] = nodes as [RingNode];
+    const cluster = new MemberCluster();
+    const nodes = await cluster.spawnJoined(30);
+    cluster.runFor(10_000);
+    const asker = await RawPeer.start(cluster, { host: '10.0.9.1', name: 'asker' });
+    const [node] = nodes as [MemberNode];
     asker.answerPings();
     asker.send(node, asker.alive());
-    ring.runFor(5_000);
+    cluster.runFor(5_000);
     const { incarnation } = node.member.localMember;
     asker.send(node, { type: 'suspect', node: 'n1', incarnation, from: 'other' });
-    ring.runFor(spokeAgoMs);
+    cluster.runFor(spokeAgoMs);
     asker.heard.length = 0;
     asker.send(node, { type: 'suspect', node: 'n1', incarnation, from: 'asker' });
-    ring.runFor(10);
+    cluster.runFor(10);
     assert.ok(asker.heard.some((heard) => heard.type === 'alive' && heard.node === 'n1'));
-    await ring.close();
-    await ring.settle(asker.close());
+    await cluster.close();
+    await cluster.settle(asker.close());
   });
 }
 
@@ -214,24 +214,24 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
     async () => {
       /** n2 pauses and is suspected. n1 misses the refutation, and later receives packets only from n2. */
       const play = async (seed: number, secondChance: boolean): Promise<string> => {
-        const ring = new Ring({ seed });
-        const nodes = await ring.spawnJoined(12, { wire, suspicion: { secondChance } });
-        const [deaf, sleeper] = nodes as [RingNode, RingNode];
-        ring.runFor(10_000);
-        const startedAt = ring.clock.now();
+        const cluster = new MemberCluster({ seed });
+        const nodes = await cluster.spawnJoined(12, { wire, suspicion: { secondChance } });
+        const [deaf, sleeper] = nodes as [MemberNode, MemberNode];
+        cluster.runFor(10_000);
+        const startedAt = cluster.clock.now();
         let hasAsked = false;
         let deaths = 0;
         deaf.member.on('fail', ({ name }) => (deaths += name === 'n2' ? 1 : 0));
         sleeper.runtime.pause(3_500);
-        ring.network.dropPacket = (from, to): boolean => {
-          const elapsedMs = ring.clock.now() - startedAt;
+        cluster.network.dropPacket = (from, to): boolean => {
+          const elapsedMs = cluster.clock.now() - startedAt;
           if (elapsedMs < 3_400) return false;
           if (from.host === deaf.host && to.host === sleeper.host) hasAsked = true;
           return to.host === deaf.host && !(hasAsked && from.host === sleeper.host);
         };
-        ring.runFor(6_000);
+        cluster.runFor(6_000);
         const answered = deaf.member.stats().counters['suspicions.answered'] ?? 0;
-        await ring.close();
+        await cluster.close();
         return `${deaths} dead, ${answered} answered`;
       };
       const saved: number[] = [];

@@ -1,5 +1,5 @@
 // Floods in virtual time. Input that is too frequent, too slow or too large hits a cap listed in
-// docs/limits.md while the ring stays intact. These tests also cover what SECURITY.md says a peer
+// docs/limits.md while the cluster stays intact. These tests also cover what SECURITY.md says a peer
 // with the key can still do.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -11,18 +11,18 @@ import type { MemberlistLimits, MemberlistOptions } from '../../../src/memberlis
 import { hostToBytes } from '../../../src/runtime/index.ts';
 import { noise } from '../../codec/support.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
-import type { RingNode } from '../../../testkit/memberlists.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import type { MemberNode } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { slow } from '../../support/slow.ts';
 
 const KEY = new Uint8Array(32).fill(3);
 const OTHER_KEY = new Uint8Array(32).fill(4);
 const SEALED: MemberlistOptions = { encryption: { keys: [KEY] } };
 
-/** Starts a ring and records its warnings and any real member that is declared dead. */
-async function watchedRing(size: number, options: MemberlistOptions, seed = 1) {
-  const ring = new Ring({ seed });
-  const nodes = await ring.spawnJoined(size, options);
+/** Starts a cluster and records its warnings and any real member that is declared dead. */
+async function watchedCluster(size: number, options: MemberlistOptions, seed = 1) {
+  const cluster = new MemberCluster({ seed });
+  const nodes = await cluster.spawnJoined(size, options);
   const lost: string[] = [];
   const warnings: string[] = [];
   const own = new Set(nodes.map(({ member }) => member.name));
@@ -31,21 +31,21 @@ async function watchedRing(size: number, options: MemberlistOptions, seed = 1) {
     member.on('warning', ({ code }) => warnings.push(code));
   }
   const close = async (...peers: RawPeer[]): Promise<void> => {
-    await ring.close();
-    for (const peer of peers) await ring.settle(peer.close());
+    await cluster.close();
+    for (const peer of peers) await cluster.settle(peer.close());
   };
-  return { ring, nodes, own, lost, warnings, close };
+  return { cluster, nodes, own, lost, warnings, close };
 }
 
 function limited(limits: Partial<MemberlistLimits>, options: MemberlistOptions = {}) {
   return { ...options, limits };
 }
 
-function counter(node: RingNode, name: string): number {
+function counter(node: MemberNode, name: string): number {
   return node.member.stats().counters[name] ?? 0;
 }
 
-function isWhole(nodes: readonly RingNode[], own: ReadonlySet<string>): boolean {
+function isWhole(nodes: readonly MemberNode[], own: ReadonlySet<string>): boolean {
   return nodes.every(({ member }) => {
     const alive = member.members().filter(({ name, state }) => own.has(name) && state === 'alive');
     return alive.length === own.size;
@@ -55,11 +55,11 @@ function isWhole(nodes: readonly RingNode[], own: ReadonlySet<string>): boolean 
 slow(
   'junk and foreign packets from many sources are counted, with at most 64 warnings a minute',
   async () => {
-    const { ring, nodes, own, lost, warnings, close } = await watchedRing(4, SEALED);
+    const { cluster, nodes, own, lost, warnings, close } = await watchedCluster(4, SEALED);
     const peers: RawPeer[] = [];
     for (let i = 0; i < 100; i += 1) {
       const keys = i % 2 === 0 ? [OTHER_KEY] : [];
-      peers.push(await RawPeer.start(ring, { host: `10.9.0.${i + 1}`, keys }));
+      peers.push(await RawPeer.start(cluster, { host: `10.9.0.${i + 1}`, keys }));
     }
     for (let round = 0; round < 50; round += 1) {
       for (const [i, peer] of peers.entries()) {
@@ -67,9 +67,9 @@ slow(
         peer.sendBytes(node, noise(20 + (round % 30), round * 100 + i));
         peer.send(node, peer.alive({ node: `foreign-${i}` }));
       }
-      ring.runFor(200);
+      cluster.runFor(200);
     }
-    ring.runFor(20_000);
+    cluster.runFor(20_000);
     assert.deepEqual(lost, []);
     assert.ok(isWhole(nodes, own));
     assert.ok(warnings.length > 0 && warnings.length <= 64 * nodes.length, `${warnings.length}`);
@@ -84,9 +84,9 @@ slow(
 
 test('streams that an outsider holds open are evicted for members or time out', async () => {
   const options = limited({ maxInboundStreams: 16 }, SEALED);
-  const { ring, nodes, own, lost, close } = await watchedRing(3, options);
-  const [target] = nodes as [RingNode];
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const { cluster, nodes, own, lost, close } = await watchedCluster(3, options);
+  const [target] = nodes as [MemberNode];
+  const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
   let open = 0;
   const hold = (first: Uint8Array): void => {
     const connection = raw.transport.dial(
@@ -98,13 +98,13 @@ test('streams that an outsider holds open are evicted for members or time out', 
   const beginning = Uint8Array.of(0x0a, 0xe2, ...noise(16), 0, 0, 4, 0);
   for (let i = 0; i < 40; i += 1) {
     hold(i % 2 === 0 ? new Uint8Array(0) : beginning);
-    ring.runFor(20);
+    cluster.runFor(20);
   }
   assert.ok(open <= 15, `${open} streams are open`);
   assert.ok(counter(target, 'streams.rejected.crowded') >= 25);
-  const late = await ring.spawn(options);
-  assert.equal(await ring.settle(late.member.join([target.host])), 1);
-  ring.runFor(11_000);
+  const late = await cluster.spawn(options);
+  assert.equal(await cluster.settle(late.member.join([target.host])), 1);
+  cluster.runFor(11_000);
   assert.ok(open <= 0, `${open} streams are still open`);
   assert.deepEqual(lost, []);
   assert.ok(isWhole(nodes, own));
@@ -112,20 +112,23 @@ test('streams that an outsider holds open are evicted for members or time out', 
 });
 
 test('the oldest unauthenticated stream is evicted first, even if it has just sent bytes', async () => {
-  const { ring, nodes, close } = await watchedRing(1, limited({ maxInboundStreams: 16 }, SEALED));
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const { cluster, nodes, close } = await watchedCluster(
+    1,
+    limited({ maxInboundStreams: 16 }, SEALED),
+  );
+  const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
   const closed: number[] = [];
   const hold = (id: number) => {
     const connection = raw.transport.dial(
       { host: nodes[0]!.host, port: 7946 },
       { onData: () => undefined, onClose: () => closed.push(id) },
     );
-    ring.runFor(20);
+    cluster.runFor(20);
     return connection;
   };
   const [oldest] = Array.from({ length: 10 }, (_, id) => hold(id));
   oldest!.write(Uint8Array.of(0x0a, 0xe2));
-  ring.runFor(20);
+  cluster.runFor(20);
   assert.equal(closed.length, 0);
   for (let id = 10; id < 20; id += 1) hold(id);
   assert.deepEqual(closed.slice(0, 4), [0, 1, 2, 3]);
@@ -133,41 +136,41 @@ test('the oldest unauthenticated stream is evicted first, even if it has just se
 });
 
 test('each MiB received extends the timeout of a stream by one second', async () => {
-  const { ring, nodes, close } = await watchedRing(1, {});
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const { cluster, nodes, close } = await watchedCluster(1, {});
+  const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
   const { request } = raw.wire.streams.initiate();
   const message = { type: 'user', payload: noise(2 * 1_048_576) } as const;
   const chunks = [...raw.wire.encodeStreamMessage(message)].flatMap((p) => request.push(p));
   const whole = new Uint8Array(Buffer.concat([...chunks, ...request.finish()]));
-  const startedAt = ring.clock.now();
+  const startedAt = cluster.clock.now();
   let openMs = 0;
   const connection = raw.transport.dial(
     { host: nodes[0]!.host, port: 7946 },
-    { onData: () => undefined, onClose: () => (openMs = ring.clock.now() - startedAt) },
+    { onData: () => undefined, onClose: () => (openMs = cluster.clock.now() - startedAt) },
   );
   connection.write(whole.subarray(0, -60));
   for (let at = -60; at < -1 && openMs === 0; at += 1) {
     connection.write(whole.subarray(at, at + 1));
-    ring.runFor(500);
+    cluster.runFor(500);
   }
   assert.ok(openMs >= 12_000 && openMs < 12_100, `${openMs} ms`);
   await close(raw);
 });
 
 test('a trickling stream is dropped at its timeout', async () => {
-  const { ring, nodes, lost, close } = await watchedRing(2, {});
-  const [target] = nodes as [RingNode];
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const { cluster, nodes, lost, close } = await watchedCluster(2, {});
+  const [target] = nodes as [MemberNode];
+  const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
   let closedAt = 0;
   const connection = raw.transport.dial(
     { host: target.host, port: 7946 },
-    { onData: () => undefined, onClose: () => (closedAt = ring.clock.now()) },
+    { onData: () => undefined, onClose: () => (closedAt = cluster.clock.now()) },
   );
-  const startedAt = ring.clock.now();
+  const startedAt = cluster.clock.now();
   connection.write(Uint8Array.of(0x0e, 0, 0, 0x40, 0, 0));
   for (let i = 0; i < 60 && closedAt === 0; i += 1) {
     connection.write(Uint8Array.of(i));
-    ring.runFor(500);
+    cluster.runFor(500);
   }
   assert.ok(closedAt - startedAt >= 10_000 && closedAt - startedAt < 10_600);
   assert.equal(counter(target, 'streams.rejected.slow'), 1);
@@ -177,12 +180,12 @@ test('a trickling stream is dropped at its timeout', async () => {
 
 slow('phantom members fill the table to its cap, and a crash is still detected', async () => {
   const options = limited({ maxMembers: 64 });
-  const { ring, nodes, own, lost, close } = await watchedRing(5, options);
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const { cluster, nodes, own, lost, close } = await watchedCluster(5, options);
+  const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
   for (let i = 0; i < 2000; i += 1) {
     const address = Uint8Array.of(10, 99, i >>> 8, i & 255);
     raw.send(nodes[i % 5]!, raw.alive({ node: `phantom-${i}`, address }));
-    if (i % 20 === 0) ring.runFor(50);
+    if (i % 20 === 0) cluster.runFor(50);
   }
   for (const node of nodes) {
     assert.equal(node.member.stats().knownNodes, 64);
@@ -196,9 +199,9 @@ slow('phantom members fill the table to its cap, and a crash is still detected',
   const isFound = (): boolean =>
     others.every(({ member }) => member.member(victim.member.name)?.state !== 'alive');
   // Detection is slow: the phantoms use up probe turns, and their silence worsens local health.
-  assert.ok(ring.runUntil(isFound, 600_000));
+  assert.ok(cluster.runUntil(isFound, 600_000));
   own.delete(victim.member.name);
-  ring.runFor(120_000);
+  cluster.runFor(120_000);
   assert.ok(isWhole(others, own));
   await close(raw);
 });
@@ -212,8 +215,8 @@ test('phantom members lengthen a suspicion only logarithmically, up to the membe
 });
 
 slow('members refute a flood of accusations from a key holder, and none fails', async () => {
-  const { ring, nodes, own, lost, close } = await watchedRing(5, SEALED);
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1', keys: [KEY] });
+  const { cluster, nodes, own, lost, close } = await watchedCluster(5, SEALED);
+  const raw = await RawPeer.start(cluster, { host: '10.9.0.1', keys: [KEY] });
   for (let round = 0; round < 300; round += 1) {
     const storm = nodes.flatMap(({ member }): PacketMessage[] =>
       ['accuser-1', 'accuser-2', 'accuser-3'].map((from) => {
@@ -222,9 +225,9 @@ slow('members refute a flood of accusations from a key holder, and none fails', 
     );
     const parts = storm.map((claim) => raw.wire.encodePacketMessage(claim));
     for (const node of nodes) raw.sendMessage(node, encodeCompound(parts));
-    ring.runFor(100);
+    cluster.runFor(100);
   }
-  ring.runFor(30_000);
+  cluster.runFor(30_000);
   assert.deepEqual(lost, []);
   assert.ok(isWhole(nodes, own));
   for (const node of nodes) {
@@ -236,8 +239,8 @@ slow('members refute a flood of accusations from a key holder, and none fails', 
 });
 
 test('live members refute false dead messages from a key holder', async () => {
-  const { ring, nodes, own, close } = await watchedRing(4, SEALED);
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1', keys: [KEY] });
+  const { cluster, nodes, own, close } = await watchedCluster(4, SEALED);
+  const raw = await RawPeer.start(cluster, { host: '10.9.0.1', keys: [KEY] });
   for (let round = 0; round < 20; round += 1) {
     for (const node of nodes) {
       for (const { member } of nodes) {
@@ -245,20 +248,20 @@ test('live members refute false dead messages from a key holder', async () => {
         raw.send(node, { type: 'dead', node: member.name, from: 'accuser', incarnation });
       }
     }
-    ring.runFor(500);
+    cluster.runFor(500);
   }
-  assert.ok(ring.runUntil(() => isWhole(nodes, own), 30_000));
+  assert.ok(cluster.runUntil(() => isWhole(nodes, own), 30_000));
   await close(raw);
 });
 
 test('a relay sends fewer bytes to an unlisted address than it receives', async () => {
   const options = limited({ maxRelayedProbes: 100 });
-  const { ring, nodes, own, lost, close } = await watchedRing(3, options);
-  const [relay] = nodes as [RingNode];
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
-  const victim = await RawPeer.start(ring, { host: '10.8.0.1', name: 'victim' });
+  const { cluster, nodes, own, lost, close } = await watchedCluster(3, options);
+  const [relay] = nodes as [MemberNode];
+  const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
+  const victim = await RawPeer.start(cluster, { host: '10.8.0.1', name: 'victim' });
   const bytes = { toRelay: 0, toVictim: 0 };
-  ring.network.onPacket = (from, to, datagram) => {
+  cluster.network.onPacket = (from, to, datagram) => {
     if (from.host === '10.9.0.1') bytes.toRelay += datagram.length;
     else if (to.host === '10.8.0.1') bytes.toVictim += datagram.length;
   };
@@ -273,9 +276,9 @@ test('a relay sends fewer bytes to an unlisted address than it receives', async 
       ...noSource,
     });
     raw.send(relay, { type: 'ping', seq, node: relay.member.name, ...forged });
-    if (seq % 10 === 0) ring.runFor(10);
+    if (seq % 10 === 0) cluster.runFor(10);
   }
-  ring.runFor(2000);
+  cluster.runFor(2000);
   assert.ok(bytes.toVictim < bytes.toRelay, `${bytes.toVictim} of ${bytes.toRelay}`);
   assert.ok(counter(relay, 'pings.relayLimit') > 0);
   assert.deepEqual(lost, []);
@@ -284,16 +287,16 @@ test('a relay sends fewer bytes to an unlisted address than it receives', async 
 });
 
 test('answers to an invented member carry gossip, in one packet per ping', async () => {
-  const { ring, nodes, close } = await watchedRing(1, {
+  const { cluster, nodes, close } = await watchedCluster(1, {
     probe: { intervalMs: false },
     gossip: { intervalMs: false },
   });
-  const [relay] = nodes as [RingNode];
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const [relay] = nodes as [MemberNode];
+  const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
   const address = hostToBytes('10.8.0.1');
   const bytes = { toRelay: 0, toVictim: 0 };
   let answers = 0;
-  ring.network.onPacket = (_from, to, { length }) => {
+  cluster.network.onPacket = (_from, to, { length }) => {
     if (to.host === relay.host) bytes.toRelay += length;
     if (to.host !== '10.8.0.1') return;
     bytes.toVictim += length;
@@ -305,7 +308,7 @@ test('answers to an invented member carry gossip, in one packet per ping', async
   for (let seq = 0; seq < 200; seq += 1) {
     if (seq % 4 === 0) raw.send(relay, raw.alive({ ...invented, incarnation: seq + 1 }));
     raw.send(relay, { type: 'ping', seq, node: relay.member.name, ...forged });
-    ring.runFor(10);
+    cluster.runFor(10);
   }
   assert.equal(answers, 200);
   assert.ok(bytes.toVictim > 2 * bytes.toRelay, `${bytes.toVictim} of ${bytes.toRelay}`);
@@ -313,9 +316,9 @@ test('answers to an invented member carry gossip, in one packet per ping', async
 });
 
 test('concurrent relayed probes are capped', async () => {
-  const { ring, nodes, close } = await watchedRing(2, limited({ maxRelayedProbes: 5 }));
-  const [relay] = nodes as [RingNode];
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const { cluster, nodes, close } = await watchedCluster(2, limited({ maxRelayedProbes: 5 }));
+  const [relay] = nodes as [MemberNode];
+  const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
   const target = Uint8Array.of(10, 77, 0, 1);
   const noSource = { sourceAddress: new Uint8Array(0), sourcePort: 0, sourceNode: '' };
   for (let seq = 0; seq < 50; seq += 1) {
@@ -324,27 +327,27 @@ test('concurrent relayed probes are capped', async () => {
       ...noSource,
     });
   }
-  ring.runFor(50);
+  cluster.runFor(50);
   assert.equal(counter(relay, 'pings.relayed'), 5);
   assert.equal(counter(relay, 'pings.relayLimit'), 45);
   await close(raw);
 });
 
 test('only eight pings per packet are answered, but all piggybacked gossip is read', async () => {
-  const { ring, nodes, close } = await watchedRing(2, {});
-  const [target] = nodes as [RingNode];
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const { cluster, nodes, close } = await watchedCluster(2, {});
+  const [target] = nodes as [MemberNode];
+  const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
   const ping = (seq: number): PacketMessage => ({
     ...{ type: 'ping', seq, node: target.member.name },
     ...{ sourceAddress: new Uint8Array(0), sourcePort: 0, sourceNode: '' },
   });
   const before = counter(target, 'pings.answered');
   raw.send(target, ...Array.from({ length: 200 }, (_, seq) => ping(seq)));
-  ring.runFor(10);
+  cluster.runFor(10);
   assert.equal(counter(target, 'pings.answered') - before, 8);
   const news = Array.from({ length: 200 }, (_, at) => raw.alive({ node: `phantom-${at}` }));
   raw.send(target, ping(1), ...news);
-  ring.runFor(10);
+  cluster.runFor(10);
   assert.equal(target.member.memberCount, 202);
   await close(raw);
 });
@@ -357,18 +360,21 @@ function phantoms(raw: RawPeer, count: number): PushPullNode[] {
 }
 
 test('a huge push/pull is merged in slices up to the cap, or rejected if it has too many records', async () => {
-  const { ring, nodes, own, lost, close } = await watchedRing(3, limited({ maxMembers: 3000 }));
-  const [target] = nodes as [RingNode];
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const { cluster, nodes, own, lost, close } = await watchedCluster(
+    3,
+    limited({ maxMembers: 3000 }),
+  );
+  const [target] = nodes as [MemberNode];
+  const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
   const slicesBefore = counter(target, 'pushPulls.slices');
-  const answer = await ring.settle(raw.request(target, raw.pushPull(phantoms(raw, 6000))));
+  const answer = await cluster.settle(raw.request(target, raw.pushPull(phantoms(raw, 6000))));
   assert.equal(answer?.type, 'pushPull');
-  ring.runFor(1000);
+  cluster.runFor(1000);
   assert.equal(target.member.stats().knownNodes, 3000);
   // The members' own exchanges may add a slice or two.
   const slices = counter(target, 'pushPulls.slices') - slicesBefore - Math.ceil(6000 / 128);
   assert.ok(slices >= 0 && slices <= 2, `${slices} more than expected`);
-  const refused = await ring.settle(
+  const refused = await cluster.settle(
     raw.request(target, raw.pushPull(phantoms(raw, 6001))).catch(() => null),
   );
   assert.notEqual(refused?.type, 'pushPull');
@@ -379,21 +385,21 @@ test('a huge push/pull is merged in slices up to the cap, or rejected if it has 
 });
 
 test('push/pulls above the concurrency limit, which includes merging, are rejected as busy', async () => {
-  const { ring, nodes, own, lost, close } = await watchedRing(
+  const { cluster, nodes, own, lost, close } = await watchedCluster(
     3,
     limited({ maxConcurrentPushPulls: 4 }),
   );
-  const [target] = nodes as [RingNode];
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const [target] = nodes as [MemberNode];
+  const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
   const requests = Array.from({ length: 40 }, () => {
     return raw.request(target, raw.pushPull(phantoms(raw, 500), false));
   });
-  const answers = await ring.settle(Promise.all(requests));
+  const answers = await cluster.settle(Promise.all(requests));
   const busy = answers.filter((answer) => answer?.type === 'error' && answer.reason === 'busy');
   assert.ok(busy.length > 0 && busy.length < 40, `${busy.length} were refused`);
   assert.equal(counter(target, 'pushPulls.refused'), busy.length);
-  ring.runFor(1000);
-  const afterwards = await ring.settle(raw.request(target, raw.pushPull([], false)));
+  cluster.runFor(1000);
+  const afterwards = await cluster.settle(raw.request(target, raw.pushPull([], false)));
   assert.equal(afterwards?.type, 'pushPull');
   assert.deepEqual(lost, []);
   assert.ok(isWhole(nodes, own));
@@ -402,9 +408,9 @@ test('push/pulls above the concurrency limit, which includes merging, are reject
 
 test('concurrent requests buffer at most four times the maximum message size', async () => {
   const options = limited({ maxStreamMessageBytes: 1_048_576 });
-  const { ring, nodes, own, lost, close } = await watchedRing(3, options);
-  const [target] = nodes as [RingNode];
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const { cluster, nodes, own, lost, close } = await watchedCluster(3, options);
+  const [target] = nodes as [MemberNode];
+  const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
   const { request } = raw.wire.streams.initiate();
   const message = { type: 'user', payload: noise(1_040_000) } as const;
   const chunks = [...raw.wire.encodeStreamMessage(message)].flatMap((p) => request.push(p));
@@ -416,33 +422,33 @@ test('concurrent requests buffer at most four times the maximum message size', a
       { onData: () => undefined, onClose: () => (closed += 1), onEnd: () => connection.end() },
     );
     connection.write(whole.subarray(0, whole.length - 1));
-    ring.runFor(50);
+    cluster.runFor(50);
   }
-  ring.runFor(1000);
+  cluster.runFor(1000);
   assert.equal(counter(target, 'streams.rejected.memory'), 8);
   assert.equal(closed, 8);
-  ring.runFor(15_000);
+  cluster.runFor(15_000);
   assert.equal(closed, 12);
-  assert.equal((await ring.settle(raw.request(target, raw.pushPull([]))))?.type, 'pushPull');
+  assert.equal((await cluster.settle(raw.request(target, raw.pushPull([]))))?.type, 'pushPull');
   assert.deepEqual(lost, []);
   assert.ok(isWhole(nodes, own));
   await close(raw);
 });
 
-test('a gossip flood fills the queue to its cap, and the ring stays intact', async () => {
+test('a gossip flood fills the queue to its cap, and the cluster stays intact', async () => {
   const options = limited({ maxQueuedBroadcasts: 64, maxMembers: 5000 });
-  const { ring, nodes, own, lost, close } = await watchedRing(4, options);
-  const raw = await RawPeer.start(ring, { host: '10.9.0.1' });
+  const { cluster, nodes, own, lost, close } = await watchedCluster(4, options);
+  const raw = await RawPeer.start(cluster, { host: '10.9.0.1' });
   let most = 0;
   for (let i = 0; i < 3000; i += 1) {
     const address = Uint8Array.of(10, 99, i >>> 8, i & 255);
     raw.send(nodes[i % 4]!, raw.alive({ node: `phantom-${i}`, address }));
     if (i % 100 !== 0) continue;
-    ring.runFor(2);
+    cluster.runFor(2);
     most = Math.max(most, ...nodes.map(({ member }) => member.stats().queuedBroadcasts));
   }
   assert.equal(most, 64);
-  ring.runFor(5000);
+  cluster.runFor(5000);
   assert.deepEqual(lost, []);
   assert.ok(isWhole(nodes, own));
   await close(raw);

@@ -6,41 +6,41 @@ import { Memberlist } from '../../../src/memberlist/index.ts';
 import type { Transport } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
-import type { RingNode } from '../../../testkit/memberlists.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import type { MemberNode } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 
 test('a leave completes within a second and emits a leave event on every member', async () => {
-  const ring = new Ring();
-  const nodes = await ring.spawnJoined(8);
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(8);
   const log: string[] = [];
   for (const { member } of nodes.slice(0, 7)) {
     member.on('leave', ({ name, state }) => log.push(`${name} ${state}`));
     member.on('fail', ({ name }) => log.push(`fail ${name}`));
   }
-  const start = ring.clock.now();
-  await ring.settle(nodes[7]!.member.leave());
-  assert.ok(ring.clock.now() - start < 1000, `${ring.clock.now() - start} ms`);
+  const start = cluster.clock.now();
+  await cluster.settle(nodes[7]!.member.leave());
+  assert.ok(cluster.clock.now() - start < 1000, `${cluster.clock.now() - start} ms`);
   assert.deepEqual(
     log,
     Array.from({ length: 7 }, () => 'n8 left'),
   );
   assert.equal(nodes[7]!.member.localMember.state, 'left');
   assert.equal(nodes[7]!.member.memberCount, 7);
-  await ring.close();
+  await cluster.close();
 });
 
 test('a leave completes immediately when no other member remains', async () => {
-  const ring = new Ring();
-  const alone = await ring.spawn();
-  await ring.settle(alone.member.leave());
-  assert.equal(ring.clock.now(), 0);
-  const [widow, gone] = await ring.spawnJoined(2);
+  const cluster = new MemberCluster();
+  const alone = await cluster.spawn();
+  await cluster.settle(alone.member.leave());
+  assert.equal(cluster.clock.now(), 0);
+  const [widow, gone] = await cluster.spawnJoined(2);
   gone!.runtime.crash();
-  assert.ok(ring.runUntil(() => widow!.member.memberCount === 1, 60_000));
-  const start = ring.clock.now();
-  await ring.settle(widow!.member.leave());
-  assert.equal(ring.clock.now(), start);
-  await ring.close();
+  assert.ok(cluster.runUntil(() => widow!.member.memberCount === 1, 60_000));
+  const start = cluster.clock.now();
+  await cluster.settle(widow!.member.leave());
+  assert.equal(cluster.clock.now(), start);
+  await cluster.close();
 });
 
 test('members that leave at the same moment do not wait for one another', async () => {
@@ -51,125 +51,125 @@ test('members that leave at the same moment do not wait for one another', async 
     [5, 3],
     [5, 40],
   ] as const) {
-    const ring = new Ring();
-    const nodes = await ring.spawnJoined(count);
-    const start = ring.clock.now();
+    const cluster = new MemberCluster();
+    const nodes = await cluster.spawnJoined(count);
+    const start = cluster.clock.now();
     const leaving = nodes.map(({ member }) => {
       const left = member.leave();
-      ring.runFor(apartMs);
+      cluster.runFor(apartMs);
       return left;
     });
-    await ring.settle(Promise.all(leaving));
-    const tookMs = ring.clock.now() - start;
+    await cluster.settle(Promise.all(leaving));
+    const tookMs = cluster.clock.now() - start;
     assert.ok(tookMs < 1_000, `${count} members, ${apartMs} ms apart: ${tookMs} ms`);
-    await ring.close();
+    await cluster.close();
   }
 });
 
 test('an announcement completes when the last other member is gone', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   // With these settings the retransmits take more than 90 seconds.
   const gossip = { retransmitMult: 100, intervalMs: 60_000 };
   for (const end of ['leave', 'crash'] as const) {
-    const [a, b] = await ring.spawnJoined(2, { gossip });
+    const [a, b] = await cluster.spawnJoined(2, { gossip });
     const announced = a!.member.updateNode();
-    ring.runFor(1_000);
+    cluster.runFor(1_000);
     if (end === 'crash') b!.runtime.crash();
-    else await ring.settle(b!.member.leave({ timeoutMs: 100 }).catch(() => undefined));
-    const goneAt = ring.clock.now();
-    await ring.settle(announced);
-    assert.ok(ring.clock.now() - goneAt < 30_000, `${end}: ${ring.clock.now() - goneAt} ms`);
+    else await cluster.settle(b!.member.leave({ timeoutMs: 100 }).catch(() => undefined));
+    const goneAt = cluster.clock.now();
+    await cluster.settle(announced);
+    assert.ok(cluster.clock.now() - goneAt < 30_000, `${end}: ${cluster.clock.now() - goneAt} ms`);
     assert.equal(a!.member.memberCount, 1);
   }
-  await ring.close();
+  await cluster.close();
 });
 
 test('leave is idempotent, and afterwards ping works but join and updateNode fail', async () => {
-  const ring = new Ring();
-  const [a, b] = await ring.spawnJoined(2);
+  const cluster = new MemberCluster();
+  const [a, b] = await cluster.spawnJoined(2);
   const events: string[] = [];
   a!.member.on('leave', ({ name }) => events.push(name));
-  await ring.settle(Promise.all([a!.member.leave(), a!.member.leave()]));
-  await ring.settle(a!.member.leave());
+  await cluster.settle(Promise.all([a!.member.leave(), a!.member.leave()]));
+  await cluster.settle(a!.member.leave());
   assert.deepEqual(events, ['n1']);
   await assert.rejects(a!.member.join([b!.host]), { code: 'ERR_LEFT' });
   await assert.rejects(a!.member.updateNode(), { code: 'ERR_LEFT' });
-  assert.ok((await ring.settle(a!.member.ping('n2'))) > 0);
-  assert.ok((await ring.settle(b!.member.ping('n1'))) > 0, 'it still answers');
+  assert.ok((await cluster.settle(a!.member.ping('n2'))) > 0);
+  assert.ok((await cluster.settle(b!.member.ping('n1'))) > 0, 'it still answers');
   assert.equal(a!.member.member('n2')?.state, 'alive');
-  await ring.close();
+  await cluster.close();
 });
 
 test('a leave times out if its broadcast has not finished', async () => {
-  const ring = new Ring();
-  const [a] = await ring.spawnJoined(12, { gossip: { intervalMs: 200, retransmitMult: 100 } });
+  const cluster = new MemberCluster();
+  const [a] = await cluster.spawnJoined(12, { gossip: { intervalMs: 200, retransmitMult: 100 } });
   const leaving = a!.member.leave({ timeoutMs: 100 });
-  await assert.rejects(ring.settle(leaving), { code: 'ERR_TIMEOUT' });
+  await assert.rejects(cluster.settle(leaving), { code: 'ERR_TIMEOUT' });
   assert.equal(a!.member.localMember.state, 'left', 'it has left all the same');
-  await ring.close();
+  await cluster.close();
 });
 
 test('a leave with an undefined timeout uses the default of 5 s', async () => {
-  const ring = new Ring();
-  const [a] = await ring.spawnJoined(12, {
+  const cluster = new MemberCluster();
+  const [a] = await cluster.spawnJoined(12, {
     label: 'x'.repeat(255),
     gossip: { nodes: 1, retransmitMult: 100, maxBytesPerSecond: 10_000 },
   });
-  const start = ring.clock.now();
-  await assert.rejects(ring.settle(a!.member.leave({ timeoutMs: undefined })), {
+  const start = cluster.clock.now();
+  await assert.rejects(cluster.settle(a!.member.leave({ timeoutMs: undefined })), {
     code: 'ERR_TIMEOUT',
   });
-  assert.equal(Math.round(ring.clock.now() - start), 5000);
-  await ring.close();
+  assert.equal(Math.round(cluster.clock.now() - start), 5000);
+  await cluster.close();
 });
 
 test('a close is silent: the others detect a failure', async () => {
-  const ring = new Ring();
-  const [a, b] = await ring.spawnJoined(2);
+  const cluster = new MemberCluster();
+  const [a, b] = await cluster.spawnJoined(2);
   const log: string[] = [];
   a!.member.on('leave', ({ name }) => log.push(`leave ${name}`));
   a!.member.on('fail', ({ name }) => log.push(`fail ${name}`));
-  await ring.settle(b!.member.close());
-  assert.ok(ring.runUntil(() => log.length > 0, 60_000));
+  await cluster.settle(b!.member.close());
+  assert.ok(cluster.runUntil(() => log.length > 0, 60_000));
   assert.deepEqual(log, ['fail n2']);
-  await ring.close();
+  await cluster.close();
 });
 
 test('close is idempotent and waits for a leave in progress', async () => {
-  const ring = new Ring();
-  const [a, b] = await ring.spawnJoined(2);
+  const cluster = new MemberCluster();
+  const [a, b] = await cluster.spawnJoined(2);
   const order: string[] = [];
   const leaving = a!.member.leave().then(() => order.push('left'));
   const closing = a!.member.close().then(() => order.push('closed'));
   const again = a!.member.close();
-  await ring.settle(Promise.all([leaving, closing, again]));
+  await cluster.settle(Promise.all([leaving, closing, again]));
   assert.deepEqual(order, ['left', 'closed']);
   assert.equal(b!.member.member('n1')?.state, 'left');
-  await ring.settle(a!.member.close());
-  await ring.close();
+  await cluster.settle(a!.member.close());
+  await cluster.close();
 });
 
 test('disposing leaves, for a second at most, then closes', async () => {
-  const ring = new Ring();
-  const [a, b] = await ring.spawnJoined(2);
-  await ring.settle(a!.member[Symbol.asyncDispose]());
+  const cluster = new MemberCluster();
+  const [a, b] = await cluster.spawnJoined(2);
+  await cluster.settle(a!.member[Symbol.asyncDispose]());
   assert.equal(b!.member.member('n1')?.state, 'left');
-  await ring.settle(a!.member[Symbol.asyncDispose]());
-  const slow = new Ring();
+  await cluster.settle(a!.member[Symbol.asyncDispose]());
+  const slow = new MemberCluster();
   const [node] = await slow.spawnJoined(12, { gossip: { retransmitMult: 100 } });
   const start = slow.clock.now();
   await slow.settle(node!.member[Symbol.asyncDispose]());
   const took = slow.clock.now() - start;
   assert.ok(took >= 1000 && took < 1100, `${took} ms`);
   assert.throws(() => node!.member.members(), { code: 'ERR_CLOSED' });
-  await ring.close();
+  await cluster.close();
   await slow.close();
 });
 
 test('every public method of a closed member throws ERR_CLOSED', async () => {
-  const ring = new Ring();
-  const { member } = await ring.spawn();
-  await ring.settle(member.close());
+  const cluster = new MemberCluster();
+  const { member } = await cluster.spawn();
+  await cluster.settle(member.close());
   const key = new Uint8Array(32);
   const closed = { code: 'ERR_CLOSED' };
   const waiting: ((m: Memberlist) => Promise<unknown>)[] = [
@@ -223,13 +223,13 @@ test('every public method of a closed member throws ERR_CLOSED', async () => {
 });
 
 test('close cancels all pending operations and timers', async () => {
-  const ring = new Ring({ lossRate: 0.2 });
+  const cluster = new MemberCluster({ lossRate: 0.2 });
   const delegates: MemberlistDelegates = { user: { localState: () => new Uint8Array(500_000) } };
-  const nodes: RingNode[] = [];
-  for (let i = 0; i < 6; i += 1) nodes.push(await ring.spawn({}, { delegates }));
-  for (const { member } of nodes) await ring.settle(member.join(['10.0.0.1']));
+  const nodes: MemberNode[] = [];
+  for (let i = 0; i < 6; i += 1) nodes.push(await cluster.spawn({}, { delegates }));
+  for (const { member } of nodes) await cluster.settle(member.join(['10.0.0.1']));
   nodes[5]!.runtime.crash();
-  ring.runUntil(() => nodes[0]!.member.member('n6')?.state === 'suspect', 20_000);
+  cluster.runUntil(() => nodes[0]!.member.member('n6')?.state === 'suspect', 20_000);
   const outcomes: Promise<unknown>[] = [];
   for (const { member } of nodes.slice(0, 5)) {
     outcomes.push(
@@ -240,9 +240,9 @@ test('close cancels all pending operations and timers', async () => {
       member.updateNode().catch((e: unknown) => e),
     );
   }
-  ring.runFor(3);
-  await Promise.all(nodes.map(async ({ member }) => ring.settle(member.close())));
-  const ends = await ring.settle(Promise.all(outcomes));
+  cluster.runFor(3);
+  await Promise.all(nodes.map(async ({ member }) => cluster.settle(member.close())));
+  const ends = await cluster.settle(Promise.all(outcomes));
   // Operations that finished before the close have no error. Most of the 25 were still pending.
   const codes = ends
     .filter((end) => end instanceof Error)
@@ -252,13 +252,13 @@ test('close cancels all pending operations and timers', async () => {
     codes.every((code) => code === 'ERR_CLOSED'),
     codes.join(),
   );
-  ring.runFor(2000); // drain in-flight packets, resets and dial retries
-  assert.equal(ring.clock.pendingCount, 0);
+  cluster.runFor(2000); // drain in-flight packets, resets and dial retries
+  assert.equal(cluster.clock.pendingCount, 0);
 });
 
 test('input that arrives while the transport is closing is ignored and starts no timer', async () => {
-  const ring = new Ring();
-  const runtime = createMemoryRuntime({ network: ring.network, host: '10.0.0.1', seed: 5 });
+  const cluster = new MemberCluster();
+  const runtime = createMemoryRuntime({ network: cluster.network, host: '10.0.0.1', seed: 5 });
   const inner = runtime.transport;
   const transport: Transport = {
     listen: (...args) => inner.listen(...args),
@@ -266,19 +266,19 @@ test('input that arrives while the transport is closing is ignored and starts no
     dial: (...args) => inner.dial(...args),
     interfaceAddresses: () => inner.interfaceAddresses(),
     close: (done) => {
-      ring.clock.schedule(100, () => inner.close(done));
+      cluster.clock.schedule(100, () => inner.close(done));
     },
   };
-  const member = await ring.settle(
+  const member = await cluster.settle(
     Memberlist.create({
       nodeName: 'slow',
       bindAddress: '10.0.0.1',
       runtime: { ...runtime, transport },
     }),
   );
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
   raw.send({ host: '10.0.0.1' }, raw.alive());
-  ring.runFor(5);
+  cluster.runFor(5);
   const before = raw.heard.length;
   const closing = member.close();
   await Promise.resolve();
@@ -286,85 +286,85 @@ test('input that arrives while the transport is closing is ignored and starts no
   const source = { sourceAddress: new Uint8Array(0), sourcePort: 0, sourceNode: '' };
   raw.send({ host: '10.0.0.1' }, { type: 'ping', seq: 1, node: 'slow', ...source });
   const request = raw.request({ host: '10.0.0.1' }, raw.pushPull());
-  assert.equal(await ring.settle(request), null);
-  await ring.settle(closing);
+  assert.equal(await cluster.settle(request), null);
+  await cluster.settle(closing);
   assert.equal(raw.heard.length, before);
-  await ring.settle(raw.close());
-  ring.runFor(1000);
-  assert.equal(ring.clock.pendingCount, 0);
+  await cluster.settle(raw.close());
+  cluster.runFor(1000);
+  assert.equal(cluster.clock.pendingCount, 0);
 });
 
 test('a listener or hook that throws is counted and does not affect the others', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const fail = (): never => {
     throw new Error('listener');
   };
   const hooks = { onJoin: fail, onLeave: fail, onUpdate: fail };
   const user = { onUserMessage: fail, getBroadcasts: fail, hasBroadcasts: fail };
-  const a = await ring.spawn({}, { delegates: { observer: hooks, user } });
+  const a = await cluster.spawn({}, { delegates: { observer: hooks, user } });
   const heard: string[] = [];
   for (const name of ['join', 'leave', 'update', 'suspect', 'fail'] as const) {
     a.member.on(name, fail);
     a.member.on(name, (member) => heard.push(`${name} ${member.name}`));
   }
-  const b = await ring.spawn();
-  await ring.settle(b.member.join([a.host]));
+  const b = await cluster.spawn();
+  await cluster.settle(b.member.join([a.host]));
   b.member.sendBestEffort('n1', Uint8Array.of(1));
-  await ring.settle(b.member.sendReliable('n1', Uint8Array.of(1)));
-  ring.runFor(2000);
-  await ring.settle(b.member.leave());
+  await cluster.settle(b.member.sendReliable('n1', Uint8Array.of(1)));
+  cluster.runFor(2000);
+  await cluster.settle(b.member.leave());
   assert.deepEqual(heard, ['join n2', 'leave n2']);
   assert.ok(a.member.stats().counters['hooks.failed']! >= 6);
-  await ring.close();
+  await cluster.close();
 });
 
 test('a listener may call back into the member, and is not called after off', async () => {
-  const ring = new Ring();
-  const a = await ring.spawn();
+  const cluster = new MemberCluster();
+  const a = await cluster.spawn();
   const sizes: number[] = [];
   const listener = (): void => {
     sizes.push(a.member.members().length, a.member.stats().members);
   };
   a.member.on('join', listener);
-  const b = await ring.spawn();
-  await ring.settle(b.member.join([a.host]));
+  const b = await cluster.spawn();
+  await cluster.settle(b.member.join([a.host]));
   a.member.off('join', listener);
-  const c = await ring.spawn();
-  await ring.settle(c.member.join([a.host]));
+  const c = await cluster.spawn();
+  await cluster.settle(c.member.join([a.host]));
   assert.deepEqual(sizes, [2, 2]);
-  await ring.close();
+  await cluster.close();
 });
 
 test('returned members are frozen snapshots', async () => {
-  const ring = new Ring();
-  const [a, b] = await ring.spawnJoined(2);
+  const cluster = new MemberCluster();
+  const [a, b] = await cluster.spawnJoined(2);
   const before = a!.member.member('n2')!;
   assert.ok(Object.isFrozen(before));
-  await ring.settle(b!.member.leave());
+  await cluster.settle(b!.member.leave());
   assert.equal(before.state, 'alive');
   assert.equal(a!.member.member('n2')?.state, 'left');
   before.metadata.fill(1);
   assert.equal(a!.member.member('nobody'), undefined);
-  await ring.close();
+  await cluster.close();
 });
 
 test('a failed start releases its resources and can be retried', async () => {
-  const ring = new Ring();
-  const a = await ring.spawn();
-  await assert.rejects(ring.spawn({}, { host: a.host }), { code: 'ERR_ADDRESS_IN_USE' });
-  await assert.rejects(ring.spawn({ bindAddress: '10.9.9.9' }, { host: '10.0.0.50' }), {
+  const cluster = new MemberCluster();
+  const a = await cluster.spawn();
+  await assert.rejects(cluster.spawn({}, { host: a.host }), { code: 'ERR_ADDRESS_IN_USE' });
+  await assert.rejects(cluster.spawn({ bindAddress: '10.9.9.9' }, { host: '10.0.0.50' }), {
     code: 'ERR_ADDRESS_UNAVAILABLE',
   });
   const much = { user: { localMetadata: () => new Uint8Array(513) } };
-  const refused = ring.spawn({}, { host: '10.0.0.51', delegates: much });
+  const refused = cluster.spawn({}, { host: '10.0.0.51', delegates: much });
   await assert.rejects(refused, { code: 'ERR_VALUE_TOO_LARGE' });
-  const free = await ring.spawn({}, { host: '10.0.0.51' });
+  const free = await cluster.spawn({}, { host: '10.0.0.51' });
   assert.equal(free.member.memberCount, 1);
-  await ring.close();
+  await cluster.close();
 });
 
 test('warnings about the advertised address reach listeners added after startup', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const cases: [string, object, string[]][] = [
     ['8.8.4.4', {}, ['WARN_PUBLIC_UNENCRYPTED']],
     ['8.8.4.5', { encryption: { keys: [new Uint8Array(32)] } }, []],
@@ -374,17 +374,17 @@ test('warnings about the advertised address reach listeners added after startup'
     ['10.0.0.61', {}, []],
   ];
   for (const [host, options, expected] of cases) {
-    const { member } = await ring.spawn(options, { host });
+    const { member } = await cluster.spawn(options, { host });
     const codes: string[] = [];
     member.on('warning', ({ code }) => codes.push(code));
-    ring.runFor(1);
+    cluster.runFor(1);
     assert.deepEqual(codes, expected, host);
   }
-  await ring.close();
+  await cluster.close();
 });
 
 test('a public address without enforced encryption warns at startup and every hour', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const keys = [new Uint8Array(32).fill(1)];
   const cases = [
     ['8.8.4.4', { keys, verifyIncoming: false, verifyOutgoing: false }, /verifyOutgoing to true/],
@@ -395,49 +395,49 @@ test('a public address without enforced encryption warns at startup and every ho
   ] as const;
   const off = { probe: { intervalMs: false }, gossip: { intervalMs: false } } as const;
   for (const [host, encryption, expected] of cases) {
-    const { member } = await ring.spawn({ ...off, ...(encryption && { encryption }) }, { host });
+    const { member } = await cluster.spawn({ ...off, ...(encryption && { encryption }) }, { host });
     const told: string[] = [];
     member.on('warning', ({ code, message }) => told.push(`${code} ${message}`));
-    ring.runFor(1);
+    cluster.runFor(1);
     assert.equal(told.length, expected === null ? 0 : 1, host);
-    ring.runFor(3 * 3_600_000);
+    cluster.runFor(3 * 3_600_000);
     assert.equal(told.length, expected === null ? 0 : 4, host);
     if (expected !== null) assert.match(told[3] ?? '', expected);
-    await ring.settle(member.close());
+    await cluster.settle(member.close());
   }
-  await ring.close();
+  await cluster.close();
 });
 
 test('each node without a name gets a random one', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const options = { nodeName: undefined } as unknown as { nodeName: string };
-  const [a, b] = [await ring.spawn(options), await ring.spawn(options)];
+  const [a, b] = [await cluster.spawn(options), await cluster.spawn(options)];
   assert.match(a.member.name, /^[0-9a-f]{12}$/);
   assert.notEqual(a.member.name, b.member.name);
-  await ring.close();
+  await cluster.close();
 });
 
 test('stats count the records by state', async () => {
-  const ring = new Ring();
-  const nodes = await ring.spawnJoined(4);
-  const [a, b, c] = nodes as [RingNode, RingNode, RingNode];
-  await ring.settle(b.member.leave());
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(4);
+  const [a, b, c] = nodes as [MemberNode, MemberNode, MemberNode];
+  await cluster.settle(b.member.leave());
   c.runtime.crash();
-  assert.ok(ring.runUntil(() => a.member.stats().states.suspect === 1, 10_000));
+  assert.ok(cluster.runUntil(() => a.member.stats().states.suspect === 1, 10_000));
   assert.deepEqual(a.member.stats().states, { alive: 2, suspect: 1, dead: 0, left: 1 });
-  assert.ok(ring.runUntil(() => a.member.stats().states.suspect === 0, 30_000));
+  assert.ok(cluster.runUntil(() => a.member.stats().states.suspect === 0, 30_000));
   const { states, knownNodes, members } = a.member.stats();
   assert.equal(states.dead, 1);
   assert.equal(members, 2);
   assert.equal(states.alive + states.dead + states.left, knownNodes);
-  await ring.close();
+  await cluster.close();
 });
 
 test('stats include the transport counters, sorted by name', async () => {
-  const ring = new Ring();
-  const [a, b] = (await ring.spawnJoined(2, { limits: { maxInboundStreams: 1 } })) as [
-    RingNode,
-    RingNode,
+  const cluster = new MemberCluster();
+  const [a, b] = (await cluster.spawnJoined(2, { limits: { maxInboundStreams: 1 } })) as [
+    MemberNode,
+    MemberNode,
   ];
   const held = [1, 2, 3].map(() =>
     b.runtime.transport.dial(
@@ -445,12 +445,12 @@ test('stats include the transport counters, sorted by name', async () => {
       { onData: () => undefined, onClose: () => undefined },
     ),
   );
-  ring.runFor(100);
+  cluster.runFor(100);
   const { counters } = a.member.stats();
   const refused = a.runtime.transport.counters()['streams.refused'] ?? 0;
   assert.ok(refused >= 2);
   assert.equal(counters['transport.streams.refused'], refused);
   assert.deepEqual(Object.keys(counters), Object.keys(counters).sort());
   for (const connection of held) connection.destroy();
-  await ring.close();
+  await cluster.close();
 });

@@ -6,8 +6,8 @@ import { BroadcastQueue } from '../../../src/memberlist/queues/broadcast-queue.t
 import { Memberlist, resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
-import type { RingNode } from '../../../testkit/memberlists.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import type { MemberNode } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { alive, dead, ClaimsBench, startId, suspect } from '../../support/claims-bench.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -18,7 +18,7 @@ import { slow } from '../../support/slow.ts';
  * Covered in other files:
  *
  *   names without a domain, answers cut to a packet (147)    runtime/node/names/resolver.test.ts
- *   load in rings of thousands (243)                         broadcast-queue.test.ts: steps, not time
+ *   load in clusters of thousands (243)                         broadcast-queue.test.ts: steps, not time
  *   membership news starves user broadcasts (299)            user-broadcasts.test.ts
  *   memory follows announced lengths (360, 357)              codec/protobuf-wire/swim-protobuf.test.ts, codec/protobuf-wire/stream.test.ts
  */
@@ -55,99 +55,99 @@ test('a replaced message is finished, once (323)', () => {
 });
 
 test('members expose their state, and dead and left members can be listed (266)', async () => {
-  const ring = new Ring();
-  const [a, b, c, d] = await ring.spawnJoined(4);
-  await ring.settle(b!.member.leave());
+  const cluster = new MemberCluster();
+  const [a, b, c, d] = await cluster.spawnJoined(4);
+  await cluster.settle(b!.member.leave());
   c!.runtime.crash();
-  const isSeen = ring.runUntil(() => a!.member.member('n3')?.state === 'dead', 60_000);
+  const isSeen = cluster.runUntil(() => a!.member.member('n3')?.state === 'dead', 60_000);
   assert.ok(isSeen);
   const states = (members: readonly { name: string; state: string }[]): string[] =>
     members.map(({ name, state }) => `${name} ${state}`);
   assert.deepEqual(states(a!.member.members()), ['n1 alive', 'n4 alive']);
   assert.deepEqual(states(a!.member.nodes()), ['n1 alive', 'n2 left', 'n3 dead', 'n4 alive']);
   assert.equal(d!.member.member('n2')?.state, 'left');
-  await ring.close();
+  await cluster.close();
 });
 
 test('a listener may call members() (237)', async () => {
-  const ring = new Ring();
-  const { member } = await ring.spawn();
+  const cluster = new MemberCluster();
+  const { member } = await cluster.spawn();
   const seen: string[][] = [];
   member.on('join', () => seen.push(member.members().map(({ name }) => name)));
-  const other = await ring.spawn();
-  await ring.settle(other.member.join(['10.0.0.1']));
+  const other = await cluster.spawn();
+  await cluster.settle(other.member.join(['10.0.0.1']));
   assert.deepEqual(seen, [['n1', 'n2']]);
-  await ring.close();
+  await cluster.close();
 });
 
 test('a long partition heals without configuration (222)', async () => {
-  const ring = new Ring();
-  const nodes = await ring.spawnJoined(6);
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(6);
   const hosts = nodes.map(({ host }) => host);
-  ring.network.partition([hosts.slice(0, 3), hosts.slice(3)]);
-  ring.runFor(300_000);
+  cluster.network.partition([hosts.slice(0, 3), hosts.slice(3)]);
+  cluster.runFor(300_000);
   const counts = (): number[] => nodes.map(({ member }) => member.members().length);
   assert.deepEqual(counts(), [3, 3, 3, 3, 3, 3]);
   const known = nodes.map(({ member }) => member.nodes().length);
   assert.deepEqual(known, [3, 3, 3, 3, 3, 3], 'the other half is forgotten, not only dead');
-  ring.network.heal();
+  cluster.network.heal();
   assert.ok(
-    ring.runUntil(() => counts().every((count) => count === 6), 60_000),
+    cluster.runUntil(() => counts().every((count) => count === 6), 60_000),
     counts().join(' '),
   );
-  await ring.close();
+  await cluster.close();
 });
 
 test('a node that left comes back without a restart (140, 217)', async () => {
-  const ring = new Ring();
-  const [a, b] = await ring.spawnJoined(3);
-  await ring.settle(b!.member.leave());
+  const cluster = new MemberCluster();
+  const [a, b] = await cluster.spawnJoined(3);
+  await cluster.settle(b!.member.leave());
   await assert.rejects(b!.member.join([a!.host]), { code: 'ERR_LEFT' });
-  await ring.settle(b!.member.rejoin());
+  await cluster.settle(b!.member.rejoin());
   const isBack = (): boolean => a!.member.member('n2')?.state === 'alive';
-  assert.ok(ring.runUntil(isBack, 1_000));
-  assert.equal(await ring.settle(b!.member.join([a!.host])), 1);
-  ring.runFor(60_000);
+  assert.ok(cluster.runUntil(isBack, 1_000));
+  assert.equal(await cluster.settle(b!.member.join([a!.host])), 1);
+  cluster.runFor(60_000);
   assert.ok(isBack());
-  await ring.close();
+  await cluster.close();
 });
 
 test('a process at a new address is accepted before its predecessor is declared dead (157)', async () => {
-  const ring = new Ring();
-  const [a, b, old] = await ring.spawnJoined(3);
+  const cluster = new MemberCluster();
+  const [a, b, old] = await cluster.spawnJoined(3);
   old!.runtime.crash();
-  const moved = await ring.spawn({ nodeName: 'n3' }, { host: '10.0.7.7' });
-  const since = ring.clock.now();
-  await ring.settle(moved.member.join([a!.host]));
+  const moved = await cluster.spawn({ nodeName: 'n3' }, { host: '10.0.7.7' });
+  const since = cluster.clock.now();
+  await cluster.settle(moved.member.join([a!.host]));
   const isTaken = (): boolean =>
     [a, b].every((node) => node!.member.member('n3')?.host === '10.0.7.7');
-  assert.ok(ring.runUntil(isTaken, 5_000));
-  assert.ok(ring.clock.now() - since < 1_500, 'one direct probe, not a whole suspicion');
+  assert.ok(cluster.runUntil(isTaken, 5_000));
+  assert.ok(cluster.clock.now() - since < 1_500, 'one direct probe, not a whole suspicion');
   assert.equal(a!.member.member('n3')?.state, 'alive');
-  await ring.close();
+  await cluster.close();
 });
 
 test('stale claims with a high incarnation do not lock out restarted processes (311)', async () => {
-  const ring = new Ring();
-  const nodes = await ring.spawnJoined(5);
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(5);
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
   for (const { member } of nodes) raw.send(nodes[0]!, suspect(member.name, 5_000));
-  ring.runFor(3_000);
+  cluster.runFor(3_000);
   assert.ok(nodes.every(({ member }) => member.localMember.incarnation > 5_000));
   for (const { runtime } of nodes.slice(1)) runtime.crash();
-  ring.runFor(1_000);
-  const fresh: RingNode[] = [];
+  cluster.runFor(1_000);
+  const fresh: MemberNode[] = [];
   for (const { host, member } of nodes.slice(1)) {
-    fresh.push(await ring.spawn({ nodeName: member.name }, { host }));
+    fresh.push(await cluster.spawn({ nodeName: member.name }, { host }));
   }
-  for (const node of fresh) await ring.settle(node.member.join([nodes[0]!.host]));
+  for (const node of fresh) await cluster.settle(node.member.join([nodes[0]!.host]));
   const isWhole = (): boolean =>
     [nodes[0]!, ...fresh].every(({ member }) => member.memberCount === 5);
-  assert.ok(ring.runUntil(isWhole, 10_000));
-  ring.runFor(30_000);
+  assert.ok(cluster.runUntil(isWhole, 10_000));
+  cluster.runFor(30_000);
   assert.ok(isWhole(), 'and nobody is lost to what was said before');
-  await ring.close();
-  await ring.settle(raw.close());
+  await cluster.close();
+  await cluster.settle(raw.close());
 });
 
 test('a probe timeout that leaves no time for indirect probes is rejected (149)', () => {
@@ -160,10 +160,10 @@ test('a probe timeout that leaves no time for indirect probes is rejected (149)'
 });
 
 test('the packet cap applies to direct messages too (348)', async () => {
-  const ring = new Ring();
-  const [a, b] = await ring.spawnJoined(2, { label: 'ring', maxPacketBytes: 600 });
+  const cluster = new MemberCluster();
+  const [a, b] = await cluster.spawnJoined(2, { label: 'cluster', maxPacketBytes: 600 });
   const sizes: number[] = [];
-  ring.network.onPacket = (_from, _to, bytes) => sizes.push(bytes.length);
+  cluster.network.onPacket = (_from, _to, bytes) => sizes.push(bytes.length);
   const room = a!.member.packetRoomBytes();
   a!.member.sendBestEffort(b!.member.name, new Uint8Array(room));
   assert.deepEqual(sizes, [600]);
@@ -171,16 +171,16 @@ test('the packet cap applies to direct messages too (348)', async () => {
     code: 'ERR_PACKET_TOO_LARGE',
     fields: { sizeBytes: 601, limitBytes: 600 },
   });
-  await ring.close();
+  await cluster.close();
 });
 
 test('a host without a private address advertises its public or loopback address (282)', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   for (const host of ['8.8.4.4', '127.0.0.9']) {
-    const { member } = await ring.spawn({ bindAddress: '0.0.0.0' }, { host });
+    const { member } = await cluster.spawn({ bindAddress: '0.0.0.0' }, { host });
     assert.equal(member.localMember.host, host);
   }
-  await ring.close();
+  await cluster.close();
 });
 
 test('a wildcard bind advertises a real address, and an invalid bind address is rejected (9241)', () => {
@@ -218,25 +218,25 @@ test('a claim is encoded once, however often it is sent (243)', () => {
 });
 
 test('too much metadata is a typed error before anything runs, and the port stays free (191)', async () => {
-  const ring = new Ring();
-  const runtime = createMemoryRuntime({ network: ring.network, host: '10.0.5.5', seed: 5 });
+  const cluster = new MemberCluster();
+  const runtime = createMemoryRuntime({ network: cluster.network, host: '10.0.5.5', seed: 5 });
   const delegates = { user: { localMetadata: () => new Uint8Array(513) } };
   const options = { bindAddress: '10.0.5.5', runtime };
-  await assert.rejects(ring.settle(Memberlist.create(options, delegates)), {
+  await assert.rejects(cluster.settle(Memberlist.create(options, delegates)), {
     code: 'ERR_VALUE_TOO_LARGE',
     fields: { sizeBytes: 513, limitBytes: 512 },
   });
-  assert.equal(ring.network.isBound({ host: '10.0.5.5', port: 7946 }), false);
-  await ring.close();
+  assert.equal(cluster.network.isBound({ host: '10.0.5.5', port: 7946 }), false);
+  await cluster.close();
 });
 
 test('members that left are reaped, and accusations of unknown nodes leave no record (253)', async () => {
-  const ring = new Ring();
-  const [a, b] = await ring.spawnJoined(3);
-  await ring.settle(b!.member.leave());
-  await ring.settle(b!.member.close());
-  assert.ok(ring.runUntil(() => a!.member.nodes().length === 2, 120_000));
-  await ring.close();
+  const cluster = new MemberCluster();
+  const [a, b] = await cluster.spawnJoined(3);
+  await cluster.settle(b!.member.leave());
+  await cluster.settle(b!.member.close());
+  assert.ok(cluster.runUntil(() => a!.member.nodes().length === 2, 120_000));
+  await cluster.close();
   const bench = new ClaimsBench();
   bench.claims.suspect(suspect('stranger', 3));
   bench.claims.dead(dead('stranger', 3));
@@ -248,44 +248,44 @@ test('members that left are reaped, and accusations of unknown nodes leave no re
 slow('an update that gossip misses still reaches every member (209, 247)', async () => {
   let missedByGossip = 0;
   for (let seed = 1; seed <= 8; seed += 1) {
-    const ring = new Ring({ lossRate: 0.6, seed });
-    const nodes = await ring.spawnJoined(12, { gossip: { retransmitMult: 1 } });
+    const cluster = new MemberCluster({ lossRate: 0.6, seed });
+    const nodes = await cluster.spawnJoined(12, { gossip: { retransmitMult: 1 } });
     let metadata = note('');
     const user = { localMetadata: () => metadata };
-    const news = await ring.spawn({}, { host: '10.0.8.8', delegates: { user } });
-    await ring.settle(news.member.join([nodes[0]!.host]));
+    const news = await cluster.spawn({}, { host: '10.0.8.8', delegates: { user } });
+    await cluster.settle(news.member.join([nodes[0]!.host]));
     metadata = note('news');
-    await ring.settle(news.member.updateNode());
+    await cluster.settle(news.member.updateNode());
     const { name } = news.member;
     const has = ({ member }: { member: Memberlist }): boolean =>
       member.member(name)?.metadata.length === 4;
     if (!nodes.every(has)) missedByGossip += 1;
     assert.ok(
-      ring.runUntil(() => nodes.every(has), 600_000),
+      cluster.runUntil(() => nodes.every(has), 600_000),
       `seed ${seed}`,
     );
-    await ring.close();
+    await cluster.close();
   }
   assert.ok(missedByGossip > 0, 'gossip must miss at least once for the test to be meaningful');
 });
 
-test('a leave completes quickly in a large, busy ring (8435)', async () => {
-  const ring = new Ring();
+test('a leave completes quickly in a large, busy cluster (8435)', async () => {
+  const cluster = new MemberCluster();
   const fill = (overhead: number, limit: number, freshOnly: boolean): Uint8Array[] =>
     freshOnly ? [] : [new Uint8Array(limit - overhead)];
   const busy = { user: { getBroadcasts: fill } };
-  const nodes: RingNode[] = [];
-  for (let i = 0; i < 40; i += 1) nodes.push(await ring.spawn({}, { delegates: busy }));
-  for (const { member } of nodes) await ring.settle(member.join(['10.0.0.1']));
+  const nodes: MemberNode[] = [];
+  for (let i = 0; i < 40; i += 1) nodes.push(await cluster.spawn({}, { delegates: busy }));
+  for (const { member } of nodes) await cluster.settle(member.join(['10.0.0.1']));
   const isWhole = (): boolean => nodes.every(({ member }) => member.memberCount === 40);
-  assert.ok(ring.runUntil(isWhole, 30_000));
-  const since = ring.clock.now();
-  await ring.settle(nodes[39]!.member.leave());
-  assert.ok(ring.clock.now() - since < 1_000, `${ring.clock.now() - since} ms`);
+  assert.ok(cluster.runUntil(isWhole, 30_000));
+  const since = cluster.clock.now();
+  await cluster.settle(nodes[39]!.member.leave());
+  assert.ok(cluster.clock.now() - since < 1_000, `${cluster.clock.now() - since} ms`);
   const isSeen = (): boolean =>
     nodes.slice(0, 39).every(({ member }) => member.member('n40')?.state === 'left');
-  assert.ok(ring.runUntil(isSeen, 2_000));
-  await ring.close();
+  assert.ok(cluster.runUntil(isSeen, 2_000));
+  await cluster.close();
 });
 
 test('a replaced process at an old address cannot take its name back (157, 311)', () => {

@@ -7,8 +7,8 @@ import { ConfigError, resolveMemberlistConfig } from '../../../src/memberlist/in
 import type { InterfaceAddress } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { MovingTransport } from '../../support/ports/moving-transport.ts';
-import type { RingNode } from '../../../testkit/memberlists.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import type { MemberNode } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 
 /*
  * Bind and advertised addresses. An unreachable member must report the reason.
@@ -49,25 +49,25 @@ describe('the advertised address', () => {
   it('determines the default bind address', async () => {
     assert.equal(chooseBindHost('fd00::1', interfaces('10.0.0.1')), '::');
     assert.equal(chooseBindHost('10.0.0.1', interfaces('fd00::1')), '0.0.0.0');
-    const ring = new Ring();
+    const cluster = new MemberCluster();
     const options = { bindAddress: undefined } as unknown as { bindAddress: string };
-    const a = await ring.spawn({ ...options, advertiseAddress: 'fd00::1' }, { host: 'fd00::1' });
-    const b = await ring.spawn({ bindAddress: '::' }, { host: 'fd00::2' });
-    assert.equal(await ring.settle(b.member.join(['[fd00::1]:7946'])), 1);
+    const a = await cluster.spawn({ ...options, advertiseAddress: 'fd00::1' }, { host: 'fd00::1' });
+    const b = await cluster.spawn({ bindAddress: '::' }, { host: 'fd00::2' });
+    assert.equal(await cluster.settle(b.member.join(['[fd00::1]:7946'])), 1);
     assert.equal(a.member.memberCount, 2);
-    await ring.close();
+    await cluster.close();
   });
 
   it('is detected on an IPv6-only machine', async () => {
-    const ring = new Ring();
+    const cluster = new MemberCluster();
     const options = { bindAddress: undefined } as unknown as { bindAddress: string };
-    const { member } = await ring.spawn(options, { host: 'fd00::7' });
+    const { member } = await cluster.spawn(options, { host: 'fd00::7' });
     const warnings: string[] = [];
     member.on('warning', ({ code }) => warnings.push(code));
-    ring.runFor(1);
+    cluster.runFor(1);
     assert.equal(member.localMember.host, 'fd00::7');
     assert.deepEqual(warnings, []);
-    await ring.close();
+    await cluster.close();
     assert.equal(chooseBindHost(null, interfaces('fd00::7', 'fe80::7', '127.0.0.1')), '::');
     assert.equal(chooseBindHost(null, interfaces('fd00::7', '10.0.0.7')), '0.0.0.0');
     assert.equal(chooseBindHost(null, interfaces('fe80::7', '127.0.0.1')), '0.0.0.0');
@@ -77,8 +77,8 @@ describe('the advertised address', () => {
 describe('a link-local IPv6 address', () => {
   it('is rejected with an explanation by options, join and ping', async () => {
     const why = /link-local IPv6 address is not reachable/;
-    const ring = new Ring();
-    const { member } = await ring.spawn();
+    const cluster = new MemberCluster();
+    const { member } = await cluster.spawn();
     for (const host of ['fe80::1%eth0', 'fe80::1']) {
       assert.match(problem({ bindAddress: host }), why);
       assert.match(problem({ advertiseAddress: host }), why);
@@ -87,14 +87,14 @@ describe('a link-local IPv6 address', () => {
       }
       await assert.rejects(member.ping({ host, port: 7946 }), why);
     }
-    await ring.close();
+    await cluster.close();
   });
 
   it('is never chosen', async () => {
-    const ring = new Ring();
-    const { member } = await ring.spawn({ bindAddress: '::' }, { host: 'fe80::7' });
+    const cluster = new MemberCluster();
+    const { member } = await cluster.spawn({ bindAddress: '::' }, { host: 'fe80::7' });
     assert.equal(member.localMember.host, '::1');
-    await ring.close();
+    await cluster.close();
   });
 });
 
@@ -102,21 +102,21 @@ describe('a machine whose address changes', () => {
   const bridge = { host: '172.17.0.1', prefixBits: 16, isInternal: false };
   const loopback = { host: '127.0.0.1', prefixBits: 8, isInternal: true };
 
-  /** A ring of four, one of them on a machine that can move. */
+  /** A cluster of four, one of them on a machine that can move. */
   async function start(options: MemberlistOptions = {}): Promise<{
-    ring: Ring;
+    cluster: MemberCluster;
     moving: MovingTransport;
     member: Memberlist;
     warnings: Warning[];
   }> {
-    const ring = new Ring();
-    const others = await ring.spawnJoined(3);
+    const cluster = new MemberCluster();
+    const others = await cluster.spawnJoined(3);
     const host = '10.0.1.1';
-    const runtime = createMemoryRuntime({ network: ring.network, host, seed: 9 });
+    const runtime = createMemoryRuntime({ network: cluster.network, host, seed: 9 });
     const card = { host, prefixBits: 24, isInternal: false, hasDefaultRoute: true };
-    const first = ring.network.transport({ host, interfaces: [card, bridge, loopback] });
+    const first = cluster.network.transport({ host, interfaces: [card, bridge, loopback] });
     const moving = new MovingTransport(first);
-    const { member } = await ring.spawn({
+    const { member } = await cluster.spawn({
       nodeName: 'laptop',
       bindAddress: '0.0.0.0',
       runtime: { ...runtime, transport: moving },
@@ -126,53 +126,56 @@ describe('a machine whose address changes', () => {
     member.on('warning', (warning) => {
       if (warning.code === 'WARN_ADDRESS_CHANGED') warnings.push(warning);
     });
-    await ring.settle(member.join([others[0]!.host]));
-    ring.runFor(5_000);
+    await cluster.settle(member.join([others[0]!.host]));
+    cluster.runFor(5_000);
     assert.equal(member.localMember.host, host);
-    return { ring, moving, member, warnings };
+    return { cluster, moving, member, warnings };
   }
 
   it('advertises its new address, and never falls back to a container bridge', async () => {
-    const { ring, moving, member, warnings } = await start();
+    const { cluster, moving, member, warnings } = await start();
     moving.unplug([bridge, loopback]);
-    ring.runFor(3_000);
+    cluster.runFor(3_000);
     assert.equal(member.localMember.host, '10.0.1.1');
     const card = { host: '10.0.2.2', prefixBits: 24, isInternal: false, hasDefaultRoute: true };
-    const next = ring.network.transport({ host: card.host, interfaces: [card, bridge, loopback] });
+    const next = cluster.network.transport({
+      host: card.host,
+      interfaces: [card, bridge, loopback],
+    });
     moving.plugIn(next, () => undefined);
-    const knows = ({ member: other }: RingNode): boolean => {
+    const knows = ({ member: other }: MemberNode): boolean => {
       const known = other.member('laptop');
       return known?.host === card.host && known.state === 'alive';
     };
-    assert.ok(ring.runUntil(() => ring.nodes.slice(0, 3).every(knows), 10_000));
-    ring.runFor(60_000);
-    assert.ok(ring.nodes.slice(0, 3).every(knows));
+    assert.ok(cluster.runUntil(() => cluster.nodes.slice(0, 3).every(knows), 10_000));
+    cluster.runFor(60_000);
+    assert.ok(cluster.nodes.slice(0, 3).every(knows));
     assert.deepEqual(
       warnings.map(({ fields }) => fields),
       [{ former: '10.0.1.1', host: card.host }],
     );
-    await ring.close();
+    await cluster.close();
   });
 
   it('warns that it needs a restart if the address was configured', async () => {
-    const { ring, moving, member, warnings } = await start({ advertiseAddress: '10.0.1.1' });
+    const { cluster, moving, member, warnings } = await start({ advertiseAddress: '10.0.1.1' });
     moving.unplug([{ ...bridge, host: '10.0.2.2' }]);
-    ring.runFor(10_000);
+    cluster.runFor(10_000);
     assert.equal(member.localMember.host, '10.0.1.1');
     assert.equal(warnings.length, 1);
     assert.match(warnings[0]!.message, /restart it with .*advertiseAddress.*10\.0\.2\.2/);
-    await ring.close();
+    await cluster.close();
   });
 
   it('does not warn if the advertised address is forwarded from elsewhere', async () => {
-    const ring = new Ring();
-    const { member } = await ring.spawn({ advertiseAddress: '10.9.9.9' });
-    await ring.spawn();
+    const cluster = new MemberCluster();
+    const { member } = await cluster.spawn({ advertiseAddress: '10.9.9.9' });
+    await cluster.spawn();
     const warnings: string[] = [];
     member.on('warning', ({ code }) => warnings.push(code));
-    await ring.settle(member.join([ring.nodes[1]!.host]));
-    ring.runFor(10_000);
+    await cluster.settle(member.join([cluster.nodes[1]!.host]));
+    cluster.runFor(10_000);
     assert.ok(!warnings.includes('WARN_ADDRESS_CHANGED'));
-    await ring.close();
+    await cluster.close();
   });
 });

@@ -192,7 +192,7 @@ test('the DNS-over-TCP timeout must leave time for the system resolver', () => {
 test('a packet must fit the label plus two names as long as the local one', () => {
   const nodeName = 'n'.repeat(180);
   assert.deepEqual(problems({ nodeName, maxPacketBytes: 512 }), []);
-  assert.deepEqual(problems({ nodeName, maxPacketBytes: 512, label: 'ring'.repeat(20) }), [
+  assert.deepEqual(problems({ nodeName, maxPacketBytes: 512, label: 'cluster'.repeat(20) }), [
     'maxPacketBytes',
   ]);
   assert.deepEqual(problems({ nodeName: 'n'.repeat(255), maxPacketBytes: 600 }), [

@@ -8,12 +8,12 @@ import { resolveMemberlistConfig } from '../../../src/memberlist/index.ts';
 import { hostToBytes, SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy } from '../../../src/simulator/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
-import type { RingNode } from '../../../testkit/memberlists.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import type { MemberNode } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { ClaimsBench, suspect } from '../../support/claims-bench.ts';
 
 /*
- * Options for joining a ring: the initial incarnation, label checks and required node names.
+ * Options for joining a cluster: the initial incarnation, label checks and required node names.
  */
 
 const KEY = new Uint8Array(32).fill(3);
@@ -54,12 +54,15 @@ test('wrong types and out-of-range values are rejected', () => {
 });
 
 test('the first announcement is one above the initial incarnation', async () => {
-  const ring = new Ring();
-  const [a, b] = [await ring.spawn(), await ring.spawn({ initialIncarnation: 1_700_000_000 })];
-  await ring.settle(b.member.join([a.host]));
+  const cluster = new MemberCluster();
+  const [a, b] = [
+    await cluster.spawn(),
+    await cluster.spawn({ initialIncarnation: 1_700_000_000 }),
+  ];
+  await cluster.settle(b.member.join([a.host]));
   assert.equal(a.member.localMember.incarnation, 1);
   assert.equal(a.member.member('n2')?.incarnation, 1_700_000_001);
-  await ring.close();
+  await cluster.close();
 });
 
 test('a timestamp as the initial incarnation avoids refuting old accusations (311)', () => {
@@ -76,7 +79,7 @@ test('a timestamp as the initial incarnation avoids refuting old accusations (31
 function wireOf(name: WireName, o: { skips?: boolean; label?: string; sealed?: boolean }): Wire {
   return createWire(name, {
     keyring: new Keyring(o.sealed === true ? [KEY] : [], wireKeyLengths(name)),
-    label: new TextEncoder().encode(o.label ?? 'ring'),
+    label: new TextEncoder().encode(o.label ?? 'cluster'),
     skipInboundLabelCheck: o.skips === true,
     entropy: seededEntropy(new SeededRandom(5)),
     verifyIncoming: true,
@@ -127,26 +130,30 @@ test('encryption authenticates the label even after it is stripped', () => {
 });
 
 test('a node behind a proxy receives without the label and sends with it', async () => {
-  const ring = new Ring();
-  const behind = await ring.spawn({ label: 'ring', skipInboundLabelCheck: true });
-  const proxy = await RawPeer.start(ring, { host: '10.0.9.9', label: 'ring' });
+  const cluster = new MemberCluster();
+  const behind = await cluster.spawn({ label: 'cluster', skipInboundLabelCheck: true });
+  const proxy = await RawPeer.start(cluster, { host: '10.0.9.9', label: 'cluster' });
   const alive = proxy.wire.packets.seal(proxy.wire.encodePacketMessage(proxy.alive()));
   proxy.sendBytes(behind, splitLabel(alive).rest);
-  ring.runFor(1);
+  cluster.runFor(1);
   assert.equal(behind.member.member('raw')?.state, 'alive');
   const heard = (): boolean => proxy.heard.some(({ type }) => type === 'ping');
-  assert.ok(ring.runUntil(heard, 3_000), 'and its packets open under the label');
+  assert.ok(cluster.runUntil(heard, 3_000), 'and its packets open under the label');
   proxy.sendBytes(behind, alive);
-  ring.runFor(1);
+  cluster.runFor(1);
   assert.equal(behind.member.stats().counters['packets.dropped.ERR_CODEC_MALFORMED'], 1);
-  await ring.close();
-  await ring.settle(proxy.close());
+  await cluster.close();
+  await cluster.settle(proxy.close());
 });
 
 test('requireNodeNames rejects unnamed join and message targets, and accepts named ones', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const named = { requireNodeNames: true };
-  const [a, b, c] = [await ring.spawn(named), await ring.spawn(named), await ring.spawn(named)];
+  const [a, b, c] = [
+    await cluster.spawn(named),
+    await cluster.spawn(named),
+    await cluster.spawn(named),
+  ];
   const missing = { code: 'ERR_NODE_NAME_REQUIRED' };
   for (const target of [
     '10.0.0.1',
@@ -156,10 +163,10 @@ test('requireNodeNames rejects unnamed join and message targets, and accepts nam
   ])
     await assert.rejects(b.member.join(['n1/10.0.0.1', target]), missing);
   assert.equal(b.member.stats().counters['streams.dialled'], undefined, 'nobody was contacted');
-  assert.equal(await ring.settle(b.member.join(['n1/10.0.0.1'])), 1);
-  assert.equal(await ring.settle(c.member.join([{ name: 'n1', host: a.host, port: 7946 }])), 1);
-  ring.runFor(60_000);
-  for (const { member } of [a, b, c] as RingNode[]) assert.equal(member.memberCount, 3);
+  assert.equal(await cluster.settle(b.member.join(['n1/10.0.0.1'])), 1);
+  assert.equal(await cluster.settle(c.member.join([{ name: 'n1', host: a.host, port: 7946 }])), 1);
+  cluster.runFor(60_000);
+  for (const { member } of [a, b, c] as MemberNode[]) assert.equal(member.memberCount, 3);
   const to = { host: a.host, port: 7946 };
   assert.throws(() => {
     b.member.sendBestEffort(to, KEY);
@@ -167,10 +174,10 @@ test('requireNodeNames rejects unnamed join and message targets, and accepts nam
   await assert.rejects(b.member.sendReliable(to, KEY), missing);
   await assert.rejects(b.member.ping(to), missing);
   b.member.sendBestEffort({ ...to, name: 'n1' }, KEY);
-  assert.ok((await ring.settle(b.member.ping({ ...to, name: 'n1' }))) >= 0);
-  await ring.settle(b.member.leave());
-  assert.ok((await ring.settle(b.member.rejoin())) >= 1, 'those last known have names');
-  await ring.close();
+  assert.ok((await cluster.settle(b.member.ping({ ...to, name: 'n1' }))) >= 0);
+  await cluster.settle(b.member.leave());
+  assert.ok((await cluster.settle(b.member.rejoin())) >= 1, 'those last known have names');
+  await cluster.close();
 });
 
 test('requireNodeNames ignores probes from unnamed senders', () => {

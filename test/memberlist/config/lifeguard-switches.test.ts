@@ -5,8 +5,8 @@ import type { PacketMessage } from '../../../src/codec/index.ts';
 import { MESSAGE_TYPE, splitCompound } from '../../../src/codec/index.ts';
 import type { MemberlistOptions } from '../../../src/memberlist/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
-import type { RingNode } from '../../../testkit/memberlists.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import type { MemberNode } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { alive, ClaimsBench, startId, suspect } from '../../support/claims-bench.ts';
 
 /*
@@ -27,12 +27,12 @@ test('local health: with maxMult 1, an accusation does not slow probes', async (
 
 /** Runs one probe in which neither the target nor the three helpers answer. */
 async function failedProbe(probe: { nacks?: boolean }): Promise<{ score: number; asks: string[] }> {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const asks: string[] = [];
-  const node = await ring.spawn({ probe: { streamFallback: false, ...probe } });
+  const node = await cluster.spawn({ probe: { streamFallback: false, ...probe } });
   const peers: RawPeer[] = [];
   for (let i = 0; i < 4; i += 1) {
-    const peer = await RawPeer.start(ring, { host: `10.0.9.${i + 1}`, name: `raw${i}` });
+    const peer = await RawPeer.start(cluster, { host: `10.0.9.${i + 1}`, name: `raw${i}` });
     peer.onMessage = (message): void => {
       if (message.type === 'indirectPing')
         asks.push(message.wantsNack ? 'with nack' : 'without nack');
@@ -41,10 +41,10 @@ async function failedProbe(probe: { nacks?: boolean }): Promise<{ score: number;
     peers.push(peer);
   }
   const isOver = (): boolean => node.member.stats().counters['probes.failed'] === 1;
-  assert.ok(ring.runUntil(isOver, 10_000));
+  assert.ok(cluster.runUntil(isOver, 10_000));
   const score = node.member.healthScore;
-  await ring.close();
-  for (const peer of peers) await ring.settle(peer.close());
+  await cluster.close();
+  for (const peer of peers) await cluster.settle(peer.close());
   return { score, asks };
 }
 
@@ -69,23 +69,23 @@ test('confirmations: with maxTimeoutMult 1, an unconfirmed suspicion uses the mi
 
 /** After gossip has ended, counts the pings to a silent suspect and those that carry the suspicion. */
 async function toldWithPing(suspicion: { buddySystem?: boolean }): Promise<[number, number]> {
-  const ring = new Ring();
-  const node = await ring.spawn({ suspicion: { mult: 100, ...suspicion } });
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const cluster = new MemberCluster();
+  const node = await cluster.spawn({ suspicion: { mult: 100, ...suspicion } });
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
   raw.send(node, raw.alive());
-  assert.ok(ring.runUntil(() => node.member.member('raw')?.state === 'suspect', 10_000));
-  ring.runFor(20_000);
+  assert.ok(cluster.runUntil(() => node.member.member('raw')?.state === 'suspect', 10_000));
+  cluster.runFor(20_000);
   let pings = 0;
   let told = 0;
-  ring.network.onPacket = (from, _to, bytes): void => {
+  cluster.network.onPacket = (from, _to, bytes): void => {
     if (from.host !== node.host) return;
     const kinds = messagesOf(raw, bytes).map(({ type }) => type);
     if (kinds.includes('ping')) pings += 1;
     if (kinds.includes('ping') && kinds.includes('suspect')) told += 1;
   };
-  ring.runFor(60_000);
-  await ring.close();
-  await ring.settle(raw.close());
+  cluster.runFor(60_000);
+  await cluster.close();
+  await cluster.settle(raw.close());
   return [pings, told];
 }
 
@@ -103,21 +103,21 @@ test('buddy system: when disabled, a suspect is pinged like any other member', a
 });
 
 test('buddy system: when disabled, a suspect still learns of the suspicion by gossip and refutes', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const off = { suspicion: { buddySystem: false } };
-  const [a, b] = (await ring.spawnJoined(3, off)) as [RingNode, RingNode, RingNode];
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const [a, b] = (await cluster.spawnJoined(3, off)) as [MemberNode, MemberNode, MemberNode];
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
   raw.send(a, suspect('n2', b.member.localMember.incarnation, 'n3'));
   const isCleared = (): boolean =>
     a.member.member('n2')?.state === 'alive' && b.member.localMember.incarnation > 1;
-  assert.ok(ring.runUntil(isCleared, 3_000));
-  await ring.close();
-  await ring.settle(raw.close());
+  assert.ok(cluster.runUntil(isCleared, 3_000));
+  await cluster.close();
+  await cluster.settle(raw.close());
 });
 
 test('a crash is still detected with all four Lifeguard parts disabled', async () => {
-  const ring = new Ring();
-  const nodes = await ring.spawnJoined(5, {
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(5, {
     awareness: { maxMult: 1 },
     probe: { nacks: false },
     suspicion: { maxTimeoutMult: 1, buddySystem: false },
@@ -125,6 +125,6 @@ test('a crash is still detected with all four Lifeguard parts disabled', async (
   nodes[4]!.runtime.crash();
   const isSeen = (): boolean =>
     nodes.slice(0, 4).every(({ member }) => member.member('n5')?.state === 'dead');
-  assert.ok(ring.runUntil(isSeen, 20_000));
-  await ring.close();
+  assert.ok(cluster.runUntil(isSeen, 20_000));
+  await cluster.close();
 });

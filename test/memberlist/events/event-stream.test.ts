@@ -3,7 +3,7 @@ import { test } from 'node:test';
 
 import type { MemberEvent } from '../../../src/memberlist/index.ts';
 import { Cluster } from '../../../testkit/cluster.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 
 /** Formats an event as its kind plus the member name or the count of lost events. */
 function shown({ kind, detail }: MemberEvent): string {
@@ -12,8 +12,8 @@ function shown({ kind, detail }: MemberEvent): string {
 }
 
 test('each reader receives every event in order', async () => {
-  const ring = new Ring();
-  const a = await ring.spawn();
+  const group = new MemberCluster();
+  const a = await group.spawn();
   const seen: string[][] = [[], []];
   const readers = seen.map(async (log) => {
     for await (const event of a.member.events()) log.push(shown(event));
@@ -21,13 +21,13 @@ test('each reader receives every event in order', async () => {
   const heard: string[] = [];
   for (const kind of ['join', 'leave', 'fail', 'suspect'] as const)
     a.member.on(kind, ({ name }) => heard.push(`${kind} ${name}`));
-  const b = await ring.spawn();
-  const c = await ring.spawn();
-  for (const { member } of [b, c]) await ring.settle(member.join([a.host]));
-  await ring.settle(b.member.leave());
+  const b = await group.spawn();
+  const c = await group.spawn();
+  for (const { member } of [b, c]) await group.settle(member.join([a.host]));
+  await group.settle(b.member.leave());
   c.runtime.crash();
-  assert.ok(ring.runUntil(() => a.member.member('n3')?.state === 'dead', 60_000));
-  await ring.close();
+  assert.ok(group.runUntil(() => a.member.member('n3')?.state === 'dead', 60_000));
+  await group.close();
   await Promise.all(readers);
   assert.deepEqual(seen, [heard, heard]);
   assert.deepEqual(heard.slice(0, 3), ['join n2', 'join n3', 'leave n2']);
@@ -35,12 +35,12 @@ test('each reader receives every event in order', async () => {
 });
 
 test('a slow reader loses the oldest events, and the loss is reported and counted', async () => {
-  const ring = new Ring();
-  const [a] = await ring.spawnJoined(1);
+  const group = new MemberCluster();
+  const [a] = await group.spawnJoined(1);
   const stream = a!.member.events({ buffer: 3 });
   for (let i = 0; i < 8; i += 1) {
-    const { member } = await ring.spawn();
-    await ring.settle(member.join([a!.host]));
+    const { member } = await group.spawn();
+    await group.settle(member.join([a!.host]));
   }
   assert.equal(a!.member.stats().counters['events.lost'], 5);
   const read: string[] = [];
@@ -51,21 +51,21 @@ test('a slow reader loses the oldest events, and the loss is reported and counte
   }
   assert.deepEqual(read, ['lost 5', 'join n7', 'join n8', 'join n9']);
   const next = stream.next();
-  await ring.settle(ring.nodes[1]!.member.leave());
-  ring.runFor(5_000);
+  await group.settle(group.nodes[1]!.member.leave());
+  group.runFor(5_000);
   const { value } = await next;
   assert.equal(value === undefined ? '' : shown(value), 'leave n2');
-  await ring.close();
+  await group.close();
 });
 
 test('buffered events can be read after close, then the stream ends', async () => {
-  const ring = new Ring();
-  const a = await ring.spawn();
+  const group = new MemberCluster();
+  const a = await group.spawn();
   const stream = a.member.events();
   const idle = a.member.events().next();
-  const b = await ring.spawn();
-  await ring.settle(b.member.join([a.host]));
-  await ring.close();
+  const b = await group.spawn();
+  await group.settle(b.member.join([a.host]));
+  await group.close();
   assert.equal((await idle).done, false);
   const read: string[] = [];
   for await (const event of stream) read.push(shown(event));
@@ -74,8 +74,8 @@ test('buffered events can be read after close, then the stream ends', async () =
 });
 
 test('a stream ends on break, or rejects once with the reason on abort', async () => {
-  const ring = new Ring();
-  const a = await ring.spawn();
+  const group = new MemberCluster();
+  const a = await group.spawn();
   const wanted = new AbortController();
   const stream = a.member.events({ signal: wanted.signal });
   const waiting = assert.rejects(stream.next(), { message: 'enough' });
@@ -85,14 +85,14 @@ test('a stream ends on break, or rejects once with the reason on abort', async (
   const late = a.member.events({ signal: wanted.signal });
   await assert.rejects(late.next(), { message: 'enough' });
   const left = a.member.events({ buffer: 1 });
-  const b = await ring.spawn();
-  await ring.settle(b.member.join([a.host]));
+  const b = await group.spawn();
+  await group.settle(b.member.join([a.host]));
   for await (const event of left) {
     assert.equal(shown(event), 'join n2');
     break;
   }
-  await ring.settle(b.member.leave());
-  await ring.settle(b.member.rejoin());
+  await group.settle(b.member.leave());
+  await group.settle(b.member.rejoin());
   assert.equal((await left.next()).done, true);
   assert.equal(a.member.stats().counters['events.lost'], undefined, 'nothing is kept for it');
   for (const buffer of [0, 1.5, NaN, '3'])
@@ -101,12 +101,12 @@ test('a stream ends on break, or rejects once with the reason on abort', async (
     });
   for (const options of [null, 3, { signal: {} }])
     assert.throws(() => a.member.events(options as object), { code: 'ERR_ARGUMENT_INVALID' });
-  await ring.close();
+  await group.close();
 });
 
 test('a long backlog is read completely and in order', async () => {
-  const ring = new Ring();
-  const a = await ring.spawn();
+  const group = new MemberCluster();
+  const a = await group.spawn();
   const stream = a.member.events({ buffer: 3_000 });
   for (let i = 0; i < 4_000; i += 1) a.member.warn('WARN_LIMIT', String(i), {});
   const first = await stream.next();
@@ -116,7 +116,7 @@ test('a long backlog is read completely and in order', async () => {
     assert.ok(value?.kind === 'warning');
     assert.equal(value.detail.message, String(i));
   }
-  await ring.close();
+  await group.close();
 });
 
 test('NetworkDB provides the same event stream', async () => {

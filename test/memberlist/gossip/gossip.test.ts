@@ -4,129 +4,133 @@ import { test } from 'node:test';
 import type { AliveMessage } from '../../../src/codec/index.ts';
 import type { MemberlistDelegates } from '../../../src/memberlist/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
-import type { RingNode } from '../../../testkit/memberlists.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import type { MemberNode } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 
 /** Members that do nothing but gossip. */
 const QUIET = { probe: { intervalMs: false }, pushPull: { intervalMs: false } } as const;
 
-/** Lets the ring settle, updates the first member, and records when that member sends packets. */
+/** Lets the cluster settle, updates the first member, and records when that member sends packets. */
 function changed(
-  ring: Ring,
-  [node]: readonly RingNode[],
+  cluster: MemberCluster,
+  [node]: readonly MemberNode[],
 ): { readonly sentAt: number[]; readonly start: number; readonly updating: Promise<void> } {
-  ring.runFor(60_000);
+  cluster.runFor(60_000);
   const sentAt: number[] = [];
-  ring.network.onPacket = (from) => {
-    if (from.host === node?.host) sentAt.push(ring.clock.now());
+  cluster.network.onPacket = (from) => {
+    if (from.host === node?.host) sentAt.push(cluster.clock.now());
   };
-  return { sentAt, start: ring.clock.now(), updating: node!.member.updateNode() };
+  return { sentAt, start: cluster.clock.now(), updating: node!.member.updateNode() };
 }
 
 test('a new broadcast is sent within 5 ms, not at the next tick', async () => {
-  const ring = new Ring();
-  const nodes = await ring.spawnJoined(6, { ...QUIET, gossip: { intervalMs: 10_000 } });
-  const { sentAt, start, updating } = changed(ring, nodes);
-  ring.runFor(5);
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(6, { ...QUIET, gossip: { intervalMs: 10_000 } });
+  const { sentAt, start, updating } = changed(cluster, nodes);
+  cluster.runFor(5);
   assert.ok(sentAt.length >= 3, 'to as many members as a round goes to');
   assert.ok(sentAt[0]! - start <= 5);
-  await ring.settle(updating);
-  await ring.close();
+  await cluster.settle(updating);
+  await cluster.close();
 });
 
 test('with gossip.prompt off, a claim waits for the next gossip round', async () => {
   const gossip = { intervalMs: 10_000, prompt: false };
-  const ring = new Ring();
-  const nodes = await ring.spawnJoined(6, { ...QUIET, gossip });
-  const { sentAt, start, updating } = changed(ring, nodes);
-  ring.runFor(20_000);
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(6, { ...QUIET, gossip });
+  const { sentAt, start, updating } = changed(cluster, nodes);
+  cluster.runFor(20_000);
   // The round starts at the next tick, somewhere within the interval.
   const waits = sentAt.map((at) => at - start);
   assert.ok(waits.length >= 3 && waits.every((ms) => ms > 50), waits.join());
   assert.equal(new Set(waits.slice(0, 3)).size, 1, 'one packet to each of three, together');
-  await ring.settle(updating);
-  await ring.close();
+  await cluster.settle(updating);
+  await cluster.close();
 });
 
 test('a new broadcast to several members is encrypted once', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const encryption = { keys: [new Uint8Array(32).fill(1)] };
-  const nodes = await ring.spawnJoined(6, { ...QUIET, gossip: { intervalMs: false }, encryption });
-  ring.runFor(60_000);
+  const nodes = await cluster.spawnJoined(6, {
+    ...QUIET,
+    gossip: { intervalMs: false },
+    encryption,
+  });
+  cluster.runFor(60_000);
   const { member, host } = nodes[0]!;
   const sent = new Map<string, number>();
-  ring.network.onPacket = (from, _to, bytes) => {
+  cluster.network.onPacket = (from, _to, bytes) => {
     const text = bytes.join();
     if (from.host === host) sent.set(text, (sent.get(text) ?? 0) + 1);
   };
   const sealed = (): number => member.keyring.list()[0]?.sealedMessages ?? 0;
   const before = sealed();
   member.broadcast(Uint8Array.of(1, 2, 3));
-  ring.runFor(5);
+  cluster.runFor(5);
   assert.deepEqual([...sent.values()], [3], 'the same bytes to as many as a round goes to');
   assert.equal(sealed() - before, 1);
-  await ring.close();
+  await cluster.close();
 });
 
-test('a change reaches a ring of fifty within a few hops of a millisecond each', async () => {
-  const ring = new Ring();
-  const nodes = await ring.spawnJoined(50, { ...QUIET, gossip: { intervalMs: 200 } });
-  ring.runFor(5000);
+test('a change reaches a cluster of fifty within a few hops of a millisecond each', async () => {
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(50, { ...QUIET, gossip: { intervalMs: 200 } });
+  cluster.runFor(5000);
   const heard = new Set<string>();
   for (const { member } of nodes) member.on('leave', () => heard.add(member.name));
-  const start = ring.clock.now();
+  const start = cluster.clock.now();
   const leaving = nodes[17]!.member.leave();
-  assert.ok(ring.runUntil(() => heard.size === 50, 2000));
-  assert.ok(ring.clock.now() - start < 500, `${ring.clock.now() - start} ms`);
-  await ring.settle(leaving);
-  await ring.close();
+  assert.ok(cluster.runUntil(() => heard.size === 50, 2000));
+  assert.ok(cluster.clock.now() - start < 500, `${cluster.clock.now() - start} ms`);
+  await cluster.settle(leaving);
+  await cluster.close();
 });
 
 test('a message is sent a bounded number of times, then never again', async () => {
-  const ring = new Ring();
-  const nodes = await ring.spawnJoined(5, QUIET);
-  ring.runFor(10_000);
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(5, QUIET);
+  cluster.runFor(10_000);
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
   const claim = raw.alive({ node: 'other', address: Uint8Array.of(10, 0, 9, 9) });
   raw.send(nodes[0]!, claim);
-  ring.runFor(30_000);
+  cluster.runFor(30_000);
   const counts = new Map<string, number>();
-  ring.network.onPacket = (from, _to, bytes) => {
+  cluster.network.onPacket = (from, _to, bytes) => {
     if (from.host === raw.address.host) return;
     const text = Buffer.from(bytes).toString('latin1');
     if (text.includes('other')) counts.set(from.host, (counts.get(from.host) ?? 0) + 1);
   };
   raw.send(nodes[0]!, { ...claim, incarnation: 2 });
-  ring.runFor(30_000);
+  cluster.runFor(30_000);
   assert.equal(counts.size, 5, 'everyone passes it on');
   const limit = 4 + 3 - 1; // mult x one digit, of which the first goes to three at once
   for (const [host, count] of counts) assert.ok(count >= 4 && count <= limit, `${host}: ${count}`);
   assert.ok(nodes.every(({ member }) => member.stats().queuedBroadcasts === 0));
-  await ring.close();
-  await ring.settle(raw.close());
+  await cluster.close();
+  await cluster.settle(raw.close());
 });
 
-test('an idle ring gossips nothing', async () => {
-  const ring = new Ring();
-  await ring.spawnJoined(4, QUIET);
-  ring.runFor(10_000);
+test('an idle cluster gossips nothing', async () => {
+  const cluster = new MemberCluster();
+  await cluster.spawnJoined(4, QUIET);
+  cluster.runFor(10_000);
   let packets = 0;
-  ring.network.onPacket = () => (packets += 1);
-  ring.runFor(60_000);
+  cluster.network.onPacket = () => (packets += 1);
+  cluster.runFor(60_000);
   assert.equal(packets, 0);
-  await ring.close();
+  await cluster.close();
 });
 
 test('dead members receive gossip for a while so they can refute, but members that left do not', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   // Probe rounds are long enough that no member is reaped during the test.
-  const node = await ring.spawn({
+  const node = await cluster.spawn({
     ...QUIET,
     probe: { intervalMs: 1_000_000 },
     gossip: { toTheDeadMs: 5000, intervalMs: 100 },
   });
-  const dead = await RawPeer.start(ring, { host: '10.0.9.1', name: 'dead' });
-  const left = await RawPeer.start(ring, { host: '10.0.9.2', name: 'left' });
+  const dead = await RawPeer.start(cluster, { host: '10.0.9.1', name: 'dead' });
+  const left = await RawPeer.start(cluster, { host: '10.0.9.2', name: 'left' });
   const other = (name: string, at: number, incarnation: number): AliveMessage =>
     dead.alive({
       node: name,
@@ -135,28 +139,28 @@ test('dead members receive gossip for a while so they can refute, but members th
       startId: new Uint8Array(4).fill(at),
     });
   dead.send(node, other('one', 1, 1), other('two', 2, 1));
-  ring.runFor(5000);
+  cluster.runFor(5000);
   dead.send(node, dead.alive(), { type: 'dead', node: 'dead', incarnation: 1, from: 'x' });
   left.send(node, left.alive(), { type: 'dead', node: 'left', incarnation: 1, from: 'left' });
-  ring.runFor(10);
+  cluster.runFor(10);
   const news = (name: string, at: number): void => {
     dead.heard.length = 0;
     dead.send(node, other(name, at, 2));
   };
   news('one', 1);
-  ring.runFor(1000);
+  cluster.runFor(1000);
   const about = (name: string): number =>
     dead.heard.filter((message) => message.type === 'alive' && message.node === name).length;
   assert.ok(about('one') > 0);
   assert.ok(dead.heard.length > 0);
-  ring.runFor(5000);
+  cluster.runFor(5000);
   news('two', 2);
-  ring.runFor(3000);
+  cluster.runFor(3000);
   assert.equal(node.member.member('dead')?.state, 'dead');
   assert.equal(about('two'), 0);
   assert.deepEqual(left.heard, []);
-  await ring.close();
-  await ring.settle(Promise.all([dead.close(), left.close()]));
+  await cluster.close();
+  await cluster.settle(Promise.all([dead.close(), left.close()]));
 });
 
 test('a flood of broadcasts is paced by packets per member and by bytes per second', async () => {
@@ -170,43 +174,43 @@ test('a flood of broadcasts is paced by packets per member and by bytes per seco
       },
     },
   };
-  const ring = new Ring();
-  const sender = await ring.spawn(
+  const cluster = new MemberCluster();
+  const sender = await cluster.spawn(
     { ...QUIET, gossip: { intervalMs: 200, maxBytesPerSecond: 1_000_000 } },
     { delegates: flood },
   );
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
   raw.send(sender, raw.alive());
   const sentAt: number[] = [];
   let bytes = 0;
-  ring.network.onPacket = (from, _to, datagram) => {
+  cluster.network.onPacket = (from, _to, datagram) => {
     if (from.host !== sender.host) return;
-    sentAt.push(ring.clock.now());
+    sentAt.push(cluster.clock.now());
     bytes += datagram.length;
   };
-  const start = ring.clock.now();
+  const start = cluster.clock.now();
   sender.member.nudge();
   for (let i = 0; i < 400; i += 1) {
-    ring.runFor(5);
+    cluster.runFor(5);
     sender.member.nudge();
   }
-  const seconds = (ring.clock.now() - start) / 1000;
+  const seconds = (cluster.clock.now() - start) / 1000;
   assert.ok(bytes <= 1_000_000 * seconds + 100_000 + 1400, `${bytes} bytes in ${seconds} s`);
   assert.ok(bytes > 900_000 * seconds, `${bytes} bytes in ${seconds} s`);
   for (const at of sentAt) {
     const inSlot = sentAt.filter((other) => other >= at && other < at + 10).length;
     assert.ok(inSlot <= 64, `${inSlot} packets within 10 ms`);
   }
-  await ring.close();
-  await ring.settle(raw.close());
+  await cluster.close();
+  await cluster.settle(raw.close());
 });
 
 test('with periodic gossip off, updates still spread by prompt sends and piggybacking', async () => {
-  const ring = new Ring();
-  const nodes = await ring.spawnJoined(4, { gossip: { intervalMs: false } });
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(4, { gossip: { intervalMs: false } });
   const leaving = nodes[3]!.member.leave();
   const others = nodes.slice(0, 3);
-  assert.ok(ring.runUntil(() => others.every(({ member }) => member.memberCount === 3), 10_000));
-  await ring.settle(leaving);
-  await ring.close();
+  assert.ok(cluster.runUntil(() => others.every(({ member }) => member.memberCount === 3), 10_000));
+  await cluster.settle(leaving);
+  await cluster.close();
 });

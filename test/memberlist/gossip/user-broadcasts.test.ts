@@ -3,8 +3,8 @@ import { test } from 'node:test';
 
 import { hostToBytes } from '../../../src/runtime/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
-import type { RingNode } from '../../../testkit/memberlists.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import type { MemberNode } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { alive, ClaimsBench } from '../../support/claims-bench.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -17,7 +17,7 @@ const hears = (heard: string[]): object => ({
 
 /** Returns the user broadcasts delivered during a five-second flood of membership claims. */
 async function heardInFlood(gossip: { userBroadcastShare?: number }): Promise<Set<string>> {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const heard: string[] = [];
   // The rate cap creates a backlog, so priority decides which messages are sent.
   const options = {
@@ -25,10 +25,10 @@ async function heardInFlood(gossip: { userBroadcastShare?: number }): Promise<Se
     probe: { intervalMs: false },
     pushPull: { intervalMs: false },
   } as const;
-  const a = await ring.spawn(options);
-  const b = await ring.spawn(options, { delegates: hears(heard) });
-  await ring.settle(b.member.join([a.host]));
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const a = await cluster.spawn(options);
+  const b = await cluster.spawn(options, { delegates: hears(heard) });
+  await cluster.settle(b.member.join([a.host]));
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
   for (let step = 1; step <= 250; step += 1) {
     // All of them share the address of `b`, so `b` receives the gossip for any target.
     const claims = Array.from({ length: 100 }, (_, i) =>
@@ -40,10 +40,10 @@ async function heardInFlood(gossip: { userBroadcastShare?: number }): Promise<Se
       a.member.broadcast(note('small'.padEnd(200, '.')));
       a.member.broadcast(note('large'.padEnd(1_300, '.')));
     }
-    ring.runFor(20);
+    cluster.runFor(20);
   }
-  await ring.close();
-  await ring.settle(raw.close());
+  await cluster.close();
+  await cluster.settle(raw.close());
   return new Set(heard.map((text) => text.slice(0, 5)));
 }
 
@@ -94,33 +94,33 @@ test('at most one unused turn is carried over', () => {
 });
 
 test('a broadcast reaches the members and calls finished after its last retransmit', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const heard: string[] = [];
-  const nodes: RingNode[] = [];
-  for (let i = 0; i < 8; i += 1) nodes.push(await ring.spawn({}, { delegates: hears(heard) }));
-  for (const { member } of nodes) await ring.settle(member.join(['10.0.0.1']));
-  ring.runFor(3_000);
-  const { member } = nodes[0] as RingNode;
+  const nodes: MemberNode[] = [];
+  for (let i = 0; i < 8; i += 1) nodes.push(await cluster.spawn({}, { delegates: hears(heard) }));
+  for (const { member } of nodes) await cluster.settle(member.join(['10.0.0.1']));
+  cluster.runFor(3_000);
+  const { member } = nodes[0] as MemberNode;
   let finished = 0;
   const bytes = note('hello');
   member.broadcast(bytes, { finished: () => (finished += 1) });
   bytes.fill(0); // the caller may reuse its buffer
   assert.equal(member.stats().queuedUserBroadcasts, 1);
   assert.ok(
-    ring.runUntil(() => heard.length > 0, 20),
+    cluster.runUntil(() => heard.length > 0, 20),
     'the first send is prompt',
   );
-  assert.ok(ring.runUntil(() => finished === 1, 5_000));
+  assert.ok(cluster.runUntil(() => finished === 1, 5_000));
   assert.deepEqual(new Set(heard), new Set(['hello']));
   assert.equal(member.stats().queuedUserBroadcasts, 0);
-  ring.runFor(5_000);
+  cluster.runFor(5_000);
   assert.equal(finished, 1);
-  await ring.close();
+  await cluster.close();
 });
 
 test('a keyed broadcast replaces the previous one, and unkeyed broadcasts coexist', async () => {
-  const ring = new Ring();
-  const { member } = await ring.spawn();
+  const cluster = new MemberCluster();
+  const { member } = await cluster.spawn();
   const gone: string[] = [];
   const add = (text: string, key?: string): void => {
     const finished = (): number => gone.push(text);
@@ -136,18 +136,18 @@ test('a keyed broadcast replaces the previous one, and unkeyed broadcasts coexis
   member.pruneBroadcasts(1);
   assert.equal(member.stats().queuedUserBroadcasts, 1);
   assert.equal(gone.length, 4);
-  await ring.settle(member.close());
+  await cluster.settle(member.close());
   assert.deepEqual(gone.sort(), ['new', 'old', 'other', 'plain', 'plain']);
 });
 
 test('a broadcast at the size limit is sent, and oversized or invalid ones are rejected', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const heard: string[] = [];
-  const options = { label: 'ring', maxPacketBytes: 600 };
-  const a = await ring.spawn(options);
-  const b = await ring.spawn(options, { delegates: hears(heard) });
-  await ring.settle(b.member.join([a.host]));
-  ring.runFor(10_000);
+  const options = { label: 'cluster', maxPacketBytes: 600 };
+  const a = await cluster.spawn(options);
+  const b = await cluster.spawn(options, { delegates: hears(heard) });
+  await cluster.settle(b.member.join([a.host]));
+  cluster.runFor(10_000);
   let limitBytes = 0;
   const tooLarge = (): void => {
     a.member.broadcast(new Uint8Array(600));
@@ -160,7 +160,7 @@ test('a broadcast at the size limit is sent, and oversized or invalid ones are r
     a.member.broadcast(new Uint8Array(limitBytes + 1));
   });
   a.member.broadcast(note('x'.repeat(limitBytes)));
-  assert.ok(ring.runUntil(() => heard.length > 0, 2_000));
+  assert.ok(cluster.runUntil(() => heard.length > 0, 2_000));
   assert.equal(heard[0]?.length, limitBytes);
   for (const wrong of ['text', null, { length: 3 }]) {
     const call = (): void => {
@@ -168,25 +168,25 @@ test('a broadcast at the size limit is sent, and oversized or invalid ones are r
     };
     assert.throws(call, { code: 'ERR_ARGUMENT_INVALID' });
   }
-  await ring.settle(a.member.leave());
+  await cluster.settle(a.member.leave());
   assert.throws(tooLarge, { code: 'ERR_LEFT' });
-  await ring.close();
+  await cluster.close();
 });
 
 test('bytes are copied at the call, so a Buffer can be reused', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const heard: string[] = [];
   const used = Buffer.from('0');
   const user = { localMetadata: () => used };
   const key = Buffer.alloc(32, 7);
   const options = { encryption: { keys: [key] } };
-  const a = await ring.spawn(options, { delegates: { user } });
+  const a = await cluster.spawn(options, { delegates: { user } });
   key.fill(0);
-  const b = await ring.spawn(
+  const b = await cluster.spawn(
     { encryption: { keys: [Buffer.alloc(32, 7)] } },
     { delegates: hears(heard) },
   );
-  await ring.settle(b.member.join([a.host]));
+  await cluster.settle(b.member.join([a.host]));
   const seen: string[] = [];
   for (const { member } of [a, b]) {
     member.on('update', ({ metadata }) => seen.push(new TextDecoder().decode(metadata)));
@@ -196,13 +196,13 @@ test('bytes are copied at the call, so a Buffer can be reused', async () => {
     a.member.broadcast(used);
   }
   used.write('4');
-  await ring.settle(a.member.updateNode());
+  await cluster.settle(a.member.updateNode());
   used.write('5');
-  ring.runFor(1_000);
+  cluster.runFor(1_000);
   assert.deepEqual([...new Set(heard)].sort(), ['1', '2', '3']);
   assert.deepEqual(seen, ['4', '4']);
   const own = a.member.localMember.metadata;
   own.fill(0);
   assert.equal(new TextDecoder().decode(a.member.localMember.metadata), '4');
-  await ring.close();
+  await cluster.close();
 });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 
 import type { Warning } from '../../../src/memberlist/index.ts';
 import { watchKeyWear } from '../../../src/memberlist/health/key-wear.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { ClaimsBench } from '../../support/claims-bench.ts';
 
 const KEY = new Uint8Array(32).fill(7);
@@ -45,10 +45,10 @@ test('the usage limit of a key is divided among the members', () => {
 
 for (const wire of ['memberlist', 'protobuf'] as const) {
   test(`the key list counts the messages encrypted with each key on the ${wire} wire`, async () => {
-    const ring = new Ring();
-    const nodes = await ring.spawnJoined(2, { wire, encryption: { keys: [KEY] } });
+    const cluster = new MemberCluster();
+    const nodes = await cluster.spawnJoined(2, { wire, encryption: { keys: [KEY] } });
     const [{ member }] = nodes as [(typeof nodes)[0], ...typeof nodes];
-    ring.runFor(10_000);
+    cluster.runFor(10_000);
     const { counters } = member.stats();
     const sent = (counters['packets.sent'] ?? 0) + (counters['pushPulls.served'] ?? 0);
     const started = counters['streams.dialled'] ?? 0;
@@ -60,7 +60,7 @@ for (const wire of ['memberlist', 'protobuf'] as const) {
     assert.equal(next?.sealedMessages, 0);
     assert.equal(former?.sealedMessages, sent + started);
     assert.equal(counters['warnings.WARN_KEY_WORN'], undefined);
-    await ring.close();
+    await cluster.close();
   });
 }
 

@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 
 import { LoopHealth, observedClock } from '../../../src/memberlist/health/loop-health.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 
 /*
  * A process whose event loop stalls must not blame other members. In virtual time, a paused process
@@ -46,8 +46,8 @@ describe('late timers', () => {
 describe('a stalled member', () => {
   for (const pauseMs of [600, 2000, 5000, 20_000]) {
     test(`suspects no healthy member after ${pauseMs} ms, and is back within 2 s of waking`, async () => {
-      const ring = new Ring();
-      const nodes = await ring.spawnJoined(10);
+      const cluster = new MemberCluster();
+      const nodes = await cluster.spawnJoined(10);
       const blocked = nodes.slice(0, 3);
       const healthy = new Set(nodes.slice(3).map(({ member }) => member.name));
       const blamed: string[] = [];
@@ -55,32 +55,32 @@ describe('a stalled member', () => {
         member.on('suspect', ({ name }) => blamed.push(`${member.name} suspects ${name}`));
         member.on('fail', ({ name }) => blamed.push(`${member.name} lost ${name}`));
       }
-      ring.runFor(3210);
+      cluster.runFor(3210);
       for (const { runtime } of blocked) runtime.pause(pauseMs);
-      ring.runFor(pauseMs);
-      const back = ring.runUntil(
+      cluster.runFor(pauseMs);
+      const back = cluster.runUntil(
         () =>
           nodes.every(({ member }) => {
             return member.members().filter(({ state }) => state === 'alive').length === 10;
           }),
         2000,
       );
-      ring.runFor(30_000);
+      cluster.runFor(30_000);
       const wrong = blamed.filter((line) => healthy.has(line.split(' ')[2] ?? ''));
       assert.deepEqual(wrong, []);
       assert.ok(back, 'all ten are alive everywhere within 2 s');
-      await ring.close();
+      await cluster.close();
     });
   }
 
   test('raises its health score during repeated stalls, then recovers', async () => {
-    const ring = new Ring();
-    const [slow] = await ring.spawnJoined(5);
+    const cluster = new MemberCluster();
+    const [slow] = await cluster.spawnJoined(5);
     const { member, runtime } = slow ?? assert.fail();
     let highest = 0;
     for (let round = 0; round < 6; round += 1) {
       runtime.pause(1500);
-      ring.runUntil(() => {
+      cluster.runUntil(() => {
         highest = Math.max(highest, member.healthScore);
         return false;
       }, 1520);
@@ -90,36 +90,36 @@ describe('a stalled member', () => {
     assert.ok((counters['loop.stalls'] ?? 0) >= 6);
     assert.ok(longestStallMs > 1_000 && longestStallMs <= 1_500, String(longestStallMs));
     assert.ok(stalledMs > 6 * 1_000 && stalledMs <= 6 * 1_500, String(stalledMs));
-    ring.runFor(20_000);
+    cluster.runFor(20_000);
     assert.equal(member.healthScore, 0);
-    await ring.close();
+    await cluster.close();
   });
 
   test('counts no stalls when loopHealth is off', async () => {
-    const ring = new Ring();
-    const [slow] = await ring.spawnJoined(5, { awareness: { loopHealth: false } });
+    const cluster = new MemberCluster();
+    const [slow] = await cluster.spawnJoined(5, { awareness: { loopHealth: false } });
     const { member, runtime } = slow ?? assert.fail();
     runtime.pause(3000);
-    ring.runFor(3100);
+    cluster.runFor(3100);
     assert.equal(member.stats().counters['loop.stalls'], undefined);
-    await ring.close();
+    await cluster.close();
   });
 });
 
 describe('a clock that reports stalls', () => {
   /** Records the packets sent during a crash and a broadcast, and the timers pending afterwards. */
   async function record(tellsStalls: boolean): Promise<{ packets: string[]; timers: number }> {
-    const ring = new Ring({ seed: 5, tellsStalls, jitterMs: 3 });
+    const cluster = new MemberCluster({ seed: 5, tellsStalls, jitterMs: 3 });
     const packets: string[] = [];
-    ring.network.onPacket = (from, to, bytes) => {
-      packets.push(`${ring.clock.now()} ${from.host} ${to.host} ${bytes.join()}`);
+    cluster.network.onPacket = (from, to, bytes) => {
+      packets.push(`${cluster.clock.now()} ${from.host} ${to.host} ${bytes.join()}`);
     };
-    const [first, , , last] = await ring.spawnJoined(6);
-    ring.runFor(20_000);
+    const [first, , , last] = await cluster.spawnJoined(6);
+    cluster.runFor(20_000);
     first?.member.broadcast(new Uint8Array(20));
     last?.runtime.crash();
-    ring.runFor(60_000);
-    const { pendingCount: timers } = ring.clock;
+    cluster.runFor(60_000);
+    const { pendingCount: timers } = cluster.clock;
     return { packets, timers };
   }
 
@@ -131,19 +131,19 @@ describe('a clock that reports stalls', () => {
   });
 
   test('reports clock jumps, and counts overlapping pauses once', async () => {
-    const ring = new Ring({ tellsStalls: true });
-    const [slow] = await ring.spawnJoined(5);
+    const cluster = new MemberCluster({ tellsStalls: true });
+    const [slow] = await cluster.spawnJoined(5);
     const { member, runtime } = slow ?? assert.fail();
-    ring.runFor(10_000);
+    cluster.runFor(10_000);
     runtime.pause(1_500);
-    ring.runFor(500);
+    cluster.runFor(500);
     runtime.pause(1_200);
-    ring.runFor(3_000);
+    cluster.runFor(3_000);
     assert.equal(member.stats().stalledMs, 1_700);
     runtime.jumpClock(2_000);
-    ring.runFor(100);
+    cluster.runFor(100);
     assert.equal(member.stats().stalledMs, 3_700);
     assert.equal(member.stats().counters['loop.stalls'], 2);
-    await ring.close();
+    await cluster.close();
   });
 });

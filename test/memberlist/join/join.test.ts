@@ -5,15 +5,18 @@ import { parseJoinTarget } from '../../../src/memberlist/join/join-targets.ts';
 import type { JoinAttempt } from '../../../src/memberlist/index.ts';
 import { GossipError } from '../../../src/runtime/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
-import type { RingNode } from '../../../testkit/memberlists.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import type { MemberNode } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 
 const KEY = new Uint8Array(32).fill(1);
 const OTHER_KEY = new Uint8Array(32).fill(2);
 
 /** Asserts that the join fails and returns its attempts. */
-async function attempts(ring: Ring, joining: Promise<number>): Promise<readonly JoinAttempt[]> {
-  const error = await ring.settle(
+async function attempts(
+  cluster: MemberCluster,
+  joining: Promise<number>,
+): Promise<readonly JoinAttempt[]> {
+  const error = await cluster.settle(
     joining.then(
       () => null,
       (e: unknown) => e,
@@ -64,195 +67,195 @@ test('an invalid join target is rejected before any seed is contacted', async ()
   for (const target of [...bad, { host: '' }, { host: 'a', port: 0 }]) {
     assert.throws(() => parseJoinTarget(target, 7000), { code: 'ERR_ARGUMENT_INVALID' });
   }
-  const ring = new Ring();
-  const node = await ring.spawn();
-  const seed = await ring.spawn();
+  const cluster = new MemberCluster();
+  const node = await cluster.spawn();
+  const seed = await cluster.spawn();
   const joining = node.member.join([seed.host, 'a:b']);
-  await assert.rejects(ring.settle(joining), { code: 'ERR_ARGUMENT_INVALID' });
-  ring.runFor(1000);
+  await assert.rejects(cluster.settle(joining), { code: 'ERR_ARGUMENT_INVALID' });
+  cluster.runFor(1000);
   assert.equal(node.member.memberCount, 1);
-  await ring.close();
+  await cluster.close();
 });
 
 test('a join contacts every target and counts those that answered', async () => {
-  const ring = new Ring();
-  const seeds = [await ring.spawn(), await ring.spawn(), await ring.spawn()];
-  const node = await ring.spawn();
+  const cluster = new MemberCluster();
+  const seeds = [await cluster.spawn(), await cluster.spawn(), await cluster.spawn()];
+  const node = await cluster.spawn();
   const warnings: string[] = [];
   node.member.on('warning', ({ code, message }) => warnings.push(`${code}: ${message}`));
   const targets = [...seeds.map(({ host }) => host), '10.0.0.99'];
-  assert.equal(await ring.settle(node.member.join(targets)), 3);
+  assert.equal(await cluster.settle(node.member.join(targets)), 3);
   assert.equal(node.member.memberCount, 4);
   assert.match(
     warnings.join('\n'),
     /^WARN_JOIN_PARTIAL: joined the cluster, but not through 10\.0\.0\.99\S* \(.+\)$/,
   );
-  await ring.close();
+  await cluster.close();
 });
 
 test('listing the local node as a seed causes no warning, even if it is unreachable', async () => {
-  const ring = new Ring();
-  const seed = await ring.spawn();
-  const { member, runtime } = await ring.spawn({ nodeName: 'web-2' });
+  const cluster = new MemberCluster();
+  const seed = await cluster.spawn();
+  const { member, runtime } = await cluster.spawn({ nodeName: 'web-2' });
   const warnings: string[] = [];
   member.on('warning', ({ fields }) => warnings.push(JSON.stringify(fields)));
   runtime.resolver.set('own-name', ['127.0.1.1']);
   const ourselves = [
     'web-2',
-    'web-2.ring.internal:7946',
+    'web-2.cluster.internal:7946',
     'web-2/10.0.0.77',
     '10.0.0.2',
     'own-name',
   ];
-  for (const each of ourselves) await ring.settle(member.join([each, seed.host]));
+  for (const each of ourselves) await cluster.settle(member.join([each, seed.host]));
   assert.deepEqual(warnings, []);
   for (const other of ['web-22', '127.0.1.1:7947'])
-    await ring.settle(member.join([other, seed.host]));
+    await cluster.settle(member.join([other, seed.host]));
   assert.equal(warnings.length, 2);
-  await assert.rejects(ring.settle(member.join(['web-2'])), { code: 'ERR_JOIN_FAILED' });
-  await ring.close();
+  await assert.rejects(cluster.settle(member.join(['web-2'])), { code: 'ERR_JOIN_FAILED' });
+  await cluster.close();
 });
 
 test('a join retries a seed that is busy or at its stream limit', async () => {
   for (const limits of [{ maxConcurrentPushPulls: 2 }, { maxInboundStreams: 8 }]) {
-    const ring = new Ring();
-    const seed = await ring.spawn({ limits });
-    const nodes: RingNode[] = [];
-    for (let i = 0; i < 40; i += 1) nodes.push(await ring.spawn());
+    const cluster = new MemberCluster();
+    const seed = await cluster.spawn({ limits });
+    const nodes: MemberNode[] = [];
+    for (let i = 0; i < 40; i += 1) nodes.push(await cluster.spawn());
     const joins = nodes.map(({ member }) => member.join([seed.host]));
-    assert.deepEqual(new Set(await ring.settle(Promise.all(joins))), new Set([1]));
+    assert.deepEqual(new Set(await cluster.settle(Promise.all(joins))), new Set([1]));
     assert.equal(seed.member.memberCount, 41);
     const retried = nodes.map(({ member }) => member.stats().counters['joins.retried'] ?? 0);
     assert.ok(retried.some((times) => times > 0));
-    await ring.close();
+    await cluster.close();
   }
 });
 
 test('a join fails if the seed stays busy, and abort or close stops the retries', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const limits = { maxConcurrentPushPulls: 1, streamTimeoutMs: 60_000 };
-  const seed = await ring.spawn({ limits });
-  const holder = await RawPeer.start(ring, { host: '10.0.9.9' });
-  ring.network.setBandwidth(seed.host, 1);
+  const seed = await cluster.spawn({ limits });
+  const holder = await RawPeer.start(cluster, { host: '10.0.9.9' });
+  cluster.network.setBandwidth(seed.host, 1);
   void holder.request(seed, holder.pushPull([])).catch(() => undefined);
-  ring.runFor(10);
-  ring.network.setBandwidth(seed.host, null);
-  const [node, other] = [await ring.spawn(), await ring.spawn()];
-  const [attempt] = await attempts(ring, node.member.join([seed.host]));
+  cluster.runFor(10);
+  cluster.network.setBandwidth(seed.host, null);
+  const [node, other] = [await cluster.spawn(), await cluster.spawn()];
+  const [attempt] = await attempts(cluster, node.member.join([seed.host]));
   assert.match(attempt?.message ?? '', /refused: busy/);
   assert.equal(node.member.stats().counters['joins.retried'], 7);
   const abort = new AbortController();
   const aborted = other.member.join([seed.host], { signal: abort.signal });
   aborted.catch(() => undefined);
-  ring.runFor(300);
+  cluster.runFor(300);
   abort.abort(new Error('enough'));
-  await assert.rejects(ring.settle(aborted), /enough/);
+  await assert.rejects(cluster.settle(aborted), /enough/);
   const left = node.member.join([seed.host]);
   left.catch(() => undefined);
-  ring.runFor(300);
-  await ring.settle(node.member.close());
+  cluster.runFor(300);
+  await cluster.settle(node.member.close());
   await assert.rejects(left, { code: 'ERR_CLOSED' });
-  await ring.close();
-  await ring.settle(holder.close());
+  await cluster.close();
+  await cluster.settle(holder.close());
 });
 
 test('a join contacts every address of a host name', async () => {
-  const ring = new Ring();
-  const [a, b] = [await ring.spawn(), await ring.spawn()];
-  const node = await ring.spawn();
+  const cluster = new MemberCluster();
+  const [a, b] = [await cluster.spawn(), await cluster.spawn()];
+  const node = await cluster.spawn();
   node.runtime.resolver.set('seeds', [a.host, b.host]);
-  assert.equal(await ring.settle(node.member.join(['seeds'])), 2);
-  const [attempt] = await attempts(ring, node.member.join(['nowhere']));
+  assert.equal(await cluster.settle(node.member.join(['seeds'])), 2);
+  const [attempt] = await attempts(cluster, node.member.join(['nowhere']));
   assert.equal(attempt?.code, 'ERR_NAME_LOOKUP');
   assert.equal(attempt.target, 'nowhere');
-  await ring.close();
+  await cluster.close();
 });
 
 /** Returns addresses that drop every dial, like machines that are switched off. */
-function silentHosts(ring: Ring, count: number): string[] {
+function silentHosts(cluster: MemberCluster, count: number): string[] {
   const hosts = Array.from({ length: count }, (_, at) => `10.7.0.${at + 1}`);
-  ring.network.dropDial = (_from, to) => to.host.startsWith('10.7.0.');
+  cluster.network.dropDial = (_from, to) => to.host.startsWith('10.7.0.');
   return hosts;
 }
 
 test('a join waits one second for silent addresses once a member has answered', async () => {
-  const ring = new Ring();
-  const [live, other] = [await ring.spawn(), await ring.spawn()];
-  const node = await ring.spawn();
+  const cluster = new MemberCluster();
+  const [live, other] = [await cluster.spawn(), await cluster.spawn()];
+  const node = await cluster.spawn();
   const warnings: string[][] = [];
   node.member.on('warning', ({ fields }) => {
     warnings.push((fields['attempts'] as JoinAttempt[]).map(({ code }) => code));
   });
-  const silent = silentHosts(ring, 3);
+  const silent = silentHosts(cluster, 3);
   node.runtime.resolver.set('seeds', [...silent, live.host]);
-  const before = ring.clock.now();
-  assert.equal(await ring.settle(node.member.join(['seeds', other.host])), 2);
-  const tookMs = ring.clock.now() - before;
+  const before = cluster.clock.now();
+  assert.equal(await cluster.settle(node.member.join(['seeds', other.host])), 2);
+  const tookMs = cluster.clock.now() - before;
   assert.ok(tookMs >= 1_000 && tookMs < 1_100, `${tookMs} ms`);
   assert.deepEqual(warnings, [['ERR_TIMEOUT', 'ERR_TIMEOUT', 'ERR_TIMEOUT']]);
-  await ring.close();
+  await cluster.close();
 });
 
 test('a live address listed after many silent ones is reached in seconds', async () => {
-  const ring = new Ring();
-  const live = await ring.spawn();
-  const node = await ring.spawn();
-  const before = ring.clock.now();
-  assert.equal(await ring.settle(node.member.join([...silentHosts(ring, 40), live.host])), 1);
-  assert.ok(ring.clock.now() - before < 7_000, `${ring.clock.now() - before} ms`);
-  await ring.close();
+  const cluster = new MemberCluster();
+  const live = await cluster.spawn();
+  const node = await cluster.spawn();
+  const before = cluster.clock.now();
+  assert.equal(await cluster.settle(node.member.join([...silentHosts(cluster, 40), live.host])), 1);
+  assert.ok(cluster.clock.now() - before < 7_000, `${cluster.clock.now() - before} ms`);
+  await cluster.close();
 });
 
 test('a node that is one of its own seeds still waits for a slow remote seed', async () => {
-  const ring = new Ring();
-  const far = await ring.spawn();
-  const node = await ring.spawn();
+  const cluster = new MemberCluster();
+  const far = await cluster.spawn();
+  const node = await cluster.spawn();
   node.runtime.resolver.set('me-too', ['127.0.0.1', node.host]);
   for (const own of [node.host, 'me-too']) {
-    ring.network.setLink(node.host, far.host, { latencyMs: 900 });
-    ring.network.setLink(far.host, node.host, { latencyMs: 900 });
-    assert.ok((await ring.settle(node.member.join([own, far.host]))) >= 2, own);
+    cluster.network.setLink(node.host, far.host, { latencyMs: 900 });
+    cluster.network.setLink(far.host, node.host, { latencyMs: 900 });
+    assert.ok((await cluster.settle(node.member.join([own, far.host]))) >= 2, own);
     assert.equal(node.member.memberCount, 2);
   }
-  await ring.close();
+  await cluster.close();
 });
 
-test('joining an empty list, the local node or the same ring twice is harmless', async () => {
-  const ring = new Ring();
-  const [a, b] = await ring.spawnJoined(2);
-  assert.equal(await ring.settle(a!.member.join([])), 0);
-  assert.equal(await ring.settle(a!.member.join([a!.host])), 1);
-  assert.equal(await ring.settle(b!.member.join([a!.host])), 1);
+test('joining an empty list, the local node or the same cluster twice is harmless', async () => {
+  const cluster = new MemberCluster();
+  const [a, b] = await cluster.spawnJoined(2);
+  assert.equal(await cluster.settle(a!.member.join([])), 0);
+  assert.equal(await cluster.settle(a!.member.join([a!.host])), 1);
+  assert.equal(await cluster.settle(b!.member.join([a!.host])), 1);
   assert.equal(a!.member.memberCount, 2);
   assert.equal(a!.member.localMember.incarnation, 1);
-  await ring.close();
+  await cluster.close();
 });
 
 test('a failed join reports the reason for each target', async () => {
-  const ring = new Ring();
-  const node = await ring.spawn();
-  const failed = await attempts(ring, node.member.join(['10.0.0.98', '10.0.0.99:5']));
+  const cluster = new MemberCluster();
+  const node = await cluster.spawn();
+  const failed = await attempts(cluster, node.member.join(['10.0.0.98', '10.0.0.99:5']));
   assert.deepEqual(failed.map(({ target, code }) => [target, code]).sort(), [
     ['10.0.0.98', 'ERR_DIAL_FAILED'],
     ['10.0.0.99:5', 'ERR_DIAL_FAILED'],
   ]);
-  await ring.close();
+  await cluster.close();
 });
 
 test('a join fails at the stream timeout if the peer accepts but never answers', async () => {
-  const ring = new Ring();
-  const node = await ring.spawn();
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const cluster = new MemberCluster();
+  const node = await cluster.spawn();
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
   raw.onRequest = () => 'hang';
-  const start = ring.clock.now();
-  const [attempt] = await attempts(ring, node.member.join([raw.address.host]));
-  assert.ok(ring.clock.now() - start <= 11_000);
+  const start = cluster.clock.now();
+  const [attempt] = await attempts(cluster, node.member.join([raw.address.host]));
+  assert.ok(cluster.clock.now() - start <= 11_000);
   assert.ok(attempt && ['ERR_TIMEOUT', 'ERR_STREAM_CLOSED'].includes(attempt.code));
-  await ring.close();
-  await ring.settle(raw.close());
+  await cluster.close();
+  await cluster.settle(raw.close());
 });
 
-test('rings that differ in label, key or encryption do not mix, and both sides report the mismatch', async () => {
+test('clusters that differ in label, key or encryption do not mix, and both sides report the mismatch', async () => {
   const cases = [
     [{ label: 'a' }, { label: 'b' }, 'ERR_LABEL_MISMATCH'],
     [{ label: 'a' }, {}, 'ERR_LABEL_MISMATCH'],
@@ -262,36 +265,36 @@ test('rings that differ in label, key or encryption do not mix, and both sides r
     [{}, { encryption: { keys: [KEY] } }, 'ERR_KEY_MISMATCH'],
   ] as const;
   for (const [ours, theirs, code] of cases) {
-    const ring = new Ring();
-    const [a, b] = [await ring.spawn(ours), await ring.spawn(theirs)];
+    const cluster = new MemberCluster();
+    const [a, b] = [await cluster.spawn(ours), await cluster.spawn(theirs)];
     const warned: string[] = [];
     b.member.on('warning', (warning) => warned.push(warning.code));
-    const [attempt] = await attempts(ring, a.member.join([b.host]));
+    const [attempt] = await attempts(cluster, a.member.join([b.host]));
     const what = JSON.stringify([Object.keys(ours), Object.keys(theirs)]);
     assert.equal(attempt?.code, code, what);
     assert.deepEqual([a.member.nodes().length, b.member.nodes().length], [1, 1], what);
     assert.deepEqual(warned, ['WARN_FOREIGN_TRAFFIC'], what);
-    await attempts(ring, a.member.join([b.host]));
+    await attempts(cluster, a.member.join([b.host]));
     assert.equal(warned.length, 1, 'once a minute');
-    ring.runFor(60_000);
-    await attempts(ring, a.member.join([b.host]));
+    cluster.runFor(60_000);
+    await attempts(cluster, a.member.join([b.host]));
     assert.equal(warned.length, 2);
-    await ring.close();
+    await cluster.close();
   }
 });
 
 test('members with the same keys can join even if their primary keys differ', async () => {
-  const ring = new Ring();
-  const a = await ring.spawn({ label: 'x', encryption: { keys: [KEY, OTHER_KEY] } });
-  const b = await ring.spawn({ label: 'x', encryption: { keys: [OTHER_KEY, KEY] } });
-  assert.equal(await ring.settle(b.member.join([a.host])), 1);
-  ring.runFor(5000);
+  const cluster = new MemberCluster();
+  const a = await cluster.spawn({ label: 'x', encryption: { keys: [KEY, OTHER_KEY] } });
+  const b = await cluster.spawn({ label: 'x', encryption: { keys: [OTHER_KEY, KEY] } });
+  assert.equal(await cluster.settle(b.member.join([a.host])), 1);
+  cluster.runFor(5000);
   assert.equal(a.member.memberCount, 2);
-  await ring.close();
+  await cluster.close();
 });
 
-test('a plaintext ring migrates to encryption step by step without losing a member', async () => {
-  const ring = new Ring();
+test('a plaintext cluster migrates to encryption step by step without losing a member', async () => {
+  const cluster = new MemberCluster();
   const steps = [
     {},
     { encryption: { keys: [KEY], verifyIncoming: false, verifyOutgoing: false } },
@@ -299,68 +302,68 @@ test('a plaintext ring migrates to encryption step by step without losing a memb
     { encryption: { keys: [KEY] } },
   ];
   for (let at = 0; at + 1 < steps.length; at += 1) {
-    const older = await ring.spawn(steps[at]);
-    const newer = await ring.spawn(steps[at + 1]);
-    assert.equal(await ring.settle(newer.member.join([older.host])), 1, `step ${at}`);
-    ring.runFor(10_000);
+    const older = await cluster.spawn(steps[at]);
+    const newer = await cluster.spawn(steps[at + 1]);
+    assert.equal(await cluster.settle(newer.member.join([older.host])), 1, `step ${at}`);
+    cluster.runFor(10_000);
     assert.deepEqual([older.member.memberCount, newer.member.memberCount], [2, 2], `step ${at}`);
-    const back = await ring.spawn(steps[at]);
-    assert.equal(await ring.settle(back.member.join([newer.host])), 1, `step ${at}, back`);
-    await ring.close();
-    ring.nodes.length = 0;
+    const back = await cluster.spawn(steps[at]);
+    assert.equal(await cluster.settle(back.member.join([newer.host])), 1, `step ${at}, back`);
+    await cluster.close();
+    cluster.nodes.length = 0;
   }
 });
 
 test('an aborted join rejects with the abort reason and leaves no timer', async () => {
-  const ring = new Ring();
-  const node = await ring.spawn({
+  const cluster = new MemberCluster();
+  const node = await cluster.spawn({
     probe: { intervalMs: false },
     gossip: { intervalMs: false },
     pushPull: { intervalMs: false },
   });
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
   raw.onRequest = () => 'hang';
-  ring.runFor(20_000);
-  const before = ring.clock.pendingCount;
+  cluster.runFor(20_000);
+  const before = cluster.clock.pendingCount;
   const abort = new AbortController();
   const reason = new Error('changed my mind');
   const joining = node.member.join([raw.address.host, '10.0.0.77'], { signal: abort.signal });
-  ring.runFor(5);
+  cluster.runFor(5);
   abort.abort(reason);
-  await assert.rejects(ring.settle(joining), reason);
-  ring.runFor(2000);
-  assert.equal(ring.clock.pendingCount, before);
+  await assert.rejects(cluster.settle(joining), reason);
+  cluster.runFor(2000);
+  assert.equal(cluster.clock.pendingCount, before);
   await assert.rejects(node.member.join([raw.address.host], { signal: abort.signal }), reason);
-  assert.equal(ring.clock.pendingCount, before, 'an aborted one does not even begin');
-  await ring.close();
-  await ring.settle(raw.close());
+  assert.equal(cluster.clock.pendingCount, before, 'an aborted one does not even begin');
+  await cluster.close();
+  await cluster.settle(raw.close());
 });
 
 test('a join times out after timeoutMs', async () => {
-  const ring = new Ring();
-  const node = await ring.spawn();
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const cluster = new MemberCluster();
+  const node = await cluster.spawn();
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
   raw.onRequest = () => 'hang';
-  const start = ring.clock.now();
+  const start = cluster.clock.now();
   const joining = node.member.join([raw.address.host], { timeoutMs: 700 });
-  await assert.rejects(ring.settle(joining), { code: 'ERR_TIMEOUT' });
-  assert.equal(ring.clock.now() - start, 700);
-  await ring.close();
-  await ring.settle(raw.close());
+  await assert.rejects(cluster.settle(joining), { code: 'ERR_TIMEOUT' });
+  assert.equal(cluster.clock.now() - start, 700);
+  await cluster.close();
+  await cluster.settle(raw.close());
 });
 
 test('waitForMembers resolves at the count and rejects on timeout, abort or close', async () => {
-  const ring = new Ring();
-  const [a, b] = [await ring.spawn(), await ring.spawn()];
+  const cluster = new MemberCluster();
+  const [a, b] = [await cluster.spawn(), await cluster.spawn()];
   assert.equal((await a.member.waitForMembers(1)).length, 1);
   const two = a.member.waitForMembers(2);
-  await ring.settle(b.member.join([a.host]));
+  await cluster.settle(b.member.join([a.host]));
   assert.deepEqual(
-    (await ring.settle(two)).map(({ name }) => name),
+    (await cluster.settle(two)).map(({ name }) => name),
     ['n1', 'n2'],
   );
   const limited = a.member.waitForMembers(3, { timeoutMs: 50 });
-  await assert.rejects(ring.settle(limited), {
+  await assert.rejects(cluster.settle(limited), {
     code: 'ERR_TIMEOUT',
     message: 'only 2 of 3 members after 50 ms',
   });
@@ -369,7 +372,7 @@ test('waitForMembers resolves at the count and rejects on timeout, abort or clos
   abort.abort(new Error('enough'));
   await assert.rejects(aborted, { message: 'enough' });
   const closed = assert.rejects(a.member.waitForMembers(3), { code: 'ERR_CLOSED' });
-  await ring.settle(a.member.close());
+  await cluster.settle(a.member.close());
   await closed;
-  await ring.close();
+  await cluster.close();
 });

@@ -10,7 +10,7 @@ import { resolveNetworkDBConfig } from '../../../src/networkdb/index.ts';
 import { GossipError } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { checkNodeConfig } from '../../../src/simulator/spawn-options.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 
 const KEY = Buffer.from('k3y!'.repeat(8));
 const TEXTS = [KEY.toString('hex'), KEY.toString('base64'), KEY.toString('latin1')];
@@ -70,9 +70,9 @@ test('a config error for a malformed or misplaced key does not reveal the key', 
 });
 
 test('a keyring rejects a malformed key without revealing it', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   for (const wire of ['protobuf', 'memberlist'] as const) {
-    const { member } = await ring.spawn({ wire, encryption: { keys: [KEY] } });
+    const { member } = await cluster.spawn({ wire, encryption: { keys: [KEY] } });
     const { keyring } = member;
     for (const wrong of WRONG as string[]) {
       for (const call of [
@@ -92,31 +92,34 @@ test('a keyring rejects a malformed key without revealing it', async () => {
       [keyFingerprint(KEY)],
     );
   }
-  await ring.close();
+  await cluster.close();
 });
 
 test('logs, warnings and stats show no key during joins, a mismatch and a rotation', async () => {
   const [next, wrong] = [Buffer.from('n3xt'.repeat(8)), Buffer.from('b4d?'.repeat(8))];
   for (const wire of ['protobuf', 'memberlist'] as const) {
-    const ring = new Ring();
+    const cluster = new MemberCluster();
     const output: unknown[] = [];
     const keep = (...args: unknown[]): void => void output.push(args);
     const logger = { debug: keep, info: keep, warn: keep, error: keep };
     const spawn = async (seed: number, key: Uint8Array) => {
       const host = `10.0.5.${seed}`;
-      const runtime = createMemoryRuntime({ network: ring.network, host, seed, logger });
-      const { member } = await ring.spawn({ wire, runtime, encryption: { keys: [key] } }, { host });
+      const runtime = createMemoryRuntime({ network: cluster.network, host, seed, logger });
+      const { member } = await cluster.spawn(
+        { wire, runtime, encryption: { keys: [key] } },
+        { host },
+      );
       member.on('warning', keep);
-      if (seed > 1) await ring.settle(member.join(['10.0.5.1']).catch(keep));
+      if (seed > 1) await cluster.settle(member.join(['10.0.5.1']).catch(keep));
       return member;
     };
     const first = await spawn(1, KEY);
     await spawn(2, KEY);
     await spawn(3, wrong);
-    keep(await ring.settle(first.rotateKey({ key: next })));
+    keep(await cluster.settle(first.rotateKey({ key: next })));
     await spawn(4, KEY);
     keep(first.stats(), first.keyring.list());
-    await ring.close();
+    await cluster.close();
     const text = inspect(output, { depth: 9, maxArrayLength: null }).replace(/\s/g, '');
     assert.match(text, /ERR_KEY_MISMATCH/);
     for (const start of [KEY, next, wrong].map((key) => key.subarray(0, 6))) {
@@ -133,9 +136,9 @@ test('logs, warnings and stats show no key during joins, a mismatch and a rotati
 
 test('a key works as text wherever it works as bytes', async () => {
   const next = Buffer.alloc(32, 9);
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   for (const wire of ['protobuf', 'memberlist'] as const) {
-    const { member } = await ring.spawn({ wire, encryption: { keys: [KEY.toString('hex')] } });
+    const { member } = await cluster.spawn({ wire, encryption: { keys: [KEY.toString('hex')] } });
     const { keyring } = member;
     const shown = (): string[] => keyring.list().map(({ fingerprint }) => fingerprint);
     assert.deepEqual(shown(), [keyFingerprint(KEY)]);
@@ -147,5 +150,5 @@ test('a key works as text wherever it works as bytes', async () => {
     keyring.replaceKeys([KEY.toString('base64'), next], KEY.toString('hex'));
     assert.deepEqual(shown(), [KEY, next].map(keyFingerprint));
   }
-  await ring.close();
+  await cluster.close();
 });

@@ -6,8 +6,8 @@ import { fileText, GossipError } from '../../../src/runtime/index.ts';
 import type { Clock, FileStore } from '../../../src/runtime/index.ts';
 import { parseKeyFile } from '../../../src/memberlist/keys/key-file-text.ts';
 import { MemoryFiles } from '../../../src/simulator/index.ts';
-import type { RingNode } from '../../../testkit/memberlists.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import type { MemberNode } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { slow } from '../../support/slow.ts';
 
 /*
@@ -27,7 +27,7 @@ function keysOf(text: string | Uint8Array): string[] {
 }
 
 /** Returns the fingerprints of a member's keys, primary first. */
-function ringOf({ member }: RingNode): string {
+function memberlistsOf({ member }: MemberNode): string {
   const names = member.keyring.list().map(({ fingerprint }) => fingerprint);
   return names.join();
 }
@@ -87,83 +87,85 @@ test('the golden version 1 key file is parsed correctly', () => {
 });
 
 slow('every member saves a rotation to its key file and loads it after a restart', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const disks = [new MemoryFiles(), new MemoryFiles(), new MemoryFiles()];
   const encryption = { keys: [A], keyFile: PATH };
-  const nodes: RingNode[] = [];
-  for (const files of disks) nodes.push(await ring.spawn({ encryption }, { files }));
-  const [first, ...others] = nodes as [RingNode, ...RingNode[]];
-  for (const { member } of others) await ring.settle(member.join([first.host]));
-  ring.runFor(1000);
-  await ring.settle(first.member.rotateKey());
-  ring.runFor(1000);
-  const rotated = ringOf(first);
-  for (const { member } of nodes) await ring.settle(member.close());
+  const nodes: MemberNode[] = [];
+  for (const files of disks) nodes.push(await cluster.spawn({ encryption }, { files }));
+  const [first, ...others] = nodes as [MemberNode, ...MemberNode[]];
+  for (const { member } of others) await cluster.settle(member.join([first.host]));
+  cluster.runFor(1000);
+  await cluster.settle(first.member.rotateKey());
+  cluster.runFor(1000);
+  const rotated = memberlistsOf(first);
+  for (const { member } of nodes) await cluster.settle(member.close());
   // All were down, and the configuration still has the first key.
-  const later: RingNode[] = [];
-  for (const files of disks) later.push(await ring.spawn({ encryption }, { files }));
-  assert.deepEqual(later.map(ringOf), [rotated, rotated, rotated]);
-  const newcomer = await ring.spawn({ encryption: { keys: [A] } });
-  await ring.settle(newcomer.member.join([(later[0] as RingNode).host]));
-  assert.equal(ringOf(newcomer), rotated, 'the file keeps what admits new members');
-  await ring.close();
+  const later: MemberNode[] = [];
+  for (const files of disks) later.push(await cluster.spawn({ encryption }, { files }));
+  assert.deepEqual(later.map(memberlistsOf), [rotated, rotated, rotated]);
+  const newcomer = await cluster.spawn({ encryption: { keys: [A] } });
+  await cluster.settle(newcomer.member.join([(later[0] as MemberNode).host]));
+  assert.equal(memberlistsOf(newcomer), rotated, 'the file keeps what admits new members');
+  await cluster.close();
 });
 
 slow(
   'a key added to the files by hand is never sent, and is used once all members have it',
   async () => {
-    const ring = new Ring({ lossRate: 0.1 });
+    const cluster = new MemberCluster({ lossRate: 0.1 });
     const disks = [new MemoryFiles(), new MemoryFiles(), new MemoryFiles()];
     const encryption = { keys: [A], keyFile: PATH };
-    const nodes: RingNode[] = [];
-    for (const files of disks) nodes.push(await ring.spawn({ encryption }, { files }));
-    const [first, ...others] = nodes as [RingNode, ...RingNode[]];
-    for (const { member } of others) await ring.settle(member.join([first.host]));
-    ring.runFor(5000);
-    const before = ringOf(first);
+    const nodes: MemberNode[] = [];
+    for (const files of disks) nodes.push(await cluster.spawn({ encryption }, { files }));
+    const [first, ...others] = nodes as [MemberNode, ...MemberNode[]];
+    for (const { member } of others) await cluster.settle(member.join([first.host]));
+    cluster.runFor(5000);
+    const before = memberlistsOf(first);
     const warnings: string[] = [];
     first.member.on('warning', ({ code, message }) => warnings.push(`${code} ${message}`));
     disks[0]?.set(PATH, `${B}\n`);
     disks[1]?.set(PATH, `\ufeff${base64(B)}\r\n`);
-    ring.runFor(60_000);
+    cluster.runFor(60_000);
     assert.ok(
-      nodes.every((node) => ringOf(node).startsWith(before)),
+      nodes.every((node) => memberlistsOf(node).startsWith(before)),
       'one member lacks it',
     );
-    assert.equal(ringOf(nodes[2] as RingNode), before, 'nobody has sent it');
+    assert.equal(memberlistsOf(nodes[2] as MemberNode), before, 'nobody has sent it');
     assert.match(
       warnings[0] ?? '',
       /^WARN_KEY_ROTATION .* is waiting for n3: put the key into their/,
     );
     disks[2]?.set(PATH, `${B}\n`);
     const isNew = (): boolean =>
-      nodes.every((node) => !ringOf(node).includes(before) && !ringOf(node).includes(','));
-    assert.ok(ring.runUntil(isNew, 60_000));
-    ring.runFor(10_000);
+      nodes.every(
+        (node) => !memberlistsOf(node).includes(before) && !memberlistsOf(node).includes(','),
+      );
+    assert.ok(cluster.runUntil(isNew, 60_000));
+    cluster.runFor(10_000);
     assert.ok(nodes.every(({ member }) => member.memberCount === 3));
-    const leaked = await ring.spawn({ encryption: { keys: [A] } });
-    await assert.rejects(ring.settle(leaked.member.join([first.host])), {
+    const leaked = await cluster.spawn({ encryption: { keys: [A] } });
+    await assert.rejects(cluster.settle(leaked.member.join([first.host])), {
       code: 'ERR_JOIN_FAILED',
     });
-    await ring.close();
+    await cluster.close();
   },
 );
 
 test('an invalid key file edit warns without revealing keys, and the current keys stay', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const files = new MemoryFiles();
-  const { member } = await ring.spawn({ encryption: { keys: [A], keyFile: PATH } }, { files });
+  const { member } = await cluster.spawn({ encryption: { keys: [A], keyFile: PATH } }, { files });
   const warnings: string[] = [];
   member.on('warning', ({ code, message }) => warnings.push(`${code} ${message}`));
-  ring.runFor(5000);
+  cluster.runFor(5000);
   const [before] = member.keyring.list();
   files.set(PATH, `${B}\n${C.slice(2)}\n`);
-  ring.runFor(5000);
+  cluster.runFor(5000);
   assert.equal(warnings.length, 1);
   assert.match(warnings[0] ?? '', /^WARN_KEY_FILE the key file \/etc\/keys: line 2 is not a key/);
   assert.ok(!warnings[0]?.includes(C.slice(2, 10)) && !warnings[0]?.includes(B.slice(0, 8)));
   assert.equal(member.keyring.list()[0]?.fingerprint, before?.fingerprint);
-  await ring.close();
+  await cluster.close();
 });
 
 /** A disk that fails every write. */
@@ -179,55 +181,58 @@ class FullDisk extends MemoryFiles {
 }
 
 test('a rotation continues on a full disk and warns that a restart would load old keys', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const files = new FullDisk();
   files.set(PATH, A);
-  const { member } = await ring.spawn({ encryption: { keyFile: PATH } }, { files });
+  const { member } = await cluster.spawn({ encryption: { keyFile: PATH } }, { files });
   const warnings: string[] = [];
   member.on('warning', ({ message }) => warnings.push(message));
-  const { fingerprint } = await ring.settle(member.rotateKey());
-  ring.runFor(5000);
+  const { fingerprint } = await cluster.settle(member.rotateKey());
+  cluster.runFor(5000);
   assert.equal(member.keyring.list()[0]?.fingerprint, fingerprint);
   assert.deepEqual(warnings, [
     'cannot write /etc/keys: no space left on device; the member has the current keys, but would restart with the old ones',
   ]);
-  await ring.close();
+  await cluster.close();
 });
 
 test('a rotation just before close is saved with its timestamp', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const files = new MemoryFiles();
-  const { member } = await ring.spawn({ encryption: { keys: [A], keyFile: PATH } }, { files });
-  const { fingerprint } = await ring.settle(member.rotateKey());
-  await ring.settle(member.close());
-  ring.runFor(100);
+  const { member } = await cluster.spawn({ encryption: { keys: [A], keyFile: PATH } }, { files });
+  const { fingerprint } = await cluster.settle(member.rotateKey());
+  await cluster.settle(member.close());
+  cluster.runFor(100);
   assert.match(files.get(PATH) ?? '', new RegExp(`^rotation 1 removed ${fingerprint} \\d+$`, 'm'));
-  await ring.close();
+  await cluster.close();
 });
 
 test('starting without a key fails with an error that says where to put one', async () => {
-  const ring = new Ring();
-  const start = ring.spawn({ encryption: { keyFile: PATH } }, { files: new MemoryFiles() });
+  const cluster = new MemberCluster();
+  const start = cluster.spawn({ encryption: { keyFile: PATH } }, { files: new MemoryFiles() });
   await assert.rejects(start, {
     code: 'ERR_FILE',
     message: `the key file ${PATH}: it does not exist, and encryption.keys is empty`,
   });
-  await ring.close();
+  await cluster.close();
 });
 
 test('a member reads its own key file, whatever characters its label has', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   for (const label of ['prod#1', 'a;b', 'a"#\\', 'a\u2028b']) {
     const files = new MemoryFiles();
-    const first = await ring.spawn({ label, encryption: { keys: [A], keyFile: PATH } }, { files });
-    const keys = ringOf(first);
-    await ring.settle(first.member.close());
+    const first = await cluster.spawn(
+      { label, encryption: { keys: [A], keyFile: PATH } },
+      { files },
+    );
+    const keys = memberlistsOf(first);
+    await cluster.settle(first.member.close());
     assert.equal(
-      ringOf(await ring.spawn({ label, encryption: { keyFile: PATH } }, { files })),
+      memberlistsOf(await cluster.spawn({ label, encryption: { keyFile: PATH } }, { files })),
       keys,
     );
   }
-  await ring.close();
+  await cluster.close();
 });
 
 test('a comment may follow the label', () => {
@@ -237,20 +242,20 @@ test('a comment may follow the label', () => {
 });
 
 test('putting the key of a stopped rotation first in the file starts a new rotation', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const newKey = parseKeyFile(B, RULES).ring[0]!.fingerprint;
   const disks = [new MemoryFiles(), new MemoryFiles()] as const;
-  const nodes: RingNode[] = [];
+  const nodes: MemberNode[] = [];
   for (const files of disks) {
     files.set(PATH, `rotation 1 stopped ${newKey} -\n${A}`);
-    nodes.push(await ring.spawn({ encryption: { keyFile: PATH } }, { files }));
+    nodes.push(await cluster.spawn({ encryption: { keyFile: PATH } }, { files }));
   }
-  await ring.settle(nodes[1]!.member.join([nodes[0]!.host]));
-  const oldKey = ringOf(nodes[0]!);
+  await cluster.settle(nodes[1]!.member.join([nodes[0]!.host]));
+  const oldKey = memberlistsOf(nodes[0]!);
   disks[0].set(PATH, B);
-  ring.runFor(10_000);
-  assert.deepEqual(nodes.map(ringOf), [`${oldKey},${newKey}`, oldKey]);
+  cluster.runFor(10_000);
+  assert.deepEqual(nodes.map(memberlistsOf), [`${oldKey},${newKey}`, oldKey]);
   disks[1].set(PATH, B);
-  assert.ok(ring.runUntil(() => nodes.every((node) => ringOf(node) === newKey), 60_000));
-  await ring.close();
+  assert.ok(cluster.runUntil(() => nodes.every((node) => memberlistsOf(node) === newKey), 60_000));
+  await cluster.close();
 });

@@ -6,7 +6,7 @@ import { NetworkDB } from '../../../src/networkdb/index.ts';
 import type { FileStore } from '../../../src/runtime/index.ts';
 import { TransportError } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime, MemoryFiles } from '../../../src/simulator/index.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 
 const PATH = '/keys.log';
 const keyOf = (n: number): Uint8Array => new Uint8Array(32).fill(n);
@@ -14,11 +14,11 @@ const lines = (...keys: number[]): string =>
   keys.map((n) => `${n.toString(16).padStart(2, '0').repeat(32)}\n`).join('');
 
 test('initial keys are logged at startup, and later keys once when added', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const files = new MemoryFiles();
   const encryption = { keys: [keyOf(1), keyOf(0xab)], keyLogFile: PATH };
-  const { member } = await ring.spawn({ encryption }, { files });
-  ring.runFor(1);
+  const { member } = await cluster.spawn({ encryption }, { files });
+  cluster.runFor(1);
   assert.equal(files.get(PATH), lines(1, 0xab));
   member.keyring.add(keyOf(3));
   member.keyring.add(keyOf(3));
@@ -28,45 +28,46 @@ test('initial keys are logged at startup, and later keys once when added', async
   assert.throws(() => {
     member.keyring.add(new Uint8Array(5));
   });
-  ring.runFor(1);
+  cluster.runFor(1);
   assert.equal(files.get(PATH), lines(1, 0xab, 3, 4));
-  await ring.close();
+  await cluster.close();
   // A later process adds to the file.
-  await ring.spawn({ encryption: { keys: [keyOf(5)], keyLogFile: PATH } }, { files });
-  ring.runFor(1);
+  await cluster.spawn({ encryption: { keys: [keyOf(5)], keyLogFile: PATH } }, { files });
+  cluster.runFor(1);
   assert.equal(files.get(PATH), lines(1, 0xab, 3, 4, 5));
-  await ring.close();
+  await cluster.close();
 });
 
 test('without the option nothing is written', async (t) => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const files = new MemoryFiles();
   const writes = t.mock.method(files, 'set').mock;
-  const { member } = await ring.spawn({ encryption: { keys: [keyOf(1)] } }, { files });
+  const { member } = await cluster.spawn({ encryption: { keys: [keyOf(1)] } }, { files });
   member.keyring.add(keyOf(2));
-  await ring.settle(member.rotateKey());
-  await ring.settle(member.close());
+  await cluster.settle(member.rotateKey());
+  await cluster.settle(member.close());
   assert.equal(writes.callCount(), 0);
-  await ring.spawn({ encryption: { keys: [keyOf(1)], keyLogFile: PATH } }, { files });
-  ring.runFor(1);
+  await cluster.spawn({ encryption: { keys: [keyOf(1)], keyLogFile: PATH } }, { files });
+  cluster.runFor(1);
   assert.equal(writes.callCount(), 1, 'the mock sees writes');
-  await ring.close();
+  await cluster.close();
 });
 
 test('an unwritable key log warns once and catches up when it becomes writable', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const memory = new MemoryFiles();
-  const runtime = createMemoryRuntime({ network: ring.network, host: '10.0.0.9', seed: 9 });
-  const store = memory.store(ring.clock);
+  const runtime = createMemoryRuntime({ network: cluster.network, host: '10.0.0.9', seed: 9 });
+  const store = memory.store(cluster.clock);
   let isFull = true;
   const files: FileStore = {
     ...store,
     append: (path, text, done) => {
-      if (isFull) ring.clock.schedule(1, () => done(new TransportError('ERR_FILE', 'disk full')));
+      if (isFull)
+        cluster.clock.schedule(1, () => done(new TransportError('ERR_FILE', 'disk full')));
       else store.append(path, text, done);
     },
   };
-  const db = await ring.settle(
+  const db = await cluster.settle(
     NetworkDB.create({
       ...{ bindAddress: '10.0.0.9', runtime: { ...runtime, files } },
       encryption: { keys: [keyOf(1)], keyLogFile: PATH },
@@ -74,16 +75,16 @@ test('an unwritable key log warns once and catches up when it becomes writable',
   );
   const warnings: unknown[] = [];
   db.on('warning', ({ code, fields }) => warnings.push([code, fields]));
-  ring.runFor(10);
+  cluster.runFor(10);
   db.keyring.add(keyOf(2));
-  ring.runFor(10);
+  cluster.runFor(10);
   assert.deepEqual(warnings, [['WARN_KEY_LOG', { path: PATH }]]);
   isFull = false;
   db.keyring.add(keyOf(3));
-  ring.runFor(10);
+  cluster.runFor(10);
   assert.equal(memory.get(PATH), lines(1, 2, 3));
-  await ring.settle(db.close());
-  await ring.close();
+  await cluster.settle(db.close());
+  await cluster.close();
 });
 
 test('keyLogFile must be a path or null', () => {

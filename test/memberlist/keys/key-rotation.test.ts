@@ -1,26 +1,26 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { RingNode } from '../../../testkit/memberlists.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import type { MemberNode } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 
 const OLD = new Uint8Array(32).fill(1);
 const NEXT = new Uint8Array(32).fill(2);
 
 /** Returns `heardMembers` for each key, primary first. */
-function heard({ member }: RingNode): number[] {
+function heard({ member }: MemberNode): number[] {
   return member.keyring.list().map(({ heardMembers }) => heardMembers);
 }
 
-test('keys rotate on a lossy ring without losing a member', async () => {
-  const ring = new Ring({ lossRate: 0.1 });
-  const nodes = await ring.spawnJoined(6, { encryption: { keys: [OLD] } });
+test('keys rotate on a lossy cluster without losing a member', async () => {
+  const cluster = new MemberCluster({ lossRate: 0.1 });
+  const nodes = await cluster.spawnJoined(6, { encryption: { keys: [OLD] } });
   let failures = 0;
   for (const { member } of nodes) member.on('fail', () => (failures += 1));
-  const eachInTurn = (step: (node: RingNode) => void): void => {
+  const eachInTurn = (step: (node: MemberNode) => void): void => {
     for (const node of nodes) {
       step(node);
-      ring.runFor(2000);
+      cluster.runFor(2000);
     }
   };
   eachInTurn(({ member }) => member.keyring.add(NEXT));
@@ -29,25 +29,25 @@ test('keys rotate on a lossy ring without losing a member', async () => {
     'all still use the old key',
   );
   eachInTurn(({ member }) => member.keyring.use(NEXT));
-  assert.ok(ring.runUntil(() => nodes.every((node) => heard(node).join() === '5,0'), 20_000));
+  assert.ok(cluster.runUntil(() => nodes.every((node) => heard(node).join() === '5,0'), 20_000));
   assert.ok(nodes.every(({ member }) => member.keyring.list()[0]?.isPrimary));
   eachInTurn(({ member }) => member.keyring.remove(OLD));
-  ring.runFor(20_000);
+  cluster.runFor(20_000);
   assert.equal(failures, 0);
   assert.ok(nodes.every(({ member }) => member.memberCount === 6));
   assert.ok(nodes.every(({ member }) => member.keyring.list().length === 1));
   assert.ok(
     nodes.every(({ member }) => !('packets.dropped.ERR_KEY_MISMATCH' in member.stats().counters)),
   );
-  await ring.close();
+  await cluster.close();
 });
 
 test('the key list shows how many members still use an old key', async () => {
-  const ring = new Ring();
-  const nodes = await ring.spawnJoined(4, { encryption: { keys: [OLD, NEXT] } });
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(4, { encryption: { keys: [OLD, NEXT] } });
   for (const { member } of nodes.slice(0, 3)) member.keyring.use(NEXT);
-  ring.runFor(10_000);
-  const [first, , , last] = nodes as [RingNode, RingNode, RingNode, RingNode];
+  cluster.runFor(10_000);
+  const [first, , , last] = nodes as [MemberNode, MemberNode, MemberNode, MemberNode];
   const list = first.member.keyring.list();
   assert.deepEqual(
     list.map(({ isPrimary, heardMembers }) => [isPrimary, heardMembers]),
@@ -67,14 +67,14 @@ test('the key list shows how many members still use an old key', async () => {
     [0, 3],
   );
   last.runtime.crash();
-  assert.ok(ring.runUntil(() => first.member.memberCount === 3, 60_000));
+  assert.ok(cluster.runUntil(() => first.member.memberCount === 3, 60_000));
   assert.deepEqual(heard(first), [2, 0], 'the gone do not count');
-  await ring.close();
+  await cluster.close();
 });
 
 test('a member fails once the others remove its key, and they warn of the mismatch', async () => {
-  const ring = new Ring();
-  const nodes = await ring.spawnJoined(3, { encryption: { keys: [OLD] } });
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(3, { encryption: { keys: [OLD] } });
   const codes = new Set<unknown>();
   nodes[0]!.member.on('warning', ({ code, fields }) =>
     codes.add(`${code} ${String(fields['code'])}`),
@@ -84,14 +84,14 @@ test('a member fails once the others remove its key, and they warn of the mismat
     member.keyring.use(NEXT);
     member.keyring.remove(OLD);
   }
-  assert.ok(ring.runUntil(() => nodes[0]!.member.memberCount === 2, 60_000));
+  assert.ok(cluster.runUntil(() => nodes[0]!.member.memberCount === 2, 60_000));
   assert.deepEqual([...codes], ['WARN_FOREIGN_TRAFFIC ERR_KEY_MISMATCH']);
-  await ring.close();
+  await cluster.close();
 });
 
 test('the keyring rejects removing the primary key, using an unknown key and adding an invalid one', async () => {
-  const ring = new Ring();
-  const { member } = await ring.spawn({ encryption: { keys: [OLD] } });
+  const cluster = new MemberCluster();
+  const { member } = await cluster.spawn({ encryption: { keys: [OLD] } });
   assert.throws(() => member.keyring.remove(OLD), { code: 'ERR_KEY_PRIMARY' });
   assert.throws(() => member.keyring.use(NEXT), { code: 'ERR_KEY_UNKNOWN' });
   assert.throws(() => member.keyring.add(new Uint8Array(16)), { code: 'ERR_KEY_INVALID' });
@@ -101,23 +101,23 @@ test('the keyring rejects removing the primary key, using an unknown key and add
   assert.equal(member.keyring.list().length, 1);
   assert.match(only!.fingerprint, /^[0-9a-f]{8}$/);
   assert.ok(Object.isFrozen(only));
-  await ring.close();
+  await cluster.close();
 });
 
 test('during a rotation, user messages show which key a member uses', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const options = { encryption: { keys: [OLD] }, probe: { intervalMs: false } } as const;
-  const [a, b] = (await ring.spawnJoined(2, options)) as [RingNode, RingNode];
+  const [a, b] = (await cluster.spawnJoined(2, options)) as [MemberNode, MemberNode];
   const heardAfterMessage = (): number[] => {
     b.member.sendBestEffort(a.member.name, new Uint8Array(1));
-    ring.runFor(100);
+    cluster.runFor(100);
     return heard(a);
   };
-  ring.runFor(10_000);
+  cluster.runFor(10_000);
   for (const { member } of [a, b]) member.keyring.add(NEXT);
   a.member.keyring.use(NEXT);
   assert.deepEqual(heardAfterMessage(), [0, 1]);
   b.member.keyring.use(NEXT);
   assert.deepEqual(heardAfterMessage(), [1, 0]);
-  await ring.close();
+  await cluster.close();
 });

@@ -3,12 +3,12 @@ import { test } from 'node:test';
 
 import type { KeyRotationResult, RotateKeyOptions } from '../../../src/memberlist/index.ts';
 import type { GossipError } from '../../../src/runtime/index.ts';
-import type { RingNode } from '../../../testkit/memberlists.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import type { MemberNode } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { slow } from '../../support/slow.ts';
 
 /*
- * One member rotates the key of the whole ring. All tests run in virtual time.
+ * One member rotates the key of the whole cluster. All tests run in virtual time.
  */
 
 const CONFIGURED = new Uint8Array(32).fill(1);
@@ -17,7 +17,7 @@ const OTHER = new Uint8Array(32).fill(3);
 const SEALED = { encryption: { keys: [CONFIGURED] } };
 
 /** Returns the distinct keyrings among the members: exactly one once they all agree. */
-function ringsOf(nodes: readonly RingNode[]): Set<string> {
+function clustersOf(nodes: readonly MemberNode[]): Set<string> {
   const names = nodes.map(({ member }) => {
     return member.keyring
       .list()
@@ -27,173 +27,173 @@ function ringsOf(nodes: readonly RingNode[]): Set<string> {
   return new Set(names);
 }
 
-function countFailures(nodes: readonly RingNode[]): () => number {
+function countFailures(nodes: readonly MemberNode[]): () => number {
   let failures = 0;
   for (const { member } of nodes) member.on('fail', () => (failures += 1));
   return () => failures;
 }
 
 slow('one member rotates the cluster key on a lossy network without losing a member', async () => {
-  const ring = new Ring({ lossRate: 0.2 });
-  const nodes = await ring.spawnJoined(6, SEALED);
+  const cluster = new MemberCluster({ lossRate: 0.2 });
+  const nodes = await cluster.spawnJoined(6, SEALED);
   const failures = countFailures(nodes);
-  const first = nodes[0] as RingNode;
-  const result: KeyRotationResult = await ring.settle(first.member.rotateKey({ key: NEXT }));
-  assert.deepEqual([...ringsOf(nodes)], [result.fingerprint]);
+  const first = nodes[0] as MemberNode;
+  const result: KeyRotationResult = await cluster.settle(first.member.rotateKey({ key: NEXT }));
+  assert.deepEqual([...clustersOf(nodes)], [result.fingerprint]);
   assert.deepEqual(result.missing, []);
-  ring.runFor(10_000);
+  cluster.runFor(10_000);
   assert.equal(failures(), 0);
   assert.ok(nodes.every(({ member }) => member.memberCount === 6));
-  await ring.close();
+  await cluster.close();
 });
 
 test('a new member joins with the configured key and gets the current one, until the old is revoked', async () => {
-  const ring = new Ring({ lossRate: 0.2 });
-  const nodes = await ring.spawnJoined(3, SEALED);
-  const [first] = nodes as [RingNode];
-  for (let i = 0; i < 3; i += 1) await ring.settle(first.member.rotateKey());
-  const joiner = await ring.spawn(SEALED);
-  await ring.settle(joiner.member.join([first.host]));
-  assert.ok(ring.runUntil(() => first.member.memberCount === 4, 30_000));
-  assert.equal(ringsOf([...nodes, joiner]).size, 1);
+  const cluster = new MemberCluster({ lossRate: 0.2 });
+  const nodes = await cluster.spawnJoined(3, SEALED);
+  const [first] = nodes as [MemberNode];
+  for (let i = 0; i < 3; i += 1) await cluster.settle(first.member.rotateKey());
+  const joiner = await cluster.spawn(SEALED);
+  await cluster.settle(joiner.member.join([first.host]));
+  assert.ok(cluster.runUntil(() => first.member.memberCount === 4, 30_000));
+  assert.equal(clustersOf([...nodes, joiner]).size, 1);
 
-  await ring.settle(joiner.member.rotateKey({ key: NEXT, revoke: true }));
-  const late = await ring.spawn(SEALED);
-  await assert.rejects(ring.settle(late.member.join([first.host])), { code: 'ERR_JOIN_FAILED' });
-  const upToDate = await ring.spawn({ encryption: { keys: [NEXT] } });
-  await ring.settle(upToDate.member.join([first.host]));
-  await ring.close();
+  await cluster.settle(joiner.member.rotateKey({ key: NEXT, revoke: true }));
+  const late = await cluster.spawn(SEALED);
+  await assert.rejects(cluster.settle(late.member.join([first.host])), { code: 'ERR_JOIN_FAILED' });
+  const upToDate = await cluster.spawn({ encryption: { keys: [NEXT] } });
+  await cluster.settle(upToDate.member.join([first.host]));
+  await cluster.close();
 });
 
 test('two concurrent rotations converge on one key', async () => {
-  const ring = new Ring({ lossRate: 0.2 });
-  const nodes = await ring.spawnJoined(5, SEALED);
-  const [a, b] = nodes as [RingNode, RingNode];
+  const cluster = new MemberCluster({ lossRate: 0.2 });
+  const nodes = await cluster.spawnJoined(5, SEALED);
+  const [a, b] = nodes as [MemberNode, MemberNode];
   const failures = countFailures(nodes);
   const both = [a.member.rotateKey({ key: NEXT }), b.member.rotateKey({ key: OTHER })];
-  const results = await ring.settle(Promise.all(both));
-  ring.runFor(1000);
-  const [last] = [...ringsOf(nodes)];
-  assert.equal(ringsOf(nodes).size, 1);
+  const results = await cluster.settle(Promise.all(both));
+  cluster.runFor(1000);
+  const [last] = [...clustersOf(nodes)];
+  assert.equal(clustersOf(nodes).size, 1);
   assert.ok(results.some(({ fingerprint }) => fingerprint === last));
   assert.equal(failures(), 0);
-  await ring.close();
+  await cluster.close();
 });
 
 slow('another member finishes a rotation if its initiator dies', async () => {
   for (const afterMs of [2, 10, 30, 60, 120, 200]) {
-    const ring = new Ring({ lossRate: 0.1, seed: afterMs });
-    const nodes = await ring.spawnJoined(5, SEALED);
-    const [first, ...others] = nodes as [RingNode, ...RingNode[]];
-    const [before] = [...ringsOf(others)];
+    const cluster = new MemberCluster({ lossRate: 0.1, seed: afterMs });
+    const nodes = await cluster.spawnJoined(5, SEALED);
+    const [first, ...others] = nodes as [MemberNode, ...MemberNode[]];
+    const [before] = [...clustersOf(others)];
     void first.member.rotateKey({ key: NEXT }).catch(() => undefined);
-    ring.runFor(afterMs);
+    cluster.runFor(afterMs);
     first.runtime.crash();
     const isOver = (): boolean => {
-      const [now, ...more] = [...ringsOf(others)];
+      const [now, ...more] = [...clustersOf(others)];
       return more.length === 0 && !now?.includes(',');
     };
-    assert.ok(ring.runUntil(isOver, 60_000), `died after ${afterMs} ms`);
-    assert.notEqual([...ringsOf(others)][0], before);
-    await ring.close();
+    assert.ok(cluster.runUntil(isOver, 60_000), `died after ${afterMs} ms`);
+    assert.notEqual([...clustersOf(others)][0], before);
+    await cluster.close();
   }
 });
 
 slow('a member that was paused during rotations catches up by itself', async () => {
-  const ring = new Ring({ lossRate: 0.2 });
-  const nodes = await ring.spawnJoined(4, SEALED);
-  const [first, , , sleeper] = nodes as [RingNode, RingNode, RingNode, RingNode];
+  const cluster = new MemberCluster({ lossRate: 0.2 });
+  const nodes = await cluster.spawnJoined(4, SEALED);
+  const [first, , , sleeper] = nodes as [MemberNode, MemberNode, MemberNode, MemberNode];
   sleeper.runtime.pause(300_000);
-  const { missing } = await ring.settle(first.member.rotateKey());
+  const { missing } = await cluster.settle(first.member.rotateKey());
   assert.deepEqual(missing, ['n4']);
-  await ring.settle(first.member.rotateKey());
-  ring.runFor(310_000);
-  assert.ok(ring.runUntil(() => nodes.every(({ member }) => member.memberCount === 4), 60_000));
-  assert.equal(ringsOf(nodes).size, 1);
-  await ring.close();
+  await cluster.settle(first.member.rotateKey());
+  cluster.runFor(310_000);
+  assert.ok(cluster.runUntil(() => nodes.every(({ member }) => member.memberCount === 4), 60_000));
+  assert.equal(clustersOf(nodes).size, 1);
+  await cluster.close();
 });
 
 slow('two halves that each rotated agree on one key when the network heals', async () => {
-  const ring = new Ring({ lossRate: 0.1 });
-  const nodes = await ring.spawnJoined(6, SEALED);
+  const cluster = new MemberCluster({ lossRate: 0.1 });
+  const nodes = await cluster.spawnJoined(6, SEALED);
   const hosts = nodes.map(({ host }) => host);
-  ring.network.partition([hosts.slice(0, 3), hosts.slice(3)]);
-  ring.runFor(30_000);
-  const [one, other] = [nodes[0], nodes[3]] as [RingNode, RingNode];
+  cluster.network.partition([hosts.slice(0, 3), hosts.slice(3)]);
+  cluster.runFor(30_000);
+  const [one, other] = [nodes[0], nodes[3]] as [MemberNode, MemberNode];
   const results = [one.member.rotateKey({ key: NEXT }), other.member.rotateKey({ key: OTHER })];
-  await ring.settle(Promise.all(results));
-  assert.equal(ringsOf(nodes).size, 2);
-  ring.network.heal();
+  await cluster.settle(Promise.all(results));
+  assert.equal(clustersOf(nodes).size, 2);
+  cluster.network.heal();
   const isWhole = (): boolean => nodes.every(({ member }) => member.memberCount === 6);
-  assert.ok(ring.runUntil(() => isWhole() && ringsOf(nodes).size === 1, 120_000));
-  await ring.close();
+  assert.ok(cluster.runUntil(() => isWhole() && clustersOf(nodes).size === 1, 120_000));
+  await cluster.close();
 });
 
 test('a member without rotation support blocks the rotation, and the error names it', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const isNew = (metadata: Uint8Array): boolean => metadata[0] === 1;
   const delegatesOf = (metadata: number) => ({
     user: { localMetadata: () => Uint8Array.of(metadata), followsKeyRotation: isNew },
   });
-  const nodes: RingNode[] = [];
+  const nodes: MemberNode[] = [];
   for (const metadata of [1, 1, 0])
-    nodes.push(await ring.spawn(SEALED, { delegates: delegatesOf(metadata) }));
-  const [first, , old] = nodes as [RingNode, RingNode, RingNode];
-  for (const { member } of nodes.slice(1)) await ring.settle(member.join([first.host]));
-  ring.runFor(2000);
-  const [before] = [...ringsOf(nodes)];
-  await assert.rejects(ring.settle(first.member.rotateKey()), (error: GossipError) => {
+    nodes.push(await cluster.spawn(SEALED, { delegates: delegatesOf(metadata) }));
+  const [first, , old] = nodes as [MemberNode, MemberNode, MemberNode];
+  for (const { member } of nodes.slice(1)) await cluster.settle(member.join([first.host]));
+  cluster.runFor(2000);
+  const [before] = [...clustersOf(nodes)];
+  await assert.rejects(cluster.settle(first.member.rotateKey()), (error: GossipError) => {
     assert.equal(error.code, 'ERR_ROTATION_BLOCKED');
     assert.deepEqual(error.fields['members'], ['n3']);
     return true;
   });
-  assert.deepEqual([...ringsOf(nodes)], [before]);
-  await ring.settle(old.member.leave());
-  await ring.settle(old.member.close());
-  const { fingerprint } = await ring.settle(first.member.rotateKey());
-  assert.deepEqual([...ringsOf(nodes.slice(0, 2))], [fingerprint]);
-  await ring.close();
+  assert.deepEqual([...clustersOf(nodes)], [before]);
+  await cluster.settle(old.member.leave());
+  await cluster.settle(old.member.close());
+  const { fingerprint } = await cluster.settle(first.member.rotateKey());
+  assert.deepEqual([...clustersOf(nodes.slice(0, 2))], [fingerprint]);
+  await cluster.close();
 });
 
 test('an aborted or timed-out rotation leaves the old key in use everywhere', async () => {
-  const ring = new Ring();
-  const nodes = await ring.spawnJoined(4, SEALED);
-  const [first, , , last] = nodes as [RingNode, RingNode, RingNode, RingNode];
-  const [before] = [...ringsOf(nodes)];
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(4, SEALED);
+  const [first, , , last] = nodes as [MemberNode, MemberNode, MemberNode, MemberNode];
+  const [before] = [...clustersOf(nodes)];
   last.runtime.pause(3000);
-  await assert.rejects(ring.settle(first.member.rotateKey({ timeoutMs: 500 })), {
+  await assert.rejects(cluster.settle(first.member.rotateKey({ timeoutMs: 500 })), {
     code: 'ERR_TIMEOUT',
     message:
       'the key was not rotated within 500 ms: n4 did not confirm the new key; the old key stays in use',
   });
   const stop = new AbortController();
   const aborted = first.member.rotateKey({ signal: stop.signal });
-  ring.runFor(200);
+  cluster.runFor(200);
   stop.abort(new Error('enough'));
   await assert.rejects(aborted, { message: 'enough' });
-  ring.runFor(30_000);
-  assert.deepEqual([...ringsOf(nodes)], [before]);
-  await ring.close();
+  cluster.runFor(30_000);
+  assert.deepEqual([...clustersOf(nodes)], [before]);
+  await cluster.close();
 });
 
 slow('rotateEveryMs rotates the key once per period', async () => {
-  const ring = new Ring({ lossRate: 0.2 });
+  const cluster = new MemberCluster({ lossRate: 0.2 });
   const rotateEveryMs = 60_000;
-  const nodes = await ring.spawnJoined(4, { encryption: { keys: [CONFIGURED], rotateEveryMs } });
+  const nodes = await cluster.spawnJoined(4, { encryption: { keys: [CONFIGURED], rotateEveryMs } });
   const seen = new Set<string>();
   for (let second = 0; second < 230; second += 1) {
-    ring.runFor(1000);
-    for (const each of ringsOf(nodes)) seen.add(each);
+    cluster.runFor(1000);
+    for (const each of clustersOf(nodes)) seen.add(each);
   }
   const whole = [...seen].filter((each) => !each.includes(','));
   assert.equal(whole.length, 4, 'the first key, and one for each of the next three minutes');
   assert.ok(nodes.every(({ member }) => member.memberCount === 4));
-  await ring.close();
+  await cluster.close();
 });
 
 test('an invalid rotation is rejected up front without revealing the key', async () => {
-  const ring = new Ring();
-  const { member } = await ring.spawn(SEALED);
+  const cluster = new MemberCluster();
+  const { member } = await cluster.spawn(SEALED);
   const short = 'ab'.repeat(31);
   await assert.rejects(member.rotateKey({ key: short }), (error: GossipError) => {
     return error.code === 'ERR_KEY_INVALID' && !error.message.includes('abab');
@@ -201,18 +201,18 @@ test('an invalid rotation is rejected up front without revealing the key', async
   await assert.rejects(member.rotateKey({ revoke: true }), { code: 'ERR_ARGUMENT_INVALID' });
   const misspelt = { revoked: true } as RotateKeyOptions;
   await assert.rejects(member.rotateKey(misspelt), { code: 'ERR_ARGUMENT_INVALID' });
-  const { member: plain } = await ring.spawn();
+  const { member: plain } = await cluster.spawn();
   await assert.rejects(plain.rotateKey(), { code: 'ERR_ROTATION_BLOCKED' });
-  await ring.close();
+  await cluster.close();
 });
 
 test('a rotation whose signal is already aborted rejects with the reason and keeps the key', async () => {
-  const ring = new Ring();
-  const nodes = await ring.spawnJoined(2, SEALED);
-  const before = ringsOf(nodes);
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(2, SEALED);
+  const before = clustersOf(nodes);
   const reason = new Error('not now');
   await assert.rejects(nodes[0]!.member.rotateKey({ signal: AbortSignal.abort(reason) }), reason);
-  ring.runFor(5000);
-  assert.deepEqual(ringsOf(nodes), before);
-  await ring.close();
+  cluster.runFor(5000);
+  assert.deepEqual(clustersOf(nodes), before);
+  await cluster.close();
 });

@@ -32,14 +32,14 @@ interface Vectors {
 const vectors = readVectors<Vectors>('memberlist-formulas.json');
 const NS_PER_MS = 1e6;
 
-test('a message is sent mult times per decimal digit of the ring size, as in Go', () => {
+test('a message is sent mult times per decimal digit of the cluster size, as in Go', () => {
   assert.ok(vectors.retransmitLimit.length > 50);
   for (const { mult, n, result } of vectors.retransmitLimit) {
     assert.equal(retransmitLimit(mult, n), result, `mult ${mult}, n ${n}`);
   }
 });
 
-test('the minimum suspicion timeout grows with the logarithm of the ring size, as in Go', () => {
+test('the minimum suspicion timeout grows with the logarithm of the cluster size, as in Go', () => {
   assert.ok(vectors.suspicionTimeout.length > 100);
   for (const { mult, n, intervalNs, resultNs } of vectors.suspicionTimeout) {
     const options = { mult, memberCount: n, probeIntervalMs: intervalNs / NS_PER_MS };
@@ -99,7 +99,7 @@ test('the suspicion timeout has the published values for one to three expected c
   }
 });
 
-test('a ring too small to confirm a suspicion uses the minimum timeout', () => {
+test('a cluster too small to confirm a suspicion uses the minimum timeout', () => {
   assert.equal(expectedConfirmations(4, 3), 0);
   assert.equal(expectedConfirmations(4, 4), 2);
   assert.equal(expectedConfirmations(2, 100), 0);

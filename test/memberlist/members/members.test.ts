@@ -187,7 +187,7 @@ test('names such as __proto__ work like any other name', () => {
   assert.equal(table.size, 2);
 });
 
-test('pick returns each matching node at most once, and misses none in a small ring', () => {
+test('pick returns each matching node at most once, and misses none in a small cluster', () => {
   for (const size of [1, 3, 9, 15, 40, 200]) {
     const records = Array.from({ length: size }, (_, i) =>
       record(`n${i}`, i % 3 === 0 ? { state: 'dead' } : {}),

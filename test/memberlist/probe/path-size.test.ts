@@ -11,8 +11,8 @@ import {
 import type { MemberlistOptions, Warning } from '../../../src/memberlist/index.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy } from '../../../src/simulator/index.ts';
-import type { RingNode } from '../../../testkit/memberlists.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import type { MemberNode } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 import { slow } from '../../support/slow.ts';
 
 /*
@@ -24,11 +24,11 @@ const NARROW = { maxPacketBytes: 1_252 };
 
 /** Starts joined members and records the path MTU warnings of each. */
 async function start(
-  ring: Ring,
+  cluster: MemberCluster,
   count: number,
   options: MemberlistOptions = {},
-): Promise<{ nodes: RingNode[]; warnings: Map<string, Warning[]> }> {
-  const nodes = await ring.spawnJoined(count, options);
+): Promise<{ nodes: MemberNode[]; warnings: Map<string, Warning[]> }> {
+  const nodes = await cluster.spawnJoined(count, options);
   const warnings = new Map<string, Warning[]>();
   for (const { member } of nodes) {
     const told: Warning[] = [];
@@ -41,48 +41,50 @@ async function start(
 }
 
 /** Returns each member's maximum user message size, in bytes. */
-function rooms(nodes: readonly RingNode[]): number[] {
+function rooms(nodes: readonly MemberNode[]): number[] {
   return nodes.map(({ member }) => member.packetRoomBytes());
 }
 
-function sendLarge(from: RingNode, to: RingNode): void {
+function sendLarge(from: MemberNode, to: MemberNode): void {
   for (let i = 0; i < 2; i += 1) from.member.sendBestEffort(to.member.name, new Uint8Array(1_250));
 }
 
 describe('a path that drops full packets', () => {
   it('makes each member shrink its packets and warn once with the option to set', async () => {
     for (const wire of ['protobuf', 'memberlist'] as const) {
-      const ring = new Ring(NARROW);
-      const { nodes, warnings } = await start(ring, 5, { wire });
+      const cluster = new MemberCluster(NARROW);
+      const { nodes, warnings } = await start(cluster, 5, { wire });
       const [before = 0] = rooms(nodes);
-      ring.runFor(30_000);
+      cluster.runFor(30_000);
       assert.deepEqual(new Set(rooms(nodes)), new Set([before - (1_400 - 1_232)]));
-      ring.runFor(300_000);
+      cluster.runFor(300_000);
       for (const told of warnings.values()) {
         assert.equal(told.length, 1);
         const [{ message, fields } = assert.fail()] = told;
         assert.match(message, /set maxPacketBytes to 1232 on all members/);
         assert.equal(fields['packetBytes'], 1_232);
       }
-      await ring.close();
+      await cluster.close();
     }
   });
 
   it('is found by idle members if it narrows later, before they need it', async () => {
-    const ring = new Ring();
-    const { nodes } = await start(ring, 2);
-    const [a, b] = nodes as [RingNode, RingNode];
+    const cluster = new MemberCluster();
+    const { nodes } = await start(cluster, 2);
+    const [a, b] = nodes as [MemberNode, MemberNode];
     const [before = 0] = rooms(nodes);
-    ring.runFor(30_000);
-    ring.network.setLink(a.host, b.host, NARROW);
-    ring.runFor(10 * 60_000);
+    cluster.runFor(30_000);
+    cluster.network.setLink(a.host, b.host, NARROW);
+    cluster.runFor(10 * 60_000);
     assert.deepEqual(rooms([a]), [before - (1_400 - 1_232)]);
-    await ring.close();
+    await cluster.close();
   });
 
   it('drops the queued broadcasts that no longer fit, counting their type byte', async () => {
-    const ring = new Ring({ maxPacketBytes: 1_390 });
-    const { nodes } = await start(ring, 2, { gossip: { intervalMs: false, retransmitMult: 100 } });
+    const cluster = new MemberCluster({ maxPacketBytes: 1_390 });
+    const { nodes } = await start(cluster, 2, {
+      gossip: { intervalMs: false, retransmitMult: 100 },
+    });
     const { member } = nodes[0]!;
     const roomBytes = member.packetRoomBytes() - (1_400 - 1_232);
     const largest = roomBytes - COMPOUND_HEADER_BYTES - COMPOUND_PART_BYTES;
@@ -90,118 +92,118 @@ describe('a path that drops full packets', () => {
     for (const size of [largest, largest + 1]) {
       member.broadcast(new Uint8Array(size), { finished: () => dropped.push(size) });
     }
-    assert.ok(ring.runUntil(() => member.packetRoomBytes() === roomBytes, 60_000));
+    assert.ok(cluster.runUntil(() => member.packetRoomBytes() === roomBytes, 60_000));
     assert.deepEqual(dropped, [largest + 1]);
-    await ring.close();
+    await cluster.close();
   });
 
   it('is detected while full-size broadcasts ride on every ping and ack', async () => {
-    const ring = new Ring(NARROW);
+    const cluster = new MemberCluster(NARROW);
     const gossip = { intervalMs: false, retransmitMult: 100 } as const;
-    const { nodes } = await start(ring, 2, { gossip });
+    const { nodes } = await start(cluster, 2, { gossip });
     const [before = 0] = rooms(nodes);
     for (const { member } of nodes) {
       for (let i = 0; i < 10; i += 1) member.broadcast(new Uint8Array(1_300));
     }
-    ring.runFor(20_000);
+    cluster.runFor(20_000);
     assert.deepEqual(new Set(rooms(nodes)), new Set([before - (1_400 - 1_232)]));
-    await ring.close();
+    await cluster.close();
   });
 
   slow('to one member shrinks the packets of the affected senders until it is fixed', async () => {
-    const ring = new Ring();
-    const { nodes } = await start(ring, 4);
-    const [a, b, c, narrow] = nodes as [RingNode, RingNode, RingNode, RingNode];
+    const cluster = new MemberCluster();
+    const { nodes } = await start(cluster, 4);
+    const [a, b, c, narrow] = nodes as [MemberNode, MemberNode, MemberNode, MemberNode];
     const [before = 0] = rooms(nodes);
-    ring.runFor(10_000);
+    cluster.runFor(10_000);
     assert.deepEqual(rooms(nodes), [before, before, before, before]);
     const link = { maxPacketBytes: 1_000 };
-    ring.network.setLink(a.host, narrow.host, link);
-    ring.network.setLink(b.host, narrow.host, link);
+    cluster.network.setLink(a.host, narrow.host, link);
+    cluster.network.setLink(b.host, narrow.host, link);
     for (let minute = 0; minute < 20; minute += 1) {
       for (const node of [a, b, c]) sendLarge(node, narrow);
-      ring.runFor(60_000);
+      cluster.runFor(60_000);
     }
     const least = before - (1_400 - 512);
     assert.deepEqual(rooms([a, b, c, narrow]), [least, least, before, before]);
-    ring.network.setLink(a.host, narrow.host, { maxPacketBytes: 65_507 });
-    ring.runFor(20 * 60_000);
+    cluster.network.setLink(a.host, narrow.host, { maxPacketBytes: 65_507 });
+    cluster.runFor(20 * 60_000);
     assert.deepEqual(rooms([a, b]), [before, least]);
-    await ring.settle(narrow.member.leave());
-    ring.runFor(3 * 60_000);
+    await cluster.settle(narrow.member.leave());
+    cluster.runFor(3 * 60_000);
     assert.deepEqual(rooms([a, b]), [before, before]);
-    await ring.close();
+    await cluster.close();
   });
 
   slow('around one member is detected by all others within three probe rounds', async () => {
-    const ring = new Ring();
-    const { nodes } = await start(ring, 19);
-    const { member, host } = await ring.spawn();
+    const cluster = new MemberCluster();
+    const { nodes } = await start(cluster, 19);
+    const { member, host } = await cluster.spawn();
     for (const other of nodes) {
-      ring.network.setLink(host, other.host, NARROW);
-      ring.network.setLink(other.host, host, NARROW);
+      cluster.network.setLink(host, other.host, NARROW);
+      cluster.network.setLink(other.host, host, NARROW);
     }
-    await ring.settle(member.join([nodes[0]!.host]));
+    await cluster.settle(member.join([nodes[0]!.host]));
     const [before = 0] = rooms(nodes);
-    ring.runFor(3 * 20_000 + 10_000);
+    cluster.runFor(3 * 20_000 + 10_000);
     assert.deepEqual(new Set(rooms(nodes)), new Set([before - (1_400 - 1_232)]));
-    await ring.close();
+    await cluster.close();
   });
 
   slow('is not inferred from random packet loss or a stalled member', async () => {
     for (const lossRate of [0.05, 0.3]) {
-      const ring = new Ring({ lossRate, jitterMs: 50 });
-      const { nodes, warnings } = await start(ring, 5, { suspicion: { mult: 10 } });
+      const cluster = new MemberCluster({ lossRate, jitterMs: 50 });
+      const { nodes, warnings } = await start(cluster, 5, { suspicion: { mult: 10 } });
       for (let minute = 0; minute < 15; minute += 1) {
         for (const node of nodes) sendLarge(node, nodes[0]!);
         nodes[minute % 5]!.runtime.pause(2_000);
-        ring.runFor(60_000);
+        cluster.runFor(60_000);
       }
       assert.deepEqual([...warnings.values()].flat(), [], `${lossRate}`);
-      await ring.close();
+      await cluster.close();
     }
   });
 
   slow('is not probed for when packets already have the minimum size', async () => {
-    const ring = new Ring();
+    const cluster = new MemberCluster();
     const sizes: number[] = [];
-    ring.network.onPacket = (_from, _to, bytes) => sizes.push(bytes.length);
-    await start(ring, 3, { maxPacketBytes: 512 });
-    ring.runFor(60_000);
+    cluster.network.onPacket = (_from, _to, bytes) => sizes.push(bytes.length);
+    await start(cluster, 3, { maxPacketBytes: 512 });
+    cluster.runFor(60_000);
     assert.ok(Math.max(...sizes) < 512);
-    await ring.close();
+    await cluster.close();
   });
 });
 
 describe('a padded ping', () => {
   it('does not follow every probe that random loss takes', async () => {
-    const ring = new Ring({ lossRate: 0.1 });
-    await start(ring, 3);
-    ring.runFor(60_000);
+    const cluster = new MemberCluster({ lossRate: 0.1 });
+    await start(cluster, 3);
+    cluster.runFor(60_000);
     let padded = 0;
-    ring.network.onPacket = (_from, _to, bytes) => {
+    cluster.network.onPacket = (_from, _to, bytes) => {
       if (bytes.length > 1_300) padded += 1;
     };
-    ring.runFor(5 * 60_000);
+    cluster.runFor(5 * 60_000);
     assert.ok(padded <= 3, `${padded} from three members in five minutes`);
-    await ring.close();
+    await cluster.close();
   });
 
   it('is sent every minute by a member that sends large packets, and rarely by an idle one', async () => {
-    const ring = new Ring();
-    const [busy, idle] = (await start(ring, 2)).nodes as [RingNode, RingNode];
-    ring.runFor(30_000);
+    const cluster = new MemberCluster();
+    const [busy, idle] = (await start(cluster, 2)).nodes as [MemberNode, MemberNode];
+    cluster.runFor(30_000);
     const senders: string[] = [];
-    ring.network.onPacket = (from, _to, bytes) => {
+    cluster.network.onPacket = (from, _to, bytes) => {
       if (bytes.length > 1_300) senders.push(from.host);
     };
     for (let minute = 0; minute < 6; minute += 1) {
       sendLarge(busy, idle);
-      ring.runFor(60_000);
+      cluster.runFor(60_000);
     }
     const counts = [busy, idle].map(({ host }) => senders.filter((each) => each === host).length);
     assert.deepEqual(counts, [6, 0]);
-    await ring.close();
+    await cluster.close();
   });
 
   slow(
@@ -210,17 +212,17 @@ describe('a padded ping', () => {
       const key = new Uint8Array(32).fill(7);
       const cases: MemberlistOptions[] = [
         {},
-        { label: 'ring', encryption: { keys: [key] } },
+        { label: 'cluster', encryption: { keys: [key] } },
         { wire: 'memberlist' },
-        { wire: 'memberlist', label: 'ring', encryption: { keys: [key] } },
+        { wire: 'memberlist', label: 'cluster', encryption: { keys: [key] } },
         { wire: 'memberlist', protocolVersion: 5 },
       ];
       for (const options of cases) {
-        const ring = new Ring();
+        const cluster = new MemberCluster();
         const datagrams: Uint8Array[] = [];
-        ring.network.onPacket = (_from, _to, bytes) => datagrams.push(bytes.slice());
-        await start(ring, 2, options);
-        ring.runFor(5_000);
+        cluster.network.onPacket = (_from, _to, bytes) => datagrams.push(bytes.slice());
+        await start(cluster, 2, options);
+        cluster.runFor(5_000);
         const padded = datagrams.filter(({ length }) => length > 1_300);
         assert.equal(padded.length, 2, 'one for each direction');
         const { wire: name = 'protobuf', label = '', encryption } = options;
@@ -239,7 +241,7 @@ describe('a padded ping', () => {
           assert.equal(ping?.type, 'ping');
           assert.ok(filler?.type === 'ack' && filler.seq === 0);
         }
-        await ring.close();
+        await cluster.close();
       }
     },
   );

@@ -6,7 +6,7 @@ import { findIncompatible } from '../../../src/memberlist/config/compatibility.t
 import type { MemberlistDelegates } from '../../../src/memberlist/index.ts';
 import { hostToBytes } from '../../../src/runtime/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 
 const OFF = { probe: { intervalMs: false }, gossip: { intervalMs: false } } as const;
 
@@ -14,7 +14,7 @@ function versioned(name: string, versions: number[], state: NodeState = 'alive')
   return { name, state, versions: Uint8Array.from(versions) };
 }
 
-test('a ring is compatible when all live nodes support every current version', () => {
+test('a cluster is compatible when all live nodes support every current version', () => {
   const both = [versioned('a', [1, 5, 2, 0, 0, 0]), versioned('b', [1, 5, 5, 0, 0, 0])];
   assert.equal(findIncompatible(both, []), null);
   assert.equal(findIncompatible(both, [versioned('c', [1, 3, 2, 0, 0, 0])])?.name, 'b');
@@ -31,15 +31,15 @@ test('dead members do not affect compatibility', () => {
 });
 
 test('a push/pull repairs lost gossip', async () => {
-  const ring = new Ring();
-  const nodes = await ring.spawnJoined(4, { pushPull: { intervalMs: 5000 }, ...OFF });
-  ring.network.dropPacket = () => true;
+  const cluster = new MemberCluster();
+  const nodes = await cluster.spawnJoined(4, { pushPull: { intervalMs: 5000 }, ...OFF });
+  cluster.network.dropPacket = () => true;
   const left = nodes[3]!;
-  await ring.settle(left.member.leave());
+  await cluster.settle(left.member.leave());
   const others = nodes.slice(0, 3);
-  assert.ok(ring.runUntil(() => others.every(({ member }) => member.memberCount === 3), 60_000));
+  assert.ok(cluster.runUntil(() => others.every(({ member }) => member.memberCount === 3), 60_000));
   assert.ok(others.every(({ member }) => member.member('n4')?.state === 'left'));
-  await ring.close();
+  await cluster.close();
 });
 
 test('user state is exchanged both ways and merged after the members', async () => {
@@ -52,37 +52,40 @@ test('user state is exchanged both ways and merged after the members', async () 
     },
     observer: { onJoin: (member) => log.push(`${name} sees ${member.name}`) },
   });
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const options = { pushPull: { intervalMs: 5000 }, ...OFF };
-  const a = await ring.spawn(options, { delegates: delegates('a') });
-  const b = await ring.spawn(options, { delegates: delegates('b') });
+  const a = await cluster.spawn(options, { delegates: delegates('a') });
+  const b = await cluster.spawn(options, { delegates: delegates('b') });
   log.length = 0;
-  await ring.settle(b.member.join([a.host]));
+  await cluster.settle(b.member.join([a.host]));
   assert.deepEqual(log, ['a sees n2', 'a got "b true" true', 'b sees n1', 'b got "a true" true']);
   log.length = 0;
-  ring.runFor(11_000);
+  cluster.runFor(11_000);
   assert.ok(log.includes('a got "b false" false') && log.includes('b got "a false" false'));
-  await ring.close();
+  await cluster.close();
 });
 
 test('empty user state is not delivered, and hooks that throw do not break a join', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   let calls = 0;
-  const a = await ring.spawn({}, { delegates: { user: { mergeRemoteState: () => (calls += 1) } } });
+  const a = await cluster.spawn(
+    {},
+    { delegates: { user: { mergeRemoteState: () => (calls += 1) } } },
+  );
   const fail = (): never => {
     throw new Error('hook');
   };
-  const b = await ring.spawn(
+  const b = await cluster.spawn(
     {},
     {
       delegates: { user: { localState: fail, mergeRemoteState: fail }, observer: { onJoin: fail } },
     },
   );
-  await ring.settle(b.member.join([a.host]));
+  await cluster.settle(b.member.join([a.host]));
   assert.equal(calls, 0);
   assert.equal(a.member.memberCount, 2);
   assert.ok(b.member.stats().counters['hooks.failed']! >= 2);
-  await ring.close();
+  await cluster.close();
 });
 
 /** Returns records of nodes that do not exist. */
@@ -100,30 +103,30 @@ function crowd(count: number): PushPullNode[] {
 }
 
 test('a large merge runs in slices of 128 records and yields between them', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   let merged = 0;
   const turns: number[] = [];
-  const node = await ring.spawn(OFF, {
+  const node = await cluster.spawn(OFF, {
     delegates: { observer: { onJoin: () => (merged += 1) } },
   });
   merged = 0;
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
   const request = raw.request(node, raw.pushPull(crowd(1000)));
-  while (merged < 1000 && ring.clock.runNext()) {
+  while (merged < 1000 && cluster.clock.runNext()) {
     if (merged > 0 && turns.at(-1) !== merged) turns.push(merged);
   }
-  assert.equal((await ring.settle(request))?.type, 'pushPull');
+  assert.equal((await cluster.settle(request))?.type, 'pushPull');
   assert.deepEqual(turns, [128, 256, 384, 512, 640, 768, 896, 1000]);
   assert.equal(node.member.stats().counters['pushPulls.slices'], 8);
-  await ring.close();
-  await ring.settle(raw.close());
+  await cluster.close();
+  await cluster.settle(raw.close());
 });
 
 test('a push/pull reply holds the state from before the merge', async () => {
-  const ring = new Ring();
-  const node = await ring.spawn(OFF);
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
-  const reply = await ring.settle(raw.request(node, raw.pushPull()));
+  const cluster = new MemberCluster();
+  const node = await cluster.spawn(OFF);
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
+  const reply = await cluster.settle(raw.request(node, raw.pushPull()));
   assert.equal(reply?.type, 'pushPull');
   const { nodes, join } = reply;
   assert.deepEqual(
@@ -132,97 +135,97 @@ test('a push/pull reply holds the state from before the merge', async () => {
   );
   assert.equal(join, true);
   assert.equal(node.member.memberCount, 2);
-  await ring.close();
-  await ring.settle(raw.close());
+  await cluster.close();
+  await cluster.settle(raw.close());
 });
 
 test('a state with an incompatible member merges nothing at all', async () => {
-  const ring = new Ring();
-  const node = await ring.spawn(OFF);
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const cluster = new MemberCluster();
+  const node = await cluster.spawn(OFF);
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
   const old = raw.node({ name: 'future', versions: Uint8Array.of(4, 5, 5, 0, 0, 0) });
-  await ring.settle(raw.request(node, raw.pushPull([...crowd(5), old])));
+  await cluster.settle(raw.request(node, raw.pushPull([...crowd(5), old])));
   assert.equal(node.member.nodes().length, 1);
   raw.onRequest = () => raw.pushPull([...crowd(5), old]);
-  await assert.rejects(ring.settle(node.member.join([raw.address.host])), (error: Error) => {
+  await assert.rejects(cluster.settle(node.member.join([raw.address.host])), (error: Error) => {
     return error.message.includes('uses a protocol version that not all members support');
   });
   assert.equal(node.member.nodes().length, 1);
-  await ring.close();
-  await ring.settle(raw.close());
+  await cluster.close();
+  await cluster.settle(raw.close());
 });
 
 test('an incompatible member on record blocks push/pulls until it is dead', async () => {
-  const ring = new Ring();
-  const node = await ring.spawn(OFF);
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const cluster = new MemberCluster();
+  const node = await cluster.spawn(OFF);
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
   raw.send(node, raw.alive({ node: 'future', versions: Uint8Array.of(4, 5, 5, 0, 0, 0) }));
-  ring.runFor(10);
+  cluster.runFor(10);
   assert.equal(node.member.member('future')?.state, 'alive');
-  await ring.settle(raw.request(node, raw.pushPull(crowd(5))));
-  ring.runFor(10);
+  await cluster.settle(raw.request(node, raw.pushPull(crowd(5))));
+  cluster.runFor(10);
   assert.equal(node.member.memberCount, 2);
   raw.send(node, { type: 'dead', node: 'future', from: 'accuser', incarnation: 1 });
-  ring.runFor(10);
-  await ring.settle(raw.request(node, raw.pushPull(crowd(5))));
-  ring.runFor(10);
+  cluster.runFor(10);
+  await cluster.settle(raw.request(node, raw.pushPull(crowd(5))));
+  cluster.runFor(10);
   assert.equal(node.member.memberCount, 6);
-  await ring.close();
-  await ring.settle(raw.close());
+  await cluster.close();
+  await cluster.settle(raw.close());
 });
 
 test('a node at its push/pull cap answers busy until a stream ends', async () => {
-  const ring = new Ring();
-  const node = await ring.spawn({ ...OFF, limits: { maxConcurrentPushPulls: 2 } });
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
-  ring.network.setBandwidth(node.host, 20_000);
+  const cluster = new MemberCluster();
+  const node = await cluster.spawn({ ...OFF, limits: { maxConcurrentPushPulls: 2 } });
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
+  cluster.network.setBandwidth(node.host, 20_000);
   const others = [...crowd(300)];
-  await ring.settle(raw.request(node, raw.pushPull(others)));
+  await cluster.settle(raw.request(node, raw.pushPull(others)));
   const replies = [1, 2, 3].map(() => raw.request(node, raw.pushPull([])));
-  const [first, second, third] = await ring.settle(Promise.all(replies));
+  const [first, second, third] = await cluster.settle(Promise.all(replies));
   assert.deepEqual([first?.type, second?.type, third?.type], ['pushPull', 'pushPull', 'error']);
   assert.equal(third?.type === 'error' ? third.reason : '', 'busy');
-  ring.runFor(100);
-  assert.equal((await ring.settle(raw.request(node, raw.pushPull([]))))?.type, 'pushPull');
+  cluster.runFor(100);
+  assert.equal((await cluster.settle(raw.request(node, raw.pushPull([]))))?.type, 'pushPull');
   assert.equal(node.member.stats().counters['pushPulls.refused'], 1);
-  await ring.close();
-  await ring.settle(raw.close());
+  await cluster.close();
+  await cluster.settle(raw.close());
 });
 
 test('a failed push/pull is counted and retried at the next interval', async () => {
-  const ring = new Ring();
-  const [a, b] = await ring.spawnJoined(2, {
+  const cluster = new MemberCluster();
+  const [a, b] = await cluster.spawnJoined(2, {
     pushPull: { intervalMs: 5000 },
     probe: { intervalMs: false },
   });
   b!.runtime.crash();
-  ring.runFor(30_000);
+  cluster.runFor(30_000);
   const { counters } = a!.member.stats();
   assert.ok(counters['pushPulls.failed']! >= 2, JSON.stringify(counters));
-  await ring.close();
+  await cluster.close();
 });
 
 test('a reply of the wrong type fails with ERR_REMOTE', async () => {
-  const ring = new Ring();
-  const node = await ring.spawn(OFF);
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const cluster = new MemberCluster();
+  const node = await cluster.spawn(OFF);
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
   raw.onRequest = () => ({ type: 'ack', seq: 1, payload: new Uint8Array(0) });
-  const error = await ring.settle(node.member.join([raw.address.host]).catch((e: unknown) => e));
+  const error = await cluster.settle(node.member.join([raw.address.host]).catch((e: unknown) => e));
   const { attempts } = (error as { fields: { attempts: { code: string }[] } }).fields;
   assert.equal(attempts[0]?.code, 'ERR_REMOTE');
-  await ring.close();
-  await ring.settle(raw.close());
+  await cluster.close();
+  await cluster.settle(raw.close());
 });
 
 test('state above the codec limit fails a join in either direction, and a later join works', async () => {
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const huge = new Uint8Array(20_971_521);
   let isHuge = true;
   const delegates = { user: { localState: () => (isHuge ? huge : new Uint8Array(1)) } };
-  const a = await ring.spawn(OFF, { delegates });
-  const b = await ring.spawn(OFF);
+  const a = await cluster.spawn(OFF, { delegates });
+  const b = await cluster.spawn(OFF);
   const codes = async (joining: Promise<number>): Promise<string[]> => {
-    const error = (await ring.settle(
+    const error = (await cluster.settle(
       joining.then(
         () => null,
         (e: unknown) => e,
@@ -238,20 +241,20 @@ test('state above the codec limit fails a join in either direction, and a later 
   assert.equal(retried, 4, 'a dropped stream may mean a lack of room');
   assert.equal(a.member.stats().counters['streams.replyFailed'], 1 + retried);
   isHuge = false;
-  assert.equal(await ring.settle(b.member.join([a.host])), 1);
-  await ring.close();
+  assert.equal(await cluster.settle(b.member.join([a.host])), 1);
+  await cluster.close();
 });
 
 test('addresses keep the byte form in which their owner announced them', async () => {
-  const ring = new Ring();
-  const node = await ring.spawn(OFF);
-  const raw = await RawPeer.start(ring, { host: '10.0.9.9' });
+  const cluster = new MemberCluster();
+  const node = await cluster.spawn(OFF);
+  const raw = await RawPeer.start(cluster, { host: '10.0.9.9' });
   const mapped = Uint8Array.from([...new Uint8Array(10), 255, 255, ...hostToBytes('10.0.9.9')]);
   raw.send(node, raw.alive({ address: mapped }));
-  ring.runFor(5);
-  const reply = (await ring.settle(raw.request(node, raw.pushPull([])))) as PushPullMessage;
+  cluster.runFor(5);
+  const reply = (await cluster.settle(raw.request(node, raw.pushPull([])))) as PushPullMessage;
   assert.deepEqual(reply.nodes.find(({ name }) => name === 'raw')?.address, mapped);
   assert.equal(node.member.member('raw')?.host, '10.0.9.9');
-  await ring.close();
-  await ring.settle(raw.close());
+  await cluster.close();
+  await cluster.settle(raw.close());
 });

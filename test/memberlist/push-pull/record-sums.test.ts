@@ -15,9 +15,9 @@ import { RecordSums } from '../../../src/memberlist/push-pull/record-sums.ts';
 import type { UserDelegate } from '../../../src/memberlist/index.ts';
 import { loadReleasedMembers } from '../../../testkit/released.ts';
 import { hostToBytes } from '../../../src/runtime/index.ts';
-import type { RingNode } from '../../../testkit/memberlists.ts';
+import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 import type { ClaimsBench as Bench } from '../../support/claims-bench.ts';
 import { isMember } from '../../../src/memberlist/members/member.ts';
 import { alive, dead, ClaimsBench, startId, suspect } from '../../support/claims-bench.ts';
@@ -206,15 +206,15 @@ const PASSIVE = {
 } as const;
 const ACTIVE = { ...PASSIVE, pushPull: { intervalMs: 5_000 } } as const;
 
-function counter({ member }: RingNode, name: string): number {
+function counter({ member }: MemberNode, name: string): number {
   return member.stats().counters[name] ?? 0;
 }
 
 /** Runs until the node's next push/pull has ended. */
-function runRound(ring: Ring, node: RingNode): void {
+function runRound(cluster: MemberCluster, node: MemberNode): void {
   const started = counter(node, 'pushPulls.started');
-  assert.ok(ring.runUntil(() => counter(node, 'pushPulls.started') > started, 20_000));
-  ring.runFor(100);
+  assert.ok(cluster.runUntil(() => counter(node, 'pushPulls.started') > started, 20_000));
+  cluster.runFor(100);
 }
 
 /** A delegate whose state is a set of bits, and which counts its calls. */
@@ -243,17 +243,17 @@ class SummedBits extends Bits {
 for (const Ours of [Bits, SummedBits]) {
   for (const Theirs of [Bits, SummedBits]) {
     test(`one round repairs both sides and calls each delegate once: ${Ours.name}, ${Theirs.name}`, async () => {
-      const ring = new Ring();
-      ring.network.dropPacket = () => true;
+      const cluster = new MemberCluster();
+      cluster.network.dropPacket = () => true;
       const [ours, theirs] = [new Ours(), new Theirs()];
-      const a = await ring.spawn(ACTIVE, { delegates: { user: ours } });
-      const b = await ring.spawn(PASSIVE, { delegates: { user: theirs } });
-      await ring.settle(b.member.join([a.host]));
+      const a = await cluster.spawn(ACTIVE, { delegates: { user: ours } });
+      const b = await cluster.spawn(PASSIVE, { delegates: { user: theirs } });
+      await cluster.settle(b.member.join([a.host]));
       const calls = (): Set<number> =>
         new Set([ours.reads, ours.merges, theirs.reads, theirs.merges]);
       [ours.value, theirs.value] = [1, 2];
       for (const { member } of [a, b]) member.updateNode().catch(() => undefined);
-      runRound(ring, a);
+      runRound(cluster, a);
       assert.deepEqual([ours.value, theirs.value], [3, 3]);
       assert.equal(a.member.member('n2')?.incarnation, 2);
       assert.equal(b.member.member('n1')?.incarnation, 2);
@@ -261,14 +261,14 @@ for (const Ours of [Bits, SummedBits]) {
 
       const bytes = (): number => counter(a, 'streams.sentBytes') + counter(b, 'streams.sentBytes');
       const before = bytes();
-      runRound(ring, a);
+      runRound(cluster, a);
       // A summed state goes in a push if the peer has no sum to compare it with.
       const pushes = Ours === SummedBits && Theirs === Bits ? 1 : 0;
       assert.ok(bytes() - before < 64 * (1 + pushes), `${bytes() - before} bytes`);
       assert.deepEqual(calls(), new Set([Ours === SummedBits && Theirs === SummedBits ? 2 : 3]));
       assert.equal(counter(a, 'pushPulls.unchanged'), 1);
       assert.equal(counter(a, 'pushPulls.pushed'), 1 + pushes);
-      await ring.close();
+      await cluster.close();
     });
   }
 }
@@ -276,26 +276,26 @@ for (const Ours of [Bits, SummedBits]) {
 test('a member of the first release gets full exchanges', async (t) => {
   const released = await loadReleasedMembers();
   if (released === null) return t.diagnostic('the first release is not in this clone');
-  const ring = new Ring();
-  ring.network.dropPacket = () => true;
+  const cluster = new MemberCluster();
+  cluster.network.dropPacket = () => true;
   const [ours, theirs] = [new SummedBits(), new Bits()];
-  const node = await ring.spawn(ACTIVE, { delegates: { user: ours } });
+  const node = await cluster.spawn(ACTIVE, { delegates: { user: ours } });
   const host = '10.0.0.9';
-  const runtime = createMemoryRuntime({ network: ring.network, host, seed: 9 });
+  const runtime = createMemoryRuntime({ network: cluster.network, host, seed: 9 });
   const options = { ...PASSIVE, nodeName: 'old', bindAddress: host, runtime };
-  const old = await ring.settle(released.Memberlist.create(options, { user: theirs }));
-  await ring.settle(old.join([node.host]));
+  const old = await cluster.settle(released.Memberlist.create(options, { user: theirs }));
+  await cluster.settle(old.join([node.host]));
   for (const incarnation of [2, 3, 4]) {
     [ours.value, theirs.value] = [1, 2];
     for (const member of [node.member, old]) member.updateNode().catch(() => undefined);
-    runRound(ring, node);
+    runRound(cluster, node);
     assert.deepEqual([ours.value, theirs.value], [3, 3]);
     assert.equal(old.member('n1')?.incarnation, incarnation);
     assert.equal(node.member.member('old')?.incarnation, incarnation);
   }
   assert.equal(counter(node, 'streams.dialled'), 4, 'only the first round tries sums');
-  await ring.settle(old.close());
-  await ring.close();
+  await cluster.settle(old.close());
+  await cluster.close();
 });
 
 test('each side of a round chooses its state by the sum of the other', async () => {
@@ -306,13 +306,13 @@ test('each side of a round chooses its state by the sum of the other', async () 
       return Uint8Array.of(this.value & ~theirs);
     }
   }
-  const ring = new Ring();
+  const cluster = new MemberCluster();
   const [ours, theirs] = [new MissingBits(), new MissingBits()];
-  const a = await ring.spawn(ACTIVE, { delegates: { user: ours } });
-  const b = await ring.spawn(PASSIVE, { delegates: { user: theirs } });
-  await ring.settle(b.member.join([a.host]));
+  const a = await cluster.spawn(ACTIVE, { delegates: { user: ours } });
+  const b = await cluster.spawn(PASSIVE, { delegates: { user: theirs } });
+  await cluster.settle(b.member.join([a.host]));
   [ours.value, theirs.value] = [0b101, 0b110];
-  runRound(ring, a);
+  runRound(cluster, a);
   assert.deepEqual([sent, ours.value, theirs.value], [[0b010, 0b001], 0b111, 0b111]);
-  await ring.close();
+  await cluster.close();
 });

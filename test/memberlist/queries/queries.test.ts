@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { AnswerLine, Question } from '../../../src/memberlist/index.ts';
+import type { AnswerLine, Query } from '../../../src/memberlist/index.ts';
 import { QueryClient } from '../../../src/memberlist/index.ts';
 import type { MemberContext } from '../../../src/memberlist/member-context.ts';
 import { QueryServer } from '../../../src/memberlist/queries/query-server.ts';
@@ -17,19 +17,19 @@ async function visit(cluster: Cluster, seed: number): Promise<QueryClient> {
   return cluster.settle(QueryClient.open({ encryption, runtime }));
 }
 
-async function answerTo(client: QueryClient, question: Question): Promise<readonly AnswerLine[]> {
+async function answerTo(client: QueryClient, query: Query): Promise<readonly AnswerLine[]> {
   const lines: AnswerLine[] = [];
-  for await (const line of client.ask(MEMBER, question)) lines.push(line);
+  for await (const line of client.ask(MEMBER, query)) lines.push(line);
   return lines;
 }
 
-test('unknown or malformed questions are rejected and change nothing', async () => {
+test('unknown or malformed queries are rejected and change nothing', async () => {
   const cluster = new Cluster();
   const { db } = await cluster.spawnDb({ encryption });
   const client = await visit(cluster, 1);
   const junk: unknown[] = [{ ask: 'nonsense' }, { ask: 5 }, {}, { ask: 'x'.repeat(40_000) }];
-  for (const question of junk) {
-    await assert.rejects(cluster.settle(answerTo(client, question as Question)), {
+  for (const query of junk) {
+    await assert.rejects(cluster.settle(answerTo(client, query as Query)), {
       code: 'ERR_REMOTE',
     });
   }
@@ -43,7 +43,7 @@ test('unknown or malformed questions are rejected and change nothing', async () 
   await cluster.close();
 });
 
-test('at most sixteen questions are open at once, and silent clients are dropped', async () => {
+test('at most sixteen queries are open at once, and silent clients are dropped', async () => {
   const cluster = new Cluster();
   const { db } = await cluster.spawnDb({ encryption });
   await cluster.settle(db.joinNetwork('shop'));
@@ -71,19 +71,19 @@ test('rejected clients use no slot, and their streams close soon', () => {
     keyring: { isEnabled: false },
     ports: { clock },
   } as unknown as MemberContext;
-  const questions = new QueryServer(context, () => []);
+  const queries = new QueryServer(context, () => []);
   let open = 0;
   const ask = (host: string): string => {
     open += 1;
     const stream = { write: () => true, close: () => void (open -= 1) };
     const greeting = new TextEncoder().encode('{"ask":"status"}');
-    const { answer } = questions.accept(greeting, stream, { host, isSealed: false });
+    const { answer } = queries.accept(greeting, stream, { host, isSealed: false });
     return new TextDecoder().decode(answer);
   };
   for (let i = 0; i < 100; i += 1) assert.match(ask('10.0.0.9'), /^{"refused":"the cluster has no/);
   for (const host of ['127.0.0.1', '::1']) assert.equal(ask(host), '{}');
   clock.runFor(3_000);
   assert.equal(open, 2);
-  questions.stop();
+  queries.stop();
   assert.equal(open, 0);
 });

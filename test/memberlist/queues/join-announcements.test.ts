@@ -7,7 +7,7 @@ import { MemberTable } from '../../../src/memberlist/members/member-table.ts';
 import { JoinAnnouncements } from '../../../src/memberlist/queues/join-announcements.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
-import { Ring } from '../../../testkit/memberlists.ts';
+import { MemberCluster } from '../../../testkit/memberlists.ts';
 
 const QUIET = { probe: { intervalMs: false }, pushPull: { intervalMs: false } } as const;
 const ROOM = 1000;
@@ -22,7 +22,7 @@ function record(name: string, state: MemberRecord['state'] = 'alive'): MemberRec
   return new MemberRecord(facts, 1, state, 0);
 }
 
-describe('neighbours in the ring of names', () => {
+describe('neighbours in the cluster of names', () => {
   const tableOf = (...names: string[]): [MemberTable, Map<string, MemberRecord>] => {
     const table = new MemberTable(new SeededRandom(1));
     const records = new Map(names.map((name) => [name, record(name)]));
@@ -209,12 +209,12 @@ describe('a newcomer announcement', () => {
   });
 });
 
-describe('a forming ring', () => {
+describe('a forming cluster', () => {
   test('converges by gossip alone at 25 % packet loss', async () => {
     for (const seed of [1, 2]) {
-      const ring = new Ring({ seed, lossRate: 0.25 });
-      await ring.spawnJoined(40, QUIET);
-      await ring.close();
+      const cluster = new MemberCluster({ seed, lossRate: 0.25 });
+      await cluster.spawnJoined(40, QUIET);
+      await cluster.close();
     }
   });
 
@@ -230,98 +230,98 @@ describe('a forming ring', () => {
   ];
   for (const [besides, metadataBytes, delegates] of costs) {
     test(`costs each member about three packets for each newcomer${besides}`, async () => {
-      const ring = new Ring();
+      const cluster = new MemberCluster();
       const nodes = [];
-      for (let i = 0; i < 30; i += 1) nodes.push(await ring.spawn(QUIET, { delegates }));
-      for (const { member } of nodes.slice(1)) await ring.settle(member.join([nodes[0]!.host]));
-      ring.runFor(10_000);
+      for (let i = 0; i < 30; i += 1) nodes.push(await cluster.spawn(QUIET, { delegates }));
+      for (const { member } of nodes.slice(1)) await cluster.settle(member.join([nodes[0]!.host]));
+      cluster.runFor(10_000);
       assert.ok(nodes.every(({ member }) => member.memberCount === 30));
       let copies = 0;
-      ring.network.onPacket = (_from, to, bytes) => {
+      cluster.network.onPacket = (_from, to, bytes) => {
         if (to.host !== '10.0.9.9' && Buffer.from(bytes).includes('newcomer')) copies += 1;
       };
       const user = { localMetadata: () => new Uint8Array(metadataBytes).fill(7) };
-      const late = await ring.spawn(
+      const late = await cluster.spawn(
         { ...QUIET, nodeName: 'newcomer' },
         { host: '10.0.9.9', delegates: { ...delegates, user } },
       );
-      await ring.settle(late.member.join([nodes[7]!.host]));
-      ring.runFor(10_000);
+      await cluster.settle(late.member.join([nodes[7]!.host]));
+      cluster.runFor(10_000);
       assert.ok(nodes.every(({ member }) => member.memberCount === 31));
       assert.ok(copies < 4.5 * 30, `${copies} copies`);
-      await ring.close();
+      await cluster.close();
     });
   }
 
   test('echoes a recent announcement once and ignores an old one', async () => {
-    const ring = new Ring();
-    const node = await ring.spawn(QUIET);
-    const peer = await RawPeer.start(ring, { host: '10.0.9.1', name: 'peer' });
+    const cluster = new MemberCluster();
+    const node = await cluster.spawn(QUIET);
+    const peer = await RawPeer.start(cluster, { host: '10.0.9.1', name: 'peer' });
     const other = peer.node({ name: 'other', address: Uint8Array.of(10, 0, 9, 2) });
     peer.onRequest = () => peer.pushPull([peer.node(), other]);
-    await ring.settle(node.member.join([peer.address.host]));
-    ring.runFor(3_000);
+    await cluster.settle(node.member.join([peer.address.host]));
+    cluster.runFor(3_000);
     const say = (): number => {
       const before = peer.heard.length;
       peer.send(node, peer.alive({ node: other.name, address: other.address }));
-      ring.runFor(3_000);
+      cluster.runFor(3_000);
       return peer.heard.slice(before).filter((message) => message.type === 'alive').length;
     };
     assert.equal(say(), 1, 'what we repeat until it comes back');
-    ring.runFor(10_000);
+    cluster.runFor(10_000);
     assert.equal(say(), 0, 'nobody repeats it any more');
-    await ring.close();
-    await ring.settle(peer.close());
+    await cluster.close();
+    await cluster.settle(peer.close());
   });
 
   test('runs follow-up push/pulls only while it is small', async () => {
-    const ring = new Ring();
+    const cluster = new MemberCluster();
     const config = { probe: { intervalMs: false } } as const;
     const started = ({ member }: { member: { stats(): { counters: Record<string, number> } } }) =>
       member.stats().counters['pushPulls.started'] ?? 0;
-    const nodes = await ring.spawnJoined(40, config);
-    ring.runFor(1_100);
+    const nodes = await cluster.spawnJoined(40, config);
+    cluster.runFor(1_100);
     const [small, large] = [nodes.slice(1, 31), nodes.slice(33)];
     assert.ok(small.every((node) => started(node) >= 2));
     assert.ok(large.filter((node) => started(node) === 1).length >= 5, 'but for the first rounds');
-    await ring.close();
+    await cluster.close();
   });
 
-  test('merges with another ring when a node joins through a member of each', async () => {
-    const ring = new Ring();
+  test('merges with another cluster when a node joins through a member of each', async () => {
+    const cluster = new MemberCluster();
     const nodes = [];
-    for (let i = 0; i < 20; i += 1) nodes.push(await ring.spawn(QUIET));
+    for (let i = 0; i < 20; i += 1) nodes.push(await cluster.spawn(QUIET));
     for (const half of [nodes.slice(0, 10), nodes.slice(10)]) {
-      for (const { member } of half.slice(1)) await ring.settle(member.join([half[0]!.host]));
+      for (const { member } of half.slice(1)) await cluster.settle(member.join([half[0]!.host]));
     }
-    ring.runFor(10_000);
+    cluster.runFor(10_000);
     assert.ok(nodes.every(({ member }) => member.memberCount === 10));
-    const bridge = await ring.spawn(QUIET);
-    await ring.settle(bridge.member.join([nodes[3]!.host, nodes[13]!.host]));
-    ring.runFor(5_000);
+    const bridge = await cluster.spawn(QUIET);
+    await cluster.settle(bridge.member.join([nodes[3]!.host, nodes[13]!.host]));
+    cluster.runFor(5_000);
     const counts = nodes.map(({ member }) => member.memberCount);
     assert.deepEqual(
       counts,
       counts.map(() => 21),
     );
-    await ring.close();
+    await cluster.close();
   });
 
   test('relays a newcomer learned by push/pull only when its announcement arrives', async () => {
-    const ring = new Ring();
-    const node = await ring.spawn(QUIET);
-    const seed = await RawPeer.start(ring, { host: '10.0.9.1', name: 'seed' });
+    const cluster = new MemberCluster();
+    const node = await cluster.spawn(QUIET);
+    const seed = await RawPeer.start(cluster, { host: '10.0.9.1', name: 'seed' });
     const other = seed.node({ name: 'other', address: Uint8Array.of(10, 0, 9, 2) });
     seed.onRequest = () => seed.pushPull([seed.node(), other]);
-    await ring.settle(node.member.join([seed.address.host]));
-    ring.runFor(1_000);
+    await cluster.settle(node.member.join([seed.address.host]));
+    cluster.runFor(1_000);
     const ofOther = (): number =>
       seed.heard.filter((message) => message.type === 'alive' && message.node === 'other').length;
     assert.equal(ofOther(), 0, 'the seed knows');
     seed.send(node, seed.alive({ node: other.name, address: other.address }));
-    ring.runFor(1_000);
+    cluster.runFor(1_000);
     assert.equal(ofOther(), 1);
-    await ring.close();
-    await ring.settle(seed.close());
+    await cluster.close();
+    await cluster.settle(seed.close());
   });
 });

@@ -7,14 +7,14 @@ import { gather, talkers } from '../../support/channels.ts';
 
 const KEY = new Uint8Array(32).fill(7);
 
-const RINGS: Readonly<Record<string, NetworkDBOptions>> = {
+const CLUSTERS: Readonly<Record<string, NetworkDBOptions>> = {
   'without keys': {},
   'with keys': { encryption: { keys: [KEY] } },
   'on the memberlist wire': { wire: 'memberlist', encryption: { keys: [KEY] } },
 };
 
-for (const [ring, config] of Object.entries(RINGS)) {
-  test(`${ring} every other member gets each message once, in order, with its sender`, async () => {
+for (const [cluster, config] of Object.entries(CLUSTERS)) {
+  test(`${cluster} every other member gets each message once, in order, with its sender`, async () => {
     await simulate({ seed: 1, nodes: 3, config }, async (world) => {
       const [first, second, third] = await talkers(world);
       await first!.channel.publish('a');
@@ -63,13 +63,13 @@ test('a key rotation reopens streams without losing or duplicating messages', as
   await simulate({ seed: 1, nodes: 2, config: { encryption: { keys: [KEY] } } }, async (world) => {
     const [first, second] = await talkers(world);
     const { channel } = first!;
-    const rings = world.nodes.map(({ db }) => db.keyring);
+    const clusters = world.nodes.map(({ db }) => db.keyring);
     await channel.publish('old key');
     await world.until(() => second!.heard.length === 1);
-    for (const ring of rings) ring.add(next);
-    for (const ring of rings) ring.use(next);
+    for (const cluster of clusters) cluster.add(next);
+    for (const cluster of clusters) cluster.use(next);
     await channel.publish('new key');
-    for (const ring of rings) ring.remove(KEY);
+    for (const cluster of clusters) cluster.remove(KEY);
     await channel.publish('old key gone');
     await world.until(() => second!.heard.length === 3);
     await world.sleep(1_000);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { encodeChannelId } from '../../../src/codec/index.ts';
-import type { TableState } from '../../../src/networkdb/table-state.ts';
+import type { TableContext } from '../../../src/networkdb/context.ts';
 import { Channels } from '../../../src/networkdb/channels/channels.ts';
 import { MAX_CHANNEL_STREAMS } from '../../../src/networkdb/channels/inbox.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
@@ -28,7 +28,7 @@ function hubOf(names: string[]) {
     attachments: { participants: () => ['n0', ...names] },
     nodes: { announces: () => true },
   };
-  return { hub: new Channels(state as unknown as TableState, () => undefined), dialled, clock };
+  return { hub: new Channels(state as unknown as TableContext, () => undefined), dialled, clock };
 }
 
 const namesOf = (count: number): string[] => Array.from({ length: count }, (_, i) => `n${i + 1}`);

@@ -14,7 +14,12 @@ import {
 import { MAX_ACCEPTED_TIME } from '../../../src/networkdb/store/clocks.ts';
 import { SeededRandom, Ticker } from '../../../src/runtime/index.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';
-import { encode, FakeCluster, FIRST_FEATURES, view } from '../../../testkit/peers/fake-membership.ts';
+import {
+  encode,
+  FakeCluster,
+  FIRST_FEATURES,
+  view,
+} from '../../../testkit/peers/fake-membership.ts';
 import { MixedCluster } from '../../../testkit/peers/go-node.ts';
 
 const at = (key: string) => ({ network: 'prod', table: 't', key });

@@ -10,7 +10,12 @@ import { hostToBytes, SeededRandom } from '../../../src/runtime/index.ts';
 import { seededEntropy } from '../../../src/simulator/index.ts';
 import { Cluster } from '../../../testkit/cluster.ts';
 import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
-import { encode, FakeCluster, FIRST_FEATURES, view } from '../../../testkit/peers/fake-membership.ts';
+import {
+  encode,
+  FakeCluster,
+  FIRST_FEATURES,
+  view,
+} from '../../../testkit/peers/fake-membership.ts';
 import { RawPeer } from '../../../testkit/peers/raw-peer.ts';
 import { slow } from '../../support/slow.ts';
 

@@ -5,7 +5,12 @@ import { test } from 'node:test';
 import { encodeTableEventMessage } from '../../../src/codec/index.ts';
 import { LOCAL_FEATURES } from '../../../src/networkdb/peers/capabilities.ts';
 import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
-import { encode, FakeCluster, FIRST_FEATURES, view } from '../../../testkit/peers/fake-membership.ts';
+import {
+  encode,
+  FakeCluster,
+  FIRST_FEATURES,
+  view,
+} from '../../../testkit/peers/fake-membership.ts';
 import { MixedCluster } from '../../../testkit/peers/go-node.ts';
 import { slow } from '../../support/slow.ts';
 

@@ -2,7 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { MAX_PEER_SYNCS, PeerSyncs } from '../../../src/networkdb/sync/sync-stats.ts';
-import { encode, FakeCluster, FIRST_FEATURES, view } from '../../../testkit/peers/fake-membership.ts';
+import {
+  encode,
+  FakeCluster,
+  FIRST_FEATURES,
+  view,
+} from '../../../testkit/peers/fake-membership.ts';
 
 /*
  * Several engines exchange encoded messages in virtual time. The tests cover the guarantees that

@@ -75,7 +75,7 @@ class Process {
   set(key: string, value: string | null, time: number): void {
     const address = { network: 'prod\0', table: 'flags', key };
     const version = { owner: 'a', time, isDeleted: value === null, value: value ?? '' };
-    this.#engine.state.restore({ address, version });
+    this.#engine.state.replica.restore({ address, version });
   }
 
   /** Keys and the times of their last writes, deletes included. */

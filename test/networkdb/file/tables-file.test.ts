@@ -3,10 +3,15 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
+import {
+  entryLine,
+  logHead,
+  LogReader,
+  recordLine,
+} from '../../../src/networkdb/file/tables-file-text.ts';
 import type { NetworkDB, Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
-import type { SavedEntry } from '../../../src/networkdb/file/tables-file-text.ts';
-import { entryLine, LogReader, logHead, recordLine } from '../../../src/networkdb/file/tables-file-text.ts';
+import type { SavedEntry } from '../../../src/networkdb/store/entry.ts';
 import { SeededRandom, shuffle } from '../../../src/runtime/index.ts';
 import type { SimNode, World } from '../../../src/simulator/index.ts';
 import { MemoryFiles, simulate } from '../../../src/simulator/index.ts';

@@ -44,7 +44,7 @@ test('without loss each member sends a write to three peers, and only its owner 
   killAll(nodes);
 });
 
-test('an owner retransmits less in a stable ring without loss, if all members compare tables', () => {
+test('an owner retransmits less in a stable circle without loss, if all members compare tables', () => {
   const copiesOfLaterWrite = (options: { features?: number }, isLost = false): number => {
     const cluster = new FakeCluster({ ...options, tables: OFF });
     const nodes = cluster.startOn('prod', NAMES);

@@ -8,21 +8,22 @@ import {
   MAX_NAME_BYTES,
 } from '../../../src/networkdb/index.ts';
 import {
-  ReaperClock,
-  LamportClock,
-  MAX_ACCEPTED_TIME,
-  MAX_LAMPORT_JUMP,
-  MAX_LAMPORT_TIME,
-  startOfClocks,
-} from '../../../src/networkdb/store/clocks.ts';
-import type { EntryVersion } from '../../../src/networkdb/store/entry.ts';
-import { compareVersions } from '../../../src/networkdb/store/entry.ts';
-import { checkName, isValidName, compareText } from '../../../src/networkdb/store/names.ts';
-import {
   GO_PACKETS,
   PACKETS_PER_WINDOW,
   TablePacing,
 } from '../../../src/networkdb/peers/pacing.ts';
+import {
+  LamportClock,
+  MAX_ACCEPTED_TIME,
+  MAX_LAMPORT_JUMP,
+  MAX_LAMPORT_TIME,
+  ReaperClock,
+  startOfClocks,
+} from '../../../src/networkdb/store/clocks.ts';
+import type { EntryVersion } from '../../../src/networkdb/store/entry.ts';
+import { compareVersions } from '../../../src/networkdb/store/entry.ts';
+import { checkName, isValidName } from '../../../src/networkdb/store/names.ts';
+import { compareText } from '../../../src/networkdb/store/text-order.ts';
 import { utf8Length } from '../../../src/runtime/index.ts';
 import { SliceScheduler } from '../../../src/runtime/time/slices.ts';
 import { VirtualClock } from '../../../src/simulator/index.ts';

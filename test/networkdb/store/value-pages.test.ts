@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-
 import fc from 'fast-check';
 
-import { fitsPage, lastPage, pageText, putInPage } from '../../../src/codec/index.ts';
+import {
+  fitsPage,
+  lastPage,
+  pageText,
+  putInPage,
+} from '../../../src/networkdb/store/value-pages.ts';
 
 const put = (bytes: Uint8Array): { page: Uint8Array; place: number } => {
   const place = putInPage({ bytes, start: 0, end: bytes.length });

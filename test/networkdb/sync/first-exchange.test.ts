@@ -401,7 +401,7 @@ test('a repeated request during a reply is served by that same reply', () => {
   assert.ok(Math.max(...ends) > 20_000, 'it answers both');
   ask(30_000);
   cluster.clock.runFor(5_000);
-  assert.equal(ends.length, 2, 'a later question has an answer of its own');
+  assert.equal(ends.length, 2, 'a later query has an answer of its own');
   killAll(cluster);
 });
 

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { decodeBulkSync, decodeGossip, GOSSIP_TYPE } from '../../../src/codec/index.ts';
-import type { TableState } from '../../../src/networkdb/table-state.ts';
+import type { TableContext } from '../../../src/networkdb/context.ts';
 import type { BulkSync, SyncDone } from '../../../src/networkdb/sync/bulk-sync.ts';
 import { GoPeers } from '../../../src/networkdb/sync/go-peers.ts';
 import type { FakeNode } from '../../../testkit/peers/fake-membership.ts';
@@ -142,7 +142,7 @@ test('only one sync per Go node runs at a time', () => {
       localName: 'a',
       attachments: { joinedNetworks: () => ['prod'], participants: () => ['a', 'g1', 'g2'] },
       nodes: { isForeign: (name: string) => name.startsWith('g') },
-    } as unknown as TableState,
+    } as unknown as TableContext,
     {
       request: (peer: string, _networks: unknown, _scope: unknown, done: SyncDone) => {
         asked.push(peer);

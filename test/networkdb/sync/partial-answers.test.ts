@@ -4,7 +4,12 @@ import { test } from 'node:test';
 import { decodeBulkSync, decodeGossip } from '../../../src/codec/index.ts';
 import { encodeCapabilities } from '../../../src/networkdb/index.ts';
 import type { FakeClusterOptions, FakeNode } from '../../../testkit/peers/fake-membership.ts';
-import { encode, FakeCluster, FIRST_FEATURES, view } from '../../../testkit/peers/fake-membership.ts';
+import {
+  encode,
+  FakeCluster,
+  FIRST_FEATURES,
+  view,
+} from '../../../testkit/peers/fake-membership.ts';
 
 /* A message that leaves out entries must not complete a sync that needs them. */
 
@@ -81,7 +86,7 @@ test('a repair whose last chunk has no entries does not end the join of another 
   // The last of these entries fills the first chunk.
   const entries = ['1', '2', '3', '4', '5'].flatMap((key) => {
     const version = { time: state.tableClock.increment(), owner: 'b', isDeleted: false };
-    state.write(at(key), { ...version, value: 'x'.repeat(60_000) }, 0, 'remote');
+    state.replica.write(at(key), { ...version, value: 'x'.repeat(60_000) }, 0, 'remote');
     return state.store.get('prod', 't', key) ?? [];
   });
   comparison.server.send('a', entries);

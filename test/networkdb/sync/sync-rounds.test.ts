@@ -48,7 +48,7 @@ test('an initial sync finishes even if thousands of members disappear during it'
   });
   for (const other of others) {
     engine.events.nodeJoined(other);
-    engine.state.attach(other.name, 'prod', 1);
+    engine.state.replica.attach(other.name, 'prod', 1);
   }
   // While this node that is not on the network may still answer, departed members are asked too.
   engine.events.nodeJoined(cluster.start('b').asClusterNode());
@@ -57,7 +57,8 @@ test('an initial sync finishes even if thousands of members disappear during it'
   engine.joinNetwork('prod', { done: () => (ends += 1) });
   cluster.clock.runFor(1);
   assert.equal(engine.stats().pendingSyncs, 8);
-  for (const { name } of others) engine.state.depart(engine.state.nodes.get(name) ?? assert.fail());
+  for (const { name } of others)
+    engine.state.replica.depart(engine.state.nodes.get(name) ?? assert.fail());
   for (const other of others) engine.events.nodeGone(other);
   cluster.clock.runFor(3_000);
   assert.deepEqual([engine.stats().counters['tables.sync.failed'], ends], [5_000, 1]);

@@ -6,7 +6,7 @@ import type { Network, Table } from '../../../src/networkdb/index.ts';
 import { utf8 } from '../../../src/networkdb/index.ts';
 import { Cluster } from '../../../testkit/cluster.ts';
 
-async function ringOf(count: number) {
+async function memberlistsOf(count: number) {
   const cluster = new Cluster();
   const nodes = await cluster.spawnJoinedDbs(count);
   const networks: Network[] = [];
@@ -20,7 +20,7 @@ async function ringOf(count: number) {
 }
 
 test('a flush resolves when all peers have the writes, including deletes and lasting entries', async () => {
-  const { cluster, network, table, tables, names } = await ringOf(4);
+  const { cluster, network, table, tables, names } = await memberlistsOf(4);
   const lasting = network.table('settings', utf8(), { lifetime: 'network' });
   for (let i = 0; i < 200; i += 1) table.set(`k${i}`, 'x');
   table.delete('k7');
@@ -34,7 +34,7 @@ test('a flush resolves when all peers have the writes, including deletes and las
 });
 
 test('a flush reports unreachable members as missing, also on timeout', async () => {
-  const { cluster, nodes, network, table, names } = await ringOf(4);
+  const { cluster, nodes, network, table, names } = await memberlistsOf(4);
   const [first, , , last] = nodes;
   assert.ok(first && last);
   const hosts = nodes.map(({ host }) => host);
@@ -52,7 +52,7 @@ test('a flush reports unreachable members as missing, also on timeout', async ()
 });
 
 test('a flush rejects on abort, on close and on invalid options', async () => {
-  const { cluster, nodes, network } = await ringOf(2);
+  const { cluster, nodes, network } = await memberlistsOf(2);
   const [first] = nodes;
   assert.ok(first);
   const controller = new AbortController();
@@ -70,7 +70,7 @@ test('a flush rejects on abort, on close and on invalid options', async () => {
 });
 
 test('a flush resolves immediately on a lone node, and rejects after leaving the network', async () => {
-  const { cluster, network, table } = await ringOf(1);
+  const { cluster, network, table } = await memberlistsOf(1);
   table.set('k', 'x');
   assert.deepEqual(await network.flush(), { holders: [], missing: [], tookMs: 0 });
   network.leave();
@@ -79,7 +79,7 @@ test('a flush resolves immediately on a lone node, and rejects after leaving the
 });
 
 test('a flush with an invalid timeout or signal rejects and leaves no timer', async () => {
-  const { cluster, network } = await ringOf(2);
+  const { cluster, network } = await memberlistsOf(2);
   const signal = {} as AbortSignal;
   const timeouts = [-1, NaN, Infinity, '5' as never].map((timeoutMs) => ({ timeoutMs }));
   for (const options of [{ signal, timeoutMs: 10 }, ...timeouts, null as never]) {

@@ -14,7 +14,7 @@ import { NodeTransport } from '../../../src/runtime/node/index.ts';
 import { runReal, settleReal } from '../../support/drivers.ts';
 import { recordingLogger } from '../../support/ports/recording-logger.ts';
 import type { TransportHarness } from '../../support/ports/transport-harness.ts';
-import { assertCode, StreamLog, TestRing } from '../../support/ports/transport-harness.ts';
+import { assertCode, StreamLog, TestCluster } from '../../support/ports/transport-harness.ts';
 import { transportSuite } from '../../support/ports/transport-suite.ts';
 
 const own = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
@@ -31,11 +31,11 @@ function harnessOn(host: string): TransportHarness {
   };
 }
 
-/** Returns a ring that closes when the test ends. */
-function ringOn(t: TestContext, harness: TransportHarness): TestRing {
-  const ring = new TestRing(harness);
-  t.after(() => ring.closeAll());
-  return ring;
+/** Returns a cluster that closes when the test ends. */
+function clusterOn(t: TestContext, harness: TransportHarness): TestCluster {
+  const cluster = new TestCluster(harness);
+  t.after(() => cluster.closeAll());
+  return cluster;
 }
 
 for (const host of hasIpv6 ? ['127.0.0.1', '::1'] : ['127.0.0.1']) {
@@ -67,8 +67,8 @@ async function udpOnlyPort(t: TestContext): Promise<number> {
 describe("Node's transport", () => {
   it('releases the TCP port when another process holds the UDP port', async (t) => {
     const port = await udpOnlyPort(t);
-    const ring = ringOn(t, harnessOn('127.0.0.1'));
-    const { error } = await ring.listen(ring.create(), { bindPort: port });
+    const cluster = clusterOn(t, harnessOn('127.0.0.1'));
+    const { error } = await cluster.listen(cluster.create(), { bindPort: port });
     assert.equal(error?.code, 'ERR_ADDRESS_IN_USE');
     assert.equal(error.fields['protocol'], 'udp');
     const server = net.createServer().listen({ port, host: '127.0.0.1', exclusive: true });
@@ -77,13 +77,13 @@ describe("Node's transport", () => {
   });
 
   it('tries other ports when the chosen TCP port is taken for UDP', async (t) => {
-    const ring = ringOn(t, harnessOn('127.0.0.1'));
+    const cluster = clusterOn(t, harnessOn('127.0.0.1'));
     await failingUdpBinds(9, async () => {
-      const { error } = await ring.listen(ring.create());
+      const { error } = await cluster.listen(cluster.create());
       assert.equal(error, null);
     });
     await failingUdpBinds(10, async () => {
-      const { error } = await ring.listen(ring.create());
+      const { error } = await cluster.listen(cluster.create());
       assert.equal(error?.code, 'ERR_ADDRESS_IN_USE');
     });
   });
@@ -97,8 +97,8 @@ describe("Node's transport", () => {
     const listener = fork(script, { stdio: 'inherit' });
     t.after(() => listener.kill('SIGKILL'));
     const [port] = (await once(listener, 'message')) as [number];
-    const ring = ringOn(t, harnessOn('127.0.0.1'));
-    const node = await ring.start({ dialTimeoutMs: 100 });
+    const cluster = clusterOn(t, harnessOn('127.0.0.1'));
+    const node = await cluster.start({ dialTimeoutMs: 100 });
     const logs = Array.from({ length: 12 }, () => node.dial({ host: '127.0.0.1', port }));
     await runReal(() => logs.some((log) => log.isClosed));
     const failed = logs.find((log) => log.isClosed) ?? new StreamLog();
@@ -110,13 +110,13 @@ describe("Node's transport", () => {
   it('survives handlers that throw, and drops their stream', async (t) => {
     const logger = recordingLogger();
     const transport = new NodeTransport({ logger });
-    const ring = ringOn(t, { ...harnessOn('127.0.0.1'), create: () => transport });
+    const cluster = clusterOn(t, { ...harnessOn('127.0.0.1'), create: () => transport });
     const bug = (): never => {
       throw new Error('a bug');
     };
     let streams = 0;
-    const { bound } = await ring.listen(
-      ring.create(),
+    const { bound } = await cluster.listen(
+      cluster.create(),
       {},
       {
         onPacket: bug,
@@ -127,8 +127,8 @@ describe("Node's transport", () => {
         },
       },
     );
-    const peerRing = ringOn(t, harnessOn('127.0.0.1'));
-    const peer = await peerRing.start();
+    const peerCluster = clusterOn(t, harnessOn('127.0.0.1'));
+    const peer = await peerCluster.start();
     peer.transport.sendPacket(bound, Uint8Array.of(1));
     await runReal(() => logger.lines.length === 1);
     const first = peer.dial(bound);
@@ -143,8 +143,8 @@ describe("Node's transport", () => {
   });
 
   it('counts the streams that it refused and the packets it could not send', async (t) => {
-    const ring = ringOn(t, harnessOn('127.0.0.1'));
-    const node = await ring.start({ maxInboundStreams: 0 });
+    const cluster = clusterOn(t, harnessOn('127.0.0.1'));
+    const node = await cluster.start({ maxInboundStreams: 0 });
     const log = node.dial(node.address);
     node.transport.sendPacket({ ...node.address, port: 0 }, new Uint8Array(1));
     await runReal(() => log.isClosed);
@@ -160,12 +160,12 @@ describe("Node's transport", () => {
 
   if (hasIpv6) {
     it('serves IPv4 and IPv6 when bound to ::, and shows IPv4 peers as IPv4', async (t) => {
-      const wild = ringOn(t, harnessOn('::'));
+      const wild = clusterOn(t, harnessOn('::'));
       const dual = await wild.start();
       assert.equal(dual.address.host, '::');
       for (const host of ['127.0.0.1', '::1']) {
-        const ring = ringOn(t, harnessOn(host));
-        const node = await ring.start();
+        const cluster = clusterOn(t, harnessOn(host));
+        const node = await cluster.start();
         const toDual = { host, port: dual.address.port };
         dual.packets.length = 0;
         node.transport.sendPacket(toDual, Uint8Array.of(1));

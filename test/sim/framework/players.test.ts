@@ -52,16 +52,16 @@ test('an error names its run, and no other run begins after it', async () => {
   assert.deepEqual(done, ['run of 1']);
 });
 
-/** Returns a task on a small ring for each event count. */
-function rings(events: readonly number[]): readonly Task[] {
+/** Returns a task on a small cluster for each event count. */
+function clusters(events: readonly number[]): readonly Task[] {
   return events.map((each) => {
-    const ring = { way: 'go', wire: 'memberlist', nodes: 3, lossPercent: 0, seed: 1 };
-    return { title: `${each} events`, input: { ...ring, events: each } };
+    const cluster = { way: 'go', wire: 'memberlist', nodes: 3, lossPercent: 0, seed: 1 };
+    return { title: `${each} events`, input: { ...cluster, events: each } };
   });
 }
 
 slow('two processes give the same outcomes as one, in the same order', async () => {
-  const tasks = rings([40, 1, 2]);
+  const tasks = clusters([40, 1, 2]);
   const alone = await playAll(delivery, tasks, 1, UNWATCHED);
   const shared = await playAll(delivery, tasks, 2, UNWATCHED);
   assert.deepEqual(shared, alone);
@@ -72,12 +72,12 @@ slow('two processes give the same outcomes as one, in the same order', async () 
 });
 
 slow('an error in another process names its run, too', async () => {
-  const [good] = rings([1]) as [Task];
+  const [good] = clusters([1]) as [Task];
   const bad: Task = {
-    title: 'no ring',
+    title: 'no cluster',
     input: { way: 'go', nodes: 2, lossPercent: 900, events: 1 },
   };
-  await assert.rejects(playAll(delivery, [good, bad], 2, UNWATCHED), /'no ring' failed: /);
+  await assert.rejects(playAll(delivery, [good, bad], 2, UNWATCHED), /'no cluster' failed: /);
 });
 
 slow('an InputError is passed on unchanged, even from a worker', async () => {

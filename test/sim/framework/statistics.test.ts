@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { mean, median, quantile, ratioOfSums, shareOf } from '../../../testkit/report/statistics.ts';
+import {
+  mean,
+  median,
+  quantile,
+  ratioOfSums,
+  shareOf,
+} from '../../../testkit/report/statistics.ts';
 
 test('a quantile interpolates between neighbouring samples, in any input order', () => {
   const samples = [40, 10, 30, 20];

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { StoredEntry } from '../../../src/networkdb/index.ts';
-import { utf8 } from '../../../src/networkdb/index.ts';
+import { inspect, utf8 } from '../../../src/networkdb/index.ts';
 import type { SimNode } from '../../../src/simulator/index.ts';
 import { simulate } from '../../../src/simulator/index.ts';
 
 async function write({ db }: SimNode, network: string, value: string): Promise<StoredEntry> {
   const stored: StoredEntry[] = [];
-  db.watchEntries((entry) => stored.push(entry));
+  inspect(db).watchEntries((entry) => stored.push(entry));
   (await db.joinNetwork(network)).table('t', utf8()).set('key', value);
   assert.ok(stored[0]);
   return stored[0];
@@ -46,8 +46,8 @@ for (const field of ['records', 'state'] as const) {
     test(`a push/pull sum of the ${field} that ${fault} fails the simulation`, async () => {
       const run = simulate({ nodes: 2, checks: true }, async (world) => {
         for (const { db, name } of world.nodes) {
-          const real = db.pushPullSums.bind(db);
-          db.pushPullSums = () => ({ ...real(), [field]: Uint8Array.of(sumOf(name)) });
+          const real = inspect(db).pushPullSums;
+          inspect(db).pushPullSums = () => ({ ...real(), [field]: Uint8Array.of(sumOf(name)) });
           await db.joinNetwork('prod');
         }
         await world.sleep(3_000);

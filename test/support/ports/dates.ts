@@ -1,7 +1,7 @@
 import type { Clock } from '../../../src/runtime/index.ts';
 import type { MemoryRuntime } from '../../../src/simulator/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
-import type { Ring } from '../../../testkit/memberlists.ts';
+import type { MemberCluster } from '../../../testkit/memberlists.ts';
 
 /*
  * Runtimes with a wrong or missing wall clock. Without one, a member sends random nonces, like Go
@@ -9,18 +9,18 @@ import type { Ring } from '../../../testkit/memberlists.ts';
  */
 
 /** Returns a `runtime` option whose wall clock is `aheadMs` ahead. */
-export function runtimeAhead(ring: Ring, host: string, aheadMs: number): MemoryRuntime {
-  const runtime = createMemoryRuntime({ network: ring.network, host, seed: seedOf(host) });
+export function runtimeAhead(cluster: MemberCluster, host: string, aheadMs: number): MemoryRuntime {
+  const runtime = createMemoryRuntime({ network: cluster.network, host, seed: seedOf(host) });
   runtime.jumpClock(aheadMs);
   return runtime;
 }
 
 /** Returns a `runtime` option without a wall clock. */
 export function runtimeWithoutDate(
-  ring: Ring,
+  cluster: MemberCluster,
   host: string,
 ): Omit<MemoryRuntime, 'clock'> & { clock: Clock } {
-  const runtime = runtimeAhead(ring, host, 0);
+  const runtime = runtimeAhead(cluster, host, 0);
   const { clock } = runtime;
   return {
     ...runtime,

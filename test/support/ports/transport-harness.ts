@@ -105,7 +105,7 @@ export class TestNode {
 }
 
 /** Starts transports and closes them when a test is over. */
-export class TestRing {
+export class TestCluster {
   readonly #harness: TransportHarness;
   readonly #transports: Transport[] = [];
 

@@ -4,23 +4,23 @@ import { describe, it } from 'node:test';
 import type { Address, GossipError, TransportHandlers } from '../../../src/runtime/index.ts';
 import { canonicalHost } from '../../../src/runtime/index.ts';
 import type { TransportHarness } from './transport-harness.ts';
-import { assertCode, LIMITS, pattern, StreamLog, TestRing } from './transport-harness.ts';
+import { assertCode, LIMITS, pattern, StreamLog, TestCluster } from './transport-harness.ts';
 
 /*
  * The transport contract, run on every implementation. Datagram tests assume a lossless link.
  */
 
-type Body = (harness: TransportHarness, ring: TestRing) => Promise<void>;
+type Body = (harness: TransportHarness, cluster: TestCluster) => Promise<void>;
 
 export function transportSuite(name: string, create: () => TransportHarness): void {
   const check = (title: string, body: Body): void => {
     it(title, async () => {
       const harness = create();
-      const ring = new TestRing(harness);
+      const cluster = new TestCluster(harness);
       try {
-        await body(harness, ring);
+        await body(harness, cluster);
       } finally {
-        await ring.closeAll();
+        await cluster.closeAll();
       }
       assert.deepEqual(harness.problems(), []);
     });
@@ -38,49 +38,49 @@ export function transportSuite(name: string, create: () => TransportHarness): vo
 type Check = (title: string, body: Body) => void;
 
 function listening(check: Check): void {
-  check('picks a port and reports the bound address', async (harness, ring) => {
-    const node = await ring.start();
+  check('picks a port and reports the bound address', async (harness, cluster) => {
+    const node = await cluster.start();
     assert.equal(node.address.host, harness.host);
     assert.ok(node.address.port > 0);
   });
 
-  check('refuses a port that is taken, and releases it on close', async (harness, ring) => {
-    const first = await ring.start();
+  check('refuses a port that is taken, and releases it on close', async (harness, cluster) => {
+    const first = await cluster.start();
     const { port } = first.address;
-    const second = ring.create();
-    const refused = await ring.listen(second, { bindPort: port });
+    const second = cluster.create();
+    const refused = await cluster.listen(second, { bindPort: port });
     assert.equal(refused.error?.code, 'ERR_ADDRESS_IN_USE');
     assert.equal(refused.error.fields['address'], harness.host);
     assert.equal(refused.error.fields['port'], port);
     assert.ok(['tcp', 'udp'].includes(String(refused.error.fields['protocol'])));
 
-    await ring.close(first.transport);
-    const granted = await ring.listen(second, { bindPort: port });
+    await cluster.close(first.transport);
+    const granted = await cluster.listen(second, { bindPort: port });
     assert.equal(granted.error, null);
     assert.equal(granted.bound.port, port);
-    await ring.close(second);
+    await cluster.close(second);
   });
 
-  check('refuses an address that this machine does not have', async (harness, ring) => {
+  check('refuses an address that this machine does not have', async (harness, cluster) => {
     const foreign = harness.host.includes(':') ? '2001:db8::77' : '203.0.113.77';
-    const transport = ring.create();
+    const transport = cluster.create();
     for (const bindAddress of [foreign, 'localhost', '']) {
-      const { error } = await ring.listen(transport, { bindAddress });
+      const { error } = await cluster.listen(transport, { bindAddress });
       assert.equal(error?.code, 'ERR_ADDRESS_UNAVAILABLE', bindAddress);
     }
-    await ring.close(transport);
+    await cluster.close(transport);
   });
 
-  check('rejects a second listen and keeps the first', async (harness, ring) => {
-    const node = await ring.start();
-    const again = await ring.listen(node.transport);
+  check('rejects a second listen and keeps the first', async (harness, cluster) => {
+    const node = await cluster.start();
+    const again = await cluster.listen(node.transport);
     assert.equal(again.error?.code, 'ERR_TRANSPORT');
     const log = node.dial(node.address);
     await harness.run(() => log.has('open'));
   });
 
-  check('lists interface addresses in canonical text', async (harness, ring) => {
-    const addresses = ring.create().interfaceAddresses();
+  check('lists interface addresses in canonical text', async (harness, cluster) => {
+    const addresses = cluster.create().interfaceAddresses();
     for (const { host, prefixBits } of addresses) {
       assert.equal(canonicalHost(host), host);
       assert.ok(prefixBits >= 0 && prefixBits <= (host.includes(':') ? 128 : 32));
@@ -90,8 +90,8 @@ function listening(check: Check): void {
 }
 
 function packets(check: Check): void {
-  check('delivers datagrams with the address of their sender', async (harness, ring) => {
-    const [a, b] = [await ring.start(), await ring.start()];
+  check('delivers datagrams with the address of their sender', async (harness, cluster) => {
+    const [a, b] = [await cluster.start(), await cluster.start()];
     for (const bytes of [pattern(1), pattern(1400), pattern(0), pattern(20_000)]) {
       b.packets.length = 0;
       a.transport.sendPacket(b.address, bytes);
@@ -102,8 +102,8 @@ function packets(check: Check): void {
     }
   });
 
-  check('gives each datagram its own memory', async (harness, ring) => {
-    const [a, b] = [await ring.start(), await ring.start()];
+  check('gives each datagram its own memory', async (harness, cluster) => {
+    const [a, b] = [await cluster.start(), await cluster.start()];
     for (let index = 0; index < 20; index += 1) {
       const sent = Uint8Array.of(index, 0);
       a.transport.sendPacket(b.address, sent);
@@ -117,9 +117,9 @@ function packets(check: Check): void {
     );
   });
 
-  check('reports a datagram as sent even when nobody listens there', async (harness, ring) => {
-    const [a, gone] = [await ring.start(), await ring.start()];
-    await ring.close(gone.transport);
+  check('reports a datagram as sent even when nobody listens there', async (harness, cluster) => {
+    const [a, gone] = [await cluster.start(), await cluster.start()];
+    await cluster.close(gone.transport);
     let outcome: GossipError | null | undefined;
     a.transport.sendPacket(gone.address, pattern(10), (error) => (outcome = error));
     await harness.run(() => outcome !== undefined);
@@ -128,8 +128,8 @@ function packets(check: Check): void {
     await harness.run(() => log.has('open'));
   });
 
-  check('reports send failures without throwing', async (harness, ring) => {
-    const node = await ring.start();
+  check('reports send failures without throwing', async (harness, cluster) => {
+    const node = await cluster.start();
     const { host, port } = node.address;
     const impossible: [Address, Uint8Array][] = [
       [{ host, port }, pattern(66_000)],
@@ -154,8 +154,8 @@ function packets(check: Check): void {
 function packetCounters(check: Check): void {
   check(
     'counts datagrams that could not be sent, and gives a copy of its counters',
-    async (harness, ring) => {
-      const node = await ring.start();
+    async (harness, cluster) => {
+      const node = await cluster.start();
       let failures = 0;
       for (const to of [{ host: node.address.host, port: 0 }, node.address]) {
         const bytes = new Uint8Array(to.port === 0 ? 1 : 70_000);
@@ -171,8 +171,8 @@ function packetCounters(check: Check): void {
 }
 
 function streams(check: Check): void {
-  check('carries 300 KB both ways in order and closes cleanly', async (harness, ring) => {
-    const [a, b] = [await ring.start(), await ring.start()];
+  check('carries 300 KB both ways in order and closes cleanly', async (harness, cluster) => {
+    const [a, b] = [await cluster.start(), await cluster.start()];
     b.onAccept = (log) => {
       log.onEvent = (event) => {
         if (event === 'data') log.connection?.write(log.chunks.at(-1) ?? pattern(0));
@@ -196,16 +196,16 @@ function streams(check: Check): void {
     ]);
   });
 
-  check('reports the remote address at both ends', async (harness, ring) => {
-    const [a, b] = [await ring.start(), await ring.start()];
+  check('reports the remote address at both ends', async (harness, cluster) => {
+    const [a, b] = [await cluster.start(), await cluster.start()];
     const log = a.dial(b.address);
     await harness.run(() => b.accepted.length === 1 && log.has('open'));
     assert.deepEqual({ ...log.connection?.remote }, { ...b.address });
     assert.equal(b.accepted[0]?.connection?.remote.host, harness.host);
   });
 
-  check('supports half-closed streams', async (harness, ring) => {
-    const [a, b] = [await ring.start(), await ring.start()];
+  check('supports half-closed streams', async (harness, cluster) => {
+    const [a, b] = [await cluster.start(), await cluster.start()];
     const log = a.dial(b.address);
     log.connection?.write(Uint8Array.of(1));
     log.connection?.end();
@@ -222,8 +222,11 @@ function streams(check: Check): void {
     assert.deepEqual([...accepted.bytes], [1]);
   });
 
-  check('signals backpressure and then drain', async (harness, ring) => {
-    const [a, b] = [await ring.start({}), await ring.start({ maxStreamBytes: 64 * 1024 * 1024 })];
+  check('signals backpressure and then drain', async (harness, cluster) => {
+    const [a, b] = [
+      await cluster.start({}),
+      await cluster.start({ maxStreamBytes: 64 * 1024 * 1024 }),
+    ];
     const log = a.dial(b.address);
     await harness.run(() => log.has('open'));
     const connection = log.connection ?? assert.fail();
@@ -237,9 +240,9 @@ function streams(check: Check): void {
     assert.ok(connection.write(pattern(1)));
   });
 
-  check('fails a dial to a closed port', async (harness, ring) => {
-    const [a, gone] = [await ring.start(), await ring.start()];
-    await ring.close(gone.transport);
+  check('fails a dial to a closed port', async (harness, cluster) => {
+    const [a, gone] = [await cluster.start(), await cluster.start()];
+    await cluster.close(gone.transport);
     const log = a.dial(gone.address);
     log.connection?.write(pattern(10));
     await harness.run(() => log.isClosed);
@@ -249,8 +252,8 @@ function streams(check: Check): void {
     assert.equal(log.outcome.fields['port'], gone.address.port);
   });
 
-  check('fails a dial to an invalid address without throwing', async (harness, ring) => {
-    const node = await ring.start();
+  check('fails a dial to an invalid address without throwing', async (harness, cluster) => {
+    const node = await cluster.start();
     const logs = [
       node.dial({ host: 'localhost', port: node.address.port }),
       node.dial({ host: node.address.host, port: 0 }),
@@ -260,8 +263,8 @@ function streams(check: Check): void {
     for (const log of logs) assertCode(log, 'ERR_DIAL_FAILED');
   });
 
-  check('shows a dropped stream as broken to both ends', async (harness, ring) => {
-    const [a, b] = [await ring.start(), await ring.start()];
+  check('shows a dropped stream as broken to both ends', async (harness, cluster) => {
+    const [a, b] = [await cluster.start(), await cluster.start()];
     const log = a.dial(b.address);
     await harness.run(() => b.accepted.length === 1 && log.has('open'));
     log.connection?.destroy();
@@ -277,8 +280,8 @@ function streams(check: Check): void {
 
   check(
     'reports an error for a stream that was ended and then destroyed',
-    async (harness, ring) => {
-      const [a, b] = [await ring.start(), await ring.start()];
+    async (harness, cluster) => {
+      const [a, b] = [await cluster.start(), await cluster.start()];
       const log = a.dial(b.address);
       await harness.run(() => b.accepted.length === 1 && log.has('open'));
       log.connection?.end();
@@ -289,8 +292,8 @@ function streams(check: Check): void {
     },
   );
 
-  check('can destroy a dial before it connects', async (harness, ring) => {
-    const [a, b] = [await ring.start(), await ring.start()];
+  check('can destroy a dial before it connects', async (harness, cluster) => {
+    const [a, b] = [await cluster.start(), await cluster.start()];
     const log = a.dial(b.address);
     log.connection?.destroy();
     await harness.run(() => log.isClosed);
@@ -298,16 +301,19 @@ function streams(check: Check): void {
     assert.deepEqual(log.heard, ['close']);
   });
 
-  check('reports a stream that the acceptor destroys while accepting it', async (harness, ring) => {
-    const [a, b] = [await ring.start(), await ring.start()];
-    b.onAccept = (log) => log.connection?.destroy();
-    const log = a.dial(b.address);
-    await harness.run(() => log.isClosed && b.accepted[0]?.isClosed === true);
-    assertCode(log, 'ERR_STREAM_CLOSED', 'ERR_DIAL_FAILED');
-    assertCode(b.accepted[0] ?? log, 'ERR_STREAM_CLOSED');
-  });
+  check(
+    'reports a stream that the acceptor destroys while accepting it',
+    async (harness, cluster) => {
+      const [a, b] = [await cluster.start(), await cluster.start()];
+      b.onAccept = (log) => log.connection?.destroy();
+      const log = a.dial(b.address);
+      await harness.run(() => log.isClosed && b.accepted[0]?.isClosed === true);
+      assertCode(log, 'ERR_STREAM_CLOSED', 'ERR_DIAL_FAILED');
+      assertCode(b.accepted[0] ?? log, 'ERR_STREAM_CLOSED');
+    },
+  );
 
-  check('never calls a handler synchronously', async (harness, ring) => {
+  check('never calls a handler synchronously', async (harness, cluster) => {
     let isInside = false;
     const inside = <T>(call: () => T): T => {
       isInside = true;
@@ -329,7 +335,7 @@ function streams(check: Check): void {
         return new StreamLog();
       },
     };
-    const transport = ring.create();
+    const transport = cluster.create();
     const options = { bindAddress: harness.host, bindPort: 0, limits: LIMITS };
     let bound: Address | undefined;
     inside(() =>
@@ -366,8 +372,8 @@ function streams(check: Check): void {
 }
 
 function streamLimits(check: Check): void {
-  check('drops a stream that exceeds the byte limit', async (harness, ring) => {
-    const [a, b] = [await ring.start(), await ring.start({ maxStreamBytes: 10_000 })];
+  check('drops a stream that exceeds the byte limit', async (harness, cluster) => {
+    const [a, b] = [await cluster.start(), await cluster.start({ maxStreamBytes: 10_000 })];
     const within = a.dial(b.address);
     within.connection?.write(pattern(10_000));
     within.connection?.end();
@@ -384,16 +390,16 @@ function streamLimits(check: Check): void {
     assertCode(beyond, 'ERR_STREAM_CLOSED');
   });
 
-  check('bounds the bytes of a dialled stream too', async (harness, ring) => {
-    const [a, b] = [await ring.start({ maxStreamBytes: 100 }), await ring.start()];
+  check('bounds the bytes of a dialled stream too', async (harness, cluster) => {
+    const [a, b] = [await cluster.start({ maxStreamBytes: 100 }), await cluster.start()];
     b.onAccept = (log) => log.connection?.write(pattern(101));
     const log = a.dial(b.address);
     await harness.run(() => log.isClosed);
     assertCode(log, 'ERR_STREAM_LIMIT');
   });
 
-  check('refuses streams beyond the number allowed and recovers', async (harness, ring) => {
-    const [a, b] = [await ring.start(), await ring.start({ maxInboundStreams: 2 })];
+  check('refuses streams beyond the number allowed and recovers', async (harness, cluster) => {
+    const [a, b] = [await cluster.start(), await cluster.start({ maxInboundStreams: 2 })];
     const kept = [a.dial(b.address), a.dial(b.address)];
     await harness.run(() => b.accepted.length === 2 && kept.every((log) => log.has('open')));
     const refused = a.dial(b.address);
@@ -410,8 +416,8 @@ function streamLimits(check: Check): void {
     await harness.run(() => b.accepted.length === 3 && next.has('open'));
   });
 
-  check('drops an idle stream', async (harness, ring) => {
-    const [a, b] = [await ring.start(), await ring.start({ streamIdleMs: 40 })];
+  check('drops an idle stream', async (harness, cluster) => {
+    const [a, b] = [await cluster.start(), await cluster.start({ streamIdleMs: 40 })];
     const log = a.dial(b.address);
     await harness.run(() => b.accepted[0]?.isClosed === true && log.isClosed);
     assertCode(b.accepted[0] ?? log, 'ERR_STREAM_CLOSED');
@@ -419,8 +425,8 @@ function streamLimits(check: Check): void {
     assertCode(log, 'ERR_STREAM_CLOSED');
   });
 
-  check('drops an idle half-closed outbound stream', async (harness, ring) => {
-    const [a, b] = [await ring.start({ streamIdleMs: 40 }), await ring.start()];
+  check('drops an idle half-closed outbound stream', async (harness, cluster) => {
+    const [a, b] = [await cluster.start({ streamIdleMs: 40 }), await cluster.start()];
     const log = a.dial(b.address);
     log.connection?.end();
     await harness.run(() => log.isClosed);
@@ -433,8 +439,8 @@ function streamLimits(check: Check): void {
 function closing(check: Check): void {
   check(
     'closes every stream, calls every callback and then emits nothing',
-    async (harness, ring) => {
-      const [a, b] = [await ring.start(), await ring.start()];
+    async (harness, cluster) => {
+      const [a, b] = [await cluster.start(), await cluster.start()];
       const dialled = b.dial(a.address);
       const inbound = a.dial(b.address);
       await harness.run(() => dialled.has('open') && b.accepted.length === 1);
@@ -464,21 +470,21 @@ function closing(check: Check): void {
     },
   );
 
-  check('answers calls after close with errors', async (harness, ring) => {
-    const [a, b] = [await ring.start(), await ring.start()];
-    await ring.close(b.transport);
+  check('answers calls after close with errors', async (harness, cluster) => {
+    const [a, b] = [await cluster.start(), await cluster.start()];
+    await cluster.close(b.transport);
     let sent: GossipError | null | undefined;
     b.transport.sendPacket(a.address, pattern(1), (error) => (sent = error));
     const log = b.dial(a.address);
-    const listened = await ring.listen(b.transport);
+    const listened = await cluster.listen(b.transport);
     await harness.run(() => sent !== undefined && log.isClosed);
     assert.equal(sent?.code, 'ERR_CLOSED');
     assert.equal(listened.error?.code, 'ERR_CLOSED');
     assertCode(log, 'ERR_DIAL_FAILED');
   });
 
-  check('rejects sends and dials before it listens', async (harness, ring) => {
-    const [a, idle] = [await ring.start(), ring.create()];
+  check('rejects sends and dials before it listens', async (harness, cluster) => {
+    const [a, idle] = [await cluster.start(), cluster.create()];
     let sent: GossipError | null | undefined;
     idle.sendPacket(a.address, pattern(1), (error) => (sent = error));
     const log = new StreamLog();
@@ -486,11 +492,11 @@ function closing(check: Check): void {
     await harness.run(() => sent !== undefined && log.isClosed);
     assert.equal(sent?.code, 'ERR_TRANSPORT');
     assertCode(log, 'ERR_DIAL_FAILED');
-    await ring.close(idle);
+    await cluster.close(idle);
   });
 
-  check('cancels a pending listen, then closes', async (harness, ring) => {
-    const transport = ring.create();
+  check('cancels a pending listen, then closes', async (harness, cluster) => {
+    const transport = cluster.create();
     const order: string[] = [];
     transport.listen(
       { bindAddress: harness.host, bindPort: 0, limits: LIMITS },

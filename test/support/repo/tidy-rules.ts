@@ -147,7 +147,11 @@ const AMBIENT = new Set([
 ]);
 const AMBIENT_MEMBERS = new Set(['Date.now', 'Math.random', 'crypto.getRandomValues']);
 /** The second creates the Buffers that socket.io users expect. */
-const BUFFER_FILES = ['src/codec/bytes/bytes.ts', 'src/socket.io/message.ts'];
+const BUFFER_FILES = [
+  'src/codec/bytes/bytes.ts',
+  'src/codec/bytes/kept-bytes.ts',
+  'src/socket.io/message.ts',
+];
 const PURE_NODE_MODULES = new Set(['node:events', 'node:util']);
 
 /** Finds direct use of time, randomness, sockets or the process in protocol code. */

@@ -1,6 +1,8 @@
 import type { Comparison } from '../../../codec/index.ts';
 import { encodeComparison, GOSSIP_TYPE, wrapGossip } from '../../../codec/index.ts';
-import type { TableState } from '../../table-state.ts';
+import type { Uses } from '../../context.ts';
+
+type Context = Uses<'counters' | 'localName' | 'membership'>;
 
 /** An answer uses the request's transport, because the path may be dropping all packets. */
 export type Route = 'packets' | 'stream';
@@ -19,14 +21,14 @@ export interface Request {
 type OnAnswer = (answer: Comparison) => void;
 
 /** Encodes a comparison message from this node. Omitted fields are empty. */
-export function comparisonBytes(state: TableState, fields: Partial<Comparison>): Uint8Array {
+export function comparisonBytes(state: Context, fields: Partial<Comparison>): Uint8Array {
   const empty = { node: state.localName, isAnswer: false, number: 0, settled: 0, spaces: [] };
   return wrapGossip(GOSSIP_TYPE.comparison, encodeComparison({ ...empty, ...fields }));
 }
 
 /** Sends a comparison message, by stream if it exceeds a packet. @returns whether it went by packet */
 export function sendComparison(
-  state: TableState,
+  state: Context,
   peer: string,
   route: Route,
   fields: Partial<Comparison>,
@@ -44,7 +46,7 @@ export function sendComparison(
 export class ComparisonClient {
   /** `stream` while acks bring no sums. */
   route: Route = 'packets';
-  readonly #state: TableState;
+  readonly #state: Context;
   /** By request number. */
   readonly #pending = new Map<
     number,
@@ -52,7 +54,7 @@ export class ComparisonClient {
   >();
   #number = 0;
 
-  constructor(state: TableState) {
+  constructor(state: Context) {
     this.#state = state;
   }
 

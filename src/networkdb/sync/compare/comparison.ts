@@ -1,16 +1,16 @@
 import { decodeComparison, equalBytes, NO_BYTES } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import { CodecError, sample } from '../../../runtime/index.ts';
-import type { TableState } from '../../table-state.ts';
+import type { Uses } from '../../context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { encodeSum } from '../../store/sums.ts';
 import type { BulkSync } from '../bulk-sync.ts';
+import { comparedNetworks, compares, comparingOn } from '../peers.ts';
 import type { Route } from './client.ts';
 import { ComparisonClient } from './client.ts';
-import { ComparisonServer } from './server.ts';
-import { comparedNetworks, compares, comparingOn } from '../peers.ts';
 import { isInOrder, sumOfNetworks } from './ranges.ts';
 import { Repair } from './repair.ts';
+import { ComparisonServer } from './server.ts';
 
 /*
  * Decides when to compare tables, and with which peer. A node runs one repair (`repair.ts`) at a time,
@@ -29,6 +29,21 @@ import { Repair } from './repair.ts';
  * owners would make each joiner fetch entries that nobody can read: 530 KB instead of 480 KB for 2,000 entries
  * after one of 10 members has crashed. The crash itself causes no comparison either way.
  */
+
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'counters'
+  | 'life'
+  | 'limits'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'random'
+  | 'slices'
+  | 'store'
+  | 'tableClock'
+>;
 
 /** Delay before rechecking a mismatched sum. Most in-flight writes arrive by then. */
 const RECHECK_MS = 500;
@@ -65,7 +80,7 @@ type Cause = 'mismatch' | 'urgent' | 'thorough';
 export class TableComparison {
   readonly client: ComparisonClient;
   readonly server: ComparisonServer;
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #backoffs = new Map<string, { readonly lengthMs: number; readonly endsAt: number }>();
   /** Members that probably hold entries that we lack. */
   #urgent = new Set<string>();
@@ -87,7 +102,7 @@ export class TableComparison {
   /** The latest sample of the table clock. It counts as settled at the next sample. */
   #sample = { time: 0, at: 0 };
 
-  constructor(state: TableState, bulkSync: BulkSync) {
+  constructor(state: Context, bulkSync: BulkSync) {
     this.#state = state;
     this.client = new ComparisonClient(state);
     this.server = new ComparisonServer(state, bulkSync);
@@ -184,7 +199,7 @@ export class TableComparison {
   applied(peer: string, isLast: boolean): void {
     const { counters, limits } = this.#state;
     this.server.send(peer, this.#winners.splice(0));
-    // On a slow link, entries arrive after their repair has timed out.
+    // On a slow path, entries arrive after their repair has timed out.
     if (this.#hasFetched) this.#backoffs.delete(peer);
     if (this.#refusedBefore !== null && this.#refusedCount > this.#refusedBefore) {
       this.#refusedBefore = null;
@@ -211,7 +226,7 @@ export class TableComparison {
   /** Replaces the planned repair. */
   #plan(delayMs: number, begin: () => void): void {
     this.#timer?.cancel();
-    this.#timer = this.#state.after(delayMs, () => {
+    this.#timer = this.#state.life.after(delayMs, () => {
       this.#timer = null;
       begin();
     });

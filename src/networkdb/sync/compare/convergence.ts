@@ -1,17 +1,19 @@
 import type { Timer } from '../../../runtime/index.ts';
-import type { TableState } from '../../table-state.ts';
+import type { Uses } from '../../context.ts';
+import { spacesOf } from '../../store/spaces.ts';
 import type { Sum } from '../../store/sums.ts';
 import { isSameSum } from '../../store/sums.ts';
-import { spacesOf } from '../../store/names.ts';
-import type { ComparisonClient, Request } from './client.ts';
 import { compares, comparingOn, othersOn } from '../peers.ts';
-import { sumOfNetworks, summarizeSpace } from './ranges.ts';
+import type { ComparisonClient, Request } from './client.ts';
+import { summarizeSpace, sumOfNetworks } from './ranges.ts';
 
 /*
  * Detects that all members of a network hold the same entries. When the local checksum and the member
  * list have not changed for one tick, each member is asked to confirm the checksum. Any change discards
  * the confirmations. The monitor has no timer and sends nothing while the event has no listener.
  */
+
+type Context = Uses<'attachments' | 'clock' | 'life' | 'localName' | 'nodes' | 'store'>;
 
 /** The payload of the `converged` event. */
 export interface Converged {
@@ -43,20 +45,20 @@ interface Poll {
 
 /** Reports each network once per state that all its members share. */
 export class ConvergenceMonitor {
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #client: ComparisonClient;
   /** By network, least recently served first. */
   readonly #polls = new Map<string, Poll>();
   #timer: Timer | null = null;
 
-  constructor(state: TableState, client: ComparisonClient) {
+  constructor(state: Context, client: ComparisonClient) {
     this.#state = state;
     this.#client = client;
   }
 
   /** Starts monitoring, unless it has started already. */
   start(report: (event: Converged) => void): void {
-    this.#timer ??= this.#state.after(TICK_MS, () => {
+    this.#timer ??= this.#state.life.after(TICK_MS, () => {
       this.#timer = null;
       this.start(report);
       this.#tick(report);

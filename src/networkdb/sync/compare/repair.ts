@@ -2,10 +2,10 @@ import type { ComparedRange, ComparedSpace, Comparison } from '../../../codec/in
 import { MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import { sample } from '../../../runtime/index.ts';
-import type { TableState } from '../../table-state.ts';
-import { spacesOf } from '../../store/names.ts';
-import type { ComparisonClient, Request } from './client.ts';
+import type { Uses } from '../../context.ts';
+import { spacesOf } from '../../store/spaces.ts';
 import { comparedNetworks } from '../peers.ts';
+import type { ComparisonClient, Request } from './client.ts';
 import {
   boundsOf,
   listOf,
@@ -38,6 +38,10 @@ import {
  * A range of which more than a third is missing is requested whole, but only if the message has no room for
  * its parts. Narrowing is cheaper: with half of 10,000 entries overwritten it moves 0.5 tables, not 1.
  */
+
+type Context = Uses<
+  'attachments' | 'counters' | 'life' | 'localName' | 'nodes' | 'random' | 'slices' | 'store'
+>;
 
 /** A request that went by packet is repeated at this interval. */
 const RESEND_MS = 200;
@@ -72,7 +76,7 @@ export class Repair {
   isPartial = false;
   /** Whether a space was skipped because the peer should fetch first. */
   isPeerBehind = false;
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #client: ComparisonClient;
   readonly #options: RepairOptions;
   #rounds = 0;
@@ -83,7 +87,7 @@ export class Repair {
   #hasAskedWhole = false;
   #isOver = false;
 
-  constructor(state: TableState, client: ComparisonClient, options: RepairOptions) {
+  constructor(state: Context, client: ComparisonClient, options: RepairOptions) {
     this.#state = state;
     this.#client = client;
     this.#options = options;
@@ -133,7 +137,7 @@ export class Repair {
 
   #wait(leftMs: number): void {
     this.#timer?.cancel();
-    this.#timer = this.#state.after(RESEND_MS, () => {
+    this.#timer = this.#state.life.after(RESEND_MS, () => {
       // If only the entries came, the answer is lost. The peer does not serve that request again.
       const isAnswerLost = this.#round?.hasEntries === true;
       this.isPartial ||= isAnswerLost;

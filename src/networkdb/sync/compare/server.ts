@@ -1,12 +1,12 @@
 import type { ComparedRange, ComparedSpace, Comparison } from '../../../codec/index.ts';
-import type { TableState } from '../../table-state.ts';
+import type { Uses } from '../../context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
-import { networkOf } from '../../store/names.ts';
+import { networkOf } from '../../store/spaces.ts';
 import type { BulkSync } from '../bulk-sync.ts';
+import { comparedNetworks, sharedNetworks } from '../peers.ts';
 import type { Route } from './client.ts';
 import { sendComparison } from './client.ts';
 import { LagTracker } from './lag.ts';
-import { comparedNetworks, sharedNetworks } from '../peers.ts';
 import {
   boundsOf,
   entriesIn,
@@ -18,6 +18,18 @@ import {
   timeTotalOf,
 } from './ranges.ts';
 
+type Context = Uses<
+  | 'attachments'
+  | 'clock'
+  | 'counters'
+  | 'life'
+  | 'localName'
+  | 'membership'
+  | 'nodes'
+  | 'slices'
+  | 'store'
+>;
+
 /** Maximum number of requests handled concurrently. Other peers retry later. */
 const MAX_CONCURRENT_REQUESTS = 8;
 
@@ -27,7 +39,7 @@ const ENTRY_BYTES = 64;
 /** Answers comparison requests: names the ranges whose sums differ, and sends the entries that lists lack. */
 export class ComparisonServer {
   readonly lag: LagTracker;
-  readonly #state: TableState;
+  readonly #state: Context;
   readonly #bulkSync: BulkSync;
   /** Members that we are sending entries to. */
   readonly #receivers = new Set<string>();
@@ -36,7 +48,7 @@ export class ComparisonServer {
   /** The requests being compared, by number and member. Their resent copies are ignored. */
   readonly #running = new Set<string>();
 
-  constructor(state: TableState, bulkSync: BulkSync) {
+  constructor(state: Context, bulkSync: BulkSync) {
     this.#state = state;
     this.#bulkSync = bulkSync;
     this.lag = new LagTracker(state.clock);
@@ -92,7 +104,7 @@ export class ComparisonServer {
     this.#state.counters.add('tables.comparisons.sent', entries.length);
     this.#bulkSync.tell({ peer, networks: [], entries }, (error) => {
       this.#receivers.delete(peer);
-      if (!this.#state.isClosed) done?.(error === null);
+      if (!this.#state.life.isClosed) done?.(error === null);
     });
   }
 

@@ -5,7 +5,7 @@ import type { Duplex } from 'node:stream';
 import type { WebSocket } from 'ws';
 
 import { ConfigError } from '../../errors.ts';
-import type { Link, LinkHandlers } from '../../network/text-socket.ts';
+import type { TextSocket, TextSocketHandlers } from '../../network/text-socket.ts';
 
 /*
  * Serves WebSockets on a shared HTTP server. The `ws` package is loaded on first use, so programs that
@@ -22,14 +22,14 @@ export interface WebSocketOptions {
   readonly server: HttpServer;
   /** Requests for other paths are left to other listeners. */
   readonly path: string;
-  /** Maximum message size. A larger message closes its link with code 1009. */
+  /** Maximum message size. A larger message closes its connection with code 1009. */
   readonly maxMessageBytes: number;
   /** @returns an HTTP status to reject the request, or null to accept it */
   readonly refusal: (request: IncomingMessage) => number | null;
-  readonly accept: (link: Link, request: IncomingMessage) => LinkHandlers;
+  readonly accept: (connection: TextSocket, request: IncomingMessage) => TextSocketHandlers;
 }
 
-/** Returns a function that stops serving but leaves links open. @throws ConfigError if `ws` is missing */
+/** Returns a function that stops serving but leaves connections open. @throws ConfigError if `ws` is missing */
 export async function serveWebSockets(options: WebSocketOptions): Promise<() => void> {
   const { server, path, maxMessageBytes: maxPayload, refusal, accept } = options;
   const { WebSocketServer } = await import('ws').catch(() => {
@@ -62,7 +62,7 @@ function connect(
   request: IncomingMessage,
   accept: WebSocketOptions['accept'],
 ): void {
-  const handlers = accept(new SocketLink(socket), request);
+  const handlers = accept(new WebTextSocket(socket), request);
   socket.on('error', () => undefined); // it is followed by 'close'
   socket.on('message', (data, isBinary) => {
     handlers.message(isBinary ? null : data.toString());
@@ -70,7 +70,7 @@ function connect(
   socket.on('close', (code) => handlers.closed(code));
 }
 
-class SocketLink implements Link {
+class WebTextSocket implements TextSocket {
   readonly #socket: WebSocket;
 
   constructor(socket: WebSocket) {

@@ -4,7 +4,7 @@ import type { Allowed } from '../judge.ts';
 import { ABOUT_THE_DEAD, ABOUT_THE_KILLED } from '../judge.ts';
 import { keyOf } from '../modes.ts';
 import type { Kind } from '../peer.ts';
-import type { Ring, RingNode } from '../cluster.ts';
+import type { Cluster, MemberNode } from '../cluster.ts';
 import type { Scenario } from '../scenario.ts';
 import { actorAndRest, grow, otherKind, shown } from '../scenario.ts';
 
@@ -15,60 +15,63 @@ import { actorAndRest, grow, otherKind, shown } from '../scenario.ts';
 const LARGE_BYTES = 200_000;
 const VERSION_ONE_MODES: readonly string[] = ['plain', 'aes128', 'aes256', 'compressed'];
 
-async function joins(ring: Ring, acting: Kind): Promise<string> {
-  const [first, second] = actorAndRest([await ring.add(otherKind(acting)), await ring.add(acting)]);
-  for (const node of [first, second]) await ring.expectEvent(node, 'state', { bytes: 100 });
-  await ring.expectEvent(first, 'join', { name: second.name });
-  await ring.expectEvent(second, 'join', { name: first.name });
-  return shown(await ring.agree());
+async function joins(cluster: Cluster, acting: Kind): Promise<string> {
+  const [first, second] = actorAndRest([
+    await cluster.add(otherKind(acting)),
+    await cluster.add(acting),
+  ]);
+  for (const node of [first, second]) await cluster.expectEvent(node, 'state', { bytes: 100 });
+  await cluster.expectEvent(first, 'join', { name: second.name });
+  await cluster.expectEvent(second, 'join', { name: first.name });
+  return shown(await cluster.agree());
 }
 
-async function eightJoin(ring: Ring, acting: Kind): Promise<string> {
-  const nodes = await grow(ring, acting, 8);
+async function eightJoin(cluster: Cluster, acting: Kind): Promise<string> {
+  const nodes = await grow(cluster, acting, 8);
   return `${nodes.length} members`;
 }
 
-async function tellsMetadata(ring: Ring, acting: Kind): Promise<string> {
-  const [actor, second, third] = actorAndRest(await grow(ring, acting, 3));
+async function tellsMetadata(cluster: Cluster, acting: Kind): Promise<string> {
+  const [actor, second, third] = actorAndRest(await grow(cluster, acting, 3));
   actor.metadata = 'told anew';
-  await ring.ask(actor, { do: 'metadata', text: actor.metadata });
-  for (const node of [second, third as RingNode]) {
-    await ring.expectEvent(node, 'update', { name: actor.name });
+  await cluster.ask(actor, { do: 'metadata', text: actor.metadata });
+  for (const node of [second, third as MemberNode]) {
+    await cluster.expectEvent(node, 'update', { name: actor.name });
   }
-  return shown(await ring.agree());
+  return shown(await cluster.agree());
 }
 
-async function sendsMessages(ring: Ring, acting: Kind): Promise<undefined> {
-  const [actor, second] = actorAndRest(await grow(ring, acting, 3));
+async function sendsMessages(cluster: Cluster, acting: Kind): Promise<undefined> {
+  const [actor, second] = actorAndRest(await grow(cluster, acting, 3));
   for (const [from, to] of [
     [actor, second],
     [second, actor],
   ] as const) {
     const short = `packet of ${from.name}`;
-    await ring.ask(from, { do: 'packet', to: to.name, text: short });
-    await ring.expectEvent(to, 'message', { text: short, bytes: short.length });
-    await ring.ask(from, { do: 'stream', to: to.name, text: from.name, bytes: LARGE_BYTES });
-    await ring.expectEvent(to, 'message', { bytes: LARGE_BYTES });
+    await cluster.ask(from, { do: 'packet', to: to.name, text: short });
+    await cluster.expectEvent(to, 'message', { text: short, bytes: short.length });
+    await cluster.ask(from, { do: 'stream', to: to.name, text: from.name, bytes: LARGE_BYTES });
+    await cluster.expectEvent(to, 'message', { bytes: LARGE_BYTES });
   }
-  await ring.agree();
+  await cluster.agree();
 }
 
-async function handsOverLargeState(ring: Ring, acting: Kind): Promise<undefined> {
-  const first = await ring.add(otherKind(acting), { stateBytes: 300_000 });
-  const second = await ring.add(acting, { stateBytes: 300_001 });
-  await ring.expectEvent(first, 'state', { bytes: 300_001 });
-  await ring.expectEvent(second, 'state', { bytes: 300_000 });
-  await ring.agree();
+async function handsOverLargeState(cluster: Cluster, acting: Kind): Promise<undefined> {
+  const first = await cluster.add(otherKind(acting), { stateBytes: 300_000 });
+  const second = await cluster.add(acting, { stateBytes: 300_001 });
+  await cluster.expectEvent(first, 'state', { bytes: 300_001 });
+  await cluster.expectEvent(second, 'state', { bytes: 300_000 });
+  await cluster.agree();
 }
 
-async function refutes(ring: Ring, acting: Kind): Promise<string> {
-  const [actor, ...rest] = actorAndRest(await grow(ring, acting, 4));
-  const witness = rest.find((node) => node.kind === 'ours') as RingNode;
+async function refutes(cluster: Cluster, acting: Kind): Promise<string> {
+  const [actor, ...rest] = actorAndRest(await grow(cluster, acting, 4));
+  const witness = rest.find((node) => node.kind === 'ours') as MemberNode;
   actor.peer.pause();
-  await ring.expectEvent(witness, 'suspect', { name: actor.name });
+  await cluster.expectEvent(witness, 'suspect', { name: actor.name });
   actor.peer.resume();
   await sleep(1_000);
-  const tookMs = await ring.agree();
+  const tookMs = await cluster.agree();
   const gone = witness.peer.events.find(
     ({ event, name }) => event === 'fail' && name === actor.name,
   );
@@ -76,63 +79,63 @@ async function refutes(ring: Ring, acting: Kind): Promise<string> {
   return shown(tookMs);
 }
 
-async function leaves(ring: Ring, acting: Kind): Promise<string> {
-  const [actor, ...rest] = actorAndRest(await grow(ring, acting, 4));
-  await ring.ask(actor, { do: 'leave' });
-  ring.drop(actor);
-  const tookMs = await ring.agree();
+async function leaves(cluster: Cluster, acting: Kind): Promise<string> {
+  const [actor, ...rest] = actorAndRest(await grow(cluster, acting, 4));
+  await cluster.ask(actor, { do: 'leave' });
+  cluster.drop(actor);
+  const tookMs = await cluster.agree();
   for (const node of rest) {
     const event = node.kind === 'ours' ? 'leave' : 'gone';
-    await ring.expectEvent(node, event, { name: actor.name });
+    await cluster.expectEvent(node, event, { name: actor.name });
   }
-  await ring.crash(actor);
+  await cluster.crash(actor);
   return shown(tookMs);
 }
 
-async function crashes(ring: Ring, acting: Kind): Promise<string> {
-  const [actor, ...rest] = actorAndRest(await grow(ring, acting, 4));
-  await ring.crash(actor);
-  ring.drop(actor);
-  const tookMs = await ring.agree();
+async function crashes(cluster: Cluster, acting: Kind): Promise<string> {
+  const [actor, ...rest] = actorAndRest(await grow(cluster, acting, 4));
+  await cluster.crash(actor);
+  cluster.drop(actor);
+  const tookMs = await cluster.agree();
   for (const node of rest) {
     const event = node.kind === 'ours' ? 'fail' : 'gone';
-    await ring.expectEvent(node, event, { name: actor.name });
+    await cluster.expectEvent(node, event, { name: actor.name });
   }
   return shown(tookMs);
 }
 
-async function comesBack(ring: Ring, acting: Kind): Promise<string> {
-  const [actor] = actorAndRest(await grow(ring, acting, 4));
+async function comesBack(cluster: Cluster, acting: Kind): Promise<string> {
+  const [actor] = actorAndRest(await grow(cluster, acting, 4));
   actor.peer.pause();
-  ring.drop(actor);
-  await ring.agree();
+  cluster.drop(actor);
+  await cluster.agree();
   actor.peer.resume();
-  ring.takeBack(actor);
-  return shown(await ring.agree());
+  cluster.takeBack(actor);
+  return shown(await cluster.agree());
 }
 
-async function startsAgain(ring: Ring, acting: Kind): Promise<string> {
-  const [actor, second] = actorAndRest(await grow(ring, acting, 4));
-  await ring.ask(actor, { do: 'leave' });
-  await ring.ask(actor, { do: 'close' });
-  ring.drop(actor);
-  await ring.crash(actor);
-  const again = await ring.start(acting, { name: actor.name });
-  await ring.admit(again, second);
-  return shown(await ring.agree());
+async function startsAgain(cluster: Cluster, acting: Kind): Promise<string> {
+  const [actor, second] = actorAndRest(await grow(cluster, acting, 4));
+  await cluster.ask(actor, { do: 'leave' });
+  await cluster.ask(actor, { do: 'close' });
+  cluster.drop(actor);
+  await cluster.crash(actor);
+  const again = await cluster.start(acting, { name: actor.name });
+  await cluster.admit(again, second);
+  return shown(await cluster.agree());
 }
 
-async function changesKeys(ring: Ring, acting: Kind): Promise<string> {
-  const nodes = await grow(ring, acting, 4);
+async function changesKeys(cluster: Cluster, acting: Kind): Promise<string> {
+  const nodes = await grow(cluster, acting, 4);
   const [actor, second] = actorAndRest(nodes);
-  const [old = ''] = ring.mode.options.keys ?? [];
+  const [old = ''] = cluster.mode.options.keys ?? [];
   const next = keyOf(old.length / 2, 99);
   let sent = 0;
   const send = async (): Promise<void> => {
     sent += 1;
-    await ring.ask(actor, { do: 'stream', to: second.name, text: `to ${sent}.` });
-    await ring.ask(second, { do: 'stream', to: actor.name, text: `fro ${sent}.` });
-    await ring.ask(actor, { do: 'packet', to: second.name, text: `packet ${sent}.` });
+    await cluster.ask(actor, { do: 'stream', to: second.name, text: `to ${sent}.` });
+    await cluster.ask(second, { do: 'stream', to: actor.name, text: `fro ${sent}.` });
+    await cluster.ask(actor, { do: 'packet', to: second.name, text: `packet ${sent}.` });
   };
   for (const [verb, key] of [
     ['addKey', next],
@@ -140,62 +143,62 @@ async function changesKeys(ring: Ring, acting: Kind): Promise<string> {
     ['removeKey', old],
   ] as const) {
     for (const node of nodes) {
-      await ring.ask(node, { do: verb, key });
+      await cluster.ask(node, { do: verb, key });
       await send();
     }
   }
   for (let at = 1; at <= sent; at += 1) {
-    await ring.expectEvent(second, 'message', { text: `to ${at}.` });
-    await ring.expectEvent(actor, 'message', { text: `fro ${at}.` });
-    await ring.expectEvent(second, 'message', { text: `packet ${at}.` });
+    await cluster.expectEvent(second, 'message', { text: `to ${at}.` });
+    await cluster.expectEvent(actor, 'message', { text: `fro ${at}.` });
+    await cluster.expectEvent(second, 'message', { text: `packet ${at}.` });
   }
-  const late = await ring.start(acting, { keys: [next] });
-  await ring.admit(late);
-  await ring.agree();
+  const late = await cluster.start(acting, { keys: [next] });
+  await cluster.admit(late);
+  await cluster.agree();
   return `${3 * sent} messages through the change`;
 }
 
-async function hundredJoin(ring: Ring, acting: Kind): Promise<string> {
-  await ring.add(acting);
-  const hosts = [ring.host('go'), ring.host('go')];
+async function hundredJoin(cluster: Cluster, acting: Kind): Promise<string> {
+  await cluster.add(acting);
+  const hosts = [cluster.host('go'), cluster.host('go')];
   for (let at = 0; at < 95; at += 1) {
-    await ring.add('go', { peer: hosts[at % 2] as never, pushPullIntervalMs: 10_000 });
+    await cluster.add('go', { peer: hosts[at % 2] as never, pushPullIntervalMs: 10_000 });
   }
-  const host = ring.host('ours');
+  const host = cluster.host('ours');
   for (let at = 0; at < 4; at += 1)
-    await ring.add('ours', { peer: host, pushPullIntervalMs: 10_000 });
-  const joinedMs = await ring.agree(60_000);
-  const actor = ring.nodes[0] as RingNode;
+    await cluster.add('ours', { peer: host, pushPullIntervalMs: 10_000 });
+  const joinedMs = await cluster.agree(60_000);
+  const actor = cluster.nodes[0] as MemberNode;
   actor.metadata = 'heard by all';
-  await ring.ask(actor, { do: 'metadata', text: actor.metadata });
-  return `joined ${shown(joinedMs)}, news ${shown(await ring.agree(60_000))}`;
+  await cluster.ask(actor, { do: 'metadata', text: actor.metadata });
+  return `joined ${shown(joinedMs)}, news ${shown(await cluster.agree(60_000))}`;
 }
 
-async function speaksEachVersion(ring: Ring, acting: Kind): Promise<undefined> {
+async function speaksEachVersion(cluster: Cluster, acting: Kind): Promise<undefined> {
   for (const protocolVersion of [2, 3, 4, 5]) {
-    await ring.add(acting, { protocolVersion });
-    await ring.add(otherKind(acting), { protocolVersion: 7 - protocolVersion });
+    await cluster.add(acting, { protocolVersion });
+    await cluster.add(otherKind(acting), { protocolVersion: 7 - protocolVersion });
   }
-  await ring.agree();
+  await cluster.agree();
 }
 
 /** Version 1 packets carry no ports, so all members use the same port on different addresses. */
-async function speaksVersionOne(ring: Ring, acting: Kind): Promise<undefined> {
+async function speaksVersionOne(cluster: Cluster, acting: Kind): Promise<undefined> {
   const protocolVersion = 1;
-  const { port } = await ring.add(acting, { protocolVersion, address: '127.0.1.1' });
+  const { port } = await cluster.add(acting, { protocolVersion, address: '127.0.1.1' });
   for (const [at, kind] of [otherKind(acting), acting, otherKind(acting)].entries()) {
-    await ring.add(kind, { protocolVersion, port, address: `127.0.1.${at + 2}` });
+    await cluster.add(kind, { protocolVersion, port, address: `127.0.1.${at + 2}` });
   }
-  await ring.agree();
-  const [actor, second] = actorAndRest(ring.nodes);
+  await cluster.agree();
+  const [actor, second] = actorAndRest(cluster.nodes);
   for (const node of [actor, second]) {
     node.metadata = `told by ${node.name}`;
-    await ring.ask(node, { do: 'metadata', text: node.metadata });
+    await cluster.ask(node, { do: 'metadata', text: node.metadata });
   }
-  await ring.agree();
-  await ring.ask(actor, { do: 'leave' });
-  ring.drop(actor);
-  await ring.agree();
+  await cluster.agree();
+  await cluster.ask(actor, { do: 'leave' });
+  cluster.drop(actor);
+  await cluster.agree();
 }
 
 const family = 'memberlist';

@@ -5,7 +5,7 @@ import type { Allowed } from '../judge.ts';
 import { ABOUT_THE_KILLED } from '../judge.ts';
 import type { Mode } from '../modes.ts';
 import type { Kind } from '../peer.ts';
-import type { Ring, RingNode } from '../cluster.ts';
+import type { Cluster, MemberNode } from '../cluster.ts';
 import type { Scenario } from '../scenario.ts';
 import { actorAndRest, grow, shown } from '../scenario.ts';
 import { growAttached, network, table, write } from '../table-steps.ts';
@@ -23,60 +23,60 @@ const UNTIL_FORGOTTEN_MS = 45_000;
 /** Where the second process listens. */
 type Place = 'there' | 'elsewhere';
 
-/** Restarts a killed member under the same name and joins it to the ring. */
-async function startAnew(ring: Ring, dead: RingNode, place: Place): Promise<RingNode> {
+/** Restarts a killed member under the same name and joins it to the cluster. */
+async function startAnew(cluster: Cluster, dead: MemberNode, place: Place): Promise<MemberNode> {
   const port = place === 'there' ? dead.port : 0;
-  const again = await ring.start(dead.kind, { name: dead.name, port });
-  await ring.admit(again);
+  const again = await cluster.start(dead.kind, { name: dead.name, port });
+  await cluster.admit(again);
   return again;
 }
 
 /** Checks that updates flow to and from `node`. */
-async function tellsAndHears(ring: Ring, node: RingNode): Promise<void> {
-  const other = ring.nodes.find(({ name }) => name !== node.name) as RingNode;
+async function tellsAndHears(cluster: Cluster, node: MemberNode): Promise<void> {
+  const other = cluster.nodes.find(({ name }) => name !== node.name) as MemberNode;
   for (const each of [node, other]) {
     each.metadata = `told by ${each.name} on port ${node.port}`;
-    await ring.ask(each, { do: 'metadata', text: each.metadata });
+    await cluster.ask(each, { do: 'metadata', text: each.metadata });
   }
-  await ring.agree();
+  await cluster.agree();
   const text = `to the second life of ${node.name}`;
-  await ring.ask(other, { do: 'stream', to: node.name, text });
-  await ring.expectEvent(node, 'message', { bytes: text.length });
+  await cluster.ask(other, { do: 'stream', to: node.name, text });
+  await cluster.expectEvent(node, 'message', { bytes: text.length });
 }
 
-async function memberReturns(ring: Ring, acting: Kind): Promise<string> {
-  const [actor] = actorAndRest(await grow(ring, acting, 4));
-  await ring.crash(actor);
-  ring.drop(actor);
-  await ring.agree();
-  const again = await startAnew(ring, actor, 'there');
-  const afterDeathMs = await ring.agree();
-  await tellsAndHears(ring, again);
+async function memberReturns(cluster: Cluster, acting: Kind): Promise<string> {
+  const [actor] = actorAndRest(await grow(cluster, acting, 4));
+  await cluster.crash(actor);
+  cluster.drop(actor);
+  await cluster.agree();
+  const again = await startAnew(cluster, actor, 'there');
+  const afterDeathMs = await cluster.agree();
+  await tellsAndHears(cluster, again);
   // Restart again, this time before the crash is detected.
-  await ring.crash(again);
-  ring.drop(again);
-  const third = await startAnew(ring, again, 'there');
-  const atOnceMs = await ring.agree();
-  await tellsAndHears(ring, third);
+  await cluster.crash(again);
+  cluster.drop(again);
+  const third = await startAnew(cluster, again, 'there');
+  const atOnceMs = await cluster.agree();
+  await tellsAndHears(cluster, third);
   return `rejoined in ${shown(afterDeathMs)}, in ${shown(atOnceMs)} after an undetected crash`;
 }
 
-async function memberReturnsElsewhere(ring: Ring, acting: Kind): Promise<string> {
-  const [actor] = actorAndRest(await grow(ring, acting, 4));
-  await ring.crash(actor);
-  ring.drop(actor);
-  await ring.agree();
-  const again = await startAnew(ring, actor, 'elsewhere');
-  const tookMs = await ring.agree(FORGOTTEN_MS.memberlist);
-  await tellsAndHears(ring, again);
+async function memberReturnsElsewhere(cluster: Cluster, acting: Kind): Promise<string> {
+  const [actor] = actorAndRest(await grow(cluster, acting, 4));
+  await cluster.crash(actor);
+  cluster.drop(actor);
+  await cluster.agree();
+  const again = await startAnew(cluster, actor, 'elsewhere');
+  const tookMs = await cluster.agree(FORGOTTEN_MS.memberlist);
+  await tellsAndHears(cluster, again);
   return `back ${shown(tookMs)} after the start`;
 }
 
 /** Writes this run's keys at `node`, and one key at another member. */
-async function writesAnew(ring: Ring, node: RingNode, life: string): Promise<void> {
-  const other = ring.nodes.find(({ name }) => name !== node.name) as RingNode;
-  for (const key of keysOf(node, life)) await write(ring, node, key, `of the ${life} life`);
-  await write(ring, other, 'stays', `at the ${life} life`);
+async function writesAnew(cluster: Cluster, node: MemberNode, life: string): Promise<void> {
+  const other = cluster.nodes.find(({ name }) => name !== node.name) as MemberNode;
+  for (const key of keysOf(node, life)) await write(cluster, node, key, `of the ${life} life`);
+  await write(cluster, other, 'stays', `at the ${life} life`);
 }
 
 /**
@@ -84,47 +84,47 @@ async function writesAnew(ring: Ring, node: RingNode, life: string): Promise<voi
  * corrects entries from before a restart, so it rewrites the same keys, as Docker does for running
  * containers.
  */
-function keysOf(node: RingNode, life: string): string[] {
+function keysOf(node: MemberNode, life: string): string[] {
   return node.kind === 'ours' ? ['mine', `of the ${life} life alone`] : ['mine', 'mine too'];
 }
 
 /** Kills the owner and removes its entries from the model. */
-async function crash(ring: Ring, node: RingNode, life: string): Promise<void> {
-  await ring.crash(node);
-  ring.drop(node);
-  for (const key of keysOf(node, life)) ring.expected(network, table).delete(key);
+async function crash(cluster: Cluster, node: MemberNode, life: string): Promise<void> {
+  await cluster.crash(node);
+  cluster.drop(node);
+  for (const key of keysOf(node, life)) cluster.expected(network, table).delete(key);
 }
 
-async function ownerReturns(ring: Ring, acting: Kind): Promise<string> {
-  const [actor] = actorAndRest(await growAttached(ring, acting, 4));
-  await writesAnew(ring, actor, 'first');
-  await ring.agree();
-  await crash(ring, actor, 'first');
-  await ring.agree();
-  const again = await startAnew(ring, actor, 'there');
-  await ring.attach(network, [again]);
-  await writesAnew(ring, again, 'second');
-  const afterDeathMs = await ring.agree();
-  await crash(ring, again, 'second');
-  const third = await startAnew(ring, again, 'there');
-  await ring.attach(network, [third]);
-  await writesAnew(ring, third, 'third');
-  const atOnceMs = await ring.agree();
+async function ownerReturns(cluster: Cluster, acting: Kind): Promise<string> {
+  const [actor] = actorAndRest(await growAttached(cluster, acting, 4));
+  await writesAnew(cluster, actor, 'first');
+  await cluster.agree();
+  await crash(cluster, actor, 'first');
+  await cluster.agree();
+  const again = await startAnew(cluster, actor, 'there');
+  await cluster.attach(network, [again]);
+  await writesAnew(cluster, again, 'second');
+  const afterDeathMs = await cluster.agree();
+  await crash(cluster, again, 'second');
+  const third = await startAnew(cluster, again, 'there');
+  await cluster.attach(network, [third]);
+  await writesAnew(cluster, third, 'third');
+  const atOnceMs = await cluster.agree();
   return `converged in ${shown(afterDeathMs)}, in ${shown(atOnceMs)} after an undetected crash`;
 }
 
-async function ownerReturnsElsewhere(ring: Ring, acting: Kind): Promise<string> {
-  const [actor] = actorAndRest(await growAttached(ring, acting, 4));
-  await writesAnew(ring, actor, 'first');
-  await ring.agree();
-  await crash(ring, actor, 'first');
-  await ring.agree();
+async function ownerReturnsElsewhere(cluster: Cluster, acting: Kind): Promise<string> {
+  const [actor] = actorAndRest(await growAttached(cluster, acting, 4));
+  await writesAnew(cluster, actor, 'first');
+  await cluster.agree();
+  await crash(cluster, actor, 'first');
+  await cluster.agree();
   // Go waits for all peers when it joins a network, and they ignore it until they accept its name.
   if (acting === 'go') await sleep(UNTIL_FORGOTTEN_MS);
-  const again = await startAnew(ring, actor, 'elsewhere');
-  await ring.attach(network, [again]);
-  await writesAnew(ring, again, 'second');
-  const tookMs = await ring.agree(FORGOTTEN_MS.networkdb);
+  const again = await startAnew(cluster, actor, 'elsewhere');
+  await cluster.attach(network, [again]);
+  await writesAnew(cluster, again, 'second');
+  const tookMs = await cluster.agree(FORGOTTEN_MS.networkdb);
   return `converged in ${shown(tookMs)}`;
 }
 

@@ -8,13 +8,13 @@ import type { Mode } from '../modes.ts';
 import { keyOf } from '../modes.ts';
 import type { Kind } from '../peer.ts';
 import { RequestFailed } from '../peer.ts';
-import type { Ring, RingNode } from '../cluster.ts';
+import type { Cluster, MemberNode } from '../cluster.ts';
 import type { Scenario } from '../scenario.ts';
 import { grow } from '../scenario.ts';
 
 /*
- * Peers that do not belong in the ring: a wrong or missing key or label, a different delegate version,
- * truncated or unreadable bytes. Each must be rejected with the right code and leave the ring unchanged.
+ * Peers that do not belong in the cluster: a wrong or missing key or label, a different delegate version,
+ * truncated or unreadable bytes. Each must be rejected with the right code and leave the cluster unchanged.
  */
 
 /** How a stranger differs, and the codes that our side gives for it. */
@@ -76,7 +76,7 @@ const STRANGERS: readonly Stranger[] = [
     ownLog: GO.sealed,
   },
   {
-    name: 'encryption in a plain ring',
+    name: 'encryption in a plain cluster',
     fits: ({ options }) => options.keys === undefined,
     options: () => ({ keys: [keyOf(16, 5)] }),
     toStranger: 'ERR_SEALED',
@@ -98,7 +98,7 @@ const STRANGERS: readonly Stranger[] = [
     ownLog: GO.blueOrNone,
   },
   {
-    name: 'a label in a ring without',
+    name: 'a label in a cluster without',
     fits: ({ options }) => options.label === undefined,
     options: () => ({ label: 'green' }),
     toStranger: 'ERR_STREAM_CLOSED',
@@ -122,10 +122,15 @@ const STRANGERS: readonly Stranger[] = [
 ];
 
 /** Checks that a join fails, with `code` if the joiner is ours. */
-async function refusedJoin(ring: Ring, from: RingNode, to: RingNode, code: string): Promise<void> {
+async function refusedJoin(
+  cluster: Cluster,
+  from: MemberNode,
+  to: MemberNode,
+  code: string,
+): Promise<void> {
   const tries = `${from.name} to ${to.name}`;
   try {
-    await ring.ask(from, { do: 'join', targets: [to.target] });
+    await cluster.ask(from, { do: 'join', targets: [to.target] });
   } catch (error) {
     if (!(error instanceof RequestFailed)) throw error;
     if (from.kind === 'go') return;
@@ -137,32 +142,36 @@ async function refusedJoin(ring: Ring, from: RingNode, to: RingNode, code: strin
   throw new Error(`${tries}: the join succeeded`);
 }
 
-async function isRefused(stranger: Stranger, ring: Ring, acting: Kind): Promise<undefined> {
-  const members = await grow(ring, 'ours', 3);
-  const odd = await ring.start(acting, stranger.options(ring.mode));
+async function isRefused(stranger: Stranger, cluster: Cluster, acting: Kind): Promise<undefined> {
+  const members = await grow(cluster, 'ours', 3);
+  const odd = await cluster.start(acting, stranger.options(cluster.mode));
   for (const member of members) {
-    await refusedJoin(ring, odd, member, stranger.toMember);
-    if (member.kind === 'ours') await isReported(ring, member, stranger.warning);
-    await refusedJoin(ring, member, odd, stranger.toStranger);
+    await refusedJoin(cluster, odd, member, stranger.toMember);
+    if (member.kind === 'ours') await isReported(cluster, member, stranger.warning);
+    await refusedJoin(cluster, member, odd, stranger.toStranger);
   }
-  await ring.agree();
-  const alone = (await ring.ask(odd, { do: 'members' }))['members'] as readonly unknown[];
+  await cluster.agree();
+  const alone = (await cluster.ask(odd, { do: 'members' }))['members'] as readonly unknown[];
   if (alone.length !== 1) throw new Error(`the stranger knows ${alone.length} members`);
 }
 
-async function isReported(ring: Ring, member: RingNode, cause: string | null): Promise<void> {
+async function isReported(
+  cluster: Cluster,
+  member: MemberNode,
+  cause: string | null,
+): Promise<void> {
   if (cause !== null) {
-    await ring.expectEvent(member, 'warning', { code: 'WARN_FOREIGN_TRAFFIC', cause });
+    await cluster.expectEvent(member, 'warning', { code: 'WARN_FOREIGN_TRAFFIC', cause });
   } else {
-    await isCounted(ring, member, 'pushPulls.incompatible');
+    await isCounted(cluster, member, 'pushPulls.incompatible');
   }
 }
 
 /** Waits until our node's counter is above zero. */
-async function isCounted(ring: Ring, node: RingNode, counter: string): Promise<void> {
-  const until = performance.now() + 3 * ring.budgetMs;
+async function isCounted(cluster: Cluster, node: MemberNode, counter: string): Promise<void> {
+  const until = performance.now() + 3 * cluster.budgetMs;
   while (performance.now() < until) {
-    const { counters } = await ring.ask(node, { do: 'stats' });
+    const { counters } = await cluster.ask(node, { do: 'stats' });
     if (((counters as Record<string, number>)[counter] ?? 0) > 0) return;
     await sleep(50);
   }
@@ -197,39 +206,39 @@ function openStream(port: number, bytes: Buffer): () => void {
   return () => socket.destroy();
 }
 
-async function breaksOff(ring: Ring): Promise<undefined> {
-  const [first] = await grow(ring, 'ours', 3);
-  const { port } = first as RingNode;
+async function breaksOff(cluster: Cluster): Promise<undefined> {
+  const [first] = await grow(cluster, 'ours', 3);
+  const { port } = first as MemberNode;
   const ends = Array.from({ length: 20 }, () => openStream(port, BROKEN_OFF));
-  await isCounted(ring, first as RingNode, 'streams.rejected.slow');
+  await isCounted(cluster, first as MemberNode, 'streams.rejected.slow');
   const cut = openStream(port, BROKEN_OFF.subarray(0, 9));
   await sleep(100);
   cut();
   for (const end of ends) end();
-  await ring.add('go');
-  await ring.agree();
+  await cluster.add('go');
+  await cluster.agree();
 }
 
-async function compressesOddly(ring: Ring): Promise<undefined> {
-  const [first] = await grow(ring, 'ours', 3);
-  const { port } = first as RingNode;
+async function compressesOddly(cluster: Cluster): Promise<undefined> {
+  const [first] = await grow(cluster, 'ours', 3);
+  const { port } = first as MemberNode;
   const packets = createSocket('udp4');
   packets.send(SNAPPY_COMPRESSION, port, '127.0.0.1', () => packets.close());
   const end = openStream(port, SNAPPY_COMPRESSION);
-  await isCounted(ring, first as RingNode, 'packets.dropped.ERR_CODEC_UNSUPPORTED');
-  await isCounted(ring, first as RingNode, 'streams.rejected.ERR_CODEC_UNSUPPORTED');
+  await isCounted(cluster, first as MemberNode, 'packets.dropped.ERR_CODEC_UNSUPPORTED');
+  await isCounted(cluster, first as MemberNode, 'streams.rejected.ERR_CODEC_UNSUPPORTED');
   end();
-  await ring.add('go');
-  await ring.agree();
+  await cluster.add('go');
+  await cluster.agree();
 }
 
-async function speaksLaterVersion(ring: Ring): Promise<undefined> {
-  const [first] = await grow(ring, 'ours', 3);
-  const end = openStream((first as RingNode).port, LATER_VERSION);
-  await isCounted(ring, first as RingNode, 'pushPulls.incompatible');
+async function speaksLaterVersion(cluster: Cluster): Promise<undefined> {
+  const [first] = await grow(cluster, 'ours', 3);
+  const end = openStream((first as MemberNode).port, LATER_VERSION);
+  await isCounted(cluster, first as MemberNode, 'pushPulls.incompatible');
   end();
-  await ring.add('go');
-  await ring.agree();
+  await cluster.add('go');
+  await cluster.agree();
 }
 
 const family = 'memberlist';
@@ -269,7 +278,8 @@ const BYTES: readonly Pick<Scenario, 'name' | 'run' | 'allowed'>[] = [
 
 export const STRANGER_SCENARIOS: readonly Scenario[] = [
   ...STRANGERS.map((stranger): Scenario => {
-    const run = (ring: Ring, acting: Kind): Promise<undefined> => isRefused(stranger, ring, acting);
+    const run = (cluster: Cluster, acting: Kind): Promise<undefined> =>
+      isRefused(stranger, cluster, acting);
     const name = `stranger: ${stranger.name}`;
     return { name, run, fits: stranger.fits, family, allowed: foreign(stranger) };
   }),

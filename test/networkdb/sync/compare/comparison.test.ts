@@ -11,7 +11,12 @@ import {
 } from '../../../../src/codec/index.ts';
 import { DEFAULT_TABLES_OPTIONS, encodeCapabilities } from '../../../../src/networkdb/index.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
-import { encode, FakeCluster, FIRST_FEATURES, view } from '../../../../testkit/peers/fake-membership.ts';
+import {
+  encode,
+  FakeCluster,
+  FIRST_FEATURES,
+  view,
+} from '../../../../testkit/peers/fake-membership.ts';
 import { slow } from '../../../support/slow.ts';
 
 const at = (key: string) => ({ network: 'prod', table: 't', key });

@@ -3,7 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import type { Converged } from '../../../../src/networkdb/index.ts';
-import { DEFAULT_TABLES_OPTIONS, encodeCapabilities, utf8 } from '../../../../src/networkdb/index.ts';
+import {
+  DEFAULT_TABLES_OPTIONS,
+  encodeCapabilities,
+  utf8,
+} from '../../../../src/networkdb/index.ts';
 import { Cluster } from '../../../../testkit/cluster.ts';
 import type { FakeNode } from '../../../../testkit/peers/fake-membership.ts';
 import { encode, FakeCluster, FIRST_FEATURES } from '../../../../testkit/peers/fake-membership.ts';

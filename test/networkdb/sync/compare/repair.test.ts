@@ -42,7 +42,7 @@ function scene(count: number, options: FakeClusterOptions = {}) {
 function store(holders: readonly [FakeNode, ...FakeNode[]], key: string, value = 'x'): void {
   const [{ engine, localName: owner }] = holders;
   const version = { time: engine.state.tableClock.increment(), owner, isDeleted: false, value };
-  for (const holder of holders) holder.engine.state.write(at(key), version, 0, 'remote');
+  for (const holder of holders) holder.engine.state.replica.write(at(key), version, 0, 'remote');
 }
 
 function probe(prober: FakeNode, target: FakeNode): void {

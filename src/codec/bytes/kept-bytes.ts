@@ -1,0 +1,53 @@
+import { Buffer } from 'node:buffer';
+
+import { byteText } from './bytes.ts';
+
+/*
+ * Compact storage for large numbers of byte values, such as table values. On Node 20, a 100-byte array
+ * costs 1 us, 300 bytes of overhead and three objects for the garbage collector to trace. The same bytes
+ * as a string cost a tenth of the time, 16 bytes and one leaf object. GC pauses grow with the surviving
+ * objects, so table values decide how long the event loop stalls when many entries arrive.
+ *
+ * Invariant: each character is one byte (at most U+00FF). In both forms `length` is the byte count.
+ * A stored array is never modified.
+ */
+
+/** Stored bytes. Short values are strings with one character per byte. */
+export type KeptBytes = string | Uint8Array;
+
+/** Longer values are arrays: their overhead matters less, and strings count against the heap limit. */
+export const MAX_TEXT_BYTES = 256;
+
+/** Returns a range as a string with one character per byte. */
+export function textAt(bytes: Uint8Array, start: number, end: number): string {
+  return byteText.latin1Slice.call(bytes, start, end);
+}
+
+/** Copies a range into its stored form. */
+export function keepBytes(
+  bytes: Uint8Array,
+  start: number = 0,
+  end: number = bytes.length,
+): KeptBytes {
+  if (end - start <= MAX_TEXT_BYTES) return textAt(bytes, start, end);
+  return new Uint8Array(bytes.subarray(start, end));
+}
+
+/** Copies stored bytes into a new array. */
+export function bytesOf(kept: KeptBytes): Uint8Array {
+  if (typeof kept !== 'string') return new Uint8Array(kept);
+  const bytes = new Uint8Array(kept.length);
+  byteText.latin1Write.call(bytes, kept, 0, kept.length);
+  return bytes;
+}
+
+/** Compares lexicographically and returns a negative number, zero or a positive number. */
+export function compareKept(a: KeptBytes, b: KeptBytes): number {
+  if (typeof a === 'string' && typeof b === 'string') return a < b ? -1 : a > b ? 1 : 0;
+  return Buffer.compare(arrayOf(a), arrayOf(b));
+}
+
+/** Like {@link bytesOf}, but returns a stored array itself. */
+export function arrayOf(kept: KeptBytes): Uint8Array {
+  return typeof kept === 'string' ? bytesOf(kept) : kept;
+}

@@ -1,0 +1,260 @@
+import { ByteWriter } from '../bytes/byte-writer.ts';
+import type { BytePlace } from '../bytes/bytes.ts';
+import { copyRange, NO_BYTES, plainBytes, startsAt } from '../bytes/bytes.ts';
+import { decodeName } from '../bytes/cache.ts';
+import { FieldReader } from '../bytes/field-reader.ts';
+import type { KeptBytes } from '../bytes/kept-bytes.ts';
+import { arrayOf, keepBytes, textAt } from '../bytes/kept-bytes.ts';
+import { encodeBody } from '../bytes/protobuf.ts';
+import { slabCopy } from '../bytes/slab.ts';
+import { ASCII, decodeText } from '../bytes/text.ts';
+import type { WireTime } from '../bytes/wire-time.ts';
+import { fromWireTime, toWireTime } from '../bytes/wire-time.ts';
+import { asCodecError, malformedError } from '../errors.ts';
+import { networkdb as schema } from '../generated/networkdb.js';
+import { beginGossip, fieldBytes, GOSSIP_TYPE, numberBytes, varintAt } from './envelope.ts';
+
+/*
+ * The message in which a write travels:
+ *
+ *   TableEvent  08 kind  10 time  1a owner  22 network  2a table  32 key  3a value  40 residual time
+ *
+ * A bulk sync can hold 100,000 events, so this file avoids the generated code, which allocates for each.
+ * `test/codec/tables/table-event.test.ts` checks that the results match those of the generated code.
+ */
+
+/** A write by the owner of an entry. */
+export interface TableEvent {
+  readonly kind: 'create' | 'update' | 'delete' | 'invalid';
+  readonly time: WireTime;
+  readonly owner: string;
+  readonly network: string;
+  readonly table: string;
+  readonly key: string;
+  /** Present on delete too. */
+  readonly value: Uint8Array;
+  /** int32. Whole seconds until a tombstone may be reaped; 0 on live entries. */
+  readonly residualReapSeconds: number;
+}
+
+/** A table event whose value is in the form that tables store. */
+export interface KeptTableEvent extends Omit<TableEvent, 'value'> {
+  readonly value: KeptBytes;
+}
+
+/** A decoded table event. */
+export interface ReadTableEvent extends KeptTableEvent {
+  /** Whether its kind is `delete`. */
+  readonly isDeleted: boolean;
+}
+const KIND_TAG = 0x08;
+const TIME_TAG = 0x10;
+const OWNER_TAG = 0x1a;
+const NETWORK_TAG = 0x22;
+const TABLE_TAG = 0x2a;
+const KEY_TAG = 0x32;
+const VALUE_TAG = 0x3a;
+const RESIDUAL_TAG = 0x40;
+const TABLE_KINDS = ['invalid', 'create', 'update', 'delete'] as const;
+
+/**
+ * Encodes the body of a table event.
+ *
+ * @throws CodecError `ERR_CODEC_MALFORMED` for text without a UTF-8 form or a number out of range
+ */
+export function encodeTableEvent(event: TableEvent): Uint8Array {
+  return writeTableEvent(event, (bodyBytes) => new ByteWriter(new Uint8Array(bodyBytes))).bytes;
+}
+
+/**
+ * Encodes a table event in its envelope, ready to send. The result is a view; see `ByteWriter`.
+ *
+ * @throws as {@link encodeTableEvent}
+ */
+export function encodeTableEventMessage(event: KeptTableEvent): Uint8Array {
+  return writeTableEvent(event, beginEvent).finish();
+}
+
+const beginEvent = (bodyBytes: number) => beginGossip(GOSSIP_TYPE.tableEvent, bodyBytes);
+
+/** Consecutive events mostly have the same names, so the last ones stay encoded. */
+let names = { owner: '', network: '', table: '', fields: NO_BYTES };
+const namesWriter = new ByteWriter();
+
+/**
+ * Writes the body of a table event.
+ *
+ * @param begin - takes the size of the body, and returns the writer for it
+ */
+export function writeTableEvent(
+  event: KeptTableEvent,
+  begin: (bodyBytes: number) => ByteWriter,
+): ByteWriter {
+  const { time, owner, network, table, key, value, residualReapSeconds: seconds } = event;
+  const kind = TABLE_KINDS.indexOf(event.kind);
+  const isSafe = typeof time === 'number' && Number.isSafeInteger(time) && time >= 0;
+  if (!isSafe || seconds !== (seconds & 0x7fff_ffff) || !ASCII.test(key)) {
+    const body = encodeGeneral(event);
+    return begin(body.length).put(body);
+  }
+  if (owner !== names.owner || network !== names.network || table !== names.table) {
+    namesWriter.begin().textField(OWNER_TAG, owner).textField(NETWORK_TAG, network);
+    names = { owner, network, table, fields: namesWriter.textField(TABLE_TAG, table).finish() };
+  }
+  const numbersBytes = numberBytes(kind) + numberBytes(time) + numberBytes(seconds);
+  const entryBytes = names.fields.length + fieldBytes(key.length) + fieldBytes(value.length);
+  return begin(numbersBytes + entryBytes)
+    .numberField(KIND_TAG, kind)
+    .numberField(TIME_TAG, time)
+    .put(names.fields)
+    .bytesField(KEY_TAG, key)
+    .bytesField(VALUE_TAG, value)
+    .numberField(RESIDUAL_TAG, seconds);
+}
+
+/** Uses the generated code, for 64-bit numbers and for keys beyond ASCII. */
+function encodeGeneral(event: KeptTableEvent): Uint8Array {
+  const { owner, network, table, key, residualReapSeconds } = event;
+  if (residualReapSeconds !== (residualReapSeconds | 0)) {
+    throw malformedError('the residual reap time must be a 32-bit integer');
+  }
+  const head = { type: TABLE_KINDS.indexOf(event.kind), lTime: toWireTime(event.time) };
+  const place = { nodeName: owner, networkId: network, tableName: table, key };
+  const content = { value: arrayOf(event.value), residualReapTime: residualReapSeconds };
+  return encodeBody(schema.TableEvent, Object.assign(head, place, content));
+}
+
+/**
+ * Reads a table event.
+ *
+ * @returns the event, with a copied value; a value of up to 256 bytes keeps a shared 4 KiB buffer alive
+ * @throws CodecError for invalid input
+ */
+export function decodeTableEvent(data: Uint8Array): TableEvent {
+  try {
+    const reader = sharedReader.read(plainBytes(data), 0, data.length);
+    const { kind, time, owner, network, table, key, residualReapSeconds } = reader;
+    const { bytes, start, end } = reader.valuePlace;
+    const value = slabCopy(bytes, start, end);
+    return { kind, time, owner, network, table, key, value, residualReapSeconds };
+  } finally {
+    sharedReader.releaseInput();
+  }
+}
+
+/** A reusable decoder whose fields describe the last event it read. */
+export class TableEventReader implements ReadTableEvent {
+  kind: TableEvent['kind'] = 'invalid';
+  time: WireTime = 0;
+  owner = '';
+  network = '';
+  table = '';
+  key = '';
+  residualReapSeconds = 0;
+  readonly #value = { bytes: NO_BYTES, start: 0, end: 0 };
+  readonly #reader = new FieldReader(NO_BYTES);
+  #start = 0;
+
+  /** Returns the encoded event without copying. Made on demand, because most bulk sync events need no view. */
+  encoded(): Uint8Array {
+    return this.#reader.buf.subarray(this.#start, this.#reader.len);
+  }
+
+  get isDeleted(): boolean {
+    return this.kind === 'delete';
+  }
+
+  /** The location of the value in the input. */
+  get valuePlace(): BytePlace {
+    return this.#value;
+  }
+
+  get valueBytes(): number {
+    return this.#value.end - this.#value.start;
+  }
+
+  /** A new copy of the value on each access. */
+  get value(): KeptBytes {
+    return keepBytes(this.#value.bytes, this.#value.start, this.#value.end);
+  }
+
+  /** Lets the garbage collector have the input. The value is unusable afterwards. */
+  releaseInput(): void {
+    this.#reader.buf = this.#value.bytes = NO_BYTES;
+  }
+
+  /** Returns a standalone copy of the event, which the caller can keep. */
+  toEvent(): ReadTableEvent {
+    const { kind, isDeleted, time, owner, network, table, key, value, residualReapSeconds } = this;
+    return { kind, isDeleted, time, owner, network, table, key, value, residualReapSeconds };
+  }
+
+  /**
+   * Decodes the table event in a byte range.
+   *
+   * @throws CodecError for invalid input, which leaves the fields meaningless
+   */
+  read(bytes: Uint8Array, start: number, end: number): this {
+    const reader = this.#reader;
+    reader.buf = this.#value.bytes = bytes;
+    reader.pos = this.#start = start;
+    reader.len = this.#value.start = this.#value.end = end;
+    this.kind = 'invalid';
+    this.time = this.residualReapSeconds = 0;
+    this.owner = this.network = this.table = this.key = '';
+    try {
+      while (reader.pos < end) {
+        const tag = reader.tag();
+        if (tag === KIND_TAG) this.kind = TABLE_KINDS[reader.uint32()] ?? 'invalid';
+        else if (tag === TIME_TAG) this.time = readTime(reader);
+        else if (tag === OWNER_TAG) this.owner = owners.read(reader);
+        else if (tag === NETWORK_TAG) this.network = networks.read(reader);
+        else if (tag === TABLE_TAG) this.table = tables.read(reader);
+        else if (tag === KEY_TAG) this.key = readKey(reader);
+        else if (tag === RESIDUAL_TAG) this.residualReapSeconds = reader.int32();
+        else if (tag === VALUE_TAG) {
+          this.#value.start = reader.pass();
+          this.#value.end = reader.pos;
+        } else reader.skipField(tag);
+      }
+    } catch (error) {
+      throw asCodecError('table event', error);
+    }
+    return this;
+  }
+}
+
+const sharedReader = new TableEventReader();
+
+function readTime(reader: FieldReader): WireTime {
+  const start = reader.pos;
+  // Seven bytes hold 49 bits, which need no Long.
+  if (reader.skip().pos - start <= 7) return varintAt(reader.buf, start, reader.pos);
+  reader.pos = start;
+  return fromWireTime(reader.uint64());
+}
+
+/** A name is usually that of the last event, and comparing with it is cheaper than the cache. */
+class NameReader {
+  #bytes = NO_BYTES;
+  #name = '';
+
+  read(reader: FieldReader): string {
+    const start = reader.pass();
+    const { buf, pos } = reader;
+    if (pos - start !== this.#bytes.length || !startsAt(buf, start, this.#bytes)) {
+      this.#name = decodeName(buf, start, pos);
+      this.#bytes = copyRange(buf, start, pos);
+    }
+    return this.#name;
+  }
+}
+
+const [owners, networks, tables] = [new NameReader(), new NameReader(), new NameReader()];
+
+/** Keys rarely repeat, so they bypass the cache. */
+function readKey(reader: FieldReader): string {
+  const start = reader.pass();
+  const text = textAt(reader.buf, start, reader.pos);
+  return ASCII.test(text) ? text : decodeText(reader.buf.subarray(start, reader.pos));
+}

@@ -1,0 +1,43 @@
+import type { Clock, LogFields, Logger, Random } from '../runtime/index.ts';
+import type { Uses } from './context.ts';
+
+/**
+ * What a package that builds on networkdb needs beyond tables and channels. It is `db.node` and `network.node`.
+ *
+ * An add-on that takes its time and its random numbers from here also runs in the simulator, where the same seed
+ * gives the same run. Cron, socket.io and the gateway use nothing else of a node's insides.
+ */
+export interface LocalNode {
+  /** This node's name. */
+  readonly name: string;
+  /** The node's timers, its monotonic time and its date. */
+  readonly clock: Clock;
+  /** Random numbers for choices such as jitter. Not for secrets. */
+  readonly random: Random;
+  /** The logger that the node was given. */
+  readonly logger: Logger;
+  /** False once `close()` has been called. */
+  readonly isOpen: boolean;
+  /** Whether a member has missed its probes and may soon be declared failed. */
+  isSuspect(member: string): boolean;
+  /** Raises the warning `WARN_LIMIT` on the node, for a limit of the add-on. A burst of them is throttled. */
+  warnOfLimit(message: string, fields: LogFields): void;
+}
+
+/** Creates the add-ons' view of a node. */
+export function localNode(
+  context: Uses<'clock' | 'life' | 'localName' | 'logger' | 'membership' | 'random' | 'warn'>,
+): LocalNode {
+  const { clock, life, localName, logger, membership, random, warn } = context;
+  return {
+    name: localName,
+    clock,
+    random,
+    logger,
+    get isOpen() {
+      return !life.isClosing && life.death === null;
+    },
+    isSuspect: (member) => membership.isSuspect(member),
+    warnOfLimit: (message, fields) => warn.featureLimit(message, fields),
+  };
+}

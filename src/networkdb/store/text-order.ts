@@ -1,0 +1,24 @@
+/*
+ * The order of names. All nodes must agree on it, and Go compares strings as UTF-8 bytes,
+ * so we do too. JavaScript compares UTF-16 units, which differs exactly where surrogates meet
+ * U+E000 to U+FFFF.
+ */
+
+/** Compares well-formed texts as their UTF-8 bytes would compare: negative, zero or positive. */
+export function compareText(a: string, b: string): number {
+  if (a === b) return 0;
+  let at = 0;
+  while (rankAt(a, at) === rankAt(b, at)) at += 1;
+  return rankAt(a, at) - rankAt(b, at);
+}
+
+/** Returns a new array of the strings in UTF-8 byte order. */
+export function sortedTexts(texts: Iterable<string>): string[] {
+  return [...texts].sort(compareText);
+}
+
+/** The rank of a UTF-16 unit in that order, which puts surrogates last. 0 after the end of the text. */
+export function rankAt(text: string, at: number): number {
+  const unit = at < text.length ? text.charCodeAt(at) : -1;
+  return unit >= 0xd800 && unit < 0xe000 ? unit + 0x10000 : unit + 1;
+}
