@@ -4,58 +4,100 @@ import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 import type * as Today from '../src/index.ts';
-import type * as Members from '../src/memberlist/index.ts';
 
 /*
- * Builds the first release from git history, to test that today's code stays compatible with it.
+ * Builds earlier releases from git history, to test that today's code stays compatible with them.
  */
 
-export const COMMIT = 'd798d48';
-const HOME = join('.test-dist', 'released');
-const COMPILER = join('node_modules', 'typescript-native', 'bin', 'tsc');
+/** The commit of each earlier release. */
+export const RELEASE_COMMITS = { '0.1': 'd798d48', '0.2': '550eecf' } as const;
 
-/** The parts of the release that tests use have the same types as today. */
+export type Release = keyof typeof RELEASE_COMMITS;
+
+/** The earlier releases, oldest first. */
+export const RELEASES = Object.keys(RELEASE_COMMITS) as readonly Release[];
+
+/** The parts of a release that tests use have the same types as today. */
 export type Released = typeof Today;
 
-/** @returns the release, or null if its commit is missing, as in a shallow clone */
-export async function loadReleased(): Promise<Released | null> {
-  const door = join(HOME, 'dist', 'index.js');
-  if (!build(HOME, ['src'], 'tsconfig.json', 'dist')) return null;
-  return (await import(pathToFileURL(door).href)) as Released;
-}
+const HOME = join('.test-dist', 'releases');
+const COMPILER = join('node_modules', 'typescript-native', 'bin', 'tsc');
 
-/** @returns the release's membership layer, or null if its commit is missing */
-export async function loadReleasedMembers(): Promise<typeof Members | null> {
-  if ((await loadReleased()) === null) return null;
-  const entry = join(HOME, 'dist', 'memberlist', 'index.js');
-  return (await import(pathToFileURL(entry).href)) as typeof Members;
-}
+const known = new Map<Release, boolean>();
 
-/** @returns the folder with the release's compiled benchmarks, or null if its commit is missing */
-export function buildReleasedBenchmarks(): string | null {
-  const home = `${HOME}-benchmarks`;
-  const isBuilt = build(home, ['.'], 'tsconfig.test.json', join('.test-dist', 'src'));
-  return isBuilt ? join(home, '.test-dist') : null;
-}
-
-/** Compiles folders of the release in `home`, once. @param output - where `project` puts the compiled `src` */
-function build(home: string, folders: readonly string[], project: string, output: string): boolean {
-  if (existsSync(home)) return true;
-  const made = `${home}-${process.pid}`;
-  mkdirSync(made, { recursive: true });
-  const archive = join(made, 'source.tar');
-  try {
-    const paths = [...folders, 'tsconfig.json', 'package.json'];
-    execFileSync('git', ['archive', '-o', archive, COMMIT, ...paths], { stdio: 'pipe' });
-  } catch {
-    rmSync(made, { recursive: true });
-    return false;
+/** Whether this checkout has the release's commit. A shallow clone or a copy without history does not. */
+export function hasRelease(release: Release): boolean {
+  if (!known.has(release)) {
+    try {
+      execFileSync('git', ['cat-file', '-e', RELEASE_COMMITS[release]], { stdio: 'pipe' });
+      known.set(release, true);
+    } catch {
+      known.set(release, false);
+    }
   }
-  execFileSync('tar', ['-xf', archive, '-C', made]);
+  return known.get(release) === true;
+}
+
+/** Returns the folder with the release's `package.json` and `dist/`. @throws Error if its commit is missing */
+export function releaseFolder(release: Release): string {
+  return build(release, join(HOME, release), ['src'], 'tsconfig.json', 'dist');
+}
+
+/**
+ * Imports a module of a release.
+ *
+ * @param path - below `dist/`, such as `cron/index.js`
+ * @throws Error if its commit is missing
+ */
+export async function loadRelease<Module = Released>(
+  release: Release,
+  path = 'index.js',
+): Promise<Module> {
+  return (await import(pathToFileURL(join(releaseFolder(release), 'dist', path)).href)) as Module;
+}
+
+/** Returns the folder with the release's compiled benchmarks. @throws Error if its commit is missing */
+export function releasedBenchmarks(release: Release): string {
+  const home = join(HOME, `${release}-benchmarks`);
+  build(release, home, ['.'], 'tsconfig.test.json', join('.test-dist', 'src'));
+  return join(home, '.test-dist');
+}
+
+/** Copies files of a release into a folder. @throws Error if its commit is missing */
+export function extractRelease(release: Release, paths: readonly string[], folder: string): void {
+  if (!hasRelease(release)) {
+    throw new Error(`the git history lacks release ${release}: run git fetch --unshallow`);
+  }
+  mkdirSync(folder, { recursive: true });
+  const archive = join(folder, 'source.tar');
+  execFileSync('git', ['archive', '-o', archive, RELEASE_COMMITS[release], ...paths]);
+  execFileSync('tar', ['-xf', archive, '-C', folder]);
+  rmSync(archive);
+}
+
+/** Compiles folders of a release in `home`, once. @param output - where `project` puts the compiled `src` */
+function build(
+  release: Release,
+  home: string,
+  folders: readonly string[],
+  project: string,
+  output: string,
+): string {
+  if (existsSync(home)) return home;
+  const made = `${home}-${process.pid}`;
+  extractRelease(release, [...folders, 'scripts', 'tsconfig.json', 'package.json'], made);
   execFileSync(process.execPath, [COMPILER, '-p', join(made, project), '--noCheck'], {
     stdio: 'pipe',
   });
-  execFileSync(process.execPath, [resolve('scripts', 'copy-generated.js'), output], { cwd: made });
-  renameSync(made, home);
-  return true;
+  execFileSync(process.execPath, [resolve(made, 'scripts', 'copy-generated.js'), output], {
+    cwd: made,
+  });
+  try {
+    renameSync(made, home);
+  } catch (error) {
+    // Another test process may have built it meanwhile.
+    if (!existsSync(home)) throw error;
+    rmSync(made, { recursive: true });
+  }
+  return home;
 }

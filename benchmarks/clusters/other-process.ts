@@ -1,8 +1,5 @@
-import type { ChildProcess } from 'node:child_process';
-import { fork } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
-
 import type { WireName } from '../../src/memberlist/public.ts';
+import { Child } from '../../testkit/child.ts';
 import type { LoopDelay } from './loop-delay.ts';
 
 /* A second process with one member in it. */
@@ -31,42 +28,11 @@ export interface ChildAnswer {
   readonly delay?: LoopDelay | null;
 }
 
-/** A handle on the child process. */
-export class OtherProcess {
-  readonly #child: ChildProcess;
-  #port = 0;
-
-  private constructor() {
-    this.#child = fork(fileURLToPath(new URL('./child.js', import.meta.url)));
-  }
-
-  static async start(
-    order: Omit<Extract<ChildOrder, { do: 'start' }>, 'do'>,
-  ): Promise<OtherProcess> {
-    const other = new OtherProcess();
-    other.#port = (await other.ask({ do: 'start', ...order })).port ?? 0;
-    return other;
-  }
-
-  /** The member's port. */
-  get port(): number {
-    return this.#port;
-  }
-
-  async ask(order: ChildOrder): Promise<ChildAnswer> {
-    return new Promise((resolve, reject) => {
-      const onExit = (): void => reject(new Error('the other process has ended'));
-      this.#child.once('exit', onExit);
-      this.#child.once('message', (answer: ChildAnswer) => {
-        this.#child.off('exit', onExit);
-        resolve(answer);
-      });
-      this.#child.send(order);
-    });
-  }
-
-  /** Sends SIGKILL. */
-  kill(): void {
-    this.#child.kill('SIGKILL');
-  }
+/** Starts the process and its member. @returns the process, and the member's port */
+export async function startOther(
+  order: Omit<Extract<ChildOrder, { do: 'start' }>, 'do'>,
+): Promise<{ child: Child<ChildOrder, ChildAnswer>; port: number }> {
+  const child = Child.node<ChildOrder, ChildAnswer>(new URL('./child.js', import.meta.url));
+  const { port = 0 } = await child.ask({ do: 'start', ...order });
+  return { child, port };
 }

@@ -1,7 +1,7 @@
 import type { AnyBench } from '../framework/bench.ts';
 import { benchOf, check } from '../framework/bench.ts';
 import { cpuMs } from '../framework/timing.ts';
-import { OtherProcess } from './other-process.ts';
+import { startOther } from './other-process.ts';
 import { closeAll, noneSent, pause, startCluster, until } from './cluster.ts';
 
 /** The cost of an idle cluster, and the time to detect a killed process. */
@@ -43,11 +43,11 @@ export const killed: AnyBench = benchOf({
   async play(_, { size }) {
     const members = await startCluster(size - 1);
     const others = { entries: 0, warmUp: 0, valueBytes: 0, wire: 'protobuf' } as const;
-    const victim = await OtherProcess.start({ at: size, port: members[0]?.port ?? 0, ...others });
+    const victim = await startOther({ at: size, port: members[0]?.port ?? 0, ...others });
     const all = (count: number) => () => members.every(({ db }) => db.members().length === count);
     await until(all(size), 'the victim to join');
     await pause(3_000);
-    victim.kill();
+    victim.child.kill();
     const startedAt = performance.now();
     await until(all(size - 1), 'all members to detect the kill', PATIENCE_MS);
     const ms = performance.now() - startedAt;

@@ -5,7 +5,7 @@ import { cpuMs } from '../framework/timing.ts';
 import { keyOf, VALUE_BYTES, valueOf, WARM_UP_NETWORK } from '../framework/workload.ts';
 import type { LoopDelay } from './loop-delay.ts';
 import { watchLoop } from './loop-delay.ts';
-import { OtherProcess } from './other-process.ts';
+import { startOther } from './other-process.ts';
 import { join, joinNetwork, noneSent, pause, startMember, until } from './cluster.ts';
 
 /** Time for a joiner to fetch `size` entries from another process. Also reports the event loop delay of both. */
@@ -23,7 +23,7 @@ interface Exchange {
 
 async function play({ wire, valueBytes, warmUp }: Exchange, { size }: Extent): Promise<Figures> {
   const holder = { at: 2, wire, entries: size, warmUp, valueBytes, port: 0 };
-  const other = await OtherProcess.start(holder);
+  const other = await startOther(holder);
   const sent = noneSent();
   const member = await startMember(1, { wire, sent });
   try {
@@ -33,7 +33,7 @@ async function play({ wire, valueBytes, warmUp }: Exchange, { size }: Extent): P
       await until(() => before.size === warmUp, 'the warm-up entries');
     }
     await pause(SETTLE_MS);
-    await other.ask({ do: 'watch' });
+    await other.child.ask({ do: 'watch' });
     const before = sent.packetBytes + sent.streamBytes;
     const endWatch = watchLoop();
     const cpu = cpuMs();
@@ -43,7 +43,7 @@ async function play({ wire, valueBytes, warmUp }: Exchange, { size }: Extent): P
     const ms = performance.now() - startedAt;
     const used = cpuMs() - cpu;
     const delay = endWatch();
-    const report = await other.ask({ do: 'report' });
+    const report = await other.child.ask({ do: 'report' });
     const ownBytes = sent.packetBytes + sent.streamBytes - before;
     for (const at of [0, size - 1]) {
       checkSame(table.get(keyOf(at)), valueOf(at, valueBytes), `entry ${at}`);
@@ -58,7 +58,7 @@ async function play({ wire, valueBytes, warmUp }: Exchange, { size }: Extent): P
     };
   } finally {
     await member.db.close();
-    other.kill();
+    other.child.kill();
   }
 }
 

@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import { UsageError } from '../../testkit/report/command.ts';
-import { buildReleasedBenchmarks, COMMIT } from '../../testkit/released.ts';
+import { hasRelease, releasedBenchmarks } from '../../testkit/released.ts';
 import type { Extent, Figures } from './bench.ts';
 import { outputOf, temporaryFolder } from './output.ts';
 import { redisVersion } from '../redis/server.ts';
@@ -78,9 +78,9 @@ export async function findRedis(): Promise<{ readonly side: Side; readonly versi
  * @throws UsageError if its commit is missing
  */
 export function buildReleased(): { readonly side: Side; readonly version: string } {
-  const folder = buildReleasedBenchmarks();
-  if (folder === null)
-    throw new UsageError(`this checkout lacks commit ${COMMIT}: run git fetch --unshallow`);
+  if (!hasRelease('0.1'))
+    throw new UsageError('the git history lacks release 0.1: run git fetch --unshallow');
+  const folder = releasedBenchmarks('0.1');
   const args = [join(folder, 'benchmarks', 'player.js')];
   const todays = [fileURLToPath(new URL('./released-player.js', import.meta.url)), folder];
   const side = {
@@ -89,7 +89,7 @@ export function buildReleased(): { readonly side: Side; readonly version: string
     args,
     argsOf: { get: todays, writes: todays },
   };
-  return { side, version: `released ${COMMIT}` };
+  return { side, version: 'release 0.1' };
 }
 
 /** Runs a benchmark on one side. @throws Error when its check failed */

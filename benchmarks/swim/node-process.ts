@@ -1,36 +1,29 @@
-import type { ChildProcess } from 'node:child_process';
-import { fork } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
-
-import type { Cost, Kind, Order, MemberNode, Told, View } from './node.ts';
+import { Child } from '../../testkit/child.ts';
+import type { Cost, Kind, MemberNode, Order, Told, View } from './node.ts';
 
 /** A member in its own child process. */
 export class NodeProcess implements MemberNode {
-  readonly #child: ChildProcess;
+  readonly #child: Child<Order, Told>;
   #name = '';
   #view: View = { members: {}, faulty: [] };
   readonly #seen = new Set<string>();
-  #onCost: ((cost: Cost) => void) | null = null;
 
-  private constructor(child: ChildProcess) {
+  private constructor(child: Child<Order, Told>) {
     this.#child = child;
   }
 
   /** @param folder - where swim is installed; ignored for ours */
   static async start(kind: Kind, folder: string): Promise<NodeProcess> {
-    const program = fileURLToPath(new URL('./member.js', import.meta.url));
     // swim uses the deprecated Buffer constructor.
-    const child = fork(program, [kind, folder], { execArgv: ['--no-deprecation'] });
+    const child = Child.node<Order, Told>(
+      new URL('./member.js', import.meta.url),
+      [kind, folder],
+      ['--no-deprecation'],
+    );
     const node = new NodeProcess(child);
-    return new Promise((done, fail) => {
-      child.once('exit', () => {
-        fail(new Error(`a member of kind ${kind} has ended`));
-      });
-      child.on('message', (told: Told) => {
-        node.#hear(told);
-        if ('name' in told) done(node);
-      });
-    });
+    child.onMessage((told) => node.#hear(told));
+    await child.next((told) => 'name' in told);
+    return node;
   }
 
   get name(): string {
@@ -46,30 +39,24 @@ export class NodeProcess implements MemberNode {
   }
 
   join(seed: string | null): void {
-    this.#tell({ do: 'join', seed });
+    this.#child.send({ do: 'join', seed });
   }
 
   setMetadata(text: string): void {
-    this.#tell({ do: 'metadata', text });
+    this.#child.send({ do: 'metadata', text });
   }
 
   stall(durationMs: number): void {
-    this.#tell({ do: 'stall', durationMs });
+    this.#child.send({ do: 'stall', durationMs });
   }
 
   async cost(): Promise<Cost> {
-    return new Promise((done) => {
-      this.#onCost = done;
-      this.#tell({ do: 'cost' });
-    });
+    const told = await this.#child.ask({ do: 'cost' }, (answer) => 'cost' in answer);
+    return (told as { cost: Cost }).cost;
   }
 
   kill(): void {
     this.#child.kill('SIGKILL');
-  }
-
-  #tell(order: Order): void {
-    this.#child.send(order);
   }
 
   #hear(told: Told): void {
@@ -79,7 +66,7 @@ export class NodeProcess implements MemberNode {
       for (const [name, text] of Object.entries(told.view.members)) {
         this.#seen.add(seenAs(name, text));
       }
-    } else this.#onCost?.(told.cost);
+    }
   }
 }
 

@@ -3,23 +3,20 @@ import assert from 'node:assert/strict';
 import { NetworkDB } from '../../src/networkdb/index.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
 import { Cluster } from '../../testkit/cluster.ts';
+import { loadRelease } from '../../testkit/released.ts';
 import { runCommand } from '../support/command.ts';
-import { loadReleased } from '../../testkit/released.ts';
+import { needs } from '../support/releases.ts';
 import { slow } from '../support/slow.ts';
 
 /*
- * Tests the CLI against members of the first release, which predates it.
+ * Tests the CLI against members of 0.1, which predates it.
  */
 
 const KEY = '07'.repeat(32);
 
 for (const wire of ['protobuf', 'memberlist'] as const) {
-  slow(`members of the first release are shown and not disturbed: ${wire}`, async (t) => {
-    const released = await loadReleased();
-    if (released === null) {
-      t.diagnostic('left out: the history of this clone does not reach back to the first release');
-      return;
-    }
+  slow(`members of 0.1 are shown and not disturbed: ${wire}`, needs('0.1'), async () => {
+    const released = await loadRelease('0.1');
     const cluster = new Cluster();
     const dbs: NetworkDB[] = [];
     for (const [at, Class] of [released.NetworkDB, released.NetworkDB, NetworkDB].entries()) {
@@ -43,7 +40,7 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
       await runCommand(cluster, ['tables', ...asked], { input: KEY }),
     ];
     assert.match(members.output, /^n0 +10\.2\.0\.1:7946 +alive +- +[\d.]+( +-){5}$/m);
-    assert.match(members.output, /^n2 .* 0\.1\.0 /m);
+    assert.match(members.output, /^n2 .* 0\.3\.0 /m);
     assert.match(doctor.output, /^3 members, 1 of them answered queries: nothing is wrong$/m);
     assert.match(tables.output, /^shop +- +0 +1 +0 +-$/m);
     assert.deepEqual([members.exitCode, doctor.exitCode, tables.exitCode], [0, 0, 0]);

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,7 +6,7 @@ import { test } from 'node:test';
 
 import { endpointRecords, peerRecords } from '../../examples/docker-swarm-watch/records.ts';
 import { NetworkDB } from '../../src/index.ts';
-import { Program } from '../interop/system/programs.ts';
+import { startProgram } from '../interop/system/programs.ts';
 import { slow } from '../support/slow.ts';
 
 /*
@@ -49,9 +48,9 @@ slow(
     writeFileSync(file, `${hexKey}\n`);
     const own = ['--address', '127.0.0.1', '--port', '0'];
     const flags = ['--manager', manager, '--key-file', file, ...own];
-    const program = new Program([process.execPath, EXAMPLE, ...flags]);
+    const program = startProgram([process.execPath, EXAMPLE, ...flags]);
     t.after(async () => program.stop('SIGKILL'));
-    await program.hears(
+    await program.prints(
       /create overlay_peer_table bbbbbbbbbbbb .* behind 192\.168\.1\.10/,
       LIMIT_MS,
     );
@@ -67,27 +66,27 @@ slow(
       isServiceDisabled: false,
     };
     endpoints.create(ENTRY, endpoint);
-    await program.hears(/create endpoint_table .* db at 10\.0\.1\.3, aliases kitty/, LIMIT_MS);
+    await program.prints(/create endpoint_table .* db at 10\.0\.1\.3, aliases kitty/, LIMIT_MS);
     endpoints.delete(ENTRY);
-    await program.hears(/delete endpoint_table .* db at 10\.0\.1\.3/, LIMIT_MS);
+    await program.prints(/delete endpoint_table .* db at 10\.0\.1\.3/, LIMIT_MS);
     daemon.keyring.add(NEXT_KEY);
     appendFileSync(file, `${Buffer.from(NEXT_KEY).toString('hex')}\n`);
-    await program.hears(/keys changed, 2 read/, LIMIT_MS);
+    await program.prints(/keys changed, 2 read/, LIMIT_MS);
     daemon.keyring.replaceKeys([NEXT_KEY], NEXT_KEY);
     endpoints.create(ENTRY, { ...endpoint, name: 'after' });
-    await program.hears(/create endpoint_table .* after at 10\.0\.1\.3/, LIMIT_MS);
-    const ended = once(program.child, 'close');
-    program.child.kill('SIGINT');
+    await program.prints(/create endpoint_table .* after at 10\.0\.1\.3/, LIMIT_MS);
+    const ended = program.exited;
+    program.kill('SIGINT');
     await ended;
-    assert.equal(program.child.exitCode, 0, program.tail());
+    assert.equal((await ended).code, 0, program.tail());
     assert.equal(left.length, 1);
-    assert.doesNotMatch(program.said, /WARN|Error/);
+    assert.doesNotMatch(program.output, /WARN|Error/);
   },
 );
 
 test('without a manager or a key the program prints its usage', async (t) => {
-  const program = new Program([process.execPath, EXAMPLE]);
+  const program = startProgram([process.execPath, EXAMPLE]);
   t.after(async () => program.stop('SIGKILL'));
   assert.equal(await program.ended(LIMIT_MS), 2);
-  assert.match(program.said, /--manager[^]*--key[^]*--network/);
+  assert.match(program.output, /--manager[^]*--key[^]*--network/);
 });

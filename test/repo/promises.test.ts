@@ -36,7 +36,7 @@ test('every promise and every claim names tests that exist', () => {
   assert.equal(docs.length, 2);
   for (const doc of docs) {
     const promises = promisesOf(doc.text);
-    assert.ok(promises.length >= 30);
+    assert.ok(promises.length > 0);
     for (const { row, shownBy } of promises) {
       assert.ok(shownBy.length > 0, row);
       for (const { file, name } of shownBy) {

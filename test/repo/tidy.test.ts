@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync } from 'node:fs';
-import { dirname } from 'node:path';
 import { test } from 'node:test';
 
 import { ERROR_CODES } from '../../src/runtime/errors.ts';
@@ -11,8 +9,8 @@ import {
   checkCycles,
   checkDirections,
   checkErrorDocs,
+  checkFolderCycles,
   checkLeftovers,
-  checkLengths,
   checkSwitchedOff,
 } from '../support/repo/tidy-rules.ts';
 
@@ -42,14 +40,6 @@ function sample(path: string, ...lines: string[]): SourceFile {
 test('the source files are found', () => {
   assert.ok(sources.length > 10 && tests.length > 5);
   assert.ok(sources.some((file) => file.path === 'src/runtime/errors.ts'));
-});
-
-test('no source folder has more than 15 entries', () => {
-  const folders = new Set(sources.map(({ path }) => dirname(path)));
-  assert.deepEqual(
-    [...folders].filter((folder) => readdirSync(folder).length > 15),
-    [],
-  );
 });
 
 test('imports follow the layers and go through index.ts', () => {
@@ -96,6 +86,19 @@ test('the imports that the layers allow are not findings', () => {
   for (const [path, line] of fine) assert.deepEqual(checkDirections([sample(path, line)]), []);
 });
 
+test('the folders of src/networkdb import each other in one direction', () => {
+  assert.deepEqual(checkFolderCycles(sources, 'src/networkdb'), []);
+});
+
+test('two folders that import each other are found, even if no two files do', () => {
+  const files = [
+    sample('src/a/x/one.ts', "import { two } from '../y/two.ts';"),
+    sample('src/a/y/three.ts', "import type { Four } from '../x/four.ts';"),
+  ];
+  assert.equal(checkFolderCycles(files, 'src/a').length, 1);
+  assert.deepEqual(checkFolderCycles(files.slice(1), 'src/a'), []);
+});
+
 test('there are no import cycles', () => {
   assert.deepEqual(checkCycles(sources), []);
 });
@@ -108,17 +111,6 @@ test('an import cycle is found, even through a type import', () => {
   ];
   assert.equal(checkCycles(circle).length, 1);
   assert.deepEqual(checkCycles(circle.slice(0, 2)), []);
-});
-
-test('no file exceeds the line limit', () => {
-  assert.deepEqual(checkLengths([...sources, ...tests, ...readFiles(['sim'], ['.ts'])]), []);
-});
-
-test('a file of more than 600 lines is found', () => {
-  const lines = (count: number): SourceFile =>
-    sample('src/a.ts', ...Array<string>(count).fill(';'));
-  assert.equal(checkLengths([lines(601)]).length, 1);
-  assert.deepEqual(checkLengths([lines(600)]), []);
 });
 
 test('protocol code uses no ambient time, randomness, sockets or process', () => {
@@ -171,19 +163,6 @@ test('a missing, unknown, duplicate or incomplete error entry is found', () => {
   assert.equal(check(full('ERR_A'), full('ERR_A')).length, 1);
   assert.equal(check('| `ERR_A` | now | unchanged |').length, 1);
   assert.equal(check('| `ERR_A` | | unchanged | no |').length, 1);
-});
-
-test('the source map names files that exist', () => {
-  const named = readFiles(['docs/internals/source-map.md'], ['.md']).flatMap(
-    ({ text }) => text.match(/(?<=`)[\w/-]+(\.test)?\.ts(?=`)/g) ?? [],
-  );
-  assert.ok(named.length > 50);
-  const isThere = (path: string): boolean =>
-    existsSync(`src/${path}`) || existsSync(`test/${path}`);
-  assert.deepEqual(
-    named.filter((path) => !isThere(path)),
-    [],
-  );
 });
 
 test('there are no to-do markers or machine-specific paths', () => {

@@ -3,13 +3,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
+import type { Memberlist } from '../../src/memberlist/index.ts';
 import { createMemoryRuntime } from '../../src/simulator/index.ts';
-import { toHexText } from '../codec/support.ts';
-import { RawPeer } from '../../testkit/peers/raw-peer.ts';
-import { recordedTransport } from '../../testkit/peers/recorder.ts';
-import { loadReleasedMembers } from '../../testkit/released.ts';
 import type { MemberNode } from '../../testkit/memberlists.ts';
 import { MemberCluster } from '../../testkit/memberlists.ts';
+import { RawPeer } from '../../testkit/peers/raw-peer.ts';
+import { recordedTransport } from '../../testkit/peers/recorder.ts';
+import { loadRelease, RELEASES } from '../../testkit/released.ts';
+import { toHexText } from '../codec/support.ts';
+import { needs } from '../support/releases.ts';
 import { slow } from '../support/slow.ts';
 
 const SEALED = { encryption: { keys: [new Uint8Array(32).fill(9)] } };
@@ -103,26 +105,34 @@ test('a packet replayed to a different member is accepted once, and never after 
   await close();
 });
 
-test('a member of the first release sends nothing to a stranger that replays our pings', async (t) => {
-  const released = await loadReleasedMembers();
-  if (released === null) return t.diagnostic('the first release is not in this clone');
-  const cluster = new MemberCluster();
-  const node = await cluster.spawn(SEALED);
-  const host = '10.0.0.9';
-  const runtime = createMemoryRuntime({ network: cluster.network, host, seed: 9 });
-  const options = { ...SEALED, nodeName: 'old', bindAddress: host, runtime };
-  const old = await cluster.settle(released.Memberlist.create(options));
-  await cluster.settle(old.join([node.host]));
-  const recorded: Uint8Array[] = [];
-  cluster.network.onPacket = (from, _to, bytes) => {
-    if (from.host === node.host) recorded.push(bytes.slice());
-  };
-  cluster.runFor(10_000);
-  // The key only lets the test read what the stranger receives.
-  const outsider = await RawPeer.start(cluster, { host: '10.9.0.1', ...SEALED.encryption });
-  for (const bytes of recorded) outsider.sendBytes({ host }, bytes);
-  cluster.runFor(20);
-  assert.equal(outsider.heard.length, 0);
-  await cluster.settle(Promise.all([old.close(), outsider.close()]));
-  await cluster.close();
-});
+for (const release of RELEASES) {
+  test(
+    `a member of ${release} sends nothing to a stranger that replays our pings`,
+    needs(release),
+    async () => {
+      const released = await loadRelease<{ Memberlist: typeof Memberlist }>(
+        release,
+        'memberlist/index.js',
+      );
+      const cluster = new MemberCluster();
+      const node = await cluster.spawn(SEALED);
+      const host = '10.0.0.9';
+      const runtime = createMemoryRuntime({ network: cluster.network, host, seed: 9 });
+      const options = { ...SEALED, nodeName: 'old', bindAddress: host, runtime };
+      const old = await cluster.settle(released.Memberlist.create(options));
+      await cluster.settle(old.join([node.host]));
+      const recorded: Uint8Array[] = [];
+      cluster.network.onPacket = (from, _to, bytes) => {
+        if (from.host === node.host) recorded.push(bytes.slice());
+      };
+      cluster.runFor(10_000);
+      // The key only lets the test read what the stranger receives.
+      const outsider = await RawPeer.start(cluster, { host: '10.9.0.1', ...SEALED.encryption });
+      for (const bytes of recorded) outsider.sendBytes({ host }, bytes);
+      cluster.runFor(20);
+      assert.equal(outsider.heard.length, 0);
+      await cluster.settle(Promise.all([old.close(), outsider.close()]));
+      await cluster.close();
+    },
+  );
+}

@@ -1,7 +1,7 @@
-import type { CallName, Calls, Dump, MemberEvent, Snapshot } from './messages.ts';
+import type { Exit } from '../../../testkit/child.ts';
 import { ExpectationFailed } from '../expectations.ts';
-import type { Exit } from './member-process.ts';
 import { MemberProcess } from './member-process.ts';
+import type { CallName, Calls, Dump, MemberEvent, Snapshot } from './messages.ts';
 
 /**
  * Manages the member processes. It kills only processes that it started, and leaves none running when the demo ends.

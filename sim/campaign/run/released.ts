@@ -1,7 +1,7 @@
 import type { Inspector } from '../../../src/networkdb/inspector.ts';
 import { setInspector } from '../../../src/networkdb/inspector.ts';
 import type { CreateDb } from '../../../src/simulator/process.ts';
-import { loadReleased } from '../../../testkit/released.ts';
+import { loadRelease } from '../../../testkit/released.ts';
 import type { Fleet } from './fleet.ts';
 
 /*
@@ -33,10 +33,7 @@ function inspectorOfReleased(db: ReleasedHooks): Inspector {
 
 /** Loads the first release, and builds it if needed. @throws Error if the git history lacks it */
 export async function releasedFactory(): Promise<CreateDb> {
-  const released = await loadReleased();
-  if (released === null) {
-    throw new Error('--mixed needs the first release in the git history: git fetch --unshallow');
-  }
+  const released = await loadRelease('0.1');
   return async (options) => {
     const db = await released.NetworkDB.create(options);
     setInspector(db, inspectorOfReleased(db as unknown as ReleasedHooks));

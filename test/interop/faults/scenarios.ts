@@ -161,10 +161,10 @@ const stopped: Scenario = {
   run: async (context) => {
     const cluster = await startCluster(context, COUNT);
     const [still, ...others] = cluster.members;
-    still!.program.child.kill('SIGSTOP');
+    still!.program.kill('SIGSTOP');
     const written = await writeFor(others, 30_000);
     for (const each of others) await loses(each, still!.name);
-    still!.program.child.kill('SIGCONT');
+    still!.program.kill('SIGCONT');
     const { tookMs } = await allEqual(cluster, COUNT + written, HEAL_LIMIT_MS);
     await assertNobodyFailed(others);
     const { events } = await still!.state();

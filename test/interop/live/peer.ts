@@ -1,8 +1,6 @@
-import type { ChildProcess } from 'node:child_process';
-import { spawn } from 'node:child_process';
-import { createInterface } from 'node:readline';
 import { join } from 'node:path';
 
+import { Child } from '../../../testkit/child.ts';
 import type { Family } from './builds.ts';
 import type { Fields, PeerEvent, Reply, Request } from './lines.ts';
 
@@ -27,47 +25,22 @@ export type Wrap = (command: string[]) => string[];
 const REPLY_LIMIT_MS = 60_000;
 const OUR_PROGRAM = join(import.meta.dirname, 'our-peer.js');
 
-const running = new Set<ChildProcess>();
-
-// A paused process would outlive this one, since it does not notice that its input has ended.
-process.on('exit', () => {
-  for (const child of running) child.kill('SIGKILL');
-});
-
 /** A process that hosts members. Sends it requests, records its events, and pauses or kills it. */
 export class Peer {
   readonly kind: Kind;
   readonly events: PeerEvent[] = [];
-  readonly #child: ChildProcess;
-  readonly #pending = new Map<number, (reply: Reply) => void>();
+  readonly #child: Child<Request, Fields>;
   readonly #waiters = new Set<Waiter>();
-  readonly #ended: Promise<void>;
   #nextId = 1;
-  #hasEnded = false;
 
-  constructor(kind: Kind, [command = '', ...args]: readonly string[]) {
+  constructor(kind: Kind, command: readonly string[]) {
     this.kind = kind;
-    this.#child = spawn(command, args, { stdio: ['pipe', 'pipe', 'pipe'] });
-    running.add(this.#child);
-    const { stdin, stdout, stderr } = this.#child;
-    stdin?.on('error', () => {});
-    if (stdout !== null) createInterface({ input: stdout }).on('line', (line) => this.#heard(line));
-    // Any output on stderr is unexpected: a crash, a race report or a library that prints.
-    stderr?.on('data', (chunk: Buffer) => {
-      this.#keep({ event: 'stderr', node: '', text: chunk.toString() });
+    this.#child = new Child(command, { messages: 'lines' });
+    this.#child.onMessage((fields) => {
+      if (typeof fields['event'] === 'string') this.#keep(fields as PeerEvent);
     });
-    this.#child.on('error', (error) => {
-      this.#keep({ event: 'stderr', node: '', text: error.message });
-    });
-    this.#ended = new Promise((done) => {
-      this.#child.on('close', () => {
-        this.#hasEnded = true;
-        running.delete(this.#child);
-        for (const answer of this.#pending.values()) answer({ id: 0, error: 'the process ended' });
-        this.#pending.clear();
-        done();
-      });
-    });
+    // Any other output is unexpected: a crash, a race report or a library that prints.
+    this.#child.onOutput((text) => this.#keep({ event: 'stderr', node: '', text }));
   }
 
   /**
@@ -90,18 +63,17 @@ export class Peer {
    * @throws RequestFailed when the answer is an error
    */
   async ask(request: Omit<Request, 'id'>): Promise<Reply> {
-    if (this.#hasEnded) throw new Error(`${request.do} at ${request.node}: its process has ended`);
+    if (this.#child.isOver)
+      throw new Error(`${request.do} at ${request.node}: its process has ended`);
     const id = this.#nextId;
     this.#nextId += 1;
-    const reply = await new Promise<Reply>((answer) => {
-      const limit = setTimeout(() => answer({ id, error: 'no answer' }), REPLY_LIMIT_MS);
-      this.#pending.set(id, (given) => {
-        clearTimeout(limit);
-        answer(given);
-      });
-      this.#child.stdin?.write(`${JSON.stringify({ ...request, id })}\n`);
-    });
-    this.#pending.delete(id);
+    const isReply = (fields: Fields): boolean =>
+      fields['id'] === id && typeof fields['event'] !== 'string';
+    const reply = (await this.#child
+      .ask({ ...request, id } as Request, isReply, REPLY_LIMIT_MS)
+      .catch(() => {
+        return { id, error: this.#child.isOver ? 'the process ended' : 'no answer' };
+      })) as Reply;
     if (reply.error !== undefined) throw new RequestFailed(request.do, request.node, reply);
     return reply;
   }
@@ -139,19 +111,7 @@ export class Peer {
 
   /** Kills the process without a leave, even if it is paused. */
   async kill(): Promise<void> {
-    this.#child.kill('SIGKILL');
-    await this.#ended;
-  }
-
-  #heard(line: string): void {
-    let fields: Fields;
-    try {
-      fields = JSON.parse(line) as Fields;
-    } catch {
-      fields = { event: 'stderr', node: '', text: line };
-    }
-    if (typeof fields['event'] === 'string') this.#keep(fields as PeerEvent);
-    else this.#pending.get(fields['id'] as number)?.(fields as Reply);
+    await this.#child.stop('SIGKILL');
   }
 
   #keep(event: PeerEvent): void {

@@ -1,5 +1,6 @@
+import type { Child } from '../../../testkit/child.ts';
 import { freePort } from '../system/ports.ts';
-import { Program, run } from '../system/programs.ts';
+import { run, startProgram } from '../system/programs.ts';
 import type { ScenarioContext } from '../system/scenario.ts';
 
 /*
@@ -28,7 +29,7 @@ export interface AgentOptions {
 export class SerfAgent {
   readonly name: string;
   readonly address: string;
-  readonly program: Program;
+  readonly program: Child;
   readonly #serf: string;
   readonly #rpc: string;
 
@@ -37,7 +38,7 @@ export class SerfAgent {
     readonly name: string;
     readonly address: string;
     readonly rpc: string;
-    readonly program: Program;
+    readonly program: Child;
   }) {
     this.#serf = o.serf;
     this.name = o.name;
@@ -57,9 +58,9 @@ export class SerfAgent {
     }
     const serf = context.program || 'serf';
     const command = [serf, 'agent', `-bind=${address}`, `-rpc-addr=${rpc}`, ...flags];
-    const program = new Program(command, { endsWithUs: true });
+    const program = startProgram(command, { endsWithUs: true });
     context.defer(async () => program.stop('SIGKILL'));
-    await program.hears(/Serf agent running/, START_LIMIT_MS);
+    await program.prints(/Serf agent running/, START_LIMIT_MS);
     return new SerfAgent({ serf, name: options.name, address, rpc, program });
   }
 
@@ -81,6 +82,6 @@ export class SerfAgent {
 
   /** Returns the error and warning lines of the log. */
   complaints(): string[] {
-    return this.program.said.split('\n').filter((line) => /\[(ERR|WARN)\]/.test(line));
+    return this.program.output.split('\n').filter((line) => /\[(ERR|WARN)\]/.test(line));
   }
 }

@@ -133,7 +133,7 @@ const failure: Scenario = {
     assertAtEase([first, second], member);
 
     const since = performance.now();
-    second.program.child.kill('SIGKILL');
+    second.program.kill('SIGKILL');
     await hears(member, 'fail agent-2');
     context.log(`failed after ${Math.round(performance.now() - since)} ms`);
     assert.equal(member.memberlist.member('agent-2')?.state, 'dead');
@@ -196,7 +196,7 @@ const userEvents: Scenario = {
       encodeUserEvent({ time: 50, name: 'ours-says', payload: new TextEncoder().encode('hello') }),
     );
     for (const each of [first, second]) {
-      await each.program.hears(/Received event: user-event: ours-says/, LIMIT_MS);
+      await each.program.prints(/Received event: user-event: ours-says/, LIMIT_MS);
     }
     assertAtEase([first, second], member);
   },

@@ -9,9 +9,10 @@ import {
 import { join } from 'node:path';
 
 import { keysOfText } from '../../../examples/docker-swarm-watch/keys.ts';
+import type { Child } from '../../../testkit/child.ts';
 import { isLeftover, markedName } from '../system/marks.ts';
 import type { Machine } from '../system/namespaces.ts';
-import { Program, run } from '../system/programs.ts';
+import { run, startProgram } from '../system/programs.ts';
 import type { ScenarioContext } from '../system/scenario.ts';
 import { until } from '../system/until.ts';
 import { isolated, makeFolders } from './isolated.ts';
@@ -31,11 +32,11 @@ const CGROUP_ROOT = '/sys/fs/cgroup';
 /** A running daemon. */
 export class DockerDaemon {
   readonly machine: Machine;
-  readonly program: Program;
+  readonly program: Child;
   readonly #folder: string;
   readonly #socket: string;
 
-  private constructor(o: { machine: Machine; program: Program; folder: string; socket: string }) {
+  private constructor(o: { machine: Machine; program: Child; folder: string; socket: string }) {
     this.machine = o.machine;
     this.program = o.program;
     this.#folder = o.folder;
@@ -52,12 +53,12 @@ export class DockerDaemon {
     writeFileSync(join(folder, 'daemon.json'), '{}\n');
     makeFolders(context);
     context.defer(async () => removeControlGroups(group));
-    const program = new Program(machine.inside(isolated(daemonCommand(folder, group), folder)), {
+    const program = startProgram(machine.inside(isolated(daemonCommand(folder, group), folder)), {
       endsWithUs: true,
       env: { NETWORKDBKEYLOGFILE: join(folder, 'gossip-keys') },
     });
     context.defer(async () => program.stop('SIGKILL'));
-    await program.hears(/API listen on/, START_LIMIT_MS);
+    await program.prints(/API listen on/, START_LIMIT_MS);
     return new DockerDaemon({ machine, program, folder, socket });
   }
 
@@ -74,19 +75,19 @@ export class DockerDaemon {
   /** Reads the swarm's gossip keys from the daemon's key file or log. */
   gossipKeys(): Uint8Array[] {
     const file = join(this.#folder, 'gossip-keys');
-    return keysOfText(existsSync(file) ? readFileSync(file, 'utf8') : this.program.said);
+    return keysOfText(existsSync(file) ? readFileSync(file, 'utf8') : this.program.output);
   }
 
   /** Returns the daemon's gossip node name, which changes at each start. */
   gossipName(): string {
-    const [, name = ''] = /will use memberlist nodeID:(\w+)/.exec(this.program.said) ?? [];
+    const [, name = ''] = /will use memberlist nodeID:(\w+)/.exec(this.program.output) ?? [];
     return name;
   }
 
   /** Returns the log's warnings and errors about gossip. */
   complaints(): string[] {
     const isOurs = /memberlist|networkdb|gossip|bulk sync|decod|unmarshal|decrypt/i;
-    return this.program.said
+    return this.program.output
       .split('\n')
       .filter((line) => /level=(warning|error|fatal)|\[(ERR|WARN)\]/.test(line))
       .filter((line) => isOurs.test(line));

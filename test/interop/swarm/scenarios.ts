@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { fileURLToPath } from 'node:url';
 
 import { endpointRecords } from '../../../examples/docker-swarm-watch/records.ts';
+import { keyFile, networkdb } from '../system/command.ts';
 import { junkCounters } from '../system/junk.ts';
 import type { RemoteMember } from '../system/member.ts';
-import { keyFile, networkdb } from '../system/command.ts';
 import type { Machine } from '../system/namespaces.ts';
 import { createMachines } from '../system/namespaces.ts';
-import { Program } from '../system/programs.ts';
+import { startProgram } from '../system/programs.ts';
 import type { Scenario, ScenarioContext } from '../system/scenario.ts';
 import { until } from '../system/until.ts';
 import type { DockerDaemon } from './daemon.ts';
@@ -72,7 +72,7 @@ async function part(member: RemoteMember, daemons: readonly DockerDaemon[]): Pro
   assert.deepEqual(junkCounters(counters), []);
   await member.leave();
   for (const { program } of daemons) {
-    await program.hears(new RegExp(`Node ${member.name}/[\\d.]+, left gossip cluster`), LIMIT_MS);
+    await program.prints(new RegExp(`Node ${member.name}/[\\d.]+, left gossip cluster`), LIMIT_MS);
   }
 }
 
@@ -334,20 +334,23 @@ const example: Scenario = {
     const machine = isBeside ? first : second;
     const own = ['--address', machine.host, '--port', isBeside ? '7947' : '7946'];
     const flags = ['--manager', first.host, ...own, ...keys];
-    const program = new Program(machine.inside([process.execPath, EXAMPLE, ...flags]));
+    const program = startProgram(machine.inside([process.execPath, EXAMPLE, ...flags]));
     context.defer(async () => program.stop('SIGKILL'));
     const by = daemon.gossipName();
-    await program.hears(new RegExp(`create endpoint_table \\w+ by ${by}: first-1 at 10`), LIMIT_MS);
+    await program.prints(
+      new RegExp(`create endpoint_table \\w+ by ${by}: first-1 at 10`),
+      LIMIT_MS,
+    );
     await startContainer(daemon, { name: 'second', network: 'shop', alias: 'kitty' });
-    await program.hears(/create overlay_peer_table .* behind 10\.77\.0\.1/, LIMIT_MS);
-    await program.hears(/create endpoint_table .* second at .*, aliases kitty/, LIMIT_MS);
+    await program.prints(/create overlay_peer_table .* behind 10\.77\.0\.1/, LIMIT_MS);
+    await program.prints(/create endpoint_table .* second at .*, aliases kitty/, LIMIT_MS);
     await daemon.docker('rm', '--force', 'second');
-    await program.hears(/delete endpoint_table .* second at /, LIMIT_MS);
-    program.child.kill('SIGINT');
+    await program.prints(/delete endpoint_table .* second at /, LIMIT_MS);
+    program.kill('SIGINT');
     assert.equal(await program.ended(LIMIT_MS), 0, program.tail());
     const goodBye = `/${machine.host.replaceAll('.', '\\.')}, left gossip cluster`;
-    await daemon.program.hears(new RegExp(goodBye), LIMIT_MS);
-    context.log(program.said.trimEnd());
+    await daemon.program.prints(new RegExp(goodBye), LIMIT_MS);
+    context.log(program.output.trimEnd());
     assertNoComplaints(daemons);
   },
 };

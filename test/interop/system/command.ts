@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import type { Machine } from './namespaces.ts';
-import { Program } from './programs.ts';
+import { startProgram } from './programs.ts';
 import type { ScenarioContext } from './scenario.ts';
 
 /*
@@ -26,11 +26,11 @@ export async function networkdb(
   ...args: readonly string[]
 ): Promise<Ended> {
   const command = [process.execPath, COMMAND, ...args];
-  const program = new Program(machine === null ? command : machine.inside(command));
+  const program = startProgram(machine === null ? command : machine.inside(command));
   try {
     const exitCode = await program.ended(LIMIT_MS);
-    context.log(`networkdb ${args[0] ?? ''}: ${String(exitCode)}\n${program.said.trimEnd()}`);
-    return { said: program.said, exitCode };
+    context.log(`networkdb ${args[0] ?? ''}: ${String(exitCode)}\n${program.output.trimEnd()}`);
+    return { said: program.output, exitCode };
   } finally {
     await program.stop('SIGKILL');
   }

@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url';
 
+import type { Child } from '../../../testkit/child.ts';
 import type {
   EntryPlace,
   MemberAnswer,
@@ -8,9 +9,8 @@ import type {
   MemberState,
 } from './member-messages.ts';
 import type { Machine } from './namespaces.ts';
-import { Program } from './programs.ts';
+import { startProgram } from './programs.ts';
 import type { ScenarioContext } from './scenario.ts';
-import { until } from './until.ts';
 
 /*
  * The parent's side of a member's child process.
@@ -20,23 +20,26 @@ const PROCESS = fileURLToPath(new URL('./member-process.js', import.meta.url));
 const START_LIMIT_MS = 60_000;
 const ANSWER_LIMIT_MS = 45_000;
 
+type MemberChild = Child<{ id: number; command: MemberCommand }, MemberAnswer>;
+
 /** Our member running in a machine. */
 export class RemoteMember {
   readonly machine: Machine;
   readonly name: string;
   readonly address: string;
-  readonly program: Program;
-  readonly #answers = new Map<number, MemberAnswer>();
+  readonly program: MemberChild;
   #asked = 0;
 
-  private constructor(o: { machine: Machine; name: string; address: string; program: Program }) {
+  private constructor(o: {
+    machine: Machine;
+    name: string;
+    address: string;
+    program: MemberChild;
+  }) {
     this.machine = o.machine;
     this.name = o.name;
     this.address = o.address;
     this.program = o.program;
-    this.program.child.on('message', (answer: MemberAnswer) => {
-      this.#answers.set(answer.id, answer);
-    });
   }
 
   /** Starts a member in a machine. It stops when the scenario ends. */
@@ -53,9 +56,9 @@ export class RemoteMember {
       ...setup,
     };
     const command = machine.inside([process.execPath, PROCESS, JSON.stringify(full)]);
-    const program = new Program(command, { ipc: true });
+    const program: MemberChild = startProgram(command, { ipc: true });
     context.defer(async () => program.stop('SIGKILL'));
-    const [, name = ''] = await program.hears(/^ready (\S+)$/m, START_LIMIT_MS);
+    const [, name = ''] = await program.prints(/^ready (\S+)$/m, START_LIMIT_MS);
     const address = `${machine.host}:${full.bindPort}`;
     return new RemoteMember({ machine, name, address, program });
   }
@@ -96,12 +99,12 @@ export class RemoteMember {
   async #ask(command: MemberCommand): Promise<MemberAnswer> {
     this.#asked += 1;
     const id = this.#asked;
-    if (!this.program.child.connected) throw new Error(`gone: ${this.program.tail()}`);
-    this.program.child.send({ id, command });
     const what = `the answer of ${this.name} to ${command.do}`;
-    const look = (): MemberAnswer | undefined => this.#answers.get(id);
-    const answer = await until(what, look, ANSWER_LIMIT_MS, () => this.program.tail());
-    this.#answers.delete(id);
+    const answer = await this.program.ask(
+      { id, command },
+      (told) => told.id === id,
+      ANSWER_LIMIT_MS,
+    );
     if (answer.error !== undefined) throw new Error(`${what}: ${answer.error}`);
     return answer;
   }

@@ -5,7 +5,7 @@
 
 /** Registers cleanup steps. They run in reverse order, after success or failure. */
 export interface Defer {
-  defer(undo: () => void | Promise<void>): void;
+  defer(undo: () => unknown): void;
 }
 
 export interface ScenarioContext extends Defer {

@@ -4,9 +4,9 @@
 
 /** Cleanup steps that each run once. */
 export class UndoList {
-  readonly #steps: (() => void | Promise<void>)[] = [];
+  readonly #steps: (() => unknown)[] = [];
 
-  add(undo: () => void | Promise<void>): void {
+  add(undo: () => unknown): void {
     this.#steps.push(undo);
   }
 

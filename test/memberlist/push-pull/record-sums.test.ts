@@ -2,25 +2,25 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-
 import fc from 'fast-check';
 
 import type { PushPullNode } from '../../../src/codec/index.ts';
 import { createStreamReader, encodeStreamMessage } from '../../../src/codec/index.ts';
+import type { Memberlist, UserDelegate } from '../../../src/memberlist/index.ts';
+import { isMember } from '../../../src/memberlist/members/member.ts';
 import {
   LocalRecords,
   MAX_SCANNED_RECORDS,
 } from '../../../src/memberlist/push-pull/local-records.ts';
 import { RecordSums } from '../../../src/memberlist/push-pull/record-sums.ts';
-import type { UserDelegate } from '../../../src/memberlist/index.ts';
-import { loadReleasedMembers } from '../../../testkit/released.ts';
 import { hostToBytes } from '../../../src/runtime/index.ts';
-import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
+import type { MemberNode } from '../../../testkit/memberlists.ts';
 import { MemberCluster } from '../../../testkit/memberlists.ts';
+import { loadRelease } from '../../../testkit/released.ts';
 import type { ClaimsBench as Bench } from '../../support/claims-bench.ts';
-import { isMember } from '../../../src/memberlist/members/member.ts';
-import { alive, dead, ClaimsBench, startId, suspect } from '../../support/claims-bench.ts';
+import { alive, ClaimsBench, dead, startId, suspect } from '../../support/claims-bench.ts';
+import { needs } from '../../support/releases.ts';
 
 const MEMBERS = 250;
 
@@ -273,9 +273,11 @@ for (const Ours of [Bits, SummedBits]) {
   }
 }
 
-test('a member of the first release gets full exchanges', async (t) => {
-  const released = await loadReleasedMembers();
-  if (released === null) return t.diagnostic('the first release is not in this clone');
+test('a member of 0.1 gets full exchanges', needs('0.1'), async () => {
+  const released = await loadRelease<{ Memberlist: typeof Memberlist }>(
+    '0.1',
+    'memberlist/index.js',
+  );
   const cluster = new MemberCluster();
   cluster.network.dropPacket = () => true;
   const [ours, theirs] = [new SummedBits(), new Bits()];

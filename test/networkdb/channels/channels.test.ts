@@ -3,6 +3,7 @@ import { test } from 'node:test';
 
 import { encodeChannelId } from '../../../src/codec/index.ts';
 import type { TableContext } from '../../../src/networkdb/context.ts';
+import { Lifecycle } from '../../../src/networkdb/lifecycle.ts';
 import { Channels } from '../../../src/networkdb/channels/channels.ts';
 import { MAX_CHANNEL_STREAMS } from '../../../src/networkdb/channels/inbox.ts';
 import { SeededRandom } from '../../../src/runtime/index.ts';
@@ -16,6 +17,7 @@ function hubOf(names: string[]) {
   const clock = new VirtualClock();
   const state = {
     clock,
+    life: new Lifecycle(clock),
     random: new SeededRandom(1),
     localName: 'n0',
     membership: {

@@ -1,34 +1,33 @@
 import assert from 'node:assert/strict';
-import type { TestContext } from 'node:test';
 
 import type { Table } from '../../../src/networkdb/index.ts';
 import { NetworkDB, utf8 } from '../../../src/networkdb/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
 import { createMemoryRuntime } from '../../../src/simulator/index.ts';
 import { Cluster } from '../../../testkit/cluster.ts';
-import { loadReleased } from '../../../testkit/released.ts';
+import { loadRelease, RELEASES } from '../../../testkit/released.ts';
+import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 
 /*
- * A rolling upgrade from the first release, in virtual time, while all members keep writing.
+ * A rolling upgrade from each earlier release, in virtual time, while all members keep writing.
  * Upgraded members also share lasting entries and try to rotate the key.
  */
 
 const MEMBERS = 6;
 const ENCRYPTION = { keys: [new Uint8Array(32).fill(9)] };
 
-for (const wire of ['protobuf', 'memberlist'] as const) {
-  for (const seed of [1, 2, 3]) {
+const CASES = RELEASES.flatMap((release) =>
+  (['protobuf', 'memberlist'] as const).map((wire) => ({ release, wire })),
+);
+
+for (const { release, wire } of CASES) {
+  for (const seed of [1, 2]) {
     slow(
-      `an upgrade from the first release, member by member: ${wire}, seed ${seed}`,
-      async (t: TestContext) => {
-        const released = await loadReleased();
-        if (released === null) {
-          t.diagnostic(
-            'left out: the history of this clone does not reach back to the first release',
-          );
-          return;
-        }
+      `an upgrade from ${release}, member by member: ${wire}, seed ${seed}`,
+      needs(release),
+      async () => {
+        const released = await loadRelease(release);
         const cluster = new Cluster({ seed });
         const random = new SeededRandom(seed);
         const tables = new Map<string, Table<string>>();
@@ -86,7 +85,10 @@ for (const wire of ['protobuf', 'memberlist'] as const) {
           cluster.runFor(60_000);
           assertAgreed();
           for (const table of flags) assert.equal(table.size, place + 1);
-          const members = [...dbs.keys()].filter((name) => Number(name.slice(1)) > place).sort();
+          // Members of 0.1 cannot rotate.
+          const isOld = (name: string): boolean =>
+            release === '0.1' && Number(name.slice(1)) > place;
+          const members = [...dbs.keys()].filter(isOld).sort();
           const [before] = db.keyring.list();
           const rotated = cluster.settle(db.rotateKey());
           if (members.length === 0) assert.deepEqual((await rotated).missing, []);

@@ -7,7 +7,7 @@ import { playShared } from '../../../sim/campaign/players.ts';
 import { failureText, replayLine } from '../../../sim/campaign/report.ts';
 import { planOf } from '../../../sim/campaign/run/plan.ts';
 import { run } from '../../../sim/campaign/run/run.ts';
-import { loadReleased } from '../../../testkit/released.ts';
+import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
 
 /* A fixed range of campaign seeds. `.ci/run` runs more. */
@@ -52,23 +52,24 @@ slow(
   },
 );
 
-slow('a mixed campaign runs the first release in its workers and in replays', async (t) => {
-  assert.match(replayLine(planOf(1, true)), / --mixed/);
-  if ((await loadReleased()) === null)
-    return t.diagnostic('the git history lacks the first release');
-  const { failures, counts } = await campaign({ seeds: [111, 125], isMixed: true, jobs: 2 });
-  assert.deepEqual(
-    failures.map((each) => failureText(each)),
-    [],
-  );
-  assert.ok((counts['nodes of the first release'] ?? 0) >= 4);
-});
+slow(
+  'a mixed campaign runs the first release in its workers and in replays',
+  needs('0.1'),
+  async () => {
+    assert.match(replayLine(planOf(1, true)), / --mixed/);
+    const { failures, counts } = await campaign({ seeds: [111, 125], isMixed: true, jobs: 2 });
+    assert.deepEqual(
+      failures.map((each) => failureText(each)),
+      [],
+    );
+    assert.ok((counts['nodes of the first release'] ?? 0) >= 4);
+  },
+);
 
 slow(
   'a joiner of the first release gets recent large values without a periodic sync',
-  async (t) => {
-    if ((await loadReleased()) === null)
-      return t.diagnostic('the git history lacks the first release');
+  needs('0.1'),
+  async () => {
     const { failures, counts } = await campaign({ seeds: [2, 4, 40, 80, 84], isMixed: true });
     assert.deepEqual(
       [failures, counts['first syncs skipped by the first release']],

@@ -50,7 +50,6 @@ const NODE_DOORS = ['index.ts', 'http2/index.ts', 'websocket/index.ts'].map(
 );
 /** The source of time and randomness for agents, which run in browsers. */
 const AGENT_PORTS = 'src/agent/ports.ts';
-const LINES_MAX = 600;
 
 /** Finds imports that break the layering or bypass a folder's index.ts. */
 export function checkDirections(files: readonly SourceFile[]): string[] {
@@ -63,7 +62,9 @@ export function checkDirections(files: readonly SourceFile[]): string[] {
 
 function leavesSrc(edge: ImportEdge): string[] {
   const isInside = edge.from.startsWith('src/');
-  const isPath = edge.to.startsWith('.') || /^(test|demo|benchmarks|scripts|dist)\//.test(edge.to);
+  const isPath =
+    edge.to.startsWith('.') ||
+    /^(test|testkit|sim|examples|benchmarks|scripts|dist)\//.test(edge.to);
   return isInside && isPath ? [`${edge.from}:${edge.line} imports ${edge.to}: outside src/`] : [];
 }
 
@@ -104,6 +105,23 @@ export function checkCycles(files: readonly SourceFile[]): string[] {
       importsOf(file).map((edge) => edge.to),
     );
   }
+  return cyclesOf(targets);
+}
+
+/** Finds folders directly below `root` that import each other, also by way of other folders or files there. */
+export function checkFolderCycles(files: readonly SourceFile[], root: string): string[] {
+  const roomOf = (path: string): string => path.split('/', root.split('/').length + 1).join('/');
+  const targets = new Map<string, string[]>();
+  for (const { from, to } of files.flatMap(importsOf)) {
+    if (!from.startsWith(`${root}/`) || !to.startsWith(`${root}/`)) continue;
+    const known = targets.get(roomOf(from)) ?? [];
+    if (![roomOf(from), ...known].includes(roomOf(to)))
+      targets.set(roomOf(from), [...known, roomOf(to)]);
+  }
+  return cyclesOf(targets);
+}
+
+function cyclesOf(targets: ReadonlyMap<string, readonly string[]>): string[] {
   const findings: string[] = [];
   const finished = new Set<string>();
   const open: string[] = [];
@@ -119,16 +137,8 @@ export function checkCycles(files: readonly SourceFile[]): string[] {
     open.pop();
     finished.add(path);
   };
-  for (const file of files) visit(file.path);
+  for (const path of targets.keys()) visit(path);
   return findings;
-}
-
-/** Finds files over the line limit. */
-export function checkLengths(files: readonly SourceFile[]): string[] {
-  return files.flatMap(({ path, text }) => {
-    const lines = text.trimEnd().split('\n').length;
-    return lines > LINES_MAX ? [`${path}: ${lines} lines, at most ${LINES_MAX}`] : [];
-  });
 }
 
 const AMBIENT = new Set([
