@@ -9,9 +9,19 @@ import { Timeline } from './timeline.ts';
 export interface DiagnosticsOptions {
   /**
    * Host names, without a port, under which browsers may open the page and its JSON, such as
-   * `ops.example.com`. By default only a browser on the same machine has access.
+   * `ops.example.com`. This stops DNS rebinding. It is no authentication: any client can send any name.
+   *
+   * @defaultValue only loopback names, over loopback connections. A proxy or sidecar on this machine
+   * that adds no forwarding header makes every client look like that
    */
   readonly hosts?: readonly string[];
+  /**
+   * Decides who may see the page and its JSON, after the check of `hosts`. Any result but `true` gives
+   * 403, and an exception gives 500. `ready` and `metrics` stay open, for probes and scrapers.
+   *
+   * @defaultValue all who pass the check of `hosts`
+   */
+  authorize?(request: DiagnosticsRequest): boolean | Promise<boolean>;
 }
 
 /** The request fields that the handler reads. Compatible with `node:http` and Express. */
@@ -30,7 +40,7 @@ export interface DiagnosticsResponse {
   end(body: string): unknown;
 }
 
-/** Sends the complete response synchronously. */
+/** Answers a request. Without `authorize`, it sends the complete response synchronously. */
 export type DiagnosticsHandler = (
   request: DiagnosticsRequest,
   response: DiagnosticsResponse,
@@ -46,7 +56,7 @@ export type DiagnosticsHandler = (
  * | `ready`        | 200 when the node is in its networks and holds their tables, else 503        |
  * | `metrics`      | metrics for Prometheus                                                       |
  *
- * The page and the JSON are restricted to this machine and `hosts`. Add your own authentication.
+ * The page and the JSON are for loopback connections and `hosts`. Authenticate with `authorize`.
  *
  * @throws StateError with `ERR_ARGUMENT_INVALID`
  */
@@ -54,7 +64,7 @@ export function diagnostics(db: NetworkDB, options: DiagnosticsOptions = {}): Di
   const hosts = checkedHosts(options);
   const timeline = new Timeline(db);
 
-  const answer = (request: DiagnosticsRequest): Answer => {
+  const answer = (request: DiagnosticsRequest): Answer | Promise<Answer> => {
     if (request.method !== 'GET' && request.method !== 'HEAD') {
       return { ...plain(405, 'only GET is allowed\n'), allow: 'GET, HEAD' };
     }
@@ -74,6 +84,20 @@ export function diagnostics(db: NetworkDB, options: DiagnosticsOptions = {}): Di
     }
     const refusal = refusalOf(request, hosts);
     if (refusal !== null) return plain(403, `${refusal}\n`);
+    return options.authorize === undefined ? show(page) : showIfAuthorized(request, page);
+  };
+
+  const showIfAuthorized = async (request: DiagnosticsRequest, page: string): Promise<Answer> => {
+    try {
+      const verdict: unknown = await options.authorize?.(request);
+      return verdict === true ? show(page) : plain(403, 'not authorized\n');
+    } catch (error) {
+      db.node.logger.error({ error }, 'diagnostics: a request failed');
+      return plain(500, 'the request failed\n');
+    }
+  };
+
+  const show = (page: string): Answer => {
     if (page === 'style.css')
       return { status: 200, body: STYLE, 'content-type': 'text/css; charset=utf-8' };
     const report = reportOf(db, timeline);
@@ -87,9 +111,13 @@ export function diagnostics(db: NetworkDB, options: DiagnosticsOptions = {}): Di
   };
 
   return (request, response) => {
-    const { status, body, ...headers } = answer(request);
-    response.writeHead(status, { ...SAFE_HEADERS, ...headers });
-    response.end(body);
+    const send = ({ status, body, ...headers }: Answer): void => {
+      response.writeHead(status, { ...SAFE_HEADERS, ...headers });
+      response.end(body);
+    };
+    const answered = answer(request);
+    if (answered instanceof Promise) void answered.then(send);
+    else send(answered);
   };
 }
 
@@ -121,7 +149,10 @@ function plain(status: number, body: string): Answer {
 
 function checkedHosts(options: DiagnosticsOptions): ReadonlySet<string> {
   const { hosts = [], ...others } = options;
-  const [unknown] = Object.keys(others);
+  if ('authorize' in others && typeof others.authorize !== 'function') {
+    throw new StateError('ERR_ARGUMENT_INVALID', 'authorize must be a function');
+  }
+  const [unknown] = Object.keys(others).filter((name) => name !== 'authorize');
   const given: readonly unknown[] = Array.isArray(hosts) ? hosts : [hosts];
   const names = given.map((host) => String(host).toLowerCase());
   const isList = Array.isArray(hosts) && names.every((name) => hostOf(name) === name);

@@ -121,6 +121,36 @@ test('page and JSON are for this machine and the listed hosts, metrics and readi
   });
 });
 
+test('a local proxy without forwarding headers passes the host check, and only authorize stops it', async () => {
+  await withCluster(async (open, _world, db) => {
+    assert.equal(get(open, '/cluster.json').status, 200);
+    const verdicts: Readonly<Record<string, () => unknown>> = {
+      yes: () => true,
+      later: async () => true,
+      no: () => false,
+      truthy: () => 'yes',
+      throws: () => assert.fail('secret'),
+    };
+    const handler = diagnostics(db, {
+      authorize: ({ headers }) => verdicts[String(headers['authorization'])]?.() as boolean,
+    });
+    const statusOf = (url: string, authorization: string, host = 'localhost'): Promise<number> =>
+      new Promise((resolve) => {
+        handler(
+          { method: 'GET', url, ...LOCAL, headers: { host, authorization } },
+          { writeHead: resolve, end: (body) => assert.doesNotMatch(body, /secret/) },
+        );
+      });
+    for (const url of ['/', '/cluster.json']) {
+      const statuses = await Promise.all(Object.keys(verdicts).map((name) => statusOf(url, name)));
+      assert.deepEqual(statuses, [200, 200, 403, 403, 500]);
+      assert.equal(await statusOf(url, 'yes', 'rebound.example'), 403);
+    }
+    for (const url of ['/ready', '/metrics']) assert.equal(await statusOf(url, 'no'), 200);
+    assert.throws(() => diagnostics(db, { authorize: undefined } as never), isProblem);
+  });
+});
+
 test('other methods, paths and options are refused with the reason', async () => {
   await withCluster((handler, _world, db) => {
     const posted = get(handler, '/', { method: 'POST' });

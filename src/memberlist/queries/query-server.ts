@@ -17,7 +17,8 @@ export interface Asker {
 /**
  * Answers operator queries.
  *
- * The client must have a cluster key or, if there are no keys, connect over loopback. An answer is
+ * The client must have a cluster key or, if there are no keys, connect over loopback. A sidecar or
+ * proxy on this machine makes every client look like that, so only a key keeps others out. An answer is
  * written one chunk per turn of the event loop and respects backpressure.
  */
 export class QueryServer {
@@ -53,7 +54,7 @@ export class QueryServer {
       if (this.#context.keyring.isEnabled) return 'queries require a cluster key';
       const isHere = host === '::1' || host.startsWith('127.');
       if (!isHere)
-        return 'the cluster has no key, so only processes on the same machine may query it';
+        return 'the cluster has no key, so only processes that connect over loopback may query it';
     }
     const answered = [...this.#open.values()].filter((isAccepted) => isAccepted);
     return answered.length < MAX_OPEN_QUESTIONS ? null : 'too many queries are in progress';
