@@ -42,6 +42,7 @@ export type {
   Converged,
   FlushOptions,
   FlushResult,
+  AddOnReport,
   LocalNode,
   MemberLag,
   MembersForOptions,

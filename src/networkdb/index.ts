@@ -66,6 +66,6 @@ export type { NetworkDBConfig, NetworkDBOptions, TableTimings } from './config.t
 export { resolveNetworkDBConfig } from './config.ts';
 export type { JoinNetworkWait, NetworkDBStats } from './networkdb.ts';
 export { NetworkDB } from './networkdb.ts';
-export type { LocalNode } from './local-node.ts';
+export type { AddOnReport, LocalNode } from './local-node.ts';
 export type { Inspector } from './inspector.ts';
 export { inspect } from './inspector.ts';

@@ -1,6 +1,12 @@
 import type { Clock, LogFields, Logger, Random } from '../runtime/index.ts';
 import type { Uses } from './context.ts';
 
+/** One row of an add-on's state, for the operators' tools. They know the kinds `task` and `gateway`. */
+export interface AddOnReport {
+  readonly kind: string;
+  readonly [field: string]: string | number | boolean | null;
+}
+
 /**
  * What a package that builds on networkdb needs beyond tables and channels. It is `db.node` and `network.node`.
  *
@@ -22,6 +28,14 @@ export interface LocalNode {
   isSuspect(member: string): boolean;
   /** Raises the warning `WARN_LIMIT` on the node, for a limit of the add-on. A burst of them is throttled. */
   warnOfLimit(message: string, fields: LogFields): void;
+  /**
+   * Adds a source of rows for the command line, the page and the metrics. It is read when they ask.
+   *
+   * @returns a function that removes the source
+   */
+  report(source: () => Iterable<AddOnReport>): () => void;
+  /** The current rows of all sources. A source that throws is logged and skipped. */
+  reports(): readonly AddOnReport[];
 }
 
 /** Creates the add-ons' view of a node. */
@@ -29,6 +43,15 @@ export function localNode(
   context: Uses<'clock' | 'life' | 'localName' | 'logger' | 'membership' | 'random' | 'warn'>,
 ): LocalNode {
   const { clock, life, localName, logger, membership, random, warn } = context;
+  const sources = new Set<() => Iterable<AddOnReport>>();
+  const read = (source: () => Iterable<AddOnReport>): AddOnReport[] => {
+    try {
+      return [...source()];
+    } catch (error) {
+      logger.error({ error }, 'the report of an add-on threw');
+      return [];
+    }
+  };
   return {
     name: localName,
     clock,
@@ -39,5 +62,10 @@ export function localNode(
     },
     isSuspect: (member) => membership.isSuspect(member),
     warnOfLimit: (message, fields) => warn.featureLimit(message, fields),
+    report: (source) => {
+      sources.add(source);
+      return () => void sources.delete(source);
+    },
+    reports: () => [...sources].flatMap(read),
   };
 }
