@@ -1,102 +1,70 @@
-import { spawn } from 'node:child_process';
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { join, sep } from 'node:path';
+import { rmSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
+import { parseArgs } from 'node:util';
+
+import { testFiles, writeGroups } from './runner/files.ts';
+import type { TestNews } from './runner/reporter.ts';
+import { runGroup } from './runner/run-group.ts';
 
 /*
- * Runs Node's test runner with an explicit file list. By default it would run every file under `test`,
- * including support code, and its rules vary between versions.
+ * Runs the tests, and prints progress, failures and totals.
  *
- *   npm test                                   everything but slow tests and those below
+ *   npm test                                   everything but slow tests and those with a real etcd
  *   npm test -- --all                          slow tests too (test/support/slow.ts)
- *   npm test -- radix simulation/              only files whose path contains one of the words
+ *   npm test -- radix simulator/               only files whose path contains one of the words
  *   npm test -- with-etcd                      tests with a real etcd (`apt-get install etcd-server`)
  *   npm test -- --only-pattern 'snapshot'      only tests whose name matches
- *   npm test -- --test-reporter=spec           any other option goes to node
- *
- * The runner starts a process per file, which would spend half the time reloading the same code. So
- * files of a folder share a process through a generated module that imports them. A test must
- * therefore restore any global state that it changes.
+ *   npm test -- --verbose                      a line for each test
+ *   NETWORKDB_SEED=1 npm test                  another seed for the property tests
  */
 
-const OUT = join('.test-dist', 'test');
+const { values, positionals: words } = parseArgs({
+  allowPositionals: true,
+  options: {
+    all: { type: 'boolean', default: false },
+    verbose: { type: 'boolean', default: false },
+    'only-pattern': { type: 'string' },
+  },
+});
+const pattern = values['only-pattern'];
+const isQuick = !values.all && words.length === 0 && pattern === undefined;
+process.env['NETWORKDB_TESTS'] = isQuick ? 'quick' : 'all';
+const flags = pattern === undefined ? [] : [`--test-name-pattern=${pattern}`];
+const patience = { testMs: isQuick ? 120_000 : 300_000, exitMs: 20_000 };
 
-/** The folder whose tests only run when a word names it. */
-const ON_DEMAND = 'with-etcd';
+const home = join('.test-dist', `groups-${process.pid}`);
+const groups = writeGroups(testFiles(words), home);
+const waiting = [...groups];
+const failures = groups.length === 0 ? [`no test file matches ${words.join(' ')}`] : [];
+const totals = { passed: 0, skipped: 0, groups: 0 };
 
-/** Tests in this folder wait for real members, so each file gets its own process. */
-const ALONE = 'e2e';
-const SHARED = 'shared';
-const FILES_EACH = 15;
-
-/** Returns the compiled test files, sorted, skipping any whose source was deleted. */
-function testFiles(words: readonly string[]): string[] {
-  const isMeant = (path: string): boolean =>
-    words.length === 0 || words.some((word) => join(OUT, path).includes(word));
-  const isAsked = (path: string): boolean =>
-    !path.split(sep).includes(ON_DEMAND) || words.some((word) => word.includes(ON_DEMAND));
-  return readdirSync(OUT, { recursive: true, encoding: 'utf8' })
-    .filter((path) => path.endsWith('.test.js'))
-    .filter((path) => existsSync(join('test', path.replace(/\.js$/, '.ts'))))
-    .filter((path) => isMeant(path) && isAsked(path))
-    .sort();
+function show({ test, name }: TestNews): void {
+  if (values.verbose && !['queued', 'started', 'ended'].includes(test))
+    console.log(`  ${test}: ${name}`);
 }
 
-/** Groups test files into shared modules. Ungrouped files come first because they mostly wait. */
-function together(files: readonly string[]): string[] {
-  const folderOf = (path: string): string => path.split(sep).slice(0, -1)[0] ?? 'top';
-  const folders = new Set(files.map(folderOf));
-  folders.delete(ALONE);
-  rmSync(join(OUT, SHARED), { recursive: true, force: true });
-  mkdirSync(join(OUT, SHARED));
-  const groups = [...folders].flatMap((folder) => {
-    const own = files.filter((path) => folderOf(path) === folder);
-    const count = Math.ceil(own.length / FILES_EACH);
-    return Array.from({ length: count }, (_, at) => {
-      const some = own.filter((_path, i) => i % count === at);
-      const imports = some.map((path) => `import '../${path.replaceAll(sep, '/')}';\n`);
-      const group = join(SHARED, `${folder}-${at + 1}.js`);
-      writeFileSync(join(OUT, group), imports.join(''));
-      return group;
-    });
-  });
-  return [...files.filter((path) => folderOf(path) === ALONE), ...groups];
-}
-
-const options: string[] = [];
-const words: string[] = [];
-let isAll = false;
-const given = process.argv.slice(2);
-for (let at = 0; at < given.length; at += 1) {
-  const word = given[at] as string;
-  if (word === '--only-pattern') {
-    at += 1;
-    options.push(`--test-name-pattern=${given[at] ?? ''}`);
-  } else if (word.startsWith('--only-pattern=')) {
-    options.push(word.replace('--only-pattern', '--test-name-pattern'));
-  } else if (word === '--all') {
-    isAll = true;
-  } else if (word.startsWith('-')) {
-    options.push(word);
-  } else {
-    words.push(word);
+async function work(): Promise<void> {
+  for (let group = waiting.shift(); group !== undefined; group = waiting.shift()) {
+    const start = performance.now();
+    const outcome = await runGroup(group, flags, patience, show);
+    totals.passed += outcome.passed;
+    totals.skipped += outcome.skipped;
+    totals.groups += 1;
+    failures.push(...outcome.failures);
+    const verdict = outcome.failures.length === 0 ? 'ok  ' : 'FAIL';
+    const seconds = ((performance.now() - start) / 1_000).toFixed(1);
+    console.log(`[${totals.groups}/${groups.length}] ${verdict} ${group.name} (${seconds} s)`);
   }
 }
 
-const files = testFiles(words);
-if (files.length === 0) {
-  console.error(`no test file matches ${words.join(' ')}`);
-  process.exitCode = 1;
-} else {
-  const paths = together(files).map((path) => join(OUT, path));
-  const args = ['--test', '--test-concurrency=2', ...options, ...paths];
-  const isQuick = !isAll && words.length === 0 && options.length === 0;
-  const env = { ...process.env, NETWORKDB_TESTS: isQuick ? 'quick' : 'all' };
-  const runner = spawn(process.execPath, args, { stdio: 'inherit', env });
-  runner.on('exit', (code) => {
-    if (isQuick)
-      console.log(
-        '# slow tests and those with a real etcd were left out: npm test -- --all, -- with-etcd',
-      );
-    process.exitCode = code ?? 1;
-  });
-}
+// Without a handler, a signal would end this process and leave the test processes running.
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1));
+
+await Promise.all(Array.from({ length: Math.max(2, Math.min(availableParallelism(), 4)) }, work));
+rmSync(home, { recursive: true, force: true });
+
+for (const failure of failures) console.log(`\nFAILED: ${failure.replaceAll('\n', '\n    ')}`);
+if (isQuick) console.log('\nSlow tests were skipped. To run them: npm test -- --all');
+console.log(`${totals.passed} passed, ${failures.length} failed, ${totals.skipped} skipped`);
+process.exitCode = failures.length === 0 ? 0 : 1;

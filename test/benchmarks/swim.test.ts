@@ -129,7 +129,7 @@ test('false positives during a stall are counted in both directions', async () =
 test('without npm, installing swim fails and leaves no files or timers', () => {
   const folder = mkdtempSync(join(tmpdir(), 'networkdb-bench-'));
   const script = `import { installSwim } from ${JSON.stringify(INSTALL)};
-    await installSwim('no-such-program').catch(({ message }) => console.log(message));
+    await installSwim('./no-such-program').catch(({ message }) => console.log(message));
     console.log(process.getActiveResourcesInfo().includes('Timeout') ? 'waits' : 'ends');`;
   const args = ['--input-type=module', '--eval', script];
   const env = { ...process.env, TMPDIR: folder };

@@ -15,5 +15,5 @@ test('a program that fails or times out gives an error with its output', async (
     run(node("console.log('on'); setInterval(() => 1, 1000)"), 500),
     /timed out after/,
   );
-  await assert.rejects(run(['no-such-program-here']), /ENOENT/);
+  await assert.rejects(run(['./no-such-program-here']), /ENOENT/);
 });

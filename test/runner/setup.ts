@@ -1,0 +1,13 @@
+import fc from 'fast-check';
+
+/* Runs in every test process before its tests. */
+
+/** All property tests draw from this seed, so that a run can be repeated. `NETWORKDB_SEED` names another. */
+const DEFAULT_SEED = 7946;
+
+const seed = Number(process.env['NETWORKDB_SEED'] ?? DEFAULT_SEED);
+if (!Number.isSafeInteger(seed)) throw new Error('NETWORKDB_SEED must be an integer');
+fc.configureGlobal({ seed });
+
+// Processes and workers that a test starts must not inherit the runner's flags.
+process.execArgv = [];
