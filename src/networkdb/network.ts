@@ -182,7 +182,13 @@ export class Network {
    */
   async flush(options: FlushOptions = {}): Promise<FlushResult> {
     this.#engine.state.life.assertOpen();
-    return flush(this.#engine.state, this.#engine.comparison.client, this.name, options);
+    return flush(
+      this.#engine.state,
+      this.#engine.comparison.client,
+      this.#engine.vacancies,
+      this.name,
+      options,
+    );
   }
 
   /** Names of the active members, this node included, in byte order. */

@@ -20,6 +20,7 @@ import { localNode } from '../local-node.ts';
 import type { EnginePorts } from '../node-services.ts';
 import { nodeServices } from '../node-services.ts';
 import type { Membership } from '../peers/membership.ts';
+import { Vacancies } from '../peers/vacancies.ts';
 import { Reaper } from '../reaper.ts';
 import { checkName } from '../store/names.ts';
 import { BulkSync } from '../sync/bulk-sync.ts';
@@ -47,6 +48,7 @@ export class TableEngine {
   readonly state: TableContext;
   readonly node: LocalNode;
   readonly listeners: Listeners<NetworkDBEventMap>;
+  readonly vacancies: Vacancies;
   readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
   readonly convergence: ConvergenceMonitor;
@@ -69,6 +71,7 @@ export class TableEngine {
   constructor(ports: EnginePorts, membership: Membership, options: TablesOptions) {
     const state = tableContext(nodeServices(ports, membership, options));
     state.replica.onParticipant = (network, node) => {
+      this.vacancies.participantAdded(network, node);
       this.gossip.sendSoon();
       this.largeEvents.participantAdded(network, node);
       this.rounds.participantAdded(network, node);
@@ -79,6 +82,7 @@ export class TableEngine {
       state.logger.error({ event, error }, 'a listener threw');
       state.onListenerThrow?.(error);
     });
+    this.vacancies = new Vacancies(state);
     this.bulkSync = new BulkSync(state);
     this.comparison = new TableComparison(state, this.bulkSync);
     this.convergence = new ConvergenceMonitor(state, this.comparison.client);

@@ -10,6 +10,7 @@ import { replay } from '../inbound/handlers.ts';
 import type { Inbound } from '../inbound/inbound.ts';
 import { announces, encodeCapabilities, FEATURE, LOCAL_FEATURES } from '../peers/capabilities.ts';
 import type { NodeRecord } from '../peers/nodes.ts';
+import type { Vacancies } from '../peers/vacancies.ts';
 import type { SyncRounds } from '../sync/sync-rounds.ts';
 
 /*
@@ -22,6 +23,7 @@ export interface EngineParts extends HandlerParts {
   readonly inbound: Inbound;
   readonly channels: Channels;
   readonly rounds: SyncRounds;
+  readonly vacancies: Vacancies;
 }
 
 /** A cluster node as the membership reports it. */
@@ -138,7 +140,10 @@ function nodeGone(parts: EngineParts, node: ClusterNode): void {
     .allAt(record.address)
     .some((other) => other !== record && other.state === 'active');
   if ((node.hasLeft || isReplaced) && record.state !== 'left') state.replica.depart(record);
-  else if (record.state === 'active') state.replica.fail(record);
+  else if (record.state === 'active') {
+    parts.vacancies.memberFailed(node.name);
+    state.replica.fail(record);
+  }
   state.logger.info({ node: node.name, state: record.state }, 'tables: node is gone');
   bulkSync.peerGone(node.name);
   parts.comparison.peerGone(node.name);

@@ -1,6 +1,7 @@
 import type { Timer, WaitOptions } from '../../runtime/index.ts';
 import { checkFields, checkWait, StateError, TimeoutError } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
+import type { Vacancies } from '../peers/vacancies.ts';
 import { spacesOf } from '../store/spaces.ts';
 import type { ComparisonClient } from '../sync/compare/client.ts';
 import { summarizeOwners } from '../sync/compare/ranges.ts';
@@ -24,6 +25,19 @@ export interface FlushOptions extends WaitOptions {
    * @defaultValue 'all'
    */
   readonly members?: 'all' | 'majority' | number | undefined;
+  /**
+   * For `members: 'majority'`: the size of the network when all its members are up.
+   *
+   * @defaultValue the current members, plus each failed one until a new member has replaced it or
+   * `tables.reapEntryMs` has passed
+   */
+  readonly majorityOf?: number | undefined;
+  /**
+   * Waits only for the writes to the tables with these names, which then pass a backlog in other tables.
+   *
+   * @defaultValue all tables
+   */
+  readonly tables?: readonly string[] | undefined;
 }
 
 /** The result of `Network.flush`. */
@@ -50,11 +64,12 @@ const TIMEOUT_MS = 30_000;
 export async function flush(
   state: Context,
   client: ComparisonClient,
+  vacancies: Vacancies,
   network: string,
   options: FlushOptions = {},
 ): Promise<FlushResult> {
   checkWait(options);
-  checkFields('flush', options, ['members', 'signal', 'timeoutMs']);
+  checkFields('flush', options, ['members', 'majorityOf', 'tables', 'signal', 'timeoutMs']);
   const { members = 'all', signal, timeoutMs = TIMEOUT_MS } = options;
   if (members !== 'all' && members !== 'majority' && !(Number.isInteger(members) && members > 0)) {
     const text = "members must be 'all', 'majority' or an integer of 1 or more";
@@ -75,8 +90,8 @@ export async function flush(
   };
   const isEnough = ({ holders, missing }: FlushResult): boolean => {
     if (members === 'all') return !missing.some((name) => compares(state, name));
-    const others = holders.length + missing.length;
-    return holders.length >= (members === 'majority' ? Math.floor((others + 1) / 2) : members);
+    if (members !== 'majority') return holders.length >= members;
+    return 2 * (holders.length + 1) > (options.majorityOf ?? vacancies.fullSize(network));
   };
   const request = client.open(({ node, spaces }) => {
     if (spaces.length > 0) return;
