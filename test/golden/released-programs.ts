@@ -1,0 +1,76 @@
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
+
+import type { Release } from '../../testkit/released.ts';
+import { extractRelease, hasRelease, RELEASES } from '../../testkit/released.ts';
+import { tsBlocks } from '../support/repo/doc-blocks.ts';
+import { readFiles } from '../support/repo/source-files.ts';
+
+/*
+ * Compiles programs of each earlier release against today's package in dist/: its examples, the code in its
+ * manual, its type tests, and an import of every name that it exported.
+ *
+ *   npm run build && npm run compile && node .test-dist/test/golden/released-programs.js
+ */
+
+const NAMES = 'test/golden/public-names.json';
+const TYPE_TESTS = { '0.1': [], '0.2': ['test/repo/released-types.test.ts'] };
+/** Exports that no release has declared in its types. */
+const UNTYPED = ['StreamCodec'];
+const COMPILER_OPTIONS = {
+  target: 'es2023',
+  lib: ['es2023', 'esnext.disposable'],
+  module: 'nodenext',
+  types: ['node'],
+  strict: true,
+  exactOptionalPropertyTypes: true,
+  noUncheckedIndexedAccess: true,
+  skipLibCheck: true,
+  allowImportingTsExtensions: true,
+  noEmit: true,
+};
+
+type Names = Record<string, Record<'values' | 'types', string[]>>;
+
+function importsOfAllNames(names: Names): string {
+  const lines = Object.entries(names).flatMap(([subpath, { values, types }], at) => [
+    `import * as part${at} from '${subpath.replace('.', 'networkdb')}';`,
+    ...values.filter((name) => !UNTYPED.includes(name)).map((name) => `void part${at}.${name};`),
+    `export type { ${types.map((name) => `${name} as ${name}${at}`).join(', ')} } from '${subpath.replace('.', 'networkdb')}';`,
+  ]);
+  return `${lines.join('\n')}\n`;
+}
+
+/** The folder is inside this package, so `networkdb` resolves through today's exports map. */
+function compiles(release: Release): boolean {
+  const home = posix.join('.test-dist', `programs-${release}`);
+  rmSync(home, { recursive: true, force: true });
+  extractRelease(release, ['examples', 'docs', 'README.md', NAMES, ...TYPE_TESTS[release]], home);
+  for (const { path, text } of readFiles([home], ['.ts'])) {
+    const dist = posix.relative(posix.dirname(path), 'dist');
+    // The type tests of 0.2 use one internal module, which has moved.
+    const moved = text.replace('/config/config.ts', '/config.ts');
+    writeFileSync(path, moved.replace(/(?<=from ')[./]+\/src(\/.*)\.ts(?=')/g, `${dist}$1.js`));
+  }
+  mkdirSync(join(home, 'manual'));
+  for (const { where, code } of readFiles([home], ['.md'])
+    .filter(({ path }) => !path.includes('/examples/'))
+    .flatMap(tsBlocks)) {
+    writeFileSync(
+      join(home, 'manual', `${where.slice(home.length + 1).replace(/\W/g, '-')}.ts`),
+      code,
+    );
+  }
+  const names = JSON.parse(readFileSync(join(home, NAMES), 'utf8')) as Names;
+  writeFileSync(join(home, 'names.ts'), importsOfAllNames(names));
+  writeFileSync(join(home, 'tsconfig.json'), JSON.stringify({ compilerOptions: COMPILER_OPTIONS }));
+  const compiler = join('node_modules', 'typescript-native', 'bin', 'tsc');
+  return spawnSync(process.execPath, [compiler, '-p', home], { stdio: 'inherit' }).status === 0;
+}
+
+for (const release of RELEASES) {
+  if (!hasRelease(release)) console.log(`SKIPPED: the git history lacks release ${release}`);
+  else if (compiles(release)) console.log(`programs of ${release} compile against this package`);
+  else process.exitCode = 1;
+}
