@@ -30,6 +30,7 @@ const { values, positionals: words } = parseArgs({
 const pattern = values['only-pattern'];
 const isQuick = !values.all && words.length === 0 && pattern === undefined;
 process.env['NETWORKDB_TESTS'] = isQuick ? 'quick' : 'all';
+if (words.some((word) => word.includes('with-etcd'))) process.env['NETWORKDB_WITH_ETCD'] = '1';
 const flags = pattern === undefined ? [] : [`--test-name-pattern=${pattern}`];
 const patience = { testMs: isQuick ? 120_000 : 300_000, exitMs: 20_000 };
 

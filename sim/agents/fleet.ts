@@ -2,9 +2,13 @@ import type { Agent, AgentOptions } from '../../src/agent/agent.ts';
 import { startAgent } from '../../src/agent/agent.ts';
 import type { GatewayOptions } from '../../src/gateway/gateway.ts';
 import { Gateway } from '../../src/gateway/gateway.ts';
+import type { AgentGrant } from '../../src/gateway/index.ts';
 import type { SimNode, World } from '../../src/simulator/index.ts';
 import type { SimGateway } from './sockets.ts';
 import { Sockets } from './sockets.ts';
+
+/** Options whose `authorize` may return an expiry. */
+export type AnyGatewayOptions = GatewayOptions<unknown, unknown, string | AgentGrant>;
 
 /** The URL of the gateway of a node. */
 export function urlOf({ name }: { readonly name: string }): string {
@@ -15,15 +19,15 @@ export function urlOf({ name }: { readonly name: string }): string {
 export class SimFleet {
   readonly sockets: Sockets;
   readonly gateways: SimGateway[] = [];
-  readonly #options: Partial<GatewayOptions>;
+  readonly #options: Partial<AnyGatewayOptions>;
 
-  constructor(world: World, options: Partial<GatewayOptions> = {}) {
+  constructor(world: World, options: Partial<AnyGatewayOptions> = {}) {
     this.sockets = new Sockets(world);
     this.#options = options;
   }
 
   /** Serves agents at a node. */
-  async serve(node: SimNode, options: Partial<GatewayOptions> = {}): Promise<SimGateway> {
+  async serve(node: SimNode, options: Partial<AnyGatewayOptions> = {}): Promise<SimGateway> {
     const url = urlOf(node);
     const network = await node.db.joinNetwork('networkdb.agents');
     const authorize: GatewayOptions['authorize'] = ({ token }) => token;

@@ -57,7 +57,7 @@ export interface Agent<State = unknown> {
   /**
    * Sends a request to the leader. If the agent is disconnected, the request waits for a connection.
    *
-   * @throws AgentError `ERR_REQUEST_LOST`: it may have run; `ERR_LEADER_UNKNOWN`: it did not run, retry;
+   * @throws AgentError `ERR_REQUEST_LOST`: it may have run; `ERR_LEADER_UNKNOWN`: no leader for 30 s, it did not run;
    * `ERR_REQUEST_FAILED`, `ERR_AGENT_LIMIT`, `ERR_CLOSED`; the signal's reason
    */
   request<T>(body: unknown, options?: { readonly signal?: AbortSignal | undefined }): Promise<T>;
@@ -164,7 +164,7 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
     // 44xx is final, unless the token was refused and a function can supply a new one.
     const error =
       code > 4000
-        ? fault(reason, `the gateway closed the connection: ${reason}`)
+        ? fault(reason, `the connection ended: ${reason}`)
         : status === 'connecting'
           ? fault('ERR_DIAL_FAILED', `the connection failed: ${gateway}`, cause)
           : undefined;
@@ -190,7 +190,9 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
   const expectReply = (withinMs: number): void => {
     cancelTimeout();
     cancelTimeout = after(withinMs, () => {
-      socket?.close();
+      const last = socket;
+      socket = null;
+      last?.close();
       lost(0, '');
     });
   };
@@ -304,6 +306,8 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
     // Node gives the reason. Browsers hide it.
     current.onerror = ({ error }: { readonly error?: unknown }) => {
       cause ??= error;
+      // Some versions of Node 22 report a failed dial without a `close` event.
+      if (socket === current && status === 'connecting') lost(0, '', cause);
     };
     current.onclose = ({ code, reason }) => {
       if (socket === current) lost(code, reason, cause);
@@ -334,7 +338,7 @@ export function startAgent<State>(options: AgentOptions<State>, ports: AgentPort
         const ask = (asked += 1);
         const text = JSON.stringify({ ask, body });
         if (pending.size >= MAX_PENDING || text.length > MAX_CHARACTERS) {
-          throw fault('ERR_AGENT_LIMIT', 'the request is too large, or too many are pending');
+          throw fault('ERR_AGENT_LIMIT', 'the request is too large, or too many wait');
         }
         const onAbort = (): void => request.end(signal?.reason);
         const request: Pending = {

@@ -1,10 +1,10 @@
 import type { Seeds } from '../memberlist/index.ts';
-import { ConfigError, StateError } from '../runtime/index.ts';
+import { ConfigError, StateError, withheld } from '../runtime/index.ts';
 import { nodeEnvironment } from '../runtime/node/index.ts';
 import { etcdSeeds } from './etcd-urls.ts';
 import { srv } from './srv.ts';
 import { together } from './together.ts';
-import { readableSeeds, splitSeeds, withoutSecrets } from './written-seeds.ts';
+import { readableSeeds, splitSeeds, maySecretBeIn } from './written-seeds.ts';
 
 /**
  * Reads addresses from an environment variable, separated by commas or whitespace.
@@ -38,7 +38,8 @@ export function env(name: string): Seeds {
     }
     if (addresses.length > 0 || entries.length === 0) sources.push(always(addresses));
     if (sources.length === 0) {
-      const value = others.map((entry) => withoutSecrets(entry.text)).join(', ');
+      const all = others.map((entry) => entry.text).join(', ');
+      const value = others.some((entry) => maySecretBeIn(entry.text)) ? withheld(all) : all;
       const rule = 'host names, IP addresses, srv:NAME or etcd:http://host:port';
       throw new ConfigError([{ path: name, value, rule }]);
     }

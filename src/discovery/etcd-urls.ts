@@ -2,7 +2,6 @@ import type { Etcd, HeartbeatOptions } from '../etcd/index.ts';
 import type { Seeds } from '../memberlist/index.ts';
 import { ConfigError, withheld } from '../runtime/index.ts';
 import { readText } from './file.ts';
-import { withoutSecrets } from './written-seeds.ts';
 
 /*
  * Configures etcd from a URL alone, for environment variables and the command line:
@@ -34,15 +33,17 @@ export async function openEtcd(
   const { etcd, parseDiscoveryOptions } = await import('../etcd/index.ts');
   const parsed = urls.map(parseUrl);
   const [first] = parsed;
+  if (first === null || first === undefined || parsed.includes(null)) {
+    const value = withheld(urls[parsed.indexOf(null)]);
+    const rule = 'etcd:http://host:port, with each / ? # of a password written as %2F %3F %23';
+    throw new ConfigError([{ path: 'etcd', value, rule }]);
+  }
   const options = new Map(parsed.flatMap((url) => [...(url === null ? [] : queryOf(url))]));
   const unknown = [...options.keys()].filter((key) => !/^discovery\./.test(key) && !(key in FILES));
-  if (first === null || first === undefined || parsed.includes(null) || unknown.length > 0) {
+  if (unknown.length > 0) {
     const known = `options discovery.heartbeat, discovery.ttl, ${Object.keys(FILES).join(', ')}`;
-    const wrong = urls.filter((_, at) => parsed[at] === null).map(withoutSecrets);
-    const value = [...wrong, ...unknown].join(', ');
-    throw new ConfigError([
-      { path: 'etcd', value, rule: `etcd:http://host:port, with the ${known}` },
-    ]);
+    const rule = `etcd:http://host:port, with the ${known}`;
+    throw new ConfigError([{ path: 'etcd', value: unknown.join(', '), rule }]);
   }
   const files = Object.entries(FILES).filter(([key]) => options.has(key));
   const texts = files.map(async ([key, name]) => {
@@ -64,7 +65,12 @@ export async function openEtcd(
 
 /** Returns null unless the URL is HTTP or HTTPS. `etcd:2379` would otherwise parse as a URL. */
 function parseUrl(text: string): URL | null {
-  return /^https?:/i.test(text) && URL.canParse(text) ? new URL(text) : null;
+  if (!/^https?:/i.test(text) || !URL.canParse(text)) return null;
+  const url = new URL(text);
+  // `https://root:12/34@etcd:2379` parses too, with the start of its password as the port.
+  const rest = url.search.replace(/[?&]kv\.\w+=[^&]*/g, '') + url.hash;
+  const isMisread = rest.includes('@') || /@([^/]*[.:]|localhost)/.test(url.pathname);
+  return isMisread ? null : url;
 }
 
 /** @throws ConfigError for an unescaped `%`. The error hides the text, which may be a password */

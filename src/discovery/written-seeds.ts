@@ -8,12 +8,19 @@ export interface WrittenSeed {
   readonly line: number;
 }
 
+/**
+ * An entry ends at a separator, except inside a password: the pieces would be looked up and shown as hosts.
+ * A password follows a scheme or a user, and runs to the last `@` before the next URL.
+ */
+const ENTRY =
+  /(?!srv:)[a-z][\w.-]*:(?!\d+[\s,;])(?:(?![\s,;](?:etcd|https?|srv):).){0,2048}@[^\s,;]*|[^\s,;]+/gi;
+
 /** Splits a seed list on newlines, commas, semicolons and whitespace. `#` starts a comment. */
 export function splitSeeds(text: string): readonly WrittenSeed[] {
   const lines = text.split('\n');
   return lines.flatMap((line, at) => {
-    const entries = line.replace(/(^|\s)#.*/, '').split(/[\s,;]+/);
-    return entries.filter((entry) => entry !== '').map((entry) => ({ text: entry, line: at + 1 }));
+    const entries = line.replace(/(^|\s)#.*/, '').match(ENTRY) ?? [];
+    return entries.map((entry) => ({ text: entry, line: at + 1 }));
   });
 }
 
@@ -24,18 +31,24 @@ export function readableSeeds(
   node: Seeker,
 ): readonly string[] {
   return seeds.flatMap(({ text, line }) => {
-    try {
-      parseJoinTarget(text, node.port);
-      return [text];
-    } catch {
-      const shown = JSON.stringify(withoutSecrets(text));
-      node.warn(`${source}, line ${line}: ${shown} is not an address`, { source, line });
-      return [];
-    }
+    if (isAddress(text, node.port)) return [text];
+    const shown = maySecretBeIn(text) ? 'a URL' : JSON.stringify(text);
+    node.warn(`${source}, line ${line}: ${shown} is not an address`, { source, line });
+    return [];
   });
 }
 
-/** Strips credentials from a URL for use in messages, even if `etcd:` or `//` is missing. */
-export function withoutSecrets(text: string): string {
-  return text.replace(/^((?:etcd:)?(?:https?:)?\/*).*@/i, '$1');
+function isAddress(text: string, port: number): boolean {
+  try {
+    parseJoinTarget(text, port);
+  } catch {
+    return false;
+  }
+  // `user:pass/word@host` also parses, as a node's name and its host.
+  return !/^[^:]*:.*@/.test(text);
+}
+
+/** Whether an invalid entry may hold a password. Nobody can tell where it is, so no part of it is shown. */
+export function maySecretBeIn(text: string): boolean {
+  return /@|\/\/|^(etcd|https?):/i.test(text);
 }

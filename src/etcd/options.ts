@@ -45,7 +45,11 @@ export function resolveOptions(
   const endpoints = given.map(parseUrl);
   for (const [at, url] of endpoints.entries()) {
     if (url === null)
-      refuse(`url[${at}]`, shown(given[at]), 'http://host:port or https://host:port');
+      refuse(
+        `url[${at}]`,
+        withheld(given[at]),
+        'http://host:port or https://host:port, without user, password or path',
+      );
   }
   if (given.length === 0) refuse('url', undefined, 'one URL or more');
   const { prefix = 'networkdb/', user, password, ca, cert, key } = options;
@@ -53,7 +57,11 @@ export function resolveOptions(
   const plain = endpoints.filter((url) => url?.protocol === 'http:');
   const isSecret = user !== undefined || password !== undefined;
   if (isSecret && plain.some((url) => !isThisMachine(url?.hostname ?? ''))) {
-    refuse('url', plain.map(String).join(), 'https: where a password is sent to another machine');
+    refuse(
+      'url',
+      plain.map((url) => url?.origin).join(),
+      'https: where a password is sent to another machine',
+    );
   }
   if (password !== undefined && user === undefined) refuse('user', user, 'given with a password');
   if ((cert === undefined) !== (key === undefined)) {
@@ -61,7 +69,7 @@ export function resolveOptions(
   }
   const hasTls = ca !== undefined || cert !== undefined;
   if (hasTls && plain.length > 0)
-    refuse('url', plain.map(String).join(), 'https: where certificates are given');
+    refuse('url', plain.map((url) => url?.origin).join(), 'https: where certificates are given');
   const authority = tlsProblem({ ca });
   if (authority !== null) refuse('ca', withheld(ca), `a certificate in PEM: ${authority}`);
   const own = tlsProblem({ cert, key });
@@ -78,11 +86,6 @@ function parseUrl(text: unknown): URL | null {
   const isBare =
     url.pathname === '/' && url.search === '' && url.hash === '' && url.username === '';
   return /^https?:$/.test(url.protocol) && isBare ? url : null;
-}
-
-/** Strips credentials from a URL. */
-function shown(url: unknown): unknown {
-  return typeof url === 'string' ? url.replace(/\/\/[^/]*@/, '//') : url;
 }
 
 function isThisMachine(hostname: string): boolean {

@@ -7,6 +7,7 @@ import {
   Counters,
   sleep,
   StateError,
+  TimeoutError,
   Validator,
 } from '../runtime/index.ts';
 import type { AgentRecord } from './agents.ts';
@@ -14,25 +15,35 @@ import { Agents } from './agents.ts';
 import type { RawSocket } from './handshakes.ts';
 import { Handshakes } from './handshakes.ts';
 import { GatewayDirectory, isHeartbeat, isWeight } from './directory.ts';
+import type { AgentGrant } from './grants.ts';
+import { Authorizer, isId } from './grants.ts';
+import type { RelayCall } from './relay.ts';
+import { Relay } from './relay.ts';
 import { Sessions } from './sessions.ts';
 import type { AgentStore } from './recorder.ts';
 import { Recorder } from './recorder.ts';
 import { RequestRouter } from './requests.ts';
 import { Subscriptions } from './subscriptions.ts';
 import type { TableView } from './views.ts';
+import { checkViews } from './views.ts';
 
 /** Gateway options that do not depend on the transport. */
-export interface GatewayOptions<State = unknown, Request = unknown> {
+export interface GatewayOptions<
+  State = unknown,
+  Request = unknown,
+  Grant extends string | AgentGrant = string,
+> {
   /** Where agents reach this gateway, `wss://gw-1.example.com/agents`. */
   readonly url: string;
   /**
-   * Returns the agent's id: at most 255 bytes, without a slash. To refuse the agent, throw or return
-   * nothing. It must finish within 5 s. `hello.id` is only the agent's claim, so verify it before use.
+   * Returns the agent's id (at most 255 bytes, without a slash), or `{ id, expiresAt }`, within 5 s. To
+   * refuse the agent, throw or return nothing. After a TypeError or an error with `syscall`, the agent
+   * tries again. `hello.id` is only the agent's claim, so verify it before use.
    */
   readonly authorize: (
     hello: { readonly id?: string; readonly token?: string },
     request: Request,
-  ) => string | null | undefined | Promise<string | null | undefined>;
+  ) => Grant | null | undefined | Promise<Grant | null | undefined>;
   /**
    * Which tables, or parts of them, an agent sees.
    *
@@ -49,7 +60,7 @@ export interface GatewayOptions<State = unknown, Request = unknown> {
    */
   readonly requestsPerSecond?: number | undefined;
   /**
-   * Returns the name of the member that currently answers requests.
+   * Returns the name of the member that currently answers requests. Without one, requests wait up to 30 s.
    *
    * @defaultValue each gateway answers its own agents
    */
@@ -98,9 +109,15 @@ export interface DrainOptions extends Pick<WaitOptions, 'signal'> {
 export interface GatewayStats {
   /** Agents of this gateway, including disconnected ones that are not down yet. */
   readonly agents: number;
-  /** Connections that are not authorized yet. */
+  /** Agents with an open connection. */
+  readonly connected: number;
+  /** Connections that are not authorized yet, or are being closed. */
   readonly waiting: number;
-  /** `refused.*` counts connections closed before admission, `closed.*` those closed after it. */
+  /** Requests of this gateway's agents that have no answer yet. */
+  readonly pendingRequests: number;
+  /** Those of them that wait for a leader. */
+  readonly heldRequests: number;
+  /** `refused.*` counts connections closed before admission, `closed.*` those closed after it, `requests.*` how requests ended. */
   readonly counters: Readonly<Record<string, number>>;
 }
 
@@ -112,6 +129,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
   readonly #counters = new Counters();
   readonly #directory: GatewayDirectory;
   readonly #subscriptions: Subscriptions;
+  readonly #relay: Relay;
   readonly #requests: RequestRouter;
   readonly #sessions: Sessions<State>;
   readonly #handshakes: Handshakes<Request>;
@@ -124,7 +142,11 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
    * @param network - joined for this gateway, which leaves it on close
    * @internal
    */
-  constructor(network: Network, options: GatewayOptions<State, Request>, onClose: () => void) {
+  constructor(
+    network: Network,
+    options: GatewayOptions<State, Request, string | AgentGrant>,
+    onClose: () => void,
+  ) {
     const { authorize, tables, onRequest, leader, weight = 1, heartbeatMs = 20_000 } = options;
     const { clock, random, logger, name: localName } = network.node;
     const [counters, { signal }] = [this.#counters, this.#end];
@@ -135,28 +157,39 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
     this.agents = new Agents(presence);
     this.#directory = new GatewayDirectory(network, options.url, heartbeatMs);
     this.#subscriptions = new Subscriptions({ clock, logger, counters });
-    this.#requests = new RequestRouter(
-      { network, leader: leader ?? (() => localName), handle: onRequest ?? noRequests },
-      signal,
-    );
+    this.#relay = new Relay(network, (call) => this.#serve(call), signal);
+    this.#requests = new RequestRouter({
+      ...{ network, counters, relay: this.#relay },
+      leader: leader ?? (() => localName),
+      handle: onRequest ?? noRequests,
+    });
     this.#sessions = new Sessions<State>({
       ...{ clock, random, counters, logger, localName, presence, graceMs },
       directory: this.#directory,
       subscriptions: this.#subscriptions,
-      viewsOf: (id) => this.#subscriptions.resolve(tables?.({ id }) ?? []),
-      ask: (id, body, delayMs) => this.#requests.ask(id, body, delayMs),
+      viewsOf: (id) => this.#subscriptions.share(checkViews(tables?.({ id }) ?? [], network.node)),
+      ask: (request) => this.#requests.ask(request),
       requestsPerSecond: options.requestsPerSecond ?? 100,
       onSweep: () => {
         this.#directory.refresh();
         this.#subscriptions.sweep();
-        this.#requests.sweep();
+        this.#relay.sweep();
       },
     });
+    const authorizer = new Authorizer(network.node, authorize);
     this.#handshakes = new Handshakes<Request>({
-      ...{ clock, counters, logger, authorize },
+      ...{ clock, counters },
+      decide: (hello, request) => authorizer.decide(hello, request),
       admit: (admission) => this.#sessions.admit(admission),
     });
     this.#directory.setWeight(weight);
+    const stopReporting = network.node.report(() => {
+      const { connected: agents, waiting, pendingRequests, heldRequests } = this.stats();
+      return [
+        { kind: 'gateway', network: network.name, agents, waiting, pendingRequests, heldRequests },
+      ];
+    });
+    signal.addEventListener('abort', stopReporting);
     void this.#supervise(this.#directory.follow(signal, () => this.#pushGatewayList()));
     void this.#supervise(this.#watchDuplicates(presence, signal));
     const { store } = options;
@@ -231,10 +264,42 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
     while (this.#sessions.isDraining) await sleep(clock, DRAIN_POLL_MS, signal);
   }
 
+  /**
+   * Disconnects an agent from whichever gateway holds it, and marks it down. Its requests that have not
+   * started are dropped. Only `authorize` keeps it from coming back, so withdraw its token first.
+   *
+   * @returns whether it was connected, once every gateway that this one sees has confirmed
+   * @throws TimeoutError `ERR_TIMEOUT`: the gateways in `fields.missing` did not confirm within 5 s, or run 0.2
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
+   */
+  async disconnect(id: string): Promise<boolean> {
+    this.#assertOpen();
+    if (!isId(id))
+      throw new StateError('ERR_ARGUMENT_INVALID', 'disconnect needs the id of an agent');
+    const call = { kind: 'remove', id } as const;
+    // The list of agents lags behind an agent that moves, so every gateway is told.
+    const others = this.#network.peers().filter((name) => name !== this.#network.node.name);
+    const wasHere = this.#remove(id);
+    const results = await Promise.all(
+      others.map((name) => this.#relay.call(name, call, REMOVE_MS)),
+    );
+    const missing = others.filter((_, at) => typeof results[at] === 'string');
+    if (missing.length > 0) {
+      const text = `the agent may still be connected to ${missing.join(', ')}, which did not confirm`;
+      throw new TimeoutError('ERR_TIMEOUT', text, { missing });
+    }
+    return wasHere || results.some((each) => typeof each !== 'string' && each.text === 'true');
+  }
+
   /** Sizes and counters, as a plain object. */
   stats(): GatewayStats {
-    const counters = this.#counters.snapshot();
-    return { agents: this.#sessions.size, waiting: this.#handshakes.count, counters };
+    return {
+      agents: this.#sessions.size,
+      connected: this.#sessions.connected().length,
+      waiting: this.#handshakes.count,
+      ...this.#requests.counts,
+      counters: this.#counters.snapshot(),
+    };
   }
 
   /** Closes the gateway, and its agents move to others. The node and HTTP server keep running. Idempotent. */
@@ -245,6 +310,7 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
     this.#sessions.close();
     this.#subscriptions.stop();
     this.#requests.stop();
+    this.#relay.stop();
     try {
       this.#network.leave();
     } catch {
@@ -255,6 +321,15 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
     await Promise.resolve();
+  }
+
+  #serve({ kind, id, body }: RelayCall): Promise<string> | string {
+    return kind === 'ask' ? this.#requests.serve(id, body) : String(this.#remove(id));
+  }
+
+  #remove(id: string): boolean {
+    this.#handshakes.revoke(id);
+    return this.#sessions.remove(id);
   }
 
   /** Closes the gateway when a background task ends, which happens when the node closes. */
@@ -313,4 +388,5 @@ function readRecord<State>(value: unknown): AgentRecord<State> {
 /** A changed gateway list reaches the agents within this time. */
 const LIST_PUSH_MS = 200;
 const DRAIN_POLL_MS = 20;
+const REMOVE_MS = 5_000;
 const SLICE = 256;

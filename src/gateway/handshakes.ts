@@ -1,10 +1,13 @@
-import type { Clock, Counters, TextSocket, TextSocketHandlers, Logger } from '../runtime/index.ts';
-import { isWellFormed, utf8Length, WarningThrottle } from '../runtime/index.ts';
+import type { Clock, Counters, TextSocket, TextSocketHandlers } from '../runtime/index.ts';
+import { utf8Length } from '../runtime/index.ts';
+import type { Verdict } from './grants.ts';
 import type { Credentials, Hello, RefusalKind } from './messages.ts';
 import { MAX_HELLO_BYTES, readAgentMessage, refuse } from './messages.ts';
 
 /*
- * Unauthenticated connections are limited in number, and each gets 5 s and 4 KiB for its hello.
+ * Each connection gets 5 s and 4 KiB for its hello. A connection that serves no agent takes one of a
+ * limited number of places: before it is admitted, and from our closing it until it is really closed.
+ * A running `authorize` keeps the place even if the client hangs up.
  */
 
 /** The TCP socket underneath a WebSocket. */
@@ -17,6 +20,8 @@ export interface RawSocket {
 /** An authorized agent. */
 export interface Admission {
   readonly id: string;
+  /** Time until its token expires, or Infinity. */
+  readonly validForMs: number;
   readonly hello: Hello;
   readonly socket: TextSocket;
 }
@@ -25,125 +30,151 @@ export interface Admission {
 export interface HandshakeParts<Request> {
   readonly clock: Clock;
   readonly counters: Counters;
-  readonly logger: Logger;
-  /** Returns the agent's id. To refuse the agent, it throws or returns nothing. */
-  readonly authorize: (hello: Credentials, request: Request) => unknown;
+  readonly decide: (hello: Credentials, request: Request) => Promise<Verdict>;
   readonly admit: (admission: Admission) => TextSocketHandlers;
 }
 
 /** Reads and authorizes the first message of each connection. */
 export class Handshakes<Request> {
   readonly #parts: HandshakeParts<Request>;
-  /** Number of pending handshakes per address. */
-  readonly #waiting = new Map<string, number>();
-  readonly #throttle: WarningThrottle;
+  /** Number of places taken per address. */
+  readonly #places = new Map<string, number>();
+  /** When ids were last removed, oldest first. */
+  readonly #removals = new Map<string, number>();
   #count = 0;
 
   constructor(parts: HandshakeParts<Request>) {
     this.#parts = parts;
-    this.#throttle = new WarningThrottle(parts.clock);
   }
 
-  /** Number of pending handshakes. */
+  /** Number of places taken. */
   get count(): number {
     return this.#count;
   }
 
   /** Whether another connection from this address would exceed a limit. */
   isFull(address: string): boolean {
-    const fromAddress = this.#waiting.get(address) ?? 0;
+    const fromAddress = this.#places.get(address) ?? 0;
     return this.#count >= MAX_WAITING || fromAddress >= MAX_WAITING_PER_ADDRESS;
   }
 
+  /** Voids what a running `authorize` decides for this id, because it may have read outdated rights. */
+  revoke(id: string): void {
+    const now = this.#parts.clock.now();
+    this.#removals.delete(id);
+    for (const [other, at] of this.#removals) {
+      if (now - at <= HELLO_MS) break;
+      this.#removals.delete(other);
+    }
+    this.#removals.set(id, now);
+  }
+
   /** Starts the handshake of a new connection. */
-  accept(socket: TextSocket, request: Request, raw: RawSocket): TextSocketHandlers {
+  accept(inner: TextSocket, request: Request, raw: RawSocket): TextSocketHandlers {
+    const { clock, counters, decide, admit } = this.#parts;
     const address = raw.remoteAddress ?? '';
+    const socket = new CountedSocket(inner, (by) => this.#add(address, by));
     let session: TextSocketHandlers | null = null;
     let hasHello = false;
-    let isWaiting = true;
-    const done = (): void => {
-      if (!isWaiting) return;
-      isWaiting = false;
-      timer.cancel();
-      this.#add(address, -1);
-    };
     const reject = (kind: RefusalKind): void => {
-      if (!isWaiting) return;
-      done();
-      this.#parts.counters.add(`refused.${kind}`);
+      if (socket.isEnding) return;
+      counters.add(`refused.${kind}`);
       refuse(socket, kind);
+      // The client may never answer the closing handshake.
+      clock.schedule(LINGER_MS, () => socket.drop());
     };
-    const timer = this.#parts.clock.schedule(HELLO_MS, () => {
+    const timer = clock.schedule(HELLO_MS, () => {
+      socket.mark({ isAuthorizing: false });
       reject('silent');
     });
-    this.#add(address, 1);
-    const handleHello = async (text: string | null): Promise<RefusalKind | null> => {
-      if (text !== null && utf8Length(text) > MAX_HELLO_BYTES) return 'tooLarge';
+    const handleHello = async (text: string | null): Promise<void> => {
+      if (text !== null && utf8Length(text) > MAX_HELLO_BYTES) return reject('tooLarge');
       const message = readAgentMessage(text);
-      if (message?.kind !== 'hello') return 'message';
-      const id = await this.#idOf(message.hello, request);
-      if (id === null) return 'refused';
-      if (!isWaiting) return null;
-      done();
+      if (message?.kind !== 'hello') return reject('message');
+      const askedAt = clock.now();
+      socket.mark({ isAuthorizing: true });
+      const verdict = await decide(message.hello.credentials, request);
+      socket.mark({ isAuthorizing: false });
+      timer.cancel();
+      if (typeof verdict === 'string') return reject(verdict);
+      if ((this.#removals.get(verdict.id) ?? -Infinity) >= askedAt) return reject('unavailable');
+      if (socket.isEnding) return;
+      socket.mark({ isServing: true });
       // The gateway list, the heartbeat interval and the tables leave in one system call.
       raw.cork?.();
-      session = this.#parts.admit({ id, hello: message.hello, socket });
+      session = admit({ ...verdict, hello: message.hello, socket });
       raw.uncork?.();
-      return null;
     };
     return {
       message: (text) => {
         if (session !== null) session.message(text);
-        else if (hasHello) reject('message');
+        else if (hasHello || socket.isEnding) reject('message');
         else {
           hasHello = true;
-          void handleHello(text).then((problem) => {
-            if (problem !== null) reject(problem);
-          });
+          void handleHello(text);
         }
       },
       closed: (code) => {
-        done();
+        if (!hasHello) timer.cancel();
+        socket.mark({ isClosed: true });
         session?.closed(code);
       },
     };
   }
 
-  /** Returns null to refuse. Errors and results may contain the token, so only their type is logged. */
-  async #idOf({ credentials }: Hello, request: Request): Promise<string | null> {
-    try {
-      const id = await this.#parts.authorize(credentials, request);
-      const isId = typeof id === 'string' && id !== '' && !id.includes('/') && isWellFormed(id);
-      if (isId && utf8Length(id) <= MAX_ID_BYTES) return id;
-      if (id !== undefined && id !== null && id !== false) {
-        this.#warn(
-          `returned ${typeof id === 'object' ? 'an' : 'a'} ${typeof id} that is not a valid id`,
-        );
-      }
-    } catch (error) {
-      const bug = BUGS.find((type) => error instanceof type);
-      if (bug !== undefined) this.#warn(`threw a ${bug.name}`);
-    }
-    return null;
-  }
-
-  /** Any client can trigger these warnings, so each appears at most once a minute. */
-  #warn(problem: string): void {
-    if (!this.#throttle.isDue('authorize', problem)) return;
-    this.#parts.logger.warn({ problem }, 'gateway: authorize may have a bug');
-  }
-
   #add(address: string, by: number): void {
     this.#count += by;
-    const count = (this.#waiting.get(address) ?? 0) + by;
-    if (count === 0) this.#waiting.delete(address);
-    else this.#waiting.set(address, count);
+    const count = (this.#places.get(address) ?? 0) + by;
+    if (count === 0) this.#places.delete(address);
+    else this.#places.set(address, count);
   }
 }
 
-/** Other errors are ordinary refusals. */
-const BUGS = [ReferenceError, TypeError, RangeError, SyntaxError];
+/** A socket that reports when it takes a place and when it frees it. */
+class CountedSocket implements TextSocket {
+  readonly #inner: TextSocket;
+  readonly #add: (by: number) => void;
+  readonly #state = { isAuthorizing: false, isServing: false, isClosing: false, isClosed: false };
+  #places = 0;
+
+  constructor(inner: TextSocket, add: (by: number) => void) {
+    this.#inner = inner;
+    this.#add = add;
+    this.mark({});
+  }
+
+  get isEnding(): boolean {
+    return this.#state.isClosing || this.#state.isClosed;
+  }
+
+  get waitingBytes(): number {
+    return this.#inner.waitingBytes;
+  }
+
+  mark(
+    change: Partial<Record<'isAuthorizing' | 'isServing' | 'isClosing' | 'isClosed', boolean>>,
+  ): void {
+    const { isAuthorizing, isServing, isClosing, isClosed } = Object.assign(this.#state, change);
+    const places = isAuthorizing || (!isClosed && (isClosing || !isServing)) ? 1 : 0;
+    this.#add(places - this.#places);
+    this.#places = places;
+  }
+
+  send(text: string | Uint8Array): void {
+    this.#inner.send(text);
+  }
+
+  close(code: number, reason: string): void {
+    this.mark({ isClosing: true });
+    this.#inner.close(code, reason);
+  }
+
+  drop(): void {
+    if (!this.#state.isClosed) this.#inner.drop();
+  }
+}
+
 const HELLO_MS = 5_000;
+const LINGER_MS = 1_000;
 const MAX_WAITING = 4_096;
 const MAX_WAITING_PER_ADDRESS = 1_024;
-const MAX_ID_BYTES = 255;

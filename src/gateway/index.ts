@@ -4,6 +4,7 @@
 
 export type { AgentInfo, Agents } from './agents.ts';
 export type { DrainOptions, Gateway, GatewayOptions, GatewayStats } from './gateway.ts';
+export type { AgentGrant } from './grants.ts';
 export type { AgentRecording, AgentStore } from './recorder.ts';
 export type { ServeAgentsOptions } from './serve.ts';
 export { serveAgents } from './serve.ts';

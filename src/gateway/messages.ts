@@ -88,9 +88,13 @@ function hasOnly(value: object, fields: readonly string[]): boolean {
 const REFUSALS = {
   message: [4400, 'ERR_AGENT_MESSAGE'],
   refused: [4403, 'ERR_AGENT_REFUSED'],
+  removed: [4403, 'ERR_AGENT_REFUSED'],
   replaced: [4409, 'ERR_AGENT_REPLACED'],
   tooLarge: [4413, 'ERR_MESSAGE_TOO_LARGE'],
   failed: [4500, 'ERR_INTERNAL'],
+  expired: [4501, 'ERR_AGENT_EXPIRED'],
+  /** `authorize` could not decide. */
+  unavailable: [4503, 'ERR_AUTHORIZE_UNAVAILABLE'],
   silent: [4508, 'ERR_TIMEOUT'],
   limit: [4529, 'ERR_AGENT_LIMIT'],
   /** The gateway is closing, or the agent has a newer connection. */

@@ -1,11 +1,17 @@
-import type { Channel, Network } from '../networkdb/index.ts';
-import { json } from '../networkdb/index.ts';
-import type { ErrorCode, Logger, Timer } from '../runtime/index.ts';
+import type { Network } from '../networkdb/index.ts';
+import type { Counters, ErrorCode, Timer } from '../runtime/index.ts';
 import { utf8Length } from '../runtime/index.ts';
+import type { Relay } from './relay.ts';
 
 /*
- * The leader answers agents' requests. Other gateways relay them through a channel, which keeps one
- * connection per member.
+ * The leader answers agents' requests, and each request runs at most once.
+ *
+ *   delayed ──> held ──> sent to the leader ──> answered, or lost
+ *                ↑              │ it did not run: the member no longer leads, or nothing was sent
+ *                └──────────────┘
+ *
+ * A request is held while there is no leader, or the leader is suspect. Held requests leave in the
+ * order in which they came.
  */
 
 /** `{"body":…}` or `{"error":code}`, serialized once and relayed as text. */
@@ -14,98 +20,116 @@ export type Answer = string;
 /** Dependencies of {@link RequestRouter}. */
 export interface RequestParts {
   readonly network: Network;
+  readonly relay: Pick<Relay, 'call'>;
+  readonly counters: Counters;
   /** Name of the current leader, if there is one. */
   readonly leader: () => string | undefined;
   readonly handle: (id: string, body: unknown) => unknown;
 }
 
-interface Pending {
-  /** Undefined until the request is dispatched. */
-  leader: string | undefined;
-  timer: Timer | null;
-  readonly resolve: (answer: Answer) => void;
+/** A request of an agent. */
+export interface AgentRequest {
+  readonly id: string;
+  readonly body: unknown;
+  /** How long the agent's rate limit delays it. */
+  readonly delayMs: number;
+  /** False once its connection has ended. The request then no longer starts. */
+  readonly isWanted: () => boolean;
 }
 
-type RelayMessage =
-  | { readonly ask: number; readonly id: string; readonly body?: unknown }
-  | { readonly answer: number; readonly text: Answer };
+interface Pending {
+  readonly request: AgentRequest;
+  readonly order: number;
+  readonly resolve: (answer: Answer) => void;
+  timer: Timer | null;
+}
 
 /** Routes requests to the leader and answers back. */
 export class RequestRouter {
   readonly #parts: RequestParts;
-  readonly #logger: Logger;
-  readonly #channel: Channel<RelayMessage>;
-  readonly #pending = new Map<number, Pending>();
-  #count: number;
+  readonly #pending = new Set<Pending>();
+  readonly #held = new Set<Pending>();
+  #count = 0;
+  #retryTimer: Timer | null = null;
 
-  constructor(parts: RequestParts, signal: AbortSignal) {
+  constructor(parts: RequestParts) {
     this.#parts = parts;
-    this.#logger = parts.network.node.logger;
-    // The leader may still answer requests from before a restart. Their numbers must not match new ones.
-    this.#count = parts.network.node.random.uint32() * 2 ** 20;
-    this.#channel = parts.network.channel('requests', json(readRelayMessage));
-    void this.#listen(signal);
   }
 
-  /** Passes a request to the leader after `delayMs`. Never rejects. */
-  async ask(id: string, body: unknown, delayMs: number): Promise<Answer> {
-    if (this.#pending.size >= MAX_PENDING) return UNKNOWN;
-    this.#count += 1;
-    const request = { ask: this.#count, id, body };
+  /** Requests without an answer, and how many of them wait for a leader. */
+  get counts(): { readonly pendingRequests: number; readonly heldRequests: number } {
+    return { pendingRequests: this.#pending.size, heldRequests: this.#held.size };
+  }
+
+  /** Passes a request to the leader. Never rejects. */
+  ask(request: AgentRequest): Promise<Answer> {
+    const { clock } = this.#parts.network.node;
     return new Promise((resolve) => {
-      const pending: Pending = { leader: undefined, timer: null, resolve };
-      this.#pending.set(request.ask, pending);
-      const dispatch = (): void => {
-        this.#dispatch(request, pending).catch(() => {
-          this.#end(request.ask, LOST);
+      const pending: Pending = { request, order: (this.#count += 1), resolve, timer: null };
+      if (this.#pending.add(pending).size > MAX_PENDING) return this.#end(pending, NOT_RUN);
+      const start = (): void => {
+        pending.timer = clock.schedule(TIMEOUT_MS, () => {
+          this.#end(pending, this.#held.has(pending) ? NOT_RUN : LOST);
         });
+        this.#dispatch(pending, this.#held.size === 0 ? this.#leader() : undefined);
       };
-      if (delayMs === 0) dispatch();
-      else pending.timer = this.#parts.network.node.clock.schedule(delayMs, dispatch);
+      if (request.delayMs === 0) start();
+      else pending.timer = clock.schedule(request.delayMs, start);
     });
   }
 
-  /** Fails the requests whose leader is gone. */
-  sweep(): void {
-    if (this.#pending.size === 0) return;
-    const { network } = this.#parts;
-    const alive = new Set([network.node.name, ...network.peers()]);
-    for (const [number, { leader }] of this.#pending) {
-      if (leader !== undefined && !alive.has(leader)) this.#end(number, LOST);
-    }
+  /** Answers a request that another gateway has relayed. */
+  serve(id: string, body: unknown): Promise<Answer> | Answer {
+    return this.#leader() === this.#parts.network.node.name ? this.#handle(id, body) : NOT_RUN;
   }
 
   /** Fails all pending requests. */
   stop(): void {
-    for (const number of this.#pending.keys()) this.#end(number, LOST);
+    this.#retryTimer?.cancel();
+    for (const pending of this.#pending) this.#end(pending, LOST);
   }
 
-  async #dispatch(
-    request: Extract<RelayMessage, { ask: number }>,
-    pending: Pending,
-  ): Promise<void> {
-    const { name: localName, clock } = this.#parts.network.node;
-    const { ask, id, body } = request;
-    pending.leader = this.#leader();
-    if (pending.leader === undefined) {
-      this.#end(ask, UNKNOWN);
-      return;
+  #dispatch(pending: Pending, leader: string | undefined): void {
+    if (!pending.request.isWanted()) this.#end(pending, NOT_RUN);
+    else if (leader === undefined) this.#hold(pending);
+    else {
+      this.#held.delete(pending);
+      void this.#run(leader, pending.request).then((answer) => {
+        if (answer === NOT_RUN) this.#hold(pending);
+        else this.#end(pending, answer);
+      });
     }
-    pending.timer = clock.schedule(TIMEOUT_MS, () => {
-      this.#end(ask, LOST);
-    });
-    if (pending.leader === localName) this.#end(ask, await this.#handle(id, body));
-    else await this.#channel.send(pending.leader, request);
   }
 
-  /** Returns undefined unless the leader is a live gateway. */
+  #hold(pending: Pending): void {
+    if (!this.#pending.has(pending)) return;
+    this.#held.add(pending);
+    this.#retryTimer ??= this.#parts.network.node.clock.schedule(RETRY_MS, () => {
+      this.#retryTimer = null;
+      const leader = this.#leader();
+      const held = [...this.#held].sort((one, other) => one.order - other.order);
+      for (const [at, each] of held.entries()) {
+        this.#dispatch(each, at < MAX_RELEASED ? leader : undefined);
+      }
+    });
+  }
+
+  async #run(leader: string, { id, body }: AgentRequest): Promise<Answer> {
+    if (leader === this.#parts.network.node.name) return this.#handle(id, body);
+    const result = await this.#parts.relay.call(leader, { kind: 'ask', id, body }, TIMEOUT_MS);
+    if (result === 'unsent') return NOT_RUN;
+    return result === 'lost' ? LOST : result.text;
+  }
+
+  /** Returns undefined unless the leader is a gateway that answers its probes. */
   #leader(): string | undefined {
+    const { network } = this.#parts;
     try {
-      const { network } = this.#parts;
       const name = this.#parts.leader() ?? '';
-      return name === network.node.name || network.peers().includes(name) ? name : undefined;
+      if (name === network.node.name) return name;
+      return network.peers().includes(name) && !network.node.isSuspect(name) ? name : undefined;
     } catch (error) {
-      this.#logger.error({ error }, 'gateway: leader threw');
+      network.node.logger.error({ error }, 'gateway: leader threw');
       return undefined;
     }
   }
@@ -118,51 +142,24 @@ export class RequestRouter {
       if (utf8Length(answer) > MAX_ANSWER_BYTES) throw new RangeError('the answer exceeds 256 KiB');
       return answer;
     } catch (error) {
-      this.#logger.error({ agent: id, error }, 'gateway: onRequest threw');
+      this.#parts.network.node.logger.error({ agent: id, error }, 'gateway: onRequest threw');
       return FAILED;
     }
   }
 
-  async #listen(signal: AbortSignal): Promise<void> {
-    try {
-      for await (const { from, message } of this.#channel.watch({ signal })) {
-        if ('answer' in message) {
-          // Only the member that was asked can answer.
-          const isAsked = this.#pending.get(message.answer)?.leader === from;
-          if (isAsked) this.#end(message.answer, message.text);
-        } else void this.#answer(from, message);
-      }
-    } catch (error) {
-      if (!signal.aborted) this.#logger.error({ error }, 'gateway: stopped relaying requests');
-    }
-  }
-
-  async #answer(from: string, ask: Extract<RelayMessage, { ask: number }>): Promise<void> {
-    const isLeader = this.#leader() === this.#parts.network.node.name;
-    const answer = isLeader ? await this.#handle(ask.id, ask.body) : UNKNOWN;
-    try {
-      await this.#channel.send(from, { answer: ask.ask, text: answer });
-    } catch (error) {
-      this.#logger.debug({ member: from, error }, 'gateway: an answer did not reach its gateway');
-    }
-  }
-
-  #end(number: number, answer: Answer): void {
-    const pending = this.#pending.get(number);
-    if (pending === undefined) return;
-    this.#pending.delete(number);
+  #end(pending: Pending, answer: Answer): void {
+    if (!this.#pending.delete(pending)) return;
+    this.#held.delete(pending);
     pending.timer?.cancel();
+    this.#parts.counters.add(`requests.${outcomeOf(answer)}`);
     pending.resolve(answer);
   }
 }
 
-function readRelayMessage(value: unknown): RelayMessage {
-  const { ask, id, answer, text } = value as Record<string, unknown>;
-  const isAsk = Number.isSafeInteger(ask) && typeof id === 'string' && answer === undefined;
-  if (isAsk || (Number.isSafeInteger(answer) && typeof text === 'string')) {
-    return value as RelayMessage;
-  }
-  throw new TypeError('invalid relay message');
+function outcomeOf(answer: Answer): string {
+  if (answer === NOT_RUN) return 'notRun';
+  if (answer === LOST) return 'lost';
+  return answer === FAILED ? 'failed' : 'answered';
 }
 
 /** Builds an answer that carries an error code. */
@@ -172,7 +169,11 @@ export function errorAnswer(code: ErrorCode): Answer {
 
 const FAILED = errorAnswer('ERR_REQUEST_FAILED');
 const LOST = errorAnswer('ERR_REQUEST_LOST');
-const UNKNOWN = errorAnswer('ERR_LEADER_UNKNOWN');
+const NOT_RUN = errorAnswer('ERR_LEADER_UNKNOWN');
 const TIMEOUT_MS = 30_000;
+/** `leader` is a plain function, so held requests poll it. */
+const RETRY_MS = 50;
+/** Held requests that leave per retry, so that a new leader is not flooded. */
+const MAX_RELEASED = 1_024;
 const MAX_ANSWER_BYTES = 262_144;
 const MAX_PENDING = 16_384;

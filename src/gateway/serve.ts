@@ -5,15 +5,25 @@ import { serveWebSockets } from '../runtime/node/websocket/index.ts';
 import { isHeartbeat, isWeight, MAX_URL } from './directory.ts';
 import type { GatewayOptions } from './gateway.ts';
 import { Gateway } from './gateway.ts';
+import type { AgentGrant } from './grants.ts';
 import { MAX_MESSAGE_BYTES } from './messages.ts';
 import type { AgentStore } from './recorder.ts';
 
 /** Options of `serveAgents`. */
-export interface ServeAgentsOptions<State = unknown> extends GatewayOptions<State, HttpRequest> {
-  /** Your HTTP server. The gateway handles only WebSocket upgrades for the path of `url`. */
+export interface ServeAgentsOptions<
+  State = unknown,
+  Grant extends string | AgentGrant = string,
+> extends GatewayOptions<State, HttpRequest, Grant> {
+  /** Your HTTP server. The gateway handles only WebSocket upgrades for `path`. */
   readonly server: HttpServer;
   /**
-   * Origins whose pages may connect, such as `https://app.example.com`. Clients without an origin are allowed.
+   * The path at which `server` receives agents. Set it if a proxy strips or adds a prefix.
+   *
+   * @defaultValue the path of `url`
+   */
+  readonly path?: string | undefined;
+  /**
+   * Origins whose pages may connect, such as `https://app.example.com` or `capacitor://localhost`. Clients without an origin are allowed.
    *
    * @defaultValue the origin of `url`
    */
@@ -31,10 +41,10 @@ export interface ServeAgentsOptions<State = unknown> extends GatewayOptions<Stat
  */
 export async function serveAgents<State = unknown>(
   db: NetworkDB,
-  options: ServeAgentsOptions<State>,
+  options: ServeAgentsOptions<State, string | AgentGrant>,
 ): Promise<Gateway<State, HttpRequest>> {
   const url = check(options);
-  const { server, origins = [originOf(url)] } = options;
+  const { server, path = url.pathname, origins = [originOf(url)] } = options;
   const network = await db.joinNetwork(NETWORK);
   let stop = (): void => undefined;
   const gateway = new Gateway<State, HttpRequest>(network, options, () => {
@@ -43,7 +53,7 @@ export async function serveAgents<State = unknown>(
   try {
     stop = await serveWebSockets({
       server,
-      path: url.pathname,
+      path,
       maxMessageBytes: MAX_MESSAGE_BYTES,
       refusal: ({ headers: { origin }, socket }) => {
         if (origin !== undefined && !origins.includes(origin)) return 403;
@@ -69,6 +79,7 @@ function check(options: object): URL {
   const {
     server,
     url,
+    path = '/',
     origins,
     authorize,
     weight = 1,
@@ -82,6 +93,8 @@ function check(options: object): URL {
     typeof url === 'string' && url.length <= MAX_URL && URL.canParse(url) ? new URL(url) : null;
   const isUrl = parsed !== null && /^wss?:$/.test(parsed.protocol);
   validator.check(isUrl, 'url', url, 'a URL that begins with wss:// or ws://');
+  const isPath = typeof path === 'string' && /^\/[^?#\s]*$/.test(path);
+  validator.check(isPath, 'path', path, "a path such as '/agents'");
   const isOrigins =
     origins === undefined || (Array.isArray(origins) && origins.every((one) => isOrigin(one)));
   validator.check(
@@ -109,13 +122,15 @@ function check(options: object): URL {
   return parsed as URL;
 }
 
-/** An origin as browsers send it: no path and no trailing slash. */
+/** An origin as browsers send it: no path and no trailing slash. `URL.origin` is 'null' for the schemes of apps. */
 function isOrigin(value: unknown): boolean {
-  return typeof value === 'string' && URL.canParse(value) && new URL(value).origin === value;
+  if (typeof value !== 'string' || !URL.canParse(value)) return false;
+  const { protocol, host } = new URL(value);
+  return host !== '' && value === `${protocol}//${host}`;
 }
 
 const NETWORK = 'networkdb.agents';
 const KNOWN = [
-  ...['server', 'url', 'origins', 'authorize', 'tables', 'onRequest', 'leader'],
+  ...['server', 'url', 'path', 'origins', 'authorize', 'tables', 'onRequest', 'leader'],
   ...['weight', 'heartbeatMs', 'graceMs', 'store', 'requestsPerSecond'],
 ];

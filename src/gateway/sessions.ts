@@ -11,11 +11,12 @@ import type {
 import { randomFraction, TokenBucket, utf8Length } from '../runtime/index.ts';
 import type { AgentRecord } from './agents.ts';
 import { isNewer } from './agents.ts';
+import { Allowances } from './allowances.ts';
 import type { Admission } from './handshakes.ts';
 import type { GatewayDirectory } from './directory.ts';
 import type { AgentMessage, RefusalKind } from './messages.ts';
 import { MAX_HELLO_BYTES, MAX_UNREAD_BYTES, readAgentMessage, refuse } from './messages.ts';
-import type { Answer } from './requests.ts';
+import type { AgentRequest, Answer } from './requests.ts';
 import { errorAnswer } from './requests.ts';
 import type { Subscriptions } from './subscriptions.ts';
 import type { TableView } from './views.ts';
@@ -39,7 +40,7 @@ export interface SessionParts<State> {
   readonly presence: Presence<AgentRecord<State>>;
   readonly subscriptions: Subscriptions;
   readonly viewsOf: (id: string) => readonly TableView[];
-  readonly ask: (id: string, body: unknown, delayMs: number) => Promise<Answer>;
+  readonly ask: (request: AgentRequest) => Promise<Answer>;
   readonly requestsPerSecond: number;
   readonly graceMs: number;
   /** Called once a second, after the deadlines are checked. */
@@ -65,8 +66,8 @@ interface Session<State> {
   isProbed: boolean;
   /** Limits heartbeats, states and refused requests. */
   readonly messages: TokenBucket;
-  /** Survives a reconnect, so that reconnecting does not reset the limits. */
-  readonly requests: { readonly rate: TokenBucket; pending: number };
+  /** Runs until the connection must be renewed, and then until it expires. */
+  expiryTimer: Timer | null;
 }
 
 /** The agents of this gateway, with their heartbeat deadlines and rate limits. */
@@ -78,6 +79,7 @@ export class Sessions<State> {
   readonly #duplicates = new Map<string, number>();
   /** Sessions that wait for their pending answers before they move. */
   readonly #draining = new Set<Session<State>>();
+  readonly #allowances: Allowances;
   #timer: Timer | null = null;
   /** Agents that arrived from other gateways since the last sweep. */
   #recentMoves = 0;
@@ -85,6 +87,7 @@ export class Sessions<State> {
 
   constructor(parts: SessionParts<State>) {
     this.#parts = parts;
+    this.#allowances = new Allowances(parts.clock, parts.requestsPerSecond);
     this.#arm();
   }
 
@@ -104,7 +107,7 @@ export class Sessions<State> {
   }
 
   /** Starts or resumes the session of an authorized agent. */
-  admit({ id, hello, socket }: Admission): TextSocketHandlers {
+  admit({ id, hello, socket, validForMs }: Admission): TextSocketHandlers {
     const { dial } = hello;
     const previous = this.#sessions.get(id);
     if (this.#isClosed) return this.#reject(socket, 'elsewhere');
@@ -135,6 +138,7 @@ export class Sessions<State> {
       this.#parts.logger.error({ agent: id, error }, 'gateway: failed to admit an agent');
       return this.#reject(socket, 'failed');
     }
+    if (validForMs !== Infinity) this.#scheduleExpiry(session, validForMs);
     this.#scheduleHeartbeat(session);
     this.#guard(session, () => {
       for (const view of session.views) this.#parts.subscriptions.subscribe(socket, view);
@@ -163,8 +167,18 @@ export class Sessions<State> {
   drain(id: string): void {
     const session = this.#sessions.get(id);
     if (!session?.socket) return;
-    if (session.requests.pending === 0) this.#disconnect(session, 'drained');
-    else this.#draining.add(session);
+    if (this.#allowances.isWaiting(id)) this.#draining.add(session);
+    else this.#disconnect(session, 'drained');
+  }
+
+  /** Refuses an agent and marks it down. Returns whether it was connected. */
+  remove(id: string): boolean {
+    const session = this.#sessions.get(id);
+    if (session === undefined) return false;
+    const isConnected = session.socket !== null;
+    if (isConnected) this.#evict(session, 'removed');
+    this.#down(session);
+    return isConnected;
   }
 
   /** Sends the gateway list if it has changed. A slow reader gets it with a later heartbeat. */
@@ -180,9 +194,11 @@ export class Sessions<State> {
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
-    for (const { socket } of this.#sessions.values())
+    for (const { socket, publishTimer, expiryTimer } of this.#sessions.values()) {
       if (socket !== null) refuse(socket, 'elsewhere');
-    for (const { publishTimer } of this.#sessions.values()) publishTimer?.cancel();
+      publishTimer?.cancel();
+      expiryTimer?.cancel();
+    }
     this.#sessions.clear();
     this.#duplicates.clear();
     this.#draining.clear();
@@ -203,7 +219,7 @@ export class Sessions<State> {
     publishAfterMs: number,
   ): Session<State> {
     const { id, record, socket, views } = given;
-    const { clock, requestsPerSecond: perSecond } = this.#parts;
+    const { clock } = this.#parts;
     const previous = this.#sessions.get(id);
     previous?.publishTimer?.cancel();
     const session: Session<State> = {
@@ -219,10 +235,7 @@ export class Sessions<State> {
       downAt: Infinity,
       isProbed: false,
       messages: new TokenBucket(clock, { perSecond: MESSAGES_PER_SECOND, burst: MESSAGE_BURST }),
-      requests: previous?.requests ?? {
-        rate: new TokenBucket(clock, { perSecond, burst: perSecond }),
-        pending: 0,
-      },
+      expiryTimer: null,
     };
     if (publishAfterMs === 0) this.#publish(session);
     else {
@@ -243,6 +256,22 @@ export class Sessions<State> {
     this.#recentMoves += 1;
     if (this.#recentMoves <= PROMPT_MOVES) return 0;
     return Math.min(MAX_PUBLISH_DELAY_MS, graceMs / 10, directory.heartbeatMs / 10);
+  }
+
+  /**
+   * An agent presents a fresh token by reconnecting, which also renews its cookies and its views. It is
+   * drained shortly before the expiry, so that it loses no request.
+   */
+  #scheduleExpiry(session: Session<State>, validForMs: number): void {
+    const { clock, directory } = this.#parts;
+    // If the agent comes back with the same token, it keeps that connection until the end.
+    const earlyMs = validForMs > RENEW_MS ? Math.min(RENEW_MS, validForMs / 2) : 0;
+    session.expiryTimer = clock.schedule(Math.min(validForMs - earlyMs, MAX_TIMER_MS), () => {
+      session.expiryTimer = clock.schedule(earlyMs, () => this.#evict(session, 'expired'));
+      // One agent need not wait for a crowd.
+      session.socket?.send(`{"next":${directory.heartbeatMs},"spread":0}`);
+      this.drain(session.id);
+    });
   }
 
   #publish(session: Session<State>): void {
@@ -276,7 +305,7 @@ export class Sessions<State> {
     // The agent sends requests but does not read the answers.
     const unreadBytes = socket.waitingBytes - session.snapshotBytes;
     if (unreadBytes > MAX_UNREAD_BYTES) return this.#evict(session, 'limit');
-    const { requests } = session;
+    const requests = this.#allowances.of(session.id);
     if (requests.pending >= MAX_PENDING_REQUESTS) {
       return this.#isAllowed(session)
         ? answer(errorAnswer('ERR_AGENT_LIMIT'))
@@ -284,7 +313,8 @@ export class Sessions<State> {
     }
     requests.pending += 1;
     const delayMs = requests.rate.reserve();
-    void this.#parts.ask(session.id, body, delayMs).then((given) => {
+    const isWanted = (): boolean => session.socket === socket;
+    void this.#parts.ask({ id: session.id, body, delayMs, isWanted }).then((given) => {
       requests.pending -= 1;
       answer(given);
       // The agent may have reconnected since it asked.
@@ -325,6 +355,7 @@ export class Sessions<State> {
         this.#checkDeadlines(clock.now());
         for (const [id, since] of [...this.#duplicates])
           this.#resolveDuplicate(id, clock.now() - since);
+        this.#allowances.sweep();
         this.#parts.onSweep();
       });
     });
@@ -391,6 +422,7 @@ export class Sessions<State> {
     if (session.socket === null) return;
     for (const view of session.views) this.#parts.subscriptions.unsubscribe(session.socket, view);
     session.socket = null;
+    session.expiryTimer?.cancel();
     this.#draining.delete(session);
   }
 
@@ -430,6 +462,9 @@ const STALL_MS = 1_000;
 /** Moves per sweep that are published without delay. */
 const PROMPT_MOVES = 32;
 const MAX_PUBLISH_DELAY_MS = 1_000;
+/** As long as a request may take. */
+const RENEW_MS = 30_000;
+const MAX_TIMER_MS = 2 ** 31 - 1;
 const HANDOVER_MS = 2_000;
 const REPLACE_MS = 6_000;
 const MAX_PENDING_REQUESTS = 64;

@@ -1,4 +1,4 @@
-import { Table } from '../networkdb/index.ts';
+import type { Table } from '../networkdb/index.ts';
 import type { Clock, Counters, TextSocket, Logger, Timer } from '../runtime/index.ts';
 import { MAX_UNREAD_BYTES, refuse } from './messages.ts';
 import type { PrefixListener } from './prefix-watch.ts';
@@ -61,18 +61,9 @@ export class Subscriptions {
     this.#parts = parts;
   }
 
-  /**
-   * Checks and copies the result of the `tables` callback. Equivalent handles are replaced by the one
-   * that is already watched, so the callback may open its tables for each agent.
-   */
-  resolve(views: readonly TableView[]): readonly TableView[] {
-    const rule = 'tables must return an array of { table, prefix }, and cannot be async';
-    if (!(Symbol.iterator in views)) throw new TypeError(rule);
-    return Array.from(views, ({ table, prefix }) => {
-      const isPrefix = prefix === undefined || typeof prefix === 'string';
-      if (!(table instanceof Table) || !isPrefix) throw new TypeError(rule);
-      return { table: this.#sharedHandle(table), prefix };
-    });
+  /** Replaces each handle by an equivalent one that is already watched, so `tables` may open its tables for each agent. */
+  share(views: readonly TableView[]): readonly TableView[] {
+    return views.map(({ table, prefix }) => ({ table: this.#sharedHandle(table), prefix }));
   }
 
   /** Sends a snapshot of the view, and its changes from then on. */

@@ -1,4 +1,5 @@
-import type { Table } from '../networkdb/index.ts';
+import type { LocalNode } from '../networkdb/index.ts';
+import { Table } from '../networkdb/index.ts';
 import type { Logger } from '../runtime/index.ts';
 import { utf8 } from '../runtime/index.ts';
 
@@ -7,7 +8,7 @@ export interface TableView {
   /** Values must be serializable as JSON. Handles of one table share a watch if they have the same codec. */
   // eslint-disable-next-line @typescript-eslint/no-explicit-any
   readonly table: Table<any>;
-  /** Only keys with this prefix. Agent ids contain no slash, so `${id}/` never covers another agent. */
+  /** Only keys with this prefix. Agent ids contain no slash, so `${id}/` never covers another agent. Leave it out to show the whole table. */
   readonly prefix?: string | undefined;
 }
 
@@ -16,6 +17,35 @@ export interface ViewSnapshot {
   readonly message: Uint8Array;
   /** If true, the message carries an error instead of entries. */
   readonly isTooLarge: boolean;
+}
+
+/**
+ * Checks the result of the `tables` callback. A mistake in it would show an agent the entries of others.
+ *
+ * @throws TypeError unless it is a list of views without other fields
+ */
+export function checkViews(
+  views: readonly TableView[],
+  node: Pick<LocalNode, 'warnOfUsage'>,
+): readonly TableView[] {
+  const refuse = (problem: string): never => {
+    node.warnOfUsage(`gateway: an agent was not admitted, because ${problem}`, {});
+    throw new TypeError(problem);
+  };
+  const rule = 'tables must return an array of { table, prefix }';
+  if (!(Symbol.iterator in views)) refuse(`${rule}, and cannot be async`);
+  return Array.from(views, (view) => {
+    const { table, prefix, ...others } = view;
+    const isPrefix = prefix === undefined || typeof prefix === 'string';
+    if (!(table instanceof Table) || !isPrefix) refuse(`${rule}, and cannot be async`);
+    const [unknown] = Object.keys(others);
+    if (unknown !== undefined) refuse(`${rule}, without the field ${unknown}`);
+    if (prefix === undefined && 'prefix' in view) {
+      const text = `gateway: the prefix of a view is undefined, so the agent sees all of table ${table.name}: leave prefix out if that is meant`;
+      node.warnOfUsage(text, { table: table.name });
+    }
+    return { table, prefix };
+  });
 }
 
 /** Encodes all entries of a view. */

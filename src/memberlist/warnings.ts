@@ -41,7 +41,8 @@ export type WarningCode =
   | 'WARN_CLOCK_BEHIND'
   | 'WARN_KEY_FILE'
   | 'WARN_TABLES_FILE'
-  | 'WARN_KEY_ROTATION';
+  | 'WARN_KEY_ROTATION'
+  | 'WARN_USAGE';
 
 type Raise = (code: WarningCode, message: string, fields: LogFields) => void;
 type Way = 'packets' | 'streams';
@@ -255,6 +256,11 @@ export class Warnings {
   /** Passes on a limit in the words of a feature built on networks. */
   featureLimit(message: string, fields: LogFields): void {
     if (this.#burst.tryTake()) this.#raise('WARN_LIMIT', message, fields);
+  }
+
+  /** Passes on a likely mistake in how a feature built on networks is called. */
+  featureUsage(message: string, fields: LogFields): void {
+    this.#throttled('WARN_USAGE', message, fields, message);
   }
 
   // Keys

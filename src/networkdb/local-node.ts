@@ -28,6 +28,8 @@ export interface LocalNode {
   isSuspect(member: string): boolean;
   /** Raises the warning `WARN_LIMIT` on the node, for a limit of the add-on. A burst of them is throttled. */
   warnOfLimit(message: string, fields: LogFields): void;
+  /** Raises the warning `WARN_USAGE` on the node, for a likely mistake of the caller. Each text appears once a minute. */
+  warnOfUsage(message: string, fields: LogFields): void;
   /**
    * Adds a source of rows for the command line, the page and the metrics. It is read when they ask.
    *
@@ -62,6 +64,7 @@ export function localNode(
     },
     isSuspect: (member) => membership.isSuspect(member),
     warnOfLimit: (message, fields) => warn.featureLimit(message, fields),
+    warnOfUsage: (message, fields) => warn.featureUsage(message, fields),
     report: (source) => {
       sources.add(source);
       return () => void sources.delete(source);

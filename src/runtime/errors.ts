@@ -69,6 +69,8 @@ export const ERROR_CODES = [
   'ERR_REQUEST_FAILED',
   'ERR_REQUEST_LOST',
   'ERR_LEADER_UNKNOWN',
+  'ERR_AGENT_EXPIRED',
+  'ERR_AUTHORIZE_UNAVAILABLE',
 ] as const;
 
 /** One of the stable error codes; match on these, not on messages. */

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import { inspect } from 'node:util';
 import { test } from 'node:test';
 
+import { splitSeeds } from '../../src/discovery/written-seeds.ts';
 import { env } from '../../src/discovery/index.ts';
 import type { EtcdOptions } from '../../src/etcd/index.ts';
 import { etcd, parseDiscoveryOptions } from '../../src/etcd/index.ts';
@@ -90,10 +92,10 @@ test('invalid store options are rejected immediately, without showing secrets', 
 
 test('an invalid etcd URL in a variable is rejected with the reason but not the password', async () => {
   const cases: [string, RegExp][] = [
-    ['etcd:127.0.0.1', /etcd:http:\/\/host:port.*"127.0.0.1"/],
-    ['etcd:localhost:2379', /etcd:http:\/\/host:port.*"localhost:2379"/],
-    ['etcd:root:geheim@localhost:2379', /etcd:http:\/\/host:port.*"localhost:2379"/],
-    ['root:geheim@localhost:2379', /NETWORKDB_TEST_ETCD: .*"localhost:2379"/],
+    ['etcd:127.0.0.1', /etcd:http:\/\/host:port.*a string of 9 characters/],
+    ['etcd:localhost:2379', /etcd:http:\/\/host:port/],
+    ['etcd:root:geheim@localhost:2379', /etcd:http:\/\/host:port/],
+    ['root:geheim@localhost:2379', /NETWORKDB_TEST_ETCD: .*a string of/],
     ['etcd:http://root:geheim%@127.0.0.1:2379', /% .*is written as %25 .*string/],
     ['etcd:http://127.0.0.1:2379?discovery.hartbeat=5', /discovery\.hartbeat/],
     ['etcd:http://127.0.0.1:2379?ttl=5', /ttl/],
@@ -110,5 +112,47 @@ test('an invalid etcd URL in a variable is rejected with the reason but not the 
   process.env['NETWORKDB_TEST_ETCD'] = '10.0.0.1,http://root:geheim@10.0.0.1:2379';
   const asking = new Asking(env('NETWORKDB_TEST_ETCD'));
   assert.deepEqual(await asking.next(), ['10.0.0.1']);
-  assert.match(asking.warnings.join(), /"http:\/\/10.0.0.1:2379" is not an address/);
+  assert.match(asking.warnings.join(), /line 1: a URL is not an address/);
+});
+
+test('no part of a password is shown or taken for a host, whatever signs it holds', async () => {
+  for (const sign of ['/', ',', ';', ' ', '?', '#', '@', '\\', ',x,', '@x,', '?x=']) {
+    for (const [head, scheme] of [
+      ['geheim', 'http://'],
+      ['4711', 'http://'],
+      ['geheim', ''],
+    ] as const) {
+      // The host is not this machine, so plain HTTP with a password is refused before any dial.
+      const url = `${scheme}root:${head}${sign}geheim@etcd.invalid:2379`;
+      const told: unknown[] = [];
+      assert.throws(
+        () => etcd(url),
+        (error) => told.push(error) > 0,
+      );
+      for (const text of [url, `etcd:${url}`]) {
+        process.env['NETWORKDB_TEST_ETCD'] = text;
+        const asking = new Asking(env('NETWORKDB_TEST_ETCD'));
+        await assert.rejects(asking.next(), (error) => told.push(error, asking.warnings) > 0, text);
+      }
+      assert.doesNotMatch(
+        inspect(told, { depth: 6 }).replace(/^ +at .*/gm, ''),
+        /geheim|4711/,
+        url,
+      );
+    }
+  }
+});
+
+test('a comma in a password does not split its URL', () => {
+  const entries = [
+    '10.0.0.1:7946',
+    'etcd:https://a:b,c;d@e1',
+    'etcd:https://e2:1',
+    'etcd:https://a:b@e3',
+    'web',
+  ];
+  assert.deepEqual(
+    splitSeeds(entries.join()).map(({ text }) => text),
+    entries,
+  );
 });

@@ -105,13 +105,52 @@ test('an answer above 256 KiB fails the request, whether local or relayed', asyn
   });
 });
 
-test('a leader that is no member, or runs no gateway, is unknown', async () => {
+test('a leader that is no member, or runs no gateway, is unknown after 30 s', async () => {
   for (const nodes of [1, 2]) {
     await simulate({ nodes }, async (world) => {
-      const socket = await (await gatewayOf(world, { leader })).enter('ann');
+      const socket = await (await gatewayOf(world, { leader, heartbeatMs: 60_000 })).enter('ann');
       socket.handlers?.message('{"ask":1}');
-      await world.sleep(1);
+      await world.sleep(29_900);
+      assert.deepEqual(answers(socket), []);
+      await world.sleep(200);
       assert.deepEqual(answers(socket), ['{"answer":1,"error":"ERR_LEADER_UNKNOWN"}']);
     });
   }
+});
+
+test('requests wait through a handover in which gateways disagree, and run once and in order', async () => {
+  await simulate({ nodes: 3 }, async (world) => {
+    const believed: Record<string, string | undefined> = { n1: 'n2', n2: 'n2', n3: 'n2' };
+    const ran: unknown[] = [];
+    const fleet = new SimFleet(world, { onRequest: (_, body) => ran.push(body) });
+    for (const node of world.nodes) await fleet.serve(node, { leader: () => believed[node.name] });
+    await world.sleep(1_000);
+    const agent = fleet.connect('ann', { gateways: [fleet.gateways[0]!.url] });
+    await agent.request(0);
+    believed['n2'] = believed['n3'] = undefined;
+    const asked = [1, 2, 3].map((body) => agent.request(body));
+    await world.sleep(3_000);
+    believed['n1'] = undefined;
+    await world.sleep(3_000);
+    asked.push(agent.request(4));
+    await world.sleep(9_000);
+    assert.equal(fleet.gateways[0]?.gateway.stats().heldRequests, 4);
+    believed['n1'] = believed['n3'] = 'n3';
+    await Promise.all(asked);
+    assert.deepEqual(ran, [0, 1, 2, 3, 4]);
+  });
+});
+
+test('a held request does not run once its agent is gone', async () => {
+  await simulate({ nodes: 1 }, async (world) => {
+    const leaders: string[] = [];
+    let runs = 0;
+    const options = { leader: () => leaders[0], onRequest: () => (runs += 1) };
+    const { gateway, enter } = await gatewayOf(world, options);
+    (await enter('ann')).handlers?.message('{"ask":1}');
+    await gateway.disconnect('ann');
+    leaders.push('n1');
+    await world.sleep(1_000);
+    assert.deepEqual([runs, gateway.stats().pendingRequests], [0, 0]);
+  });
 });

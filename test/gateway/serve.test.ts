@@ -4,7 +4,9 @@ import type { IncomingMessage, Server } from 'node:http';
 import { createServer } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { createConnection } from 'node:net';
+import type { TestContext } from 'node:test';
 import { test } from 'node:test';
+import { setTimeout as wait } from 'node:timers/promises';
 
 import { WebSocket } from 'ws';
 
@@ -27,7 +29,7 @@ const log = (fields: LogFields, message: string): void => {
 };
 const logger = { debug: log, info: log, warn: log, error: log };
 
-async function start(options: Partial<ServeAgentsOptions> = {}) {
+async function start(t: TestContext, options: Partial<ServeAgentsOptions> = {}) {
   const db = await NetworkDB.create({
     ...{ bindAddress: '127.0.0.1', bindPort: 0, profile: 'local', runtime: { logger } },
   });
@@ -50,11 +52,14 @@ async function start(options: Partial<ServeAgentsOptions> = {}) {
     server.closeAllConnections();
     server.close();
   };
+  t.after(end);
   const connect = (id: string, given: Partial<AgentOptions> = {}): Agent => {
     const options = { gateways: [url], token: `${SECRET}${id}`, WebSocket, ...given };
-    return connectAgent(options as AgentOptions);
+    const agent = connectAgent(options as AgentOptions);
+    t.after(() => agent.close());
+    return agent;
   };
-  return { db, server, gateway, url, port, connect, end };
+  return { db, server, gateway, url, port, connect };
 }
 
 /** Sends the messages on a new socket, and returns its close code and reason. */
@@ -87,12 +92,19 @@ function status(agent: Agent, wanted: string): Promise<unknown> {
   });
 }
 
+async function until(isDone: () => boolean): Promise<void> {
+  for (let tries = 0; !isDone(); tries += 1) {
+    assert.ok(tries < 2_000, `never true: ${String(isDone)}`);
+    await wait(10);
+  }
+}
+
 const hello = (fields: object = {}): string => {
   return JSON.stringify({ hello: { token: `${SECRET}x`, session: 's', dial: 1, ...fields } });
 };
 
-test('malformed messages are refused with a code', async () => {
-  const { gateway, url, end } = await start();
+test('malformed messages are refused with a code', async (t) => {
+  const { gateway, url } = await start(t);
   const message = '4400 ERR_AGENT_MESSAGE';
   assert.equal(await closeOf(url, 'no JSON'), message);
   assert.equal(await closeOf(url, 'null'), message);
@@ -104,27 +116,26 @@ test('malformed messages are refused with a code', async () => {
   const large = hello({ state: 'x'.repeat(5_000) });
   assert.equal(await closeOf(url, large), '4413 ERR_MESSAGE_TOO_LARGE');
   assert.equal(await closeOf(url, 'x'.repeat(70_000)), '1009');
-  const { counters, agents, waiting } = gateway.stats();
+  // The gateway may see a connection end later than its client does.
+  await until(() => gateway.stats().waiting === 0);
+  const { counters, agents } = gateway.stats();
   const { 'refused.message': refused = 0, 'closed.message': closed = 0 } = counters;
   assert.equal(refused + closed, 6);
-  assert.equal(waiting, 0);
   assert.ok(agents <= 1);
-  await end();
 });
 
-test('invalid ids from authorize are refused', async () => {
-  const { connect, end } = await start();
+test('invalid ids from authorize are refused', async (t) => {
+  const { connect } = await start(t);
   for (const id of ['', 'a/b', '\ud800', 'x'.repeat(256)]) {
     const agent = connect(id);
     assert.equal(await status(agent, 'closed'), 'ERR_AGENT_REFUSED', id);
   }
-  await end();
 });
 
-test('an unlisted origin gets 403 before authorize runs', async () => {
+test('an unlisted origin gets 403 before authorize runs', async (t) => {
   let asked = 0;
   const authorize = (): string => `a${(asked += 1)}`;
-  const { url, port, end } = await start({ authorize, origins: ['https://app.example.com'] });
+  const { url, port } = await start(t, { authorize, origins: ['https://app.example.com'] });
   assert.equal(await statusOf(url, { origin: 'https://evil.example.com' }), 403);
   assert.equal(await statusOf(url, { origin: 'null' }), 403);
   assert.equal(await statusOf(`ws://127.0.0.1:${port}/other`), 404);
@@ -134,15 +145,14 @@ test('an unlisted origin gets 403 before authorize runs', async () => {
   socket.terminate();
   // Ordinary HTTP requests still reach the server.
   assert.equal(await (await fetch(`http://127.0.0.1:${port}/agents`)).text(), 'page');
-  await end();
 });
 
-test('tokens never appear in URLs, logs, errors or stats', async () => {
+test('tokens never appear in URLs, logs, errors or stats', async (t) => {
   lines.length = 0;
   const onRequest = (): never => {
     throw new Error('no');
   };
-  const { db, gateway, connect, end } = await start({ onRequest });
+  const { db, gateway, connect } = await start(t, { onRequest });
   const urls: string[] = [];
   class Recording extends WebSocket {
     constructor(url: string) {
@@ -160,11 +170,10 @@ test('tokens never appear in URLs, logs, errors or stats', async () => {
   assert.match(shown, /onRequest threw/);
   assert.doesNotMatch(shown, new RegExp(SECRET));
   agent.close();
-  await end();
 });
 
-test('invalid options are reported together, and a node runs only one gateway', async () => {
-  const { db, end, url } = await start();
+test('invalid options are reported together, and a node runs only one gateway', async (t) => {
+  const { db, url } = await start(t);
   const server = createServer();
   const wrong = { server: {}, url: 'http://x', origins: ['https://x/'], authorize: 1, weight: -1 };
   await assert.rejects(
@@ -187,20 +196,18 @@ test('invalid options are reported together, and a node runs only one gateway', 
   );
   const again = serveAgents(db, { server, url, authorize: () => 'x' });
   await assert.rejects(again, { code: 'ERR_NETWORK_JOINED' });
-  await end();
 });
 
-test('the gateway declines compression', async () => {
-  const { url, end } = await start();
+test('the gateway declines compression', async (t) => {
+  const { url } = await start(t);
   const socket = new WebSocket(url); // `ws` offers permessage-deflate by default.
   const [{ headers }] = (await once(socket, 'upgrade')) as [IncomingMessage];
   socket.terminate();
-  await end();
   assert.equal(headers['sec-websocket-extensions'], undefined);
 });
 
-slow('one change reaches 1,000 agents', async () => {
-  const { db, connect, end, gateway } = await start({
+slow('one change reaches 1,000 agents', async (t) => {
+  const { db, connect, gateway } = await start(t, {
     tables: () => [{ table: db.network('prod')!.table('news', json<string>()) }],
   });
   const news = (await db.joinNetwork('prod')).table('news', json<string>());
@@ -217,12 +224,10 @@ slow('one change reaches 1,000 agents', async () => {
   await Promise.all(heard);
   assert.equal(gateway.stats().agents, 1_000);
   for (const agent of agents) agent.close();
-  await end();
 });
 
 test('a refused upgrade frees its socket even if the client stays half open', async (t) => {
-  const { server, port, end } = await start();
-  t.after(end);
+  const { server, port } = await start(t);
   const client = createConnection({ host: '127.0.0.1', port, allowHalfOpen: true });
   t.after(() => client.destroy());
   const [socket] = (await once(server, 'connection')) as [Socket];
@@ -235,8 +240,7 @@ test('a refused upgrade frees its socket even if the client stays half open', as
 });
 
 test('an agent reports why it cannot connect', async (t) => {
-  const { url, connect, end } = await start();
-  t.after(end);
+  const { url, connect } = await start(t);
   for (const [options, cause] of [
     [{ gateways: [`${url}/wrong`] }, /404/],
     [{ gateways: [url.replace('ws:', 'wss:')] }, /SSL|TLS/],
@@ -256,14 +260,13 @@ test('an agent reports why it cannot connect', async (t) => {
 });
 
 test('a bug in authorize is logged once, without the token', async (t) => {
-  const { url, end } = await start({
+  const { url } = await start(t, {
     authorize: ({ id, token }) => {
       if (id === 'bug') throw Object.assign(new ReferenceError(token), { name: token });
       if (id === 'expired') throw new Error(token);
       return id === 'true' ? (true as never) : undefined;
     },
   });
-  t.after(end);
   lines.length = 0;
   for (const id of ['bug', 'bug', 'true', 'expired', 'nothing']) await closeOf(url, hello({ id }));
   assert.deepEqual(lines.join().match(/(threw|returned) a \w+/g), [
@@ -271,4 +274,43 @@ test('a bug in authorize is logged once, without the token', async (t) => {
     'returned a boolean',
   ]);
   assert.doesNotMatch(lines.join(), new RegExp(SECRET));
+});
+
+test('a client that pings and never reads is dropped, and one that reads is not', async (t) => {
+  const { server, url, gateway } = await start(t);
+  const accepted = once(server, 'connection') as Promise<[Socket]>;
+  const client = new WebSocket(url).on('error', () => undefined);
+  t.after(() => client.terminate());
+  await once(client, 'open');
+  client.send(hello());
+  await once(client, 'message');
+  const [socket] = await accepted;
+  for (let at = 0; at < 300; at += 1) {
+    client.ping();
+    await once(client, 'pong');
+  }
+  // Nothing leaves a corked socket, as if the buffers of both systems were full.
+  socket.cork();
+  let mostBytes = 0;
+  socket.on('data', () => (mostBytes = Math.max(mostBytes, socket.writableLength)));
+  for (let at = 0; at < 2_000; at += 1) client.ping(new Uint8Array(125));
+  await until(() => gateway.stats().connected === 0);
+  assert.ok(mostBytes < 131_072, `${mostBytes} bytes`);
+});
+
+test('path replaces the path of url, and the origins of apps can be listed', async (t) => {
+  const origins = ['capacitor://localhost', 'chrome-extension://abcdefgh'];
+  const { db, server, url } = await start(t, { path: '/inner', origins });
+  assert.equal(await statusOf(url), 404);
+  const inner = url.replace('/agents', '/inner');
+  assert.equal(await statusOf(inner, { origin: 'capacitor://other' }), 403);
+  for (const origin of origins) {
+    const socket = new WebSocket(inner, { headers: { origin } });
+    await once(socket, 'open');
+    socket.terminate();
+  }
+  for (const wrong of [{ path: 'inner' }, { origins: ['null'] }, { origins: ['file://'] }]) {
+    const options = { server, url, authorize: () => 'x', ...wrong };
+    await assert.rejects(serveAgents(db, options), { code: 'ERR_CONFIG_INVALID' });
+  }
 });

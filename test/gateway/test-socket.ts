@@ -1,3 +1,4 @@
+import type { AnyGatewayOptions } from '../../sim/agents/fleet.ts';
 import type { GatewayOptions } from '../../src/gateway/gateway.ts';
 import { Gateway } from '../../src/gateway/gateway.ts';
 import type { TextSocket, TextSocketHandlers } from '../../src/runtime/index.ts';
@@ -35,7 +36,7 @@ interface TestGateway {
 /** Starts a gateway on n1, with a heartbeat of 5 s. */
 export async function gatewayOf(
   world: World,
-  options: Partial<GatewayOptions> = {},
+  options: Partial<AnyGatewayOptions> = {},
 ): Promise<TestGateway> {
   const { db } = world.node('n1');
   const authorize: GatewayOptions['authorize'] = ({ token }) => token;

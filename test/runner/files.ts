@@ -9,9 +9,6 @@ import { join, relative, sep } from 'node:path';
 
 const OUT = join('.test-dist', 'test');
 
-/** The folder whose tests only run when a word names it. */
-const ON_DEMAND = 'with-etcd';
-
 /** Tests in this folder wait for real members, so each file gets its own process. */
 const ALONE = 'e2e';
 const FILES_EACH = 15;
@@ -27,12 +24,10 @@ export interface Group {
 export function testFiles(words: readonly string[]): string[] {
   const isMeant = (path: string): boolean =>
     words.length === 0 || words.some((word) => join(OUT, path).includes(word));
-  const isAsked = (path: string): boolean =>
-    !path.split(sep).includes(ON_DEMAND) || words.some((word) => word.includes(ON_DEMAND));
   return readdirSync(OUT, { recursive: true, encoding: 'utf8' })
     .filter((path) => path.endsWith('.test.js'))
     .filter((path) => existsSync(join('test', path.replace(/\.js$/, '.ts'))))
-    .filter((path) => isMeant(path) && isAsked(path))
+    .filter(isMeant)
     .sort();
 }
 

@@ -3,7 +3,6 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 
 import { encode } from '../../../src/etcd/grpc/protobuf.ts';
@@ -14,6 +13,7 @@ import { GrpcChannel } from '../../../src/runtime/node/http2/index.ts';
 import { Authority } from '../../support/etcd/certificates.ts';
 import type { CertificateFiles } from '../../support/etcd/certificates.ts';
 import { EtcdServer } from '../../support/etcd/etcd-server.ts';
+import { withEtcd } from '../../support/etcd/with-etcd.ts';
 
 /*
  * Tests authentication and its error messages.
@@ -39,7 +39,7 @@ function notYet(error: unknown): null {
   return null;
 }
 
-test('only client certificates from the right authority are accepted', async (t) => {
+withEtcd('only client certificates from the right authority are accepted', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'networkdb-tls-'));
   t.after(() => rmSync(folder, { recursive: true }));
   const [ours, other] = [new Authority(folder, 'ours'), new Authority(folder, 'other')];
@@ -82,7 +82,7 @@ async function requirePassword(url: string, password: string): Promise<void> {
   channel.close();
 }
 
-test('a wrong or missing password is refused, and a lost token is renewed', async (t) => {
+withEtcd('a wrong or missing password is refused, and a lost token is renewed', async (t) => {
   const server = await EtcdServer.start(t);
   const early = store(t, server.url, { user: 'root', password: 'right' });
   assert.equal((await early.nodes()).length, 0, 'no password is needed yet');

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
 import { setTimeout as wait } from 'node:timers/promises';
 
 import { run } from '../../../src/cli/run.ts';
@@ -7,12 +6,13 @@ import { etcd } from '../../../src/etcd/index.ts';
 import { NetworkDB } from '../../../src/index.ts';
 import { recordingTerminal } from '../../support/command.ts';
 import { EtcdServer } from '../../support/etcd/etcd-server.ts';
+import { withEtcd } from '../../support/etcd/with-etcd.ts';
 
 /*
  * Tests `networkdb nodes` against a real etcd.
  */
 
-test('nodes lists registered nodes, including those that are down', async (t) => {
+withEtcd('nodes lists registered nodes, including those that are down', async (t) => {
   const server = await EtcdServer.start(t);
   const store = etcd(server.url, { prefix: 'shop/' });
   t.after(() => {
@@ -33,7 +33,7 @@ test('nodes lists registered nodes, including those that are down', async (t) =>
   assert.deepEqual([nodes[0]?.name, nodes[0]?.status], ['n1', 'down']);
 });
 
-test('nodes prints a usage hint for a missing or invalid etcd URL', async () => {
+withEtcd('nodes prints a usage hint for a missing or invalid etcd URL', async () => {
   const cases: readonly [args: string[], exitCode: number, told: RegExp][] = [
     [['nodes'], 2, /give an etcd URL/],
     [['nodes', 'ftp://x'], 2, /http:\/\/host:port/],

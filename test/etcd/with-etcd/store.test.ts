@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { test } from 'node:test';
 
 import { EtcdClient } from '../../../src/etcd/grpc/client.ts';
 import { follow } from '../../../src/etcd/follow.ts';
@@ -11,6 +10,7 @@ import { utf8 } from '../../../src/runtime/index.ts';
 import { nodeClock, nodeRandom } from '../../../src/runtime/node/index.ts';
 import { runReal } from '../../support/drivers.ts';
 import { EtcdServer } from '../../support/etcd/etcd-server.ts';
+import { withEtcd } from '../../support/etcd/with-etcd.ts';
 
 /*
  * Kills, freezes, wipes and compacts a real etcd. These tests check outcomes only;
@@ -39,31 +39,34 @@ async function put(server: EtcdServer, key: string, value: string): Promise<bigi
   return header?.revision ?? 0n;
 }
 
-test('nodes find each other through etcd, survive its outage, and register again after a wipe', async (t) => {
-  const server = await EtcdServer.start(t);
-  const store = storeAt(t, server.url);
-  const nodes = await Promise.all(['a', 'b', 'c'].map((name) => join(t, store, name)));
-  const isWhole = (): boolean => nodes.every((db) => db.members().length === 3);
-  await runReal(isWhole);
-  await server.kill();
-  await assert.rejects(store.nodes(), { code: 'ERR_STORE_UNREACHABLE' });
-  assert.ok(isWhole());
-  server.wipe();
-  server.run();
-  await server.ready();
-  await untilStatus(store, 'a up, b up, c up');
-  assert.ok(isWhole());
+withEtcd(
+  'nodes find each other through etcd, survive its outage, and register again after a wipe',
+  async (t) => {
+    const server = await EtcdServer.start(t);
+    const store = storeAt(t, server.url);
+    const nodes = await Promise.all(['a', 'b', 'c'].map((name) => join(t, store, name)));
+    const isWhole = (): boolean => nodes.every((db) => db.members().length === 3);
+    await runReal(isWhole);
+    await server.kill();
+    await assert.rejects(store.nodes(), { code: 'ERR_STORE_UNREACHABLE' });
+    assert.ok(isWhole());
+    server.wipe();
+    server.run();
+    await server.ready();
+    await untilStatus(store, 'a up, b up, c up');
+    assert.ok(isWhole());
 
-  await nodes[1]?.leave();
-  await untilStatus(store, 'a up, b down, c up');
-  assert.equal(await store.forget('c'), false);
-  assert.equal(await store.forget('b'), true);
-  await untilStatus(store, 'a up, c up');
-  assert.match(
-    String(await store.nodes()),
-    /^NAME +STATUS +ROLE +LEADER OF +ADDRESS +SINCE\na +up +member/,
-  );
-});
+    await nodes[1]?.leave();
+    await untilStatus(store, 'a up, b down, c up');
+    assert.equal(await store.forget('c'), false);
+    assert.equal(await store.forget('b'), true);
+    await untilStatus(store, 'a up, c up');
+    assert.match(
+      String(await store.nodes()),
+      /^NAME +STATUS +ROLE +LEADER OF +ADDRESS +SINCE\na +up +member/,
+    );
+  },
+);
 
 async function untilStatus(store: Etcd, expected: string): Promise<void> {
   const end = performance.now() + 20_000;
@@ -77,7 +80,7 @@ async function untilStatus(store: Etcd, expected: string): Promise<void> {
   }
 }
 
-test('follow survives an etcd restart and a freeze', async (t) => {
+withEtcd('follow survives an etcd restart and a freeze', async (t) => {
   const server = await EtcdServer.start(t);
   const store = storeAt(t, server.url);
   const seen: string[] = [];
@@ -107,42 +110,45 @@ test('follow survives an etcd restart and a freeze', async (t) => {
   await assert.rejects(store.nodes(), { code: 'ERR_CLOSED' });
 });
 
-test('a watch that starts in compacted history is cancelled, and the prefix is listed again', async (t) => {
-  const server = await EtcdServer.start(t);
-  const client = new EtcdClient(nodeClock(), { endpoints: [server.url] });
-  t.after(() => client.close());
-  await put(server, 'shop/a', '1');
-  const cancelled: bigint[] = [];
-  let isFirst = true;
-  // Between the listing and the watch, write and compact past the watch's start revision.
-  const rpc = {
-    call: client.call.bind(client),
-    close: () => undefined,
-    watch: async function* (request: Parameters<EtcdClient['watch']>[0], signal: AbortSignal) {
-      if (isFirst) {
-        await put(server, 'shop/b', '2');
-        const revision = await put(server, 'shop/c', '3');
-        await client.call('compact', { revision });
-      }
-      isFirst = false;
-      for await (const answer of client.watch(request, signal)) {
-        if (answer.canceled) cancelled.push(answer.compactRevision);
-        yield answer;
-      }
-    },
-  };
-  const stop = new AbortController();
-  const parts = { rpc, clock: nodeClock(), random: nodeRandom(), onProblem: () => undefined };
-  const sizes: number[] = [];
-  for await (const { size } of follow(parts, 'shop/', stop.signal)) {
-    sizes.push(size);
-    if (size === 3) stop.abort();
-  }
-  assert.deepEqual(sizes, [1, 3]);
-  assert.equal(cancelled.length, 1);
-});
+withEtcd(
+  'a watch that starts in compacted history is cancelled, and the prefix is listed again',
+  async (t) => {
+    const server = await EtcdServer.start(t);
+    const client = new EtcdClient(nodeClock(), { endpoints: [server.url] });
+    t.after(() => client.close());
+    await put(server, 'shop/a', '1');
+    const cancelled: bigint[] = [];
+    let isFirst = true;
+    // Between the listing and the watch, write and compact past the watch's start revision.
+    const rpc = {
+      call: client.call.bind(client),
+      close: () => undefined,
+      watch: async function* (request: Parameters<EtcdClient['watch']>[0], signal: AbortSignal) {
+        if (isFirst) {
+          await put(server, 'shop/b', '2');
+          const revision = await put(server, 'shop/c', '3');
+          await client.call('compact', { revision });
+        }
+        isFirst = false;
+        for await (const answer of client.watch(request, signal)) {
+          if (answer.canceled) cancelled.push(answer.compactRevision);
+          yield answer;
+        }
+      },
+    };
+    const stop = new AbortController();
+    const parts = { rpc, clock: nodeClock(), random: nodeRandom(), onProblem: () => undefined };
+    const sizes: number[] = [];
+    for await (const { size } of follow(parts, 'shop/', stop.signal)) {
+      sizes.push(size);
+      if (size === 3) stop.abort();
+    }
+    assert.deepEqual(sizes, [1, 3]);
+    assert.equal(cancelled.length, 1);
+  },
+);
 
-test('two candidates lead in turn, with increasing fencing tokens', async (t) => {
+withEtcd('two candidates lead in turn, with increasing fencing tokens', async (t) => {
   const server = await EtcdServer.start(t);
   const terms: { name: string; term: Term }[] = [];
   const stops = new Map<string, AbortController>();
@@ -172,7 +178,7 @@ test('two candidates lead in turn, with increasing fencing tokens', async (t) =>
   await Promise.all(campaigns);
 });
 
-test('leader() follows an office from one candidate to the next', async (t) => {
+withEtcd('leader() follows an office from one candidate to the next', async (t) => {
   const server = await EtcdServer.start(t);
   const [observer, store] = [storeAt(t, server.url), storeAt(t, server.url)];
   for (const name of ['a', 'b']) {

@@ -1,4 +1,5 @@
 import { readAgentMessage } from '../../../src/gateway/messages.ts';
+import { readRelayMessage } from '../../../src/gateway/relay.ts';
 import { CodecError } from '../../../src/runtime/errors.ts';
 import { utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';
@@ -20,6 +21,22 @@ export function agentTargets(): FuzzTarget[] {
         const message = readAgentMessage(new TextDecoder().decode(bytes));
         if (message === null) throw new CodecError('ERR_CODEC_MALFORMED', 'invalid agent message');
         return message;
+      },
+    },
+    {
+      name: 'call between gateways',
+      seeds: [
+        '{"ask":1,"id":"a","body":[]}',
+        '{"remove":2,"id":"a"}',
+        '{"answer":1,"text":"{}"}',
+      ].map((text) => utf8(text)),
+      run: (bytes) => {
+        try {
+          return readRelayMessage(JSON.parse(new TextDecoder().decode(bytes)));
+        } catch (error) {
+          if (!(error instanceof SyntaxError) && !/invalid relay/.test(String(error))) throw error;
+          throw new CodecError('ERR_CODEC_MALFORMED', 'invalid relay message');
+        }
       },
     },
   ];

@@ -68,7 +68,17 @@ function connect(
     handlers.message(isBinary ? null : data.toString());
   });
   socket.on('close', (code) => handlers.closed(code));
+  // `ws` answers every ping, and some versions queue the pongs without limit if the client reads nothing.
+  let unreadPongs = 0;
+  socket.on('ping', () => {
+    unreadPongs = socket.bufferedAmount > BACKLOG_BYTES ? unreadPongs + 1 : 0;
+    if (unreadPongs > MAX_UNREAD_PONGS) socket.terminate();
+  });
 }
+
+/** More than a few pongs, which have at most 127 bytes each. */
+const BACKLOG_BYTES = 1_024;
+const MAX_UNREAD_PONGS = 256;
 
 class WebTextSocket implements TextSocket {
   readonly #socket: WebSocket;

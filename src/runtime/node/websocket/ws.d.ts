@@ -15,6 +15,9 @@ declare module 'ws' {
     on(event: 'error', listener: (error: Error) => void): this;
     on(event: 'message', listener: (data: Buffer, isBinary: boolean) => void): this;
     on(event: 'close', listener: (code: number, reason: Buffer) => void): this;
+    on(event: 'ping' | 'pong', listener: () => void): this;
+    ping(data?: Uint8Array): void;
+    pause(): void;
     send(data: string | Uint8Array): void;
     send(data: string | Uint8Array, options: { readonly binary: boolean }, done: () => void): void;
     close(code?: number, reason?: string): void;
