@@ -43,6 +43,8 @@ export type {
   FlushOptions,
   FlushResult,
   AddOnReport,
+  FailedMember,
+  FileTrouble,
   LocalNode,
   MemberLag,
   MembersForOptions,
@@ -102,3 +104,10 @@ export {
   TimeoutError,
   TransportError,
 } from './runtime/index.ts';
+export type {
+  AnswerLine,
+  ListedNode,
+  MemberQueries,
+  Query,
+  SeedRefusal,
+} from './memberlist/index.ts';

@@ -1,7 +1,7 @@
-import type { PushPullNode, WireName } from '../codec/index.ts';
+import type { WireName } from '../codec/index.ts';
 import { WIRE_NAMES, wireKeyLengths } from '../codec/index.ts';
 import { env } from '../discovery/index.ts';
-import type { JoinTarget, RuntimeOptions } from '../memberlist/index.ts';
+import type { JoinTarget, ListedNode, RuntimeOptions } from '../memberlist/index.ts';
 import {
   parseJoinTarget,
   resolveJoinTarget,
@@ -23,7 +23,7 @@ export interface Session {
   readonly secrets: Secrets;
   readonly seed: Address;
   /** The members as the seed knows them, in all states. */
-  readonly nodes: readonly PushPullNode[];
+  readonly nodes: readonly ListedNode[];
 }
 
 /** Creates separate runtime ports for each client. Omitted ports default to the real ones. */

@@ -1,6 +1,5 @@
 import type { AnswerLine } from '../memberlist/index.ts';
 import type { Address } from '../runtime/index.ts';
-import { hostFromBytes } from '../runtime/index.ts';
 import type { Session } from './connect.ts';
 import { EXIT, Failure } from './failure.ts';
 import { answersQueries } from './survey.ts';
@@ -13,8 +12,8 @@ export interface Holder {
 
 /** Returns the members that support queries, seed first. @throws Failure when there are none */
 export function holdersOf({ nodes, seed }: Session): readonly Holder[] {
-  const holders = nodes.filter(answersQueries).map(({ name, address, port }) => {
-    return { name, address: { host: hostFromBytes(address) ?? '', port } };
+  const holders = nodes.filter(answersQueries).map(({ name, host, port }) => {
+    return { name, address: { host, port } };
   });
   if (holders.length === 0) {
     throw new Failure(

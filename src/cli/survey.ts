@@ -1,8 +1,8 @@
-import type { NodeState, PushPullNode } from '../codec/index.ts';
-import type { AnswerLine } from '../memberlist/index.ts';
+import type { NodeState } from '../codec/index.ts';
+import type { AnswerLine, ListedNode } from '../memberlist/index.ts';
 import { decodeCapabilities, FEATURE } from '../networkdb/index.ts';
 import type { Address, Terminal } from '../runtime/index.ts';
-import { formatAddress, hostFromBytes, printable } from '../runtime/index.ts';
+import { formatAddress, printable } from '../runtime/index.ts';
 import type { Session } from './connect.ts';
 
 /** The survey result for one member. */
@@ -36,17 +36,17 @@ export async function survey(session: Session): Promise<readonly Surveyed[]> {
 }
 
 /** Whether a member is alive or suspect and supports queries. */
-export function answersQueries(node: PushPullNode): boolean {
+export function answersQueries(node: ListedNode): boolean {
   return (node.state === 'alive' || node.state === 'suspect') && announcesAnswers(node);
 }
 
-function announcesAnswers({ metadata }: PushPullNode): boolean {
+function announcesAnswers({ metadata }: ListedNode): boolean {
   return (decodeCapabilities(metadata).features & FEATURE.queries) !== 0;
 }
 
-async function visit({ client }: Session, node: PushPullNode, endsAt: number): Promise<Surveyed> {
+async function visit({ client }: Session, node: ListedNode, endsAt: number): Promise<Surveyed> {
   const { name, port, state } = node;
-  const address = { host: hostFromBytes(node.address) ?? '', port };
+  const address = { host: node.host, port };
   const canAnswer = announcesAnswers(node);
   const isMember = state === 'alive' || state === 'suspect';
   const known = { name, address, state, canAnswer, status: null, lines: [], queryError: null };

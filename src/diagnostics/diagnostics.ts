@@ -125,6 +125,7 @@ export function diagnostics(db: NetworkDB, options: DiagnosticsOptions = {}): Di
 function missingOf(db: NetworkDB): string | null {
   if (!db.node.isOpen) return 'the node is closed';
   if (db.localMember.state === 'left') return 'the node has left its cluster';
+  if (db.stats().membership.refusedBy.length > 0) return 'the seeds refuse this node';
   const isWhole = db.networks().every((name) => db.network(name)?.isSynced !== false);
   return isWhole ? null : 'the node is still joining a network';
 }

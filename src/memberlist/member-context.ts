@@ -7,6 +7,7 @@ import { BroadcastQueue, retransmitLimit } from './queues/broadcast-queue.ts';
 import { localVersions } from './config/compatibility.ts';
 import type { MemberlistDelegates } from './events/delegates.ts';
 import { MemberEvents } from './events/events.ts';
+import { Refusals } from './join/refusals.ts';
 import { Reachability } from './health/reachability.ts';
 import { Warnings } from './warnings.ts';
 import { watchKeyWear } from './health/key-wear.ts';
@@ -48,6 +49,7 @@ export class MemberContext {
   readonly reachability: Reachability;
   /** Rejects replayed messages. */
   readonly replays: ReplayGuard;
+  readonly refusals: Refusals = new Refusals();
   readonly warn: Warnings;
   /** Rate-limits warnings. */
   readonly throttle: WarningThrottle;

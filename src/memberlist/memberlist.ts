@@ -27,6 +27,8 @@ import type { KeyRotationResult } from './keys/rotation-driver.ts';
 import { openKeyFile } from './keys/key-file.ts';
 import type { RotateKeyOptions } from './keys/rotate-key.ts';
 import { rotateKey } from './keys/rotate-key.ts';
+import type { MemberQueries } from './query-client.ts';
+import { QueryClient } from './query-client.ts';
 import type { MemberlistStats } from './stats.ts';
 import { collectStats } from './stats.ts';
 import type { LocalUpdate } from './gossip/until-gossiped.ts';
@@ -48,6 +50,8 @@ export class Memberlist implements AsyncDisposable {
   readonly standing: MemberComponents['standing'];
   /** Sends the table layer's packets. @internal */
   readonly sender: MemberSender;
+  /** Asks members about themselves. @internal */
+  readonly queries: MemberQueries;
   readonly #parts: MemberComponents;
   readonly #waiters: Waiters;
   #phase: 'open' | 'left' | 'closed' = 'open';
@@ -63,6 +67,7 @@ export class Memberlist implements AsyncDisposable {
     this.#waiters = new Waiters(parts.ports.clock);
     this.keyring = new RingKeys(parts, () => this.#assertOpen());
     this.standing = parts.standing;
+    this.queries = QueryClient.of(parts);
   }
 
   /**

@@ -1,18 +1,40 @@
 import type { PushPullNode } from '../codec/index.ts';
 import type { Address, Timer } from '../runtime/index.ts';
-import { formatAddress, GossipError, sleep, StateError, utf8 } from '../runtime/index.ts';
+import {
+  formatAddress,
+  GossipError,
+  hostFromBytes,
+  sameAddress,
+  sleep,
+  StateError,
+  utf8,
+} from '../runtime/index.ts';
 import { MemberComponents } from './components.ts';
 import { resolvePorts } from './config/ports.ts';
 import { resolveMemberlistConfig } from './config/config.ts';
 import type { MemberlistOptions } from './config/config.ts';
+import type { Member } from './members/member.ts';
 import { Inbound } from './inbound.ts';
 import type { StreamOutcome } from './probe/pinger.ts';
 import type { StandingHandlers, StandingStream } from './streams/standing.ts';
 import type { AnswerLine, Query } from './queries/query.ts';
-import { LineReader, readLine } from './queries/query.ts';
+import { BODY_RECORD, LineReader, readLine, RECORD_BYTES } from './queries/query.ts';
 
 /** An empty name matches any node at the address. */
 type Peer = { readonly name: string; readonly address: Address };
+
+/** A node in a member's list. */
+export type ListedNode = Pick<Member, 'name' | 'host' | 'port' | 'state' | 'metadata'>;
+
+/**
+ * Asks members about themselves, as the command line does. The queries are listed in
+ * `docs/internals/protocol.md`. Members answer whoever has the cluster's key or, without a key, whoever
+ * connects over loopback.
+ */
+export type MemberQueries = Pick<
+  QueryClient,
+  'members' | 'ping' | 'streamPing' | 'ask' | 'now' | 'pause'
+>;
 
 /**
  * A client that talks to members without joining the cluster.
@@ -23,8 +45,17 @@ type Peer = { readonly name: string; readonly address: Address };
 export class QueryClient {
   readonly #parts: MemberComponents;
 
-  private constructor(parts: MemberComponents) {
+  /** The address of the member whose parts it uses; null if it has parts of its own. */
+  readonly #here: () => Address | null;
+
+  private constructor(parts: MemberComponents, here: () => Address | null = () => null) {
     this.#parts = parts;
+    this.#here = here;
+  }
+
+  /** Asks with the sockets and keys of a running member. That member answers without a connection. @internal */
+  static of(parts: MemberComponents): MemberQueries {
+    return new QueryClient(parts, () => parts.local.address);
   }
 
   /**
@@ -47,13 +78,18 @@ export class QueryClient {
    *
    * @throws GossipError if the request fails
    */
-  async members(at: Address): Promise<readonly PushPullNode[]> {
+  async members(at: Address): Promise<readonly ListedNode[]> {
+    if (this.#isHere(at)) {
+      return this.#parts.table.all().map(({ name, address, state, metadata }) => {
+        return { name, ...address, state, metadata };
+      });
+    }
     const none = new Uint8Array(0);
     const request = { type: 'pushPull', join: false, nodes: [], userState: none } as const;
     const options = { wantsReply: true, timeoutMs: this.#parts.config.limits.streamTimeoutMs };
     return new Promise((resolve, reject) => {
       this.#parts.client.exchange(at, request, options, (error, reply) => {
-        if (reply?.type === 'pushPull') return resolve(reply.nodes);
+        if (reply?.type === 'pushPull') return resolve(reply.nodes.map(listed));
         const text = `${formatAddress(at)} sent an unexpected reply`;
         reject(error ?? new GossipError('ERR_REMOTE', text));
       });
@@ -74,6 +110,7 @@ export class QueryClient {
    * Sends a query to a member that advertises support for queries.
    *
    * @param timeoutMs - for the whole answer; null for an open-ended answer
+   * @param body - at most 10,000 lines and 8 MiB
    * @returns the lines of the answer as they arrive
    * @throws GossipError if the member is unreachable, refuses, or closes the stream early
    */
@@ -81,7 +118,9 @@ export class QueryClient {
     at: Address,
     query: Query,
     timeoutMs: number | null = ANSWER_MS,
+    body: readonly AnswerLine[] = [],
   ): AsyncGenerator<AnswerLine, void> {
+    if (this.#isHere(at)) return yield* this.#parts.queries.answerHere(query, body);
     const { ports, standing } = this.#parts;
     const address = formatAddress(at);
     const fault = (what: string) => new StateError('ERR_REMOTE', `${address} ${what}`, { address });
@@ -113,8 +152,10 @@ export class QueryClient {
     const onAnswer = (reply: Uint8Array, opened: StandingStream): StandingHandlers => {
       stream = opened;
       const { refused } = readLine(new TextDecoder().decode(reply));
-      if (refused === undefined) sendKeepalive();
-      else put(fault(`refuses to answer: ${JSON.stringify(refused)}`));
+      if (refused === undefined) {
+        sendBody(opened, body);
+        sendKeepalive();
+      } else put(fault(`refuses to answer: ${JSON.stringify(refused)}`));
       return { onRecord, onClose };
     };
     const onTimeout = (): void => put(fault('did not answer in time'));
@@ -154,6 +195,11 @@ export class QueryClient {
     await this.#parts.stop();
   }
 
+  #isHere(at: Address): boolean {
+    const here = this.#here();
+    return here !== null && sameAddress(here, at);
+  }
+
   async #listen(): Promise<void> {
     const { config, ports, server } = this.#parts;
     const inbound = new Inbound(this.#parts, 'queryClient');
@@ -175,6 +221,17 @@ export class QueryClient {
         else reject(error);
       });
     });
+  }
+}
+
+function listed({ name, address, port, state, metadata }: PushPullNode): ListedNode {
+  return { name, host: hostFromBytes(address) ?? '', port, state, metadata };
+}
+
+function sendBody(stream: StandingStream, body: readonly AnswerLine[]): void {
+  const bytes = utf8(body.map((line) => `${JSON.stringify(line)}\n`).join(''));
+  for (let at = 0; at < bytes.length; at += RECORD_BYTES) {
+    stream.write([Uint8Array.of(BODY_RECORD), bytes.subarray(at, at + RECORD_BYTES)]);
   }
 }
 

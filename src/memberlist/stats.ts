@@ -1,5 +1,6 @@
 import type { NodeState } from '../codec/index.ts';
 import type { MemberlistLimits } from './config/tuning.ts';
+import type { SeedRefusal } from './join/refusals.ts';
 import type { MemberContext } from './member-context.ts';
 
 /** The result of a member's `stats()`. */
@@ -11,6 +12,8 @@ export interface MemberlistStats {
   readonly states: Readonly<Record<NodeState, number>>;
   /** The current suspects, each with its accusers. */
   readonly suspects: Readonly<Record<string, readonly string[]>>;
+  /** Seeds that refused this node at its latest attempt. Empty once it has met another member. */
+  readonly refusedBy: readonly SeedRefusal[];
   /** 0 is healthy. */
   readonly healthScore: number;
   /** Membership claims queued for gossip. */
@@ -62,6 +65,7 @@ export function collectStats(context: StatsContext): MemberlistStats {
     knownNodes: table.size,
     states,
     suspects: Object.fromEntries(suspects.map(({ name }) => [name, claims.accusersOf(name)])),
+    refusedBy: context.refusals.latest,
     healthScore: context.awareness.score,
     queuedBroadcasts,
     queuedUserBroadcasts: userQueue.length,

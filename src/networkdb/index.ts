@@ -67,5 +67,7 @@ export { resolveNetworkDBConfig } from './config.ts';
 export type { JoinNetworkWait, NetworkDBStats } from './networkdb.ts';
 export { NetworkDB } from './networkdb.ts';
 export type { AddOnReport, LocalNode } from './local-node.ts';
+export type { FailedMember } from './queries/failed-members.ts';
+export type { FileTrouble } from './queries/file-health.ts';
 export type { Inspector } from './inspector.ts';
 export { inspect } from './inspector.ts';

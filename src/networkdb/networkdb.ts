@@ -5,6 +5,7 @@ import type {
   Listener,
   Member,
   MemberlistStats,
+  MemberQueries,
   RingKeys,
   RotateKeyOptions,
   Seeds,
@@ -25,7 +26,11 @@ import type { LocalNode } from './local-node.ts';
 import { Network } from './network.ts';
 import { LOCAL_GO_LEVEL } from './peers/capabilities.ts';
 import { MembershipBridge } from './peers/membership.ts';
-import { tableAnswers } from './query-answers.ts';
+import { tableAnswers } from './queries/answers.ts';
+import type { FailedMember } from './queries/failed-members.ts';
+import { FailedMembers } from './queries/failed-members.ts';
+import type { FileTrouble } from './queries/file-health.ts';
+import { FileHealth } from './queries/file-health.ts';
 import { SeedFollower } from './seeds/seed-follower.ts';
 import { seedsFromEnvironment } from './seeds/seeds-variable.ts';
 import type { ClusterChange } from './watch/change.ts';
@@ -41,6 +46,16 @@ import type { Watch } from './watch/watch.ts';
 export interface NetworkDBStats {
   readonly membership: MemberlistStats;
   readonly tables: TableStats;
+  /** Members that failed and have not returned. */
+  readonly failed: readonly FailedMember[];
+  /** Files that could not be written, now or earlier. */
+  readonly files: readonly FileTrouble[];
+}
+
+/** What a node keeps track of for operators. */
+interface Health {
+  readonly failed: FailedMembers;
+  readonly files: FileHealth;
 }
 
 /** How to join a network. */
@@ -67,6 +82,7 @@ export class NetworkDB implements AsyncDisposable {
   readonly #engine: TableEngine;
   readonly #waiters: Waiters;
   readonly #file: TablesFile | null;
+  readonly #health: Health;
   /** Joined networks, by name. */
   readonly #networks = new Map<string, Network>();
   readonly #nameCheckMs: number;
@@ -81,7 +97,9 @@ export class NetworkDB implements AsyncDisposable {
     file: TablesFile | null,
     ports: ReturnType<typeof resolvePorts>,
     config: NetworkDBConfig,
+    health: Health,
   ) {
+    this.#health = health;
     this.#memberlist = memberlist;
     this.#engine = engine;
     this.#file = file;
@@ -93,6 +111,9 @@ export class NetworkDB implements AsyncDisposable {
     for (const name of FORWARDED_EVENTS) {
       memberlist.on(name, (...args: unknown[]) => engine.listeners.emit(name, ...(args as never)));
     }
+    memberlist.on('join', (member) => health.failed.joined(member));
+    memberlist.on('fail', (member) => health.failed.gone(member));
+    memberlist.on('leave', (member) => health.failed.gone(member));
     memberlist.on('nameConflict', ({ existing }) => {
       if (existing.isLocal) engine.refuter.suspend(NAME_CONFLICT_HOLD_MS);
     });
@@ -109,10 +130,13 @@ export class NetworkDB implements AsyncDisposable {
    */
   static async create(options: NetworkDBOptions = {}): Promise<NetworkDB> {
     const config = resolveNetworkDBConfig(options);
-    const ports = resolvePorts(options.runtime, config.memberlist.dns);
+    const given = resolvePorts(options.runtime, config.memberlist.dns);
+    const fileHealth = new FileHealth(given.files, given.clock);
+    const ports = { ...given, files: fileHealth.files };
     const nodeName = config.memberlist.nodeName ?? randomNodeName(ports.entropy);
     const membership = new MembershipBridge(nodeName, ports.clock);
     const engine = new TableEngine(ports, membership, config.tables);
+    const health = { failed: new FailedMembers(engine.state), files: fileHealth };
     const abort = (error: unknown): never => {
       engine.stop();
       throw error;
@@ -127,11 +151,14 @@ export class NetworkDB implements AsyncDisposable {
     const memberlist = await Memberlist.start(
       { ...config.memberlist, nodeName },
       { runtime: ports },
-      { ...delegatesOf(engine.events, engine.channels, goLevel), above: tableAnswers(engine) },
+      {
+        ...delegatesOf(engine.events, engine.channels, goLevel),
+        above: tableAnswers(engine, health.failed, () => db),
+      },
     ).catch(abort);
     membership.attach(memberlist);
     engine.start();
-    const db = new NetworkDB(memberlist, engine, file, ports, config);
+    const db: NetworkDB = new NetworkDB(memberlist, engine, file, ports, config, health);
     const seeds = await seedsFromEnvironment(options.runtime);
     try {
       if (seeds !== null) await db.join(seeds);
@@ -156,6 +183,11 @@ export class NetworkDB implements AsyncDisposable {
   /** This node, as packages that build on it see it. */
   get node(): LocalNode {
     return this.#engine.node;
+  }
+
+  /** Asks members about themselves, with this node's keys. For tools such as `networkdb/diagnostics`. */
+  get queries(): MemberQueries {
+    return this.#memberlist.queries;
   }
 
   /** 0 is healthy. Higher values suggest that this node itself is slow or poorly connected. */
@@ -412,7 +444,12 @@ export class NetworkDB implements AsyncDisposable {
 
   /** Sizes and counters at this moment. */
   stats(): NetworkDBStats {
-    return { membership: this.#memberlist.stats(), tables: this.#engine.stats() };
+    return {
+      membership: this.#memberlist.stats(),
+      tables: this.#engine.stats(),
+      failed: this.#health.failed.list(),
+      files: this.#health.files.list(),
+    };
   }
 
   async #leave(wait: WaitOptions): Promise<void> {

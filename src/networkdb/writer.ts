@@ -86,6 +86,16 @@ export class Writer {
     this.#gossip.publish(address, this.encode(isDeleted ? 'delete' : 'update', address, version));
   }
 
+  /** @throws StateError `ERR_VALUE_TOO_LARGE` if writing the value would */
+  checkSize(address: EntryAddress, value: Uint8Array): void {
+    const { localName: owner, options, tableClock } = this.#state;
+    checkSize(address, value.length, options.limits.maxValueBytes);
+    if (options.oversize !== 'reject') return;
+    const version = { time: tableClock.time, owner, isDeleted: false, value: keepBytes(value) };
+    const { length } = this.encode('update', address, version);
+    checkSize(address, length + RESIDUAL_BYTES, this.#gossip.eventRoomBytes);
+  }
+
   /** Encodes a new write. A tombstone gets the full retention time. */
   encode(kind: WriteKind, address: EntryAddress, { time, owner, value }: EntryVersion): Uint8Array {
     const { network, table, key } = address;

@@ -62,7 +62,15 @@ export type {
   Transport,
   TransportHandlers,
 } from './network/transport.ts';
-export { duration, isWellFormed, printable, utf8, utf8Length } from './text.ts';
+export {
+  duration,
+  isWellFormed,
+  namesChecksum,
+  printable,
+  textHash,
+  utf8,
+  utf8Length,
+} from './text.ts';
 export { VERSION } from './version.ts';
 export type { Waiter, WaitOptions } from './time/waiters.ts';
 export {

@@ -38,6 +38,20 @@ export function printable(text: string): string {
 const UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/u;
 const EACH_UNPRINTABLE = /[\p{C}\p{Zl}\p{Zp}]/gu;
 
+/** A 32-bit FNV-1a hash of the UTF-16 units. It is unkeyed, so use it only to compare. */
+export function textHash(text: string, start = 0x811c_9dc5): number {
+  let hash = start;
+  for (let i = 0; i < text.length; i += 1) hash = Math.imul(hash ^ text.charCodeAt(i), 0x0100_0193);
+  return (hash ^ (hash >>> 15)) >>> 0;
+}
+
+/** A checksum of a set of names, whatever their order. */
+export function namesChecksum(named: Iterable<{ readonly name: string }>): number {
+  let sum = 0;
+  for (const { name } of named) sum = (sum + textHash('.', textHash(name))) >>> 0;
+  return sum;
+}
+
 /** Formats a duration for display: `250 ms`, `12 s`, `3 h`. */
 export function duration(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)} ms`;

@@ -22,6 +22,8 @@ export class LoopHealth {
   lastStallAt = 0;
   /** Whether timers must keep running for stalls to be detected. Set by {@link observedClock}. */
   needsTimers = false;
+  /** The stalls that ended within the last minute. */
+  #recent: { readonly endedAt: number; readonly stallMs: number }[] = [];
   readonly #onStall: (stallMs: number, now: number) => void;
 
   /** @param onStall - called with each stall's length in milliseconds and the clock time of its end */
@@ -36,7 +38,21 @@ export class LoopHealth {
     this.lostMs += stallMs;
     this.stalls.count += 1;
     this.stalls.longestMs = Math.max(this.stalls.longestMs, stallMs);
+    this.#recent = this.#recent.filter(({ endedAt }) => ranAt - endedAt < MINUTE_MS);
+    this.#recent.push({ endedAt: ranAt, stallMs });
     this.#onStall(stallMs, ranAt);
+  }
+
+  /** The share of the last minute that was lost, from 0 to 1, and the longest stall in it. */
+  lastMinute(now: number): { readonly share: number; readonly longestMs: number } {
+    let [lostMs, longestMs] = [0, 0];
+    for (const { endedAt, stallMs } of this.#recent) {
+      const withinMs = Math.min(stallMs, endedAt - (now - MINUTE_MS));
+      if (withinMs <= 0) continue;
+      lostMs += withinMs;
+      longestMs = Math.max(longestMs, stallMs);
+    }
+    return { share: lostMs / MINUTE_MS, longestMs };
   }
 }
 
@@ -64,3 +80,4 @@ export function observedClock(clock: Clock, health: LoopHealth): Clock {
 
 /** Minimum lateness that counts as a stall. Anything less is normal jitter in a busy process. */
 const STALL_MS = 100;
+const MINUTE_MS = 60_000;

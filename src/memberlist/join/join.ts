@@ -165,6 +165,7 @@ export class Joiner {
       this.#failed(step, new TimeoutError('ERR_TIMEOUT', text, { timeoutMs: GRACE_MS }));
     }
     this.abandon();
+    this.#context.refusals.roundEnded(this.#failures);
     this.#hooks.done?.(this.#contacted, this.#failures);
   }
 }

@@ -58,6 +58,10 @@ export class LostMembers {
     if (oldest !== undefined && this.#byName.size > MAX_LOST) this.#byName.delete(oldest);
   }
 
+  get(name: string): Peer | undefined {
+    return this.#byName.get(name);
+  }
+
   delete(name: string): void {
     this.#byName.delete(name);
   }

@@ -75,7 +75,10 @@ export class Rejoin {
       this.lost.add({ name, address: { host, port } }, this.#context.ports.clock.now());
       reconnect?.wake();
     });
-    listeners.on('join', ({ name }) => this.lost.delete(name));
+    listeners.on('join', ({ name, isLocal }) => {
+      this.lost.delete(name);
+      if (!isLocal) this.#context.refusals.metMember();
+    });
     listeners.on('leave', ({ name }) => this.lost.delete(name));
     if (peersFile === null) return;
     this.#stopSaving = keepPeersFile(this.#context, peersFile, (peers) => {

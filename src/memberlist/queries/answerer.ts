@@ -2,21 +2,36 @@ import { keyFingerprint } from '../../codec/index.ts';
 import { sleep } from '../../runtime/index.ts';
 import type { KeysContext } from '../keys/cluster-keys.ts';
 import { newRotation } from '../keys/rotate-key.ts';
+import { Journal } from './journal.ts';
+import type { PathContext } from './path-tests.ts';
 import { probePaths } from './path-tests.ts';
 import type { Answerer, AnswerLine } from './query.ts';
 import type { StatusContext } from './status.ts';
 import { statusReporter } from './status.ts';
 
 /** Answers membership queries and passes all others to the layer above. */
-export function createAnswerer(context: StatusContext & KeysContext): Answerer {
-  const status = statusReporter(context);
-  return (query, signal) => {
+export function createAnswerer(context: StatusContext & KeysContext & PathContext): Answerer {
+  const journal = new Journal(context);
+  const status = statusReporter(context, journal);
+  return (query, signal, body) => {
     const { ask, members } = query;
     if (ask === 'status') return status();
+    if (ask === 'events') return journal.all();
     if (ask === 'probe') return probePaths(context, Array.isArray(members) ? members : []);
     if (ask === 'rotate') return rotate(context);
-    return context.delegates.above?.answer(query, signal) ?? null;
+    const answer = context.delegates.above?.answer(query, signal, body) ?? null;
+    return ask === 'forget' ? forget(context, String(query['name']), answer) : answer;
   };
+}
+
+/** Stops calling a failed member, after the layer above has forgotten it. */
+async function* forget(
+  { rejoin }: PathContext,
+  name: string,
+  above: ReturnType<Answerer>,
+): AsyncGenerator<AnswerLine, void> {
+  yield* (await above) ?? [];
+  rejoin.lost.delete(name);
 }
 
 /**

@@ -1,30 +1,33 @@
 import { isMember } from '../members/member.ts';
-import type { MemberRecord } from '../members/member.ts';
-import type { PingContext, StreamOutcome } from '../probe/pinger.ts';
+import type { LostMembers } from '../join/lost-members.ts';
+import type { Peer, PingContext, StreamOutcome } from '../probe/pinger.ts';
 import type { AnswerLine } from './query.ts';
 import { packetSizes } from '../probe/path-size.ts';
 
+export type PathContext = PingContext & { readonly rejoin: { readonly lost: LostMembers } };
+
 /**
  * Tests the paths to peers with small packets, a stream and full-size packets. The results never cause a
- * suspicion. Only members are contacted, a few at a time.
+ * suspicion. Only members and failed members are contacted, a few at a time.
  *
  * @param names - the members to test; other names are skipped
  */
 export async function* probePaths(
-  context: PingContext,
+  context: PathContext,
   names: readonly unknown[],
 ): AsyncGenerator<AnswerLine, void> {
-  const records = names
-    .slice(0, MAX_PROBED_MEMBERS)
-    .map((name) => context.table.get(String(name)))
-    .filter((record) => record !== undefined && isMember(record) && !record.isLocal);
+  const records = names.slice(0, MAX_PROBED_MEMBERS).flatMap((name): Peer | [] => {
+    const record = context.table.get(String(name));
+    if (record !== undefined && isMember(record)) return record.isLocal ? [] : record;
+    return context.rejoin.lost.get(String(name)) ?? [];
+  });
   for (let at = 0; at < records.length; at += CONCURRENCY) {
-    const some = records.slice(at, at + CONCURRENCY) as MemberRecord[];
+    const some = records.slice(at, at + CONCURRENCY);
     yield* await Promise.all(some.map((record) => probePath(context, record)));
   }
 }
 
-async function probePath(context: PingContext, record: MemberRecord): Promise<AnswerLine> {
+async function probePath(context: PingContext, record: Peer): Promise<AnswerLine> {
   const { maxPacketBytes, probe } = context.config;
   const ping = async (packetBytes: number | null): Promise<number | null> => {
     for (let tries = 0; tries < TRIES; tries += 1) {

@@ -1,10 +1,10 @@
-import { utf8 } from '../../runtime/index.ts';
+import { CodecError, utf8 } from '../../runtime/index.ts';
 import { messageOf } from '../warnings.ts';
 import type { MemberContext } from '../member-context.ts';
 import { callHook } from '../member-context.ts';
 import type { AcceptedStream, StandingStream } from '../streams/standing.ts';
-import type { Answer, Answerer, AnswerLine } from './query.ts';
-import { readQuery } from './query.ts';
+import type { Answer, Answerer, AnswerLine, Query } from './query.ts';
+import { BODY_RECORD, LineReader, readQuery, RECORD_BYTES } from './query.ts';
 
 /** The client that sent a query. */
 export interface Asker {
@@ -37,11 +37,25 @@ export class QueryServer {
     const over = new AbortController();
     const refusal = this.#refusalOf(asker);
     const query = refusal === null ? readQuery(greeting) : null;
-    const ask = () => query && this.#answer(query, over.signal);
+    const body = new Body();
+    const ask = () => query && this.#answer(query, over.signal, body.whole);
     const answer = callHook(this.#context, 'answer', ask, null);
     this.#context.counters.add(answer === null ? 'questions.refused' : 'questions.answered');
     const reply = answer === null ? { refused: refusal ?? UNKNOWN } : {};
-    return { answer: utf8(JSON.stringify(reply)), handlers: this.#serve(stream, answer, over) };
+    // The client may go away before it reads the answer.
+    if (answer instanceof Promise) answer.catch(() => undefined);
+    const handlers = this.#serve(stream, answer, over, body);
+    return { answer: utf8(JSON.stringify(reply)), handlers };
+  }
+
+  /** Answers a query from this process itself. */
+  async *answerHere(query: Query, body: readonly AnswerLine[]): AsyncGenerator<AnswerLine, void> {
+    const over = new AbortController();
+    try {
+      yield* (await this.#answer(query, over.signal, Promise.resolve(body))) ?? [];
+    } finally {
+      over.abort();
+    }
   }
 
   /** Aborts all answers in progress. */
@@ -60,8 +74,8 @@ export class QueryServer {
     return answered.length < MAX_OPEN_QUESTIONS ? null : 'too many queries are in progress';
   }
 
-  /** Each record from the client is a keepalive, and the first one starts the answer. */
-  #serve(stream: StandingStream, answer: ReturnType<Answerer>, over: AbortController) {
+  /** After the body, each record from the client is a keepalive. The first one starts the answer. */
+  #serve(stream: StandingStream, answer: ReturnType<Answerer>, over: AbortController, body: Body) {
     const { clock } = this.#context.ports;
     let drained: (() => void) | undefined;
     let writing: Promise<void> | undefined;
@@ -84,15 +98,37 @@ export class QueryServer {
         }
       }
     };
-    const onRecord = (): void => {
+    const onRecord = (record: Uint8Array): void => {
       if (answer === null) return;
       silence.cancel();
       silence = clock.schedule(SILENCE_MS, stop);
+      if (writing === undefined && record[0] === BODY_RECORD) return body.add(record.subarray(1));
+      body.end();
       writing ??= write(answer).catch(stop);
     };
     let silence = clock.schedule(answer === null ? REFUSED_MS : SILENCE_MS, stop);
     this.#open.set(stop, answer !== null);
     return { onRecord, onDrain: () => drained?.(), onClose: stop };
+  }
+}
+
+/** Collects the body of a query. */
+class Body {
+  end: () => void = () => undefined;
+  readonly #lines: AnswerLine[] = [];
+  readonly whole = new Promise<readonly AnswerLine[]>((resolve) => {
+    this.end = () => resolve(this.#lines);
+  });
+  readonly #reader = new LineReader();
+  #sizeBytes = 0;
+
+  /** @throws CodecError, which closes the stream */
+  add(part: Uint8Array): void {
+    this.#sizeBytes += part.length;
+    if (this.#sizeBytes > MAX_BODY_BYTES || this.#lines.length > MAX_BODY_LINES) {
+      throw new CodecError('ERR_CODEC_LIMIT', 'the body of a query is too long');
+    }
+    for (const line of this.#reader.push(part)) this.#lines.push(line);
   }
 }
 
@@ -122,7 +158,9 @@ const UNKNOWN = 'this member does not support the query';
 const MAX_OPEN_QUESTIONS = 16;
 /** Characters to batch before sending: a few hundred lines. */
 const PIECE_LENGTH = 32_768;
-const RECORD_BYTES = 65_536;
+/** Fits the longest line. */
+const MAX_BODY_BYTES = 8 * 1024 * 1024;
+const MAX_BODY_LINES = 10_000;
 /** Idle timeout. Clients send a keepalive every 10 s. */
 const SILENCE_MS = 30_000;
 /** Time for a rejected client to read the reason. */

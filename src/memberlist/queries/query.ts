@@ -12,6 +12,9 @@ import { CodecError } from '../../runtime/index.ts';
  *     <------------- {"member":"a", …} \n {"suspect":"b", …} \n
  *     <----------------------- {"end":true} \n
  *
+ * A query may have a body of JSON lines. The client sends it before its first
+ * keepalive, in records that start with the byte 1.
+ *
  * Readers ignore unknown fields and lines, so the two sides may run different versions.
  */
 
@@ -27,8 +30,16 @@ export type AnswerLine = Readonly<Record<string, unknown>>;
 /** The lines of an answer. A synchronous iterable is sent in batches, an async one line by line. */
 export type Answer = Iterable<AnswerLine> | AsyncIterable<AnswerLine>;
 
-/** Answers a query, or returns null if it is unknown. The signal aborts when the client disconnects. */
-export type Answerer = (query: Query, signal: AbortSignal) => Answer | Promise<Answer> | null;
+/**
+ * Answers a query, or returns null if it is unknown. The signal aborts when the client disconnects.
+ *
+ * A greeting could be a recording, so an answer changes nothing until `body` resolves, or it is iterated.
+ */
+export type Answerer = (
+  query: Query,
+  signal: AbortSignal,
+  body: Promise<readonly AnswerLine[]>,
+) => Answer | Promise<Answer> | null;
 
 /** The query handlers of the layer above. */
 export interface AnswersAbove {
@@ -81,6 +92,9 @@ export function readLine(text: string): AnswerLine {
   throw new CodecError('ERR_CODEC_MALFORMED', 'a line of an answer is not a JSON object');
 }
 
+/** First byte of a client's record that carries a part of the body. */
+export const BODY_RECORD = 1;
+export const RECORD_BYTES = 65_536;
 const OPENING_BRACE = 0x7b;
 /** Fits the names of a network, a table and a key, or of 50 members. */
 const MAX_QUESTION_BYTES = 32_768;

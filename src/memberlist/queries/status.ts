@@ -1,31 +1,26 @@
 import type { Clock } from '../../runtime/index.ts';
-import { formatAddress, printable, sleep, VERSION } from '../../runtime/index.ts';
+import { namesChecksum, sleep, VERSION } from '../../runtime/index.ts';
 import type { StatsContext } from '../stats.ts';
 import { collectStats } from '../stats.ts';
 import type { PingContext } from '../probe/pinger.ts';
+import { isMember } from '../members/member.ts';
+import type { Journal } from './journal.ts';
 import type { AnswerLine } from './query.ts';
 
 export type StatusContext = StatsContext & PingContext;
 
-/** Starts to record warnings. @returns the function that reports them and the member's health */
-export function statusReporter(context: StatusContext): () => Promise<Iterable<AnswerLine>> {
-  const { config, counters, delegates, events, keyring, local, loopHealth } = context;
+/** Returns the function that reports the member's health and warnings. */
+export function statusReporter(
+  context: StatusContext,
+  journal: Journal,
+): () => Promise<Iterable<AnswerLine>> {
+  const { config, counters, delegates, keyring, local, loopHealth, table } = context;
   const { clock } = context.ports;
   const startedAt = clock.now();
-  const recent: { at: number; warning: string; message: string }[] = [];
-  const keep = (warning: string, message: string): void => {
-    recent.push({ at: clock.now(), warning, message });
-    if (recent.length > MAX_WARNINGS) recent.shift();
-  };
-  events.listeners.on('warning', ({ code, message }) => keep(code, message));
-  events.listeners.on('nameConflict', ({ existing, claimed }) => {
-    const text = `the name ${existing.name} is used by both ${formatAddress(existing)} and ${formatAddress(claimed)}`;
-    keep('NAME_CONFLICT', printable(text));
-  });
   return async () => lines(await loopDelay(clock));
 
   function* lines(loopDelayMs: number): Generator<AnswerLine, void> {
-    const { healthScore, limits, members, suspects } = collectStats(context);
+    const { healthScore, limits, members, refusedBy, suspects } = collectStats(context);
     const now = clock.now();
     const { probe, gossip, suspicion } = config;
     yield {
@@ -34,8 +29,12 @@ export function statusReporter(context: StatusContext): () => Promise<Iterable<A
       uptimeMs: Math.round(now - startedAt),
       loopDelayMs: Math.round(loopDelayMs),
       stalls: { ...loopHealth.stalls, agoMs: Math.round(now - loopHealth.lastStallAt) },
+      lastMinute: loopHealth.lastMinute(now),
       healthScore,
       members,
+      membersChecksum: namesChecksum(table.all().filter(isMember)),
+      refusedBy,
+      hasLeft: !isMember(local),
       packetBytes: context.sender.packetBytes,
       traffic: {
         packetsIn: counters.get('packets.received'),
@@ -52,7 +51,7 @@ export function statusReporter(context: StatusContext): () => Promise<Iterable<A
       keys: keyring.list().map(({ fingerprint, isPrimary }) => ({ fingerprint, isPrimary })),
     };
     for (const [limit, use] of Object.entries(limits)) yield { limit, ...use };
-    for (const { at, ...warning } of recent) yield { ...warning, agoMs: Math.round(now - at) };
+    yield* journal.warnings();
     yield* Object.entries(suspects)
       .slice(0, MAX_SUSPECTS)
       .map(([suspect, by]) => ({ suspect, by }));
@@ -73,6 +72,4 @@ async function loopDelay(clock: Clock): Promise<number> {
 
 const SAMPLES = 3;
 const SAMPLE_MS = 10;
-/** The number of recent warnings kept. */
-const MAX_WARNINGS = 32;
 const MAX_SUSPECTS = 256;

@@ -43,6 +43,8 @@ export const FEATURE = {
   queries: 16,
   /** Compares tables by sums, and fetches what it lacks: see `comparison.ts`. */
   comparison: 32,
+  /** Changes entries and forgets members for operators, and reports checksums and events. */
+  operations: 2048,
 } as const;
 
 /** The bits that this version announces. */

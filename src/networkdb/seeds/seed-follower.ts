@@ -110,7 +110,17 @@ export class SeedFollower {
       return 0;
     } finally {
       this.#isContacting = false;
+      if (!this.#stop.signal.aborted) this.#reportRefusals();
     }
+  }
+
+  /** Seeds that are down are normal for the first node. Seeds that refuse it are not. */
+  #reportRefusals(): void {
+    const { refusedBy } = this.#memberlist.stats();
+    const [first] = refusedBy;
+    if (first === undefined) return;
+    const text = `this node is alone because its seeds refuse it: ${first.message}; give it the key and label of the cluster`;
+    this.#warn.seeds(text, { refusedBy });
   }
 
   /** Retries the last list of a source that does not poll, since its seeds may be reachable by now. */

@@ -1,0 +1,47 @@
+import type { GossipError } from '../../runtime/index.ts';
+
+/** A seed that answered, but would not let this node in. */
+export interface SeedRefusal {
+  /** The seed as it was given. */
+  readonly seed: string;
+  /** Why, such as a different key or label. */
+  readonly message: string;
+}
+
+/**
+ * The seeds that refuse a node which has never met a member. Such a node is not the first of a new
+ * cluster, as one is whose seeds are down: the cluster exists, and the node lacks its tables.
+ */
+export class Refusals {
+  #latest: readonly SeedRefusal[] = [];
+  #hasMet = false;
+
+  /** The refusals in the latest round of attempts; none once another member has been met. */
+  get latest(): readonly SeedRefusal[] {
+    return this.#hasMet ? [] : this.#latest;
+  }
+
+  metMember(): void {
+    this.#hasMet = true;
+  }
+
+  /** Replaces the refusals with those among the failures of one round. */
+  roundEnded(failures: readonly { readonly target: string; readonly error: GossipError }[]): void {
+    this.#latest = failures
+      .filter(({ error }) => isRefusal(error))
+      .map(({ target, error }) => ({ seed: target, message: error.message }));
+  }
+}
+
+/** The memberlist wire names a wrong key only in the text of its error. */
+function isRefusal({ code, fields }: GossipError): boolean {
+  return [code, fields['remoteText'], fields['reason']].some((cause) => CAUSES.has(cause));
+}
+
+const CAUSES = new Set<unknown>([
+  'ERR_KEY_MISMATCH',
+  'ERR_LABEL_MISMATCH',
+  'ERR_NOT_SEALED',
+  'ERR_SEALED',
+  'refused',
+]);

@@ -1,0 +1,67 @@
+import type { Clock } from '../../runtime/index.ts';
+import { formatAddress, printable } from '../../runtime/index.ts';
+import type { MemberContext } from '../member-context.ts';
+import type { AnswerLine } from './query.ts';
+
+interface Entry {
+  /** Counts from 1 in this process. */
+  readonly number: number;
+  readonly at: number;
+  /** The name of the event, or the code of a warning. */
+  readonly kind: string;
+  /** The member that the event is about, or the message of a warning. */
+  readonly text: string;
+  /** The sender or file that a warning is about. */
+  readonly about?: { readonly host?: unknown; readonly path?: unknown };
+}
+
+/** A member's latest events and warnings. They are kept apart, so that a deploy cannot push a warning out. */
+export class Journal {
+  readonly #clock: Clock;
+  readonly #events: Entry[] = [];
+  readonly #warnings: Entry[] = [];
+  #count = 0;
+
+  constructor({ events: { listeners }, ports }: Pick<MemberContext, 'events' | 'ports'>) {
+    this.#clock = ports.clock;
+    for (const kind of ['join', 'suspect', 'fail', 'leave'] as const) {
+      listeners.on(kind, ({ name }) => this.#keep(this.#events, MAX_EVENTS, { kind, text: name }));
+    }
+    listeners.on('warning', ({ code, message, fields: { host, path } }) => {
+      this.#keep(this.#warnings, MAX_WARNINGS, {
+        kind: code,
+        text: message,
+        about: { host, path },
+      });
+    });
+    listeners.on('nameConflict', ({ existing, claimed }) => {
+      const text = `the name ${existing.name} is used by both ${formatAddress(existing)} and ${formatAddress(claimed)}`;
+      this.#keep(this.#warnings, MAX_WARNINGS, { kind: 'NAME_CONFLICT', text: printable(text) });
+    });
+  }
+
+  /** The warnings, oldest first, as lines of a status. */
+  warnings(): AnswerLine[] {
+    const now = this.#clock.now();
+    return this.#warnings.map(({ at, kind, text, about }) => {
+      return { warning: kind, message: text, agoMs: Math.round(now - at), ...about };
+    });
+  }
+
+  /** Events and warnings, oldest first. */
+  all(): AnswerLine[] {
+    const now = this.#clock.now();
+    return [...this.#events, ...this.#warnings]
+      .sort((a, b) => a.number - b.number)
+      .map(({ number, at, kind, text }) => ({ number, kind, text, agoMs: Math.round(now - at) }));
+  }
+
+  #keep(list: Entry[], max: number, entry: Omit<Entry, 'number' | 'at'>): void {
+    this.#count += 1;
+    list.push({ number: this.#count, at: this.#clock.now(), ...entry });
+    if (list.length > max) list.shift();
+  }
+}
+
+const MAX_EVENTS = 100;
+const MAX_WARNINGS = 32;
