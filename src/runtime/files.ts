@@ -28,8 +28,26 @@ export interface FileStore {
   ): void;
   /** Appends to a file, creating it as owner-only. Rejects a file that other users can access. */
   append(path: string, text: string, done: (error: GossipError | null) => void): void;
-  /** Replaces a file atomically: a reader sees either the old text or the new. */
+  /**
+   * Replaces a file atomically: a reader sees either the old text or the new. If the path is a symbolic
+   * link, its target is replaced.
+   */
   write(path: string, text: string, done: (error: GossipError | null) => void): void;
+  /** Creates a lock for a file, not yet acquired. Without this method, processes must not share a file. */
+  lock?(path: string): FileLock;
+}
+
+/** The right to write a file, which one process has at a time. It ends with that process. */
+export interface FileLock {
+  /**
+   * Takes the lock if it is free, or confirms that it is still ours. Never waits for it.
+   *
+   * @param done - `kept`: nobody else has had it since the last call. `taken`: it is ours now, but the file
+   * may have changed. `busy`: another process has it
+   */
+  acquire(done: (outcome: 'kept' | 'taken' | 'busy') => void): void;
+  /** Frees the lock, if it is ours. */
+  release(done: () => void): void;
 }
 
 /**

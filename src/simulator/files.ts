@@ -1,8 +1,10 @@
-import type { Clock, FileStore, GossipError } from '../runtime/index.ts';
+import type { Clock, FileLock, FileStore, GossipError } from '../runtime/index.ts';
 
 /** An in-memory disk. Reuse it across restarts of a process to keep its files. */
 export class MemoryFiles {
   readonly #texts = new Map<string, string>();
+  /** The holder of each locked path. A process is known by its clock. */
+  readonly #locks = new Map<string, { readonly lock: FileLock; readonly clock: Clock }>();
 
   /** The text of a file; null when there is none. */
   get(path: string): string | null {
@@ -32,6 +34,30 @@ export class MemoryFiles {
           done(null);
         });
       },
+      lock: (path) => this.#lock(path, clock),
     };
+  }
+
+  /** Frees the locks of the process that runs on a clock, because it has died. @internal */
+  unlock(clock: Clock): void {
+    for (const [path, holder] of this.#locks) if (holder.clock === clock) this.#locks.delete(path);
+  }
+
+  #lock(path: string, clock: Clock): FileLock {
+    const lock: FileLock = {
+      acquire: (done) => {
+        clock.schedule(0, () => {
+          const holder = this.#locks.get(path);
+          if (holder !== undefined) return done(holder.lock === lock ? 'kept' : 'busy');
+          this.#locks.set(path, { lock, clock });
+          done('taken');
+        });
+      },
+      release: (done) => {
+        if (this.#locks.get(path)?.lock === lock) this.#locks.delete(path);
+        clock.schedule(0, done);
+      },
+    };
+    return lock;
   }
 }

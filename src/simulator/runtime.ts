@@ -66,6 +66,7 @@ class ProcessRuntime implements MemoryRuntime {
   readonly onListenerThrow: ((error: unknown) => void) | undefined;
   /** Null unless the clock is virtual. */
   readonly #view: ClockView | null;
+  readonly #disk: MemoryFiles;
 
   constructor(options: MemoryRuntimeOptions) {
     const { network, host, seed, logger = silentLogger, tellsStalls = false } = options;
@@ -77,13 +78,15 @@ class ProcessRuntime implements MemoryRuntime {
     this.entropy = seededEntropy(new SeededRandom(new SeededRandom(~seed).uint32()));
     this.transport = network.transport({ host });
     this.resolver = new MemoryResolver(this.clock, options.names ?? new MemoryNames());
-    this.files = (options.files ?? new MemoryFiles()).store(this.clock);
+    this.#disk = options.files ?? new MemoryFiles();
+    this.files = this.#disk.store(this.clock);
     this.logger = logger;
     this.onListenerThrow = options.onListenerThrow;
   }
 
   crash(): void {
     this.#view?.stop();
+    this.#disk.unlock(this.clock);
     this.transport.crash();
   }
 

@@ -6,6 +6,8 @@ import type { GossipError } from '../errors.ts';
 import { TransportError } from '../errors.ts';
 import type { FileStore, ReadingRules } from '../files.ts';
 import { fileText } from '../files.ts';
+import { NodeFileLock } from './file-lock.ts';
+import { finalPath } from './final-path.ts';
 import { systemCode } from './transport/sockets.ts';
 
 /*
@@ -19,7 +21,10 @@ import { systemCode } from './transport/sockets.ts';
  * files. Windows has no such permission bits, so nothing is rejected there.
  */
 
-/** The real file system. A write goes to a temporary file, which is then renamed over the target. */
+/**
+ * The real file system. A write goes to a temporary file, which is then renamed over the target. Symbolic
+ * links are followed on every access, and stay in place.
+ */
 export function nodeFiles(): FileStore {
   return {
     read: (path, done, how) => {
@@ -38,6 +43,7 @@ export function nodeFiles(): FileStore {
     write: (path, text, done) => {
       settle(replace(path, text), path, done);
     },
+    lock: (path) => new NodeFileLock(path),
   };
 }
 
@@ -82,7 +88,8 @@ async function appendPrivately(path: string, text: string): Promise<void> {
 }
 
 /** Syncs before renaming, so that a power failure leaves either the old file or the new one. */
-async function replace(path: string, text: string): Promise<void> {
+async function replace(named: string, text: string): Promise<void> {
+  const path = await finalPath(named);
   const beside = `${path}.new`;
   await unlink(beside).catch(ignore);
   try {

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import {
   chmodSync,
+  lstatSync,
+  mkdirSync,
   mkdtempSync,
   readFileSync,
   rmSync,
@@ -139,4 +141,23 @@ test('a log loses only its corrupt line and has its own size limit', async () =>
     assert.equal(await read({ isLog: true, maxBytes: 100 }), 'one\n\ufffd\ufffd\nthree');
     assert.equal(await read({ isLog: true, maxBytes: 10 }), 'ERR_FILE');
   });
+});
+
+test('a write goes through symbolic links, also to a file that does not exist yet', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'networkdb-files-'));
+  t.after(() => rmSync(folder, { recursive: true }));
+  const at = (path: string): string => join(folder, path);
+  const write = (path: string, text: string) =>
+    new Promise<GossipError | null>((done) => nodeFiles().write(at(path), text, done));
+  mkdirSync(at('releases/1'), { recursive: true });
+  symlinkSync('releases/1', at('current'));
+  symlinkSync('../shared', at('releases/1/tables'));
+  symlinkSync(at('target'), at('releases/shared'));
+  for (const text of ['created', 'replaced']) {
+    assert.equal(await write('current/tables', text), null);
+    assert.equal(readFileSync(at('target'), 'utf8'), text);
+    assert.ok(lstatSync(at('current/tables')).isSymbolicLink());
+  }
+  symlinkSync('loop', at('loop'));
+  assert.match((await write('loop', 'x'))?.message ?? '', /too many symbolic links/);
 });
