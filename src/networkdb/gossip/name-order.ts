@@ -1,6 +1,5 @@
 import type { Uses } from '../context.ts';
 import { FEATURE } from '../peers/capabilities.ts';
-import { isLasting } from '../store/spaces.ts';
 
 /*
  * The members of a network form a circle in name order, so nodes with the same member list see the same
@@ -8,7 +7,7 @@ import { isLasting } from '../store/spaces.ts';
  * neighbours have sent it. Random gossip alone needs about 14 copies per member to miss only one in a
  * million. With the circle, a member is missed only if both neighbours fail to reach it.
  *
- * Network-owned entries (`names.ts`) use a separate circle of the members that support them.
+ * Each space (`spaces.ts`) has its own circle of the members that hold it.
  */
 
 type Context = Uses<'clock' | 'localName' | 'nodes'>;
@@ -42,11 +41,10 @@ export function buildCircle(
 ): Circle {
   const at = participants.indexOf(localName);
   const isMember = at >= 0;
-  let peers = isMember
+  const others = isMember
     ? participants.slice(at + 1).concat(participants.slice(0, at))
     : participants;
-  if (isLasting(space))
-    peers = peers.filter((name) => nodes.announces(name, FEATURE.lastingEntries));
+  const peers = others.filter((name) => nodes.holds(name, space));
   return {
     participants,
     peers,

@@ -33,7 +33,7 @@ const MAX_VARINT_BYTES = 5;
 export const FEATURE = {
   /** Reads and honours `own_only` of a bulk sync. */
   ownOnlySync: 1,
-  /** Holds entries that belong to their network: see `names.ts`. */
+  /** Holds entries that belong to their network: see `spaces.ts`. */
   lastingEntries: 2,
   /** Takes part when the key of the cluster is rotated. */
   keyRotation: 4,
@@ -45,6 +45,8 @@ export const FEATURE = {
   comparison: 32,
   /** Changes entries and forgets members for operators, and reports checksums and events. */
   operations: 2048,
+  /** Holds entries that expire: see `spaces.ts`. */
+  expiringTables: 256,
 } as const;
 
 /** The bits that this version announces. */

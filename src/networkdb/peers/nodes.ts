@@ -1,7 +1,8 @@
 import type { Address } from '../../runtime/index.ts';
 import { formatAddress, sharedAddressText } from '../../runtime/index.ts';
+import { isExpiring, isLasting, spacesOf } from '../store/spaces.ts';
 import { sortedTexts } from '../store/text-order.ts';
-import { LOCAL_GO_LEVEL } from './capabilities.ts';
+import { FEATURE, LOCAL_GO_LEVEL } from './capabilities.ts';
 
 /*
  * The nodes of the cluster as the tables see them. A node is in exactly one of three states:
@@ -106,6 +107,17 @@ export class NodeTable {
   /** Whether the node has announced a feature, a bit of `FEATURE`. */
   announces(name: string, feature: number): boolean {
     return ((this.#records.get(name)?.features ?? 0) & feature) !== 0;
+  }
+
+  /** Whether the node's version knows the kind of entries in a space. It receives no others. */
+  holds(name: string, space: string): boolean {
+    if (isExpiring(space)) return this.announces(name, FEATURE.expiringTables);
+    return !isLasting(space) || this.announces(name, FEATURE.lastingEntries);
+  }
+
+  /** The spaces of a network that the node holds. */
+  spacesWith(name: string, network: string): string[] {
+    return spacesOf(network).filter((space) => this.holds(name, space));
   }
 
   /** Whether a bulk sync to the node may carry attachments. */

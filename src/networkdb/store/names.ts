@@ -1,5 +1,4 @@
 import { StateError, utf8Length } from '../../runtime/index.ts';
-import { isLasting } from './spaces.ts';
 
 /*
  * Names of networks, tables, channels and keys. They are sent as UTF-8 and matched exactly, so they
@@ -45,7 +44,7 @@ function problemOf(kind: NameKind, name: string, allowSlash = true): string | nu
   if (name.length * 3 > limitBytes && utf8Length(name) > limitBytes) {
     return `must have at most ${limitBytes} bytes`;
   }
-  if (kind === 'network' && isLasting(name)) return 'must not end with a zero byte';
+  if (kind === 'network' && name.endsWith('\0')) return 'must not end with a zero byte';
   if (!allowSlash && name.includes('/'))
     return 'must not contain a slash in a cluster with Go nodes';
   if (!name.isWellFormed()) return 'must be well-formed text, without lone surrogates';

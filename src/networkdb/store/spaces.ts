@@ -1,40 +1,62 @@
 /*
- * A network has two spaces of entries. Entries in the first belong to their writers and disappear with
- * them. Entries in the second belong to the network and last until deleted (`lifetime: 'network'`).
+ * A network's entries are kept in four spaces. Entries belong to their writers and disappear with them, or
+ * belong to the network and last until deleted (`lifetime: 'network'`). Either kind may also expire (`ttlMs`).
  *
- * The second space's name is the network name plus a zero byte, both here and on the wire. Users cannot
- * join a network with such a name. So everything keyed by network name (index, gossip, streams) works for
- * both spaces. A member is in the second space if it is on the network and announces
- * `FEATURE.lastingEntries`. No other member receives those entries.
+ *   zero bytes after the network's name    0         1           2                   3
+ *   entries                                owned     lasting     lasting, expiring   owned, expiring
+ *
+ * These names are used here and on the wire. Users cannot join a network whose name ends with a zero byte,
+ * so everything keyed by network name (index, gossip, streams) works for all spaces. A member of the network
+ * receives only the spaces whose features it announces: see `NodeTable.holds`.
  */
-
-const LASTING_END = '\0';
 
 /** How long an entry lives: as long as its owner, or as long as its network. */
 export type TableLifetime = 'owner' | 'network';
+
+export const SPACES_PER_NETWORK = 4;
 
 /** Base reaper time for permanent tombstones. One is added per 65,536 events, to order them by age. */
 const NEVER = 2 ** 52;
 const EVENTS_PER_STEP = 65_536;
 
-/** Returns the name of a network's space for the given lifetime. */
-export function spaceOf(network: string, lifetime: TableLifetime): string {
-  return lifetime === 'network' ? network + LASTING_END : network;
+/** Returns the name of a network's space for a kind of table. */
+export function spaceOf(network: string, lifetime: TableLifetime, expires = false): string {
+  if (lifetime === 'network') return network + (expires ? '\0\0' : '\0');
+  return expires ? `${network}\0\0\0` : network;
 }
 
-/** Both spaces of a network. */
+/** All spaces of a network. */
 export function spacesOf(network: string): readonly string[] {
-  return [network, network + LASTING_END];
+  return [network, `${network}\0`, `${network}\0\0`, `${network}\0\0\0`];
+}
+
+/** The spaces of a network whose entries have a lifetime. */
+export function spacesFor(network: string, lifetime: TableLifetime): readonly string[] {
+  return [spaceOf(network, lifetime), spaceOf(network, lifetime, true)];
 }
 
 /** Whether the entries of a space belong to the network. */
 export function isLasting(space: string): boolean {
-  return space.charCodeAt(space.length - 1) === 0;
+  const zeros = zerosOf(space);
+  return zeros === 1 || zeros === 2;
+}
+
+/** Whether the entries of a space have deadlines. */
+export function isExpiring(space: string): boolean {
+  return zerosOf(space) >= 2;
 }
 
 /** Returns the name of the network that a space belongs to. */
 export function networkOf(space: string): string {
-  return isLasting(space) ? space.slice(0, -LASTING_END.length) : space;
+  const zeros = zerosOf(space);
+  return zeros === 0 ? space : space.slice(0, -zeros);
+}
+
+function zerosOf(space: string): number {
+  let zeros = 0;
+  while (zeros < 3 && zeros < space.length && space.charCodeAt(space.length - 1 - zeros) === 0)
+    zeros += 1;
+  return zeros;
 }
 
 /**

@@ -11,6 +11,7 @@ import {
 import type { Uses } from '../context.ts';
 import { FEATURE } from '../peers/capabilities.ts';
 import { isValidName } from '../store/names.ts';
+import { SPACES_PER_NETWORK } from '../store/spaces.ts';
 import { comparisonBytes } from './compare/client.ts';
 import { isInOrder, PARTS } from './compare/ranges.ts';
 import { OrderedCompletions } from './ordered-completions.ts';
@@ -192,7 +193,7 @@ export class BulkSync {
     }
     // A summary is checked in one event loop turn, so it may be no larger than `summaryFor` makes it.
     const usable = summary.filter(({ ranges }) => ranges.length <= PARTS + 2 && isInOrder(ranges));
-    this.#queueAnswer({ peer, networks, scope, summary: usable.slice(0, 2) });
+    this.#queueAnswer({ peer, networks, scope, summary: usable.slice(0, SPACES_PER_NETWORK) });
   }
 
   /** Fails our requests to a peer after one of its messages was dropped from a full queue. */

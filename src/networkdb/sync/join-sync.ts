@@ -1,7 +1,7 @@
 import type { Timer } from '../../runtime/index.ts';
 import { shuffle } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
-import { spaceOf } from '../store/spaces.ts';
+import { isLasting } from '../store/spaces.ts';
 import type { BulkSync } from './bulk-sync.ts';
 import type { TableComparison } from './compare/comparison.ts';
 import { summarizeOwners, summarizeSpace } from './compare/ranges.ts';
@@ -170,10 +170,11 @@ export class JoinSync {
       end(false);
     });
     const request = comparison.client.open(({ spaces }) => end(spaces.length === 0));
-    request.send(peer, [
-      summarizeOwners(state.store, this.#network, [peer, state.localName]),
-      summarizeSpace(state.store, spaceOf(this.#network, 'network')),
-    ]);
+    const sumsOf = (space: string) =>
+      isLasting(space)
+        ? summarizeSpace(state.store, space)
+        : summarizeOwners(state.store, space, [peer, state.localName]);
+    request.send(peer, state.nodes.spacesWith(peer, this.#network).map(sumsOf));
   }
 
   #request(peer: string): void {

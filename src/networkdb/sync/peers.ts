@@ -27,6 +27,11 @@ export function sharedNetworks({ attachments }: Context, peer: string): string[]
   return theirs.filter((name) => attachments.joined(name) !== undefined);
 }
 
+/** The spaces that are compared with a peer. */
+export function comparedSpaces(state: Context, peer: string): string[] {
+  return comparedNetworks(state, peer).flatMap((name) => state.nodes.spacesWith(peer, name));
+}
+
 /** The shared networks whose initial sync has ended. Only those are compared. */
 export function comparedNetworks(state: Context, peer: string): string[] {
   return sharedNetworks(state, peer).filter((name) => state.attachments.joined(name)?.isSynced);

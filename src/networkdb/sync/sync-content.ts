@@ -1,9 +1,8 @@
 import type { BulkSyncWriter, ComparedSpace, KeptTableEvent } from '../../codec/index.ts';
 import { encodeNetworkEvent, GOSSIP_TYPE, wrapGossip } from '../../codec/index.ts';
 import type { Uses } from '../context.ts';
-import { FEATURE } from '../peers/capabilities.ts';
 import type { OwnerGroup, StoredEntry } from '../store/entry.ts';
-import { isLasting, spaceOf } from '../store/spaces.ts';
+import { isLasting, networkOf } from '../store/spaces.ts';
 import {
   boundsOf,
   entriesIn,
@@ -24,7 +23,7 @@ import {
  * newer one in its relay queue. It learns them from push/pull and gossip instead. The exception is a
  * returning member, whose attachments it has dropped: they are resent with its entries (`go-peers.ts`).
  *
- * Network-owned entries (`names.ts`) have no owner to send them. So unless there are many, every answer
+ * Network-owned entries (`spaces.ts`) have no owner to send them. So unless there are many, every answer
  * includes all of them, even with the `own` scope. A joiner then has whatever any responder had.
  *
  * A request for a member's own entries may carry a summary: the sums of what the requester already holds.
@@ -58,16 +57,14 @@ export interface SyncContent {
 }
 
 /** Summarizes what we hold of the entries that a peer would send for the scope `own`. */
-export function summaryFor({ store }: Context, peer: string, network: string): ComparedSpace[] {
-  const summary: ComparedSpace[] = [];
-  if (store.findGroup(network, peer) !== undefined) {
+export function summaryFor(state: Context, peer: string, network: string): ComparedSpace[] {
+  const { nodes, store } = state;
+  return nodes.spacesWith(peer, network).flatMap((name) => {
+    if (isLasting(name)) return store.sizeOf([name]) > 0 ? [summarizeSpace(store, name)] : [];
+    if (store.findGroup(name, peer) === undefined) return [];
     const range = rangeOfOwner(peer);
-    const ranges = [rangeTo(range.after, 'same'), ...split(store, network, range)];
-    summary.push({ name: network, ranges });
-  }
-  if (store.sizeOf([spaceOf(network, 'network')]) > 0)
-    summary.push(summarizeSpace(store, spaceOf(network, 'network')));
-  return summary;
+    return [{ name, ranges: [rangeTo(range.after, 'same'), ...split(store, name, range)] }];
+  });
 }
 
 /** Walks the selected entries and writes them into chunks. */
@@ -116,7 +113,8 @@ export class SyncWalk {
       const { group } = entry;
       let bytes = 0;
       if (group.state !== 'gone') {
-        if (!attached.has(group)) bytes += this.#addAttachment(chunk, group.network, group.owner);
+        if (!attached.has(group) && !isLasting(group.network))
+          bytes += this.#addAttachment(chunk, networkOf(group.network), group.owner);
         attached.add(group);
         bytes += chunk.addTableEvent(eventOf(this.#state, entry));
       }
@@ -169,18 +167,17 @@ function select(state: Context, content: SyncContent): Iterable<StoredEntry>[] {
     store.snapshot({ network }).map(({ entries }) => entries.range());
   const sumsOf = (space: string) => summary.find(({ name }) => name === space);
   if (entries !== undefined) return [entries];
+  const spaces = networks.flatMap((network) => nodes.spacesWith(peer, network));
+  const [owned, lasting] = [spaces.filter((space) => !isLasting(space)), spaces.filter(isLasting)];
   if (owners !== undefined)
-    return networks.flatMap((network) => owners.map((owner) => ofOwner(network, owner)));
-  const parts = networks.flatMap((network): Iterable<StoredEntry>[] => {
-    if (scope === 'all') return ofAll(network);
-    const sums = sumsOf(network);
-    return [sums === undefined ? ofOwner(network, localName) : differingEntries(state, sums)];
+    return owned.flatMap((space) => owners.map((owner) => ofOwner(space, owner)));
+  const parts = owned.flatMap((space): Iterable<StoredEntry>[] => {
+    if (scope === 'all') return ofAll(space);
+    const sums = sumsOf(space);
+    return [sums === undefined ? ofOwner(space, localName) : differingEntries(state, sums)];
   });
-  if (!nodes.announces(peer, FEATURE.lastingEntries)) return parts;
-  const isFew =
-    !isRequest &&
-    store.sizeOf(networks.map((name) => spaceOf(name, 'network'))) <= MAX_LASTING_IN_EVERY_ANSWER;
-  for (const space of networks.map((network) => spaceOf(network, 'network'))) {
+  const isFew = !isRequest && store.sizeOf(lasting) <= MAX_LASTING_IN_EVERY_ANSWER;
+  for (const space of lasting) {
     const theirs = sumsOf(space)?.ranges[0];
     if (theirs !== undefined && hasSum(theirs, store.sumOf(space))) continue;
     parts.push(isFew || scope === 'all' ? concat(ofAll(space)) : ofOwner(space, localName));

@@ -103,7 +103,12 @@ export async function flush(
     const now = result();
     if (isEnough(now)) return waiter.resolve(now);
     const sums = spacesOf(network).map((space) => summarizeOwners(store, space, [localName], time));
-    for (const peer of now.missing) if (compares(state, peer)) request.send(peer, sums);
+    for (const peer of now.missing)
+      if (compares(state, peer))
+        request.send(
+          peer,
+          sums.filter(({ name }) => state.nodes.holds(peer, name)),
+        );
     timer = clock.schedule(backoffMs, () => ask(Math.min(2 * backoffMs, MAX_BACKOFF_MS)));
   };
   const limit = clock.schedule(timeoutMs, () => {

@@ -5,10 +5,10 @@ import type { Uses } from '../../context.ts';
 import type { StoredEntry } from '../../store/entry.ts';
 import { encodeSum } from '../../store/sums.ts';
 import type { BulkSync } from '../bulk-sync.ts';
-import { comparedNetworks, compares, comparingOn } from '../peers.ts';
+import { comparedNetworks, comparedSpaces, compares, comparingOn } from '../peers.ts';
 import type { Route } from './client.ts';
 import { ComparisonClient } from './client.ts';
-import { isInOrder, sumOfNetworks } from './ranges.ts';
+import { isInOrder, sumOfSpaces } from './ranges.ts';
 import { Repair } from './repair.ts';
 import { ComparisonServer } from './server.ts';
 
@@ -113,7 +113,7 @@ export class TableComparison {
     const state = this.#state;
     if (!compares(state, peer)) return NO_BYTES;
     this.#sampleClock();
-    const sum = sumOfNetworks(state.store, comparedNetworks(state, peer));
+    const sum = sumOfSpaces(state.store, comparedSpaces(state, peer));
     return sum.hashA === 0 && sum.hashB === 0 ? EMPTY_SUM : encodeSum(sum);
   }
 

@@ -5,7 +5,7 @@ import type { Sum } from '../../store/sums.ts';
 import { isSameSum } from '../../store/sums.ts';
 import { compares, comparingOn, othersOn } from '../peers.ts';
 import type { ComparisonClient, Request } from './client.ts';
-import { summarizeSpace, sumOfNetworks } from './ranges.ts';
+import { summarizeSpace, sumOfSpaces } from './ranges.ts';
 
 /*
  * Detects that all members of a network hold the same entries. When the local checksum and the member
@@ -78,7 +78,7 @@ export class ConvergenceMonitor {
       const isCurrent =
         state.attachments.joined(network)?.isSynced === true &&
         state.attachments.participants(network) === poll.members &&
-        isSameSum(poll.sum, sumOfNetworks(state.store, [network]));
+        isSameSum(poll.sum, sumOfSpaces(state.store, spacesOf(network)));
       if (!isCurrent) this.#discard(network);
       else if (poll.waiting.size > 0) budget -= this.#ask(network, poll, budget);
       else if (poll.isReported !== true) {
@@ -99,20 +99,23 @@ export class ConvergenceMonitor {
     const request = this.#client.open(({ node, spaces }) => {
       if (spaces.length === 0) waiting.delete(node);
     });
-    const sum = sumOfNetworks(store, [network]);
+    const sum = sumOfSpaces(store, spacesOf(network));
     this.#polls.set(network, { sum, members: attachments.participants(network), request, waiting });
   }
 
   /** @returns the number of requests sent, at most `budget` */
   #ask(network: string, poll: Poll, budget: number): number {
-    const { clock, store } = this.#state;
+    const { clock, nodes, store } = this.#state;
     const due = [...poll.waiting].filter(([, { dueAt }]) => dueAt <= clock.now()).slice(0, budget);
     if (due.length === 0) return 0;
     const sums = spacesOf(network).map((space) => summarizeSpace(store, space));
     for (const [peer, retry] of due) {
       retry.attempts += 1;
       retry.dueAt = clock.now() + Math.min(TICK_MS * 2 ** retry.attempts, MAX_BACKOFF_MS);
-      poll.request.send(peer, sums);
+      poll.request.send(
+        peer,
+        sums.filter(({ name }) => nodes.holds(peer, name)),
+      );
     }
     this.#polls.delete(network);
     this.#polls.set(network, poll);

@@ -3,7 +3,6 @@ import { MAX_COMPARED_IDS } from '../../../codec/index.ts';
 import type { Place, Span } from '../../store/entry-pages.ts';
 import { comparePlaces, countLeading, FIRST_PLACE, LAST_PLACE } from '../../store/entry-pages.ts';
 import type { OwnerGroup, StoredEntry } from '../../store/entry.ts';
-import { spacesOf } from '../../store/spaces.ts';
 import type { EntryStore } from '../../store/store.ts';
 import type { Sum } from '../../store/sums.ts';
 import { addSum, noSum } from '../../store/sums.ts';
@@ -63,10 +62,10 @@ export function measure(
   return { size, sum };
 }
 
-/** The sum of all entries in some networks. */
-export function sumOfNetworks(store: EntryStore, networks: readonly string[]): Sum {
+/** The sum of all entries in some spaces. */
+export function sumOfSpaces(store: EntryStore, spaces: readonly string[]): Sum {
   const sum = noSum();
-  for (const space of networks.flatMap(spacesOf)) addSum(sum, store.sumOf(space));
+  for (const space of spaces) addSum(sum, store.sumOf(space));
   return sum;
 }
 

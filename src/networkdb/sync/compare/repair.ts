@@ -3,8 +3,7 @@ import { MAX_COMPARED_IDS, MAX_COMPARED_RANGES } from '../../../codec/index.ts';
 import type { Timer } from '../../../runtime/index.ts';
 import { sample } from '../../../runtime/index.ts';
 import type { Uses } from '../../context.ts';
-import { spacesOf } from '../../store/spaces.ts';
-import { comparedNetworks } from '../peers.ts';
+import { comparedSpaces } from '../peers.ts';
 import type { ComparisonClient, Request } from './client.ts';
 import {
   boundsOf,
@@ -96,7 +95,7 @@ export class Repair {
 
   start(): void {
     const { counters, random, store } = this.#state;
-    const spaces = comparedNetworks(this.#state, this.peer).flatMap(spacesOf);
+    const spaces = comparedSpaces(this.#state, this.peer);
     if (spaces.length > 0) counters.add('tables.comparisons.begun');
     this.#ask(
       sample(random, spaces, MAX_COMPARED_RANGES).map((name) => summarizeSpace(store, name)),
