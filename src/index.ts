@@ -48,6 +48,8 @@ export type {
   LocalNode,
   MemberLag,
   MembersForOptions,
+  LaneStats,
+  LinkStats,
   MessagesLost,
   Network,
   NetworkDBEventMap,

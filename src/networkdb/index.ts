@@ -3,6 +3,7 @@ export type { ChannelMessage } from './channels/channel-feed.ts';
 export type { MessagesLost } from './channels/channels.ts';
 export type { ChannelWatchOptions } from './channels/channel.ts';
 export { Channel } from './channels/channel.ts';
+export type { LaneStats, LinkStats } from './links/link-stats.ts';
 export type {
   Change,
   ClusterChange,

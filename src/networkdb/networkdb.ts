@@ -152,7 +152,7 @@ export class NetworkDB implements AsyncDisposable {
       { ...config.memberlist, nodeName },
       { runtime: ports },
       {
-        ...delegatesOf(engine.events, engine.channels, goLevel),
+        ...delegatesOf(engine.events, engine, goLevel),
         above: tableAnswers(engine, health.failed, () => db),
       },
     ).catch(abort);

@@ -4,8 +4,9 @@ import {
   RecordSealer,
   STANDING_SECRET_BYTES,
   standingKeys,
+  standingSecret,
 } from '../../codec/index.ts';
-import type { StandingMessage } from '../../codec/index.ts';
+import type { RecordKey, StandingMessage } from '../../codec/index.ts';
 import type { Address, StreamConnection, StreamHandlers } from '../../runtime/index.ts';
 import { CodecError } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
@@ -25,8 +26,8 @@ import type { StreamClient } from './stream-client.ts';
  *     <----------------------------- standing: secret, answer
  *     records <---------------------------------------> records
  *
- * After a keyring change, a stream closes instead of carrying its next record. The layer above then
- * reopens it under the current key.
+ * After a keyring change, or when its own key is spent, a stream closes instead of carrying its next record.
+ * The layer above then reopens it under the current key. So no stream outlives the key that opened it.
  */
 
 interface Context extends MemberContext {
@@ -101,7 +102,7 @@ export class StandingStreams {
   }
 
   /** Returns our end of the stream, and a function that makes the connection's handlers from those for records. */
-  #seal(connection: StreamConnection, sealKey: Uint8Array, openKey: Uint8Array, node?: string) {
+  #seal(connection: StreamConnection, sealKey: RecordKey, openKey: RecordKey, node?: string) {
     const { counters, keyring, ports, prober } = this.#context;
     const sealer = new RecordSealer(sealKey);
     const opener = new RecordOpener(openKey);
@@ -109,7 +110,7 @@ export class StandingStreams {
     const ringKeys = keyring.entries();
     const mayCarry = (): boolean => {
       if (!this.#open.has(end)) return false;
-      if (keyring.entries() === ringKeys) return true;
+      if (keyring.entries() === ringKeys && !sealer.isSpent) return true;
       // Unlike `close`, this notifies the layer above.
       connection.destroy();
       return false;
@@ -161,9 +162,7 @@ export class StandingStreams {
   }
 
   #newSecret(): Uint8Array {
-    const secret = new Uint8Array(STANDING_SECRET_BYTES);
-    this.#context.ports.entropy.fill(secret);
-    return secret;
+    return standingSecret((bytes) => this.#context.ports.entropy.fill(bytes));
   }
 }
 

@@ -15,6 +15,7 @@ import { LargeEventSender } from '../gossip/large-events.ts';
 import { EarlyEvents } from '../inbound/early-events.ts';
 import { replay } from '../inbound/handlers.ts';
 import { Inbound } from '../inbound/inbound.ts';
+import { Links } from '../links/links.ts';
 import type { LocalNode } from '../local-node.ts';
 import { localNode } from '../local-node.ts';
 import type { EnginePorts } from '../node-services.ts';
@@ -49,6 +50,7 @@ export class TableEngine {
   readonly node: LocalNode;
   readonly listeners: Listeners<NetworkDBEventMap>;
   readonly vacancies: Vacancies;
+  readonly links: Links;
   readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
   readonly convergence: ConvergenceMonitor;
@@ -83,6 +85,7 @@ export class TableEngine {
       state.onListenerThrow?.(error);
     });
     this.vacancies = new Vacancies(state);
+    this.links = new Links(state);
     this.bulkSync = new BulkSync(state);
     this.comparison = new TableComparison(state, this.bulkSync);
     this.convergence = new ConvergenceMonitor(state, this.comparison.client);
@@ -131,6 +134,7 @@ export class TableEngine {
     this.reaper.stop();
     this.convergence.stop();
     this.bulkSync.stop();
+    this.links.stop();
     this.channels.stop();
     // After the parts, whose last callbacks may still queue sliced work.
     const { life, slices, waiters, watches } = this.state;

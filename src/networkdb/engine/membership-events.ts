@@ -1,4 +1,4 @@
-import { equalBytes, NO_BYTES, sharedBytes } from '../../codec/index.ts';
+import { equalBytes, isLinkGreeting, NO_BYTES, sharedBytes } from '../../codec/index.ts';
 import type { Member, MemberlistDelegates, UserDelegate } from '../../memberlist/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { sameAddress, sharedAddress } from '../../runtime/index.ts';
@@ -8,6 +8,7 @@ import { attachmentSum, localPushPull } from '../inbound/attachment-exchange.ts'
 import type { HandlerParts } from '../inbound/handlers.ts';
 import { replay } from '../inbound/handlers.ts';
 import type { Inbound } from '../inbound/inbound.ts';
+import type { Links } from '../links/links.ts';
 import { announces, encodeCapabilities, FEATURE, LOCAL_FEATURES } from '../peers/capabilities.ts';
 import type { NodeRecord } from '../peers/nodes.ts';
 import type { Vacancies } from '../peers/vacancies.ts';
@@ -21,6 +22,7 @@ import type { SyncRounds } from '../sync/sync-rounds.ts';
 export interface EngineParts extends HandlerParts {
   readonly state: TableContext;
   readonly inbound: Inbound;
+  readonly links: Links;
   readonly channels: Channels;
   readonly rounds: SyncRounds;
   readonly vacancies: Vacancies;
@@ -78,7 +80,7 @@ export function membershipHandler(parts: EngineParts): MembershipHandler {
 /** @param goLevel - the Go NetworkDB level to announce in our metadata, or null if no Go node reads it */
 export function delegatesOf(
   events: MembershipHandler,
-  channels: Channels,
+  { links, channels }: Pick<EngineParts, 'links' | 'channels'>,
   goLevel: number | null,
 ): MemberlistDelegates {
   return {
@@ -87,7 +89,8 @@ export function delegatesOf(
       ackPayload: (asker) => events.probedBy(asker),
       onPingComplete: ({ name }, _roundTripMs, payload) => events.probeAnswered(name, payload),
     },
-    standing: channels.inbox.accept,
+    standing: (greeting, stream) =>
+      (isLinkGreeting(greeting) ? links : channels.inbox).accept(greeting, stream),
     observer: {
       onJoin: (member, startId) => events.nodeJoined(clusterNode(member, startId)),
       onLeave: (member, startId) => events.nodeGone(clusterNode(member, startId)),
@@ -112,6 +115,7 @@ function nodeJoined(parts: EngineParts, node: ClusterNode): void {
     state.replica.renew(known, node);
     known.isMember = true;
     if (known.state === 'active') return;
+    parts.links.memberBack(node.name);
     if (isRestart) state.replica.restart(node.name);
     state.replica.activate(known);
     state.logger.info({ node: node.name }, 'tables: node is back');
@@ -145,6 +149,7 @@ function nodeGone(parts: EngineParts, node: ClusterNode): void {
     state.replica.fail(record);
   }
   state.logger.info({ node: node.name, state: record.state }, 'tables: node is gone');
+  parts.links.memberGone(node.name, record.state === 'left');
   bulkSync.peerGone(node.name);
   parts.comparison.peerGone(node.name);
   parts.gossip.streams.peerGone(node.name);

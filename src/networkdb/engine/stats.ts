@@ -2,6 +2,7 @@ import type { LimitUse } from '../../memberlist/index.ts';
 import type { SliceCounts } from '../../runtime/index.ts';
 import type { TableLimits } from '../config.ts';
 import type { LargeEventSender } from '../gossip/large-events.ts';
+import type { LinkStats } from '../links/link-stats.ts';
 import { spacesOf } from '../store/spaces.ts';
 import type { MemberLag } from '../sync/compare/lag.ts';
 import type { PeerSyncStats } from '../sync/sync-stats.ts';
@@ -42,6 +43,8 @@ export interface TableStats {
    * fails or leaves. Go members and members on the first release are never checked.
    */
   readonly lag: Readonly<Record<string, MemberLag>>;
+  /** What waits to be sent on each link, by member. Members of release 0.2 and earlier have no links. */
+  readonly links: Readonly<Record<string, LinkStats>>;
   readonly slices: SliceCounts;
   readonly clocks: { readonly table: number; readonly network: number };
   /** Event counts since startup, by name. */
@@ -110,6 +113,7 @@ export function collectStats(parts: EngineParts, largeEvents: LargeEventSender):
     pendingSyncs: bulkSync.pendingCount,
     peerSyncs: bulkSync.peerSyncs.snapshot(),
     lag: parts.comparison.server.lag.snapshot(),
+    links: parts.links.stats(),
     slices: state.slices.counts(),
     clocks: { table: state.tableClock.time, network: state.networkClock.time },
     counters: state.counters.snapshot(),

@@ -47,6 +47,8 @@ export const FEATURE = {
   operations: 2048,
   /** Holds entries that expire: see `spaces.ts`. */
   expiringTables: 256,
+  /** Accepts links, and uses them for channels and services. */
+  links: 64,
 } as const;
 
 /** The bits that this version announces. */

@@ -14,7 +14,7 @@ import {
 } from '../../../src/codec/index.ts';
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
-const KEY = new Uint8Array(32).fill(5);
+const KEY = { bytes: new Uint8Array(32).fill(5), version: 2 } as const;
 const joined = (parts: readonly Uint8Array[]): Uint8Array => new Uint8Array(Buffer.concat(parts));
 
 test('a batch round-trips its messages, including empty ones', () => {
@@ -105,5 +105,5 @@ test('each direction and each pair of secrets has a key of its own', () => {
   const [a, b] = [new Uint8Array(32).fill(1), new Uint8Array(32).fill(2)];
   const keys = [standingKeys(a, b), standingKeys(b, a), standingKeys(a, a)];
   const all = keys.flatMap(({ ofDialler, ofAcceptor }) => [ofDialler, ofAcceptor]);
-  assert.equal(new Set(all.map((key) => Buffer.from(key).toString('hex'))).size, 6);
+  assert.equal(new Set(all.map((key) => Buffer.from(key.bytes).toString('hex'))).size, 6);
 });

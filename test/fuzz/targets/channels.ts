@@ -28,7 +28,7 @@ const batches = [
   ...pieceBatches(place, utf8('large '.repeat(300))).map(joined),
 ];
 const greeting = { from: 'n1', to: 'n2', process: new Uint8Array(8).fill(3), session: 2 };
-const key = new Uint8Array(32).fill(9);
+const key = { bytes: new Uint8Array(32).fill(9), version: 2 } as const;
 
 const { BROADCAST, ADAPTER_CLOSE } = MessageType;
 const opts = { rooms: ['a'], except: [], flags: {} };

@@ -1,0 +1,52 @@
+import { ByteWriter } from '../bytes/byte-writer.ts';
+import { NO_BYTES } from '../bytes/bytes.ts';
+import { CopyingReader } from '../bytes/protobuf.ts';
+import { encodeText } from '../bytes/text.ts';
+import { asCodecError, malformedError } from '../errors.ts';
+import { requireName } from '../field-checks.ts';
+import { readCount } from './records.ts';
+
+/*
+ * Both ends of a link introduce themselves in the handshake of each of its connections:
+ *
+ *   "L" | from | to | process | serial        names with their lengths; numbers and lengths as varints
+ *
+ * Bytes after these are ignored, so that later releases can add fields.
+ */
+
+const MARK = 0x4c;
+
+/** One end of a link. An end that has forgotten the link comes back with another `serial`. */
+export interface LinkGreeting {
+  readonly from: string;
+  /** The intended member. Another node may have taken over its address. */
+  readonly to: string;
+  /** A random number that identifies the process. */
+  readonly process: number;
+  /** Counts the links of that process. */
+  readonly serial: number;
+}
+
+/** Whether a standing stream is opened for a link, and not for a query or the channels of release 0.2. */
+export function isLinkGreeting(bytes: Uint8Array): boolean {
+  return bytes[0] === MARK;
+}
+
+export function encodeLinkGreeting({ from, to, process, serial }: LinkGreeting): Uint8Array {
+  const out = new ByteWriter(NO_BYTES).byte(MARK);
+  for (const name of [from, to].map(encodeText)) out.varint(name.length).put(name);
+  return out.varint(process).varint(serial).finish();
+}
+
+/** @throws CodecError */
+export function decodeLinkGreeting(bytes: Uint8Array): LinkGreeting {
+  if (!isLinkGreeting(bytes)) throw malformedError('not the greeting of a link');
+  try {
+    const reader = new CopyingReader(bytes).reset(bytes, 1);
+    const from = requireName(reader.stringVerify());
+    const to = requireName(reader.stringVerify());
+    return { from, to, process: readCount(reader), serial: readCount(reader) };
+  } catch (error) {
+    throw asCodecError('link greeting', error);
+  }
+}

@@ -1,0 +1,182 @@
+import type { LinkGreeting } from '../../codec/index.ts';
+import { decodeLinkGreeting, encodeLinkGreeting } from '../../codec/index.ts';
+import type { AcceptedStream, StandingHandlers, StandingStream } from '../../memberlist/index.ts';
+import type { Timer } from '../../runtime/index.ts';
+import { CodecError } from '../../runtime/index.ts';
+import type { Uses } from '../context.ts';
+
+/*
+ * The connections under one link. Either end dials when it has something to send and no connection. If both
+ * dial at once, both connections stay: each end reads both and writes to its newer one. Frames carry their
+ * numbers, so the ends need not agree on one.
+ *
+ * The dialler writes first. Until then the acceptor ignores the connection, which may be an abandoned dial.
+ */
+
+type Context = Uses<'clock' | 'counters' | 'life' | 'membership'>;
+
+/** What the connections tell their link. */
+export interface ConnectionEvents {
+  /** There is a new connection to write to. @param former - the other end until now, if it has changed */
+  opened(peer: LinkGreeting, former: LinkGreeting | null): void;
+  record(record: Uint8Array): void;
+  writable(): void;
+  dialFailed(): void;
+  /** Whether the link has something to send. */
+  isNeeded(): boolean;
+}
+
+/** Dials, accepts and replaces the connections of one link. */
+export class Connections {
+  readonly #state: Context;
+  readonly #own: LinkGreeting;
+  readonly #events: ConnectionEvents;
+  readonly #streams: Record<Side, StandingStream | null> = { dialled: null, accepted: null };
+  /** Accepted streams that have not carried a record, oldest first. */
+  readonly #unproven = new Set<StandingStream>();
+  #peer: LinkGreeting | null = null;
+  #current: StandingStream | null = null;
+  #isBackedUp = false;
+  #cancelDial: (() => void) | null = null;
+  #retry: Timer | null = null;
+  #dialledAt = -Infinity;
+
+  constructor(state: Context, own: LinkGreeting, events: ConnectionEvents) {
+    this.#state = state;
+    this.#own = own;
+    this.#events = events;
+  }
+
+  get isOpen(): boolean {
+    return this.#current !== null;
+  }
+
+  get isWritable(): boolean {
+    return this.#current !== null && !this.#isBackedUp;
+  }
+
+  write(record: Uint8Array): void {
+    if (this.#current?.write([record]) === false) this.#isBackedUp = true;
+  }
+
+  /** Dials unless there is a connection or an attempt. Attempts keep a distance. */
+  connect(): void {
+    if (this.#current !== null || this.#cancelDial !== null || this.#retry !== null) return;
+    const waitMs = this.#dialledAt + RETRY_MS - this.#state.clock.now();
+    if (waitMs <= 0) return this.#dial();
+    this.#retry = this.#state.life.after(waitMs, () => {
+      this.#retry = null;
+      if (this.#current === null && this.#events.isNeeded()) this.#dial();
+    });
+  }
+
+  accept(peer: LinkGreeting, stream: StandingStream): AcceptedStream {
+    const known = this.#peer;
+    const [oldest] = this.#unproven.add(stream);
+    if (this.#unproven.size > MAX_UNPROVEN && oldest !== undefined) {
+      this.#unproven.delete(oldest);
+      oldest.close();
+    }
+    const handlers = this.#handlersOf(stream);
+    const onRecord = (record: Uint8Array): void => {
+      if (this.#unproven.delete(stream) && !this.#adopt('accepted', stream, peer, known)) return;
+      handlers.onRecord(record);
+    };
+    return { answer: encodeLinkGreeting(this.#own), handlers: { ...handlers, onRecord } };
+  }
+
+  /** Closes the connections in use. */
+  disconnect(): void {
+    for (const side of SIDES) {
+      this.#streams[side]?.close();
+      this.#streams[side] = null;
+    }
+    this.#current = null;
+  }
+
+  /** Also ends all attempts. */
+  stop(): void {
+    this.disconnect();
+    this.#cancelDial?.();
+    this.#retry?.cancel();
+    this.#cancelDial = this.#retry = null;
+    for (const stream of this.#unproven) stream.close();
+    this.#unproven.clear();
+  }
+
+  #dial(): void {
+    const { clock, counters, membership } = this.#state;
+    const { from, to } = this.#own;
+    const known = this.#peer;
+    this.#dialledAt = clock.now();
+    this.#cancelDial = membership.openStream(to, encodeLinkGreeting(this.#own), {
+      onAnswer: (answer, stream) => {
+        const peer = decodeLinkGreeting(answer);
+        if (peer.from !== to || peer.to !== from) {
+          throw new CodecError('ERR_CODEC_MALFORMED', 'another member answered for a link');
+        }
+        this.#cancelDial = null;
+        if (!this.#adopt('dialled', stream, peer, known)) this.#reconnect();
+        return this.#handlersOf(stream);
+      },
+      onFailed: () => {
+        this.#cancelDial = null;
+        if (this.#current !== null) return;
+        counters.add('links.failedDials');
+        this.#events.dialFailed();
+        this.#reconnect();
+      },
+    });
+  }
+
+  /** @param known - the other end when this handshake began. If another has come since, that one is newer */
+  #adopt(
+    side: Side,
+    stream: StandingStream,
+    peer: LinkGreeting,
+    known: LinkGreeting | null,
+  ): boolean {
+    const last = this.#peer;
+    const isSame = last?.process === peer.process && last.serial === peer.serial;
+    if (!isSame && last !== known) {
+      stream.close();
+      return false;
+    }
+    if (isSame) this.#streams[side]?.close();
+    else {
+      this.disconnect();
+      this.#peer = peer;
+    }
+    this.#streams[side] = this.#current = stream;
+    this.#isBackedUp = false;
+    this.#state.counters.add(isSame ? 'links.resumed' : 'links.opened');
+    this.#events.opened(peer, isSame ? null : last);
+    return true;
+  }
+
+  #handlersOf(stream: StandingStream): StandingHandlers {
+    return {
+      onRecord: (record) => this.#events.record(record),
+      onDrain: () => {
+        if (stream !== this.#current) return;
+        this.#isBackedUp = false;
+        this.#events.writable();
+      },
+      onClose: () => {
+        this.#unproven.delete(stream);
+        if (stream !== this.#current) return;
+        this.disconnect();
+        this.#reconnect();
+      },
+    };
+  }
+
+  #reconnect(): void {
+    if (this.#events.isNeeded()) this.connect();
+  }
+}
+
+const SIDES = ['dialled', 'accepted'] as const;
+type Side = (typeof SIDES)[number];
+const RETRY_MS = 250;
+const MAX_UNPROVEN = 2;

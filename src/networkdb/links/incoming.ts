@@ -1,0 +1,126 @@
+import type { IncomingFrame, LaneId } from '../../codec/index.ts';
+import { GrowingBytes, MAX_LINK_FRAME_BYTES } from '../../codec/index.ts';
+import { CodecError, StateError } from '../../runtime/index.ts';
+import { HUGE_BYTES, ITEM_COST_BYTES, MAX_UNFINISHED, WINDOW_BYTES } from './lane.ts';
+
+/** What the receiving halves of a node's links share. */
+export interface Reception {
+  /** The size of the largest item that this node accepts. */
+  maxItemBytes(): number;
+  /** Total size of the huge items that are being reassembled. */
+  hugeBytes: number;
+  /** @param item - null if it was too large */
+  deliver(from: string, lane: string, item: Uint8Array | null): void;
+}
+
+/** An item that arrives in pieces. One that is too large has no `bytes`: its pieces are discarded. */
+interface Unfinished {
+  readonly bytes: GrowingBytes | null;
+  readonly hugeBytes: number;
+  leftBytes: number;
+}
+
+interface Hold {
+  readonly lane: LaneId;
+  count: number;
+  /** Cost of the items that began to arrive during the hold. */
+  lateBytes: number;
+}
+
+/** The receiving half of a link: skips repeated frames, reassembles items and knows the held lanes. */
+export class Incoming {
+  /** How many frames have been handled. */
+  arrived = 0;
+  /** Cost of the frames since the last status. */
+  unconfirmedBytes = 0;
+  readonly #from: string;
+  readonly #reception: Reception;
+  readonly #unfinished = new Map<string, Unfinished>();
+  readonly #holds = new Map<string, Hold>();
+  #isDiscarded = false;
+
+  constructor(from: string, reception: Reception) {
+    this.#from = from;
+    this.#reception = reception;
+  }
+
+  get isHolding(): boolean {
+    return this.#holds.size > 0;
+  }
+
+  *heldLanes(): Generator<LaneId, void> {
+    for (const { lane } of this.#holds.values()) yield lane;
+  }
+
+  /** Adds or removes one hold on a lane. @returns whether the sender must be told */
+  changeHold(lane: LaneId, change: 1 | -1): boolean {
+    const hold = this.#holds.get(lane.key) ?? { lane, count: 0, lateBytes: 0 };
+    hold.count += change;
+    if (hold.count > 0) this.#holds.set(lane.key, hold);
+    else this.#holds.delete(lane.key);
+    return hold.count === (change === 1 ? 1 : 0);
+  }
+
+  /** Handles the frames of a record. @throws GossipError if the connection must close; it can resume */
+  accept(first: number, frames: readonly IncomingFrame[]): void {
+    if (first > this.arrived) throw malformed('frames of a link are missing');
+    for (let at = this.arrived - first; at < frames.length && !this.#isDiscarded; at += 1) {
+      const frame = frames[at] as IncomingFrame;
+      if (this.#holds.size > 0) this.#checkCredit(frame);
+      const item = frame.bytes.length === frame.itemBytes ? frame.bytes : this.#addPiece(frame);
+      this.arrived += 1;
+      this.unconfirmedBytes += frame.bytes.length + ITEM_COST_BYTES;
+      if (item !== undefined) this.#reception.deliver(this.#from, frame.lane, item);
+    }
+  }
+
+  /** Frees the unfinished items. Nothing is delivered afterwards. */
+  discard(): void {
+    this.#isDiscarded = true;
+    for (const { hugeBytes } of this.#unfinished.values()) this.#reception.hugeBytes -= hugeBytes;
+    this.#unfinished.clear();
+  }
+
+  /** A sender learns of a hold before it gets new credit, so it cannot be more than a window ahead. */
+  #checkCredit({ lane, itemBytes }: IncomingFrame): void {
+    const hold = this.#holds.get(lane);
+    if (hold === undefined || this.#unfinished.has(lane)) return;
+    if (hold.lateBytes > 2 * WINDOW_BYTES) throw malformed('a member sends without credit');
+    hold.lateBytes += itemBytes + ITEM_COST_BYTES;
+  }
+
+  /** @returns the item once it is whole, null for one that is too large, else undefined */
+  #addPiece({ lane, itemBytes, bytes }: IncomingFrame): Uint8Array | null | undefined {
+    const item = this.#unfinished.get(lane) ?? this.#begin(lane, itemBytes);
+    if (bytes.length > item.leftBytes)
+      throw malformed('a piece is larger than the rest of its item');
+    item.bytes?.take(bytes);
+    item.leftBytes -= bytes.length;
+    if (item.leftBytes > 0) return undefined;
+    this.#unfinished.delete(lane);
+    this.#reception.hugeBytes -= item.hugeBytes;
+    return item.bytes?.bytes ?? null;
+  }
+
+  #begin(lane: string, leftBytes: number): Unfinished {
+    if (this.#unfinished.size >= MAX_UNFINISHED) throw malformed('too many unfinished items');
+    // The margin is for the header that the lane's user adds to a message of the maximum size.
+    const maxBytes = this.#reception.maxItemBytes() + MAX_LINK_FRAME_BYTES;
+    const isKept = leftBytes <= maxBytes;
+    const hugeBytes = isKept && leftBytes > HUGE_BYTES ? leftBytes : 0;
+    if (this.#reception.hugeBytes + hugeBytes > MAX_HUGE_AT_ONCE * maxBytes) {
+      throw new StateError('ERR_STREAM_LIMIT', 'too many large messages are arriving at once');
+    }
+    this.#reception.hugeBytes += hugeBytes;
+    const item = { bytes: isKept ? new GrowingBytes(leftBytes) : null, hugeBytes, leftBytes };
+    this.#unfinished.set(lane, item);
+    return item;
+  }
+}
+
+function malformed(text: string): CodecError {
+  return new CodecError('ERR_CODEC_MALFORMED', text);
+}
+
+/** The node's budget for reassembly, in items of the maximum size. */
+const MAX_HUGE_AT_ONCE = 4;

@@ -1,0 +1,136 @@
+import type { LaneId, OutgoingFrame } from '../../codec/index.ts';
+import { MAX_LINK_FRAME_BYTES, totalBytes } from '../../codec/index.ts';
+import type { Waiter } from '../../runtime/index.ts';
+import { Fifo } from '../../runtime/index.ts';
+
+/** One item of a lane, in parts. They are not copied, so nobody may modify them. */
+export type Item = readonly Uint8Array[];
+
+/**
+ * Why items were lost: no acknowledgement for 10 s; the other process failed, left, restarted or forgot the
+ * link; too much was queued; this node closed.
+ */
+export type LinkLoss = 'silent' | 'gone' | 'full' | 'closed';
+
+/** Makes a lane's items when there is credit for them, so that what waits can still be replaced. */
+export interface LaneSource {
+  /** Returns the next item. After null, it is not asked again until the lane is woken. */
+  take(): Item | null;
+  /** What has not been taken yet, and when the oldest of it was queued. */
+  backlog(): { readonly items: number; readonly bytes: number; readonly since: number };
+  /** Called once per item, in order, when the receiver's handler has had it. */
+  acknowledged?(): void;
+}
+
+/** The part that uses one kind of lane. */
+export interface LaneHandler {
+  /** Gets each item once, in its lane's order, and may keep the bytes. */
+  receive(from: string, lane: LaneId, item: Uint8Array): void;
+  /** An item that arrived was larger than this node accepts. */
+  refused?(from: string, lane: LaneId): void;
+  /** Items of the lane may not have arrived. The lane has dropped its queue and its source. */
+  lost?(member: string, lane: LaneId, reason: LinkLoss): void;
+  /** A dial failed while the lane waits. The link keeps trying until it gives up as `silent`. */
+  unreachable?(member: string, lane: LaneId): void;
+  /** A link ended other than by being idle, or its other end is new. */
+  reset?(member: string, isRestart: boolean): void;
+}
+
+/** An item from the moment it is queued until it is acknowledged. */
+export class Parcel {
+  /** Whether any of it may have reached the member. */
+  isSent = false;
+  isLost = false;
+  /** Set by the owner: if nothing of it has been sent, nothing will be. */
+  isWithdrawn = false;
+  readonly lane: Lane;
+  readonly parts: Item;
+  readonly sizeBytes: number;
+  readonly queuedAt: number;
+  readonly source: LaneSource | null;
+
+  constructor(lane: Lane, parts: Item, queuedAt: number, source: LaneSource | null) {
+    this.lane = lane;
+    this.parts = parts;
+    this.sizeBytes = totalBytes(parts);
+    this.queuedAt = queuedAt;
+    this.source = source;
+  }
+}
+
+/** A parcel or a piece of it, kept until it is acknowledged. */
+export interface Frame extends OutgoingFrame {
+  readonly parcel: Parcel;
+  readonly isLast: boolean;
+}
+
+/** What one lane of one link has to send. */
+export class Lane {
+  readonly id: LaneId;
+  readonly queue: Fifo<Parcel> = new Fifo();
+  /** Set while it may have items. */
+  source: LaneSource | null = null;
+  /** The large parcel that is being sent in pieces. */
+  unfinished: Parcel | null = null;
+  /** Parcels that are queued or unacknowledged, and their cost in memory. */
+  count = 0;
+  costBytes = 0;
+  /** Cost of the unacknowledged frames. */
+  flightBytes = 0;
+  /** Whether it is in the line of lanes that take turns. */
+  isInLine = false;
+  /** Callers that wait for `costBytes` to fall. */
+  waiters: Set<Waiter<boolean>> | null = null;
+  #cutBytes = 0;
+
+  constructor(id: LaneId) {
+    this.id = id;
+  }
+
+  get hasUnsent(): boolean {
+    return this.unfinished !== null || this.queue.length > 0 || this.source !== null;
+  }
+
+  /** Whether a sender should go on without waiting. */
+  get hasRoom(): boolean {
+    return this.costBytes < HIGH_WATER_BYTES;
+  }
+
+  /** Returns the frame for a whole parcel, or for the next piece of a large one. */
+  cut(parcel: Parcel): Frame {
+    const { parts, sizeBytes: itemBytes } = parcel;
+    parcel.isSent = true;
+    if (itemBytes <= MAX_LINK_FRAME_BYTES) {
+      return { laneId: this.id, itemBytes, parts, sizeBytes: itemBytes, parcel, isLast: true };
+    }
+    const start = this.#cutBytes;
+    const end = Math.min(itemBytes, start + PIECE_BYTES);
+    const isLast = end === itemBytes;
+    this.#cutBytes = isLast ? 0 : end;
+    this.unfinished = isLast ? null : parcel;
+    const piece = rangeOf(parts, start, end);
+    return { laneId: this.id, itemBytes, parts: piece, sizeBytes: end - start, parcel, isLast };
+  }
+}
+
+function rangeOf(parts: Item, start: number, end: number): Item {
+  const range: Uint8Array[] = [];
+  let at = 0;
+  for (const part of parts) {
+    if (at < end && at + part.length > start) {
+      range.push(part.subarray(Math.max(0, start - at), end - at));
+    }
+    at += part.length;
+  }
+  return range;
+}
+
+/** What the objects around an item cost in memory. All limits add it to the item's size. */
+export const ITEM_COST_BYTES = 256;
+/** A lane's credit: the cost of the frames that may be unacknowledged. */
+export const WINDOW_BYTES = 1_048_576;
+/** A link has this many items in pieces under way at most, and only one of them is huge. */
+export const MAX_UNFINISHED = 16;
+export const HUGE_BYTES = 2_097_152;
+const HIGH_WATER_BYTES = 4_194_304;
+const PIECE_BYTES = 32_768;

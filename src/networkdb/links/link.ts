@@ -1,0 +1,234 @@
+import type { LaneId, LinkGreeting, LinkRecordWriter } from '../../codec/index.ts';
+import { decodeLinkRecord } from '../../codec/index.ts';
+import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
+import type { Uses } from '../context.ts';
+import { Connections } from './connections.ts';
+import type { Reception } from './incoming.ts';
+import { Incoming } from './incoming.ts';
+import type { Lane, LinkLoss } from './lane.ts';
+import { WINDOW_BYTES } from './lane.ts';
+import { Outgoing } from './outgoing.ts';
+
+/*
+ * One end of a link. It outlives its connections, and ends when the member goes, stays silent or is not
+ * needed. An end that has ended is never revived: the next link has another serial, from which the other end
+ * learns that what it had sent is in doubt.
+ *
+ * An idle link first closes its connection, and ends much later. By then the other end has either resumed or
+ * given up, so idleness never puts a frame in doubt.
+ */
+
+export type LinkContext = Uses<'clock' | 'counters' | 'life' | 'membership' | 'waiters'>;
+
+/** What a link needs of the node's other links. */
+export interface LinkOwner {
+  readonly reception: Reception;
+  readonly writer: LinkRecordWriter;
+  /** Has `flush` called in this turn or the next. */
+  flushSoon(link: Link): void;
+  opened(link: Link): void;
+  dialFailed(link: Link): void;
+  /** The other end is new, and these lanes were dropped. */
+  renewed(link: Link, lost: readonly Lane[], isRestart: boolean): void;
+  /** @param reason - null for an idle link */
+  ended(link: Link, lost: readonly Lane[], reason: LinkLoss | null): void;
+}
+
+/** An acknowledged connection to one other process. */
+export class Link {
+  readonly member: string;
+  readonly outgoing: Outgoing;
+  readonly connections: Connections;
+  /** When a frame was last queued or received, to the precision of a check. */
+  usedAt: number;
+  readonly #state: LinkContext;
+  readonly #owner: LinkOwner;
+  readonly #drainers = new Set<Waiter<void>>();
+  #incoming: Incoming;
+  #statusTimer: Timer | null = null;
+  #isStatusDue = false;
+  #wantsStatus = false;
+  #silenceTimer: Timer | null = null;
+  #silentChecks = 0;
+  #hasProgress = false;
+  #idleTimer: Timer;
+  #wasUsed = false;
+  #isEnded = false;
+
+  constructor(state: LinkContext, owner: LinkOwner, own: LinkGreeting) {
+    this.member = own.to;
+    this.usedAt = state.clock.now();
+    this.#state = state;
+    this.#owner = owner;
+    this.outgoing = new Outgoing(state.clock);
+    this.#incoming = new Incoming(own.to, owner.reception);
+    this.connections = new Connections(state, own, {
+      opened: (peer, former) => this.#opened(peer, former),
+      record: (record) => this.#read(record),
+      writable: () => owner.flushSoon(this),
+      dialFailed: () => owner.dialFailed(this),
+      isNeeded: () => this.#hasWork,
+    });
+    this.#idleTimer = this.#checkIdleLater();
+  }
+
+  /** Whether nothing is queued, unacknowledged or held in either direction. */
+  get isQuiet(): boolean {
+    return !this.#hasWork && this.#statusTimer === null && !this.#isStatusDue;
+  }
+
+  get #hasWork(): boolean {
+    return this.outgoing.lanes.size > 0;
+  }
+
+  /** Writes what the lanes have queued, and a status if one is due. */
+  flush(): void {
+    if (this.#isEnded) return;
+    const { connections, outgoing } = this;
+    if (this.#hasWork) {
+      this.#wasUsed = true;
+      this.#silenceTimer ??= this.#checkSilenceLater();
+      connections.connect();
+    }
+    for (let sentBytes = 0; connections.isWritable;) {
+      if (sentBytes >= TURN_BYTES) {
+        this.#state.clock.afterPendingInput(() => this.#owner.flushSoon(this));
+        break;
+      }
+      const record = outgoing.nextRecord(this.#owner.writer);
+      if (record === null) break;
+      sentBytes += record.length;
+      connections.write(record);
+      if (this.#drainers.size > 0) this.#isStatusDue = this.#wantsStatus = true;
+    }
+    if (this.#isStatusDue) this.#sendStatus();
+    if (!this.#hasWork) for (const waiter of this.#drainers) waiter.resolve();
+  }
+
+  /** Stops the member from starting items on a lane. @returns the function that ends this hold */
+  hold(lane: LaneId): () => void {
+    let incoming: Incoming | null = this.#incoming;
+    if (incoming.changeHold(lane, 1)) this.#statusSoon();
+    return () => {
+      if (incoming?.changeHold(lane, -1) === true) this.#statusSoon();
+      incoming = null;
+    };
+  }
+
+  /** Acknowledges what has arrived, and waits until everything queued is acknowledged or lost. */
+  async drained(wait: WaitOptions): Promise<void> {
+    if (this.#statusTimer !== null) this.#sendStatus();
+    if (!this.#hasWork) return;
+    const waiter: Waiter<void> = this.#state.waiters.create(
+      `${this.member} to acknowledge`,
+      wait,
+      () => this.#drainers.delete(waiter),
+    );
+    this.#drainers.add(waiter);
+    this.#wantsStatus = true;
+    this.#statusSoon();
+    return waiter.promise;
+  }
+
+  /** Releases the link with all its buffers. @param reason - null for an idle link */
+  end(reason: LinkLoss | null): void {
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    for (const timer of [this.#statusTimer, this.#silenceTimer, this.#idleTimer]) timer?.cancel();
+    this.connections.stop();
+    this.#incoming.discard();
+    this.#owner.ended(this, this.outgoing.restart('all'), reason);
+    for (const waiter of this.#drainers) waiter.resolve();
+  }
+
+  #opened(peer: LinkGreeting, former: LinkGreeting | null): void {
+    this.#wasUsed = true;
+    this.outgoing.rewind();
+    this.#owner.opened(this);
+    if (former !== null) {
+      this.#incoming.discard();
+      this.#incoming = new Incoming(this.member, this.#owner.reception);
+      this.#owner.renewed(this, this.outgoing.restart('begun'), former.process !== peer.process);
+    }
+    this.#statusSoon();
+  }
+
+  #read(bytes: Uint8Array): void {
+    const record = decodeLinkRecord(bytes);
+    if (record.kind === 'status') {
+      const hasAcknowledged = this.outgoing.confirm(record);
+      // A member that only holds lanes is alive, but one that answers and takes nothing is stuck.
+      if (hasAcknowledged || !this.outgoing.hasUnacknowledged) this.#hasProgress = true;
+      if (record.wantsStatus) this.#statusSoon();
+      else if (this.#hasWork || this.#drainers.size > 0) this.#owner.flushSoon(this);
+      return;
+    }
+    this.#wasUsed = true;
+    this.#statusTimer ??= this.#state.life.after(STATUS_MS, () => this.#sendStatus());
+    this.#incoming.accept(record.first, record.frames);
+    if (this.#incoming.unconfirmedBytes >= WINDOW_BYTES / 4) this.#statusSoon();
+  }
+
+  #statusSoon(): void {
+    this.#isStatusDue = true;
+    this.#owner.flushSoon(this);
+  }
+
+  #sendStatus(): void {
+    const { connections } = this;
+    const incoming = this.#incoming;
+    this.#statusTimer?.cancel();
+    this.#statusTimer = null;
+    // Waiting for the connection to drain bounds what a member that never reads can make us queue.
+    this.#isStatusDue = connections.isOpen && !connections.isWritable;
+    if (!connections.isWritable) return;
+    const { writer } = this.#owner;
+    connections.write(writer.status(incoming.arrived, incoming.heldLanes(), this.#wantsStatus));
+    this.#wantsStatus = false;
+    incoming.unconfirmedBytes = 0;
+    if (!incoming.isHolding) return;
+    this.#statusTimer = this.#state.life.after(HOLDING_STATUS_MS, () => this.#sendStatus());
+  }
+
+  /** Counts silent checks rather than time, so that a local stall is not blamed on the member. */
+  #checkSilenceLater(): Timer {
+    const { clock } = this.#state;
+    return clock.schedule(SILENCE_CHECK_MS, () => {
+      this.#silenceTimer = clock.afterPendingInput(() => this.#checkSilence());
+    });
+  }
+
+  #checkSilence(): void {
+    this.#silentChecks = this.#hasProgress || !this.#hasWork ? 0 : this.#silentChecks + 1;
+    this.#hasProgress = false;
+    this.#silenceTimer = this.#hasWork ? this.#checkSilenceLater() : null;
+    if (this.#silentChecks >= MAX_SILENT_CHECKS) this.end('silent');
+    else if (this.#silentChecks > 0) {
+      // During a partition TCP backs off its retransmissions, so a new connection recovers sooner.
+      this.connections.disconnect();
+      this.connections.connect();
+    }
+  }
+
+  #checkIdleLater(idleChecks = 0): Timer {
+    return this.#state.life.after(IDLE_CHECK_MS, () => {
+      const isIdle = !this.#wasUsed && this.isQuiet;
+      this.#wasUsed = false;
+      if (!isIdle) this.usedAt = this.#state.clock.now();
+      this.#idleTimer = this.#checkIdleLater(isIdle ? idleChecks + 1 : 0);
+      if (isIdle && idleChecks === 1) this.connections.disconnect();
+      if (isIdle && idleChecks === 3) this.end(null);
+    });
+  }
+}
+
+/** What one link writes in one turn of the event loop. */
+const TURN_BYTES = 262_144;
+/** Maximum delay of an acknowledgement. */
+const STATUS_MS = 200;
+/** A status repeats while lanes are held, because the sender gives up on silence. */
+const HOLDING_STATUS_MS = 1_000;
+const SILENCE_CHECK_MS = 2_500;
+/** Amounts to 10 s of silence, plus at most one check. */
+const MAX_SILENT_CHECKS = 4;
+const IDLE_CHECK_MS = 60_000;

@@ -1,0 +1,295 @@
+import type { LaneId, LaneKind } from '../../codec/index.ts';
+import { decodeLinkGreeting, LinkRecordWriter, parseLaneKey } from '../../codec/index.ts';
+import type { StandingAcceptor } from '../../memberlist/index.ts';
+import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
+import { randomBelow } from '../../runtime/index.ts';
+import type { Uses } from '../context.ts';
+import { FEATURE } from '../peers/capabilities.ts';
+import { FlushTimer } from './flush-timer.ts';
+import type { Item, Lane, LaneHandler, LaneSource, LinkLoss, Parcel } from './lane.ts';
+import type { LinkStats } from './link-stats.ts';
+import { statsOfLink } from './link-stats.ts';
+import type { LinkContext, LinkOwner } from './link.ts';
+import { Link } from './link.ts';
+
+/*
+ * A link is an encrypted, acknowledged connection between two processes. It carries lanes, each with its own
+ * order and credit:
+ *
+ *   send, wake ─▶ lanes ─▶ frames ─▶ records ══ connection ══▶ frames ─▶ items ─▶ handler of the lane's kind
+ *                   ▲                                            │
+ *                   └──────── status: acknowledged, held ────────┘
+ *
+ * Each item is handled once and in its lane's order, or its lane is reported as lost to the sender.
+ */
+
+type Context = LinkContext & Uses<'localName' | 'logger' | 'nodes' | 'random'>;
+
+/** The links of one node. */
+export class Links {
+  readonly #state: Context;
+  readonly #owner: LinkOwner;
+  readonly #timer: FlushTimer;
+  readonly #links = new Map<string, Link>();
+  readonly #handlers = new Map<number, LaneHandler>();
+  /** Parsed lane keys. Emptied when full. */
+  readonly #laneIds = new Map<string, LaneId>();
+  /** Members that could not be dialled lately, with the timer that forgets it. */
+  readonly #unreachable = new Map<string, Timer>();
+  /** Members that have left, with the timer that ends their link. */
+  readonly #leaving = new Map<string, Timer>();
+  readonly #beforeFlush = new Set<() => void>();
+  readonly #toFlush = new Set<Link>();
+  #process: number | null = null;
+  #serial = 0;
+
+  constructor(state: Context) {
+    this.#state = state;
+    this.#timer = new FlushTimer(state.clock, () => this.#flush());
+    this.#owner = {
+      reception: {
+        maxItemBytes: () => state.membership.maxStreamMessageBytes,
+        hugeBytes: 0,
+        deliver: (from, lane, item) => this.#deliver(from, lane, item),
+      },
+      writer: WRITER,
+      flushSoon: (link) => this.#flushSoon(link),
+      opened: (link) => this.#opened(link),
+      dialFailed: (link) => this.#dialFailed(link),
+      renewed: ({ member }, lost, isRestart) => this.#reset(member, lost, 'gone', isRestart),
+      ended: ({ member }, lost, reason) => {
+        this.#links.delete(member);
+        if (reason !== null) this.#reset(member, lost, reason, false);
+      },
+    };
+  }
+
+  /** Names the part that uses a kind of lane. */
+  handle(kind: LaneKind, handler: LaneHandler): void {
+    this.#handlers.set(kind, handler);
+  }
+
+  /** Whether the member's release has links. */
+  supports(member: string): boolean {
+    return this.#state.nodes.announces(member, FEATURE.links);
+  }
+
+  /** Whether it has them, and no dial failed in the last 10 s. */
+  isUsable(member: string): boolean {
+    return this.supports(member) && !this.#unreachable.has(member);
+  }
+
+  isOpen(member: string): boolean {
+    return this.#links.get(member)?.connections.isOpen ?? false;
+  }
+
+  /** Queues an item, and opens the link if necessary. */
+  send(member: string, lane: LaneId, item: Item): Parcel {
+    const link = this.#linkTo(member);
+    const isFull = link.outgoing.costBytes > MAX_QUEUED_BYTES;
+    const shed = isFull ? link.outgoing.shed() : null;
+    const parcel = link.outgoing.push(lane, item);
+    this.#flushSoon(link);
+    // Later, because a handler may answer a loss by sending.
+    if (shed !== null) this.#state.life.after(0, () => this.#report(member, [shed], 'full'));
+    return parcel;
+  }
+
+  /** Says that a source has items. They are taken when the lane has credit and nothing queued. */
+  wake(member: string, lane: LaneId, source: LaneSource): void {
+    const link = this.#linkTo(member);
+    link.outgoing.wake(lane, source);
+    this.#flushSoon(link);
+  }
+
+  /**
+   * Runs a task once, just before links next write, so that it can send all that it has gathered as one item.
+   *
+   * @param burstBytes - what was added to it. Links wait a little while a burst grows
+   */
+  beforeFlush(task: () => void, burstBytes = 0): void {
+    this.#beforeFlush.add(task);
+    this.#timer.request(burstBytes);
+  }
+
+  /** Pauses a member's lane. What is already on its way still arrives. @returns the function that ends this */
+  hold(from: string, lane: LaneId): () => void {
+    return this.#links.get(from)?.hold(lane) ?? (() => undefined);
+  }
+
+  /** Whether less than 4 MiB wait on a lane. */
+  hasRoom(member: string, { key }: LaneId): boolean {
+    return this.#links.get(member)?.outgoing.lanes.get(key)?.hasRoom ?? true;
+  }
+
+  /** Resolves to true when the lane has room, or to false if its items are lost. */
+  async untilRoom(member: string, { key }: LaneId, wait: WaitOptions): Promise<boolean> {
+    const lane = this.#links.get(member)?.outgoing.lanes.get(key);
+    if (lane === undefined || lane.hasRoom) return true;
+    const waiters = (lane.waiters ??= new Set());
+    const what = `room in the send queue for ${member}`;
+    const waiter: Waiter<boolean> = this.#state.waiters.create(what, wait);
+    waiters.add(waiter);
+    const hasRoom = await waiter.promise.finally(() => waiters.delete(waiter));
+    this.#state.life.assertOpen();
+    return hasRoom;
+  }
+
+  /** Acknowledges what has arrived, and waits until all that is queued is acknowledged or lost. Never rejects. */
+  async drained(wait: WaitOptions): Promise<void> {
+    this.#runTasks();
+    await Promise.allSettled([...this.#links.values()].map((link) => link.drained(wait)));
+  }
+
+  /** Accepts a connection, also from a member that this node has not heard of yet. */
+  readonly accept: StandingAcceptor = (bytes, stream) => {
+    const { life, localName } = this.#state;
+    const peer = decodeLinkGreeting(bytes);
+    if (life.isClosed || peer.to !== localName || peer.from === localName) return null;
+    if (!this.#links.has(peer.from) && !this.#makeRoom()) return null;
+    return this.#linkTo(peer.from).connections.accept(peer, stream);
+  };
+
+  /** Ends a member's link. One that left may still be sending its last items, so it gets a moment. */
+  memberGone(member: string, hasLeft: boolean): void {
+    this.#stopTimer(this.#leaving, member);
+    const link = this.#links.get(member);
+    if (link === undefined) return;
+    if (!hasLeft) return link.end('gone');
+    this.#startTimer(this.#leaving, member, LEAVING_MS, () => link.end('gone'));
+  }
+
+  memberBack(member: string): void {
+    this.#stopTimer(this.#unreachable, member);
+    if (this.#stopTimer(this.#leaving, member)) this.#links.get(member)?.end('gone');
+  }
+
+  stop(): void {
+    this.#runTasks();
+    for (const link of [...this.#links.values()]) link.end('closed');
+  }
+
+  /** By member. */
+  stats(): Record<string, LinkStats> {
+    const now = this.#state.clock.now();
+    return Object.fromEntries([...this.#links].map(([name, l]) => [name, statsOfLink(l, now)]));
+  }
+
+  #linkTo(to: string): Link {
+    const known = this.#links.get(to);
+    if (known !== undefined) return known;
+    const { localName: from, random } = this.#state;
+    this.#process ??= randomBelow(random, 2 ** 24) * 2 ** 24 + randomBelow(random, 2 ** 24);
+    this.#serial += 1;
+    const own = { from, to, process: this.#process, serial: this.#serial };
+    const link = new Link(this.#state, this.#owner, own);
+    this.#links.set(to, link);
+    return link;
+  }
+
+  /** At the limit, a link without a connection gives way to a new one. */
+  #makeRoom(): boolean {
+    if (this.#links.size < MAX_LINKS) return true;
+    const spare = [...this.#links.values()].find((l) => l.isQuiet && !l.connections.isOpen);
+    spare?.end(null);
+    return spare !== undefined;
+  }
+
+  #opened(link: Link): void {
+    this.#stopTimer(this.#unreachable, link.member);
+    if (this.#links.size <= MAX_IDLE_CONNECTIONS) return;
+    const idle = [...this.#links.values()]
+      .filter((other) => other !== link && other.isQuiet && other.connections.isOpen)
+      .sort((a, b) => b.usedAt - a.usedAt);
+    for (const { connections } of idle.slice(MAX_IDLE_CONNECTIONS)) connections.disconnect();
+  }
+
+  #dialFailed({ member, outgoing }: Link): void {
+    this.#startTimer(this.#unreachable, member, UNREACHABLE_MS);
+    for (const { id } of [...outgoing.lanes.values()]) {
+      this.#handlers.get(id.kind)?.unreachable?.(member, id);
+    }
+  }
+
+  #reset(member: string, lost: readonly Lane[], reason: LinkLoss, isRestart: boolean): void {
+    this.#report(member, lost, reason);
+    for (const handler of new Set(this.#handlers.values())) handler.reset?.(member, isRestart);
+  }
+
+  #report(member: string, lost: readonly Lane[], reason: LinkLoss): void {
+    for (const { id } of lost) {
+      this.#state.counters.add('links.lostLanes');
+      this.#handlers.get(id.kind)?.lost?.(member, id, reason);
+    }
+  }
+
+  /** An item that cannot be read is skipped, because a new connection would only bring it again. */
+  #deliver(from: string, key: string, item: Uint8Array | null): void {
+    try {
+      const lane = this.#laneIds.get(key) ?? this.#parse(key);
+      const handler = this.#handlers.get(lane.kind);
+      if (item === null) handler?.refused?.(from, lane);
+      else handler?.receive(from, lane, item);
+    } catch (error) {
+      this.#state.counters.add('links.unreadable');
+      this.#state.logger.warn({ from, error }, 'links: an item could not be read');
+    }
+  }
+
+  #parse(key: string): LaneId {
+    const lane = parseLaneKey(key);
+    if (this.#laneIds.size >= MAX_PARSED_LANES) this.#laneIds.clear();
+    this.#laneIds.set(key, lane);
+    return lane;
+  }
+
+  #flushSoon(link: Link): void {
+    this.#toFlush.add(link);
+    this.#timer.request();
+  }
+
+  /** Both loops also reach what is added while they run. */
+  #flush(): void {
+    while (this.#beforeFlush.size + this.#toFlush.size > 0 && !this.#state.life.isClosed) {
+      if (this.#state.life.death !== null) return;
+      this.#runTasks();
+      for (const link of this.#toFlush) {
+        this.#toFlush.delete(link);
+        link.flush();
+      }
+    }
+  }
+
+  #runTasks(): void {
+    for (const task of this.#beforeFlush) {
+      this.#beforeFlush.delete(task);
+      task();
+    }
+  }
+
+  #startTimer(timers: Map<string, Timer>, member: string, delayMs: number, run?: () => void): void {
+    timers.get(member)?.cancel();
+    const timer = this.#state.life.after(delayMs, () => {
+      timers.delete(member);
+      run?.();
+    });
+    timers.set(member, timer);
+  }
+
+  #stopTimer(timers: Map<string, Timer>, member: string): boolean {
+    timers.get(member)?.cancel();
+    return timers.delete(member);
+  }
+}
+
+/** A record is sealed before the next one begins, so all nodes of a process share one buffer. */
+const WRITER = new LinkRecordWriter();
+/** What may wait on one link, for callers that do not wait for room. */
+const MAX_QUEUED_BYTES = 67_108_864;
+/** Above this, connections from further members are refused. */
+const MAX_LINKS = 4_096;
+/** Above this, the connections that were used least recently close. Their links resume on demand. */
+const MAX_IDLE_CONNECTIONS = 128;
+const MAX_PARSED_LANES = 4_096;
+const UNREACHABLE_MS = 10_000;
+const LEAVING_MS = 2_000;

@@ -1,0 +1,244 @@
+import type { LaneId, LinkRecordWriter, LinkStatus } from '../../codec/index.ts';
+import { MAX_LINK_FRAME_BYTES } from '../../codec/index.ts';
+import type { Clock } from '../../runtime/index.ts';
+import { CodecError, Fifo } from '../../runtime/index.ts';
+import type { Frame, Item, LaneSource } from './lane.ts';
+import { HUGE_BYTES, ITEM_COST_BYTES, Lane, MAX_UNFINISHED, Parcel, WINDOW_BYTES } from './lane.ts';
+
+/*
+ * The sending half of a link. Lanes with credit take turns, one frame each:
+ *
+ *   lanes ─▶ [ frames written to the connection | frames to write ] ─▶ removed when acknowledged
+ *
+ * Invariant: a frame keeps its number and stays here until it is acknowledged. A new connection repeats all
+ * of them, and the receiver skips those that it has.
+ */
+
+/** The lanes and unacknowledged frames of one link. */
+export class Outgoing {
+  /** By key. A lane exists only while it has something queued or unacknowledged. */
+  readonly lanes: Map<string, Lane> = new Map();
+  /** Cost of the parcels of all lanes. */
+  costBytes = 0;
+  readonly #clock: Clock;
+  readonly #line = new Fifo<Lane>();
+  readonly #unfinished = new Set<Parcel>();
+  #frames: Frame[] = [];
+  /** Number of `#frames[0]`. */
+  #first = 0;
+  #writtenCount = 0;
+  #held: ReadonlySet<string> | 'all' = NONE;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get hasUnacknowledged(): boolean {
+    return this.#frames.length > 0;
+  }
+
+  isHeld({ id }: Lane): boolean {
+    return this.#held === 'all' || this.#held.has(id.key);
+  }
+
+  push(id: LaneId, item: Item): Parcel {
+    const lane = this.#laneOf(id);
+    this.#getInLine(lane);
+    return this.#enqueue(lane, item, null);
+  }
+
+  wake(id: LaneId, source: LaneSource): void {
+    const lane = this.#laneOf(id);
+    lane.source = source;
+    this.#getInLine(lane);
+  }
+
+  /** Starts over from the oldest unacknowledged frame, for a new connection. */
+  rewind(): void {
+    this.#writtenCount = 0;
+  }
+
+  /** Fills a record. @returns it, or null if there is nothing that may be sent */
+  nextRecord(writer: LinkRecordWriter): Uint8Array | null {
+    // Sources run before the shared writer is used, since they may send on other links.
+    let sizeBytes = 0;
+    for (let at = this.#writtenCount; sizeBytes < MAX_LINK_FRAME_BYTES; at += 1) {
+      const frame = this.#frames[at] ?? this.#cutNext();
+      if (frame === null) break;
+      sizeBytes += frame.sizeBytes + frame.laneId.bytes.length;
+    }
+    if (this.#writtenCount >= this.#frames.length) return null;
+    writer.begin(this.#first + this.#writtenCount);
+    for (;;) {
+      const frame = this.#frames[this.#writtenCount];
+      if (frame === undefined || !writer.add(frame)) return writer.finish();
+      this.#writtenCount += 1;
+    }
+  }
+
+  /** Applies the receiver's status. @returns whether it acknowledged a frame @throws CodecError */
+  confirm({ arrived, held }: LinkStatus): boolean {
+    const count = arrived - this.#first;
+    // An older status came late on another connection.
+    if (count < 0) return false;
+    if (count > this.#frames.length) {
+      throw new CodecError('ERR_CODEC_MALFORMED', 'a member acknowledged an unsent frame');
+    }
+    this.#held = held === 'all' ? held : held.length === 0 ? NONE : new Set(held);
+    this.#first = arrived;
+    this.#writtenCount = Math.max(0, this.#writtenCount - count);
+    for (const { parcel, sizeBytes, isLast } of this.#frames.splice(0, count)) {
+      parcel.lane.flightBytes -= sizeBytes + ITEM_COST_BYTES;
+      if (!isLast) continue;
+      this.#settle(parcel);
+      parcel.source?.acknowledged?.();
+    }
+    this.#reviewLanes();
+    return count > 0;
+  }
+
+  /** When the oldest parcel of each lane was queued. */
+  oldestByLane(): Map<Lane, number> {
+    const oldest = new Map<Lane, number>();
+    const note = (parcel: Parcel | null | undefined): void => {
+      if (parcel && !oldest.has(parcel.lane)) oldest.set(parcel.lane, parcel.queuedAt);
+    };
+    for (const { parcel } of this.#frames) note(parcel);
+    for (const lane of this.lanes.values()) note(lane.unfinished ?? lane.queue.peek());
+    return oldest;
+  }
+
+  /** Drops the unsent parcels of the lane that costs most. @returns that lane */
+  shed(): Lane {
+    const lane = [...this.lanes.values()].reduce((a, b) => (b.costBytes > a.costBytes ? b : a));
+    this.#dropQueue(lane);
+    this.#reviewLanes();
+    return lane;
+  }
+
+  /**
+   * Numbers from 0 again, for a receiver that knows nothing of the frames so far.
+   *
+   * @param which - `begun` keeps the lanes of which nothing is on its way
+   * @returns the lanes that were dropped
+   */
+  restart(which: 'all' | 'begun'): readonly Lane[] {
+    const lanes = [...this.lanes.values()].filter(
+      (lane) => which === 'all' || lane.flightBytes > 0 || lane.unfinished !== null,
+    );
+    for (const { parcel } of this.#frames) parcel.isLost = true;
+    for (const lane of lanes) {
+      if (lane.unfinished !== null) lane.unfinished.isLost = true;
+      lane.unfinished = null;
+      this.#dropQueue(lane);
+      this.costBytes -= lane.costBytes;
+      this.lanes.delete(lane.id.key);
+    }
+    this.#unfinished.clear();
+    this.#frames = [];
+    this.#first = this.#writtenCount = 0;
+    this.#held = NONE;
+    this.#reviewLanes();
+    return lanes;
+  }
+
+  #laneOf(id: LaneId): Lane {
+    let lane = this.lanes.get(id.key);
+    if (lane === undefined) this.lanes.set(id.key, (lane = new Lane(id)));
+    return lane;
+  }
+
+  #enqueue(lane: Lane, item: Item, source: LaneSource | null): Parcel {
+    const parcel = new Parcel(lane, item, this.#clock.now(), source);
+    lane.queue.push(parcel);
+    lane.count += 1;
+    lane.costBytes += parcel.sizeBytes + ITEM_COST_BYTES;
+    this.costBytes += parcel.sizeBytes + ITEM_COST_BYTES;
+    return parcel;
+  }
+
+  #settle({ lane, sizeBytes }: Parcel): void {
+    lane.count -= 1;
+    lane.costBytes -= sizeBytes + ITEM_COST_BYTES;
+    this.costBytes -= sizeBytes + ITEM_COST_BYTES;
+  }
+
+  #dropQueue(lane: Lane): void {
+    lane.source = null;
+    for (let parcel = lane.queue.take(); parcel !== undefined; parcel = lane.queue.take()) {
+      parcel.isLost = true;
+      this.#settle(parcel);
+    }
+    for (const waiter of lane.waiters ?? []) waiter.resolve(false);
+  }
+
+  #getInLine(lane: Lane): void {
+    if (lane.isInLine) return;
+    lane.isInLine = true;
+    this.#line.push(lane);
+  }
+
+  /** Lets the lanes that had to wait try again, and frees the finished ones. */
+  #reviewLanes(): void {
+    for (const lane of this.lanes.values()) {
+      if (lane.hasRoom) for (const waiter of lane.waiters ?? []) waiter.resolve(true);
+      if (lane.hasUnsent) this.#getInLine(lane);
+      else if (lane.count === 0) this.lanes.delete(lane.id.key);
+    }
+  }
+
+  #cutNext(): Frame | null {
+    for (let lane = this.#line.take(); lane !== undefined; lane = this.#line.take()) {
+      lane.isInLine = false;
+      if (lane.flightBytes >= WINDOW_BYTES) continue;
+      const parcel = lane.unfinished ?? this.#startParcel(lane);
+      if (parcel === null) continue;
+      const frame = lane.cut(parcel);
+      this.#frames.push(frame);
+      lane.flightBytes += frame.sizeBytes + ITEM_COST_BYTES;
+      if (!frame.isLast) this.#unfinished.add(parcel);
+      else if (parcel.sizeBytes > MAX_LINK_FRAME_BYTES) {
+        this.#unfinished.delete(parcel);
+        this.#reviewLanes();
+      }
+      if (lane.hasUnsent) this.#getInLine(lane);
+      return frame;
+    }
+    return null;
+  }
+
+  #startParcel(lane: Lane): Parcel | null {
+    if (this.isHeld(lane)) return null;
+    for (let parcel = this.#peek(lane); parcel !== null; parcel = this.#peek(lane)) {
+      if (!parcel.isWithdrawn && !this.#mayStart(parcel)) return null;
+      lane.queue.take();
+      if (!parcel.isWithdrawn) return parcel;
+      this.#settle(parcel);
+    }
+    const isFinished = lane.count === 0 && !lane.hasUnsent;
+    if (isFinished && this.lanes.get(lane.id.key) === lane) this.lanes.delete(lane.id.key);
+    return null;
+  }
+
+  #peek(lane: Lane): Parcel | null {
+    const { queue, source } = lane;
+    if (queue.length === 0 && source !== null) {
+      // Cleared first, because `take` may wake the lane again.
+      lane.source = null;
+      const item = source.take();
+      if (item === null) return null;
+      lane.source ??= source;
+      this.#enqueue(lane, item, source);
+    }
+    return queue.peek() ?? null;
+  }
+
+  /** Bounds what the receiver must reassemble at once. */
+  #mayStart({ sizeBytes }: Parcel): boolean {
+    if (sizeBytes <= MAX_LINK_FRAME_BYTES) return true;
+    if (this.#unfinished.size >= MAX_UNFINISHED) return false;
+    return sizeBytes <= HUGE_BYTES || ![...this.#unfinished].some((p) => p.sizeBytes > HUGE_BYTES);
+  }
+}
+
+const NONE: ReadonlySet<string> = new Set();

@@ -1,0 +1,163 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { LANE, laneId } from '../../../src/codec/index.ts';
+import type { Parcel } from '../../../src/networkdb/links/lane.ts';
+import { randomBelow } from '../../../src/runtime/index.ts';
+import type { End } from './wires.ts';
+import { Wires } from './wires.ts';
+
+const [X, Y] = [laneId(LANE.writes, 'n', 'x'), laneId(LANE.writes, 'n', 'y')];
+
+/** An item that starts and ends with its number. */
+function numbered(number: number, sizeBytes = 8): Uint8Array[] {
+  const mark = new Uint8Array(Uint32Array.of(number).buffer);
+  return [mark, new Uint8Array(sizeBytes - 8), mark];
+}
+
+function numbersOn({ received }: End, name: string): number[] {
+  return received
+    .filter(({ lane }) => lane.name === name)
+    .map(({ item }) => {
+      const bytes = Buffer.from(item.buffer, item.byteOffset, item.length);
+      assert.equal(bytes.readUInt32LE(bytes.length - 4), bytes.readUInt32LE(0));
+      return bytes.readUInt32LE(0);
+    });
+}
+
+function pair(seed?: number): [Wires, End, End] {
+  const wires = new Wires(seed);
+  return [wires, wires.add('a'), wires.add('b')];
+}
+
+for (const isForgetful of [false, true]) {
+  const outcome = isForgetful ? 'and ends forget, or is reported' : 'and none is lost';
+  test(`each item arrives once and in order while connections break ${outcome}`, async () => {
+    for (let seed = 1; seed <= 25; seed += 1) {
+      const [wires, a, b] = pair(seed);
+      wires.maxDelayMs = 40;
+      const sent: { to: End; name: string; number: number; parcel: Parcel }[] = [];
+      for (let number = 0; number < 200; number += 1) {
+        const draw = (below: number): number => randomBelow(wires.random, below);
+        const [from, to, name] = draw(2) === 0 ? ([a, b, 'b'] as const) : ([b, a, 'a'] as const);
+        const lane = draw(2) === 0 ? X : Y;
+        const parcel = from.links.send(name, lane, numbered(number, draw(30) === 0 ? 150_000 : 8));
+        sent.push({ to, name: lane.name, number, parcel });
+        if (draw(15) === 0) wires.breakAll();
+        if (isForgetful && draw(30) === 0) from.links.memberGone(name, false);
+        await wires.run(draw(40), 4);
+      }
+      await wires.run(3_000, 20);
+      for (const end of [a, b]) {
+        for (const name of ['x', 'y']) {
+          const numbers = numbersOn(end, name);
+          const due = sent.filter((each) => each.to === end && each.name === name);
+          const expected = due.filter(
+            (each) => !each.parcel.isLost || numbers.includes(each.number),
+          );
+          assert.deepEqual(
+            numbers,
+            expected.map(({ number }) => number),
+            `seed ${seed}`,
+          );
+          assert.ok(due.every(({ parcel, number }) => parcel.isSent || !numbers.includes(number)));
+        }
+        assert.deepEqual(
+          Object.values(end.links.stats()).flatMap(({ lanes }) => lanes),
+          [],
+        );
+      }
+      const hasLost = sent.some(({ parcel }) => parcel.isLost);
+      assert.equal(a.lost.length + b.lost.length > 0, hasLost);
+      assert.ok(isForgetful || !hasLost);
+    }
+  });
+}
+
+test('a small item passes a large one on another lane', async () => {
+  const [wires, a, b] = pair();
+  a.links.send('b', X, numbered(1, 3_000_000));
+  a.links.send('b', Y, numbered(2));
+  await wires.run(100);
+  assert.deepEqual(
+    b.received.map(({ lane }) => lane.name),
+    ['y', 'x'],
+  );
+});
+
+test('many large items at once all arrive', async () => {
+  const [wires, a, b] = pair();
+  for (let i = 0; i < 40; i += 1) {
+    a.links.send('b', laneId(LANE.writes, 'n', `${i}`), numbered(i, i < 5 ? 3_000_000 : 100_000));
+  }
+  await wires.run(1_000);
+  assert.deepEqual([b.received.length, a.lost], [40, []]);
+});
+
+test('a held lane waits as long as it takes, shows in the stats and delays no other', async () => {
+  const [wires, a, b] = pair();
+  a.links.send('b', X, numbered(0));
+  await wires.run(10);
+  const release = b.links.hold('a', X);
+  await wires.run(10);
+  a.links.send('b', X, numbered(1));
+  a.links.send('b', Y, numbered(2));
+  await wires.run(30_000, 100);
+  assert.deepEqual([numbersOn(b, 'x'), numbersOn(b, 'y')], [[0], [2]]);
+  const waiting = { network: 'n', name: 'x', queued: 1, queuedBytes: 264, waitedMs: 30_000 };
+  assert.deepEqual(a.links.stats(), {
+    b: { isOpen: true, lanes: [{ kind: 'writes', ...waiting, isHeld: true }] },
+  });
+  release();
+  await wires.run(10);
+  assert.deepEqual([numbersOn(b, 'x'), a.lost], [[0, 1], []]);
+});
+
+test('a source is asked only as far as its lane has credit', async () => {
+  const [wires, a, b] = pair();
+  wires.maxDelayMs = 20;
+  let [taken, acknowledged, mostAhead] = [0, 0, 0];
+  a.links.wake('b', X, {
+    take: () => {
+      mostAhead = Math.max(mostAhead, taken - acknowledged);
+      return taken < 100 ? numbered((taken += 1), 60_000) : null;
+    },
+    backlog: () => ({ items: 100 - taken, bytes: 0, since: 0 }),
+    acknowledged: () => (acknowledged += 1),
+  });
+  await wires.run(2_000);
+  assert.deepEqual([b.received.length, acknowledged, mostAhead], [100, 100, 17]);
+});
+
+test('a member that cannot be dialled is unusable at once and given up after 10 s', async () => {
+  const [wires, a] = pair();
+  wires.isRefusing = true;
+  const parcel = a.links.send('b', X, numbered(1));
+  await wires.run(9_000, 50);
+  assert.deepEqual([a.links.isUsable('b'), a.lost], [false, []]);
+  await wires.run(12_000, 50);
+  assert.deepEqual([a.lost, parcel.isSent, a.links.stats()], [['x silent'], false, {}]);
+  assert.ok(a.links.isUsable('b'));
+});
+
+test('an idle link closes its connection, resumes without loss, and is released later', async () => {
+  const [wires, a, b] = pair();
+  a.links.send('b', X, numbered(1));
+  await wires.run(10);
+  await wires.run(200_000, 500);
+  assert.equal(wires.openCount, 0);
+  b.links.send('a', X, numbered(2));
+  await wires.run(10);
+  assert.deepEqual([numbersOn(a, 'x'), a.counters.get('links.resumed')], [[2], 1]);
+  await wires.run(400_000, 500);
+  assert.deepEqual([a.links.stats(), b.links.stats(), a.lost, b.lost], [{}, {}, [], []]);
+});
+
+test('above 64 MiB the largest lane is dropped, and the others stay', async () => {
+  const [wires, a, b] = pair();
+  const large = numbered(1, 1_000_000);
+  for (let i = 0; i < 68; i += 1) a.links.send('b', X, large);
+  a.links.send('b', Y, numbered(2));
+  await wires.run(20);
+  assert.deepEqual([a.lost, numbersOn(b, 'x'), numbersOn(b, 'y')], [['x full'], [], [2]]);
+});
