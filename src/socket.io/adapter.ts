@@ -1,193 +1,245 @@
-import type {
-  BroadcastFlags,
-  BroadcastOptions,
-  ClusterMessage,
-  ClusterResponse,
-  Offset,
-  ServerId,
-} from 'socket.io-adapter';
-import { ClusterAdapter, MessageType } from 'socket.io-adapter';
+import type { BroadcastOptions } from 'socket.io-adapter';
+import { Adapter, MessageType } from 'socket.io-adapter';
 
-import type { Network } from '../networkdb/index.ts';
-import { closedError, ConfigError } from '../runtime/index.ts';
-import type { Message } from './message.ts';
-import type { Answers } from './requests.ts';
-import { Requests } from './requests.ts';
+import { ConfigError } from '../runtime/index.ts';
+import type { Content, Frames, Message, Packet, Selection } from './message.ts';
+import { isSendable } from './message.ts';
+import type { Parser } from './parser.ts';
+import { CustomParser } from './parser.ts';
 import type { NamespaceListener, Servers } from './servers.ts';
+import type { Socket } from './sockets.ts';
+import { detailsOf, sendablePartOf } from './sockets.ts';
 
 /*
- * The base class forwards local operations to the other servers and applies theirs. We handle requests
- * ourselves, because it would wait for a departed server until the timeout.
+ * The base class is socket.io's built-in adapter. Each call first queues a message for the other servers and then
+ * runs the base class, both synchronously. In that order, whatever local listeners do in response reaches the
+ * other servers after its cause. A value that cannot be encoded throws before anybody has received it.
  */
 
 /** The parts of a socket.io `Namespace` that the adapter uses. */
 export interface Namespace {
   readonly name: string;
-  readonly server: { readonly opts: { readonly connectionStateRecovery?: unknown } };
+  readonly server: {
+    readonly opts: { readonly connectionStateRecovery?: unknown; readonly parser?: Parser };
+  };
+  _onServerSideEmit(packet: readonly unknown[]): void;
 }
 
-type WithoutSender<M> = M extends Message ? Omit<M, 'uid' | 'nsp'> : never;
-type Content = WithoutSender<Message>;
+type DataOf<Type> = Extract<Content, { readonly type: Type }>['data'];
 type Acknowledge = (error: Error | null, values: readonly unknown[]) => void;
 
 /** The adapter for one namespace of a socket.io server. */
-export class NamespaceAdapter extends ClusterAdapter implements NamespaceListener {
+export class NamespaceAdapter extends Adapter implements NamespaceListener {
   readonly server: object;
-  /** The name of the node, by which the others know this server. */
-  declare protected readonly uid: ServerId;
-  readonly #name: string;
+  readonly #namespace: Namespace;
   readonly #servers: Servers;
-  readonly #requests: Requests;
+  readonly #parser: CustomParser | undefined;
 
   /** @throws ConfigError `ERR_CONFIG_INVALID`; any error from {@link Servers.open} */
-  constructor(namespace: Namespace, network: Network, servers: Servers) {
+  constructor(namespace: Namespace, servers: Servers) {
     super(namespace);
     const { name, server } = namespace;
-    const { connectionStateRecovery: value } = server.opts;
+    const { connectionStateRecovery: value, parser } = server.opts;
     if (value !== undefined && value !== false) {
       const rule = 'left out, as networkdb/socket.io does not support it';
       throw new ConfigError([{ path: 'connectionStateRecovery', value, rule }]);
     }
-    const processId = this.uid;
-    this.uid = network.node.name;
     this.server = server;
-    this.#name = name;
+    this.#namespace = namespace;
     this.#servers = servers;
-    this.#requests = new Requests(network.node, processId);
-    servers.open(name, this, processId);
+    this.#parser = parser ? new CustomParser(parser, name) : undefined;
+    servers.open(name, this);
   }
 
-  override close(): void {
-    this.#servers.close(this.#name, this);
-    this.end(closedError());
+  /** Resolves when the requests of `disconnect` handlers have their answers, so the node may close then. */
+  override close(): Promise<void> {
+    return this.#servers.close(this.#namespace.name, this);
   }
 
-  override async serverCount(): Promise<number> {
-    return Promise.resolve(1 + this.#servers.others.size);
+  override serverCount(): Promise<number> {
+    return Promise.resolve(1 + this.#servers.others().size);
   }
 
-  override async fetchSockets(options: BroadcastOptions): Promise<unknown[]> {
-    const { flags } = options;
-    const local: unknown[] = await super.fetchSockets({
-      ...options,
-      flags: { ...flags, local: true },
-    });
-    if (flags?.local === true) return local;
-    const { values, error } = await this.#ask(flags?.timeout, (requestId) => {
-      const opts = encodeOptions(options);
-      return { type: MessageType.FETCH_SOCKETS, data: { opts, requestId } };
-    });
-    if (error !== null) throw error;
-    return [...local, ...values];
-  }
-
-  override async serverSideEmit(packet: unknown[]): Promise<void> {
-    const type = MessageType.SERVER_SIDE_EMIT;
-    const last = packet.at(-1);
-    if (typeof last !== 'function') {
-      await this.#tell({ type, data: { packet } });
-      return;
-    }
-    const { values, error } = await this.#ask(undefined, (requestId) => {
-      return { type, data: { packet: packet.slice(0, -1), requestId } };
-    });
-    (last as Acknowledge)(error, values);
+  override broadcast(packet: Packet, options: BroadcastOptions): void {
+    if (!isLocal(options)) this.#servers.publish(this.#broadcastOf(packet, options));
+    super.broadcast(packet, options);
   }
 
   override broadcastWithAck(
-    packet: unknown,
+    packet: Packet,
     options: BroadcastOptions,
-    hearCount: (clientCount: number) => void,
+    count: (clients: number) => void,
     acknowledge: (value: unknown) => void,
   ): void {
-    const { flags } = options;
-    if (flags?.local !== true) {
-      const requestId = this.#requests.follow(this.#servers.others, flags?.timeout ?? 0, {
-        hear: ([clientCount = 0]) => {
-          hearCount(clientCount as number);
+    if (isLocal(options)) {
+      // socket.io waits for a count from every server.
+      for (let left = this.#servers.others().size; left > 0; left -= 1) count(0);
+    } else {
+      void this.#servers.ask(
+        (requestId) => this.#broadcastOf(packet, options, requestId),
+        options.flags?.timeout ?? 0,
+        {
+          count,
+          acknowledge: (value, frames) => acknowledge((this.#decode(frames) ?? [value])[0]),
         },
-        acknowledge,
-      });
-      const data = { packet, requestId, opts: encodeOptions(options) };
-      this.publish({ type: MessageType.BROADCAST, data });
+      );
     }
-    const local = { ...options, flags: { ...flags, local: true } };
-    super.broadcastWithAck(packet, local, hearCount, acknowledge);
+    super.broadcastWithAck(packet, options, count, acknowledge);
   }
 
-  hear(message: Message): void {
-    const { uid: server } = message;
-    switch (message.type) {
-      case MessageType.FETCH_SOCKETS_RESPONSE:
-        this.#requests.answered(server, message.data.requestId, message.data.sockets);
-        return;
-      case MessageType.SERVER_SIDE_EMIT_RESPONSE:
-        this.#requests.answered(server, message.data.requestId, [message.data.packet]);
-        return;
-      case MessageType.BROADCAST_CLIENT_COUNT:
-        this.#requests.answered(server, message.data.requestId, [message.data.clientCount]);
-        return;
-      case MessageType.BROADCAST_ACK:
-        this.#requests.acknowledged(server, message.data.requestId, message.data.packet);
-        return;
-      case MessageType.ADAPTER_CLOSE:
-        this.#requests.without(server, message.data.requestId);
-        return;
-      case MessageType.BROADCAST:
-      case MessageType.SOCKETS_JOIN:
-      case MessageType.SOCKETS_LEAVE:
-      case MessageType.DISCONNECT_SOCKETS:
-      case MessageType.FETCH_SOCKETS:
-      case MessageType.SERVER_SIDE_EMIT:
-        this.onMessage(message);
-    }
+  override addSockets(options: BroadcastOptions, rooms: string[]): void {
+    const data = { opts: selectionOf(options), rooms };
+    if (!isLocal(options)) this.#publish({ type: MessageType.SOCKETS_JOIN, data });
+    super.addSockets(options, rooms);
   }
 
-  gone(server: string): void {
-    this.#requests.without(server);
+  override delSockets(options: BroadcastOptions, rooms: string[]): void {
+    const data = { opts: selectionOf(options), rooms };
+    if (!isLocal(options)) this.#publish({ type: MessageType.SOCKETS_LEAVE, data });
+    super.delSockets(options, rooms);
   }
 
-  end(error: Error): void {
-    this.#requests.end(error);
+  override disconnectSockets(options: BroadcastOptions, close: boolean): void {
+    const data = { opts: selectionOf(options), close };
+    if (!isLocal(options)) this.#publish({ type: MessageType.DISCONNECT_SOCKETS, data });
+    super.disconnectSockets(options, close);
   }
 
-  /** Resolves without waiting for peers, because the base class delivers to local clients only afterwards. */
-  protected override async doPublish(message: ClusterMessage): Promise<Offset> {
-    // A message that is not JSON-serializable also fails for local clients, and socket.io reports that.
-    this.#servers.publish(message as Message).catch(() => undefined);
-    return Promise.resolve('');
-  }
-
-  protected override async doPublishResponse(
-    server: ServerId,
-    response: ClusterResponse,
-  ): Promise<void> {
-    await this.#servers.send(server, response);
-  }
-
-  /** Sends a request to all other servers. @returns their combined answers */
-  async #ask(
-    timeoutMs: number | undefined,
-    requestOf: (requestId: string) => Content,
-  ): Promise<Answers> {
-    return this.#requests.collect(this.#servers.others, timeoutMs ?? TIMEOUT_MS, async (id) =>
-      this.#tell(requestOf(id)),
+  override async fetchSockets(options: BroadcastOptions): Promise<unknown[]> {
+    const local: Promise<unknown[]> = super.fetchSockets(options);
+    if (isLocal(options)) return local;
+    const { name: nsp } = this.#namespace;
+    const opts = selectionOf(options);
+    const { values, error } = await this.#servers.ask(
+      (requestId) => ({ nsp, type: MessageType.FETCH_SOCKETS, data: { opts, requestId } }),
+      options.flags?.timeout ?? TIMEOUT_MS,
     );
+    if (error !== null) throw error;
+    return [...(await local), ...values];
   }
 
-  async #tell(content: Content): Promise<void> {
-    return this.#servers.publish({ ...content, uid: this.uid, nsp: this.#name });
+  override serverSideEmit(args: unknown[]): void {
+    const type = MessageType.SERVER_SIDE_EMIT;
+    const last = args.at(-1);
+    if (typeof last !== 'function') return this.#publish({ type, data: { packet: args } });
+    const { name: nsp } = this.#namespace;
+    const packet = args.slice(0, -1);
+    void this.#servers
+      .ask((requestId) => ({ nsp, type, data: { packet, requestId } }), TIMEOUT_MS)
+      .then(({ error, values }) => (last as Acknowledge)(error, values));
+  }
+
+  hear(from: string, { type, data }: Message): void {
+    if (type === MessageType.BROADCAST) this.#deliver(from, data);
+    else if (type === MessageType.SOCKETS_JOIN) super.addSockets(optionsOf(data), data.rooms);
+    else if (type === MessageType.SOCKETS_LEAVE) super.delSockets(optionsOf(data), data.rooms);
+    else if (type === MessageType.DISCONNECT_SOCKETS) {
+      super.disconnectSockets(optionsOf(data), data.close);
+    } else if (type === MessageType.FETCH_SOCKETS) void this.#listSockets(from, data);
+    else if (type === MessageType.SERVER_SIDE_EMIT) this.#emitToServer(from, data);
+  }
+
+  #publish(content: Content): void {
+    this.#servers.publish({ ...content, nsp: this.#namespace.name });
+  }
+
+  #broadcastOf(packet: Packet, options: BroadcastOptions, requestId?: string): Message {
+    const frames = this.#parser?.encode(packet);
+    // Servers of 0.2, and those with another parser, read the plain packet.
+    const plain = frames === undefined || isSendable(packet) ? packet : undefined;
+    const data = { opts: selectionOf(options), packet: plain, frames, requestId };
+    return { nsp: this.#namespace.name, type: MessageType.BROADCAST, data };
+  }
+
+  #decode(frames: Frames | undefined): readonly unknown[] | undefined {
+    return frames && this.#parser?.decode(frames);
+  }
+
+  /** Passes another server's broadcast to the clients here. */
+  #deliver(from: string, data: DataOf<MessageType.BROADCAST>): void {
+    const { name: nsp } = this.#namespace;
+    const { requestId } = data;
+    const count = (clientCount: number): void => {
+      if (requestId === undefined) return;
+      const type = MessageType.BROADCAST_CLIENT_COUNT;
+      this.#servers.answer(from, { nsp, type, data: { requestId, clientCount } });
+    };
+    try {
+      const values = this.#decode(data.frames) ?? data.packet?.data;
+      if (values === undefined) throw new TypeError('the servers have different parsers');
+      const packet = { type: data.packet?.type ?? EVENT, data: values };
+      if (requestId === undefined) return super.broadcast(packet, optionsOf(data));
+      super.broadcastWithAck(packet, optionsOf(data), count, (value) => {
+        const type = MessageType.BROADCAST_ACK;
+        this.#servers.answer(from, { nsp, type, data: { requestId, ...this.#ackOf(value) } });
+      });
+    } catch (error) {
+      this.#servers.warn(`a broadcast from ${from} was not delivered`, { nsp, from }, error);
+      count(0);
+    }
+  }
+
+  /** A client chooses this value, so one that cannot be sent must not fail the other clients' answers. */
+  #ackOf(value: unknown): { packet: unknown; frames?: Frames | undefined } {
+    const packet = isSendable(value) ? value : null;
+    try {
+      const frames = this.#parser?.encode({ type: ACK, id: 0, data: [value] });
+      if (frames !== undefined || packet === value) return { packet, frames };
+    } catch {
+      if (packet === value) return { packet };
+    }
+    const { name: nsp } = this.#namespace;
+    this.#servers.warn("a client's acknowledgement cannot be encoded, and became null", { nsp });
+    return { packet };
+  }
+
+  async #listSockets(from: string, data: DataOf<MessageType.FETCH_SOCKETS>): Promise<void> {
+    const { name: nsp } = this.#namespace;
+    const found = (await super.fetchSockets(optionsOf(data))) as Socket[];
+    const answerOf = (sockets: readonly Socket[]): Message & { data: { requestId: string } } => {
+      const type = MessageType.FETCH_SOCKETS_RESPONSE;
+      return { nsp, type, data: { requestId: data.requestId, sockets } };
+    };
+    const details = found.map(detailsOf);
+    this.#servers.answer(from, answerOf(details), () => {
+      const leftOut = new Set<string>();
+      const parts = details.map((socket) => sendablePartOf(socket, leftOut));
+      const fields = [...leftOut].slice(0, MAX_NAMED);
+      const text = `fetchSockets() leaves out what cannot be encoded: ${fields.join(', ')}`;
+      this.#servers.warn(text, { nsp, fields });
+      return answerOf(parts);
+    });
+  }
+
+  #emitToServer(from: string, { packet, requestId }: DataOf<MessageType.SERVER_SIDE_EMIT>): void {
+    if (requestId === undefined) return this.#namespace._onServerSideEmit(packet);
+    const { name: nsp } = this.#namespace;
+    let isAnswered = false;
+    const reply = (value: unknown): void => {
+      if (isAnswered) return;
+      isAnswered = true;
+      const type = MessageType.SERVER_SIDE_EMIT_RESPONSE;
+      this.#servers.answer(from, { nsp, type, data: { requestId, packet: value } });
+    };
+    this.#namespace._onServerSideEmit([...packet, reply]);
   }
 }
 
-/** Converts sets to arrays for JSON. */
-function encodeOptions({ rooms, except = new Set(), flags = {} }: BroadcastOptions): {
-  rooms: string[];
-  except: string[];
-  flags: BroadcastFlags;
-} {
+function isLocal({ flags }: BroadcastOptions): boolean {
+  return flags?.local === true;
+}
+
+function selectionOf({ rooms, except = new Set(), flags = {} }: BroadcastOptions): Selection {
   return { rooms: [...rooms], except: [...except], flags };
+}
+
+function optionsOf({ opts }: { readonly opts: Selection }): BroadcastOptions {
+  return { rooms: new Set(opts.rooms), except: new Set(opts.except), flags: opts.flags ?? {} };
 }
 
 /** Default request timeout, the same as in other adapters. */
 const TIMEOUT_MS = 5_000;
+/** Packet types of socket.io's protocol. */
+const EVENT = 2;
+const ACK = 3;
+const MAX_NAMED = 8;

@@ -41,6 +41,6 @@ export function createAdapter(
   known.set(network, ofNode.set(name, servers));
   // socket.io calls this with `new`, so it cannot be an arrow function.
   return function (namespace: unknown): Adapter {
-    return new NamespaceAdapter(namespace as Namespace, network, servers);
+    return new NamespaceAdapter(namespace as Namespace, servers);
   };
 }

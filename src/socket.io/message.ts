@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 
-import type { ClusterMessage, ClusterResponse } from 'socket.io-adapter';
+import type { BroadcastFlags } from 'socket.io-adapter';
 import { MessageType } from 'socket.io-adapter';
 
 import type { TableCodec } from '../networkdb/index.ts';
@@ -12,19 +12,60 @@ import type { TableCodec } from '../networkdb/index.ts';
  *
  * The text is JSON: `[message, [path, length]...]`. socket.io also sends JSON to clients, so local and
  * remote clients receive the same data. Binary values are extracted and later restored at their paths.
+ * Servers of 0.2 ignore the fields `frames` and `failure`.
  */
 
-/** The response of a server that does not have the requested namespace. */
-interface NoNamespace {
-  readonly type: MessageType.ADAPTER_CLOSE;
-  readonly uid: string;
-  readonly nsp: string;
-  readonly data: { readonly requestId: string };
+/** Which sockets a message concerns. */
+export interface Selection {
+  readonly rooms: readonly string[];
+  readonly except: readonly string[];
+  readonly flags?: BroadcastFlags | undefined;
 }
 
-/** A message between servers. `uid` names the sender; it is not encoded, since the channel provides it. */
-export type Message =
-  Extract<ClusterMessage, { readonly data: unknown }> | ClusterResponse | NoNamespace;
+/** A packet of socket.io's protocol. */
+export interface Packet {
+  readonly type: number;
+  readonly data: readonly unknown[];
+  readonly id?: number;
+  readonly nsp?: string;
+}
+
+/** What a custom parser makes of a packet. */
+export type Frames = readonly unknown[];
+
+/** Why a server could not send its answer. */
+export interface Failure {
+  readonly code: 'ERR_TABLE_CODEC' | 'ERR_MESSAGE_TOO_LARGE';
+  readonly message: string;
+}
+
+interface DataByType {
+  [MessageType.BROADCAST]: {
+    opts: Selection;
+    packet?: Packet | undefined;
+    frames?: Frames | undefined;
+    requestId?: string | undefined;
+  };
+  [MessageType.SOCKETS_JOIN]: { opts: Selection; rooms: string[] };
+  [MessageType.SOCKETS_LEAVE]: { opts: Selection; rooms: string[] };
+  [MessageType.DISCONNECT_SOCKETS]: { opts: Selection; close: boolean };
+  [MessageType.FETCH_SOCKETS]: { opts: Selection; requestId: string };
+  [MessageType.FETCH_SOCKETS_RESPONSE]: { requestId: string; sockets: readonly unknown[] };
+  [MessageType.SERVER_SIDE_EMIT]: { packet: readonly unknown[]; requestId?: string };
+  [MessageType.SERVER_SIDE_EMIT_RESPONSE]: { requestId: string; packet: unknown };
+  [MessageType.BROADCAST_CLIENT_COUNT]: { requestId: string; clientCount: number };
+  [MessageType.BROADCAST_ACK]: { requestId: string; packet: unknown; frames?: Frames | undefined };
+  /** No answer will come: the server lacks the namespace, or has the given failure. */
+  [MessageType.ADAPTER_CLOSE]: { requestId: string; failure?: Failure };
+}
+
+/** A message without its namespace. */
+export type Content = {
+  [Type in keyof DataByType]: { readonly type: Type; readonly data: Readonly<DataByType[Type]> };
+}[keyof DataByType];
+
+/** A message between servers. The channel names the sender. */
+export type Message = Content & { readonly nsp: string };
 
 type Path = readonly (string | number)[];
 type Fields = Readonly<Record<string, unknown>>;
@@ -39,7 +80,7 @@ export const messages: TableCodec<Message> = {
   encode(message) {
     const parts: Part[] = [];
     const { type, nsp, data } = message;
-    const rest = { type, nsp, data: cutOut(data, ['data'], parts) };
+    const rest = { type, nsp, data: cutOut(data, ['data'], parts, Infinity) };
     const list = parts.map(({ path, bytes }) => [path, bytes.length]);
     const text = Buffer.from(JSON.stringify([rest, ...list]));
     const length = Buffer.alloc(LENGTH_BYTES);
@@ -57,28 +98,40 @@ export const messages: TableCodec<Message> = {
       at += length;
     }
     if (at !== buffer.length || !isMessage(message)) throw new TypeError('not a message');
-    return { ...message, uid: '' };
+    return message;
   },
 };
+
+/** Whether a value can be part of a message, with room to spare on the stack. */
+export function isSendable(value: unknown): boolean {
+  try {
+    JSON.stringify(cutOut(value, [], [], SAFE_DEPTH));
+    return true;
+  } catch {
+    return false;
+  }
+}
 
 /**
  * Replaces binary parts with null, copying only objects that change. Traverses like `JSON.stringify`.
  *
  * @param path - the path to `value`; one array is reused throughout
+ * @param depth - levels that may follow
  */
-function cutOut(value: unknown, path: (string | number)[], parts: Part[]): unknown {
+function cutOut(value: unknown, path: (string | number)[], parts: Part[], depth: number): unknown {
   if (typeof value !== 'object' || value === null) return value;
+  if (depth === 0) throw new RangeError('a value is nested too deeply');
   if (value instanceof ArrayBuffer || ArrayBuffer.isView(value)) {
     parts.push({ path: [...path], bytes: bufferOf(value) });
     return null;
   }
   const fields = value as Record<string | number, unknown>;
   const { toJSON } = fields;
-  if (typeof toJSON === 'function') return cutOut(Reflect.apply(toJSON, value, []), path, parts);
+  if (typeof toJSON === 'function') return cutOut(Reflect.apply(toJSON, value, []), path, parts, depth - 1);
   let copy: typeof fields | null = null;
   for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
     path.push(key);
-    const rest = cutOut(fields[key], path, parts);
+    const rest = cutOut(fields[key], path, parts, depth - 1);
     path.pop();
     if (Object.is(rest, fields[key])) continue;
     copy ??= Array.isArray(value) ? (value.slice() as never) : { ...fields };
@@ -127,9 +180,24 @@ function hasRooms(data: Fields): boolean {
   return hasOptions(data) && Array.isArray(data['rooms']);
 }
 
+function hasFrames({ frames }: Fields): boolean {
+  return frames === undefined || Array.isArray(frames);
+}
+
+function hasPacket(data: Fields): boolean {
+  const { packet, frames } = data;
+  if (packet === undefined) return Array.isArray(frames);
+  return isFields(packet) && Array.isArray(packet['data']) && hasFrames(data);
+}
+
+function hasFailure({ failure }: Fields): boolean {
+  if (failure === undefined) return true;
+  if (!isFields(failure) || typeof failure['message'] !== 'string') return false;
+  return failure['code'] === 'ERR_TABLE_CODEC' || failure['code'] === 'ERR_MESSAGE_TOO_LARGE';
+}
+
 const CHECKS: Readonly<Partial<Record<MessageType, (data: Fields) => boolean>>> = {
-  [MessageType.BROADCAST]: (data) =>
-    hasOptions(data) && isFields(data['packet']) && Array.isArray(data['packet']['data']),
+  [MessageType.BROADCAST]: (data) => hasOptions(data) && hasPacket(data),
   [MessageType.SOCKETS_JOIN]: hasRooms,
   [MessageType.SOCKETS_LEAVE]: hasRooms,
   [MessageType.DISCONNECT_SOCKETS]: hasOptions,
@@ -140,7 +208,8 @@ const CHECKS: Readonly<Partial<Record<MessageType, (data: Fields) => boolean>>> 
   [MessageType.SERVER_SIDE_EMIT_RESPONSE]: isRequest,
   [MessageType.BROADCAST_CLIENT_COUNT]: (data) =>
     isRequest(data) && Number.isInteger(data['clientCount']),
-  [MessageType.BROADCAST_ACK]: isRequest,
-  [MessageType.ADAPTER_CLOSE]: isRequest,
+  [MessageType.BROADCAST_ACK]: (data) => isRequest(data) && hasFrames(data),
+  [MessageType.ADAPTER_CLOSE]: (data) => isRequest(data) && hasFailure(data),
 };
 const LENGTH_BYTES = 4;
+const SAFE_DEPTH = 256;

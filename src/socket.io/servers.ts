@@ -2,144 +2,225 @@ import { MessageType } from 'socket.io-adapter';
 
 import type { Channel, ChannelMessage, Network, Table, Watch } from '../networkdb/index.ts';
 import { utf8 } from '../networkdb/index.ts';
+import type { LogFields } from '../runtime/index.ts';
 import { closedError, GossipError, StateError } from '../runtime/index.ts';
-import type { Message } from './message.ts';
+import type { Failure, Message } from './message.ts';
 import { messages } from './message.ts';
+import type { Acknowledger, Answers } from './requests.ts';
+import { Requests } from './requests.ts';
 
 /*
  * Each open socket.io server has a table entry. Entries disappear with their member, so cluster
  * membership tracks the servers and no extra heartbeat or timeout is needed.
  *
- *   table ───▶ others, gone ──┐
- *   channel ─▶ messages ──────┴─▶ the adapter of each namespace
+ *   table ───▶ others ─────────▶ requests
+ *   channel ─┬▶ answers ───────▶ requests
+ *            └▶ all the rest ──▶ the adapter of each namespace
  *
- * A server replies explicitly when it lacks a requested namespace, so namespaces need not be tracked.
+ * Both are watched while a namespace is open or a request waits, so a `disconnect` handler can still ask after its
+ * namespace has closed. A server replies explicitly when it lacks a requested namespace.
  */
 
-type Heard = ChannelMessage<Message>;
+type Answer = Message & { readonly data: { readonly requestId: string } };
 
-/** Receives the events of one namespace. */
+/** Receives the messages for one namespace. */
 export interface NamespaceListener {
   /** The server that owns the namespace. */
   readonly server: object;
-  /** Handles a message from another server. */
-  hear(message: Message): void;
-  /** Another server is gone. */
-  gone(server: string): void;
-  /** No more messages will arrive. */
-  end(error: Error): void;
+  hear(from: string, message: Message): void;
 }
 
 /** Tracks and connects the socket.io servers that share a name on a network. */
 export class Servers {
   readonly #network: Network;
   readonly #name: string;
-  readonly #channel: Channel<Message>;
+  readonly #inbound: Channel<Message>;
+  /** The same channel for bytes: the adapter encodes, so that a bad value throws to its caller. */
+  readonly #outbound: Channel<Uint8Array>;
   readonly #table: Table<string>;
+  /** Lets peers distinguish a restarted process from its predecessor. */
+  readonly #processId: string;
+  readonly #requests: Requests;
+  /** The requests that `close()` waits for. */
+  readonly #awaited = new Set<Promise<Answers>>();
   readonly #others = new Set<string>();
   readonly #namespaces = new Map<string, NamespaceListener>();
-  #end = new AbortController();
+  #watches: AbortController | null = null;
 
   /** @throws StateError `ERR_NAME_INVALID` */
   constructor(network: Network, name: string) {
+    const { node } = network;
     this.#network = network;
     this.#name = name;
-    this.#channel = network.channel(name, messages);
+    this.#inbound = network.channel(name, messages);
+    this.#outbound = network.channel(name);
     this.#table = network.table(name, utf8());
+    this.#processId = [0, 1].map(() => node.random.uint32().toString(36)).join('');
+    this.#requests = new Requests(node, this.#processId);
   }
 
   /** Names of the members that have the other servers. */
-  get others(): ReadonlySet<string> {
-    return this.#others;
+  others(): ReadonlySet<string> {
+    return this.#watches === null ? new Set(this.#listed()) : this.#others;
   }
 
   /**
    * Registers a namespace.
    *
-   * @param processId - lets peers distinguish a restarted process from its predecessor
    * @throws StateError `ERR_ARGUMENT_INVALID` for a second server; `ERR_NETWORK_NOT_JOINED`, `ERR_LEFT`, `ERR_CLOSED`
    */
-  open(namespace: string, listener: NamespaceListener, processId: string): void {
+  open(namespace: string, listener: NamespaceListener): void {
     const [first] = this.#namespaces.values();
     if (first !== undefined && first.server !== listener.server) {
       const text = `this node already has a socket.io server named '${this.#name}'; give this one a different name`;
       throw new StateError('ERR_ARGUMENT_INVALID', text, { name: this.#name });
     }
-    if (first === undefined) this.#start(processId);
+    if (first === undefined) {
+      this.#table.set(this.#network.node.name, this.#processId);
+      this.#watch();
+    }
     this.#namespaces.set(namespace, listener);
   }
 
-  /** Unregisters a namespace. */
-  close(namespace: string, listener: NamespaceListener): void {
+  /** Unregisters a namespace. @returns resolves when the requests made so far have ended */
+  async close(namespace: string, listener: NamespaceListener): Promise<void> {
     if (this.#namespaces.get(namespace) !== listener) return;
     this.#namespaces.delete(namespace);
     if (this.#namespaces.size > 0) return;
-    this.#end.abort();
-    this.#others.clear();
     try {
       this.#table.delete(this.#network.node.name);
     } catch {
       // The node has left or closed, so the entry is already gone.
     }
+    this.#restIfIdle();
+    await Promise.all(this.#awaited);
+  }
+
+  /** Queues a message for all other servers. @throws what `JSON.stringify` throws */
+  publish(message: Message): void {
+    this.#outbound.publish(messages.encode(message)).catch((error: unknown) => this.#unsent(error));
   }
 
   /**
-   * Sends a message to all other servers.
+   * Sends a request to all other servers. A node that has left or closed has none.
    *
-   * @returns resolves once the message is sent; awaiting it is optional
-   * @throws StateError `ERR_TABLE_CODEC` if the message is not JSON-serializable
+   * @returns their combined answers; never rejects
+   * @throws what `JSON.stringify` throws
    */
-  async publish(message: Message): Promise<void> {
-    await this.#sent(this.#channel.publish(message));
-  }
-
-  /** Sends a message to one server. */
-  async send(server: string, message: Message): Promise<void> {
-    await this.#sent(this.#channel.send(server, message));
-  }
-
-  #start(processId: string): void {
-    this.#end = new AbortController();
-    const { signal } = this.#end;
-    const heard = this.#channel.watch({ signal });
-    this.#table.set(this.#network.node.name, processId);
-    for (const { key } of this.#table.entries()) {
-      if (key !== this.#network.node.name) this.#others.add(key);
+  ask(
+    requestOf: (requestId: string) => Message,
+    timeoutMs: number,
+    acknowledger?: Acknowledger,
+  ): Promise<Answers> {
+    const id = this.#requests.nextId();
+    const bytes = messages.encode(requestOf(id));
+    try {
+      this.#watch();
+    } catch {
+      return Promise.resolve({ values: [], error: null });
     }
+    const { answers, end } = this.#requests.open(id, this.#others, timeoutMs, acknowledger);
+    this.#outbound.publish(bytes).catch((error: unknown) => {
+      if (this.#unsent(error)) end(error);
+      else if (hasCode(error, ALONE)) end(null);
+    });
+    if (acknowledger === undefined) this.#awaited.add(answers);
+    void answers.then(() => {
+      this.#awaited.delete(answers);
+      this.#restIfIdle();
+    });
+    return answers;
+  }
+
+  /**
+   * Answers a request. If the answer cannot be sent, the other server hears why. Never throws.
+   *
+   * @param reduced - makes a second answer if the first cannot be encoded
+   */
+  answer(server: string, message: Answer, reduced?: () => Answer): void {
+    const fail = (code: Failure['code'], error: unknown): void => {
+      if (message.type === MessageType.ADAPTER_CLOSE) return;
+      const { nsp, data } = message;
+      const failure = { code, message: textOf(error) };
+      const type = MessageType.ADAPTER_CLOSE;
+      this.answer(server, { nsp, type, data: { requestId: data.requestId, failure } });
+    };
+    let bytes: Uint8Array;
+    try {
+      bytes = encodeEither(message, reduced);
+    } catch (error) {
+      this.warn(`an answer to ${server} cannot be encoded`, { server }, error);
+      return fail('ERR_TABLE_CODEC', error);
+    }
+    this.#outbound.send(server, bytes).catch((error: unknown) => {
+      if (this.#unsent(error)) fail('ERR_MESSAGE_TOO_LARGE', error);
+    });
+  }
+
+  /** Raises `WARN_LIMIT`. */
+  warn(text: string, fields: LogFields, error?: unknown): void {
+    const cause = error === undefined ? '' : `: ${textOf(error)}`;
+    this.#network.node.warnOfLimit(`socket.io: ${text}${cause}`, fields);
+  }
+
+  #listed(): string[] {
+    const { node } = this.#network;
+    if (!node.isOpen) return [];
+    return Array.from(this.#table.entries(), ({ key }) => key).filter((key) => key !== node.name);
+  }
+
+  #watch(): void {
+    if (this.#watches !== null) return;
+    const watches = new AbortController();
+    const { signal } = watches;
+    const heard = this.#inbound.watch({ signal });
+    this.#watches = watches;
+    for (const server of this.#listed()) this.#others.add(server);
     void this.#listen(heard, signal);
     void this.#follow(signal);
   }
 
-  async #listen(heard: Watch<Heard>, signal: AbortSignal): Promise<void> {
+  #restIfIdle(): void {
+    if (this.#namespaces.size === 0 && this.#requests.size === 0) this.#rest();
+  }
+
+  #rest(): void {
+    this.#watches?.abort();
+    this.#watches = null;
+    this.#others.clear();
+  }
+
+  async #listen(heard: Watch<ChannelMessage<Message>>, signal: AbortSignal): Promise<void> {
     try {
-      for await (const { from, message } of heard) {
-        void this.#hear({ ...message, uid: from });
-      }
+      for await (const { from, message } of heard) this.#hear(from, message);
     } catch (error) {
       // The process stalled long enough to miss messages. Resume with the next ones.
-      const hasMissed = error instanceof GossipError && error.code === 'ERR_WATCH_OVERFLOW';
-      if (hasMissed && !signal.aborted) void this.#listen(this.#channel.watch({ signal }), signal);
+      if (signal.aborted || !hasCode(error, ['ERR_WATCH_OVERFLOW'])) return;
+      void this.#listen(this.#inbound.watch({ signal }), signal);
     }
   }
 
-  /** An error from a user's listener becomes an unhandled rejection and does not stop the receive loop. */
-  async #hear(message: Message): Promise<void> {
-    const namespace = this.#namespaces.get(message.nsp);
-    if (namespace !== undefined) {
-      namespace.hear(message);
-      return;
+  #hear(from: string, message: Message): void {
+    const { nsp, data } = message;
+    try {
+      if (this.#requests.hear(from, message)) return;
+      const namespace = this.#namespaces.get(nsp);
+      if (namespace !== undefined) return namespace.hear(from, message);
+      if (!('requestId' in data) || typeof data.requestId !== 'string') return;
+      const { requestId } = data;
+      this.answer(from, { nsp, type: MessageType.ADAPTER_CLOSE, data: { requestId } });
+    } catch (error) {
+      // An error of a user's listener stays unhandled, as with other adapters, and does not stop the loop.
+      void Promise.reject(error as Error);
     }
-    const { uid, nsp, data } = message;
-    if (!REQUESTS.includes(message.type) || !('requestId' in data)) return;
-    const { requestId } = data as { readonly requestId: string };
-    await this.send(uid, { type: MessageType.ADAPTER_CLOSE, uid, nsp, data: { requestId } });
   }
 
   async #follow(signal: AbortSignal): Promise<void> {
+    const { name } = this.#network.node;
     try {
       for await (const change of this.#table.watch({ signal, overflow: 'resync' })) {
         if (change.kind === 'resync') this.#checkAll();
-        else {
+        else if (change.key !== name) {
           if (change.kind !== 'create') this.#gone(change.key);
           if (change.kind !== 'delete') this.#others.add(change.key);
         }
@@ -149,8 +230,8 @@ export class Servers {
     }
     if (signal.aborted) return;
     // The node was closed first: this server is alone.
-    this.#others.clear();
-    for (const namespace of [...this.#namespaces.values()]) namespace.end(closedError());
+    this.#rest();
+    this.#requests.end(closedError());
   }
 
   #checkAll(): void {
@@ -159,25 +240,37 @@ export class Servers {
 
   #gone(server: string): void {
     this.#others.delete(server);
-    for (const namespace of [...this.#namespaces.values()]) namespace.gone(server);
+    this.#requests.without(server);
   }
 
-  /** Ignores delivery errors: `messagesLost` reports lost sessions, and a closed node has no peers. */
-  async #sent(sending: Promise<void>): Promise<void> {
-    try {
-      await sending;
-    } catch (error) {
-      if (!(error instanceof GossipError) || error.code === 'ERR_TABLE_CODEC') throw error;
-      if (!LIMITS.includes(error.code)) return;
-      this.#network.node.warnOfLimit(`socket.io: ${error.message}`, error.fields);
-    }
+  /**
+   * Warns of a message that exceeded a limit. Other errors need no warning: `messagesLost` reports losses, and a
+   * closed node has no peers.
+   */
+  #unsent(error: unknown): error is GossipError {
+    if (!hasCode(error, LIMITS)) return false;
+    this.warn(error.message, error.fields);
+    return true;
   }
 }
 
-/** Message types that a server answers even if it lacks the namespace. */
-const REQUESTS: readonly MessageType[] = [
-  MessageType.BROADCAST,
-  MessageType.FETCH_SOCKETS,
-  MessageType.SERVER_SIDE_EMIT,
-];
-const LIMITS: readonly string[] = ['ERR_MESSAGE_TOO_LARGE', 'ERR_CHANNEL_LIMIT'];
+function encodeEither(message: Message, reduced: (() => Message) | undefined): Uint8Array {
+  try {
+    return messages.encode(message);
+  } catch (error) {
+    if (reduced === undefined) throw error;
+    return messages.encode(reduced());
+  }
+}
+
+function hasCode(error: unknown, codes: readonly string[]): error is GossipError {
+  return error instanceof GossipError && codes.includes(error.code);
+}
+
+function textOf(error: unknown): string {
+  return (error instanceof Error ? error.message : String(error)).slice(0, MAX_CAUSE_LENGTH);
+}
+
+const LIMITS = ['ERR_MESSAGE_TOO_LARGE', 'ERR_CHANNEL_LIMIT'];
+const ALONE = ['ERR_LEFT', 'ERR_CLOSED', 'ERR_NETWORK_NOT_JOINED'];
+const MAX_CAUSE_LENGTH = 200;

@@ -60,7 +60,7 @@ test('corrupt messages from other servers are rejected or harmless', async () =>
     for (const [type, data] of samples) {
       for (const message of damaged({ nsp: '/', type, data })) {
         const read = readBack(message as Message);
-        if (read !== null) adapter.hear({ ...read, uid: 'n2' });
+        if (read !== null) adapter.hear('n2', read);
         counts[read === null ? 'refused' : 'heard'] += 1;
       }
     }

@@ -9,7 +9,6 @@ import { messages } from '../../src/socket.io/message.ts';
 const opts = { rooms: ['a', 7 as never], except: [], flags: {} };
 const broadcast = (...data: unknown[]): Message => {
   return {
-    uid: '',
     nsp: '/',
     type: MessageType.BROADCAST,
     data: { opts, packet: { type: 2, data } },
@@ -101,7 +100,6 @@ test('malformed messages are rejected', () => {
   }
   assert.deepEqual(messages.decode(framed(JSON.stringify([good, [path, 1]]), 1)), {
     ...good,
-    uid: '',
     data: { packet: ['x', Buffer.alloc(1)] },
   });
   assert.throws(() => messages.decode(new Uint8Array(3)));

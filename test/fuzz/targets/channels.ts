@@ -73,8 +73,8 @@ export function channelTargets(): FuzzTarget[] {
     {
       name: 'message of a socket.io server',
       seeds: [
-        messages.encode({ uid: '', nsp: '/', type: BROADCAST, data: { opts, packet } }),
-        messages.encode({ uid: '', nsp: '/', type: ADAPTER_CLOSE, data: { requestId: '1' } }),
+        messages.encode({ nsp: '/', type: BROADCAST, data: { opts, packet } }),
+        messages.encode({ nsp: '/', type: ADAPTER_CLOSE, data: { requestId: '1' } }),
       ],
       run: (bytes) => decodeValue(messages, bytes),
     },
