@@ -1,6 +1,8 @@
 import type { Network, Table } from '../networkdb/index.ts';
 import { json } from '../networkdb/index.ts';
 import type { Clock } from '../runtime/index.ts';
+import type { Call, Run, Times } from './calls.ts';
+import { beats, covers } from './calls.ts';
 
 /*
  * Tracks which member has claimed each run of a task.
@@ -19,15 +21,8 @@ interface Claim {
   readonly task: string;
   /** When the runs were due, the latest first, in milliseconds since 1970. */
   readonly runs: readonly number[];
-}
-
-/** A run of a task. */
-export interface Run {
-  readonly task: string;
-  /** When it is due by the clock of this member, in milliseconds since 1970. */
-  readonly dueAt: number;
-  /** Two runs count as the same if their due times differ by less than this many milliseconds. */
-  readonly sameMs: number;
+  /** For each run. Members of 0.2 neither write nor read this. */
+  readonly times: readonly (Times | null)[];
 }
 
 /** The claims on a network, as this member knows them. */
@@ -36,7 +31,7 @@ export class Claims {
   readonly #clock: Clock;
   readonly #table: Table<Claim>;
   /** Runs by task and member. Both maps keep the most recently updated key last. */
-  readonly #runs = new Map<string, Map<string, readonly number[]>>();
+  readonly #runs = new Map<string, Map<string, readonly Run[]>>();
   readonly #listeners = new Set<() => void>();
   #isOver = false;
 
@@ -48,35 +43,47 @@ export class Claims {
     void this.#follow();
   }
 
-  /** Whether any member has claimed the run. */
-  isTaken({ task, dueAt, sameMs }: Run): boolean {
-    for (const runs of this.#runs.get(task)?.values() ?? []) {
-      if (runs.some((run) => Math.abs(run - dueAt) < sameMs)) return true;
+  /** Whether any member has claimed a run that covers the call. */
+  isTaken(call: Call): boolean {
+    return this.#all(call.task).some((run) => covers(run, call, run.member === this.#localName));
+  }
+
+  /** Whether another member has a better claim to the run that this member took for the call. */
+  isBeaten(call: Call, own: Run): boolean {
+    return this.#all(call.task).some(
+      (run) => run.member !== own.member && covers(run, call, false) && beats(run, own),
+    );
+  }
+
+  /**
+   * The task's latest run. Ties go to the lowest name, so all members agree.
+   *
+   * @param until - ignores runs due after this, which come from a clock that is ahead
+   */
+  latest(task: string, until = Infinity): Run | undefined {
+    let latest: Run | undefined;
+    for (const run of this.#all(task)) {
+      if (run.dueAt > until || (latest !== undefined && run.dueAt < latest.dueAt)) continue;
+      if (run.dueAt !== latest?.dueAt || run.member < latest.member) latest = run;
     }
-    return false;
+    return latest;
   }
 
-  /** The member that claimed the task's latest run. Ties go to the lowest name, so all members agree. */
-  holder(task: string): string | undefined {
-    let holder: string | undefined;
-    let latest = -Infinity;
-    for (const [name, [run = -Infinity]] of this.#runs.get(task) ?? []) {
-      if (run < latest || (run === latest && name > (holder ?? ''))) continue;
-      [holder, latest] = [name, run];
-    }
-    return holder;
+  /** Claims the call's run for this member. @throws any error from `Table.set` */
+  take({ task, dueAt, at, plannedAt, periodMs }: Call, now: number): Run {
+    const run: Run = { member: this.#localName, dueAt, times: [at, plannedAt + periodMs, now] };
+    this.#write(task, [run, ...this.#own(task)].slice(0, MAX_RUNS));
+    return run;
   }
 
-  /** Claims a run for this member. @throws any error from `Table.set` */
-  take({ task, dueAt }: Run): void {
-    const former = this.#runs.get(task)?.get(this.#localName) ?? [];
-    const claim = { task, runs: [dueAt, ...former].slice(0, MAX_RUNS) };
-    this.#table.set(JSON.stringify([task, this.#localName]), claim);
-    this.#note(this.#localName, claim);
+  /** Takes a claim back. @throws any error from `Table.set` */
+  withdraw(task: string, { times }: Run): void {
+    const kept = this.#own(task).filter((run) => run.times?.[2] !== times?.[2]);
+    this.#write(task, kept);
   }
 
-  /** Waits until a member claims the run. @returns false on timeout or when the node closes */
-  taken(run: Run, withinMs: number): Promise<boolean> {
+  /** Waits until a member claims the call's run. @returns false on timeout or when the node closes */
+  taken(call: Call, withinMs: number): Promise<boolean> {
     return new Promise((resolve) => {
       const end = (isTaken: boolean): void => {
         timer.cancel();
@@ -87,7 +94,7 @@ export class Claims {
         end(false);
       });
       const listener = (): void => {
-        if (this.#isOver || this.isTaken(run)) end(!this.#isOver);
+        if (this.#isOver || this.isTaken(call)) end(!this.#isOver);
       };
       this.#listeners.add(listener);
     });
@@ -108,9 +115,25 @@ export class Claims {
     this.#notify();
   }
 
-  #note(member: string, { task, runs }: Claim): void {
-    const claims = this.#runs.get(task) ?? new Map<string, readonly number[]>();
-    putLast(claims, member, runs, MAX_MEMBERS);
+  #all(task: string): Run[] {
+    return [...(this.#runs.get(task)?.values() ?? [])].flat();
+  }
+
+  #own(task: string): readonly Run[] {
+    return this.#runs.get(task)?.get(this.#localName) ?? [];
+  }
+
+  #write(task: string, own: readonly Run[]): void {
+    const runs = own.map(({ dueAt }) => dueAt);
+    const claim = { task, runs, times: own.map(({ times }) => times ?? null) };
+    this.#table.set(JSON.stringify([task, this.#localName]), claim);
+    this.#note(this.#localName, claim);
+  }
+
+  #note(member: string, { task, runs, times }: Claim): void {
+    const claims = this.#runs.get(task) ?? new Map<string, readonly Run[]>();
+    const list = runs.map((dueAt, at) => ({ member, dueAt, times: times[at] ?? undefined }));
+    putLast(claims, member, list, MAX_MEMBERS);
     putLast(this.#runs, task, claims, MAX_TASKS);
   }
 
@@ -128,15 +151,21 @@ function putLast<V>(map: Map<string, V>, key: string, value: V, max: number): vo
 }
 
 function checkClaim(value: unknown): Claim {
-  const { task, runs } = value as Partial<Claim>;
+  const { task, runs, times = [] } = value as Partial<Claim>;
   const isList = Array.isArray(runs) && runs.length <= MAX_RUNS && runs.every(Number.isFinite);
   const isName = typeof task === 'string' && task.length <= MAX_TASK_LENGTH;
-  if (!isName || !isList) throw new TypeError('invalid cron task claim');
-  return { task, runs };
+  const hasTimes = Array.isArray(times) && times.length <= MAX_RUNS && times.every(isTimes);
+  if (!isName || !isList || !hasTimes) throw new TypeError('invalid cron task claim');
+  return { task, runs, times };
+}
+
+function isTimes(value: unknown): boolean {
+  if (value === null) return true;
+  return Array.isArray(value) && value.length === 3 && value.every(Number.isFinite);
 }
 
 /** Runs published per task. Clocks may differ by this many periods before a run is duplicated. */
 const MAX_RUNS = 8;
 /** Number of recent claimants remembered per task. */
 const MAX_MEMBERS = 8;
-const MAX_TASKS = 4096;
+export const MAX_TASKS = 4096;

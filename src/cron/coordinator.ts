@@ -1,16 +1,20 @@
 import type { Network } from '../networkdb/index.ts';
 import type { Clock } from '../runtime/index.ts';
 import { checkFields, GossipError, StateError, Validator } from '../runtime/index.ts';
-import type { Run } from './claims.ts';
+import type { Call, Run } from './calls.ts';
+import { exactCall, movedTo, nextAfter, SECOND_MS, timedCall } from './calls.ts';
 import { Claims, MAX_TASK_LENGTH } from './claims.ts';
+import type { Task } from './tasks.ts';
+import { Tasks } from './tasks.ts';
 
 /*
- * Elects one member for each run of a task that all members have scheduled.
+ * Elects one member for each run of a task.
  *
- *   due ──> taken already? ──> no run
- *     └──> took the latest run, and on time ──> takes it at once, runs
- *     └──> else waits (1 + rank) steps for a claim ──> claimed ──> no run
- *                                                 └──> none ──> takes it, runs
+ *   call ──> covered by a run? ──> no run
+ *     └──> waits until the next run is due, if that is later
+ *            └──> took the latest run, and on time ─────────────────┐
+ *            └──> else waits for its turn ──> claimed ──> no run    │
+ *                                       └──> not claimed ───────────┴─> claims, tells the others, runs
  *
  * One member keeps running a task while it lives. When it is gone, the next in rank takes over one
  * step later. Ranks come from `membersFor` and exclude the previous runner, so members agree on
@@ -22,7 +26,8 @@ import { Claims, MAX_TASK_LENGTH } from './claims.ts';
 export interface CronOptions {
   /**
    * Milliseconds that a member waits for each member ranked before it. Must exceed clock skew plus
-   * gossip delay, and be shorter than the shortest task period.
+   * gossip delay, and be shorter than the shortest task period. A job also waits up to this long for all
+   * members to confirm its claim.
    *
    * @defaultValue 500
    */
@@ -38,8 +43,8 @@ export interface CronOptions {
 /** How to run a task. */
 export interface CronRunOptions {
   /**
-   * Shortest interval between two scheduled runs, in milliseconds. A member blocked for up to half
-   * this interval still knows which run it is late for.
+   * The period of an interval timer, or the shortest interval of a cron expression, in milliseconds.
+   * Interval timers need it, because they fire at different moments on each member.
    *
    * @defaultValue 1000
    */
@@ -51,6 +56,7 @@ export class CronCoordinator {
   readonly #network: Network;
   readonly #clock: Clock;
   readonly #claims: Claims;
+  readonly #tasks: Tasks;
   readonly #stepMs: number;
   readonly #majorityOf: number | undefined;
 
@@ -61,6 +67,13 @@ export class CronCoordinator {
     this.#claims = new Claims(network);
     this.#stepMs = stepMs;
     this.#majorityOf = majorityOf;
+    this.#tasks = new Tasks(network);
+    network.node.report(() =>
+      Array.from(this.#tasks.rows(), (row) => {
+        const latest = this.#claims.latest(row.task);
+        return { ...row, runner: latest?.member ?? null, lastRunAt: latest?.dueAt ?? null };
+      }),
+    );
   }
 
   /**
@@ -72,7 +85,9 @@ export class CronCoordinator {
   async shouldRun(key: string): Promise<boolean> {
     const [, task, date = ''] = /^(.*):(\d{4}-\d\d-\d\dT[\d:.]+Z)$/s.exec(key) ?? [];
     const dueAt = Date.parse(date);
-    if (task !== undefined && !Number.isNaN(dueAt)) return this.#elect({ task, dueAt, sameMs: 1 });
+    if (task !== undefined && !Number.isNaN(dueAt)) {
+      return (await this.#elect(exactCall(task, dueAt, this.#now()))) !== null;
+    }
     const text = 'the key of a run must be the name of its task, a colon and an ISO date';
     throw new StateError('ERR_ARGUMENT_INVALID', text, { key });
   }
@@ -80,6 +95,8 @@ export class CronCoordinator {
   /**
    * Runs the job if this member is elected. With a scheduler that has no coordinator hook, call this
    * on every member in place of the job.
+   *
+   * With an interval timer, a call may wait up to half a period, for the moment at which the next run is due.
    *
    * @param task - a name of at most 200 characters, the same on all members
    * @returns the job's result; undefined when another member runs it
@@ -97,55 +114,119 @@ export class CronCoordinator {
       const text = 'run takes the name of a task, a function, and everyMs of 1000 or more';
       throw new StateError('ERR_ARGUMENT_INVALID', text, { task, everyMs });
     }
-    // Schedulers fire on or just after a whole second, but timers can be a millisecond or two early.
-    const dueAt = Math.floor((this.#now() + EARLY_MS) / SECOND_MS) * SECOND_MS;
-    const isOurs = await this.#elect({ task, dueAt, sameMs: everyMs / 2 });
-    return isOurs ? await job() : undefined;
+    const state = await this.#elect(timedCall(task, this.#now(), everyMs, this.#tasks.latestCall(task)));
+    if (state === null) return undefined;
+    const startedAt = this.#clock.now();
+    state.outcome = 'running';
+    try {
+      const result = await job();
+      state.outcome = 'ok';
+      return result;
+    } catch (error) {
+      state.outcome = 'failed';
+      state.error = error instanceof Error ? error.message.slice(0, MAX_ERROR_LENGTH) : null;
+      state.failures += 1;
+      throw error;
+    } finally {
+      state.tookMs = Math.round(this.#clock.now() - startedAt);
+    }
   }
 
-  /** Claims the run if this member is elected. A node that has left or closed never claims. */
-  async #elect(run: Run): Promise<boolean> {
-    const { task } = run;
+  /** @returns the task if this member is to run it. A node that has left or closed never claims */
+  async #elect(asked: Call): Promise<Task | null> {
+    const { task } = asked;
     if (typeof task !== 'string' || task === '' || task.length > MAX_TASK_LENGTH) {
       const text = `the name of a task must be text of 1 to ${MAX_TASK_LENGTH} characters`;
       throw new StateError('ERR_ARGUMENT_INVALID', text, { task });
     }
     try {
-      if (!(await this.#isOurs(run))) return false;
-      this.#claims.take(run);
-      return true;
+      const state = this.#tasks.called(asked);
+      const call = await this.#untilDue(asked);
+      const turn = call === null ? 'taken' : await this.#untilTurn(call);
+      if (call !== null && turn === 'barred') void this.#observe(call, state);
+      else state.isMissing = false;
+      if (call === null || turn !== 'ours' || !(await this.#claim(call))) return null;
+      const fresh = { ranAt: call.dueAt, outcome: null, tookMs: null, error: null };
+      return Object.assign(state, fresh, { runs: state.runs + 1 });
     } catch (error) {
-      if (error instanceof GossipError && GONE.includes(error.code)) return false;
+      if (error instanceof GossipError && GONE.includes(error.code)) return null;
       throw error;
     }
   }
 
-  async #isOurs(run: Run): Promise<boolean> {
-    const isLate = this.#now() - run.dueAt > this.#stepMs / 2;
-    if (await this.#isTaken(run, 0)) return false;
+  /** Waits until a period has passed since the latest run. @returns the call as of then; null if it is needless */
+  async #untilDue(call: Call): Promise<Call | null> {
+    if (await this.#isTaken(call, 0)) return null;
+    const latest = this.#latest(call);
+    if (latest === undefined || call.periodMs === 0) return call;
+    const nextAt = nextAfter(latest, call);
+    const waitMs = nextAt - call.at;
+    if (waitMs <= 0 || waitMs > call.periodMs) return call;
+    const { member } = latest;
+    const isOthers = member !== this.#network.node.name && this.#members(call).includes(member);
+    if (call.isPunctual && !isOthers) return call;
+    // A program may await a single call while it starts.
+    if (!call.isPeriodic && waitMs > MAX_FIRST_WAIT_MS) return isOthers ? null : call;
+    return (await this.#isTaken(call, waitMs)) ? null : movedTo(call, nextAt);
+  }
+
+  /** Waits for this member's turn. It is barred from one while it drains or lacks a majority. */
+  async #untilTurn(call: Call): Promise<'ours' | 'taken' | 'barred'> {
     const { name: localName } = this.#network.node;
-    const holder = this.#claims.holder(run.task);
-    if (holder === localName && !isLate) return this.#members(run).includes(localName);
-    // Recompute ranks each turn, because membership changes. A member that missed its turn gets another.
-    for (let turn = 0; ; turn += 1) {
-      if (await this.#isTaken(run, this.#stepMs)) return false;
-      const ranks = this.#members(run).filter((name) => name === localName || name !== holder);
-      const rank = ranks.indexOf(localName);
-      if (rank < 0 || rank === turn % ranks.length) return rank >= 0;
+    const holder = this.#latest(call)?.member;
+    const isLate = !call.isPunctual && this.#now() - call.plannedAt > this.#stepMs / 2;
+    if (holder === localName && !isLate) {
+      return this.#members(call).includes(localName) ? 'ours' : 'barred';
+    }
+    // Recompute ranks each time, because membership changes. A member that missed its turn gets another.
+    for (let halves = 0; ; halves += 1) {
+      if (await this.#isTaken(call, halves === 0 ? this.#stepMs : this.#stepMs / 2)) return 'taken';
+      const all = this.#members(call).filter((name) => name === localName || name !== holder);
+      if (!all.includes(localName)) return 'barred';
+      const listed = all.filter(
+        (name) => name === localName || this.#tasks.isScheduledBy(call.task, name),
+      );
+      // Members of 0.2 list no tasks, and take the whole steps by their rank among all. So a member that passes
+      // unlisted ones takes a half step.
+      const turn = Math.min(2 * all.indexOf(localName), 2 * listed.indexOf(localName) + 3);
+      if (turn === halves % Math.min(2 * all.length, 2 * listed.length + 2)) return 'ours';
     }
   }
 
-  /** Whether another member has claimed the run or does so within `withinMs`. */
-  async #isTaken(run: Run, withinMs: number): Promise<boolean> {
-    if (withinMs > 0 && (await this.#claims.taken(run, withinMs))) return true;
+  /** Claims the run and tells the others, because the job may block this process. @returns whether the claim stands */
+  async #claim(call: Call): Promise<boolean> {
+    // Another call on this member may have waited for the same run.
+    if (this.#claims.isTaken(call)) return false;
+    const run = this.#claims.take(call, this.#now());
+    // A member that does not confirm must not stop the task, and nobody else takes a claimed run.
+    await this.#network.flush({ timeoutMs: this.#stepMs }).catch(() => undefined);
+    if (!this.#claims.isBeaten(call, run)) return true;
+    this.#claims.withdraw(call.task, run);
+    return false;
+  }
+
+  /** Notes whether any other member takes a run from which this one is barred. */
+  async #observe(call: Call, state: Task): Promise<void> {
+    const isTaken = await this.#claims.taken(call, MISSED_AFTER_STEPS * this.#stepMs);
+    state.isMissing = !isTaken;
+    if (!isTaken) state.missed += 1;
+  }
+
+  /** Whether a member has claimed the run or does so within `withinMs`. */
+  async #isTaken(call: Call, withinMs: number): Promise<boolean> {
+    if (withinMs > 0 && (await this.#claims.taken(call, withinMs))) return true;
     // After an event loop stall, timers fire before pending claims are read.
     await new Promise<void>((resolve) => {
       this.#clock.afterPendingInput(resolve);
     });
-    return this.#claims.isTaken(run);
+    return this.#claims.isTaken(call);
   }
 
-  #members({ task }: Run): readonly string[] {
+  #latest({ task, dueAt }: Call): Run | undefined {
+    return this.#claims.latest(task, dueAt);
+  }
+
+  #members({ task }: Call): readonly string[] {
     return this.#network.membersFor(task, { majorityOf: this.#majorityOf });
   }
 
@@ -170,6 +251,7 @@ export function cronCoordinator(network: Network, options: CronOptions = {}): Cr
   return new CronCoordinator(network, options);
 }
 
-const SECOND_MS = 1000;
-const EARLY_MS = 100;
+const MAX_FIRST_WAIT_MS = 30_000;
+const MISSED_AFTER_STEPS = 10;
+const MAX_ERROR_LENGTH = 200;
 const GONE: readonly string[] = ['ERR_LEFT', 'ERR_CLOSED', 'ERR_NETWORK_NOT_JOINED'];
