@@ -13,6 +13,8 @@ import { beats, covers } from './calls.ts';
  * claims are cached here.
  */
 
+export const CLAIMS_TABLE = 'cron';
+
 /** Maximum characters in a task name, which is part of an entry key. */
 export const MAX_TASK_LENGTH = 200;
 
@@ -38,7 +40,7 @@ export class Claims {
   constructor(network: Network) {
     this.#localName = network.node.name;
     this.#clock = network.node.clock;
-    this.#table = network.table('cron', json(checkClaim));
+    this.#table = network.table(CLAIMS_TABLE, json(checkClaim));
     for (const { owner, value } of this.#table.entries()) this.#note(owner, value);
     void this.#follow();
   }
@@ -60,7 +62,7 @@ export class Claims {
    *
    * @param until - ignores runs due after this, which come from a clock that is ahead
    */
-  latest(task: string, until = Infinity): Run | undefined {
+  latest(task: string, until: number = Infinity): Run | undefined {
     let latest: Run | undefined;
     for (const run of this.#all(task)) {
       if (run.dueAt > until || (latest !== undefined && run.dueAt < latest.dueAt)) continue;

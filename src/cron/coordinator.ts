@@ -3,7 +3,7 @@ import type { Clock } from '../runtime/index.ts';
 import { checkFields, GossipError, StateError, Validator } from '../runtime/index.ts';
 import type { Call, Run } from './calls.ts';
 import { exactCall, movedTo, nextAfter, SECOND_MS, timedCall } from './calls.ts';
-import { Claims, MAX_TASK_LENGTH } from './claims.ts';
+import { Claims, CLAIMS_TABLE, MAX_TASK_LENGTH } from './claims.ts';
 import type { Task } from './tasks.ts';
 import { Tasks } from './tasks.ts';
 
@@ -199,7 +199,7 @@ export class CronCoordinator {
     if (this.#claims.isTaken(call)) return false;
     const run = this.#claims.take(call, this.#now());
     // A member that does not confirm must not stop the task, and nobody else takes a claimed run.
-    await this.#network.flush({ timeoutMs: this.#stepMs }).catch(() => undefined);
+    await this.#network.flush({ tables: [CLAIMS_TABLE], timeoutMs: this.#stepMs }).catch(() => undefined);
     if (!this.#claims.isBeaten(call, run)) return true;
     this.#claims.withdraw(call.task, run);
     return false;

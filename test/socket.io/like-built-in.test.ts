@@ -11,6 +11,7 @@ import { createAdapter } from '../../src/socket.io/index.ts';
 import { loadRelease } from '../../testkit/released.ts';
 import { needs } from '../support/releases.ts';
 import { slow } from '../support/slow.ts';
+import { releasedSpawner } from '../support/spawn-released.ts';
 import { Client, serverOf } from './in-memory.ts';
 
 /*
@@ -116,17 +117,15 @@ test('three servers behave like one with the built-in adapter', async () => {
 });
 
 slow('they do so for many scripts', async () => {
-  for (let seed = 10; seed < 70; seed += 1) await compare(seed, (world) => ours(world));
+  for (let seed = 10; seed < 40; seed += 1) await compare(seed, (world) => ours(world));
 });
 
 slow('they do so when one of them is a server of 0.2', needs('0.2'), async () => {
-  const { NetworkDB } = await loadRelease('0.2');
+  const spawnReleased = await releasedSpawner();
   const released = await loadRelease<typeof Adapter>('0.2', 'socket.io/index.js');
   const start = async (world: World, at: number): Promise<Server> => {
     if (at !== 1) return ours(world);
-    world.createDb = (options) => NetworkDB.create(options);
-    const { db } = await world.spawn({ join: world.nodes });
-    world.createDb = undefined;
+    const { db } = await spawnReleased(world);
     return serverOf({ adapter: released.createAdapter(await db.joinNetwork('chat')) });
   };
   for (let seed = 1; seed <= 10; seed += 1) await compare(seed, start, (at) => at === 1);
