@@ -114,7 +114,9 @@ export class CronCoordinator {
       const text = 'run takes the name of a task, a function, and everyMs of 1000 or more';
       throw new StateError('ERR_ARGUMENT_INVALID', text, { task, everyMs });
     }
-    const state = await this.#elect(timedCall(task, this.#now(), everyMs, this.#tasks.latestCall(task)));
+    const state = await this.#elect(
+      timedCall(task, this.#now(), everyMs, this.#tasks.latestCall(task)),
+    );
     if (state === null) return undefined;
     const startedAt = this.#clock.now();
     state.outcome = 'running';
@@ -199,7 +201,9 @@ export class CronCoordinator {
     if (this.#claims.isTaken(call)) return false;
     const run = this.#claims.take(call, this.#now());
     // A member that does not confirm must not stop the task, and nobody else takes a claimed run.
-    await this.#network.flush({ tables: [CLAIMS_TABLE], timeoutMs: this.#stepMs }).catch(() => undefined);
+    await this.#network
+      .flush({ tables: [CLAIMS_TABLE], timeoutMs: this.#stepMs })
+      .catch(() => undefined);
     if (!this.#claims.isBeaten(call, run)) return true;
     this.#claims.withdraw(call.task, run);
     return false;

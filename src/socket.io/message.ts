@@ -127,7 +127,8 @@ function cutOut(value: unknown, path: (string | number)[], parts: Part[], depth:
   }
   const fields = value as Record<string | number, unknown>;
   const { toJSON } = fields;
-  if (typeof toJSON === 'function') return cutOut(Reflect.apply(toJSON, value, []), path, parts, depth - 1);
+  if (typeof toJSON === 'function')
+    return cutOut(Reflect.apply(toJSON, value, []), path, parts, depth - 1);
   let copy: typeof fields | null = null;
   for (const key of Array.isArray(value) ? value.keys() : Object.keys(value)) {
     path.push(key);
