@@ -35,8 +35,8 @@ import {
   splitCompound,
   wrapGossip,
 } from '../../src/codec/index.ts';
-import type { KeyState } from '../../src/memberlist/keys/key-state.ts';
-import { decodeKeys, encodeKeys } from '../../src/memberlist/keys/key-state.ts';
+import type { Body1 } from '../../src/memberlist/keys/key-body-1.ts';
+import { decodeKeys, encodeKeys } from '../../src/memberlist/keys/key-body-1.ts';
 import { decodeCapabilities, encodeCapabilities } from '../../src/networkdb/index.ts';
 
 /*
@@ -69,7 +69,7 @@ export interface StreamValue extends Sealing {
 
 /** A key state message, sealed with the first key. */
 interface KeysValue extends Sealing {
-  readonly state: KeyState;
+  readonly state: Body1['state'];
   readonly ageMs: number;
   readonly token: number;
   readonly wantsAnswer: boolean;

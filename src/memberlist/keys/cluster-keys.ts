@@ -1,13 +1,16 @@
 import type { Refusal } from '../../codec/index.ts';
-import type { Address, Timer } from '../../runtime/index.ts';
-import { Ticker } from '../../runtime/index.ts';
+import type { Address, GossipError, Timer } from '../../runtime/index.ts';
+import { CryptoError, randomFraction, sample, StateError, Ticker } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import { keyLog } from './key-log.ts';
-import { RotationDriver } from './rotation-driver.ts';
+import type { MemberRecord } from '../members/member.ts';
+import { isMember } from '../members/member.ts';
 import type { SavedKeys } from './key-file.ts';
 import { KeyFile } from './key-file.ts';
-import { compareKeyStates } from './key-state.ts';
-import { FIRST_REQUEST_TOKEN, KeyRequests } from './key-requests.ts';
+import { KeyListener } from './key-listener.ts';
+import { keyLog } from './key-log.ts';
+import { KeyPost } from './key-post.ts';
+import { KeyRequests } from './key-requests.ts';
+import { RotationDriver } from './rotation-driver.ts';
 import { SharedKeys } from './shared-keys.ts';
 
 /** The context of a component that needs the cluster's keys. */
@@ -16,22 +19,27 @@ export interface KeysContext extends MemberContext {
 }
 
 /**
- * Keeps keys in sync across the cluster. This is the entry point to the rotation code.
+ * Keeps keys in sync across the cluster, by the rules in `docs/keys.md`. This is the entry point to the rotation code.
  *
  * ```
- *   datagram ─▶ shared-keys ◀─ driver      sends each step to every member
- *                    ▲  └────▶ key-file    stores the keys across restarts
- *                    └──────── requests    fetches the keys after a missed rotation
+ *   datagram ─▶ post ─▶ listener ─▶ shared-keys ─▶ held-keys
+ *                ▲                    ▲    ▲
+ *                ├──── driver ────────┘    └── key-file
+ *                └──── requests
  * ```
  */
 export class ClusterKeys {
   readonly shared: SharedKeys;
   readonly driver: RotationDriver;
   readonly requests: KeyRequests;
+  readonly post: KeyPost;
   readonly #context: MemberContext;
+  readonly #listener: KeyListener;
   readonly #file: KeyFile | null;
   readonly #logKeys: (() => void) | null;
   readonly #schedule: Ticker | null = null;
+  #telling: Timer | null = null;
+  #isRunning = false;
   /** Hosts whose traffic we could not decrypt, each with the timer for its warning. */
   readonly #pendingWarnings = new Map<string, Timer>();
 
@@ -39,14 +47,19 @@ export class ClusterKeys {
     this.#context = context;
     const { keyFile, keyLogFile, rotateEveryMs } = context.config.encryption;
     this.#logKeys = keyLogFile === null ? null : keyLog(context, keyLogFile);
-    this.shared = new SharedKeys(context, saved?.keys ?? null, () => {
-      this.#logKeys?.();
-      this.driver.changed();
-      this.#file?.save();
+    this.shared = new SharedKeys(context, saved?.keys ?? null, {
+      onStep: () => this.driver.changed(),
+      onChange: () => {
+        this.#logKeys?.();
+        this.#file?.save();
+        this.#keepTelling();
+      },
     });
-    this.driver = new RotationDriver(context, this.shared);
-    this.requests = new KeyRequests(context, this.shared);
-    this.#file = keyFile === null ? null : new KeyFile(context, this, keyFile, saved);
+    this.post = new KeyPost(context, this.shared);
+    this.driver = new RotationDriver(context, this.shared, this.post);
+    this.requests = new KeyRequests(context, this.shared, this.post);
+    this.#listener = new KeyListener(context, this);
+    this.#file = keyFile === null ? null : new KeyFile(context, this.shared, keyFile, saved);
     if (rotateEveryMs === false) return;
     this.#schedule = new Ticker(context.ports, {
       intervalMs: () => Math.min(MAX_CHECK_MS, rotateEveryMs / 20),
@@ -55,18 +68,22 @@ export class ClusterKeys {
   }
 
   start(): void {
+    this.#isRunning = true;
     this.#file?.start();
     this.#schedule?.start();
     // Resume a rotation that a restart interrupted.
     if (this.shared.isRotating) this.driver.changed();
     this.#logKeys?.();
+    this.#keepTelling();
   }
 
   /** Cancels all timers. @param done - called once the last change is saved to the key file */
   stop(done: () => void): void {
+    this.#isRunning = false;
     this.driver.stop();
     this.requests.stop();
     this.#schedule?.stop();
+    this.#telling?.cancel();
     for (const timer of this.#pendingWarnings.values()) timer.cancel();
     if (this.#file === null) done();
     else this.#file.stop(done);
@@ -74,16 +91,22 @@ export class ClusterKeys {
 
   /** Handles a key datagram. */
   receive(datagram: Uint8Array, from: Address): void {
-    const opened = this.shared.open(datagram);
+    const opened = this.post.open(datagram);
     if (opened === null) return this.#context.counters.add('keys.dropped');
-    const { message, key } = opened;
+    if (opened.message === null) return;
     this.#pendingWarnings.get(from.host)?.cancel();
     this.#pendingWarnings.delete(from.host);
-    if (this.shared.follow(message)) this.driver.overtaken();
-    const { state, token, wantsAnswer } = message;
-    if (wantsAnswer) this.shared.send(from, key, token, 'answer');
-    if (!wantsAnswer && token >= FIRST_REQUEST_TOKEN) this.requests.end(token, true);
-    else if (compareKeyStates(state, this.shared.state) === 0) this.driver.onSameState(message);
+    this.#listener.hear(opened.message, opened, from);
+  }
+
+  /** Adds to a peer's refusal of our keys where they came from, if that is more than one place. */
+  explain(error: GossipError): GossipError {
+    const { keyFile, keys } = this.#context.config.encryption;
+    if (keyFile === null) return error;
+    const others =
+      keys.length === 0 ? 'and encryption.keys is empty' : 'nor one in encryption.keys';
+    const text = `${error.message}: no key in the key file ${keyFile} works, ${others}`;
+    return new CryptoError('ERR_KEY_MISMATCH', text, { ...error.fields, path: keyFile });
   }
 
   /**
@@ -111,16 +134,56 @@ export class ClusterKeys {
     this.#pendingWarnings.set(from.host, timer);
   }
 
+  /**
+   * Once there is something to tell, tells a random member now and then, and each new member at once. A member that
+   * joins with the current key would otherwise never learn which of its other keys are revoked.
+   */
+  #keepTelling(): void {
+    const { held, state } = this.shared;
+    const hasNews = state.rotation > 0 || held.revocations.size > 0;
+    if (!this.#isRunning || this.#telling !== null || !hasNews) return;
+    const { events, ports, table } = this.#context;
+    const peers = (): MemberRecord[] =>
+      table.all().filter((each) => isMember(each) && !each.isLocal);
+    const tellOne = (): void => {
+      this.#telling = ports.clock.schedule(TELL_MS, tellOne);
+      for (const record of sample(ports.random, peers(), 1)) this.#tell(record);
+    };
+    this.#telling = ports.clock.schedule(TELL_MS * randomFraction(ports.random), tellOne);
+    events.listeners.on('join', ({ name }) => {
+      const isOurTurn = randomFraction(ports.random) * table.memberCount() < TELLERS;
+      if (isOurTurn) for (const record of peers()) if (record.name === name) this.#tell(record);
+    });
+  }
+
+  #tell({ address, metadata }: MemberRecord): void {
+    const { awaited, isRotating, ring, state } = this.shared;
+    const [key] = ring;
+    const follows =
+      this.#context.delegates.user?.followsKeyRotation?.(metadata) ?? state.rotation > 0;
+    if (!this.#isRunning || key === undefined || awaited !== null || isRotating || !follows) return;
+    this.post.send(address, { key, version: 2 }, 'tell', 0);
+  }
+
   #rotateIfDue(everyMs: number): void {
-    const { ageMs, isRotating } = this.shared;
+    const { ageMs, awaited, isRotating } = this.shared;
+    const { warn } = this.#context;
     if (isRotating || ageMs < everyMs) return;
+    if (awaited !== null) {
+      const text = `the scheduled rotation waits until the keys other than ${awaited.fingerprint} are removed (keyring.remove)`;
+      return warn.rotationFailed(new StateError('ERR_ROTATION_BLOCKED', text, { members: [] }));
+    }
     const key = this.shared.randomKey();
     this.driver.order({ key, source: 'schedule', isRevoking: false }, (error) => {
-      if (error !== null) this.#context.warn.rotationFailed(error);
+      if (error !== null) warn.rotationFailed(error);
     });
   }
 }
 
+/** Interval at which a member tells another of its revocations. */
+const TELL_MS = 30_000;
+/** About this many members tell a new one. */
+const TELLERS = 4;
 /** Delay before warning about an unknown key. A key request takes up to 1.6 s. */
 const WARNING_DELAY_MS = 3000;
 /** Maximum number of hosts with a pending warning. */

@@ -1,30 +1,44 @@
 import type { RingKey } from '../../codec/index.ts';
 import { readKey, ringKeyOf, toHex } from '../../codec/index.ts';
-import type { KeySet, KeyState } from './key-state.ts';
-import { KEY_STEPS, MAX_ADMITTING_KEYS, MAX_RING_KEYS } from './key-state.ts';
+import type { KeyState, Revocations } from './key-state.ts';
+import { KEY_STEPS, lineageName, MAX_LINEAGE, MAX_RING_KEYS, NO_ROTATION } from './key-state.ts';
 
 /*
- * The key file format. A hand-written file has one key per line, primary first; `#` starts a comment.
- * The library adds the state that it needs after a restart:
+ * The key file format. A hand-written file has one key per line, primary first; `#` starts a comment, and the line
+ * `now` makes the rotation to the first key urgent. The library adds the state that it needs after a restart:
  *
- *   networkdb-keys 1                              version of the format
+ *   networkdb-keys 2                              version of the format
  *   cluster "prod"                                label of the cluster, if it has one
  *   rotation 5 used 3f1c02aa 1766293200000        number, step, new key, when the first key became primary
  *   hex:…                                         a key in the keyring
  *   admits hex:…                                  a key that only admits new members
+ *   sendable 3f1c02aa                             the keys that came from rotations; no other key is ever sent
+ *   revoked 9be01d77:1                            fingerprints with counts; an even count means installed again
+ *   lineage 51c0 3f1c                             the keys that rotations put into use
+ *   by-hand                                       an operator chose the first key and has yet to remove the others
  *
- * A rotation line may end with `by-file` and `revoking`. Errors give the line number, never its content.
+ * A rotation line may end with `by-file`, `revoking` and `given`. Version 1 lacks `given` and the last four lines.
+ * Sendable keys are listed apart, so that a key which an operator pastes over another is not among them.
+ * Errors give the line number, never its content.
  */
 
 /** The contents of a key file. */
-export interface KeyFileContent {
+export interface StoredKeys {
+  /** A hand-written file counts as version 1. */
+  readonly version: 1 | 2;
+  /** `NO_ROTATION` for a hand-written file. */
+  readonly state: KeyState;
   /** One or more keys, primary first. */
   readonly ring: readonly RingKey[];
   readonly admitting: readonly RingKey[];
-  /** The rotation state; null for a hand-written file. */
-  readonly state: KeyState | null;
+  /** Fingerprints of the keys that may be sent. */
+  readonly sendable: readonly string[];
+  readonly revocations: Revocations;
+  readonly lineage: readonly string[];
   /** When the first key became primary, in milliseconds since 1970; null if unknown. */
   readonly usedAt: number | null;
+  readonly isByHand: boolean;
+  readonly isUrgent: boolean;
 }
 
 /** The settings that a key file must match. */
@@ -35,54 +49,114 @@ export interface KeyFileRules {
 }
 
 /** Formats a key file. */
-export function keyFileText(keys: KeySet<RingKey>, label: string, usedAt: number | null): string {
-  const { rotation, step, newKey, isByFile, isRevoking } = keys.state;
-  const marks = `${isByFile ? ' by-file' : ''}${isRevoking ? ' revoking' : ''}`;
+export function keyFileText(keys: StoredKeys, label: string): string {
+  const { rotation, step, newKey, isByFile, isGiven, isRevoking } = keys.state;
+  const marks = `${isByFile ? ' by-file' : ''}${isRevoking ? ' revoking' : ''}${isGiven ? ' given' : ''}`;
+  const list = (word: string, items: readonly string[]): string[] =>
+    items.length === 0 ? [] : [`${word} ${items.join(' ')}`];
+  const revoked = [...keys.revocations].map(([fingerprint, count]) => `${fingerprint}:${count}`);
   const lines = [
     '# Keys of a networkdb cluster. The first one encrypts, all of them decrypt: keep this file secret.',
     '# It is written when the keys change, and read when somebody else has changed it.',
-    `${VERSION_WORD} ${VERSION}`,
+    `${VERSION_WORD} 2`,
     ...(label === '' ? [] : [`cluster ${JSON.stringify(label)}`]),
-    ...(rotation === 0 ? [] : [`rotation ${rotation} ${step} ${newKey} ${usedAt ?? '-'}${marks}`]),
+    ...(rotation === 0
+      ? []
+      : [`rotation ${rotation} ${step} ${newKey} ${keys.usedAt ?? '-'}${marks}`]),
     ...keys.ring.map(({ bytes }) => `hex:${toHex(bytes)}`),
     ...keys.admitting.map(({ bytes }) => `admits hex:${toHex(bytes)}`),
+    ...list('sendable', keys.sendable),
+    ...list('revoked', revoked),
+    ...list('lineage', keys.lineage),
+    ...(keys.isByHand ? ['by-hand'] : []),
+    ...(keys.isUrgent ? ['now'] : []),
   ];
   return `${lines.join('\n')}\n`;
 }
+
+type Draft = { -readonly [Name in keyof StoredKeys]: StoredKeys[Name] };
 
 /**
  * Parses a key file.
  *
  * @throws SyntaxError with the line number and the problem
  */
-export function parseKeyFile(text: string, rules: KeyFileRules): KeyFileContent {
-  const found = { ring: [] as RingKey[], admitting: [] as RingKey[] };
-  let rotation: Pick<KeyFileContent, 'state' | 'usedAt'> = { state: null, usedAt: null };
+export function parseKeyFile(text: string, rules: KeyFileRules): StoredKeys {
+  const found: Draft = {
+    version: 1,
+    state: NO_ROTATION,
+    ring: [],
+    admitting: [],
+    sendable: [],
+    revocations: new Map(),
+    lineage: [],
+    usedAt: null,
+    isByHand: false,
+    isUrgent: false,
+  };
   for (const [index, written] of text.split(/\r\n?|\n/).entries()) {
     const line = (BEFORE_COMMENT.exec(written)?.[0] ?? '').trim();
-    const [, word = '', rest = ''] = /^(\S+)\s+(.*)$/s.exec(line) ?? [];
     try {
-      if (line === '') continue;
-      if (word === VERSION_WORD) requireVersion(rest);
-      else if (word === 'cluster') requireLabel(rest, rules.label);
-      else if (word === 'rotation') rotation = readRotation(rest);
-      else if (word === 'admits') found.admitting.push(...keysOf(rest, rules.lengths));
-      else found.ring.push(...keysOf(line, rules.lengths));
-      if (found.ring.length > MAX_RING_KEYS)
-        throw new SyntaxError(`exceeds the limit of ${MAX_RING_KEYS} keys; keep the newest ones`);
-      if (found.admitting.length > MAX_ADMITTING_KEYS)
-        throw new SyntaxError('has one key too many');
+      if (line !== '') Object.assign(found, readLine(line, found, rules));
+      const limit = found.version === 1 ? MAX_RING_KEYS : MAX_STORED_KEYS;
+      if (found.ring.length > limit)
+        throw new SyntaxError(`exceeds the limit of ${limit} keys; keep the newest ones`);
+      if (found.admitting.length > MAX_STORED_KEYS) throw new SyntaxError('has one key too many');
     } catch (error) {
       throw new SyntaxError(`line ${index + 1} ${(error as SyntaxError).message}`);
     }
   }
   if (found.ring.length === 0) throw new SyntaxError('it holds no key');
-  return { ...found, ...rotation };
+  return found.version === 1 ? completeVersion1(found) : found;
 }
 
-function requireVersion(version: string): void {
-  if (version === String(VERSION)) return;
-  throw new SyntaxError(`has an unsupported version: expected version ${VERSION}`);
+function readLine(line: string, found: StoredKeys, rules: KeyFileRules): Partial<StoredKeys> {
+  const [, word = '', rest = ''] = /^(\S+)\s*(.*)$/s.exec(line) ?? [];
+  if (/^now$/i.test(line)) return { isUrgent: true };
+  if (line === 'by-hand') return { isByHand: true };
+  switch (word) {
+    case VERSION_WORD:
+      if (rest === '1' || rest === '2') return { version: rest === '1' ? 1 : 2 };
+      throw new SyntaxError('has an unsupported version: expected version 1 or 2');
+    case 'cluster':
+      requireLabel(rest, rules.label);
+      return {};
+    case 'rotation':
+      return readRotation(rest);
+    case 'admits':
+      return { admitting: [...found.admitting, ...keysOf(rest, rules.lengths)] };
+    case 'sendable':
+      return { sendable: itemsOf(rest, /^[0-9a-f]{8}$/, 2 * MAX_STORED_KEYS) };
+    case 'lineage':
+      return { lineage: itemsOf(rest, /^[0-9a-f]{4}$/, MAX_LINEAGE) };
+    case 'revoked': {
+      const items = itemsOf(rest, /^[0-9a-f]{8}:\d{1,3}$/, MAX_STORED_KEYS);
+      return {
+        revocations: new Map(items.map((item) => [item.slice(0, 8), Number(item.slice(9))])),
+      };
+    }
+    default:
+      return { ring: [...found.ring, ...keysOf(line, rules.lengths)] };
+  }
+}
+
+/** Version 1 does not say where its keys came from. Only the rotation's own key is known not to be an operator's. */
+function completeVersion1(found: StoredKeys): StoredKeys {
+  const { admitting, ring, state } = found;
+  if (state === NO_ROTATION) return found;
+  const isNew = ({ fingerprint }: RingKey): boolean => fingerprint === state.newKey;
+  return {
+    ...found,
+    state: { ...state, isGiven: admitting.some(isNew) },
+    sendable: state.isByFile ? [] : [state.newKey],
+    lineage: ring.slice(0, 1).map(({ fingerprint }) => lineageName(fingerprint)),
+  };
+}
+
+function itemsOf(written: string, form: RegExp, limit: number): string[] {
+  const items = written.split(/\s+/);
+  if (items.length <= limit && items.every((item) => form.test(item))) return items;
+  throw new SyntaxError('is not a valid list of fingerprints: restore the line or remove it');
 }
 
 function requireLabel(written: string, label: string): void {
@@ -91,16 +165,20 @@ function requireLabel(written: string, label: string): void {
   throw new SyntaxError(`says that these are the keys of another cluster: this member ${ours}`);
 }
 
-function readRotation(written: string): Pick<KeyFileContent, 'state' | 'usedAt'> {
-  const form = /^(\d{1,15}) (\w+) ([0-9a-f]{8}) (\d{1,15}|-)( by-file)?( revoking)?$/;
-  const [, rotation, word, newKey, usedAt, byFile, revoking] = form.exec(written) ?? [];
+function readRotation(written: string): Pick<StoredKeys, 'state' | 'usedAt'> {
+  const form = /^(\d{1,15}) (\w+) ([0-9a-f]{8}) (\d{1,15}|-)( by-file)?( revoking)?( given)?$/;
+  const [, rotation, word, newKey, usedAt, byFile, revoking, given] = form.exec(written) ?? [];
   const step = KEY_STEPS.find((each) => each === word);
   if (newKey === undefined || step === undefined) {
     throw new SyntaxError(
       'is not a valid rotation: remove the line to treat the keys as hand-written',
     );
   }
-  const marks = { isByFile: byFile !== undefined, isRevoking: revoking !== undefined };
+  const marks = {
+    isByFile: byFile !== undefined,
+    isRevoking: revoking !== undefined,
+    isGiven: given !== undefined,
+  };
   const state = { rotation: Number(rotation), step, newKey, ...marks };
   return { state, usedAt: usedAt === '-' ? null : Number(usedAt) };
 }
@@ -118,4 +196,5 @@ function keysOf(written: string, lengths: readonly number[]): RingKey[] {
 /** Matches a line up to its comment. Inside the quoted label, `#` and `;` start no comment. */
 const BEFORE_COMMENT = /^(?:\s*cluster\s+"(?:[^"\\]|\\.)*")?[^#;]*/;
 const VERSION_WORD = 'networkdb-keys';
-const VERSION = 1;
+/** Maximum keys of each kind in a file that the library wrote. */
+const MAX_STORED_KEYS = 1024;

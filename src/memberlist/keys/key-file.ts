@@ -3,19 +3,17 @@ import { wireKeyLengths } from '../../codec/index.ts';
 import { GossipError, Ticker } from '../../runtime/index.ts';
 import { messageOf } from '../warnings.ts';
 import type { MemberContext } from '../member-context.ts';
-import type { RotationDriver } from './rotation-driver.ts';
+import { includesKey, isSameKey } from './held-keys.ts';
+import type { StoredKeys } from './key-file-text.ts';
 import { keyFileText, parseKeyFile } from './key-file-text.ts';
-import type { KeySet } from './key-state.ts';
-import { compareKeyStates, NO_ROTATION } from './key-state.ts';
+import { compareKeyStates } from './key-state.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
-/** A hand-written file has the state `NO_ROTATION`. */
-type FileKeys = KeySet<RingKey>;
 type Owner = Pick<MemberContext, 'config' | 'ports'>;
 
 /** The key file as it was read at startup. */
 export interface SavedKeys {
-  readonly keys: FileKeys;
+  readonly keys: StoredKeys;
   readonly text: string;
   /** A warning about the file, if any. */
   readonly warning: string | null;
@@ -42,54 +40,55 @@ export async function openKeyFile(path: string, member: Owner): Promise<SavedKey
 }
 
 /**
- * Stores the cluster's keys in a file, which is rewritten after each change and polled for external edits.
+ * Stores the member's keys in a file, and follows what others write into it.
  *
- * Putting a new key first in the file starts a rotation to it. That key is never sent over the network.
- * It takes effect once every member has read it from its own file.
+ * The file need not show our keys: it may be a read-only secret while the cluster rotates. So an edit means the
+ * difference from what the file held before. A new first key starts a rotation to it, other new keys are added, and
+ * keys that are gone are removed. The file is read before each write, so that no edit is overwritten unseen.
  */
 export class KeyFile {
   readonly #context: MemberContext;
   readonly #keys: SharedKeys;
-  readonly #driver: RotationDriver;
   readonly #path: string;
   readonly #ticker: Ticker;
-  /** The text last read or written; null if a write is needed. */
-  #known: string | null;
+  /** What the file held when it was last read or written. */
+  #known: { readonly text: string; readonly ring: readonly RingKey[] } | null;
   #startupWarning: string | null;
-  #isWriting = false;
-  #onWritten: () => void = () => undefined;
+  #isUnsaved: boolean;
+  #isBusy = false;
+  #onIdle: () => void = () => undefined;
   #isOpen = true;
 
-  constructor(
-    context: MemberContext,
-    { shared, driver }: { readonly shared: SharedKeys; readonly driver: RotationDriver },
-    path: string,
-    saved: SavedKeys | null,
-  ) {
+  constructor(context: MemberContext, keys: SharedKeys, path: string, saved: SavedKeys | null) {
     this.#context = context;
-    this.#keys = shared;
-    this.#driver = driver;
+    this.#keys = keys;
     this.#path = path;
-    this.#known = saved?.text ?? null;
+    this.#known = saved && { text: saved.text, ring: saved.keys.ring };
+    this.#isUnsaved = saved === null;
     this.#startupWarning = saved?.warning ?? null;
     this.#ticker = new Ticker(context.ports, {
       intervalMs: () => POLL_MS,
-      onTick: () => this.#poll(),
+      onTick: () => {
+        // Deferred from startup, when no listener is attached yet.
+        if (this.#startupWarning !== null) context.warn.keyFile(path, this.#startupWarning);
+        this.#startupWarning = null;
+        this.#sync();
+      },
     });
   }
 
   start(): void {
     this.#ticker.start();
-    if (this.#known === null) this.save();
+    if (this.#isUnsaved) this.#sync();
   }
 
   /** Stops polling. @param done - called when any pending write finishes, or after a second */
   stop(done: () => void): void {
     this.#isOpen = false;
     this.#ticker.stop();
-    if (!this.#isWriting) return done();
+    if (!this.#isBusy) return done();
     const limit = this.#context.ports.clock.schedule(LAST_WRITE_MS, done);
-    this.#onWritten = () => {
+    this.#onIdle = () => {
       limit.cancel();
       done();
     };
@@ -97,81 +96,97 @@ export class KeyFile {
 
   /** Saves the current keys. A failed write raises a warning and is retried. */
   save(): void {
-    this.#known = null;
-    if (this.#isWriting) return;
-    const { config, ports } = this.#context;
-    const date = ports.clock.wallTime?.();
-    const usedAt = date === undefined ? null : Math.max(0, Math.round(date - this.#keys.ageMs));
-    const text = keyFileText(this.#keys, new TextDecoder().decode(config.label), usedAt);
-    this.#isWriting = true;
-    this.#known = text;
-    ports.files.write(this.#path, text, (error) => {
-      this.#isWriting = false;
-      if (error !== null) {
-        this.#known = null;
-        this.#context.warn.keyFileNotWritten(this.#path, error);
-      } else if (this.#known === null) return this.save();
-      this.#onWritten();
-    });
+    this.#isUnsaved = true;
+    this.#sync();
   }
 
-  #poll(): void {
-    // Deferred from startup, when no listener is attached yet.
-    if (this.#startupWarning !== null) this.#context.warn.keyFile(this.#path, this.#startupWarning);
-    this.#startupWarning = null;
-    if (this.#isWriting) return;
-    if (this.#known === null) return this.save();
-    const known = this.#known;
+  /** Reads the file, follows an edit, and writes what is unsaved. */
+  #sync(): void {
+    if (this.#isBusy) return;
+    this.#isBusy = true;
     this.#context.ports.files.read(this.#path, (error, text) => {
-      // A write that started during the read makes the result stale.
-      if (!this.#isOpen || this.#isWriting || known !== this.#known || text === known) return;
-      if (error !== null) return this.#context.warn.keyFile(this.#path, error.message);
-      if (text === null) return this.save();
-      try {
-        const content = parse(text, this.#context);
-        this.#known = text;
-        this.#apply(content);
-      } catch (cause) {
-        this.#context.warn.keyFileInvalid(this.#path, fault(this.#path, cause));
+      if (error !== null) this.#context.warn.keyFile(this.#path, error.message);
+      else if (text === null) this.#isUnsaved = true;
+      const isKnown = text === null || text === this.#known?.text || this.#follow(text);
+      if (error === null && isKnown && this.#isUnsaved) this.#write();
+      else this.#rest();
+    });
+  }
+
+  #write(): void {
+    const { config, ports, warn } = this.#context;
+    const { stored } = this.#keys;
+    const text = keyFileText(stored, new TextDecoder().decode(config.label));
+    this.#isUnsaved = false;
+    ports.files.write(this.#path, text, (error) => {
+      if (error !== null) {
+        // Nothing is lost if a read-only secret has the key that a restart needs.
+        const needed = this.#keys.awaited ?? (stored.ring[0] as RingKey);
+        if (!isSameKey(needed, this.#known?.ring[0])) {
+          this.#isUnsaved = true;
+          warn.keyFileNotWritten(this.#path, error);
+        }
+        return this.#rest();
       }
+      this.#known = { text, ring: stored.ring };
+      this.#isBusy = false;
+      if (this.#isUnsaved) this.#sync();
+      else this.#rest();
     });
   }
 
-  #apply(read: FileKeys): void {
-    const lead = read.state === NO_ROTATION ? 0 : compareKeyStates(read.state, this.#keys.state);
-    if (lead > 0) this.#keys.follow(read);
-    else if (lead < 0) this.save();
-    else this.#applyEdited(read);
+  #rest(): void {
+    this.#isBusy = false;
+    this.#onIdle();
   }
 
-  #applyEdited({ ring }: FileKeys): void {
-    const keys = this.#keys;
-    const first = ring[0] as RingKey;
-    const isUnderWay = keys.isRotating && first.fingerprint === keys.state.newKey;
-    if (first.fingerprint !== keys.ring[0]?.fingerprint && !isUnderWay) {
-      this.#driver.order({ key: first.bytes, source: 'file', isRevoking: true }, (error) => {
-        if (error === null) return;
-        this.#context.warn.keyFile(this.#path, error.message);
-        // Make the next poll retry.
-        this.#known = '';
-      });
-      return;
+  /** @returns whether the file may be overwritten; an edit that we could not follow stays for its author or the next start */
+  #follow(text: string): boolean {
+    if (!this.#isOpen) return false;
+    let read: StoredKeys;
+    try {
+      read = parse(text, this.#context);
+    } catch (cause) {
+      this.#context.warn.keyFileInvalid(this.#path, fault(this.#path, cause));
+      return false;
     }
-    const written = ring.map(({ bytes }) => bytes);
-    keys.changeManually((keyring) => {
-      // The old key must stay until the rotation ends.
-      if (keys.isRotating) for (const key of written) keyring.add(key);
-      else keyring.replace(written, first.bytes);
-    });
+    const before = this.#known?.ring ?? [];
+    this.#known = { text, ring: read.ring };
+    const first = read.ring[0] as RingKey;
+    const lead = compareKeyStates(read.state, this.#keys.state);
+    const isOurs = read.sendable.includes(first.fingerprint);
+    if (lead > 0) this.#keys.restore(read);
+    else if (lead < 0 && isOurs && !isSameKey(first, before[0])) this.#isUnsaved = true;
+    else this.#followEdit(read, before);
+    return true;
+  }
+
+  #followEdit({ isUrgent, ring }: StoredKeys, before: readonly RingKey[]): void {
+    const keys = this.#keys;
+    const [first, ...others] = ring as [RingKey, ...RingKey[]];
+    const awaited = keys.isRotating && keys.state.isByFile ? keys.awaited : null;
+    const isNew = ![before[0], keys.ring[0], awaited ?? undefined].some((key) =>
+      isSameKey(first, key),
+    );
+    if (isNew) keys.begin({ key: first.bytes, source: 'file', isRevoking: true });
+    else if (awaited !== null && keys.state.step === 'added' && !includesKey(ring, awaited))
+      keys.stop();
+    if (isUrgent) keys.hurry();
+    for (const key of others.filter((each) => !includesKey(before, each))) {
+      keys.changeManually('add', (keyring) => keyring.add(key.bytes));
+    }
+    // The old key must stay until a rotation ends.
+    if (keys.isRotating) return;
+    for (const key of keys.ring.slice(1)) {
+      if (!includesKey(before, key) || includesKey(ring, key)) continue;
+      keys.changeManually('remove', (keyring) => keyring.remove(key.bytes));
+    }
   }
 }
 
-function parse(text: string, { config, ports }: Owner): FileKeys {
+function parse(text: string, { config }: Owner): StoredKeys {
   const label = new TextDecoder().decode(config.label);
-  const lengths = wireKeyLengths(config.wire);
-  const { admitting, ring, state, usedAt } = parseKeyFile(text, { label, lengths });
-  const ageMs = usedAt === null ? 0 : Math.max(0, (ports.clock.wallTime?.() ?? 0) - usedAt);
-  return { admitting, ring, state: state ?? NO_ROTATION, ageMs };
+  return parseKeyFile(text, { label, lengths: wireKeyLengths(config.wire) });
 }
 
 function fault(path: string, cause: unknown): GossipError {

@@ -1,47 +1,60 @@
+import type { RingKey } from '../../codec/index.ts';
 import type { Address, Timer } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import type { MemberContext } from '../member-context.ts';
+import type { KeyPost } from './key-post.ts';
+import { FIRST_REQUEST_TOKEN } from './key-state.ts';
 import type { SharedKeys } from './shared-keys.ts';
 
 interface KeyRequest {
   readonly to: Address;
-  readonly waiting: ((isAnswered: boolean) => void)[];
+  readonly waiting: ((isShared: boolean) => void)[];
+  /** Whether the peer has answered in today's format. */
+  isCurrent: boolean;
   timer?: Timer;
 }
 
 /**
- * Requests the cluster's keys from peers, for a member that missed a rotation or joins with an old key.
+ * Requests the current key from peers, for a member that missed a rotation or joins with a former key.
  *
- * We do not know which of our keys the peer still accepts, so the request is sent under several. It is
- * retried until the peer answers or 1.6 s have passed.
+ * We do not know which of our keys the peer has, so the request is sent under each. It is repeated
+ * until we share a current key with the peer or 1.6 s have passed.
  */
 export class KeyRequests {
   readonly #context: MemberContext;
   readonly #keys: SharedKeys;
+  readonly #post: KeyPost;
   /** By token. */
   readonly #open = new Map<number, KeyRequest>();
-  #nextToken = FIRST_REQUEST_TOKEN;
 
-  constructor(context: MemberContext, keys: SharedKeys) {
+  constructor(context: MemberContext, keys: SharedKeys, post: KeyPost) {
     this.#context = context;
     this.#keys = keys;
+    this.#post = post;
   }
 
-  /** @param done - called with whether the peer sent its keys */
-  ask(to: Address, done?: (isAnswered: boolean) => void): void {
+  /** @param done - called with whether we now share a current key with the peer */
+  ask(to: Address, done?: (isShared: boolean) => void): void {
     const waiting = done === undefined ? [] : [done];
     const open = [...this.#open.values()].find((request) => sameAddress(request.to, to));
     if (open !== undefined) open.waiting.push(...waiting);
-    else if (this.#open.size >= MAX_OPEN || this.#keys.ring.length === 0) done?.(false);
-    else this.#begin({ to, waiting });
+    else if (this.#open.size >= MAX_OPEN || this.#candidates().length === 0) done?.(false);
+    else this.#begin({ to, waiting, isCurrent: false });
   }
 
-  /** Completes the request with this token. Unknown tokens are ignored. */
-  end(token: number, isAnswered: boolean): void {
+  /** Notes an answer. @returns whether it belongs to a request that is open */
+  answered(token: number, version: number): boolean {
+    const request = this.#open.get(token);
+    if (request !== undefined && version > 1) request.isCurrent = true;
+    return request !== undefined;
+  }
+
+  /** Completes the request with this token. */
+  end(token: number, isShared: boolean): void {
     const request = this.#open.get(token);
     this.#open.delete(token);
     request?.timer?.cancel();
-    for (const done of request?.waiting ?? []) done(isAnswered);
+    for (const done of request?.waiting ?? []) done(isShared);
   }
 
   /** Cancels all requests without calling their callbacks. */
@@ -51,27 +64,40 @@ export class KeyRequests {
   }
 
   #begin(request: KeyRequest): void {
-    const token = this.#nextToken;
-    this.#nextToken = token === MAX_TOKEN ? FIRST_REQUEST_TOKEN : token + 1;
+    const token = this.#newToken();
     this.#open.set(token, request);
     this.#context.counters.add('keys.asked');
     const send = (attempts: number): void => {
       if (attempts === MAX_ATTEMPTS) return this.end(token, false);
-      const { admitting, ring } = this.#keys;
-      const distinct = new Map([...ring, ...admitting].map((key) => [key.fingerprint, key]));
-      const candidates = [...distinct.values()].slice(0, MAX_CANDIDATES);
-      for (const key of candidates) this.#keys.send(request.to, key, token, 'request');
+      for (const key of this.#candidates()) {
+        this.#post.send(request.to, { key, version: 2 }, 'ask', token);
+        if (attempts === 0 || request.isCurrent) continue;
+        this.#post.send(request.to, { key, version: 1 }, 'ask', token);
+      }
       request.timer = this.#context.ports.clock.schedule(RETRY_MS, () => send(attempts + 1));
     };
     send(0);
   }
+
+  /** A configured key that the key file lacks may be a leaked one, so it is tried only when we have no peer. */
+  #candidates(): readonly RingKey[] {
+    const { awaited, held, isRotating } = this.#keys;
+    if (awaited !== null) return isRotating ? [awaited] : [];
+    return this.#context.table.memberCount() <= 1 ? [...held.all, ...held.spare] : held.all;
+  }
+
+  /** Tokens are random, so that the recorded answer to an earlier request is not taken for this one's. */
+  #newToken(): number {
+    const bytes = new Uint8Array(4);
+    this.#context.ports.entropy.fill(bytes);
+    let offset = new DataView(bytes.buffer).getUint32(0) % FIRST_REQUEST_TOKEN;
+    while (this.#open.has(FIRST_REQUEST_TOKEN + offset))
+      offset = (offset + 1) % FIRST_REQUEST_TOKEN;
+    return FIRST_REQUEST_TOKEN + offset;
+  }
 }
 
-/** Key requests use tokens from this value up. Lower tokens belong to the rotation driver. */
-export const FIRST_REQUEST_TOKEN: number = 2 ** 31;
-const MAX_TOKEN = 2 ** 32 - 1;
 /** Maximum concurrent requests. */
 const MAX_OPEN = 64;
 const MAX_ATTEMPTS = 8;
 const RETRY_MS = 200;
-const MAX_CANDIDATES = 4;

@@ -1,23 +1,18 @@
 import type { RingKey } from '../../codec/index.ts';
-import { KEY_BODY_BYTES, ringKeyOf, toHex } from '../../codec/index.ts';
 
 /*
- * The rotation state that members exchange:
+ * What members tell each other about their keys. A rotation goes through these steps:
  *
  *   added     the new key decrypts; the old key still encrypts
  *   stopped   aborted before the new key was used (final)
  *   used      the new key encrypts; the old key still decrypts
  *   removed   only the new key is left (final)
- *
- * States are ordered by rotation number, then by step. Members adopt the newer state, so they converge
- * regardless of message order. Rotations started at the same time get the same number, and the new
- * key's fingerprint breaks the tie.
  */
 
 /** The steps of a rotation, in their order. They are numbers on the wire and words in key files. */
 export const KEY_STEPS = ['added', 'stopped', 'used', 'removed'] as const;
 
-/** The cluster's rotation state. */
+/** The latest rotation. */
 export interface KeyState {
   /** The number of rotations ever started in this cluster. */
   readonly rotation: number;
@@ -26,8 +21,10 @@ export interface KeyState {
   readonly newKey: string;
   /** Whether the new key is distributed by file and never sent. */
   readonly isByFile: boolean;
-  /** Whether older keys stop admitting new members when this rotation ends. */
+  /** Whether the other keys are revoked when this rotation ends. */
   readonly isRevoking: boolean;
+  /** Whether new members may have the new key, so that it keeps admitting them after later rotations. */
+  readonly isGiven: boolean;
 }
 
 /** Before the first rotation. */
@@ -37,106 +34,110 @@ export const NO_ROTATION: KeyState = Object.freeze({
   newKey: '',
   isByFile: false,
   isRevoking: false,
+  isGiven: false,
 });
 
-/** Positive if `a` is newer. Members that have never rotated compare equal, whatever keys they hold. */
-export function compareKeyStates(a: KeyState, b: KeyState): number {
-  const byNumber = a.rotation - b.rotation || KEY_STEPS.indexOf(a.step) - KEY_STEPS.indexOf(b.step);
-  if (byNumber !== 0 || a.newKey === b.newKey) return byNumber;
-  return a.newKey > b.newKey ? 1 : -1;
+/** A key in a message. Without `bytes`, the sender may not send it. */
+export interface NamedKey {
+  readonly fingerprint: string;
+  readonly bytes: Uint8Array | null;
 }
 
-/** A cluster's keys, from a datagram or a file. Null stands for a new key that is distributed by file. */
-export interface KeySet<Key = RingKey | null> {
+/** How often each key, by fingerprint, was revoked or installed again. An odd count means revoked. */
+export type Revocations = ReadonlyMap<string, number>;
+
+/** What decides whose keys prevail when two sides meet. */
+export interface Standing {
   readonly state: KeyState;
-  /** The keyring, primary first. */
-  readonly ring: readonly Key[];
-  /** Admission keys. They decrypt only key datagrams, so that a new member can request the keyring. */
-  readonly admitting: readonly Key[];
-  /** How long the first key has been in use. */
+  /** The keys that rotations put into use, oldest first, by {@link lineageName}. Null from a member of 0.2. */
+  readonly lineage: readonly string[] | null;
+  /** The most members that this side has had since its last step. */
+  readonly members: number;
+}
+
+/** A member's keys, as it shows them to another. */
+export interface KeyView extends Standing {
+  readonly primary: NamedKey;
+  /** During a rotation, the new key before it is used and the old key afterwards. */
+  readonly other: NamedKey | null;
+  /** Former keys with which a member may fetch the current one. */
+  readonly admitting: readonly RingKey[];
+  readonly revocations: Revocations;
+  /** How long the primary key has been in use. */
   readonly ageMs: number;
 }
 
+/**
+ * The kinds of message, in the order of their numbers on the wire. `ask` requests the current key and holds no key.
+ * `step` takes a member through a rotation. Both get an `answer`. `tell` spreads revocations and gets none.
+ */
+export const KEY_MESSAGE_KINDS = ['ask', 'step', 'answer', 'tell'] as const;
+
 /** The contents of a key datagram. */
-export interface KeyMessage extends KeySet {
-  /** Chosen by the requester and echoed in the reply. */
+export interface KeyMessage extends KeyView {
+  readonly kind: (typeof KEY_MESSAGE_KINDS)[number];
+  /** Chosen by the requester and echoed in the answer. */
   readonly token: number;
-  readonly wantsAnswer: boolean;
 }
 
-/** Maximum keyring keys in a datagram or key file. */
+/** An `ask` has a token from this value up. Lower tokens belong to steps. */
+export const FIRST_REQUEST_TOKEN: number = 2 ** 31;
+/** Maximum keyring keys in a hand-written key file or a datagram of 0.2. */
 export const MAX_RING_KEYS = 5;
-/** Maximum number of admission keys. */
-export const MAX_ADMITTING_KEYS = 6;
-const MAX_UINT48 = 2 ** 48 - 1;
-const STEP_SHIFT = 4;
-const FLAG = { wantsAnswer: 1, isByFile: 2, isRevoking: 4 } as const;
-const HEAD_BYTES = 23;
+/** Maximum former keys, revocations and lineage entries in a datagram. */
+export const MAX_SENT_KEYS = 6;
+export const MAX_SENT_REVOCATIONS = 16;
+export const MAX_LINEAGE = 16;
+/** The highest rotation number that a datagram can hold. */
+export const MAX_ROTATION: number = 2 ** 48 - 1;
 
-/** Encodes a datagram body: flags, rotation(6), age(6), token(4), new key(4), two counts, length-prefixed keys. */
-export function encodeKeys(message: KeyMessage): Uint8Array {
-  const { state, ring, admitting, ageMs, token, wantsAnswer } = message;
-  const body = new Uint8Array(KEY_BODY_BYTES);
-  const view = new DataView(body.buffer);
-  body[0] =
-    (wantsAnswer ? FLAG.wantsAnswer : 0) |
-    (state.isByFile ? FLAG.isByFile : 0) |
-    (state.isRevoking ? FLAG.isRevoking : 0) |
-    (KEY_STEPS.indexOf(state.step) << STEP_SHIFT);
-  setUint48(view, 1, state.rotation);
-  setUint48(view, 7, Math.min(MAX_UINT48, Math.max(0, Math.floor(ageMs))));
-  view.setUint32(13, token);
-  view.setUint32(17, state.newKey === '' ? 0 : Number.parseInt(state.newKey, 16));
-  body[21] = ring.length;
-  body[22] = admitting.length;
-  let at = HEAD_BYTES;
-  for (const key of [...ring, ...admitting]) {
-    body[at] = key?.bytes.length ?? 0;
-    if (key !== null) body.set(key.bytes, at + 1);
-    at += 1 + (key?.bytes.length ?? 0);
-  }
-  return body;
+/** Whether a rotation has begun and not ended. */
+export function isUnderWay({ step }: Pick<KeyState, 'step'>): boolean {
+  return step === 'added' || step === 'used';
 }
 
-/** Decodes a body, or returns null if it is malformed. @param lengths - key sizes that the cipher accepts */
-export function decodeKeys(body: Uint8Array, lengths: readonly number[]): KeyMessage | null {
-  if (body.length !== KEY_BODY_BYTES) return null;
-  const view = new DataView(body.buffer, body.byteOffset, body.length);
-  const flags = view.getUint8(0);
-  const step = KEY_STEPS[flags >> STEP_SHIFT];
-  const [ringCount = 0, admittingCount = 0] = body.subarray(21, HEAD_BYTES);
-  const isCounted = ringCount > 0 && ringCount <= MAX_RING_KEYS;
-  if (step === undefined || !isCounted || admittingCount > MAX_ADMITTING_KEYS) return null;
-  const keys: (RingKey | null)[] = [];
-  let at = HEAD_BYTES;
-  while (keys.length < ringCount + admittingCount) {
-    const length = body[at] ?? 0;
-    if (length !== 0 && !lengths.includes(length)) return null;
-    keys.push(length === 0 ? null : ringKeyOf(body.subarray(at + 1, at + 1 + length)));
-    at += 1 + length;
-  }
-  const rotation = uint48(view, 1);
-  return {
-    state: {
-      rotation,
-      step,
-      newKey: rotation === 0 ? '' : toHex(body.subarray(17, 21)),
-      isByFile: (flags & FLAG.isByFile) !== 0,
-      isRevoking: (flags & FLAG.isRevoking) !== 0,
-    },
-    ring: keys.slice(0, ringCount),
-    admitting: keys.slice(ringCount),
-    ageMs: uint48(view, 7),
-    token: view.getUint32(13),
-    wantsAnswer: (flags & FLAG.wantsAnswer) !== 0,
-  };
+/**
+ * Orders the states of members that share a current key: by number, then by step. Rotations started at the same
+ * time get the same number, and the new key's fingerprint breaks the tie.
+ *
+ * @returns a positive number if `a` is newer
+ */
+export function compareKeyStates(a: KeyState, b: KeyState): number {
+  const byNumber = a.rotation - b.rotation || KEY_STEPS.indexOf(a.step) - KEY_STEPS.indexOf(b.step);
+  return byNumber || compareText(a.newKey, b.newKey);
 }
 
-function setUint48(view: DataView, at: number, value: number): void {
-  view.setUint16(at, Math.floor(value / 2 ** 32));
-  view.setUint32(at + 2, value % 2 ** 32);
+/**
+ * Orders two sides that share no current key. A side that only missed rotations is behind, whatever its size: a
+ * member that was paused still counts everybody. If both have rotated since they parted, the larger one prevails.
+ *
+ * @returns a positive number if the keys of `a` prevail
+ */
+export function compareSides(a: Standing, b: Standing): number {
+  const byNumber = compareKeyStates(a.state, b.state);
+  if (a.lineage === null || b.lineage === null) return byNumber;
+  const [aFollows, bFollows] = [follows(a.lineage, b.lineage), follows(b.lineage, a.lineage)];
+  if (aFollows !== bFollows) return aFollows ? 1 : -1;
+  const isForgotten = Math.abs(a.state.rotation - b.state.rotation) >= MAX_LINEAGE - 1;
+  if (aFollows || (isForgotten && a.lineage[0] === b.lineage[0])) return byNumber;
+  return a.members - b.members || compareText(a.lineage.at(-1) ?? '', b.lineage.at(-1) ?? '');
 }
 
-function uint48(view: DataView, at: number): number {
-  return view.getUint16(at) * 2 ** 32 + view.getUint32(at + 2);
+/** A key's name in a lineage: half of its fingerprint. */
+export function lineageName(fingerprint: string): string {
+  return fingerprint.slice(0, 4);
+}
+
+/** Bounds a list to its newest items and the first one: most configurations still contain the original key. */
+export function newest<Item>(items: readonly Item[], limit: number): readonly Item[] {
+  return items.length <= limit ? items : [...items.slice(0, 1), ...items.slice(1 - limit)];
+}
+
+function follows(later: readonly string[], earlier: readonly string[]): boolean {
+  const last = earlier.at(-1);
+  return last === undefined || later.includes(last);
+}
+
+function compareText(a: string, b: string): number {
+  return a === b ? 0 : a > b ? 1 : -1;
 }

@@ -1,6 +1,7 @@
 import type { Keyring } from '../../codec/index.ts';
 import { isMember } from '../members/member.ts';
 import type { KeysContext } from './cluster-keys.ts';
+import type { ManualChange } from './shared-keys.ts';
 
 /** Describes a key without exposing the key itself. */
 export interface RingKeyInfo {
@@ -38,36 +39,38 @@ export class RingKeys {
   }
 
   /**
-   * Adds a key for decryption only. Adding a key twice has no effect. If the member had no keys, this
+   * Adds a key for decryption only. It is never sent to another member. Adding a key twice has no effect. If the member had no keys, this
    * one becomes the primary key and encryption starts.
    *
    * @param key - copied
    * @throws CryptoError with `ERR_KEY_INVALID`
    */
   add(key: Uint8Array | string): void {
-    this.#change((keyring) => keyring.add(key));
+    this.#change('add', (keyring) => keyring.add(key));
   }
 
   /**
-   * Encrypts with this key, starting with the next packet.
+   * Encrypts with this key, starting with the next packet. Until the other keys are removed, nothing
+   * that they encrypt can change this member's keys, and `rotateEveryMs` waits.
    *
    * @throws CryptoError with `ERR_KEY_UNKNOWN` when it was not added
    */
   use(key: Uint8Array | string): void {
-    this.#change((keyring) => keyring.use(key));
+    this.#change('use', (keyring) => keyring.use(key));
   }
 
   /**
-   * Stops accepting this key. Removing an unknown key has no effect.
+   * Stops accepting this key and revokes it, which the other members learn. If the primary key came
+   * from an operator, all former keys are revoked too. Removing an unknown key has no effect.
    *
    * @throws CryptoError with `ERR_KEY_PRIMARY` for the key in use
    */
   remove(key: Uint8Array | string): void {
-    this.#change((keyring) => keyring.remove(key));
+    this.#change('remove', (keyring) => keyring.remove(key));
   }
 
   /**
-   * Replaces all keys in a safe order: adds the new keys, switches the primary, then removes the rest.
+   * Replaces all keys in a safe order: adds the new keys, switches the primary, then revokes the rest.
    * Use it after a missed rotation, or with externally managed keys. If it throws, nothing has changed.
    *
    * @param keys - one or more keys, in any order; copied
@@ -76,7 +79,7 @@ export class RingKeys {
    * primary key is not among the keys
    */
   replaceKeys(keys: readonly (Uint8Array | string)[], primary: Uint8Array | string): void {
-    this.#change((keyring) => keyring.replace(keys, primary));
+    this.#change('replace', (keyring) => keyring.replace(keys, primary));
   }
 
   /** Lists the keys, primary first. */
@@ -91,8 +94,8 @@ export class RingKeys {
     });
   }
 
-  #change(change: (keyring: Keyring) => void): void {
+  #change(what: ManualChange, change: (keyring: Keyring) => void): void {
     this.#assertOpen();
-    this.#context.clusterKeys.shared.changeManually(change);
+    this.#context.clusterKeys.shared.changeManually(what, change);
   }
 }

@@ -6,7 +6,8 @@ import { listed } from '../warnings.ts';
 import type { MemberContext } from '../member-context.ts';
 import type { MemberRecord } from '../members/member.ts';
 import { isMember } from '../members/member.ts';
-import type { KeyMessage } from './key-state.ts';
+import type { KeyPost } from './key-post.ts';
+import { MAX_ROTATION } from './key-state.ts';
 import type { NewRotation, SharedKeys } from './shared-keys.ts';
 
 /** The result of a key rotation. */
@@ -44,6 +45,7 @@ interface Order extends NewRotation {
 export class RotationDriver {
   readonly #context: MemberContext;
   readonly #keys: SharedKeys;
+  readonly #post: KeyPost;
   readonly #orders = new Set<Order>();
   /** Every member seen while driving, with the token that identifies its replies. */
   readonly #tokens = new Map<MemberRecord, number>();
@@ -62,8 +64,9 @@ export class RotationDriver {
   #takeoverJitter = 1;
   #timer: Timer | null = null;
 
-  constructor(context: MemberContext, keys: SharedKeys) {
+  constructor(context: MemberContext, keys: SharedKeys, post: KeyPost) {
     this.#context = context;
+    this.#post = post;
     this.#keys = keys;
   }
 
@@ -87,7 +90,7 @@ export class RotationDriver {
     return Object.freeze({ fingerprint: newKey, missing: Object.freeze(namesOf(this.#late())) });
   }
 
-  /** Called after the keys change, locally or through a peer's message. */
+  /** Called after the state changes, locally or through a peer's message. */
   changed(): void {
     const { clock, random } = this.#context.ports;
     this.#changedAt = clock.now();
@@ -113,10 +116,14 @@ export class RotationDriver {
     this.#hasTakenOver = false;
   }
 
-  /** Handles a message whose state matches ours. */
-  onSameState({ token, wantsAnswer }: KeyMessage): void {
-    if (wantsAnswer) this.#driverSeenAt = this.#context.ports.clock.now();
-    else this.#followed.add(token);
+  /** Notes that the member with this token has reached our state. */
+  confirmed(token: number): void {
+    if (token < this.#tokens.size) this.#followed.add(token);
+  }
+
+  /** Notes that another member drives the current step. */
+  sawDriver(): void {
+    this.#driverSeenAt = this.#context.ports.clock.now();
   }
 
   stop(): void {
@@ -143,6 +150,7 @@ export class RotationDriver {
 
   /** We drive rotations requested here, and those whose driver has gone silent. */
   #isDriving(): boolean {
+    if (this.#keys.isUrgent) this.#hasTakenOver = true;
     if ([...this.#orders].some((order) => this.#isOurs(order))) return true;
     const silenceMs = this.#context.ports.clock.now() - this.#driverSeenAt;
     const isAbandoned = silenceMs > 3 * this.#takeoverJitter * this.#scaled(FULL_ROUND_MS);
@@ -154,7 +162,7 @@ export class RotationDriver {
     const unable = this.#unable();
     if (unable.length > 0) return this.#refuse(unable);
     this.#tokens.clear();
-    order.rotation = this.#keys.state.rotation + 1;
+    order.rotation = Math.min(MAX_ROTATION, this.#keys.state.rotation + 1);
     this.#keys.begin(order);
   }
 
@@ -169,7 +177,8 @@ export class RotationDriver {
     if (isBlocked && !isByFile) return this.#refuse(unable);
     const able = members.filter((record) => !unable.includes(record));
     const late = able.filter((record) => this.#isLate(record));
-    if (late.length > 0 || isBlocked) return this.#sendState(able, late);
+    const isOverdue = this.#keys.isUrgent && this.#stepAgeMs() >= URGENT_MS;
+    if ((late.length > 0 || isBlocked) && !isOverdue) return this.#sendState(able, late);
     if (this.#keys.isRotating) return this.#keys.advance();
     this.#hasTakenOver = false;
     for (const order of this.#orders) if (this.#isOurs(order)) this.#finish(order);
@@ -193,18 +202,35 @@ export class RotationDriver {
         namesOf(this.#late().filter(isMember)),
       );
     }
-    const key = this.#commonKey();
+    const [key, keyFor1] = [this.#commonKey(), this.#keyForVersion1()];
     for (const record of this.#round.splice(0, BATCH_MEMBERS)) {
-      this.#keys.send(record.address, key, this.#tokens.get(record) ?? 0, 'request');
+      const token = this.#tokens.get(record) ?? 0;
+      this.#post.send(record.address, { key, version: 2 }, 'step', token);
+      // A member that stays silent may run 0.2.
+      if (this.#rounds === 1 || !this.#isLate(record)) continue;
+      this.#post.send(record.address, { key: keyFor1, version: 1 }, 'step', token);
     }
   }
 
   /** Picks the old key, which lagging members have. Every third round picks the new key, in case they are ahead. */
   #commonKey(): RingKey {
-    const { ring, state } = this.#keys;
+    const { awaited, ring, state } = this.#keys;
+    const old = state.step === 'used' ? ring[1] : ring[0];
     const isNew = this.#rounds % 3 === 0;
-    const key = ring.find(({ fingerprint }) => (fingerprint === state.newKey) === isNew);
-    return key ?? (ring[0] as RingKey);
+    const next = ring.find(({ fingerprint }) => fingerprint === state.newKey);
+    return awaited ?? (isNew ? next : old) ?? (ring[0] as RingKey);
+  }
+
+  /**
+   * A member of 0.2 keeps only the keys that a message lists, and we list an operator's key only if it seals the
+   * message. So this picks the one that such a member needs most: the old key, or else the original one.
+   */
+  #keyForVersion1(): RingKey {
+    const { held, ring, state } = this.#keys;
+    const old = (state.step === 'used' ? ring[1] : undefined) ?? (ring[0] as RingKey);
+    if (state.isByFile || !held.isSendable(old)) return old;
+    const original = held.admitting.find((key) => !held.isSendable(key));
+    return (this.#stepAgeMs() < FORMER_KEY_MS ? original : undefined) ?? this.#commonKey();
   }
 
   /** Aborts the rotation and keeps the current key. */
@@ -255,8 +281,11 @@ export class RotationDriver {
 
   /** Backs off as a step takes longer. Distributing a key by file can take days. */
   #scaled([minMs, maxMs]: readonly [number, number]): number {
-    const ageMs = this.#context.ports.clock.now() - this.#changedAt;
-    return Math.min(maxMs, Math.max(minMs, ageMs / 10));
+    return Math.min(maxMs, Math.max(minMs, this.#stepAgeMs() / 10));
+  }
+
+  #stepAgeMs(): number {
+    return this.#context.ports.clock.now() - this.#changedAt;
   }
 }
 
@@ -270,6 +299,10 @@ const ROUND_MS = [50, 5000] as const;
 const FULL_ROUND_MS = [1000, 30_000] as const;
 /** A step that takes this long raises a warning. A dead member is detected sooner. */
 const LATE_MS = 30_000;
+/** How long an urgent rotation waits for the members at each step. */
+const URGENT_MS = 10_000;
+/** How long members of 0.2 are addressed only under a former key. */
+const FORMER_KEY_MS = 1500;
 /** Members contacted per turn of the event loop, and the delay between those batches. */
 const BATCH_MEMBERS = 64;
 const NEXT_BATCH_MS = 5;

@@ -1,14 +1,19 @@
 import type { Keyring, RingKey } from '../../codec/index.ts';
-import { KeyMessageCodec, ringKeyOf, wireKeyLengths } from '../../codec/index.ts';
-import type { Address } from '../../runtime/index.ts';
+import { ringKeyOf } from '../../codec/index.ts';
 import type { MemberContext } from '../member-context.ts';
-import type { KeySet, KeyState, KeyMessage } from './key-state.ts';
+import { HeldKeys, includesKey, isSameKey } from './held-keys.ts';
+import type { StoredKeys } from './key-file-text.ts';
+import type { KeyState, KeyView, NamedKey } from './key-state.ts';
 import {
   compareKeyStates,
-  decodeKeys,
-  encodeKeys,
-  MAX_ADMITTING_KEYS,
-  MAX_RING_KEYS,
+  compareSides,
+  isUnderWay,
+  lineageName,
+  MAX_LINEAGE,
+  MAX_ROTATION,
+  MAX_SENT_KEYS,
+  MAX_SENT_REVOCATIONS,
+  newest,
   NO_ROTATION,
 } from './key-state.ts';
 
@@ -23,30 +28,42 @@ export interface NewRotation {
   readonly isRevoking: boolean;
 }
 
-/**
- * This member's view of the cluster's keys: the keyring, the rotation state and the admission keys.
- *
- * Admission keys are the keys that users supplied. They decrypt only key datagrams, which lets a new
- * member join with its configured key however often the cluster has rotated since.
- */
-export class SharedKeys {
-  readonly #context: MemberContext;
-  readonly #codec: KeyMessageCodec;
-  #state: KeyState;
-  #admitting: readonly RingKey[];
-  #usedSince: number;
-  readonly #onChange: () => void;
+/** What an operator did to the keyring. */
+export type ManualChange = 'add' | 'use' | 'remove' | 'replace';
 
-  /** @param onChange - runs after every change to the keyring, the state or the admission keys */
-  constructor(context: MemberContext, saved: KeySet<RingKey> | null, onChange: () => void) {
-    const { config, ports } = context;
+/** Hears of changes. */
+export interface KeysObserver {
+  /** Anything changed that belongs in the key file. */
+  readonly onChange: () => void;
+  /** The rotation state changed. */
+  readonly onStep: () => void;
+}
+
+/** This member's keys and their rotation state, with every way in which they change. It sends nothing. */
+export class SharedKeys {
+  readonly held: HeldKeys;
+  readonly #context: MemberContext;
+  readonly #observer: KeysObserver;
+  #state = NO_ROTATION;
+  #lineage: readonly string[] = [];
+  #members = 0;
+  #usedSince = 0;
+  /** Whether an operator chose the primary key and has yet to remove the others. */
+  #isByHand = false;
+  #isUrgent = false;
+
+  constructor(context: MemberContext, saved: StoredKeys | null, observer: KeysObserver) {
     this.#context = context;
-    this.#onChange = onChange;
-    this.#codec = new KeyMessageCodec({ label: config.label, entropy: ports.entropy });
-    this.#state = saved?.state ?? NO_ROTATION;
-    const isFresh = saved === null || saved.state === NO_ROTATION;
-    this.#admitting = withinCap(isFresh ? this.ring : saved.admitting);
-    this.#usedSince = ports.clock.now() - (saved?.ageMs ?? 0);
+    this.#observer = observer;
+    this.held = new HeldKeys(context.keyring);
+    this.#usedSince = context.ports.clock.now();
+    if (saved !== null) this.#load(saved);
+    const isOperators = ({ fingerprint }: RingKey): boolean =>
+      this.#state.rotation === 0 || (saved?.version === 2 && fingerprint !== this.#state.newKey);
+    for (const key of this.ring)
+      if (isOperators(key) && !this.held.isSendable(key)) this.held.admit(key);
+    this.held.keepSpare(context.config.encryption.keys.map(ringKeyOf));
+    this.held.tidy(this.awaited);
   }
 
   get state(): KeyState {
@@ -55,17 +72,16 @@ export class SharedKeys {
 
   /** The keyring, primary first. */
   get ring(): readonly RingKey[] {
-    return this.#context.keyring.entries();
+    return this.held.ring;
   }
 
-  get admitting(): readonly RingKey[] {
-    return this.#admitting;
-  }
-
-  /** Whether a rotation is under way. */
   get isRotating(): boolean {
-    const { step } = this.#state;
-    return step === 'added' || step === 'used';
+    return isUnderWay(this.#state);
+  }
+
+  /** Whether the rotation by file should go on without the members that lack the key. */
+  get isUrgent(): boolean {
+    return this.#isUrgent;
   }
 
   /** Milliseconds that the primary key has been in use, by the oldest report from any member. */
@@ -73,42 +89,114 @@ export class SharedKeys {
     return this.#context.ports.clock.now() - this.#usedSince;
   }
 
-  /** Decrypts a datagram with any known key. Returns null if it is invalid. */
-  open(datagram: Uint8Array): { readonly message: KeyMessage; readonly key: RingKey } | null {
-    const opened = this.#codec.open(datagram, [...this.ring, ...this.#admitting]);
-    const message = opened && decodeKeys(opened.body, wireKeyLengths(this.#context.config.wire));
-    return opened === null || message === null ? null : { message, key: opened.key };
-  }
-
-  /** Sends our keys and state. @param key - any key that the recipient has */
-  send(to: Address, key: RingKey, token: number, kind: 'request' | 'answer'): void {
+  /**
+   * The key to which an operator is moving this member, by file or by hand. The other keys may have leaked, so
+   * until the move is complete nothing that they seal changes our keys.
+   */
+  get awaited(): RingKey | null {
     const { isByFile, newKey } = this.#state;
-    const shown = (each: RingKey): RingKey | null =>
-      isByFile && each.fingerprint === newKey ? null : each;
-    const ring = this.ring.slice(0, MAX_RING_KEYS).map(shown);
-    const admitting = this.#admitting.map(shown);
-    const keys = { state: this.#state, ring, admitting, ageMs: this.ageMs };
-    const body = encodeKeys({ ...keys, token, wantsAnswer: kind === 'request' });
-    this.#context.ports.transport.sendPacket(to, this.#codec.seal(body, key));
+    if (isByFile && this.isRotating) return this.held.find(newKey) ?? null;
+    return this.#isByHand ? (this.ring[0] ?? null) : null;
   }
 
-  /** Adopts a key set from a peer or a file if it is newer. @returns whether it was adopted */
-  follow(message: KeySet): boolean {
-    const difference = compareKeyStates(message.state, this.#state);
-    const usedSince = this.#context.ports.clock.now() - message.ageMs;
-    if (difference === 0) this.#usedSince = Math.min(this.#usedSince, usedSince);
-    if (difference <= 0) return false;
-    const own = (key: RingKey | null): RingKey | undefined =>
-      key ?? this.#find(message.state.newKey);
-    const ring = message.ring.map(own);
-    const [primary] = ring;
-    // The new key is distributed by file, and our file does not have it yet.
-    if (primary === undefined || ring.includes(undefined)) return false;
-    this.#replace(ring as RingKey[], primary);
-    this.#admitting = message.admitting.map(own).filter((key) => key !== undefined);
-    this.#usedSince = usedSince;
-    this.#enter(message.state);
+  /** What other members may know. Only call it when there is a key. */
+  get view(): KeyView {
+    const { held } = this;
+    const { isByFile, newKey, step } = this.#state;
+    const isShown = (key: RingKey): boolean =>
+      held.isSendable(key) && !(isByFile && key.fingerprint === newKey);
+    const named = (key: RingKey): NamedKey =>
+      isShown(key) ? key : { fingerprint: key.fingerprint, bytes: null };
+    const other = step === 'added' ? held.find(newKey) : step === 'used' ? this.ring[1] : undefined;
+    this.#members = Math.max(this.#members, this.#context.table.memberCount());
+    return {
+      state: this.#state,
+      primary: named(this.#context.keyring.primary),
+      other: other === undefined ? null : named(other),
+      // While a key is awaited, a thief may have put its own among ours.
+      admitting: this.awaited === null ? newest(held.admitting.filter(isShown), MAX_SENT_KEYS) : [],
+      revocations: new Map(newest([...held.revocations], MAX_SENT_REVOCATIONS)),
+      lineage: this.#lineage,
+      members: this.#members,
+      ageMs: this.ageMs,
+    };
+  }
+
+  /** What the key file keeps. */
+  get stored(): StoredKeys {
+    const { admitting, all, revocations, ring } = this.held;
+    const own = all.filter((key) => !this.held.isSendable(key)).map((key) => key.fingerprint);
+    const date = this.#context.ports.clock.wallTime?.();
+    return {
+      version: 2,
+      state: this.#state,
+      ring,
+      admitting,
+      sendable: all.map((key) => key.fingerprint).filter((name) => !own.includes(name)),
+      revocations,
+      lineage: this.#lineage,
+      usedAt: date === undefined ? null : Math.max(0, Math.round(date - this.ageMs)),
+      isByHand: this.#isByHand,
+      isUrgent: this.#isUrgent,
+    };
+  }
+
+  /** Whether we give up our current key for that of a side with which we share none. */
+  yieldsTo(theirs: KeyView): boolean {
+    const ours = this.view;
+    if (this.held.isRevoked(ours.primary.fingerprint, theirs.revocations)) return true;
+    return compareSides(theirs, ours) > 0;
+  }
+
+  /** Takes the revocations and former keys of a member that has our current key. */
+  merge(theirs: KeyView): void {
+    this.#change(() => {
+      this.held.merge(theirs.revocations, theirs.admitting);
+      if (compareKeyStates(theirs.state, this.#state) !== 0) return;
+      this.#members = Math.max(this.#members, theirs.members);
+      this.#usedSince = Math.min(this.#usedSince, this.#context.ports.clock.now() - theirs.ageMs);
+    });
+  }
+
+  /** Takes another member's state and current keys. @param seal - the key of its datagram @returns whether we could */
+  adopt(theirs: KeyView, seal: RingKey): boolean {
+    const { held } = this;
+    const { state } = theirs;
+    const isInstalling = isUnderWay(state) && state.isGiven;
+    const isReinstated = isInstalling && theirs.primary.fingerprint === state.newKey;
+    if (!isReinstated && held.isRevoked(theirs.primary.fingerprint, theirs.revocations))
+      return false;
+    const ring = this.#ringAfter(theirs, seal);
+    if (ring === null) return false;
+    this.#change(() => {
+      const [before, primary] = [this.#state, ring[0] as RingKey];
+      const hasEnded = state.step === 'removed' && state.newKey === before.newKey;
+      const isPast = before.step === 'used' && state.newKey !== before.newKey;
+      const isRevoking = before.isRevoking && isUnderWay(before) && (hasEnded || isPast);
+      const ended = [...held.all, ...held.spare].filter(
+        (key) => key.fingerprint !== before.newKey && !includesKey(ring, key),
+      );
+      if (isRevoking) held.revoke(ended);
+      for (const key of ring) if (includesKey(held.spare, key)) held.admit(key);
+      this.#setRing(ring);
+      held.merge(theirs.revocations, theirs.admitting);
+      if (isInstalling) held.reinstate(state.newKey);
+      if (state.isGiven && primary.fingerprint === state.newKey) held.admit(primary);
+      if (theirs.lineage !== null) this.#lineage = theirs.lineage;
+      else if (state.rotation > 0) this.#extendLineage();
+      this.#usedSince = this.#context.ports.clock.now() - theirs.ageMs;
+      this.#state = state;
+      this.#members = theirs.members;
+    });
     return true;
+  }
+
+  /** Takes a newer state from the key file, which another member has written. */
+  restore(saved: StoredKeys): void {
+    this.#change(() => {
+      this.#setRing(saved.ring);
+      this.#load(saved);
+    });
   }
 
   /** Returns a random key as long as the primary one. */
@@ -118,88 +206,179 @@ export class SharedKeys {
     return key;
   }
 
-  /** Begins a rotation with its first step. */
+  /** Begins a rotation with its first step. One by file replaces a rotation that is under way. */
   begin({ key, source, isRevoking }: NewRotation): void {
-    const isByFile = source === 'file';
     const next = ringKeyOf(key);
-    const [primary, ...others] = this.ring as [RingKey, ...RingKey[]];
-    const rest = others.filter(({ fingerprint }) => fingerprint !== next.fingerprint);
-    this.#replace([primary, next, ...rest.slice(0, MAX_RING_KEYS - 2)], primary);
-    if (isByFile || source === 'user') this.#admit([next]);
-    const rotation = this.#state.rotation + 1;
-    this.#enter({ rotation, step: 'added', newKey: next.fingerprint, isByFile, isRevoking });
+    const isByFile = source === 'file';
+    const isGiven = isRevoking || source === 'user';
+    const rotation = Math.min(MAX_ROTATION, this.#state.rotation + 1);
+    this.#change(() => {
+      this.#context.keyring.add(key);
+      this.held.reinstate(next.fingerprint);
+      if (!isByFile) this.held.allowSending(next);
+      this.#isUrgent = false;
+      const newKey = next.fingerprint;
+      this.#enter({ rotation, step: 'added', newKey, isByFile, isRevoking, isGiven });
+    });
   }
 
   /** Takes the next step. Call it once every member has taken the current one. */
   advance(): void {
-    const { newKey, step, isRevoking } = this.#state;
-    const next = this.#find(newKey);
-    // The new key was removed manually.
-    if (next === undefined) return this.#enter({ step: step === 'added' ? 'stopped' : 'removed' });
-    if (step === 'added') {
-      this.#context.keyring.use(next.bytes);
-      this.#usedSince = this.#context.ports.clock.now();
-      return this.#enter({ step: 'used' });
-    }
-    this.#replace([next], next);
-    if (isRevoking) this.#admitting = this.#admitting.filter((key) => isSame(key, next));
-    this.#enter({ step: 'removed', isRevoking: false });
+    const { isGiven, isRevoking, newKey, step } = this.#state;
+    const next = this.held.find(newKey);
+    this.#change(() => {
+      if (next === undefined || !includesKey(this.ring, next)) return this.#abandon();
+      const others = this.ring.filter((key) => !isSameKey(key, next));
+      if (step === 'added') {
+        this.#setRing([next, ...others]);
+        if (isGiven) this.held.admit(next);
+        this.#extendLineage();
+        return this.#enter({ step: 'used' });
+      }
+      this.#setRing([next]);
+      if (isRevoking) {
+        this.held.revoke(others);
+        this.held.revokeFormer();
+      }
+      this.#enter({ step: 'removed' });
+    });
   }
 
   /** Aborts a rotation whose key is not in use yet. */
   stop(): void {
-    const { newKey } = this.#state;
-    const others = this.ring.filter(({ fingerprint }) => fingerprint !== newKey);
-    const [primary] = others;
-    // A rotation to the current key may leave no other key to fall back to.
-    if (primary !== undefined) {
-      this.#replace(others, primary);
-      this.#admitting = this.#admitting.filter(({ fingerprint }) => fingerprint !== newKey);
-    }
-    this.#enter({ step: 'stopped', isRevoking: false });
+    this.#change(() => {
+      const { newKey } = this.#state;
+      this.#setRing(this.ring.filter((key, at) => at === 0 || key.fingerprint !== newKey));
+      this.#abandon();
+    });
   }
 
-  /** Applies a manual change to the local keyring. A removed key also stops admitting new members. */
-  changeManually(change: (keyring: Keyring) => void): void {
+  /** Lets the rotation by file go on without the members that lack the key. */
+  hurry(): void {
+    if (!this.isRotating || !this.#state.isByFile || this.#isUrgent) return;
+    this.#isUrgent = true;
+    this.#observer.onChange();
+  }
+
+  /**
+   * Applies an operator's change to the keyring. A removed key is revoked. If the primary key is the operator's,
+   * so are all former keys; otherwise new members still need those.
+   */
+  changeManually(what: ManualChange, change: (keyring: Keyring) => void): void {
+    const { held } = this;
     const before = this.ring;
-    change(this.#context.keyring);
-    const added = this.ring.filter((key) => !before.includes(key));
-    if (before.some((key) => !this.ring.includes(key))) {
-      this.#admitting = this.#admitting.filter((key) => this.#find(key.fingerprint) !== undefined);
+    this.#change(() => {
+      change(this.#context.keyring);
+      const [primary] = this.ring;
+      if (primary === undefined) return;
+      const removed = before.filter((key) => !this.ring.includes(key));
+      const added = this.ring.filter((key) => !before.includes(key));
+      const isChosen = what === 'use' || what === 'replace';
+      for (const key of isChosen ? [primary, ...added] : added) {
+        held.reinstate(key.fingerprint);
+        held.admit(key);
+      }
+      const isOwn = !held.isSendable(primary);
+      held.revoke(removed);
+      if (isOwn && (removed.length > 0 || what === 'replace')) held.revokeFormer();
+      if (primary !== before[0]) this.#usedSince = this.#context.ports.clock.now();
+      if (isChosen) this.#isByHand = isOwn;
+      if (held.all.length === 1) this.#isByHand = false;
+      if (isChosen && primary.fingerprint !== this.#state.newKey) this.#abandon();
+      if (isChosen && this.ring.length === 1 && this.isRotating) this.#enter({ step: 'removed' });
+      if (this.ring === before) return;
+      const keys = this.ring.map(({ fingerprint }) => fingerprint);
+      const fields = { change: what, primary: primary.fingerprint, keys };
+      this.#context.ports.logger.info(fields, 'the keyring was changed by hand');
+    });
+  }
+
+  /**
+   * Returns our keyring in another member's state, or null if we cannot enter that state. A message may make us
+   * rely on a key that it does not contain only if that key sealed it, which shows that the sender has it.
+   */
+  #ringAfter({ other, primary: named, state }: KeyView, seal: RingKey): readonly RingKey[] | null {
+    const { held, ring } = this;
+    if (state.isByFile && isUnderWay(state)) {
+      if (seal.fingerprint !== state.newKey) return null;
+      return state.step === 'used' ? [seal, ...ring] : [...ring, seal];
     }
-    this.#admit(added);
-    if (this.ring[0] !== before[0]) this.#usedSince = this.#context.ports.clock.now();
-    this.#onChange();
+    const primary = held.receive(named);
+    if (primary === undefined || (named.bytes === null && !isSameKey(primary, seal))) return null;
+    const second = other === null || other.bytes === null ? undefined : held.receive(other);
+    const [next, sent] = state.step === 'added' ? [second, other] : [primary, named];
+    const isSent = next?.fingerprint === state.newKey && sent?.bytes !== null && !state.isByFile;
+    if (isSent) held.allowSending(next);
+    else if (isUnderWay(state)) return null;
+    if (!this.isRotating && !isUnderWay(state) && isSameKey(primary, ring[0])) return ring;
+    if (state.step === 'removed') return [primary];
+    // An operator's keys stay until a rotation ends, unless we have missed the one that removed them.
+    const own = includesKey(ring, primary) ? ring.filter((key) => !held.isSendable(key)) : [];
+    const old = second ?? (other?.fingerprint === ring[0]?.fingerprint ? ring[0] : undefined);
+    return [primary, ...(old === undefined ? [] : [old]), ...own];
+  }
+
+  /** Runs a change and tells the observer what it amounts to. */
+  #change(change: () => void): void {
+    const { held } = this;
+    const [ring, state, isByHand] = [this.ring, this.#state, this.#isByHand];
+    const { changes } = held;
+    change();
+    if (!this.isRotating) this.#isUrgent = false;
+    held.tidy(this.awaited);
+    const isStep = state !== this.#state;
+    if (isStep) {
+      const { newKey: key, rotation, step } = this.#state;
+      this.#context.ports.logger.info({ rotation, step, key }, 'the cluster keys changed');
+      this.#observer.onStep();
+    }
+    const isSame = ring === this.ring && changes === held.changes && isByHand === this.#isByHand;
+    if (isStep || !isSame) this.#observer.onChange();
+  }
+
+  #load(saved: StoredKeys): void {
+    const { clock } = this.#context.ports;
+    for (const key of [...saved.ring, ...saved.admitting]) {
+      if (saved.sendable.includes(key.fingerprint)) this.held.allowSending(key);
+    }
+    this.held.merge(saved.revocations, []);
+    for (const key of saved.admitting) this.held.admit(key);
+    this.#state = saved.state;
+    this.#lineage = saved.lineage;
+    this.#isByHand = saved.isByHand;
+    this.#isUrgent = saved.isUrgent && this.isRotating;
+    const ageMs = saved.usedAt === null ? 0 : (clock.wallTime?.() ?? 0) - saved.usedAt;
+    this.#usedSince = clock.now() - Math.max(0, ageMs);
   }
 
   #enter(change: Partial<KeyState>): void {
     this.#state = { ...this.#state, ...change };
-    const { rotation, step, newKey } = this.#state;
-    this.#context.ports.logger.info({ rotation, step, key: newKey }, 'the cluster keys changed');
-    this.#onChange();
+    this.#members = 0;
   }
 
-  #replace(keys: readonly RingKey[], primary: RingKey): void {
+  /** Ends a rotation that is under way, with the keys as they are. */
+  #abandon(): void {
+    if (!this.isRotating) return;
+    this.#enter({ step: this.#state.step === 'added' ? 'stopped' : 'removed', isRevoking: false });
+  }
+
+  #setRing(keys: readonly RingKey[]): void {
+    const primary = keys[0] as RingKey;
+    const isSwitch = !isSameKey(primary, this.ring[0]);
+    const isKept =
+      keys.every((key) => includesKey(this.ring, key)) &&
+      this.ring.every((key) => includesKey(keys, key));
+    if (isKept && !isSwitch) return;
     const bytes = keys.map((key) => key.bytes);
     this.#context.keyring.replace(bytes, primary.bytes);
+    if (!isSwitch) return;
+    this.#usedSince = this.#context.ports.clock.now();
+    this.#isByHand = false;
   }
 
-  #admit(keys: readonly RingKey[]): void {
-    const added = keys.filter((key) => !this.#admitting.some((known) => isSame(known, key)));
-    this.#admitting = withinCap([...this.#admitting, ...added]);
+  #extendLineage(): void {
+    const name = lineageName(this.#context.keyring.primary.fingerprint);
+    if (this.#lineage.at(-1) !== name)
+      this.#lineage = newest([...this.#lineage, name], MAX_LINEAGE);
   }
-
-  #find(fingerprint: string): RingKey | undefined {
-    return this.ring.find((key) => key.fingerprint === fingerprint);
-  }
-}
-
-function isSame(a: RingKey, b: RingKey): boolean {
-  return a.fingerprint === b.fingerprint;
-}
-
-/** Keeps the newest keys and the original one, which most configurations still contain. */
-function withinCap(keys: readonly RingKey[]): readonly RingKey[] {
-  if (keys.length <= MAX_ADMITTING_KEYS) return keys;
-  return [...keys.slice(0, 1), ...keys.slice(1 - MAX_ADMITTING_KEYS)];
 }

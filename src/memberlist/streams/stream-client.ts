@@ -45,21 +45,27 @@ export class StreamClient {
     options: ExchangeOptions,
     done: ExchangeCallback,
   ): () => void {
+    const { clusterKeys } = this.#context;
     let isCancelled = false;
-    const retry = (): void => {
-      abandon = this.#attempt(to, request, options, done);
-    };
-    let abandon = this.#attempt(to, request, options, (error, reply) => {
-      // The rejection carried the peer's time, so a retry will have a valid timestamp.
-      if (error?.code === 'ERR_REPLAYED') return retry();
-      if (error === null || !isOtherKey(error)) return done(error, reply);
-      // We may have missed a key rotation, so ask the peer for the current keys.
-      this.#context.clusterKeys.requests.ask(to, (isAnswered) => {
-        if (isCancelled) return;
-        if (isAnswered) retry();
-        else done(error, null);
+    // Our key and our clock may both be wrong, and each is put right once.
+    let [hasAsked, hasRetimed] = [false, false];
+    const attempt = (): (() => void) =>
+      this.#attempt(to, request, options, (error, reply) => {
+        if (error?.code === 'ERR_REPLAYED' && !hasRetimed) {
+          // The rejection carried the peer's time, so a retry will have a valid timestamp.
+          hasRetimed = true;
+          abandon = attempt();
+        } else if (error !== null && isOtherKey(error) && !hasAsked) {
+          // We may have missed a key rotation, so ask the peer for the current key.
+          hasAsked = true;
+          clusterKeys.requests.ask(to, (isShared) => {
+            if (isCancelled) return;
+            if (isShared) abandon = attempt();
+            else done(clusterKeys.explain(error), null);
+          });
+        } else done(error, reply);
       });
-    });
+    let abandon = attempt();
     return () => {
       isCancelled = true;
       abandon();

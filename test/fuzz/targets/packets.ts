@@ -15,7 +15,9 @@ import {
   splitCompound,
   splitLabel,
 } from '../../../src/codec/index.ts';
-import { decodeKeys, encodeKeys, NO_ROTATION } from '../../../src/memberlist/keys/key-state.ts';
+import { decodeKeys, encodeKeys, fromBody1 } from '../../../src/memberlist/keys/key-body-1.ts';
+import { decodeKeyBody, encodeKeyBody } from '../../../src/memberlist/keys/key-body.ts';
+import { NO_ROTATION } from '../../../src/memberlist/keys/key-state.ts';
 import { CodecError, GossipError } from '../../../src/runtime/index.ts';
 import { PACKET_MESSAGES, joined, utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';
@@ -114,6 +116,35 @@ export function packetTargets(): FuzzTarget[] {
         const body = new Uint8Array(KEY_BODY_BYTES);
         body.set(bytes.subarray(0, KEY_BODY_BYTES));
         const read = decodeKeys(body, [32]);
+        if (read === null) throw new CodecError('ERR_CODEC_MALFORMED', 'invalid key message');
+        return fromBody1(read);
+      },
+    },
+    {
+      name: 'keys of a cluster, version 2',
+      seeds: [NO_ROTATION, { ...rotating, isGiven: true }].map((state) => {
+        const primary = ringKeyOf(new Uint8Array(32).fill(1));
+        const other = { fingerprint: '0badcafe', bytes: null };
+        const lists = {
+          admitting: [primary],
+          revocations: new Map([['0badf00d', 1]]),
+          lineage: ['0bad'],
+        };
+        return encodeKeyBody({
+          ...lists,
+          kind: 'step',
+          token: 1,
+          state,
+          primary,
+          other,
+          members: 3,
+          ageMs: 9,
+        });
+      }),
+      run: (bytes) => {
+        const body = new Uint8Array(KEY_BODY_BYTES);
+        body.set(bytes.subarray(0, KEY_BODY_BYTES));
+        const read = decodeKeyBody(body, [32]);
         if (read === null) throw new CodecError('ERR_CODEC_MALFORMED', 'invalid key message');
         return read;
       },

@@ -58,7 +58,7 @@ test('a key file error names the line and reveals no key', () => {
     [`# keys\n${A.slice(1)}`, `line 2 ${rule}`],
     [`${A}\n\nCLUSTER_KEY=${B}`, `line 3 ${rule}`],
     ['\n# nothing yet\n', 'it holds no key'],
-    [`networkdb-keys 2\n${A}`, 'line 1 has an unsupported version: expected version 1'],
+    [`networkdb-keys 3\n${A}`, 'line 1 has an unsupported version: expected version 1 or 2'],
     [
       `cluster "prod"\n${A}`,
       'line 1 says that these are the keys of another cluster: this member has no label',
@@ -76,13 +76,24 @@ test('a key file error names the line and reveals no key', () => {
 
 test('the golden version 1 key file is parsed correctly', () => {
   const text = readFileSync('test/golden/key-file-1.txt', 'utf8');
-  const { admitting, ring, state, usedAt } = parseKeyFile(text, { ...RULES, label: 'prod' });
+  const { admitting, ring, sendable, state, usedAt } = parseKeyFile(text, {
+    ...RULES,
+    label: 'prod',
+  });
   assert.deepEqual(
     [ring, admitting].map((keys) => keys.map((key) => Buffer.from(key.bytes).toString('hex'))),
     [[B, C], [A]],
   );
   const newKey = ring[0]?.fingerprint;
-  assert.deepEqual(state, { rotation: 7, step: 'used', newKey, isByFile: false, isRevoking: true });
+  assert.deepEqual(state, {
+    rotation: 7,
+    step: 'used',
+    newKey,
+    isByFile: false,
+    isRevoking: true,
+    isGiven: false,
+  });
+  assert.deepEqual(sendable, [newKey]);
   assert.equal(usedAt, 1_766_293_200_000);
 });
 

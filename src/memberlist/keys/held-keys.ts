@@ -1,0 +1,173 @@
+import type { Keyring, RingKey } from '../../codec/index.ts';
+import { equalBytes, toHex } from '../../codec/index.ts';
+import type { NamedKey, Revocations } from './key-state.ts';
+import { newest } from './key-state.ts';
+
+/**
+ * Every key that this member has, and what it knows about each:
+ *
+ *   current    in the keyring: it opens all traffic
+ *   admitting  opens only requests for the current key
+ *   spare      in the configuration but not in the key file: it only seals our own requests
+ *
+ * A key is *sendable* only if a rotation made it or was given it. That is remembered by the key's bytes, so
+ * nobody who lacks a key can make it sendable.
+ */
+export class HeldKeys {
+  readonly #keyring: Keyring;
+  #admitting: readonly RingKey[] = [];
+  #spare: readonly RingKey[] = [];
+  readonly #sendable = new Set<string>();
+  #revocations = new Map<string, number>();
+  #changes = 0;
+
+  constructor(keyring: Keyring) {
+    this.#keyring = keyring;
+  }
+
+  /** The keyring, primary first. */
+  get ring(): readonly RingKey[] {
+    return this.#keyring.entries();
+  }
+
+  get admitting(): readonly RingKey[] {
+    return this.#admitting;
+  }
+
+  get spare(): readonly RingKey[] {
+    return this.#spare;
+  }
+
+  /** The current and admitting keys, each once. */
+  get all(): readonly RingKey[] {
+    return [...this.ring, ...this.#admitting.filter((key) => !includesKey(this.ring, key))];
+  }
+
+  get revocations(): Revocations {
+    return this.#revocations;
+  }
+
+  /** Grows whenever something that belongs in the key file changes, apart from the keyring. */
+  get changes(): number {
+    return this.#changes;
+  }
+
+  /** Finds a key by its fingerprint. Fingerprints can be made to collide, so an operator's key comes first. */
+  find(fingerprint: string): RingKey | undefined {
+    const found = [...this.all, ...this.#spare].filter((key) => key.fingerprint === fingerprint);
+    return found.find((key) => !this.isSendable(key)) ?? found[0];
+  }
+
+  /** Returns the key that a message names or sends; undefined if we lack it, or have another by that name. */
+  receive({ bytes, fingerprint }: NamedKey): RingKey | undefined {
+    const held = this.find(fingerprint);
+    if (bytes === null) return held;
+    if (held !== undefined) return equalBytes(held.bytes, bytes) ? held : undefined;
+    this.allowSending({ bytes, fingerprint });
+    return { bytes, fingerprint };
+  }
+
+  isSendable({ bytes }: RingKey): boolean {
+    return this.#sendable.has(toHex(bytes));
+  }
+
+  /** Call it only for the key of a rotation. */
+  allowSending({ bytes }: RingKey): void {
+    this.#sendable.add(toHex(bytes));
+  }
+
+  /** Whether a key is revoked, counting what another member says. */
+  isRevoked(fingerprint: string, theirs?: Revocations): boolean {
+    const count = this.#revocations.get(fingerprint) ?? 0;
+    return Math.max(count, credible(theirs?.get(fingerprint))) % 2 === 1;
+  }
+
+  /** Lets a key fetch the current one. Keys from other members never displace an operator's. */
+  admit(key: RingKey): void {
+    if (this.isRevoked(key.fingerprint) || includesKey(this.#admitting, key)) return;
+    const all = [...this.#admitting, key];
+    const kept = newest(
+      all.filter((each) => this.isSendable(each)),
+      MAX_LEARNT_KEYS,
+    );
+    this.#admitting = all.filter((each) => !this.isSendable(each) || kept.includes(each));
+    this.#spare = this.#spare.filter((each) => !isSameKey(each, key));
+    this.#changes += 1;
+  }
+
+  /** Keeps those of the configured keys that we do not have otherwise. */
+  keepSpare(keys: readonly RingKey[]): void {
+    this.#spare = keys.filter((key) => !includesKey(this.all, key));
+  }
+
+  /** Lifts a revocation, because an operator has installed the key again. */
+  reinstate(fingerprint: string): void {
+    const count = this.#revocations.get(fingerprint) ?? 0;
+    if (count % 2 === 1) this.#count(fingerprint, Math.min(count + 1, MAX_COUNT - 1));
+  }
+
+  /** Revokes keys. {@link tidy} then drops them. */
+  revoke(keys: readonly RingKey[]): void {
+    for (const { fingerprint } of keys) {
+      this.#count(fingerprint, (this.#revocations.get(fingerprint) ?? 0) | 1);
+    }
+    this.#admitting = this.#admitting.filter((key) => !includesKey(keys, key));
+  }
+
+  /** Revokes every key that is not in the keyring. */
+  revokeFormer(): void {
+    this.revoke([...this.#admitting, ...this.#spare].filter((key) => !includesKey(this.ring, key)));
+  }
+
+  /** Adds another member's revocations and former keys to ours. */
+  merge(revocations: Revocations, admitting: readonly RingKey[]): void {
+    for (const [fingerprint, count] of revocations) {
+      const isNews = credible(count) > (this.#revocations.get(fingerprint) ?? 0);
+      if (isNews) this.#count(fingerprint, count);
+    }
+    for (const sent of admitting) {
+      const key = this.receive(sent);
+      if (key !== undefined) this.admit(key);
+    }
+  }
+
+  /** Drops revoked keys, except the primary key and `kept`, and forgets what we knew about keys that are gone. */
+  tidy(kept: RingKey | null): void {
+    const stays = (key: RingKey): boolean => !this.isRevoked(key.fingerprint);
+    for (const key of this.ring.slice(1)) {
+      if (!stays(key) && !(kept !== null && isSameKey(key, kept))) this.#keyring.remove(key.bytes);
+    }
+    this.#admitting = this.#admitting.filter(stays);
+    this.#spare = this.#spare.filter(stays);
+    const held = new Set(this.all.map(({ bytes }) => toHex(bytes)));
+    for (const hex of this.#sendable) if (!held.has(hex)) this.#sendable.delete(hex);
+  }
+
+  #count(fingerprint: string, count: number): void {
+    if (count === this.#revocations.get(fingerprint)) return;
+    this.#revocations.set(fingerprint, count);
+    this.#revocations = new Map(newest([...this.#revocations], MAX_REVOCATIONS));
+    this.#changes += 1;
+  }
+}
+
+/** Whether two keys have the same bytes. */
+export function isSameKey(a: RingKey, b: RingKey | undefined): boolean {
+  return b !== undefined && equalBytes(a.bytes, b.bytes);
+}
+
+/** Whether a list has a key with the same bytes. */
+export function includesKey(keys: readonly RingKey[], key: RingKey): boolean {
+  return keys.some((each) => isSameKey(each, key));
+}
+
+/** The last count could not be lifted again, so it is not taken from others. */
+function credible(count = 0): number {
+  return count < MAX_COUNT ? count : 0;
+}
+
+/** A count has one byte in a datagram. */
+const MAX_COUNT = 255;
+const MAX_REVOCATIONS = 64;
+/** Maximum admitting keys that came from rotations. */
+const MAX_LEARNT_KEYS = 16;

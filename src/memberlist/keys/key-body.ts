@@ -1,0 +1,143 @@
+import type { RingKey } from '../../codec/index.ts';
+import { KEY_BODY_BYTES, ringKeyOf, toHex } from '../../codec/index.ts';
+import type { KeyMessage, NamedKey } from './key-state.ts';
+import {
+  KEY_MESSAGE_KINDS,
+  KEY_STEPS,
+  MAX_LINEAGE,
+  MAX_SENT_KEYS,
+  MAX_SENT_REVOCATIONS,
+} from './key-state.ts';
+
+/*
+ * The body of a key datagram, version 2. Every field has a fixed place, and what is unused is zero:
+ *
+ *     0  82              members of 0.2 drop a body that starts like this
+ *     1  kind, step, flags
+ *     4  rotation(6) age(6) token(4) new key(4) members(2)
+ *    26  counts of former keys, revocations and lineage entries
+ *    29  primary and other key:  2 × fingerprint(4) length key(32); length 0 for a key that is not sent
+ *   103  former keys:            6 × length key(32)
+ *   301  revocations:           16 × fingerprint(4) count
+ *   381  lineage:               16 × name(2)
+ */
+
+/** Whether a body has this version. */
+export function isKeyBody(body: Uint8Array): boolean {
+  return body[0] === VERSION;
+}
+
+/** Encodes a message whose lists are within their limits. */
+export function encodeKeyBody(message: KeyMessage): Uint8Array {
+  const { admitting, other, primary, revocations, state } = message;
+  const lineage = message.lineage ?? [];
+  const body = new Uint8Array(KEY_BODY_BYTES);
+  const view = new DataView(body.buffer);
+  const setName = (at: number, name: string): void =>
+    view.setUint32(at, Number.parseInt(name || '0', 16));
+  const setKey = (at: number, bytes: Uint8Array | null): void => {
+    if (bytes !== null) body.set([bytes.length, ...bytes], at);
+  };
+  const flags =
+    (state.isByFile ? FLAG.isByFile : 0) |
+    (state.isRevoking ? FLAG.isRevoking : 0) |
+    (state.isGiven ? FLAG.isGiven : 0) |
+    (other === null ? 0 : FLAG.hasOther);
+  body.set([
+    VERSION,
+    KEY_MESSAGE_KINDS.indexOf(message.kind),
+    KEY_STEPS.indexOf(state.step),
+    flags,
+  ]);
+  setUint48(view, 4, state.rotation);
+  setUint48(view, 10, message.ageMs);
+  view.setUint32(16, message.token);
+  setName(20, state.newKey);
+  view.setUint16(24, Math.min(message.members, 0xffff));
+  body.set([admitting.length, revocations.size, lineage.length], COUNTS_AT);
+  for (const [i, key] of [primary, other].entries()) {
+    setName(PAIR_AT + i * NAMED_BYTES, key?.fingerprint ?? '');
+    setKey(PAIR_AT + i * NAMED_BYTES + 4, key?.bytes ?? null);
+  }
+  for (const [i, { bytes }] of admitting.entries()) setKey(FORMER_AT + i * KEY_BYTES, bytes);
+  for (const [i, [fingerprint, count]] of [...revocations].entries()) {
+    setName(REVOKED_AT + i * 5, fingerprint);
+    body[REVOKED_AT + i * 5 + 4] = count;
+  }
+  for (const [i, name] of lineage.entries()) {
+    view.setUint16(LINEAGE_AT + i * 2, Number.parseInt(name, 16));
+  }
+  return body;
+}
+
+/** Decodes a body, or returns null if it is malformed. @param lengths - key sizes that the cipher accepts */
+export function decodeKeyBody(body: Uint8Array, lengths: readonly number[]): KeyMessage | null {
+  if (body.length !== KEY_BODY_BYTES || !isKeyBody(body)) return null;
+  const view = new DataView(body.buffer, body.byteOffset, body.length);
+  const [kind, step] = [KEY_MESSAGE_KINDS[view.getUint8(1)], KEY_STEPS[view.getUint8(2)]];
+  const [former = 0, revoked = 0, lineage = 0] = body.subarray(COUNTS_AT);
+  if (kind === undefined || step === undefined) return null;
+  if (former > MAX_SENT_KEYS || revoked > MAX_SENT_REVOCATIONS || lineage > MAX_LINEAGE)
+    return null;
+  const has = (flag: number): boolean => (view.getUint8(3) & flag) !== 0;
+  const nameAt = (at: number, bytes = 4): string => toHex(body.subarray(at, at + bytes));
+  const keyAt = (at: number): RingKey | undefined => {
+    const length = view.getUint8(at);
+    return lengths.includes(length) ? ringKeyOf(body.subarray(at + 1, at + 1 + length)) : undefined;
+  };
+  const namedAt = (at: number): NamedKey | undefined =>
+    body[at + 4] === 0 ? { fingerprint: nameAt(at), bytes: null } : keyAt(at + 4);
+  const primary = namedAt(PAIR_AT);
+  const other = has(FLAG.hasOther) ? namedAt(PAIR_AT + NAMED_BYTES) : null;
+  const admitting = places(FORMER_AT, KEY_BYTES, former).flatMap((at) => keyAt(at) ?? []);
+  if (primary === undefined || other === undefined || admitting.length < former) return null;
+  const rotation = uint48(view, 4);
+  const revocations = places(REVOKED_AT, 5, revoked).map((at): [string, number] => {
+    return [nameAt(at), view.getUint8(at + 4)];
+  });
+  return {
+    kind,
+    token: view.getUint32(16),
+    state: {
+      rotation,
+      step,
+      newKey: rotation === 0 ? '' : nameAt(20),
+      isByFile: has(FLAG.isByFile),
+      isRevoking: has(FLAG.isRevoking),
+      isGiven: has(FLAG.isGiven),
+    },
+    primary,
+    other,
+    admitting,
+    revocations: new Map(revocations),
+    lineage: places(LINEAGE_AT, 2, lineage).map((at) => nameAt(at, 2)),
+    members: view.getUint16(24),
+    ageMs: uint48(view, 10),
+  };
+}
+
+/** Writes six bytes. A value out of range becomes the nearest one that fits. */
+export function setUint48(view: DataView, at: number, given: number): void {
+  const value = Math.min(2 ** 48 - 1, Math.max(0, Math.floor(given)));
+  view.setUint16(at, Math.floor(value / 2 ** 32));
+  view.setUint32(at + 2, value % 2 ** 32);
+}
+
+/** Reads six bytes. */
+export function uint48(view: DataView, at: number): number {
+  return view.getUint16(at) * 2 ** 32 + view.getUint32(at + 2);
+}
+
+function places(first: number, bytes: number, count: number): number[] {
+  return Array.from({ length: count }, (_, i) => first + i * bytes);
+}
+
+const VERSION = 0x82;
+const FLAG = { isByFile: 1, isRevoking: 2, isGiven: 4, hasOther: 8 } as const;
+const KEY_BYTES = 33;
+const NAMED_BYTES = 4 + KEY_BYTES;
+const COUNTS_AT = 26;
+const PAIR_AT = 29;
+const FORMER_AT = PAIR_AT + 2 * NAMED_BYTES;
+const REVOKED_AT = FORMER_AT + MAX_SENT_KEYS * KEY_BYTES;
+const LINEAGE_AT = REVOKED_AT + MAX_SENT_REVOCATIONS * 5;

@@ -1,0 +1,105 @@
+import type { RingKey } from '../../codec/index.ts';
+import type { Address } from '../../runtime/index.ts';
+import type { MemberContext } from '../member-context.ts';
+import { includesKey, isSameKey } from './held-keys.ts';
+import type { Envelope, KeyPost } from './key-post.ts';
+import type { KeyRequests } from './key-requests.ts';
+import type { KeyMessage } from './key-state.ts';
+import { compareKeyStates, FIRST_REQUEST_TOKEN, isUnderWay, lineageName } from './key-state.ts';
+import type { RotationDriver } from './rotation-driver.ts';
+import type { SharedKeys } from './shared-keys.ts';
+
+interface Parts {
+  readonly shared: SharedKeys;
+  readonly driver: RotationDriver;
+  readonly requests: KeyRequests;
+  readonly post: KeyPost;
+}
+
+/**
+ * Decides what a key message may do, by the key that sealed it:
+ *
+ *   sealed with    gets an answer    changes our keys
+ *   current key    yes               if its state is newer
+ *   former key     yes               only as the answer to our own request, from a side that prevails
+ *   spare key      no                only as the answer to our own request
+ *
+ * While an operator's key is awaited, it alone changes our keys, and former keys get no answer.
+ */
+export class KeyListener {
+  readonly #context: MemberContext;
+  readonly #parts: Parts;
+
+  constructor(context: MemberContext, parts: Parts) {
+    this.#context = context;
+    this.#parts = parts;
+  }
+
+  hear(message: KeyMessage, envelope: Envelope, from: Address): void {
+    const { driver, post, requests, shared } = this.#parts;
+    const { kind, token } = message;
+    const { key } = envelope;
+    if (kind === 'answer' && token >= FIRST_REQUEST_TOKEN) {
+      if (requests.answered(token, envelope.version)) this.#onAnswer(message, key);
+      return;
+    }
+    const isCurrent = includesKey(shared.ring, key);
+    if (!isCurrent && (shared.awaited !== null || !includesKey(shared.held.admitting, key))) return;
+    if (kind === 'ask') {
+      const isApart = !this.#uses(message) && this.#heeds(message, key);
+      if (isApart && shared.yieldsTo(message)) requests.ask(from);
+    } else {
+      if (isCurrent && this.#heeds(message, key)) this.#follow(message, key);
+      const isSameState = compareKeyStates(message.state, shared.state) === 0;
+      if (isSameState && kind === 'answer') driver.confirmed(token);
+      if (isSameState && kind === 'step' && this.#heeds(message, key)) driver.sawDriver();
+    }
+    if (kind === 'ask' || kind === 'step') post.send(from, envelope, 'answer', token);
+  }
+
+  /** Handles a message of a member with which we share a current key. */
+  #follow(message: KeyMessage, key: RingKey): void {
+    const { driver, shared } = this.#parts;
+    const isSamePrimary = message.primary.fingerprint === shared.ring[0]?.fingerprint;
+    const isNewer = compareKeyStates(message.state, shared.state) > 0;
+    // A `tell` must not undo an operator's choice among the configured keys.
+    const mayAdopt = isNewer && (message.kind !== 'tell' || isSamePrimary);
+    if (mayAdopt && shared.adopt(message, key)) driver.overtaken();
+    else shared.merge(message);
+  }
+
+  #onAnswer(message: KeyMessage, key: RingKey): void {
+    const { driver, requests, shared } = this.#parts;
+    if (!this.#heeds(message, key)) return;
+    if (this.#yields(message, key) && shared.adopt(message, key)) driver.overtaken();
+    const ours = shared.ring[0]?.fingerprint;
+    if (message.primary.fingerprint !== ours && message.other?.fingerprint !== ours) return;
+    shared.merge(message);
+    requests.end(message.token, true);
+  }
+
+  #yields(message: KeyMessage, key: RingKey): boolean {
+    const { shared } = this.#parts;
+    if (shared.yieldsTo(message) || includesKey(shared.held.spare, key)) return true;
+    // Neither side has rotated, and the cluster uses another of the keys that we were given.
+    const isTie = compareKeyStates(message.state, shared.state) === 0;
+    return isTie && this.#context.table.memberCount() <= 1;
+  }
+
+  /** Whether the sender encrypts with a key of our keyring. */
+  #uses({ primary }: KeyMessage): boolean {
+    return this.#parts.shared.ring.some(({ fingerprint }) => fingerprint === primary.fingerprint);
+  }
+
+  /** While a key is awaited, only a member that is moving to it as well, or has done so, is heeded. */
+  #heeds({ lineage, primary, state }: KeyMessage, key: RingKey): boolean {
+    const { awaited, isRotating, state: ours } = this.#parts.shared;
+    if (awaited === null) return true;
+    if (!isSameKey(awaited, key)) return false;
+    const { fingerprint } = awaited;
+    if (primary.fingerprint === fingerprint) return true;
+    if (!isRotating) return false;
+    const isMoving = state.newKey === ours.newKey && isUnderWay(state);
+    return isMoving || (ours.isByFile && lineage?.includes(lineageName(fingerprint)) === true);
+  }
+}

@@ -1,0 +1,56 @@
+import type { RingKey } from '../../codec/index.ts';
+import { KeyMessageCodec, wireKeyLengths } from '../../codec/index.ts';
+import type { Address } from '../../runtime/index.ts';
+import type { MemberContext } from '../member-context.ts';
+import { includesKey } from './held-keys.ts';
+import { decodeKeys, encodeKeys, fromBody1, toBody1 } from './key-body-1.ts';
+import { decodeKeyBody, encodeKeyBody, isKeyBody } from './key-body.ts';
+import type { KeyMessage } from './key-state.ts';
+import type { SharedKeys } from './shared-keys.ts';
+
+/** How a datagram is sealed and written. Version 1 is for members of 0.2. */
+export interface Envelope {
+  readonly key: RingKey;
+  readonly version: 1 | 2;
+}
+
+/** Sends and opens key datagrams. It sends only what `SharedKeys.view` shows. */
+export class KeyPost {
+  readonly #context: MemberContext;
+  readonly #keys: SharedKeys;
+  readonly #codec: KeyMessageCodec;
+
+  constructor(context: MemberContext, keys: SharedKeys) {
+    const { config, ports } = context;
+    this.#context = context;
+    this.#keys = keys;
+    this.#codec = new KeyMessageCodec({ label: config.label, entropy: ports.entropy });
+  }
+
+  /** Opens a datagram with any key that we have. Returns null if it is invalid; a copy has no message. */
+  open(datagram: Uint8Array): (Envelope & { readonly message: KeyMessage | null }) | null {
+    const { awaited, held } = this.#keys;
+    const keys = [...(awaited === null ? [] : [awaited]), ...held.all, ...held.spare];
+    const opened = this.#codec.open(datagram, keys);
+    if (opened === null) return null;
+    const { body, key } = opened;
+    const lengths = wireKeyLengths(this.#context.config.wire);
+    if (isKeyBody(body)) {
+      const message = decodeKeyBody(body, lengths);
+      return message && { key, version: 2, message };
+    }
+    const fields = decodeKeys(body, lengths);
+    return fields && { key, version: 1, message: fromBody1(fields) };
+  }
+
+  send(to: Address, { key, version }: Envelope, kind: KeyMessage['kind'], token: number): void {
+    const { held, view } = this.#keys;
+    // A request goes out under keys that may have been revoked meanwhile, so it holds no key.
+    const primary = { fingerprint: view.primary.fingerprint, bytes: null };
+    const shown = kind === 'ask' ? { ...view, primary, other: null, admitting: [] } : view;
+    const message = { ...shown, kind, token };
+    const fields = version === 1 ? toBody1(message, key, includesKey(held.admitting, key)) : null;
+    const body = version === 2 ? encodeKeyBody(message) : fields && encodeKeys(fields);
+    if (body !== null) this.#context.ports.transport.sendPacket(to, this.#codec.seal(body, key));
+  }
+}
