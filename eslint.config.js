@@ -72,6 +72,9 @@ export default defineConfig(
       '.test-dist/',
       'coverage/',
       'node_modules/',
+      // Applications with their own packages and compilers. `npm run test:apps` builds them.
+      'examples/nestjs/',
+      'examples/next-cache-tags/',
       'src/codec/generated/',
       'test/interop/vectors/',
     ],

@@ -17,6 +17,8 @@ export interface Exit {
 export interface ChildOptions {
   /** Added to this process's environment. */
   readonly env?: Readonly<Record<string, string>>;
+  /** Its working directory. */
+  readonly cwd?: string;
   /**
    * How messages travel: over Node's IPC channel, or as lines of JSON on standard input and output.
    *
@@ -50,11 +52,12 @@ export class Child<Order = never, Told = never> {
 
   /** Starts a program. One that cannot be started ends at once, with the reason as its output. */
   constructor([name = '', ...args]: readonly string[], options: ChildOptions = {}) {
-    const { env, messages } = options;
+    const { cwd, env, messages } = options;
     this.#name = [name, ...args].join(' ').slice(0, 200);
     const input = messages === 'lines' ? 'pipe' : 'ignore';
     const child = spawn(name, args, {
       stdio: messages === 'ipc' ? [input, 'pipe', 'pipe', 'ipc'] : [input, 'pipe', 'pipe'],
+      cwd,
       serialization: 'advanced',
       env: { ...process.env, ...env },
     });

@@ -4,7 +4,7 @@ import type { EntryWatch, Shown } from './watch-network.ts';
 import { watchNetwork } from './watch-network.ts';
 import { followKeys, readKeys } from './keys.ts';
 import { networkText } from './table-text.ts';
-import { NetworkDB } from '../../src/index.ts';
+import { NetworkDB } from 'networkdb';
 
 /**
  * Joins the gossip ring of a Docker Swarm and shows the containers on its overlay networks, live.
@@ -13,7 +13,7 @@ import { NetworkDB } from '../../src/index.ts';
  * stopped. The README explains where to find the key and the network ids, and what access a key grants.
  */
 
-const USAGE = `node main.js --manager <host[:port]> --key <hex> [--key <hex> ...]
+const USAGE = `node main.ts --manager <host[:port]> --key <hex> [--key <hex> ...]
   --manager    address of a manager or any other swarm node (default port 7946)
   --key        gossip key, 32 hex digits; repeat it during a key rotation
   --key-file   file with one key per line, reloaded when it changes; or a daemon's debug log

@@ -1,4 +1,4 @@
-import type { TableCodec } from '../../src/index.ts';
+import type { TableCodec } from 'networkdb';
 
 import protobuf from 'protobufjs/light.js';
 

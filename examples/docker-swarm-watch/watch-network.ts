@@ -2,8 +2,8 @@ import type { EndpointRecord, PeerRecord } from './records.ts';
 import { endpointRecords, peerRecords } from './records.ts';
 import type { NetworkView } from './table-text.ts';
 import { endpointText, peerText } from './table-text.ts';
-import type { Change, NetworkDB, Table } from '../../src/index.ts';
-import { GossipError } from '../../src/index.ts';
+import type { Change, NetworkDB, Table } from 'networkdb';
+import { GossipError } from 'networkdb';
 
 /** Watches both tables of one swarm network and keeps their contents for display. */
 

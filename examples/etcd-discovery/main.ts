@@ -1,5 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
@@ -9,8 +10,8 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
-import type { NodeList } from '../../src/etcd/index.ts';
-import { etcd } from '../../src/etcd/index.ts';
+import type { NodeList } from 'networkdb/etcd';
+import { etcd } from 'networkdb/etcd';
 
 /**
  * Five processes find each other with only the URL of an etcd server. They keep running while etcd is down and register
@@ -22,6 +23,8 @@ const LIMIT_MS = 30_000;
 const url = await freeUrl();
 const peerUrl = await freeUrl();
 const folder = mkdtempSync(join(tmpdir(), 'etcd-discovery-'));
+// The processes inherit this key.
+process.env['CLUSTER_KEY'] = randomBytes(32).toString('hex');
 
 async function freeUrl(): Promise<string> {
   const server = createServer().listen(0, '127.0.0.1');
@@ -55,7 +58,7 @@ class Member {
   constructor(name: string) {
     // Heartbeats every second, so that a run of this program is short.
     const seeds = `etcd:${url}?discovery.heartbeat=1&discovery.ttl=3`;
-    const script = fileURLToPath(new URL('member.js', import.meta.url));
+    const script = fileURLToPath(import.meta.url).replace(/main(\.[jt]s)$/, 'member$1');
     this.child = start(process.execPath, [script, name], seeds);
     this.child.stdout?.setEncoding('utf8').on('data', (text: string) => {
       if (text.startsWith('joins')) this.joinsAt = performance.now();

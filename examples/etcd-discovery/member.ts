@@ -1,4 +1,4 @@
-import { NetworkDB } from '../../src/index.ts';
+import { NetworkDB } from 'networkdb';
 
 /**
  * A service with no discovery code: NETWORKDB_SEEDS points to etcd, and `create()` does the rest. It prints the member
@@ -12,6 +12,7 @@ const db = await NetworkDB.create({
   bindAddress: '127.0.0.1', // real services leave this and the port out
   bindPort: 0,
   profile: 'local',
+  encryption: { keys: [process.env['CLUSTER_KEY'] ?? ''] },
 });
 
 const tell = (): void => console.log(`members ${db.members().length}`);

@@ -1,5 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,6 +18,8 @@ const LIMIT_MS = 30_000;
 /** Changes are in the files within a second. */
 const WRITTEN_MS = 1_500;
 const folder = mkdtempSync(join(tmpdir(), 'feature-flags-'));
+// The processes inherit this key.
+process.env['CLUSTER_KEY'] = randomBytes(32).toString('hex');
 
 /** A `service.ts` process and its output. */
 class Service {
@@ -24,7 +27,7 @@ class Service {
   said = '';
 
   constructor(name: string, ...args: string[]) {
-    const script = fileURLToPath(new URL('service.js', import.meta.url));
+    const script = fileURLToPath(import.meta.url).replace(/main(\.[jt]s)$/, 'service$1');
     const stdio = ['ignore', 'pipe', 'inherit'] as const;
     this.child = spawn(process.execPath, [script, '--name', name, ...args], { stdio: [...stdio] });
     this.child.stdout?.setEncoding('utf8').on('data', (text: string) => (this.said += text));

@@ -1,6 +1,6 @@
 import { parseArgs } from 'node:util';
 
-import { json, NetworkDB } from '../../src/index.ts';
+import { json, NetworkDB } from 'networkdb';
 
 /**
  * A service that watches its cluster's feature flags. With `--set NAME` it acts as an admin command: it turns a flag on
@@ -21,6 +21,7 @@ const db = await NetworkDB.create({
   bindAddress: '127.0.0.1', // real services leave this and the port out
   bindPort: 0,
   profile: 'local',
+  encryption: { keys: [process.env['CLUSTER_KEY'] ?? ''] },
   tables: { file: values.file ?? null },
 });
 db.on('warning', ({ message }) => {

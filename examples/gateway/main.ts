@@ -3,11 +3,16 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import { createServer, request } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 
-import { json, NetworkDB } from '../../src/index.ts';
+import { json, NetworkDB } from 'networkdb';
 
 /* An HTTP gateway to replicas that publish their URLs. Killing one of them fails no idempotent request. */
 const REPEATABLE = ['GET', 'HEAD', 'OPTIONS', 'PUT', 'DELETE'];
-const db = await NetworkDB.create({ bindAddress: '127.0.0.1', bindPort: 0, profile: 'local' });
+const db = await NetworkDB.create({
+  bindAddress: '127.0.0.1',
+  bindPort: 0,
+  profile: 'local',
+  encryption: { keys: [process.env['CLUSTER_KEY'] ?? ''] },
+});
 await db.join(process.argv.slice(2));
 const prod = await db.joinNetwork('prod');
 const services = prod.table('services', json<{ url: string }>());

@@ -3,18 +3,18 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { parseArgs } from 'node:util';
 
-import { json, NetworkDB } from '../../src/index.ts';
+import { json, NetworkDB } from 'networkdb';
 
 /*
- * An HTTP service that leaves its cluster when it is told to stop.
+ * An HTTP service that stops without failing a request.
  *
- *   SIGTERM -> leave (at most 2 s) -> close -> close the HTTP server -> the process ends by itself
+ *   SIGTERM -> withdraw its address -> finish the running requests -> leave -> close
  *
- * The others stop sending requests once they have seen the leave, so the HTTP server closes last. The library
- * leaves no open handles after close. The overall timeout covers requests that never finish.
+ * The node closes last, because requests may still read its tables. It leaves no open handles, so the process then
+ * ends by itself. The overall timeout covers requests that never finish.
  */
 
-const LEAVE_LIMIT_MS = 2_000;
+const TELL_LIMIT_MS = 2_000;
 const STOP_LIMIT_MS = 8_000;
 
 const { values } = parseArgs({
@@ -30,6 +30,7 @@ const db = await NetworkDB.create({
   bindAddress: '127.0.0.1',
   bindPort: Number(values.port),
   profile: 'local',
+  encryption: { keys: [process.env['CLUSTER_KEY'] ?? ''] },
 });
 for (const event of ['join', 'leave', 'fail'] as const) {
   db.on(event, (member) => {
@@ -38,6 +39,9 @@ for (const event of ['join', 'leave', 'fail'] as const) {
 }
 const server = createServer((_request, response) => response.end(`${db.name}\n`));
 await once(server.listen(0, '127.0.0.1'), 'listening');
+await db.join(values.join);
+const prod = await db.joinNetwork('prod');
+const services = prod.table('services', json<{ url: string }>());
 let isStopping = false;
 
 async function stop(signal: NodeJS.Signals): Promise<void> {
@@ -45,21 +49,17 @@ async function stop(signal: NodeJS.Signals): Promise<void> {
   isStopping = true;
   console.log(`stopping on ${signal}`);
   setTimeout(() => process.exit(1), STOP_LIMIT_MS).unref();
-  try {
-    await db.leave({ timeoutMs: LEAVE_LIMIT_MS });
-  } catch (error) {
-    console.error('the leave message may not have reached every member:', error);
-  }
+  services.delete(db.name);
+  await prod.flush({ timeoutMs: TELL_LIMIT_MS }).catch(console.error);
+  await once(server.close(), 'close');
+  await db.leave({ timeoutMs: TELL_LIMIT_MS }).catch(console.error);
   await db.close();
-  server.close(); // closes idle connections now, and others after their response
   console.log('stopped');
 }
 
 process.on('SIGTERM', (signal) => void stop(signal));
 process.on('SIGINT', (signal) => void stop(signal));
 
-await db.join(values.join);
-const services = (await db.joinNetwork('prod')).table('services', json<{ url: string }>());
 const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 services.set(db.name, { url });
 console.log(`ready ${db.localMember.port}, serving ${url}`);

@@ -16,7 +16,7 @@ import type { Told } from './member.ts';
  */
 
 const LIMIT_MS = 30_000;
-const MEMBER = fileURLToPath(new URL('member.js', import.meta.url));
+const MEMBER = fileURLToPath(import.meta.url).replace(/main(\.[jt]s)$/, 'member$1');
 const folder = mkdtempSync(join(tmpdir(), 'key-rotation-'));
 const configured = randomBytes(32).toString('hex');
 

@@ -1,10 +1,9 @@
-import { NetworkDB } from '../../src/index.ts';
-import type { RotateKeyOptions } from '../../src/index.ts';
+import { NetworkDB } from 'networkdb';
+import type { RotateKeyOptions } from 'networkdb';
 
 /*
- * A member of the cluster: `member.js NAME KEY_FILE [SEED]`, with the configured key in CLUSTER_KEY. It rotates the key
- * when
- * its parent process asks, and reports its state.
+ * A member of the cluster: `member.ts NAME KEY_FILE [SEED]`, with the configured key in CLUSTER_KEY. It rotates the key
+ * when its parent process asks, and reports its state.
  */
 
 /** A member's report to its parent. */

@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 
-import type { NetworkDBOptions, Table } from '../../src/index.ts';
-import { json, NetworkDB } from '../../src/index.ts';
+import type { NetworkDBOptions, Table } from 'networkdb';
+import { json, NetworkDB } from 'networkdb';
 
 /*
  * Members with fixed names restart one by one, each at a new address, as the pods of a StatefulSet do.

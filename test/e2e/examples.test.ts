@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import type { TestContext } from 'node:test';
 import { slow } from '../support/slow.ts';
@@ -10,6 +11,7 @@ import { slow } from '../support/slow.ts';
  */
 
 const LIMIT_MS = 60_000;
+const CLUSTER_KEY = randomBytes(32).toString('hex');
 
 /** A running example and its output so far. */
 class Program {
@@ -22,6 +24,7 @@ class Program {
     const stdio = ['ignore', 'pipe', 'pipe'] as const;
     const child = spawn(process.execPath, [path, ...args], {
       stdio: [...stdio],
+      env: { ...process.env, CLUSTER_KEY },
       timeout: LIMIT_MS,
     });
     for (const stream of [child.stdout, child.stderr]) {

@@ -2,14 +2,18 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-import { serveAgents } from '../../../src/gateway/index.ts';
-import { json, NetworkDB } from '../../../src/index.ts';
+import { serveAgents } from 'networkdb/gateway';
+import { json, NetworkDB } from 'networkdb';
 
 /* One demo gateway: `gateway.js NAME ORIGIN [SEED...]`. It publishes its agent counts for the page. */
 
 const [nodeName = '', origin = '', ...seeds] = process.argv.slice(2);
 const bind = { bindAddress: '127.0.0.1', bindPort: 0, profile: 'local' } as const;
-const db = await NetworkDB.create({ nodeName, ...bind });
+const db = await NetworkDB.create({
+  nodeName,
+  ...bind,
+  encryption: { keys: [process.env['CLUSTER_KEY'] ?? ''] },
+});
 await db.join(seeds);
 const demo = await db.joinNetwork('demo');
 const seen = demo.table('seen', json<object>());

@@ -1,5 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
 import { fork, spawn } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage, ServerResponse } from 'node:http';
@@ -16,6 +17,8 @@ const HOST = '127.0.0.1';
 const NAMES = ['gateway-1', 'gateway-2', 'gateway-3'];
 const GATEWAY = fileURLToPath(new URL('gateway.js', import.meta.url));
 const AGENT = new URL('../../../src/agent/', import.meta.url);
+// The processes inherit this key.
+process.env['CLUSTER_KEY'] = randomBytes(32).toString('hex');
 
 interface Running {
   readonly child: ChildProcess;

@@ -1,4 +1,4 @@
-import { NetworkDB } from '../../../src/index.ts';
+import { NetworkDB } from 'networkdb';
 import { DATASET_MIN_ENTRIES, loadDataset } from '../dataset.ts';
 import { digestOf } from '../digest.ts';
 import { describeEndpoint } from './endpoint.ts';

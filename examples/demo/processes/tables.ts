@@ -1,5 +1,5 @@
-import type { NetworkDB, Network, Table } from '../../../src/index.ts';
-import { json } from '../../../src/index.ts';
+import type { NetworkDB, Network, Table } from 'networkdb';
+import { json } from 'networkdb';
 import type { MediaType } from '../dataset.ts';
 import { digestOf, tableHash } from '../digest.ts';
 import { byTable } from '../ledger.ts';
