@@ -1,11 +1,14 @@
 import type { Clock } from '../runtime/index.ts';
-import { utf8 } from '../runtime/index.ts';
+import { TransportError, utf8 } from '../runtime/index.ts';
 import type { Rpc } from './grpc/api.ts';
 import { Lease } from './lease.ts';
 
 /*
  * Agent records in etcd: versioned JSON under `agents/`. Records of agents that are down expire
  * after a day, so the list does not grow forever.
+ *
+ * `lost/GATEWAY` says that the other gateways have lost one. It makes the older `up` records of that
+ * gateway's agents unknown in one write, and cannot overwrite the record of an agent that has moved.
  */
 
 /** The recorded status of an agent. */
@@ -18,21 +21,57 @@ export interface RecordedAgent {
   readonly since: number;
 }
 
-/** Writes agent records in batched transactions. @throws TransportError with `ERR_STORE_…` */
-export async function recordAgents(
-  parts: { readonly rpc: Rpc; readonly clock: Clock; readonly prefix: string },
-  agents: readonly RecordedAgent[],
-  signal: AbortSignal,
-): Promise<void> {
-  const isAnyDown = agents.some(({ status }) => status === 'down');
-  const lease = isAnyDown ? (await Lease.grant(parts, FORGET_MS, signal)).id : 0n;
-  for (let at = 0; at < agents.length; at += MAX_OPERATIONS) {
-    const success = agents.slice(at, at + MAX_OPERATIONS).map(({ id, ...agent }) => {
+interface Parts {
+  readonly rpc: Rpc;
+  readonly clock: Clock;
+  readonly prefix: string;
+}
+
+/** Writes what gateways know about agents. Its methods throw TransportError with `ERR_STORE_…`. */
+export class AgentRecords {
+  readonly #parts: Parts;
+  /** The lease that all `down` records of an hour share. */
+  #lease: Lease | null = null;
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  /** Writes records in batched transactions. */
+  async record(agents: readonly RecordedAgent[], signal: AbortSignal): Promise<void> {
+    for (let at = 0; at < agents.length; at += MAX_OPERATIONS) {
+      const batch = agents.slice(at, at + MAX_OPERATIONS);
+      await this.#write(batch, signal).catch((error: unknown) => {
+        // The lease was revoked, or etcd has lost its data.
+        if (!(error instanceof TransportError && /lease not found/.test(error.message))) throw error;
+        this.#lease = null;
+        return this.#write(batch, signal);
+      });
+    }
+  }
+
+  /** Marks a gateway as lost for a time. 0 removes the mark. */
+  async markLost(gateway: string, forMs: number, signal: AbortSignal): Promise<void> {
+    const { rpc, prefix } = this.#parts;
+    const key = utf8(`${prefix}lost/${gateway}`);
+    const lease = forMs > 0 ? await Lease.grant(this.#parts, forMs, signal) : null;
+    const value = utf8(JSON.stringify({ version: VERSION }));
+    const change = lease === null ? { delete: { key } } : { put: { key, value, lease: lease.id } };
+    await rpc.call('txn', { success: [change] }, signal);
+  }
+
+  async #write(agents: readonly RecordedAgent[], signal: AbortSignal): Promise<void> {
+    const { rpc, clock, prefix } = this.#parts;
+    const leftMs = (this.#lease?.expiresAt ?? -Infinity) - clock.now();
+    if (leftMs < FORGET_MS - SHARE_MS && agents.some(({ status }) => status === 'down')) {
+      this.#lease = await Lease.grant(this.#parts, FORGET_MS, signal);
+    }
+    const success = agents.map(({ id, ...agent }) => {
       const value = utf8(JSON.stringify({ version: VERSION, ...agent }));
-      const key = utf8(`${parts.prefix}agents/${id}`);
-      return { put: { key, value, lease: agent.status === 'down' ? lease : 0n } };
+      const lease = agent.status === 'down' ? (this.#lease?.id ?? 0n) : 0n;
+      return { put: { key: utf8(`${prefix}agents/${id}`), value, lease } };
     });
-    await parts.rpc.call('txn', { compare: [], success }, signal);
+    await rpc.call('txn', { success }, signal);
   }
 }
 
@@ -52,5 +91,6 @@ export function decodeAgent(text: string): Omit<RecordedAgent, 'id'> | null {
 
 const VERSION = 1;
 const FORGET_MS = 86_400_000;
+const SHARE_MS = 3_600_000;
 /** etcd allows at most 128 operations per transaction. */
 const MAX_OPERATIONS = 100;

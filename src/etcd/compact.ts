@@ -1,4 +1,4 @@
-import { sleep, utf8 } from '../runtime/index.ts';
+import { sleep, TransportError, utf8 } from '../runtime/index.ts';
 import { COMPARE } from './grpc/api.ts';
 import type { StoreParts } from './follow.ts';
 import { isAborted, isRefused, retryMs } from './follow.ts';
@@ -39,11 +39,16 @@ export async function compactEvery(
   }
 }
 
-/** Returns the cluster id, which all endpoints share, or null if aborted. */
+/**
+ * Returns the cluster id, which all endpoints share, or null if aborted.
+ *
+ * @throws TransportError with `ERR_STORE_REFUSED` if we may not compact. Winning rounds would keep others from it
+ */
 async function clusterOf(parts: StoreParts, signal: AbortSignal): Promise<bigint | null> {
   for (let tries = 0; !signal.aborted; tries += 1) {
     try {
       const { header } = await parts.rpc.call('range', { key: KEY }, signal);
+      await compact(parts, FUTURE_REVISION, signal);
       return header?.clusterId ?? 0n;
     } catch (error) {
       if (isAborted(signal)) break;
@@ -56,10 +61,11 @@ async function clusterOf(parts: StoreParts, signal: AbortSignal): Promise<bigint
 }
 
 async function runRounds(
-  { rpc, clock, onProblem }: StoreParts,
+  parts: StoreParts,
   everyMs: number,
   signal: AbortSignal,
 ): Promise<void> {
+  const { rpc, clock, onProblem } = parts;
   let round = 0n;
   /** The revision one interval ago. */
   let revision = 0n;
@@ -78,10 +84,25 @@ async function runRounds(
       revision = header?.revision ?? 0n;
       // If the key was deleted, the count restarts at 0.
       round = succeeded ? round + 1n : (responses[0]?.range?.kvs[0]?.version ?? 0n);
-      if (succeeded && old > 0n) await rpc.call('compact', { revision: old }, signal);
+      if (succeeded && old > 0n) await compact(parts, old, signal);
     } catch (error) {
-      if (!isAborted(signal)) onProblem(error);
+      if (isAborted(signal)) return;
+      if (isRefused(error)) throw error;
+      onProblem(error);
     }
+  }
+}
+
+/** Does nothing if the revision is already compacted or does not exist yet. */
+async function compact({ rpc }: StoreParts, revision: bigint, signal: AbortSignal): Promise<void> {
+  try {
+    await rpc.call('compact', { revision }, signal);
+  } catch (cause) {
+    if (!(cause instanceof TransportError)) throw cause;
+    if (/has been compacted|is a future revision/.test(cause.message)) return;
+    if (!/permission denied/.test(cause.message)) throw cause;
+    const text = `${cause.message}: only users with the role root may compact`;
+    throw new TransportError('ERR_STORE_REFUSED', text, { cause });
   }
 }
 
@@ -96,4 +117,6 @@ function untilEither(other: Promise<void>, signal: AbortSignal): Promise<void> {
   });
 }
 
+/** Compacting to it tests the permission and changes nothing. */
+const FUTURE_REVISION = 2n ** 62n;
 const KEY = utf8('compact_rev_key');

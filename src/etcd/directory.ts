@@ -6,6 +6,8 @@ import { DELETED } from './grpc/api.ts';
 export interface Listing {
   readonly revision: bigint;
   readonly values: Map<string, string>;
+  /** The revision at which each key was last written. */
+  readonly writtenAt: ReadonlyMap<string, bigint>;
 }
 
 /** Returns the half-open etcd key range that covers a prefix. */
@@ -34,10 +36,13 @@ export async function list(
   const range = { ...rangeOf(prefix), limit: BigInt(MAX_KEYS), serializable: isStale };
   const { header, kvs, more } = await rpc.call('range', range, signal);
   if (more) throw tooMany(prefix);
-  const values = new Map(
-    kvs.map(({ key, value }) => [text(key).slice(prefix.length), text(value)]),
-  );
-  return { revision: header?.revision ?? 0n, values };
+  const [values, writtenAt] = [new Map<string, string>(), new Map<string, bigint>()];
+  for (const { key, value, modRevision } of kvs) {
+    const name = text(key).slice(prefix.length);
+    values.set(name, text(value));
+    writtenAt.set(name, modRevision);
+  }
+  return { revision: header?.revision ?? 0n, values, writtenAt };
 }
 
 /** Applies watch events to a listing. @throws TransportError with `ERR_STORE_FAILED` */

@@ -14,7 +14,7 @@ import {
 } from '../runtime/index.ts';
 import { nodeClock, nodeRandom, nodeWallClock } from '../runtime/node/index.ts';
 import type { RecordedAgent } from './agents.ts';
-import { recordAgents } from './agents.ts';
+import { AgentRecords } from './agents.ts';
 import { COMPARE } from './grpc/api.ts';
 import { EtcdClient } from './grpc/client.ts';
 import { compactEvery } from './compact.ts';
@@ -64,6 +64,7 @@ export interface CompactOptions extends EndOptions {
  */
 export class Etcd implements AsyncDisposable {
   readonly #parts: SeedParts;
+  readonly #agents: AgentRecords;
   readonly #tasks = new Set<AbortController>();
   /** The leader of each office, or null while they are not watched. */
   #leaders: ReadonlyMap<string, string> | null = null;
@@ -73,6 +74,7 @@ export class Etcd implements AsyncDisposable {
   /** @internal */
   constructor(parts: SeedParts) {
     this.#parts = parts;
+    this.#agents = new AgentRecords(parts);
   }
 
   /**
@@ -154,7 +156,25 @@ export class Etcd implements AsyncDisposable {
     checkFields('recordAgents', options, ['signal']);
     const { signal, end } = this.#begin(options.signal);
     try {
-      await recordAgents(this.#parts, agents, signal);
+      await this.#agents.record(agents, signal);
+    } finally {
+      end();
+    }
+  }
+
+  /**
+   * Makes `nodes()` list a gateway's present agents as unknown. The other gateways call this when they lose it.
+   *
+   * @param forMs - how long the mark lasts; 0 removes it
+   * @throws TransportError with `ERR_STORE_…`; StateError with `ERR_CLOSED` or `ERR_ARGUMENT_INVALID`; ConfigError
+   */
+  async recordLostGateway(gateway: string, forMs: number, options: EndOptions = {}): Promise<void> {
+    checkFields('recordLostGateway', options, ['signal']);
+    checkName('gateway', gateway);
+    if (forMs !== 0) checkDuration('forMs', forMs, 1);
+    const { signal, end } = this.#begin(options.signal);
+    try {
+      await this.#agents.markLost(gateway, forMs, signal);
     } finally {
       end();
     }
@@ -185,7 +205,8 @@ export class Etcd implements AsyncDisposable {
    * This affects every user of the etcd. A process runs one compactor per etcd cluster, and only one
    * compactor in the cluster is active at a time, including those of Kubernetes.
    *
-   * @throws ConfigError with `ERR_CONFIG_INVALID`; StateError with `ERR_CLOSED`; TransportError with `ERR_STORE_REFUSED`
+   * @throws ConfigError with `ERR_CONFIG_INVALID`; StateError with `ERR_CLOSED`
+   * @throws TransportError with `ERR_STORE_REFUSED`, also if etcd allows only root to compact
    */
   async compact(options: CompactOptions = {}): Promise<void> {
     checkFields('compact', options, ['everyMs', 'signal']);

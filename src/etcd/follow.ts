@@ -1,5 +1,5 @@
 import type { Clock, Random } from '../runtime/index.ts';
-import { GossipError, randomFraction, sleep } from '../runtime/index.ts';
+import { GossipError, randomFraction, sleep, TransportError } from '../runtime/index.ts';
 import type { Rpc } from './grpc/api.ts';
 import { apply, list, rangeOf } from './directory.ts';
 
@@ -29,12 +29,15 @@ export async function* follow(
 ): AsyncGenerator<ReadonlyMap<string, string>, void, undefined> {
   let known: ReadonlyMap<string, string> | null = null;
   for (let tries = 0; !signal.aborted; tries += 1) {
+    let isWatching = false;
     try {
       const { revision, values } = await list(rpc, prefix, { signal });
       if (known === null || !isSame(known, values)) yield (known = new Map(values));
       const create = { ...rangeOf(prefix), startRevision: revision + 1n };
       for await (const answer of rpc.watch({ create }, signal)) {
-        if (answer.canceled) break;
+        if (answer.canceled && answer.compactRevision > 0n) break;
+        if (answer.canceled) throw cancelled(answer.cancelReason);
+        isWatching = true;
         tries = 0;
         apply(values, prefix, answer);
         if (answer.events.length > 0) yield (known = new Map(values));
@@ -42,10 +45,15 @@ export async function* follow(
     } catch (error) {
       if (isAborted(signal)) return;
       if (known === null && (isRefused(error) || codeOf(error) === 'ERR_STORE_FAILED')) throw error;
-      onProblem(error);
+      // Proxies end idle watches. If etcd is really away, the next listing says so.
+      if (!isWatching) onProblem(error);
     }
     await sleep(clock, retryMs(random, tries), signal).catch(() => undefined);
   }
+}
+
+function cancelled(reason: string): TransportError {
+  return new TransportError('ERR_STORE_FAILED', `etcd cancelled a watch: ${reason}`);
 }
 
 /** Reads `aborted` after an await, where TypeScript would wrongly keep an earlier narrowing. */

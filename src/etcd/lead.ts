@@ -1,5 +1,5 @@
 import { sleep, utf8 } from '../runtime/index.ts';
-import { COMPARE } from './grpc/api.ts';
+import { COMPARE, DELETED } from './grpc/api.ts';
 import type { StoreParts } from './follow.ts';
 import { follow, isAborted, isRefused, retryMs } from './follow.ts';
 import { Lease } from './lease.ts';
@@ -11,7 +11,10 @@ export interface Term {
    * reject older tokens, because a paused process may not know yet that it has lost leadership.
    */
   readonly revision: bigint;
-  /** Aborts when the term ends, before another candidate can be elected. */
+  /**
+   * Aborts when the term ends, before another candidate can be elected. If an operator deletes the key or
+   * revokes the lease, it aborts as soon as etcd reports that, so the next term may already have begun.
+   */
   readonly signal: AbortSignal;
 }
 
@@ -35,7 +38,10 @@ export async function* lead(
       if (revision === null) continue;
       tries = 0;
       signal.addEventListener('abort', end, { once: true });
-      const kept = keep(parts, { lease, ttlMs, key, revision }, term);
+      const kept = Promise.all([
+        keep(parts, { lease, ttlMs, key, revision }, term),
+        watchKey(parts, { key, revision }, term),
+      ]);
       try {
         yield { revision, signal: term.signal };
       } finally {
@@ -77,21 +83,47 @@ async function take(
   return succeeded ? (header?.revision ?? 0n) : null;
 }
 
+/** The leader's key, and the revision that created it. A successor may have the same name. */
+interface Claim {
+  readonly key: string;
+  readonly revision: bigint;
+}
+
+/** Ends the term unless the key is still ours. The lease outlives a deleted key. @returns etcd's revision */
+async function checkKey({ rpc }: StoreParts, claim: Claim, term: AbortController): Promise<bigint> {
+  const { header, kvs } = await rpc.call('range', { key: utf8(claim.key) }, term.signal);
+  if (kvs[0]?.createRevision !== claim.revision) term.abort(new Error('the key was deleted'));
+  return header?.revision ?? 0n;
+}
+
+/** Ends the term as soon as its key is deleted. */
+async function watchKey(parts: StoreParts, claim: Claim, term: AbortController): Promise<void> {
+  const { signal } = term;
+  for (let tries = 0; !signal.aborted; tries += 1) {
+    try {
+      const startRevision = (await checkKey(parts, claim, term)) + 1n;
+      const create = { key: utf8(claim.key), startRevision };
+      for await (const { canceled, events } of parts.rpc.watch({ create }, signal)) {
+        if (canceled) break;
+        tries = 0;
+        if (events.some(({ type }) => type === DELETED)) term.abort(new Error('the key was deleted'));
+      }
+    } catch {
+      // The renewals report outages, and check the key too.
+    }
+    await sleep(parts.clock, retryMs(parts.random, tries), signal).catch(() => undefined);
+  }
+}
+
 /** Renews the lease, and ends the term before the lease can expire. */
 async function keep(
-  { rpc, clock, onProblem }: StoreParts,
-  o: {
-    readonly lease: Lease;
-    readonly ttlMs: number;
-    readonly key: string;
-    readonly revision: bigint;
-  },
+  parts: StoreParts,
+  o: Claim & { readonly lease: Lease; readonly ttlMs: number },
   term: AbortController,
 ): Promise<void> {
   const { signal } = term;
-  const { lease, ttlMs, key, revision } = o;
-  // Deleting the key frees the office but leaves the lease alive, so check the key too.
-  const isOurs = { key: utf8(key), target: COMPARE.createRevision, createRevision: revision };
+  const { clock, onProblem } = parts;
+  const { lease, ttlMs } = o;
   let timer = clock.schedule(0, () => undefined);
   const arm = (): void => {
     timer.cancel();
@@ -100,13 +132,14 @@ async function keep(
     });
   };
   arm();
+  let renewedAt = clock.now();
   while (!signal.aborted) {
     try {
-      await sleep(clock, ttlMs / 5, signal);
-      const isAlive = await lease.renew(signal);
-      const { succeeded } = await rpc.call('txn', { compare: [isOurs] }, signal);
-      if (isAlive && succeeded) arm();
-      else term.abort(new Error(isAlive ? 'the key was deleted' : 'the lease has expired'));
+      await sleep(clock, Math.max(0, renewedAt + ttlMs / 5 - clock.now()), signal);
+      renewedAt = clock.now();
+      if (!(await lease.renew(signal))) term.abort(new Error('the lease has expired'));
+      await checkKey(parts, o, term);
+      arm();
     } catch (error) {
       if (!isAborted(signal)) onProblem(error);
     }

@@ -12,7 +12,7 @@ import { decodeNode } from './node-records.ts';
 export interface NodeInfo {
   readonly name: string;
   readonly role: 'member' | 'agent';
-  /** Agents are `unknown` while the gateway that they were connected to is down. */
+  /** Agents are `unknown` while the gateway that they were connected to is down, or lost to the other gateways. */
   readonly status: 'up' | 'unknown' | 'down';
   /** Whether it leads anything; `leads` has the names that were given to `lead()`. */
   readonly isLeader: boolean;
@@ -103,7 +103,7 @@ export function nodes(db: { members(): readonly Member[] }): NodeList {
 
 /** The list of nodes in the store, read at one revision. @throws TransportError with `ERR_STORE_…` */
 export async function storedNodes(rpc: Rpc, prefix: string, isStale: boolean): Promise<NodeList> {
-  const { values } = await list(rpc, prefix, { isStale });
+  const { values, writtenAt } = await list(rpc, prefix, { isStale });
   const under = (folder: string): [string, string][] => {
     const found = [...values].filter(([key]) => key.startsWith(folder));
     return found.map(([key, value]) => [key.slice(folder.length), value]);
@@ -131,7 +131,9 @@ export async function storedNodes(rpc: Rpc, prefix: string, isStale: boolean): P
       continue;
     }
     const { gateway } = agent;
-    const isLost = values.has(`nodes/${gateway}`) && !values.has(`live/${gateway}`);
+    const isDown = values.has(`nodes/${gateway}`) && !values.has(`live/${gateway}`);
+    const lostAt = writtenAt.get(`lost/${gateway}`) ?? 0n;
+    const isLost = isDown || lostAt > (writtenAt.get(`agents/${name}`) ?? 0n);
     const status = agent.status === 'up' && isLost ? 'unknown' : agent.status;
     const of = { role: 'agent', isLeader: false, leads: [], address: '' } as const;
     infos.push({ name, status, gateway, since, ...of });

@@ -6,6 +6,7 @@ import type { AgentInfo } from './agents.ts';
  * Only status changes are written, in batches. Heartbeats never reach the store.
  *
  * Each gateway records its own agents. If a gateway is gone, `membersFor` picks a replacement per agent.
+ * The gateway may only be cut off, so the replacement takes back what it wrote if the agent is up again.
  */
 
 /** A status change of an agent. */
@@ -20,6 +21,12 @@ export interface AgentRecording {
 export interface AgentStore {
   recordAgents(
     agents: readonly AgentRecording[],
+    options: { readonly signal: AbortSignal },
+  ): Promise<void>;
+  /** Shows a gateway's agents as unknown for `forMs`, except those recorded later. 0 takes that back. */
+  recordLostGateway?(
+    gateway: string,
+    forMs: number,
     options: { readonly signal: AbortSignal },
   ): Promise<void>;
   /** Lists the recorded agents. The list may include nodes with other roles. */
@@ -53,6 +60,12 @@ export class Recorder {
   readonly #pending = new Map<string, AgentRecording>();
   /** The agents that this gateway has recorded as up. */
   readonly #written = new Map<string, string>();
+  /** Agents of other gateways that this one has recorded as down, oldest first. */
+  readonly #presumedDown = new Map<string, string>();
+  /** Gateways that this one has marked as lost, and until when. */
+  readonly #lost = new Map<string, number>();
+  /** Marks are written in order. */
+  #marking = Promise.resolve();
   #isWriting = false;
   #hasOverflowed = false;
 
@@ -78,8 +91,12 @@ export class Recorder {
   }
 
   #note({ id, status, gateway, since }: AgentInfo): void {
+    this.#noteGateway(gateway, status);
     // An unknown agent soon becomes up or down.
     if (status === 'unknown') return;
+    const isBack = status === 'up' && this.#presumedDown.get(id) === gateway;
+    this.#presumedDown.delete(id);
+    if (isBack) return this.#add({ id, status, gateway, since });
     if (!this.#isResponsible(id, status, gateway)) {
       this.#pending.delete(id);
       this.#written.delete(id);
@@ -91,6 +108,23 @@ export class Recorder {
     // Live agents bound the `up` records, but nothing bounds the ids that come and go.
     if (status === 'down' && this.#pending.size >= MAX_PENDING) this.#discard(id);
     else this.#add({ id, status, gateway, since });
+  }
+
+  #noteGateway(gateway: string, status: AgentInfo['status']): void {
+    const { store, network, graceMs } = this.#parts;
+    const { clock, logger, name } = network.node;
+    for (const [each, until] of this.#lost) if (until <= clock.now()) this.#lost.delete(each);
+    const isChange = status === (this.#lost.has(gateway) ? 'up' : 'unknown');
+    if (!isChange || gateway === name) return;
+    // Every gateway marks, because the one that `membersFor` picks may be lost too.
+    const forMs = status === 'unknown' ? graceMs + MARK_MARGIN_MS : 0;
+    if (forMs > 0) this.#lost.set(gateway, clock.now() + forMs);
+    else this.#lost.delete(gateway);
+    this.#marking = this.#marking
+      .then(() => store.recordLostGateway?.(gateway, forMs, { signal: this.#signal }))
+      .catch((error: unknown) => {
+        if (!this.#signal.aborted) logger.warn({ error }, 'gateway: failed to record a lost gateway');
+      });
   }
 
   #discard(id: string): void {
@@ -111,7 +145,12 @@ export class Recorder {
   }
 
   #add(recording: AgentRecording): void {
-    this.#pending.set(recording.id, recording);
+    const { id, status, gateway } = recording;
+    this.#pending.set(id, recording);
+    if (status === 'down' && gateway !== this.#parts.network.node.name) {
+      const [oldest = id] = this.#presumedDown.set(id, gateway).keys();
+      if (this.#presumedDown.size > MAX_PENDING) this.#presumedDown.delete(oldest);
+    }
     if (this.#isWriting) return;
     this.#isWriting = true;
     void this.#supervise(this.#write());
@@ -164,4 +203,6 @@ export class Recorder {
 const BATCH_MS = 100;
 const MAX_BATCH = 100;
 const MAX_PENDING = 10_000;
+/** Time to record the agents of a lost gateway as down. */
+const MARK_MARGIN_MS = 60_000;
 const MAX_PAUSE_MS = 30_000;

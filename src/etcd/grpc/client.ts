@@ -1,10 +1,10 @@
-import type { Clock, Timer } from '../../runtime/index.ts';
+import type { Clock } from '../../runtime/index.ts';
 import type { TlsOptions } from '../../runtime/node/http2/index.ts';
 import { GrpcChannel, GrpcError } from '../../runtime/node/http2/index.ts';
 import type { Call, Request, Response, Rpc } from './api.ts';
 import { CALLS } from './api.ts';
 import type { Failure } from './errors.ts';
-import { EndpointError, failureOf, STATUS, storeError } from './errors.ts';
+import { EndpointError, failureOf, storeError, TOKEN_LOST } from './errors.ts';
 import { decode, encode } from './protobuf.ts';
 
 /** Endpoints and credentials for etcd. */
@@ -23,8 +23,14 @@ interface Endpoint {
 /**
  * A client for an etcd cluster of one or more members.
  *
- * It uses one endpoint until that fails, then the next. A call times out after 3 s. Within that
- * time it tries other endpoints, unless a write may already have been applied.
+ * It uses one endpoint until that fails, then the next. A call gets 3 s for its answer to begin. The
+ * rules for trying again are those of etcd's Go client and of gRPC:
+ *
+ * - A write is never repeated if it may have been applied.
+ * - The same endpoint is asked again after a passing failure: a refused stream, a connection that
+ *   ended, an outdated token, a change of leader.
+ * - The next endpoint is asked if this one is unavailable, has no quorum or is a learner.
+ * - An error that etcd gives to the request itself is final.
  */
 export class EtcdClient implements Rpc {
   readonly #clock: Clock;
@@ -51,29 +57,42 @@ export class EtcdClient implements Rpc {
     const failures: Failure[] = [];
     const end = this.#clock.now() + CALL_LIMIT_MS;
     const shareMs = isWrite ? CALL_LIMIT_MS : CALL_LIMIT_MS / this.#endpoints.length;
-    while (failures.length < this.#endpoints.length) {
+    for (let repeats = 0; ; ) {
       const limitMs = Math.min(Math.max(shareMs, MIN_TRY_MS), end - this.#clock.now());
-      if (limitMs <= 0) break;
       try {
         return await this.#once(call, request, { signal, limitMs });
       } catch (error) {
         if (!(error instanceof EndpointError)) throw error;
-        failures.push(error.failure);
-        const isFinal = error.failure.code === 'ERR_STORE_FAILED';
-        if (isFinal || (isWrite && error.failure.isSent)) break;
+        const { failure } = error;
+        const mayRetry = !(isWrite && failure.isSent) && this.#clock.now() < end;
+        if (mayRetry && failure.isPassing === true && (repeats += 1) <= MAX_REPEATS) continue;
+        this.#moveOn(failure);
+        const isLast = failures.push(failure) === this.#endpoints.length;
+        if (!mayRetry || isLast || failure.code === 'ERR_STORE_FAILED') {
+          throw storeError(failures, isWrite);
+        }
       }
     }
-    throw storeError(failures, isWrite);
   }
 
   async *watch(
     request: Request<'watch'>,
     signal: AbortSignal,
   ): AsyncGenerator<Response<'watch'>, void, undefined> {
-    try {
-      yield* this.#exchange('watch', request, { signal, limitMs: null });
-    } catch (error) {
-      throw error instanceof EndpointError ? storeError([error.failure], false) : error;
+    for (let repeats = 0; ; repeats += 1) {
+      try {
+        for await (const answer of this.#exchange('watch', request, { signal, limitMs: null })) {
+          // From here on, only the caller knows where to resume.
+          repeats = MAX_REPEATS;
+          yield answer;
+        }
+        return;
+      } catch (error) {
+        if (!(error instanceof EndpointError)) throw error;
+        if (error.failure.isPassing === true && repeats < MAX_REPEATS) continue;
+        this.#moveOn(error.failure);
+        throw storeError([error.failure], false);
+      }
     }
   }
 
@@ -81,9 +100,17 @@ export class EtcdClient implements Rpc {
     for (const { channel } of this.#endpoints) channel.close();
   }
 
+  /** Concurrent calls fail together. Only the first moves on, or they would skip a healthy endpoint. */
+  #moveOn({ code, endpoint }: Failure): void {
+    if (code !== 'ERR_STORE_FAILED' && endpoint === this.#endpoint.url) this.#at += 1;
+  }
+
   async #once<C extends Call>(call: C, request: Request<C>, o: Limits): Promise<Response<C>> {
     let answer: Response<C> | null = null;
-    for await (const each of this.#exchange(call, request, o)) answer ??= each;
+    for await (const each of this.#exchange(call, request, o)) {
+      answer ??= each;
+      if (STREAMS.includes(call)) break;
+    }
     if (answer !== null) return answer;
     const { url } = this.#endpoint;
     const text = 'it ended the call without an answer';
@@ -99,17 +126,23 @@ export class EtcdClient implements Rpc {
     call: C,
     request: Request<C>,
     { signal, limitMs }: Limits,
-    isSecondTry = false,
   ): AsyncGenerator<Response<C>, void, undefined> {
-    const token = call === 'authenticate' ? '' : await this.#authenticate({ signal, limitMs });
+    const token = call === 'authenticate' ? '' : await this.#authenticate({ signal, limitMs: limitMs ?? CALL_LIMIT_MS });
     const { url, channel } = this.#endpoint;
     const [path, input, output] = CALLS[call];
     const stop = new AbortController();
     const onAbort = (): void => {
       stop.abort(signal?.reason);
     };
-    let timer: Timer | null = null;
-    if (limitMs !== null) timer = this.#clock.schedule(limitMs, () => stop.abort(LATE));
+    const lateAfter = (ms: number) => this.#clock.schedule(ms, () => stop.abort(LATE));
+    let timer = limitMs === null ? null : lateAfter(limitMs);
+    const lastAt = this.#clock.now() + TRANSFER_LIMIT_MS;
+    // A large answer over a slow network is no outage while it keeps coming.
+    const onData = (): void => {
+      if (timer === null) return;
+      timer.cancel();
+      timer = lateAfter(Math.max(0, Math.min(CALL_LIMIT_MS, lastAt - this.#clock.now())));
+    };
     signal?.addEventListener('abort', onAbort, { once: true });
     if (signal?.aborted === true) onAbort();
     try {
@@ -117,21 +150,16 @@ export class EtcdClient implements Rpc {
         path: `/etcdserverpb.${path}`,
         metadata: metadataOf(request, token),
         message: encode(input, request),
-        staysOpen: call === 'watch',
+        staysOpen: STREAMS.includes(call),
         signal: stop.signal,
+        onData,
       });
       for await (const bytes of answers) yield decode(output, bytes);
     } catch (error) {
       signal?.throwIfAborted();
-      if (this.#token !== null && isTokenLost(error) && !isSecondTry) {
-        this.#token = null;
-        yield* this.#exchange(call, request, { signal, limitMs }, true);
-        return;
-      }
-      const failure = error === LATE ? await late(url, channel) : failureOf(url, error);
-      // Concurrent calls fail together. Only the first moves on, or they would skip a healthy endpoint.
-      if (failure.code !== 'ERR_STORE_FAILED' && channel === this.#endpoint.channel) this.#at += 1;
-      throw new EndpointError(failure);
+      const isTokenLost = error instanceof GrpcError && TOKEN_LOST.test(error.message);
+      if (isTokenLost && this.#token === token) this.#token = null;
+      throw new EndpointError(error === LATE ? await late(url, channel) : failureOf(url, error));
     } finally {
       timer?.cancel();
       signal?.removeEventListener('abort', onAbort);
@@ -147,8 +175,10 @@ export class EtcdClient implements Rpc {
       const { token } = await this.#once('authenticate', { name, password }, o);
       this.#token = token;
     } catch (error) {
-      const isOff = error instanceof EndpointError && /is not enabled/.test(error.failure.text);
-      if (!isOff) throw error;
+      if (!(error instanceof EndpointError)) throw error;
+      // The call that needs the token has not been sent.
+      const failure = { ...error.failure, isSent: false };
+      if (!/is not enabled/.test(failure.text)) throw new EndpointError(failure);
       this.#token = '';
     }
     return this.#token;
@@ -158,12 +188,6 @@ export class EtcdClient implements Rpc {
 interface Limits {
   readonly signal: AbortSignal | undefined;
   readonly limitMs: number | null;
-}
-
-/** Whether the token has expired, is unknown to the server, or predates enabling authentication. */
-function isTokenLost(error: unknown): boolean {
-  if (!(error instanceof GrpcError)) return false;
-  return error.status === STATUS.unauthenticated || /user name is empty/.test(error.message);
 }
 
 /** `hasleader` makes a leaderless server fail fast. Stale reads omit it. */
@@ -186,5 +210,9 @@ async function late(endpoint: string, channel: GrpcChannel): Promise<Failure> {
 
 const LATE = new Error('no answer in time');
 const WRITES: readonly Call[] = ['txn', 'compact'];
+/** `grpc-proxy` ends these calls without an answer if we close our side. */
+const STREAMS: readonly Call[] = ['watch', 'leaseKeepAlive'];
+const MAX_REPEATS = 3;
 const CALL_LIMIT_MS = 3_000;
+const TRANSFER_LIMIT_MS = 30_000;
 const MIN_TRY_MS = 1_000;

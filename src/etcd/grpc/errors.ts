@@ -15,6 +15,8 @@ export interface Failure {
   readonly text: string;
   /** Whether the request may have been applied despite the failure. */
   readonly isSent: boolean;
+  /** Whether the same endpoint will probably succeed if it is asked again at once. */
+  readonly isPassing?: boolean;
   readonly cause?: unknown;
 }
 
@@ -29,14 +31,33 @@ export class EndpointError extends Error {
 }
 
 /** gRPC's statuses that matter here. */
-export const STATUS = {
-  invalidArgument: 3,
+const STATUS = {
+  cancelled: 1,
+  deadlineExceeded: 4,
   permissionDenied: 7,
-  failedPrecondition: 9,
   unimplemented: 12,
   unavailable: 14,
   unauthenticated: 16,
 } as const;
+
+/** Messages after which the client must log in again: its token has expired, or predates a change of roles. */
+export const TOKEN_LOST = /invalid auth token|user name is empty|revision .* is old/;
+
+/**
+ * etcd's errors, by their text: their status differs between versions, and `grpc-proxy` loses it.
+ * The first match counts.
+ */
+const ETCD_ERRORS: readonly (readonly [RegExp, Pick<Failure, 'code'> & Partial<Failure>])[] = [
+  [/etcdserver: no leader/, { code: 'ERR_STORE_NO_QUORUM', text: 'it has no quorum', isSent: false }],
+  [/etcdserver: leader changed/, { code: 'ERR_STORE_NO_QUORUM', isPassing: true }],
+  [/etcdserver: request timed out/, { code: 'ERR_STORE_NO_QUORUM', text: 'the request timed out: it has no quorum' }],
+  [/not supported for learner|too many requests/, { code: 'ERR_STORE_UNREACHABLE', isSent: false }],
+  [/etcdserver: (server stopped|not capable|unhealthy cluster)|not a primary lessor/, { code: 'ERR_STORE_UNREACHABLE' }],
+  [/revision .* is old/, { code: 'ERR_STORE_UNREACHABLE', isSent: false, isPassing: true }],
+  [/invalid auth token/, { code: 'ERR_STORE_REFUSED', isSent: false, isPassing: true }],
+  [/user name is empty|auth token is not provided/, { code: 'ERR_STORE_REFUSED', text: 'it requires a user and a password', isSent: false, isPassing: true }],
+  [/authentication failed|permission denied/, { code: 'ERR_STORE_REFUSED', isSent: false }],
+];
 
 /** Classifies a failed request. @throws the error itself unless it is a gRPC or codec error */
 export function failureOf(endpoint: string, error: unknown): Failure {
@@ -45,38 +66,25 @@ export function failureOf(endpoint: string, error: unknown): Failure {
     return { endpoint, code: 'ERR_STORE_REFUSED', text, isSent: true, cause: error };
   }
   if (!(error instanceof GrpcError)) throw error;
-  const { message, status, isSent, cause } = error;
-  const told = { endpoint, isSent, cause: cause ?? error };
-  if (status === null) return { ...told, ...connectionFailure(endpoint, error) };
+  const { message, status, isSent, isPassing, cause } = error;
   const text = message.replace(/^etcdserver: /, '');
-  if (status === STATUS.unavailable && /^etcdserver: no leader/.test(message)) {
-    return {
-      ...told,
-      code: 'ERR_STORE_NO_QUORUM',
-      text: 'it has no quorum',
-      isSent: false,
-    };
+  const told = { endpoint, text, isSent, isPassing, cause: cause ?? error };
+  if (status === null) return { ...told, ...connectionFailure(endpoint, error) };
+  const [, known] = ETCD_ERRORS.find(([pattern]) => pattern.test(message)) ?? [];
+  if (known !== undefined) return { ...told, ...known };
+  switch (status) {
+    case STATUS.cancelled:
+    case STATUS.deadlineExceeded:
+    case STATUS.unavailable:
+      return { ...told, code: 'ERR_STORE_UNREACHABLE' };
+    case STATUS.unimplemented:
+      return { ...told, code: 'ERR_STORE_REFUSED', text: `this is not etcd 3.4 or later: ${text}` };
+    case STATUS.permissionDenied:
+    case STATUS.unauthenticated:
+      return { ...told, code: 'ERR_STORE_REFUSED' };
+    default:
+      return { ...told, code: 'ERR_STORE_FAILED' };
   }
-  if (status === STATUS.unavailable && /timed out|leader changed/.test(message)) {
-    return { ...told, code: 'ERR_STORE_NO_QUORUM', text: `it has no quorum: ${text}` };
-  }
-  if (status === STATUS.unavailable || /too many requests/.test(message)) {
-    return { ...told, code: 'ERR_STORE_UNREACHABLE', text };
-  }
-  if (status === STATUS.unimplemented) {
-    return { ...told, code: 'ERR_STORE_REFUSED', text: `this is not etcd 3.4 or later: ${text}` };
-  }
-  if (isAboutCredentials(status, message)) {
-    const isMissing = /user name is empty|auth token is not provided/.test(message);
-    const hint = isMissing ? 'it requires a user and a password' : text;
-    return { ...told, code: 'ERR_STORE_REFUSED', text: hint };
-  }
-  return { ...told, code: 'ERR_STORE_FAILED', text };
-}
-
-function isAboutCredentials(status: number, message: string): boolean {
-  const isStatus = status === STATUS.permissionDenied || status === STATUS.unauthenticated;
-  return isStatus || /authentication failed|user name is empty|permission denied/.test(message);
 }
 
 /** Patterns in Node and OpenSSL errors, and their explanations. */
@@ -96,14 +104,14 @@ const TLS_PROBLEMS: readonly (readonly [RegExp, string])[] = [
 
 function connectionFailure(
   endpoint: string,
-  { message, cause }: GrpcError,
+  { message, cause, isPassing }: GrpcError,
 ): Pick<Failure, 'code' | 'text'> {
   const about = [cause, (cause as { cause?: unknown } | undefined)?.cause]
     .map((error) => (error instanceof Error ? `${codeOf(error)} ${error.message}` : ''))
     .join(' ');
   const [, problem] = TLS_PROBLEMS.find(([pattern]) => pattern.test(about)) ?? [];
   if (problem !== undefined) return { code: 'ERR_STORE_REFUSED', text: `${problem} (${message})` };
-  if (/protocol error/i.test(about)) {
+  if (!isPassing && /protocol error/i.test(about)) {
     const other = endpoint.startsWith('http:') ? ', or it requires https://' : '';
     return {
       code: 'ERR_STORE_REFUSED',

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
-import { spawn } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
@@ -8,6 +8,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
+import { promisify } from 'node:util';
 
 import { list } from '../../../src/etcd/directory.ts';
 import { EtcdClient } from '../../../src/etcd/grpc/client.ts';
@@ -26,13 +27,29 @@ export interface ServerTls {
 
 const START_LIMIT_MS = 30_000;
 
-async function freePort(): Promise<number> {
+export async function freePort(): Promise<number> {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;
   server.close();
   await once(server, 'close');
   return port;
+}
+
+/** Waits until etcd answers at a URL. */
+export async function untilReady(url: string, options: { isStale?: boolean } = {}): Promise<void> {
+  const rpc = new EtcdClient(nodeClock(), { endpoints: [url] });
+  const end = performance.now() + START_LIMIT_MS;
+  for (;;) {
+    const failure = await list(rpc, 'x', options).then(
+      () => null,
+      (error: unknown) => error,
+    );
+    if (failure === null) break;
+    if (performance.now() > end) throw new Error('etcd did not start', { cause: failure });
+    await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+  rpc.close();
 }
 
 /** One etcd server, standalone or in a cluster. */
@@ -49,14 +66,14 @@ export class EtcdServer {
   }
 
   /** Starts a standalone server. */
-  static async start(t: TestContext, tls?: ServerTls): Promise<EtcdServer> {
-    const [server] = await EtcdServer.startCluster(t, 1, tls);
+  static async start(t: TestContext, tls?: ServerTls, flags: readonly string[] = []): Promise<EtcdServer> {
+    const [server] = await EtcdServer.startCluster(t, 1, tls, flags);
     assert.ok(server !== undefined);
     return server;
   }
 
   /** Starts a cluster of `count` servers. Without TLS, waits until they are ready. */
-  static async startCluster(t: TestContext, count: number, tls?: ServerTls): Promise<EtcdServer[]> {
+  static async startCluster(t: TestContext, count: number, tls?: ServerTls, flags: readonly string[] = []): Promise<EtcdServer[]> {
     const folder = mkdtempSync(join(tmpdir(), 'networkdb-etcd-'));
     const members: { name: string; url: string; peer: string }[] = [];
     for (let i = 0; i < count; i += 1) {
@@ -74,7 +91,7 @@ export class EtcdServer {
         ...['--name', name, '--data-dir', join(folder, name), '--initial-cluster', cluster],
         ...['--listen-client-urls', url, '--advertise-client-urls', url],
         ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
-        ...['--log-level', 'error'],
+        ...['--log-level', 'error', '--bcrypt-cost', '4', ...flags],
       ];
       if (tls !== undefined) {
         args.push('--cert-file', tls.cert, '--key-file', tls.key);
@@ -91,6 +108,34 @@ export class EtcdServer {
     return servers;
   }
 
+  /** Adds a learner to this standalone server's cluster, and starts it. */
+  async addLearner(t: TestContext): Promise<EtcdServer> {
+    const [url, peer] = [await freePort(), await freePort()].map((port) => `http://127.0.0.1:${port}`) as [string, string];
+    await this.etcdctl('member', 'add', 'learner', '--learner', `--peer-urls=${peer}`);
+    const cluster = this.#args[this.#args.indexOf('--initial-cluster') + 1] ?? '';
+    const folder = mkdtempSync(join(tmpdir(), 'networkdb-etcd-'));
+    const args = [
+      ...['--name', 'learner', '--data-dir', folder, '--initial-cluster-state', 'existing'],
+      ...['--initial-cluster', `${cluster},learner=${peer}`],
+      ...['--listen-client-urls', url, '--advertise-client-urls', url],
+      ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer],
+    ];
+    const learner = new EtcdServer(url, args, folder);
+    t.after(async () => {
+      await learner.kill();
+      learner.wipe();
+    });
+    learner.run();
+    await untilReady(url, { isStale: true });
+    return learner;
+  }
+
+  /** Runs `etcdctl` against this server, and returns its output. */
+  async etcdctl(...words: readonly string[]): Promise<string> {
+    const { stdout } = await promisify(execFile)('etcdctl', [`--endpoints=${this.url}`, ...words]);
+    return stdout;
+  }
+
   /** Starts the process, or restarts it after a kill. */
   run(): void {
     assert.equal(this.#child, null);
@@ -103,18 +148,7 @@ export class EtcdServer {
 
   /** Waits until the server has a quorum and answers. */
   async ready(): Promise<void> {
-    const rpc = new EtcdClient(nodeClock(), { endpoints: [this.url] });
-    const end = performance.now() + START_LIMIT_MS;
-    for (;;) {
-      const failure = await list(rpc, 'x').then(
-        () => null,
-        (error: unknown) => error,
-      );
-      if (failure === null) break;
-      if (performance.now() > end) throw new Error('etcd did not start', { cause: failure });
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
-    rpc.close();
+    await untilReady(this.url);
   }
 
   async kill(): Promise<void> {

@@ -124,6 +124,9 @@ export class FakeEtcd {
       case 'txn':
         return this.#txn(request);
       case 'compact':
+        if ((fields['revision'] as bigint) > this.#revision) {
+          throw new TransportError('ERR_STORE_FAILED', 'required revision is a future revision');
+        }
         this.#compacted = fields['revision'] as bigint;
         this.compactions.push({ at: this.#clock.now(), revision: this.#compacted });
         return { header };
@@ -199,13 +202,13 @@ export class FakeEtcd {
     signal: AbortSignal,
   ): AsyncGenerator<Response<'watch'>, void, undefined> {
     let next = create?.startRevision ?? 0n;
-    const [from, end] = [text(create?.key), text(create?.rangeEnd)];
+    const [from, end] = [text(create?.key), text(create?.rangeEnd ?? bytes(`${text(create?.key)}\0`))];
     const said = { header: null, created: false, canceled: false, compactRevision: 0n, events: [] };
     yield { ...said, cancelReason: '', created: true };
     for (;;) {
       if (signal.aborted || this.isAway) break;
       if (next <= this.#compacted) {
-        yield { ...said, cancelReason: 'compacted', canceled: true };
+        yield { ...said, cancelReason: 'compacted', canceled: true, compactRevision: this.#compacted };
         return;
       }
       const news = this.#history.filter(({ revision, key }) => {

@@ -6,5 +6,5 @@ const isAsked = process.env['NETWORKDB_WITH_ETCD'] === '1';
 
 /** Declares a test that needs a real etcd. Other runs skip it; `.ci/etcd` does not. */
 export function withEtcd(name: string, run: (t: TestContext) => Promise<void>): void {
-  void test(name, isAsked ? {} : { skip: 'needs etcd' }, run);
+  void test(name, isAsked ? { concurrency: true } : { skip: 'needs etcd' }, run);
 }

@@ -3,4 +3,5 @@
  */
 
 export type { GrpcRequest, TlsOptions } from './grpc.ts';
-export { GrpcChannel, GrpcError, tlsProblem } from './grpc.ts';
+export { GrpcError } from './answer.ts';
+export { GrpcChannel, tlsProblem } from './grpc.ts';
