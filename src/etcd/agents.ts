@@ -43,7 +43,8 @@ export class AgentRecords {
       const batch = agents.slice(at, at + MAX_OPERATIONS);
       await this.#write(batch, signal).catch((error: unknown) => {
         // The lease was revoked, or etcd has lost its data.
-        if (!(error instanceof TransportError && /lease not found/.test(error.message))) throw error;
+        if (!(error instanceof TransportError && /lease not found/.test(error.message)))
+          throw error;
         this.#lease = null;
         return this.#write(batch, signal);
       });

@@ -60,11 +60,7 @@ async function clusterOf(parts: StoreParts, signal: AbortSignal): Promise<bigint
   return null;
 }
 
-async function runRounds(
-  parts: StoreParts,
-  everyMs: number,
-  signal: AbortSignal,
-): Promise<void> {
+async function runRounds(parts: StoreParts, everyMs: number, signal: AbortSignal): Promise<void> {
   const { rpc, clock, onProblem } = parts;
   let round = 0n;
   /** The revision one interval ago. */

@@ -106,7 +106,8 @@ async function watchKey(parts: StoreParts, claim: Claim, term: AbortController):
       for await (const { canceled, events } of parts.rpc.watch({ create }, signal)) {
         if (canceled) break;
         tries = 0;
-        if (events.some(({ type }) => type === DELETED)) term.abort(new Error('the key was deleted'));
+        if (events.some(({ type }) => type === DELETED))
+          term.abort(new Error('the key was deleted'));
       }
     } catch {
       // The renewals report outages, and check the key too.

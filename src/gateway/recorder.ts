@@ -123,7 +123,8 @@ export class Recorder {
     this.#marking = this.#marking
       .then(() => store.recordLostGateway?.(gateway, forMs, { signal: this.#signal }))
       .catch((error: unknown) => {
-        if (!this.#signal.aborted) logger.warn({ error }, 'gateway: failed to record a lost gateway');
+        if (!this.#signal.aborted)
+          logger.warn({ error }, 'gateway: failed to record a lost gateway');
       });
   }
 

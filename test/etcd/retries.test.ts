@@ -26,13 +26,17 @@ function begin(stream: ServerHttp2Stream): ServerHttp2Stream {
 }
 
 const succeed: Reply = (stream) => begin(stream).end(Buffer.alloc(5));
-const http = (code: number): Reply => (stream) => {
-  stream.respond({ ':status': code, 'content-type': 'text/html' });
-  stream.end('<p>no</p>');
-};
-const grpc = (code: number, text: string): Reply => (stream) => {
-  stream.respond({ ...GRPC, 'grpc-status': code, 'grpc-message': text }, { endStream: true });
-};
+const http =
+  (code: number): Reply =>
+  (stream) => {
+    stream.respond({ ':status': code, 'content-type': 'text/html' });
+    stream.end('<p>no</p>');
+  };
+const grpc =
+  (code: number, text: string): Reply =>
+  (stream) => {
+    stream.respond({ ...GRPC, 'grpc-status': code, 'grpc-message': text }, { endStream: true });
+  };
 
 /** Two endpoints that succeed, except for the very first call. `seen` gets the name of each that is called. */
 async function pair(t: TestContext, first: Reply): Promise<{ rpc: EtcdClient; seen: string[] }> {
@@ -56,10 +60,17 @@ async function pair(t: TestContext, first: Reply): Promise<{ rpc: EtcdClient; se
 /** A first reply, and what a read and a write then do: the endpoints called, or the error. */
 const RULES: readonly (readonly [string, Reply, string, string])[] = [
   ['a refused stream', (stream) => stream.close(constants.NGHTTP2_REFUSED_STREAM), 'aa', 'aa'],
-  ['a reset stream', (stream) => stream.close(constants.NGHTTP2_INTERNAL_ERROR), 'aa', 'UNREACHABLE?'],
+  [
+    'a reset stream',
+    (stream) => stream.close(constants.NGHTTP2_INTERNAL_ERROR),
+    'aa',
+    'UNREACHABLE?',
+  ],
   ['a lost connection', (stream) => stream.session?.destroy(), 'aa', 'UNREACHABLE?'],
   ['HTTP 429', http(429), 'ab', 'ab'],
-  ...[500, 502, 503, 504].map((code) => [`HTTP ${code}`, http(code), 'ab', 'UNREACHABLE?'] as const),
+  ...[500, 502, 503, 504].map(
+    (code) => [`HTTP ${code}`, http(code), 'ab', 'UNREACHABLE?'] as const,
+  ),
   ['HTTP 403', http(403), 'ab', 'ab'],
   ['UNAVAILABLE', grpc(14, 'closing'), 'ab', 'UNREACHABLE?'],
   ['CANCELLED', grpc(1, 'context canceled'), 'ab', 'UNREACHABLE?'],

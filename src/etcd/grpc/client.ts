@@ -57,7 +57,7 @@ export class EtcdClient implements Rpc {
     const failures: Failure[] = [];
     const end = this.#clock.now() + CALL_LIMIT_MS;
     const shareMs = isWrite ? CALL_LIMIT_MS : CALL_LIMIT_MS / this.#endpoints.length;
-    for (let repeats = 0; ; ) {
+    for (let repeats = 0; ;) {
       const limitMs = Math.min(Math.max(shareMs, MIN_TRY_MS), end - this.#clock.now());
       try {
         return await this.#once(call, request, { signal, limitMs });
@@ -127,7 +127,10 @@ export class EtcdClient implements Rpc {
     request: Request<C>,
     { signal, limitMs }: Limits,
   ): AsyncGenerator<Response<C>, void, undefined> {
-    const token = call === 'authenticate' ? '' : await this.#authenticate({ signal, limitMs: limitMs ?? CALL_LIMIT_MS });
+    const token =
+      call === 'authenticate'
+        ? ''
+        : await this.#authenticate({ signal, limitMs: limitMs ?? CALL_LIMIT_MS });
     const { url, channel } = this.#endpoint;
     const [path, input, output] = CALLS[call];
     const stop = new AbortController();

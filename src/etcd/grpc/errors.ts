@@ -48,14 +48,31 @@ export const TOKEN_LOST = /invalid auth token|user name is empty|revision .* is 
  * The first match counts.
  */
 const ETCD_ERRORS: readonly (readonly [RegExp, Pick<Failure, 'code'> & Partial<Failure>])[] = [
-  [/etcdserver: no leader/, { code: 'ERR_STORE_NO_QUORUM', text: 'it has no quorum', isSent: false }],
+  [
+    /etcdserver: no leader/,
+    { code: 'ERR_STORE_NO_QUORUM', text: 'it has no quorum', isSent: false },
+  ],
   [/etcdserver: leader changed/, { code: 'ERR_STORE_NO_QUORUM', isPassing: true }],
-  [/etcdserver: request timed out/, { code: 'ERR_STORE_NO_QUORUM', text: 'the request timed out: it has no quorum' }],
+  [
+    /etcdserver: request timed out/,
+    { code: 'ERR_STORE_NO_QUORUM', text: 'the request timed out: it has no quorum' },
+  ],
   [/not supported for learner|too many requests/, { code: 'ERR_STORE_UNREACHABLE', isSent: false }],
-  [/etcdserver: (server stopped|not capable|unhealthy cluster)|not a primary lessor/, { code: 'ERR_STORE_UNREACHABLE' }],
+  [
+    /etcdserver: (server stopped|not capable|unhealthy cluster)|not a primary lessor/,
+    { code: 'ERR_STORE_UNREACHABLE' },
+  ],
   [/revision .* is old/, { code: 'ERR_STORE_UNREACHABLE', isSent: false, isPassing: true }],
   [/invalid auth token/, { code: 'ERR_STORE_REFUSED', isSent: false, isPassing: true }],
-  [/user name is empty|auth token is not provided/, { code: 'ERR_STORE_REFUSED', text: 'it requires a user and a password', isSent: false, isPassing: true }],
+  [
+    /user name is empty|auth token is not provided/,
+    {
+      code: 'ERR_STORE_REFUSED',
+      text: 'it requires a user and a password',
+      isSent: false,
+      isPassing: true,
+    },
+  ],
   [/authentication failed|permission denied/, { code: 'ERR_STORE_REFUSED', isSent: false }],
 ];
 

@@ -66,14 +66,23 @@ export class EtcdServer {
   }
 
   /** Starts a standalone server. */
-  static async start(t: TestContext, tls?: ServerTls, flags: readonly string[] = []): Promise<EtcdServer> {
+  static async start(
+    t: TestContext,
+    tls?: ServerTls,
+    flags: readonly string[] = [],
+  ): Promise<EtcdServer> {
     const [server] = await EtcdServer.startCluster(t, 1, tls, flags);
     assert.ok(server !== undefined);
     return server;
   }
 
   /** Starts a cluster of `count` servers. Without TLS, waits until they are ready. */
-  static async startCluster(t: TestContext, count: number, tls?: ServerTls, flags: readonly string[] = []): Promise<EtcdServer[]> {
+  static async startCluster(
+    t: TestContext,
+    count: number,
+    tls?: ServerTls,
+    flags: readonly string[] = [],
+  ): Promise<EtcdServer[]> {
     const folder = mkdtempSync(join(tmpdir(), 'networkdb-etcd-'));
     const members: { name: string; url: string; peer: string }[] = [];
     for (let i = 0; i < count; i += 1) {
@@ -110,7 +119,9 @@ export class EtcdServer {
 
   /** Adds a learner to this standalone server's cluster, and starts it. */
   async addLearner(t: TestContext): Promise<EtcdServer> {
-    const [url, peer] = [await freePort(), await freePort()].map((port) => `http://127.0.0.1:${port}`) as [string, string];
+    const [url, peer] = [await freePort(), await freePort()].map(
+      (port) => `http://127.0.0.1:${port}`,
+    ) as [string, string];
     await this.etcdctl('member', 'add', 'learner', '--learner', `--peer-urls=${peer}`);
     const cluster = this.#args[this.#args.indexOf('--initial-cluster') + 1] ?? '';
     const folder = mkdtempSync(join(tmpdir(), 'networkdb-etcd-'));

@@ -202,13 +202,21 @@ export class FakeEtcd {
     signal: AbortSignal,
   ): AsyncGenerator<Response<'watch'>, void, undefined> {
     let next = create?.startRevision ?? 0n;
-    const [from, end] = [text(create?.key), text(create?.rangeEnd ?? bytes(`${text(create?.key)}\0`))];
+    const [from, end] = [
+      text(create?.key),
+      text(create?.rangeEnd ?? bytes(`${text(create?.key)}\0`)),
+    ];
     const said = { header: null, created: false, canceled: false, compactRevision: 0n, events: [] };
     yield { ...said, cancelReason: '', created: true };
     for (;;) {
       if (signal.aborted || this.isAway) break;
       if (next <= this.#compacted) {
-        yield { ...said, cancelReason: 'compacted', canceled: true, compactRevision: this.#compacted };
+        yield {
+          ...said,
+          cancelReason: 'compacted',
+          canceled: true,
+          compactRevision: this.#compacted,
+        };
         return;
       }
       const news = this.#history.filter(({ revision, key }) => {

@@ -113,14 +113,22 @@ export class Answer {
     if (http !== undefined && !this.#isGrpc) {
       const text = `it answered HTTP ${String(http)} with ${type ?? 'no type'}, and not gRPC`;
       // A proxy may have passed the request on before it failed.
-      return new GrpcError(text, { status: statusOfHttp(Number(http)), isSent: Number(http) >= 500 });
+      return new GrpcError(text, {
+        status: statusOfHttp(Number(http)),
+        isSent: Number(http) >= 500,
+      });
     }
     const { hasResponded, lastStreamId } = this.#peer;
     const { id = 0, rstCode } = this.#stream;
     const isRefused = rstCode === REFUSED_STREAM || id > lastStreamId;
     const lost = hasResponded ? 'the connection was lost' : 'it closed the connection at once';
     const text = cause instanceof Error ? cause.message : lost;
-    return new GrpcError(text, { status: null, isSent: !isRefused, isPassing: hasResponded, cause });
+    return new GrpcError(text, {
+      status: null,
+      isSent: !isRefused,
+      isPassing: hasResponded,
+      cause,
+    });
   }
 }
 
