@@ -50,6 +50,7 @@ export type {
   ConfigProblem,
   Entropy,
   ErrorCode,
+  FileLock,
   FileStore,
   InterfaceAddress,
   ListenOptions,

@@ -41,6 +41,7 @@ export type WarningCode =
   | 'WARN_CLOCK_BEHIND'
   | 'WARN_KEY_FILE'
   | 'WARN_TABLES_FILE'
+  | 'WARN_BLIND_OVERWRITE'
   | 'WARN_KEY_ROTATION'
   | 'WARN_USAGE';
 
@@ -316,6 +317,26 @@ export class Warnings {
   peersFile(path: string, fault: keyof typeof PEERS_FILE_FAULTS, error: unknown): void {
     const text = `the peers file ${path} ${PEERS_FILE_FAULTS[fault]}: ${messageOf(error)}`;
     this.#throttled('WARN_PEERS_FILE', text, { path });
+  }
+
+  blindOverwrite(
+    write: Readonly<Record<'network' | 'table' | 'key' | 'writer' | 'replacedWriter', string>>,
+  ): void {
+    const { network, table, key, writer, replacedWriter } = write;
+    const text =
+      `${writer} wrote ${network}/${table}/${key} before it had met its cluster, and so replaced a value ` +
+      `from ${replacedWriter} that it had not seen: check the value, and read defaults with get(key) ?? default`;
+    this.#throttled('WARN_BLIND_OVERWRITE', text, write, `${network}/${table}`);
+  }
+
+  tablesFileLocked(path: string): void {
+    const text = `another process is using the tables file ${path}: this one has read it, and takes it over when the other has gone`;
+    this.#raise('WARN_TABLES_FILE', text, { path });
+  }
+
+  tablesFileUnsaved(path: string, reason: string): void {
+    const text = `the node is closing, and its latest changes are not in the tables file ${path}: ${reason}`;
+    this.#raise('WARN_TABLES_FILE', text, { path });
   }
 
   tablesFileDamaged(path: string, lines: readonly number[], copy: string): void {

@@ -26,6 +26,7 @@ export function tableContext(services: NodeServices): TableContext {
     attachments,
     nodes,
     countdown,
+    expiry: replica.expiry,
     forgotten,
     networkClock,
     tableClock,

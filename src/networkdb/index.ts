@@ -47,7 +47,13 @@ export type { Sum } from './store/sums.ts';
 export type { EntryStore } from './store/store.ts';
 export type { KeyRange, TableEntry } from './tables/table-snapshot.ts';
 export { TableSnapshot } from './tables/table-snapshot.ts';
-export type { BatchTableWatchOptions, TableOptions, TableWatchOptions } from './tables/table.ts';
+export type {
+  BatchTableWatchOptions,
+  DeleteOptions,
+  TableOptions,
+  TableWatchOptions,
+  WriteOptions,
+} from './tables/table.ts';
 export { Table } from './tables/table.ts';
 export type {
   BatchFilteredWatchOptions,

@@ -6,9 +6,8 @@ import type { MembersForOptions } from './members-for.ts';
 import { membersFor } from './members-for.ts';
 import type { PresenceOptions } from './presence/presence.ts';
 import { Presence } from './presence/presence.ts';
-import { Topic } from './presence/topic.ts';
-import type { TableLifetime } from './store/spaces.ts';
-import { spaceOf, spacesOf } from './store/spaces.ts';
+import { Topics } from './presence/topics.ts';
+import { isExpiring, isLasting, spaceOf, spacesOf } from './store/spaces.ts';
 import type { FlushOptions, FlushResult } from './tables/flush.ts';
 import { flush } from './tables/flush.ts';
 import type { TableOptions } from './tables/table.ts';
@@ -40,10 +39,9 @@ export class Network {
   readonly #engine: TableEngine;
   readonly #onLeave: (() => void) | undefined;
   #isSynced = false;
-  /** Lifetime of each opened table. */
-  readonly #lifetimes = new Map<string, TableLifetime>();
-  /** Opened presence topics. */
-  readonly #topics = new Map<string, Topic>();
+  /** The space of each opened table. */
+  readonly #spaces = new Map<string, string>();
+  readonly #topics: Topics;
 
   /**
    * Joins the network.
@@ -54,6 +52,7 @@ export class Network {
     this.name = name;
     this.#engine = engine;
     this.#onLeave = onLeave;
+    this.#topics = new Topics(engine, name);
     let settle: (reason: Error | null) => void = () => undefined;
     this.synced = new Promise<void>((resolve, reject) => {
       settle = (reason) => {
@@ -80,7 +79,8 @@ export class Network {
   /**
    * Opens a table. Without a codec, its values are bytes.
    *
-   * @throws StateError `ERR_NAME_INVALID`; `ERR_TABLE_LIFETIME` if the table has a different lifetime
+   * @throws StateError `ERR_NAME_INVALID`; `ERR_TABLE_LIFETIME` if the table has a different lifetime, or
+   * differs in whether it has `ttlMs`
    */
   table(name: string): Table<Uint8Array>;
   /** Opens a table whose values are encoded with `codec`. */
@@ -91,25 +91,24 @@ export class Network {
     options: TableOptions = {},
   ): Table<unknown> {
     const table = new Table(this.#engine, this.name, name, codec, options);
-    this.#checkLifetime(name, options.lifetime ?? 'owner');
+    const { lifetime = 'owner', ttlMs } = options;
+    this.#checkSpace(name, spaceOf(this.name, lifetime, ttlMs !== undefined));
     return table;
   }
 
-  /** A table's lifetime is fixed by its existing entries, or else when it is first opened. */
-  #checkLifetime(table: string, lifetime: TableLifetime): void {
-    const other = lifetime === 'owner' ? 'network' : 'owner';
+  /** A table's kind is fixed by its existing entries, or else when it is first opened. */
+  #checkSpace(table: string, wanted: string): void {
     const { store } = this.#engine.state;
-    const hasOthers = (): boolean => store.visibleCount(spaceOf(this.name, other), table) > 0;
-    const known = this.#lifetimes.get(table) ?? (hasOthers() ? other : lifetime);
-    if (known !== lifetime) {
-      const text = `the table ${JSON.stringify(table)} has the lifetime '${known}' in this network`;
-      throw new StateError('ERR_TABLE_LIFETIME', text, {
-        network: this.name,
-        table,
-        lifetime: known,
-      });
-    }
-    this.#lifetimes.set(table, lifetime);
+    const isOther = (space: string): boolean =>
+      space !== wanted && store.visibleCount(space, table) > 0;
+    const known = this.#spaces.get(table) ?? spacesOf(this.name).find(isOther) ?? wanted;
+    if (known === wanted) return void this.#spaces.set(table, wanted);
+    const lifetime = isLasting(known) ? 'network' : 'owner';
+    const expires = isExpiring(known);
+    const ttl = expires ? ' and ttlMs' : isExpiring(wanted) ? ' and no ttlMs' : '';
+    const text = `the table ${JSON.stringify(table)} has the lifetime '${lifetime}'${ttl} in this network`;
+    const fields = { network: this.name, table, lifetime, ...(expires && { isExpiring: true }) };
+    throw new StateError('ERR_TABLE_LIFETIME', text, fields);
   }
 
   /**
@@ -133,23 +132,10 @@ export class Network {
    */
   presence<T>(topic: string, codec: TableCodec<T>, options: PresenceOptions = {}): Presence<T> {
     checkFields('presence', options, ['graceMs']);
-    return new Presence(this.#engine.state, this.#topic(topic, options.graceMs), codec);
-  }
-
-  #topic(name: string, graceMs: number | undefined): Topic {
     const validator = new Validator();
-    if (graceMs !== undefined) validator.duration('graceMs', graceMs);
+    if (options.graceMs !== undefined) validator.duration('graceMs', options.graceMs);
     validator.throwIfAny();
-    const known = this.#topics.get(name);
-    if (known === undefined) {
-      const table = this.table(`presence:${name}`);
-      const topic = new Topic(this.#engine.state, this.name, table, graceMs ?? GRACE_MS);
-      this.#topics.set(name, topic);
-      return topic;
-    }
-    if ((graceMs ?? known.graceMs) === known.graceMs) return known;
-    const text = `the topic ${JSON.stringify(name)} has a graceMs of ${known.graceMs} here`;
-    throw new StateError('ERR_ARGUMENT_INVALID', text, { graceMs });
+    return new Presence(this.#engine.state, this.#topics.open(topic, options.graceMs), codec);
   }
 
   /**
@@ -214,9 +200,7 @@ export class Network {
    */
   leave(): void {
     this.#engine.leaveNetwork(this.name);
-    for (const topic of this.#topics.values()) topic.leave();
+    this.#topics.leave();
     this.#onLeave?.();
   }
 }
-
-const GRACE_MS = 10_000;

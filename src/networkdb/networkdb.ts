@@ -137,8 +137,9 @@ export class NetworkDB implements AsyncDisposable {
     const membership = new MembershipBridge(nodeName, ports.clock);
     const engine = new TableEngine(ports, membership, config.tables);
     const health = { failed: new FailedMembers(engine.state), files: fileHealth };
-    const abort = (error: unknown): never => {
+    const abort = async (error: unknown): Promise<never> => {
       engine.stop();
+      await file?.close();
       throw error;
     };
     const path = config.tables.file;
@@ -384,6 +385,7 @@ export class NetworkDB implements AsyncDisposable {
    * Closes all sockets, streams, timers, watches and waits without notifying peers. Idempotent.
    *
    * Waits for a leave in progress first. Without a leave, peers detect this node as failed.
+   * Never rejects: changes that `tables.file` could not take raise `WARN_TABLES_FILE`.
    */
   async close(): Promise<void> {
     if (this.#engine.state.life.death !== null) return;
@@ -466,11 +468,11 @@ export class NetworkDB implements AsyncDisposable {
 
   async #close(): Promise<void> {
     await this.#leaving?.catch(ignore);
-    if (this.#seeds !== null) await this.#seeds.end();
+    if (this.#seeds !== null) await this.#seeds.end().catch(ignore);
     if (this.#engine.state.life.death !== null) return;
     this.#engine.stop();
     await this.#file?.close();
-    await this.#memberlist.close();
+    await this.#memberlist.close().catch(ignore);
     this.#waiters.failAll(closedError());
     this.#engine.listeners.clear();
     this.#engine.state.life.onClosed?.();

@@ -3,8 +3,9 @@ import { NODE_RETENTION_MS } from './config.ts';
 import type { Uses } from './context.ts';
 import type { TableGossip } from './gossip/gossip.ts';
 import type { NodeRecord } from './peers/nodes.ts';
+import { startOfClocks } from './store/clocks.ts';
 import type { StoredEntry } from './store/entry.ts';
-import { spaceOf } from './store/spaces.ts';
+import { spacesFor } from './store/spaces.ts';
 import { REMOVAL_BYTES } from './store/store.ts';
 
 /*
@@ -123,16 +124,19 @@ export class Reaper {
       if (!own.isLeaving || countdown.leftMs(own.expiresAt) > 0) continue;
       attachments.dropOwn(own.network);
       this.#gossip.closeNetwork(own.network);
-      for (const group of state.store.groupsOf(own.network)) state.store.setState(group, 'gone');
+      for (const space of spacesFor(own.network, 'owner'))
+        for (const group of state.store.groupsOf(space)) state.store.setState(group, 'gone');
     }
   }
 
   #settleForgotten(): void {
-    const { attachments, countdown, forgotten, options, tableClock } = this.#state;
+    const { attachments, clock, countdown, forgotten, options, tableClock } = this.#state;
     if (countdown.leftMs(this.#settlesAt) > 0) return;
     this.#settlesAt = countdown.after(options.reapEntryMs);
+    // Lasting writes follow the date, however far the table clock is ahead of it.
+    const time = startOfClocks(clock) || tableClock.time;
     for (const network of attachments.joinedNetworks()) {
-      forgotten.settle(spaceOf(network, 'network'), tableClock.time);
+      for (const space of spacesFor(network, 'network')) forgotten.settle(space, time);
     }
   }
 

@@ -2,12 +2,14 @@ import { equalBytes, NO_BYTES } from '../codec/index.ts';
 import type { Timer } from '../runtime/index.ts';
 import { sameAddress } from '../runtime/index.ts';
 import { attachmentRetentionMs, NODE_RETENTION_MS } from './config.ts';
+import { Expiry } from './expiry.ts';
 import type { NodeServices } from './node-services.ts';
 import { Attachments } from './peers/attachments.ts';
 import { featuresOf } from './peers/capabilities.ts';
 import type { NodeRecord } from './peers/nodes.ts';
 import { NodeTable } from './peers/nodes.ts';
 import { LamportClock, ReaperClock, startOfClocks } from './store/clocks.ts';
+import { deadlineOf } from './store/deadlines.ts';
 import type {
   EntryAddress,
   EntryVersion,
@@ -15,10 +17,12 @@ import type {
   OwnerGroup,
   SavedEntry,
   StoredEntry,
+  TimedEntry,
 } from './store/entry.ts';
 import { compareVersions, isVisible } from './store/entry.ts';
 import { ForgottenDeletes } from './store/forgotten-deletes.ts';
-import { isLasting, lastingExpiry, spaceOf } from './store/spaces.ts';
+import type { TableLifetime } from './store/spaces.ts';
+import { isExpiring, isLasting, lastingExpiry, networkOf, spacesFor } from './store/spaces.ts';
 import type { FrozenTable } from './store/store.ts';
 import { EntryStore } from './store/store.ts';
 import type { Origin } from './watch/watch.ts';
@@ -46,7 +50,7 @@ const FORMER_ENTRIES_MS = 10_000;
 
 type Services = Pick<
   NodeServices,
-  'clock' | 'life' | 'limits' | 'localName' | 'options' | 'slices'
+  'clock' | 'counters' | 'life' | 'limits' | 'localName' | 'options' | 'slices'
 >;
 
 /** The parts of a replica's state. */
@@ -56,6 +60,7 @@ export type ReplicaState = Pick<
   | 'attachments'
   | 'nodes'
   | 'countdown'
+  | 'expiry'
   | 'forgotten'
   | 'networkClock'
   | 'tableClock'
@@ -77,6 +82,7 @@ export class Replica {
   /** Orders writes to tables. */
   readonly tableClock: LamportClock;
   readonly watches: WatchHub;
+  readonly expiry: Expiry;
   /** Set by the engine. Called when a node has become a participant of a network. */
   onParticipant: ((network: string, node: string) => void) | null = null;
   readonly #services: Services;
@@ -87,7 +93,7 @@ export class Replica {
     this.store = new EntryStore(slices);
     const start = startOfClocks(clock);
     this.networkClock = new LamportClock(start);
-    this.tableClock = new LamportClock(start);
+    this.tableClock = new LamportClock(start, () => startOfClocks(clock));
     this.watches = new WatchHub({
       clock,
       life,
@@ -96,6 +102,8 @@ export class Replica {
       nodes: this.nodes,
       store: this.store,
     });
+    const { countdown, store } = this;
+    this.expiry = new Expiry({ ...services, countdown, store }, (entry) => this.#lapse(entry));
   }
 
   /**
@@ -127,14 +135,24 @@ export class Replica {
     this.watches.notifyWrite(previous, isVisible(entry) ? entry : undefined, reported);
   }
 
-  /** Restores a saved entry unless a newer one exists. It stays hidden until we join its network. */
+  /** Restores a saved entry unless a newer one exists. It stays hidden while we are not on its network. */
   restore({ address, version }: SavedEntry): void {
-    const held = this.store.get(address.network, address.table, address.key);
-    if (held !== undefined && compareVersions(version, held) <= 0) return;
+    const { network, table, key } = address;
+    const held = this.store.get(network, table, key);
+    const isKnown =
+      held === undefined
+        ? this.expiry.isOver(network, version)
+        : compareVersions(version, held) <= 0;
+    if (isKnown) return;
+    const isJoined = this.attachments.joined(networkOf(network)) !== undefined;
+    // A running node may have deleted the entry long ago. It then knows better than the file.
+    if (held === undefined && isJoined && version.time <= this.forgotten.recordOf(network)) return;
     this.tableClock.witness(version.time);
-    const group = this.store.group(address.network, version.owner, 'hidden');
+    const expiresAt = version.isDeleted ? lastingExpiry(version.time) : 0;
+    if (isJoined) return this.write(address, version, expiresAt, 'remote', held ?? null);
+    const group = this.store.group(network, version.owner, 'hidden');
     group.hiddenUntil = lastingExpiry(0);
-    this.#put(group, address, version, version.isDeleted ? lastingExpiry(version.time) : 0);
+    this.#put(group, address, version, expiresAt);
   }
 
   /** Adds a previously unknown node as active. */
@@ -180,7 +198,7 @@ export class Replica {
     for (const group of this.store.groupsOfOwner(record.name)) {
       if (group.state !== 'hidden') continue;
       // Drop entries that peers reported while it was away (`unknown-owners.ts`). It will send its current ones.
-      const isAttached = this.attachments.peer(record.name, group.network) !== undefined;
+      const isAttached = this.attachments.peer(record.name, networkOf(group.network)) !== undefined;
       this.#setGroup(group, isAttached ? 'present' : 'gone');
     }
   }
@@ -236,8 +254,10 @@ export class Replica {
       this.attachments.dropPeer(node, longestLeft);
     }
     this.attachments.removeParticipant(network, node);
-    const group = this.store.findGroup(network, node);
-    if (group !== undefined) this.#setGroup(group, 'gone');
+    for (const space of spacesFor(network, 'owner')) {
+      const group = this.store.findGroup(space, node);
+      if (group !== undefined) this.#setGroup(group, 'gone');
+    }
   }
 
   addParticipant(network: string, node: string): void {
@@ -247,8 +267,7 @@ export class Replica {
   /** Joins a network and reveals its entries restored from the file. */
   joinNetwork(network: string): void {
     this.addParticipant(network, this.#services.localName);
-    for (const group of this.store.groupsOf(spaceOf(network, 'network')))
-      this.#setGroup(group, 'present');
+    for (const group of this.#groupsFor(network, 'network')) this.#setGroup(group, 'present');
     // Warn if this node is on more networks than its peers will accept.
     const networks = this.attachments.joinedCount;
     if (networks <= this.#services.options.limits.maxNetworksPerNode) return;
@@ -267,12 +286,15 @@ export class Replica {
    */
   leaveNetwork(network: string): Iterator<number, void> {
     this.attachments.removeParticipant(network, this.#services.localName);
-    const own = this.store.findGroup(network, this.#services.localName);
+    const owned = this.#groupsFor(network, 'owner');
     // Copied, since entries leave the group while it is swept.
-    const entries = own?.entries.toArray() ?? [];
-    for (const group of this.store.groupsOf(network)) this.#setGroup(group, 'gone');
-    if (this.#services.options.file === null) this.forgotten.drop(spaceOf(network, 'network'));
-    for (const group of this.store.groupsOf(spaceOf(network, 'network'))) {
+    const entries = owned.flatMap(({ owner, entries }) =>
+      owner === this.#services.localName ? entries.toArray() : [],
+    );
+    for (const group of owned) this.#setGroup(group, 'gone');
+    if (this.#services.options.file === null)
+      for (const space of spacesFor(network, 'network')) this.forgotten.drop(space);
+    for (const group of this.#groupsFor(network, 'network')) {
       if (this.#services.options.file === null) this.#setGroup(group, 'gone');
       else this.#setGroup(group, 'hidden', lastingExpiry(0));
     }
@@ -292,18 +314,44 @@ export class Replica {
     }
   }
 
-  /** Stores a write. If there are too many tombstones, evicts the next one to expire. */
-  #put(...write: Parameters<EntryStore['put']>): StoredEntry {
+  #groupsFor(network: string, lifetime: TableLifetime): OwnerGroup[] {
+    return spacesFor(network, lifetime).flatMap((space) => this.store.groupsOf(space));
+  }
+
+  /** Stores a write. One whose deadline has passed is stored too, because it replaces older writes. */
+  #put(group: OwnerGroup, at: EntryAddress, version: NewVersion, expiresAt: number): StoredEntry {
+    const { expiry, store } = this;
+    const deadline =
+      isExpiring(group.network) && !version.isDeleted ? deadlineOf(version.value) : null;
+    const entry =
+      deadline !== null && deadline <= expiry.now()
+        ? store.putLapsed(group, at, version, expiry.reapTimeOf(deadline))
+        : store.put(group, at, version, expiresAt);
+    if (!entry.isLive) this.#limitTombstones();
+    else if (deadline !== null) expiry.expect(deadline);
+    return entry;
+  }
+
+  /** Ends a live entry whose deadline has passed. */
+  #lapse(entry: TimedEntry): void {
+    if (entry.group.state === 'gone') return this.store.remove(entry);
+    const wasVisible = entry.group.state === 'present';
+    this.store.lapse(entry, this.expiry.reapTimeOf(entry.deadline));
+    this.#limitTombstones();
+    // A watch without `local` has never reported this node's own entry.
+    const isOwn = entry.owner === this.#services.localName && !isLasting(entry.network);
+    if (wasVisible) this.watches.notifyWrite(entry, undefined, isOwn ? 'local' : 'remote');
+  }
+
+  /** If there are too many tombstones, evicts the next one to expire. */
+  #limitTombstones(): void {
     const { store } = this;
-    const entry = store.put(...write);
-    if (!entry.isDeleted) return entry;
     const isFull = store.tombstoneCount > this.#services.options.limits.maxTombstones;
     if (isFull) this.#services.limits.reached('maxTombstones');
     const next = isFull ? store.firstTombstone : store.surplusTombstone;
-    if (next === undefined) return entry;
+    if (next === undefined) return;
     store.remove(next);
-    if (isLasting(next.network)) this.forgotten.forget(next.network, next.time);
-    return entry;
+    if (next.isDeleted && isLasting(next.network)) this.forgotten.forget(next.network, next.time);
   }
 
   #isGone(owner: string): boolean {

@@ -2,7 +2,9 @@ import { compareKept, encodeTableEventMessage, keepBytes } from '../codec/index.
 import type { ErrorCode } from '../runtime/index.ts';
 import { StateError } from '../runtime/index.ts';
 import type { Uses } from './context.ts';
+import { seenBeforeOf } from './corrections/blind-writes.ts';
 import type { TableGossip } from './gossip/gossip.ts';
+import { stampOf } from './stamps.ts';
 import type { EntryAddress, EntryVersion, StoredEntry } from './store/entry.ts';
 import { isVisible } from './store/entry.ts';
 import { checkName } from './store/names.ts';
@@ -15,7 +17,10 @@ import { isLasting, lastingExpiry, networkOf } from './store/spaces.ts';
 
 type Context = Uses<
   | 'attachments'
+  | 'clock'
   | 'countdown'
+  | 'expiry'
+  | 'forgotten'
   | 'life'
   | 'localName'
   | 'options'
@@ -63,11 +68,17 @@ export class Writer {
     this.#put(address, value, this.#lookUp(address, writers));
   }
 
-  /** Replaces a visible entry with a tombstone, which keeps the value unless it is permanent. */
-  delete(address: EntryAddress, writers: WritersPolicy = 'any'): void {
-    const held = this.#existing(address, writers);
+  /**
+   * Replaces a visible entry with a tombstone, which keeps the value unless it is permanent.
+   *
+   * @returns false if there is no such entry and `ifPresent` is set
+   */
+  delete(address: EntryAddress, writers: WritersPolicy = 'any', ifPresent = false): boolean {
+    const held = ifPresent ? this.#lookUp(address, writers) : this.#existing(address, writers);
+    if (!isVisible(held)) return false;
     const value = isLasting(address.network) ? '' : held.value;
     this.rewrite(address, { isDeleted: true, value }, held);
+    return true;
   }
 
   /** Stores and publishes an entry or tombstone as ours, with a new Lamport time and without checks. */
@@ -76,9 +87,10 @@ export class Writer {
     { isDeleted, value }: Pick<EntryVersion, 'isDeleted' | 'value'>,
     held?: StoredEntry,
   ): void {
-    const { countdown, localName, options, tableClock } = this.#state;
-    const time = tableClock.increment();
-    const version = { time, owner: localName, isDeleted, value };
+    const { countdown, localName, options } = this.#state;
+    const time = stampOf(this.#state, address.network, held);
+    const seenBefore = seenBeforeOf(this.#state, address.network, held);
+    const version = { time, owner: localName, isDeleted, value, seenBefore };
     const expiry = isLasting(address.network)
       ? lastingExpiry(time)
       : countdown.after(options.reapEntryMs);
@@ -97,11 +109,22 @@ export class Writer {
   }
 
   /** Encodes a new write. A tombstone gets the full retention time. */
-  encode(kind: WriteKind, address: EntryAddress, { time, owner, value }: EntryVersion): Uint8Array {
+  encode(kind: WriteKind, address: EntryAddress, version: EntryVersion): Uint8Array {
+    const { time, owner, value, seenBefore = 0 } = version;
     const { network, table, key } = address;
     const residualReapSeconds =
       kind === 'delete' ? Math.max(1, Math.floor(this.#state.options.reapEntryMs / 1000)) : 0;
-    const event = { kind, time, owner, network, table, key, value, residualReapSeconds };
+    const event = {
+      kind,
+      time,
+      owner,
+      network,
+      table,
+      key,
+      value,
+      residualReapSeconds,
+      seenBefore,
+    };
     return encodeTableEventMessage(event);
   }
 
@@ -114,7 +137,7 @@ export class Writer {
   /** Checks that we may write a key. Returns its entry, which may be hidden or a tombstone. */
   #lookUp(address: EntryAddress, writers: WritersPolicy): StoredEntry | undefined {
     this.#state.life.assertWritable();
-    const { attachments, localName, options, store } = this.#state;
+    const { attachments, expiry, localName, options } = this.#state;
     const { table, key } = address;
     const network = networkOf(address.network);
     // Most writes use the same network and table as the previous one.
@@ -124,7 +147,7 @@ export class Writer {
     this.#lastTable = table;
     checkName('key', key, options.allowSlash);
     attachments.requireJoined(network);
-    const held = store.get(address.network, table, key);
+    const held = expiry.current(address.network, table, key);
     if (writers === 'any' || !isVisible(held) || held.owner === localName) return held;
     const { owner } = held;
     throw refusal('ERR_ENTRY_NOT_OWNED', address, `belongs to ${owner}`, { owner });
@@ -132,13 +155,14 @@ export class Writer {
 
   /** Stores and publishes a value, unless we already own the entry with this value. */
   #put(address: EntryAddress, value: Uint8Array, held: StoredEntry | undefined): void {
-    const { localName: owner, options, tableClock } = this.#state;
+    const { localName: owner, options } = this.#state;
     const exists = isVisible(held);
     const kept = keepBytes(value);
     if (exists && held.owner === owner && compareKept(held.value, kept) === 0) return;
     checkSize(address, value.length, options.limits.maxValueBytes);
-    const time = tableClock.increment();
-    const version = { time, owner, isDeleted: false, value: kept };
+    const time = stampOf(this.#state, address.network, held);
+    const seenBefore = seenBeforeOf(this.#state, address.network, held);
+    const version = { time, owner, isDeleted: false, value: kept, seenBefore };
     const message = this.encode(exists ? 'update' : 'create', address, version);
     if (options.oversize === 'reject') {
       // A later delete must fit too, and it adds the retention time.

@@ -424,6 +424,9 @@ export namespace networkdb {
         /** TableEvent residualReapTime. */
         residualReapTime: number;
 
+        /** TableEvent seenBefore. */
+        seenBefore: (number|Long);
+
         /**
          * Encodes the specified TableEvent message. Does not implicitly {@link networkdb.TableEvent.verify|verify} messages.
          * @param message TableEvent message or plain object to encode
@@ -472,6 +475,9 @@ export namespace networkdb {
             /** TableEvent residualReapTime */
             residualReapTime?: (number|null);
 
+            /** TableEvent seenBefore */
+            seenBefore?: (number|Long|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
@@ -517,6 +523,9 @@ export namespace networkdb {
         /** BulkSyncMessage ownOnly. */
         ownOnly: boolean;
 
+        /** BulkSyncMessage numbers. */
+        numbers: number[];
+
         /**
          * Encodes the specified BulkSyncMessage message. Does not implicitly {@link networkdb.BulkSyncMessage.verify|verify} messages.
          * @param message BulkSyncMessage message or plain object to encode
@@ -558,6 +567,9 @@ export namespace networkdb {
 
             /** BulkSyncMessage ownOnly */
             ownOnly?: (boolean|null);
+
+            /** BulkSyncMessage numbers */
+            numbers?: (number[]|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

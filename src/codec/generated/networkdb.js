@@ -604,6 +604,8 @@ export const networkdb = $root.networkdb = (() => {
 
         TableEvent.prototype.residualReapTime = 0;
 
+        TableEvent.prototype.seenBefore = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
         TableEvent.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
@@ -627,6 +629,8 @@ export const networkdb = $root.networkdb = (() => {
                 writer.uint32(/* id 7, wireType 2 =*/58).bytes(message.value);
             if (message.residualReapTime != null && $Object.hasOwnProperty.call(message, "residualReapTime") && message.residualReapTime !== 0)
                 writer.uint32(/* id 8, wireType 0 =*/64).int32(message.residualReapTime);
+            if (message.seenBefore != null && $Object.hasOwnProperty.call(message, "seenBefore") && (typeof message.seenBefore === "object" ? message.seenBefore.low || message.seenBefore.high : message.seenBefore !== 0))
+                writer.uint32(/* id 16, wireType 0 =*/128).uint64(message.seenBefore);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -732,6 +736,15 @@ export const networkdb = $root.networkdb = (() => {
                             delete message.residualReapTime;
                         continue;
                     }
+                case 16: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.seenBefore = value;
+                        else
+                            delete message.seenBefore;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -756,6 +769,7 @@ export const networkdb = $root.networkdb = (() => {
 
         const BulkSyncMessage = function (properties) {
             this.networks = [];
+            this.numbers = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -773,6 +787,8 @@ export const networkdb = $root.networkdb = (() => {
         BulkSyncMessage.prototype.payload = new Uint8Array(0);
 
         BulkSyncMessage.prototype.ownOnly = false;
+
+        BulkSyncMessage.prototype.numbers = $util.emptyArray;
 
         BulkSyncMessage.encode = function (message, writer, _depth) {
             if (!writer)
@@ -794,6 +810,9 @@ export const networkdb = $root.networkdb = (() => {
                 writer.uint32(/* id 5, wireType 2 =*/42).bytes(message.payload);
             if (message.ownOnly != null && $Object.hasOwnProperty.call(message, "ownOnly") && message.ownOnly !== false)
                 writer.uint32(/* id 16, wireType 0 =*/128).bool(message.ownOnly);
+            if (message.numbers != null && message.numbers.length)
+                for (let i = 0; i < message.numbers.length; ++i)
+                    writer.uint32(/* id 17, wireType 0 =*/136).uint32(message.numbers[i]);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -878,6 +897,20 @@ export const networkdb = $root.networkdb = (() => {
                             message.ownOnly = value;
                         else
                             delete message.ownOnly;
+                        continue;
+                    }
+                case 17: {
+                        if (wireType === 2) {
+                            if (!(message.numbers && message.numbers.length))
+                                message.numbers = [];
+                            reader.uint32s(message.numbers);
+                            continue;
+                        }
+                        if (wireType !== 0)
+                            break;
+                        if (!(message.numbers && message.numbers.length))
+                            message.numbers = [];
+                        message.numbers.push(reader.uint32());
                         continue;
                     }
                 }

@@ -10,7 +10,7 @@ import {
   writePartHeader,
 } from './envelope.ts';
 import type { BulkSync } from './messages.ts';
-import { encodeBulkSync, OWN_ONLY_TAG, PAYLOAD_TAG } from './messages.ts';
+import { encodeBulkSync, NUMBER_TAG, OWN_ONLY_TAG, PAYLOAD_TAG } from './messages.ts';
 import type { KeptTableEvent } from './table-event.ts';
 import { writeTableEvent } from './table-event.ts';
 
@@ -81,12 +81,14 @@ export class BulkSyncWriter {
    *
    * @param time - set on the last chunk; 0 on earlier chunks
    */
-  finish({ time, isRequest }: Pick<BulkSync, 'time' | 'isRequest'>): Uint8Array {
+  finish(tail: Pick<BulkSync, 'time' | 'isRequest' | 'numbers'>): Uint8Array {
+    const { time, isRequest, numbers = [] } = tail;
     const out = this.#out;
     const fields = this.#fields(time, isRequest);
     const partsBytes = out.at - this.#start;
     const payloadBytes = compoundMessageBytes(partsBytes);
     if (this.#head.ownOnly === true) this.#reserve(3).varint(OWN_ONLY_TAG).byte(1);
+    for (const number of numbers) this.#reserve(7).varint(NUMBER_TAG).varint(number);
     const tailBytes = out.at - this.#start - partsBytes;
     const bodyBytes = fields.length + fieldBytes(payloadBytes) + tailBytes;
     const end = out.at;

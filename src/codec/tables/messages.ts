@@ -52,6 +52,8 @@ export interface BulkSync {
   readonly networks: readonly string[];
   /** Each side sends only its own entries. This is our extension, which Go ignores. */
   readonly ownOnly?: boolean;
+  /** A request's own number, or the numbers of the requests that a reply ends; uint32. Go ignores them. */
+  readonly numbers?: readonly number[];
   /** A gossip compound of table events. */
   readonly payload: Uint8Array;
 }
@@ -107,10 +109,16 @@ export function joinNetworkPushPull(
  * @throws CodecError `ERR_CODEC_LIMIT` for more networks than a peer accepts
  */
 export function encodeBulkSync(message: BulkSync): Uint8Array {
-  const { time, isRequest, node, networks, payload, ownOnly = false } = message;
+  const { time, isRequest, node, networks, payload, ownOnly = false, numbers = [] } = message;
   requireWithin('networks of a bulk sync', networks.length, MAX_BULK_SYNC_NETWORKS);
   const head = { lTime: toWireTime(time), unsolicited: isRequest, nodeName: node };
-  return encodeBody(schema.BulkSyncMessage, { ...head, networks: [...networks], payload, ownOnly });
+  return encodeBody(schema.BulkSyncMessage, {
+    ...head,
+    networks: [...networks],
+    payload,
+    ownOnly,
+    numbers: [...numbers],
+  });
 }
 
 /** Decodes a node event. @throws CodecError for invalid input */
@@ -134,6 +142,7 @@ const NODE_TAG = 0x1a;
 const NETWORK_TAG = 0x22;
 export const PAYLOAD_TAG = 0x2a;
 export const OWN_ONLY_TAG = 0x80;
+export const NUMBER_TAG = 0x88;
 
 /**
  * Decodes a whole push/pull.
@@ -191,6 +200,7 @@ export function decodeBulkSync(data: Uint8Array): BulkSync {
   const networks: string[] = [];
   const sync = { time: 0 as WireTime, isRequest: false, node: '', networks, payload: NO_BYTES };
   let ownOnly = false;
+  const numbers: number[] = [];
   try {
     while (reader.pos < reader.len) {
       const tag = reader.tag();
@@ -200,11 +210,13 @@ export function decodeBulkSync(data: Uint8Array): BulkSync {
       else if (tag === NETWORK_TAG) networks.push(reader.stringVerify());
       else if (tag === PAYLOAD_TAG) sync.payload = reader.bytes();
       else if (tag === OWN_ONLY_TAG) ownOnly = reader.bool();
+      else if (tag === NUMBER_TAG) numbers.push(reader.uint32());
       else reader.skipField(tag);
       requireWithin('networks of a bulk sync', networks.length, MAX_BULK_SYNC_NETWORKS);
+      requireWithin('numbers of a bulk sync', numbers.length, MAX_BULK_SYNC_NETWORKS);
     }
   } catch (error) {
     throw asCodecError('bulk sync', error);
   }
-  return ownOnly ? { ...sync, ownOnly } : sync;
+  return { ...sync, ...(ownOnly && { ownOnly }), ...(numbers.length > 0 && { numbers }) };
 }

@@ -18,6 +18,7 @@ import { beginGossip, fieldBytes, GOSSIP_TYPE, numberBytes, varintAt } from './e
  * The message in which a write travels:
  *
  *   TableEvent  08 kind  10 time  1a owner  22 network  2a table  32 key  3a value  40 residual time
+ *               80 01 seen before
  *
  * A bulk sync can hold 100,000 events, so this file avoids the generated code, which allocates for each.
  * `test/codec/tables/table-event.test.ts` checks that the results match those of the generated code.
@@ -35,6 +36,8 @@ export interface TableEvent {
   readonly value: Uint8Array;
   /** int32. Whole seconds until a tombstone may be reaped; 0 on live entries. */
   readonly residualReapSeconds: number;
+  /** Our extension for blind writes to lasting tables; otherwise 0 or absent. */
+  readonly seenBefore?: number;
 }
 
 /** A table event whose value is in the form that tables store. */
@@ -55,6 +58,7 @@ const TABLE_TAG = 0x2a;
 const KEY_TAG = 0x32;
 const VALUE_TAG = 0x3a;
 const RESIDUAL_TAG = 0x40;
+const SEEN_TAG = 0x80;
 const TABLE_KINDS = ['invalid', 'create', 'update', 'delete'] as const;
 
 /**
@@ -103,13 +107,17 @@ export function writeTableEvent(
   }
   const numbersBytes = numberBytes(kind) + numberBytes(time) + numberBytes(seconds);
   const entryBytes = names.fields.length + fieldBytes(key.length) + fieldBytes(value.length);
-  return begin(numbersBytes + entryBytes)
+  const { seenBefore = 0 } = event;
+  // Its tag has two bytes.
+  const seenBytes = seenBefore === 0 ? 0 : 1 + numberBytes(seenBefore);
+  const out = begin(numbersBytes + entryBytes + seenBytes)
     .numberField(KIND_TAG, kind)
     .numberField(TIME_TAG, time)
     .put(names.fields)
     .bytesField(KEY_TAG, key)
     .bytesField(VALUE_TAG, value)
     .numberField(RESIDUAL_TAG, seconds);
+  return seenBefore === 0 ? out : out.varint(SEEN_TAG).varint(seenBefore);
 }
 
 /** Uses the generated code, for 64-bit numbers and for keys beyond ASCII. */
@@ -121,7 +129,8 @@ function encodeGeneral(event: KeptTableEvent): Uint8Array {
   const head = { type: TABLE_KINDS.indexOf(event.kind), lTime: toWireTime(event.time) };
   const place = { nodeName: owner, networkId: network, tableName: table, key };
   const content = { value: arrayOf(event.value), residualReapTime: residualReapSeconds };
-  return encodeBody(schema.TableEvent, Object.assign(head, place, content));
+  const seen = { seenBefore: toWireTime(event.seenBefore ?? 0) };
+  return encodeBody(schema.TableEvent, Object.assign(head, place, content, seen));
 }
 
 /**
@@ -136,7 +145,8 @@ export function decodeTableEvent(data: Uint8Array): TableEvent {
     const { kind, time, owner, network, table, key, residualReapSeconds } = reader;
     const { bytes, start, end } = reader.valuePlace;
     const value = slabCopy(bytes, start, end);
-    return { kind, time, owner, network, table, key, value, residualReapSeconds };
+    const event = { kind, time, owner, network, table, key, value, residualReapSeconds };
+    return reader.seenBefore === 0 ? event : { ...event, seenBefore: reader.seenBefore };
   } finally {
     sharedReader.releaseInput();
   }
@@ -151,6 +161,7 @@ export class TableEventReader implements ReadTableEvent {
   table = '';
   key = '';
   residualReapSeconds = 0;
+  seenBefore = 0;
   readonly #value = { bytes: NO_BYTES, start: 0, end: 0 };
   readonly #reader = new FieldReader(NO_BYTES);
   #start = 0;
@@ -200,7 +211,7 @@ export class TableEventReader implements ReadTableEvent {
     reader.pos = this.#start = start;
     reader.len = this.#value.start = this.#value.end = end;
     this.kind = 'invalid';
-    this.time = this.residualReapSeconds = 0;
+    this.time = this.residualReapSeconds = this.seenBefore = 0;
     this.owner = this.network = this.table = this.key = '';
     try {
       while (reader.pos < end) {
@@ -212,6 +223,8 @@ export class TableEventReader implements ReadTableEvent {
         else if (tag === TABLE_TAG) this.table = tables.read(reader);
         else if (tag === KEY_TAG) this.key = readKey(reader);
         else if (tag === RESIDUAL_TAG) this.residualReapSeconds = reader.int32();
+        else if (tag === SEEN_TAG)
+          this.seenBefore = Math.min(Number(readTime(reader)), Number.MAX_SAFE_INTEGER);
         else if (tag === VALUE_TAG) {
           this.#value.start = reader.pass();
           this.#value.end = reader.pos;

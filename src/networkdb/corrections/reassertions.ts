@@ -2,6 +2,7 @@ import type { Timer } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
 import type { EntryAddress, EntryVersion, StoredEntry } from '../store/entry.ts';
 import { placeKey } from '../store/map-keys.ts';
+import { networkOf } from '../store/spaces.ts';
 import type { Writer } from '../writer.ts';
 import { Cooldown, MAX_RECENT } from './cooldown.ts';
 
@@ -81,7 +82,11 @@ export class Reassertions {
     this.#waiting.delete(place);
     this.#waitingBytes -= mine.value.length;
     const held = store.get(address.network, address.table, address.key);
-    if (attachments.joined(address.network) !== undefined && held !== undefined && isNeeded(held)) {
+    if (
+      attachments.joined(networkOf(address.network)) !== undefined &&
+      held !== undefined &&
+      isNeeded(held)
+    ) {
       this.#done.add(place, clock.now());
       this.#writer.rewrite(address, mine);
       counters.add('tables.rewrites.written');

@@ -5,6 +5,7 @@ import type { Uses } from '../context.ts';
 import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
 import type { EntryVersion } from '../store/entry.ts';
 import { compareVersions } from '../store/entry.ts';
+import { networkOf } from '../store/spaces.ts';
 import type { Writer } from '../writer.ts';
 
 /*
@@ -81,7 +82,7 @@ export class StaleStateRefuter {
     if (this.#isHeld(event.value.length, () => this.refuteWrite(event, time))) return;
     const state = this.#state;
     const { network, table, key, owner, value } = event;
-    if (state.attachments.joined(network) === undefined) return;
+    if (state.attachments.joined(networkOf(network)) === undefined) return;
     const claimed: EntryVersion = { time, owner, isDeleted: event.kind === 'delete', value };
     const held = state.store.get(network, table, key);
     const isOurs = held?.owner === state.localName;

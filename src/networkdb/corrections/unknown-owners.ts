@@ -3,6 +3,7 @@ import { MAX_RESIDUAL_MS } from '../config.ts';
 import type { Uses } from '../context.ts';
 import type { EntryAddress, EntryVersion, StoredEntry } from '../store/entry.ts';
 import { compareVersions } from '../store/entry.ts';
+import { networkOf } from '../store/spaces.ts';
 import type { Reassertions } from './reassertions.ts';
 
 /*
@@ -57,7 +58,7 @@ export function handleUnknownOwner(
       !current.isDeleted &&
       compareVersions(version, current) > 0 &&
       !nodes.isActive(owner) &&
-      attachments.peer(owner, network) === undefined;
+      attachments.peer(owner, networkOf(network)) === undefined;
     rewrites.plan({ address: held, mine: held, delayMs: GONE_AFTER_MS, isNeeded });
     return;
   }

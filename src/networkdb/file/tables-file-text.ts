@@ -1,16 +1,35 @@
-import type { KeptBytes } from '../../codec/index.ts';
-import { bytesOf, crc32, keepBytes, toHex } from '../../codec/index.ts';
-import { isWellFormed, utf8 } from '../../runtime/index.ts';
+import { crc32, keepBytes, NO_BYTES, toHex } from '../../codec/index.ts';
+import { isWellFormed, utf8, utf8Length } from '../../runtime/index.ts';
 import { MAX_ACCEPTED_TIME } from '../store/clocks.ts';
+import { deadlineOf, MAX_DEADLINE, payloadOf, withDeadline } from '../store/deadlines.ts';
 import type { EntryAddress, EntryVersion, SavedEntry } from '../store/entry.ts';
 import { isValidName } from '../store/names.ts';
-import { networkOf, spaceOf } from '../store/spaces.ts';
+import { isExpiring, networkOf, spaceOf } from '../store/spaces.ts';
+
+/*
+ * The format of the tables file:
+ *
+ *   networkdb-tables 1                                             version of the format
+ *   cluster "prod"                                                 label of the cluster, if it has one
+ *   5f3a1c20 ["prod","flags","dark-mode","true","api-1",2012345]   checksum, network, table, key, value, writer, time
+ *   9a02bb11 ["prod","flags","old",null,"api-2",2012399]           a deleted entry
+ *   0c5e77d2 ["prod",1500000]                                      a record, see `forgotten-deletes.ts`
+ *
+ * Binary values are written as {"hex":"00ff"}. `#` starts a comment. The usual version order picks a
+ * key's newest write, regardless of line order. Incomplete lines and lines with a bad checksum are
+ * skipped, so truncation or corruption loses only the affected lines. A record follows all the entries
+ * that it covers, and is ignored in a damaged file.
+ *
+ * Version 2 adds one item to the lines of expiring tables: the entry's deadline in milliseconds since 1970,
+ * or 0 for a delete or a record. Only text with such lines is marked as version 2, so a service that uses
+ * no expiry can return to 0.2.
+ */
 
 /** Formats the file header. */
-export function logHead(label: string): string {
+export function logHead(label: string, version: number = 1): string {
   const lines = [
     "# Entries of networkdb tables with the lifetime 'network'. One process writes this file; others may read it.",
-    `${VERSION_WORD} ${VERSION}`,
+    `${VERSION_WORD} ${version}`,
     ...(label === '' ? [] : [`${LABEL_WORD} ${JSON.stringify(label)}`]),
   ];
   return `${lines.join('\n')}\n`;
@@ -19,15 +38,54 @@ export function logHead(label: string): string {
 /** Formats an entry, without a newline. */
 export function entryLine(entry: EntryAddress & EntryVersion): string {
   const { network, table, key, value, owner, time, isDeleted } = entry;
-  const shown = isDeleted ? null : valueText(bytesOf(value));
-  const text = JSON.stringify([networkOf(network), table, key, shown, owner, time]);
+  const shown = isDeleted ? null : valueText(payloadOf(entry));
+  const deadline = isExpiring(network) ? [isDeleted ? 0 : deadlineOf(value)] : [];
+  return lineOf([networkOf(network), table, key, shown, owner, time, ...deadline]);
+}
+
+/** Formats a record, without a newline. */
+export function recordLine(space: string, record: number): string {
+  return lineOf([networkOf(space), record, ...(isExpiring(space) ? [0] : [])]);
+}
+
+function lineOf(list: readonly unknown[]): string {
+  const text = JSON.stringify(list);
   return `${checksumOf(text)} ${text}`;
 }
 
-/** Formats a record, without a newline. @param network - the record's space */
-export function recordLine(network: string, record: number): string {
-  const text = JSON.stringify([networkOf(network), record]);
-  return `${checksumOf(text)} ${text}`;
+/** Collects the lines of a file, or of an addition to one. */
+export class LogWriter {
+  /** Size of the lines so far. */
+  bytes = 0;
+  readonly #lines: string[] = [];
+  #version = 1;
+
+  /** @returns the size of its line */
+  addEntry(entry: EntryAddress & EntryVersion): number {
+    return this.#add(entry.network, entryLine(entry));
+  }
+
+  addRecord(space: string, record: number): void {
+    this.#add(space, recordLine(space, record));
+  }
+
+  asFile(label: string): string {
+    return logHead(label, this.#version) + this.#lines.join('');
+  }
+
+  /** The leading newline ends any partial line left by a power cut or a full disk. */
+  asAppendix(): string {
+    const version = this.#version === 1 ? '' : `${VERSION_WORD} ${this.#version}\n`;
+    return `\n${version}${this.#lines.join('')}`;
+  }
+
+  #add(space: string, line: string): number {
+    if (isExpiring(space)) this.#version = 2;
+    const bytes = utf8Length(line) + 1;
+    this.#lines.push(`${line}\n`);
+    this.bytes += bytes;
+    return bytes;
+  }
 }
 
 /** Reads a file line by line. */
@@ -58,8 +116,8 @@ export class LogReader {
     const [, word = '', rest = ''] = /^(\S+) (.*)$/s.exec(line) ?? [];
     if (word === VERSION_WORD) {
       this.#hasVersion = true;
-      if (rest === String(VERSION)) return null;
-      const text = `line ${this.#lines} has version ${rest}, but this networkdb reads version ${VERSION}`;
+      if (rest === '1' || rest === '2') return null;
+      const text = `line ${this.#lines} has version ${rest}, but this networkdb reads versions 1 and 2`;
       throw new SyntaxError(text);
     }
     if (word === LABEL_WORD) {
@@ -71,7 +129,7 @@ export class LogReader {
     const list = checksumOf(rest) === word ? parseList(rest) : [];
     const entry = parseEntry(list);
     if (entry !== null) this.#entries += 1;
-    else if (isRecord(list)) this.#records.set(spaceOf(list[0], 'network'), list[1]);
+    else if (isRecord(list)) this.#records.set(spaceOf(list[0], 'network', list[2] === 0), list[1]);
     else if (this.damaged.length < MAX_DAMAGED) this.damaged.push(this.#lines);
     return entry;
   }
@@ -101,9 +159,9 @@ export class LogReader {
   }
 }
 
-function isRecord(list: readonly unknown[]): list is [string, number] {
-  const [network, record] = list;
-  return list.length === 2 && typeof network === 'string' && isTime(record);
+function isRecord(list: readonly unknown[]): list is [string, number, 0?] {
+  const [network, record, mark = 0] = list;
+  return list.length <= 3 && typeof network === 'string' && isTime(record) && mark === 0;
 }
 
 function isTime(time: unknown): time is number {
@@ -111,16 +169,19 @@ function isTime(time: unknown): time is number {
 }
 
 function parseEntry(list: readonly unknown[]): SavedEntry | null {
-  const [network, table, key, shown, owner, time] = list;
+  const [network, table, key, shown, owner, time, deadline] = list;
   if (typeof network !== 'string' || typeof table !== 'string' || typeof key !== 'string')
     return null;
   if (typeof owner !== 'string' || !isTime(time)) return null;
   const isNamed =
     isValidName('network', network) && isValidName('table', table) && isValidName('key', key);
-  const value = shown === null ? '' : readValue(shown);
-  if (!isNamed || !isWellFormed(owner) || value === null) return null;
+  const bytes = shown === null ? NO_BYTES : readValue(shown);
+  if (!isNamed || !isWellFormed(owner) || bytes === null) return null;
+  const expires = deadline !== undefined;
+  if (expires && !(isTime(deadline) && deadline <= MAX_DEADLINE)) return null;
+  const value = keepBytes(expires && shown !== null ? withDeadline(bytes, deadline) : bytes);
   return {
-    address: { network: spaceOf(network, 'network'), table, key },
+    address: { network: spaceOf(network, 'network', expires), table, key },
     version: { time, owner, isDeleted: shown === null, value },
   };
 }
@@ -143,14 +204,14 @@ export function valueText(bytes: Uint8Array): string | { readonly hex: string } 
   }
 }
 
-function readValue(shown: unknown): KeptBytes | null {
-  if (typeof shown === 'string') return keepBytes(utf8(shown));
+function readValue(shown: unknown): Uint8Array | null {
+  if (typeof shown === 'string') return utf8(shown);
   const { hex } = (shown ?? {}) as { hex?: unknown };
   if (typeof hex !== 'string' || !/^(?:[0-9a-f]{2})*$/.test(hex)) return null;
   const bytes = new Uint8Array(hex.length / 2);
   for (let i = 0; i < bytes.length; i += 1)
     bytes[i] = Number.parseInt(hex.slice(2 * i, 2 * i + 2), 16);
-  return keepBytes(bytes);
+  return bytes;
 }
 
 function checksumOf(text: string): string {
@@ -158,7 +219,6 @@ function checksumOf(text: string): string {
 }
 
 const VERSION_WORD = 'networkdb-tables';
-const VERSION = 1;
 const LABEL_WORD = 'cluster';
 const MAX_DAMAGED = 16;
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

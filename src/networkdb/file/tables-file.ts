@@ -1,13 +1,13 @@
-import type { FileStore, GossipError, Timer } from '../../runtime/index.ts';
+import type { FileLock, FileStore, Timer } from '../../runtime/index.ts';
 import { SliceScheduler, TransportError, utf8Length } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
 import type { StoredEntry } from '../store/entry.ts';
 import { placeKey } from '../store/map-keys.ts';
 import { isLasting } from '../store/spaces.ts';
-import { entryLine, logHead, LogReader, recordLine } from './tables-file-text.ts';
+import { logHead, LogReader, LogWriter } from './tables-file-text.ts';
 
 /*
- * Persists network-owned entries in case all members stop. Changes are appended within a second. At
+ * Persists network-owned entries in case all members stop. Changes are appended within a second. After
  * startup, and when the file reaches twice the size of its entries, a new file is written and replaces
  * the old one once complete. A power cut therefore loses only the latest changes, and startup undoes
  * manual changes to the file's encoding or permissions.
@@ -16,54 +16,167 @@ import { entryLine, logHead, LogReader, recordLine } from './tables-file-text.ts
  * newest write or delete wins, and no file can revive an entry that another has deleted. A record covers
  * older deletes (`forgotten-deletes.ts`).
  *
+ * Every write is one pass of `#save`:
+ *
+ *   confirm the lock ─▶ read the file, if another process has had it ─▶ rewrite it, or append the changes
+ *
+ * So during a deploy the second process waits, then takes over with everything that the first has saved.
+ *
  * A failure at startup is an error, because a service that configures a file relies on it. Later
- * failures are warnings: every member still has the entries in memory, and the write is retried.
+ * failures are warnings: every member still has the entries in memory, and the pass is repeated.
  */
 
 type Context = Uses<'clock' | 'forgotten' | 'replica' | 'store' | 'warn'>;
 
-type Failure = GossipError | null;
+/** Why a pass left changes unsaved. */
+type Obstacle = 'locked' | 'full' | Error;
 
 /** An append-only log of network-owned entries, with compaction. */
 export class TablesFile {
   readonly #state: Context;
   readonly #files: FileStore;
+  readonly #lock: FileLock | undefined;
   readonly #path: string;
   readonly #label: string;
   /** Not the node's own queue, because the last write comes after the tables have stopped. */
   readonly #slices: SliceScheduler;
   /** Unsaved changes, by `placeKey`. */
   readonly #changed = new Map<string, StoredEntry>();
-  /** Problems found while opening, reported after `start`. */
-  readonly #faults: (() => void)[] = [];
+  /** Warnings that wait for the end of a pass. During `open`, nobody listens yet. */
+  readonly #reports: (() => void)[] = [];
+  /** A damaged file, until it has been backed up. */
+  #damage: { readonly text: string; readonly lines: readonly number[] } | null = null;
   #bytes = 0;
-  #rewriteAbove = SPARE_BYTES;
-  /** The entries exceed the size limit. Nothing is written until they shrink. */
-  #isFull = false;
-  /** Whether a write is in progress. */
-  #isBusy = false;
-  #isStarted = false;
+  /** Negative until this process has written the whole file. */
+  #rewriteAbove = -1;
+  /** Whether the file may hold writes of another process that we lack. */
+  #isUnread = true;
+  /** Whether the file lacks more than `#changed`, so that only a rewrite will do. */
+  #isIncomplete = false;
+  #obstacle: Obstacle | null = null;
+  #phase: 'opening' | 'running' | 'closing' = 'opening';
+  #pass: Promise<void> | null = null;
   #timer: Timer | null = null;
-  /** Resolves `close` after the last write. Null while open. */
-  #closed: (() => void) | null = null;
 
   /** @param label - the label of the cluster; empty for none */
   constructor(state: Context, files: FileStore, path: string, label: Uint8Array) {
     this.#state = state;
     this.#files = files;
+    this.#lock = files.lock?.(path);
     this.#path = path;
     this.#label = new TextDecoder().decode(label);
     this.#slices = new SliceScheduler(state.clock);
   }
 
   /**
-   * Restores the entries, backs up a damaged file and rewrites it. If that fails, the file must at least
-   * be appendable.
+   * Restores the entries and checks that the file can be written. A usable file is left as it is until
+   * `start`, because the node may yet fail to start beside a running process that takes no lock.
    *
    * @throws GossipError with `ERR_FILE`
    */
   async open(): Promise<void> {
-    const { store, warn } = this.#state;
+    const isOurs = await this.#acquire();
+    await this.#read();
+    this.#isUnread = !isOurs;
+    this.#state.store.watchers.push({ stored: (entry) => this.#note(entry) });
+    if (isOurs) await this.#appendText('').catch(() => this.#rewrite());
+  }
+
+  /** Starts writing, and reports the problems found while opening. */
+  start(): void {
+    this.#phase = 'running';
+    this.#saveAfter(0);
+  }
+
+  /** Writes pending changes, or warns that it cannot, and frees the file. Never rejects. */
+  async close(): Promise<void> {
+    this.#phase = 'closing';
+    this.#timer?.cancel();
+    await this.#pass;
+    let obstacle = this.#hasUnsaved ? await this.#save() : null;
+    // A rewrite needs the folder and an append needs the file, so one may work where the other fails.
+    if (obstacle instanceof Error && !this.#isIncomplete) {
+      this.#isIncomplete = true;
+      obstacle = await this.#save();
+    }
+    this.#report();
+    if (obstacle !== null) this.#state.warn.tablesFileUnsaved(this.#path, reasonOf(obstacle));
+    const lock = this.#lock;
+    if (lock !== undefined) await new Promise<void>((done) => lock.release(done)).catch(() => null);
+  }
+
+  get #hasUnsaved(): boolean {
+    return this.#isIncomplete || this.#changed.size > 0;
+  }
+
+  #note(entry: StoredEntry): void {
+    if (!isLasting(entry.network) || this.#obstacle === 'full') return;
+    // Only the holder of the lock collects changes. Taking over rewrites the file anyway.
+    if (this.#obstacle === 'locked') this.#isIncomplete = true;
+    else this.#changed.set(placeKey(entry), entry);
+    this.#saveAfter(DELAY_MS);
+  }
+
+  #saveAfter(delayMs: number): void {
+    if (this.#phase !== 'running' || this.#pass !== null) return;
+    this.#timer ??= this.#state.clock.schedule(delayMs, () => {
+      this.#timer = null;
+      const wasLocked = this.#obstacle === 'locked';
+      this.#pass = this.#save().then((obstacle) => {
+        this.#pass = null;
+        if (this.#phase === 'running') this.#passEnded(obstacle, wasLocked);
+      });
+    });
+  }
+
+  #passEnded(obstacle: Obstacle | null, wasLocked: boolean): void {
+    const { warn } = this.#state;
+    this.#report();
+    if (obstacle === null) {
+      if (this.#hasUnsaved) this.#saveAfter(DELAY_MS);
+    } else if (obstacle === 'locked') {
+      if (!wasLocked) warn.tablesFileLocked(this.#path);
+      this.#saveAfter(LOCKED_MS);
+    } else if (obstacle === 'full') {
+      warn.tablesFileFull(this.#path, MAX_BYTES);
+      this.#saveAfter(FULL_MS);
+    } else {
+      warn.tablesFileNotWritten(this.#path, obstacle);
+      this.#saveAfter(RETRY_MS);
+    }
+  }
+
+  #report(): void {
+    for (const report of this.#reports.splice(0)) report();
+  }
+
+  /** One pass. Never rejects. */
+  async #save(): Promise<Obstacle | null> {
+    try {
+      if (!(await this.#acquire())) return (this.#obstacle = 'locked');
+      if (this.#isUnread) await this.#read();
+      this.#obstacle = null;
+      if (this.#isIncomplete) await this.#rewrite();
+      else if (this.#bytes > this.#rewriteAbove) await this.#compact();
+      if (this.#isIncomplete) return (this.#obstacle = 'full');
+      await this.#appendChanges();
+      return null;
+    } catch (error) {
+      return (this.#obstacle = error instanceof Error ? error : new Error(String(error)));
+    }
+  }
+
+  /** @returns whether this process may write */
+  async #acquire(): Promise<boolean> {
+    const lock = this.#lock;
+    if (lock === undefined) return true;
+    const outcome = await new Promise<string>((done) => lock.acquire(done));
+    if (outcome !== 'kept') this.#isUnread = true;
+    return outcome !== 'busy';
+  }
+
+  /** Merges the file into the store. */
+  async #read(): Promise<void> {
     const path = this.#path;
     const text = await new Promise<string>((resolve, reject) => {
       this.#files.read(
@@ -72,41 +185,16 @@ export class TablesFile {
         READING,
       );
     });
-    const isNew = logHead(this.#label).startsWith(text);
     const reader = new LogReader(this.#label);
-    if (!isNew) {
+    if (!logHead(this.#label).startsWith(text)) {
       await new Promise<void>((done, fail) =>
         this.#slices.run(this.#restore(reader, text, fail), done),
       );
     }
-    store.watchers.push({ stored: (entry) => this.#note(entry) });
-    let failure: Failure = null;
-    if (reader.damaged.length > 0) {
-      this.#faults.push(() => warn.tablesFileDamaged(path, reader.damaged, path + COPY));
-      failure = await new Promise<Failure>((done) => this.#files.write(path + COPY, text, done));
-    }
-    failure ??= await new Promise<Failure>((done) => this.#slices.run(this.#writeAll(done)));
-    if (failure === null) return;
-    if (isNew) throw failure;
-    const appendFailure = await new Promise<Failure>((done) => this.#files.append(path, '', done));
-    if (appendFailure !== null) throw appendFailure;
+    this.#isUnread = false;
     this.#bytes = utf8Length(text);
-    this.#faults.push(() => warn.tablesFileNotCompacted(path, failure));
-  }
-
-  /** Starts writing, and reports the problems found while opening. */
-  start(): void {
-    this.#isStarted = true;
-    if (this.#faults.length > 0 || this.#changed.size > 0 || this.#isFull) this.#writeLater(0);
-  }
-
-  /** Writes pending changes and stops. */
-  async close(): Promise<void> {
-    return new Promise((resolve) => {
-      this.#timer?.cancel();
-      this.#closed = resolve;
-      if (!this.#isBusy) this.#writeNext();
-    });
+    this.#rewriteAbove = -1;
+    this.#damage = reader.damaged.length > 0 ? { text, lines: reader.damaged } : null;
   }
 
   *#restore(
@@ -128,100 +216,91 @@ export class TablesFile {
     }
   }
 
-  #note(entry: StoredEntry): void {
-    if (!isLasting(entry.network) || this.#isFull || this.#closed !== null) return;
-    this.#changed.set(placeKey(entry), entry);
-    if (this.#isStarted && !this.#isBusy) this.#writeLater(DELAY_MS);
-  }
-
-  /** A closing file does not wait: it gives up. */
-  #writeLater(delayMs: number): void {
-    if (this.#closed !== null) return this.#closed();
-    this.#timer ??= this.#state.clock.schedule(delayMs, () => {
-      this.#timer = null;
-      for (const report of this.#faults.splice(0)) report();
-      this.#writeNext();
-    });
-  }
-
-  #writeNext(): void {
-    const isOpen = this.#closed === null;
-    if (isOpen && (this.#isFull || this.#bytes > this.#rewriteAbove)) this.#rewrite();
-    else if (this.#changed.size > 0) this.#append();
-    else this.#closed?.();
-  }
-
-  #append(): void {
-    const written: [string, StoredEntry][] = [];
-    // The leading newline ends any partial line left by a power cut or a full disk.
-    let text = '\n';
-    for (const change of this.#changed) {
-      if (text.length > BATCH_BYTES) break;
-      written.push(change);
-      text += `${entryLine(change[1])}\n`;
-    }
-    this.#isBusy = true;
-    this.#files.append(this.#path, text, (error) => {
-      this.#isBusy = false;
-      if (error !== null) {
-        this.#state.warn.tablesFileNotWritten(this.#path, error);
-        return this.#writeLater(RETRY_MS);
+  /** Appends the changes noted so far. Later ones wait for the next pass. */
+  async #appendChanges(): Promise<void> {
+    const changes = [...this.#changed];
+    for (let from = 0, to = 0; from < changes.length; from = to) {
+      const writer = new LogWriter();
+      while (to < changes.length && writer.bytes <= BATCH_BYTES) {
+        writer.addEntry((changes[to] as [string, StoredEntry])[1]);
+        to += 1;
       }
-      for (const [place, entry] of written) {
+      await this.#appendText(writer.asAppendix());
+      this.#bytes += writer.bytes;
+      for (const [place, entry] of changes.slice(from, to)) {
         if (this.#changed.get(place) === entry) this.#changed.delete(place);
       }
-      this.#bytes += utf8Length(text);
-      this.#writeNext();
-    });
-  }
-
-  #rewrite(): void {
-    this.#isBusy = true;
-    const steps = this.#writeAll((error) => {
-      this.#isBusy = false;
-      if (error !== null) {
-        this.#state.warn.tablesFileNotCompacted(this.#path, error);
-        this.#rewriteAbove = 2 * this.#bytes + SPARE_BYTES;
-      }
-      if (!this.#isFull) return this.#writeNext();
-      this.#state.warn.tablesFileFull(this.#path, MAX_BYTES);
-      this.#changed.clear();
-      this.#writeLater(FULL_MS);
-    });
-    this.#slices.run(steps);
-  }
-
-  /** Formats one entry per step, then replaces the file. Writes nothing if the entries exceed the size limit. */
-  *#writeAll(done: (error: Failure) => void): Generator<number, void> {
-    const { forgotten, store } = this.#state;
-    const lines = [logHead(this.#label)];
-    let bytes = 0;
-    this.#isFull = false;
-    for (const entry of store.lastingEntries()) {
-      const line = `${entryLine(entry)}\n`;
-      lines.push(line);
-      bytes += utf8Length(line);
-      this.#isFull = bytes > MAX_BYTES;
-      if (this.#isFull) {
-        done(null);
-        return;
-      }
-      yield line.length;
     }
-    for (const [space, record] of forgotten.records()) lines.push(`${recordLine(space, record)}\n`);
-    this.#files.write(this.#path, lines.join(''), (error) => {
-      if (error !== null) return done(error);
-      this.#bytes = bytes;
-      this.#rewriteAbove = 2 * bytes + SPARE_BYTES;
-      done(null);
+  }
+
+  async #appendText(text: string): Promise<void> {
+    return settled((done) => this.#files.append(this.#path, text, done));
+  }
+
+  /** A rewrite that only saves space. If it fails, appending goes on. */
+  async #compact(): Promise<void> {
+    await this.#rewrite().catch((error: unknown) => {
+      this.#reports.push(() => this.#state.warn.tablesFileNotCompacted(this.#path, error as Error));
+      this.#rewriteAbove = 2 * this.#bytes + SPARE_BYTES;
     });
   }
+
+  /** Replaces the file. If the entries exceed the size limit, only marks it as incomplete. */
+  async #rewrite(): Promise<void> {
+    await this.#backUpDamaged();
+    const covered = [...this.#changed];
+    const writer = new LogWriter();
+    await new Promise<void>((done) => this.#slices.run(this.#format(writer), done));
+    if (writer.bytes > MAX_BYTES) {
+      this.#changed.clear();
+      this.#isIncomplete = true;
+      return;
+    }
+    await settled((done) => this.#files.write(this.#path, writer.asFile(this.#label), done));
+    for (const [place, entry] of covered) {
+      if (this.#changed.get(place) === entry) this.#changed.delete(place);
+    }
+    this.#isIncomplete = false;
+    this.#bytes = writer.bytes;
+    this.#rewriteAbove = 2 * writer.bytes + SPARE_BYTES;
+  }
+
+  async #backUpDamaged(): Promise<void> {
+    const [damage, path] = [this.#damage, this.#path];
+    if (damage === null) return;
+    this.#reports.push(() => this.#state.warn.tablesFileDamaged(path, damage.lines, path + COPY));
+    await settled((done) => this.#files.write(path + COPY, damage.text, done));
+    this.#damage = null;
+  }
+
+  /** Formats one entry per step, until all are done or the size limit is passed. */
+  *#format(writer: LogWriter): Generator<number, void> {
+    const { forgotten, store } = this.#state;
+    // Taken with the entries: a later record would also cover entries that this file lacks.
+    const records = [...forgotten.records()];
+    for (const entry of store.lastingEntries()) {
+      yield writer.addEntry(entry);
+      if (writer.bytes > MAX_BYTES) return;
+    }
+    for (const [space, record] of records) writer.addRecord(space, record);
+  }
+}
+
+async function settled(begin: (done: (error: Error | null) => void) => void): Promise<void> {
+  return new Promise((resolve, reject) => begin((error) => (error ? reject(error) : resolve())));
+}
+
+function reasonOf(obstacle: Obstacle): string {
+  if (obstacle === 'locked') return 'another process is using it';
+  return obstacle === 'full' ? `it would be larger than ${MAX_BYTES} bytes` : obstacle.message;
 }
 
 /** Suffix for the backup of a damaged file. */
 const COPY = '.damaged';
 /** How long changes are batched. */
 const DELAY_MS = 500;
+/** Pauses before the next pass, by obstacle. */
+const LOCKED_MS = 500;
 const RETRY_MS = 5_000;
 const FULL_MS = 60_000;
 /** Approximate size of one append. */

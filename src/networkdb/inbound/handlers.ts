@@ -3,6 +3,7 @@ import { decodeNetworkEvent, encodeNetworkEvent, TableEventReader } from '../../
 import type { Address } from '../../runtime/index.ts';
 import { MAX_RESIDUAL_MS } from '../config.ts';
 import type { Uses } from '../context.ts';
+import { reportIfBlind } from '../corrections/blind-writes.ts';
 import type { Conflicts } from '../corrections/conflicts.ts';
 import { resolveCollision } from '../corrections/equal-times.ts';
 import type { OwnerNotices } from '../corrections/owner-notices.ts';
@@ -13,10 +14,11 @@ import type { ClusterGossip } from '../gossip/cluster-gossip.ts';
 import type { EventPath, TableGossip } from '../gossip/gossip.ts';
 import type { DropReason } from '../node-services.ts';
 import type { LamportClock } from '../store/clocks.ts';
+import { DEADLINE_BYTES } from '../store/deadlines.ts';
 import type { EntryVersion, StoredEntry } from '../store/entry.ts';
 import { compareVersions } from '../store/entry.ts';
 import { isValidName } from '../store/names.ts';
-import { isLasting, lastingExpiry, networkOf } from '../store/spaces.ts';
+import { isExpiring, isLasting, lastingExpiry, networkOf } from '../store/spaces.ts';
 import type { BulkSync } from '../sync/bulk-sync.ts';
 import type { TableComparison } from '../sync/compare/comparison.ts';
 import type { Writer } from '../writer.ts';
@@ -32,6 +34,7 @@ type Context = Uses<
   | 'countdown'
   | 'counters'
   | 'drop'
+  | 'expiry'
   | 'forgotten'
   | 'limits'
   | 'localName'
@@ -161,6 +164,7 @@ export function handleTableEvent(
   if (problem === 'value') {
     state.limits.reached('maxValueBytes', { node: owner });
     state.forgotten.drop(network);
+    parts.comparison.refused();
   }
   if (problem !== null) return state.drop(problem);
   if (!isPlausible(state, state.tableClock, event.time, owner)) return;
@@ -185,9 +189,9 @@ export function handleTableEvent(
 function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean {
   const { state } = parts;
   const { network, table, key, owner, time, isDeleted } = write;
-  const attachment = state.attachments.peer(owner, network);
+  const attachment = state.attachments.peer(owner, networkOf(network));
   if (attachment === undefined) {
-    parts.early.keep({ node: owner, network, inner: write.encoded() });
+    parts.early.keep({ node: owner, network: networkOf(network), inner: write.encoded() });
     handleUnknownOwner(state, parts.rewrites, write);
     return refuse(state, 'ownerUnknown');
   }
@@ -200,18 +204,19 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean 
     if (source.path === 'repair') parts.comparison.standsAbove(held);
     return refuse(state, 'stale');
   }
+  if (held === undefined && state.expiry.isOver(network, write)) return refuse(state, 'stale');
   const residualMs = residualOf(state, write);
   // An entry that expires within one reaper tick was already reaped here, or would change nothing.
   if (held === undefined && residualMs > 0 && residualMs <= state.options.reapPeriodMs) {
     return refuse(state, 'stale');
   }
   const expiresAt = residualMs === 0 ? 0 : state.countdown.after(residualMs);
-  if (!hasRoomForEntry(state, held, isDeleted, expiresAt)) return refuse(state, 'limit');
+  if (!hasRoomForEntry(state, held, isDeleted, expiresAt)) return refuseAtLimit(parts);
   // Only values from a bulk sync share pages: see `kept-pages.ts`.
   const version =
     source.path === 'bulk-sync' ? write : { time, owner, isDeleted, value: write.value };
   state.replica.write(write, version, expiresAt, 'remote', held ?? null);
-  countAccepted(state, source);
+  countAccepted(parts, source);
   // Relay an unknown delete only while it is young: it may have overtaken a create that peers hold (Go
   // waits for the next sync). An old one was already reaped here and would circulate forever.
   const isUnknownDelete = held === undefined && isDeleted;
@@ -221,12 +226,15 @@ function mergeOwned(parts: HandlerParts, write: Write, source: Source): boolean 
 /** Like `mergeOwned` for a network-owned entry. The writer may be any node, even a departed one or this one. */
 function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolean {
   const { state } = parts;
-  const { network, table, key, owner, time, isDeleted } = write;
-  const version = { time, owner, isDeleted, value: isDeleted ? '' : write.value };
+  const { network, table, key, owner, time, isDeleted, seenBefore } = write;
+  const version = { time, owner, isDeleted, value: isDeleted ? '' : write.value, seenBefore };
   const held = state.store.get(network, table, key);
   const order = rank(parts, write, version, held);
   if (order === 0) acknowledge(parts, write, source);
+  else if (held !== undefined && order > 0) reportIfBlind(state, write, version, held);
+  else if (held !== undefined) reportIfBlind(state, write, held, version);
   if (order <= 0) return refuse(state, 'stale');
+  if (held === undefined && state.expiry.isOver(network, version)) return refuse(state, 'stale');
   if (held === undefined && state.forgotten.isForgotten(network, time)) {
     if (isDeleted) return refuse(state, 'stale');
     // The sender was offline when the entry was deleted.
@@ -238,10 +246,10 @@ function mergeLasting(parts: HandlerParts, write: Write, source: Source): boolea
   const expiresAt = isDeleted ? lastingExpiry(time) : 0;
   if (!hasRoomForEntry(state, held, isDeleted, expiresAt)) {
     state.forgotten.drop(network);
-    return refuse(state, 'limit');
+    return refuseAtLimit(parts);
   }
   state.replica.write(write, version, expiresAt, 'remote', held ?? null);
-  countAccepted(state, source);
+  countAccepted(parts, source);
   return true;
 }
 
@@ -250,9 +258,14 @@ function refuse(state: Context, reason: DropReason): false {
   return false;
 }
 
-function countAccepted({ counters }: Context, { path }: Source): void {
-  counters.add('tables.accepted');
-  if (path === 'repair') counters.add('tables.comparisons.fetched');
+function refuseAtLimit({ comparison, state }: HandlerParts): false {
+  comparison.refused();
+  return refuse(state, 'limit');
+}
+
+function countAccepted({ comparison, state }: HandlerParts, { path }: Source): void {
+  state.counters.add('tables.accepted');
+  if (path === 'repair') comparison.fetched();
 }
 
 /** A packet with a write that we hold shows that its sender needs no retransmission. */
@@ -299,6 +312,8 @@ function problemOf(event: TableEventReader, maxValueBytes: number): DropReason |
   if (event.kind === 'invalid') return 'kind';
   if (!isValidName('network', networkOf(event.network))) return 'name';
   if (!isValidName('table', event.table) || !isValidName('key', event.key)) return 'name';
+  if (isExpiring(event.network) && !event.isDeleted && event.valueBytes < DEADLINE_BYTES)
+    return 'malformed';
   return event.valueBytes > maxValueBytes ? 'value' : null;
 }
 
@@ -331,7 +346,7 @@ function hasRoomForEntry(
 ): boolean {
   const { maxEntries, maxTombstones } = options.limits;
   if (!isDeleted) {
-    if ((held !== undefined && !held.isDeleted) || store.occupied < maxEntries) return true;
+    if (held?.isLive === true || store.occupied < maxEntries) return true;
     limits.reached('maxEntries');
     return false;
   }

@@ -45,6 +45,8 @@ export const FEATURE = {
   comparison: 32,
   /** Changes entries and forgets members for operators, and reports checksums and events. */
   operations: 2048,
+  /** Repeats the number of a bulk sync request in its answer. */
+  numberedSync: 128,
   /** Holds entries that expire: see `spaces.ts`. */
   expiringTables: 256,
   /** Accepts links, and uses them for channels and services. */

@@ -4,10 +4,14 @@ import type { Uses } from '../context.ts';
 import type { TableCodec } from '../values/codecs.ts';
 import { decodeValue, encodeValue } from '../values/codecs.ts';
 import { Watch } from '../watch/watch.ts';
-import type { PresenceEntry, Roster, Slot } from './roster.ts';
+import type { PresenceEntry, Slot } from './roster.ts';
 import type { Topic, Tracked } from './topic.ts';
+import { stateOf } from './topic.ts';
 
 type Context = Uses<'clock' | 'counters'>;
+
+/** Runs an action on a topic, which exists only while it is in use. */
+type WithTopic = <R>(action: (topic: Topic) => R) => R;
 
 /** Options of `network.presence`. */
 export interface PresenceOptions {
@@ -36,15 +40,15 @@ export interface PresenceChanges<T> {
  */
 export class Presence<T> {
   readonly #state: Context;
-  readonly #topic: Topic;
+  readonly #withTopic: WithTopic;
   readonly #codec: TableCodec<T>;
-  readonly #read = new WeakMap<PresenceEntry<Uint8Array>, PresenceEntry<T> | null>();
+  readonly #encode = (state: T): Uint8Array => encodeState(this.#codec, state);
 
   /** @throws StateError `ERR_ARGUMENT_INVALID` */
-  constructor(state: Context, topic: Topic, codec: TableCodec<T>) {
+  constructor(state: Context, withTopic: WithTopic, codec: TableCodec<T>) {
     checkArgument('presence', 'codec', codec, CODEC);
     this.#state = state;
-    this.#topic = topic;
+    this.#withTopic = withTopic;
     this.#codec = codec;
   }
 
@@ -60,7 +64,7 @@ export class Presence<T> {
         id,
       });
     }
-    return this.#topic.track(id, state, (next) => encodeState(this.#codec, next));
+    return this.#withTopic((topic) => topic.track(id, state, this.#encode));
   }
 
   /**
@@ -71,9 +75,18 @@ export class Presence<T> {
    */
   entries(options: { readonly id?: string | undefined } = {}): readonly PresenceEntry<T>[] {
     checkFields('entries', options, ['id']);
-    this.#topic.assertOpen();
-    const slots = [...this.#topic.roster.slots(options.id)];
+    const slots = this.#withTopic(({ roster }) => [...roster.slots(options.id)]);
     return slots.map((slot) => this.#entry(slot)).filter((entry) => entry !== null);
+  }
+
+  /**
+   * Counts all entries, or those of one id, in constant time. Decodes nothing, so it includes unreadable states.
+   *
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`, `ERR_CLOSED`
+   */
+  count(options: { readonly id?: string | undefined } = {}): number {
+    checkFields('count', options, ['id']);
+    return this.#withTopic(({ roster }) => roster.count(options.id));
   }
 
   /**
@@ -85,23 +98,23 @@ export class Presence<T> {
   watch(options: { readonly signal?: AbortSignal | undefined } = {}): Watch<PresenceChanges<T>> {
     checkWait(options);
     checkFields('presence', options, ['signal']);
-    this.#topic.assertOpen();
-    const feed = new PresenceFeed(this.#topic.roster, (slot) => this.#entry(slot));
+    const feed = this.#withTopic((topic) => new PresenceFeed(topic, (slot) => this.#entry(slot)));
     return new Watch(feed, options.signal, this.#state.clock);
   }
 
-  #entry({ present }: Slot): PresenceEntry<T> | null {
-    if (present === null) return null;
-    const known = this.#read.get(present);
-    if (known !== undefined) return known;
-    let entry: PresenceEntry<T> | null = null;
+  #entry(slot: Slot): PresenceEntry<T> | null {
+    const { id, entry, status } = slot;
+    if (status === 'gone') return null;
+    if (slot.decodedBy === this.#codec) return slot.decoded as PresenceEntry<T> | null;
+    let decoded: PresenceEntry<T> | null = null;
     try {
-      entry = Object.freeze({ ...present, state: decodeValue(this.#codec, present.state) });
+      const state = decodeValue(this.#codec, stateOf(entry));
+      decoded = Object.freeze({ id, state, status, member: entry.owner, time: entry.time });
     } catch {
       this.#state.counters.add('tables.unreadable');
     }
-    this.#read.set(present, entry);
-    return entry;
+    slot.decodedBy = this.#codec;
+    return (slot.decoded = decoded);
   }
 }
 
@@ -110,14 +123,20 @@ class PresenceFeed<T> extends Feed<PresenceChanges<T>> {
   readonly #read: (slot: Slot) => PresenceEntry<T> | null;
   readonly #reported = new Map<Slot, PresenceEntry<T>>();
   readonly #changed: Set<Slot>;
+  /** Kept between calls: a new iterator would step over every slot that was deleted from the set. */
+  #cursor: Iterator<Slot, undefined> | null = null;
   #next = noChanges<T>();
 
-  constructor(roster: Roster, read: (slot: Slot) => PresenceEntry<T> | null) {
+  constructor(topic: Topic, read: (slot: Slot) => PresenceEntry<T> | null) {
     super();
+    const { roster } = topic;
     this.#read = read;
     this.#changed = new Set(roster.slots());
     roster.readers.add(this);
-    this.onEnd = () => roster.readers.delete(this);
+    this.onEnd = () => {
+      roster.readers.delete(this);
+      topic.stopIfUnused();
+    };
   }
 
   get bufferedCount(): number {
@@ -126,15 +145,16 @@ class PresenceFeed<T> extends Feed<PresenceChanges<T>> {
 
   changed(slot: Slot): void {
     // An entry that came and went unread leaves nothing behind, however long the reader pauses.
-    if (slot.present === null && !this.#reported.has(slot)) this.#changed.delete(slot);
+    if (slot.status === 'gone' && !this.#reported.has(slot)) this.#changed.delete(slot);
     else this.#changed.add(slot);
     this.onReadable();
   }
 
   /** Handles one slot per call, so that the watch can yield in between. */
   take(): PresenceChanges<T> | typeof SKIPPED | null {
-    const [slot] = this.#changed;
+    const slot = (this.#cursor ??= this.#changed.values()).next().value;
     if (slot !== undefined) this.#note(slot);
+    if (slot === undefined || this.#changed.size === 0) this.#cursor = null;
     const { joins, updates, leaves } = this.#next;
     const count = joins.length + updates.length + leaves.length;
     if (this.#changed.size > 0 && count < MAX_CHANGES) return SKIPPED;
@@ -147,6 +167,7 @@ class PresenceFeed<T> extends Feed<PresenceChanges<T>> {
   clear(): void {
     this.#changed.clear();
     this.#reported.clear();
+    this.#cursor = null;
   }
 
   #note(slot: Slot): void {
@@ -156,11 +177,15 @@ class PresenceFeed<T> extends Feed<PresenceChanges<T>> {
     if (present === null) {
       this.#reported.delete(slot);
       if (reported !== undefined) this.#next.leaves.push(reported);
-    } else if (reported !== present) {
+    } else if (!isSame(reported, present)) {
       this.#reported.set(slot, present);
       (reported === undefined ? this.#next.joins : this.#next.updates).push(present);
     }
   }
+}
+
+function isSame<T>(one: PresenceEntry<T> | undefined, other: PresenceEntry<T>): boolean {
+  return one?.time === other.time && one.member === other.member && one.status === other.status;
 }
 
 function noChanges<T>(): Record<keyof PresenceChanges<T>, PresenceEntry<T>[]> {

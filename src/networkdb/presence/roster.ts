@@ -1,5 +1,6 @@
 import type { Clock } from '../../runtime/index.ts';
 import { ExpiringSet } from '../../runtime/index.ts';
+import type { StoredEntry } from '../store/entry.ts';
 
 /*
  * The life cycle of an entry:
@@ -26,9 +27,13 @@ export interface PresenceEntry<T> {
 
 /** Identifies an entry from its join to its leave. */
 export interface Slot {
-  key: string;
-  /** Null once it has left. */
-  present: PresenceEntry<Uint8Array> | null;
+  readonly id: string;
+  /** The last write. */
+  entry: StoredEntry;
+  status: PresenceEntry<unknown>['status'] | 'gone';
+  /** The codec that has decoded the present state, and the result: null if it is unreadable. */
+  decodedBy: object | null;
+  decoded: PresenceEntry<unknown> | null;
 }
 
 /** Receives the slots that changed. */
@@ -41,50 +46,68 @@ export interface RosterReader {
 export class Roster {
   readonly readers: Set<RosterReader> = new Set();
   readonly #byKey = new Map<string, Slot>();
-  readonly #byId = new Map<string, Set<Slot>>();
+  /** Most ids have one slot, and a set would be larger than it. */
+  readonly #byId = new Map<string, Slot | Set<Slot>>();
   readonly #unknown: ExpiringSet<Slot>;
 
-  constructor(clock: Clock, graceMs: number) {
-    this.#unknown = new ExpiringSet(clock, graceMs, ({ key }) => this.ended(key));
+  /** @param onExpired - called when a grace period has ended */
+  constructor(clock: Clock, graceMs: number, onExpired: () => void) {
+    this.#unknown = new ExpiringSet(clock, graceMs, ({ entry }) => {
+      this.ended(entry.key);
+      onExpired();
+    });
+  }
+
+  /** The number of all entries, or of those of one id. */
+  count(id?: string): number {
+    if (id === undefined) return this.#byKey.size;
+    const group = this.#byId.get(id);
+    return group instanceof Set ? group.size : group === undefined ? 0 : 1;
+  }
+
+  isUp(key: string): boolean {
+    return this.#byKey.get(key)?.status === 'up';
   }
 
   /** Yields the slots of all entries, or those of one id. */
   *slots(id?: string): Generator<Slot, void> {
-    if (id !== undefined) yield* this.#byId.get(id) ?? [];
-    else for (const group of this.#byId.values()) yield* group;
+    for (const group of id === undefined ? this.#byId.values() : [this.#byId.get(id)]) {
+      if (group instanceof Set) yield* group;
+      else if (group !== undefined) yield group;
+    }
   }
 
   /** Adds or updates the entry of a key. */
-  up(key: string, present: PresenceEntry<Uint8Array>): void {
-    const { id, member, time } = present;
-    const slot = this.#byKey.get(key) ?? this.#unknownSlot(id) ?? { key, present: null };
-    const previous = slot.present;
-    if (previous?.time === time && previous.status === 'up' && previous.member === member) return;
-    if (previous === null) this.#byId.set(id, (this.#byId.get(id) ?? new Set()).add(slot));
-    if (this.#unknown.items.delete(slot)) this.#byKey.delete(slot.key);
-    slot.key = key;
-    this.#byKey.set(key, slot);
-    this.#set(slot, present);
+  up(id: string, entry: StoredEntry): void {
+    const slot = this.#byKey.get(entry.key) ?? this.#unknownSlot(id) ?? this.#add(id, entry);
+    if (slot.entry === entry && slot.status === 'up') return;
+    if (slot.status === 'unknown') {
+      this.#unknown.items.delete(slot);
+      this.#byKey.delete(slot.entry.key);
+    }
+    if (slot.status !== 'up') this.#byKey.set(entry.key, slot);
+    slot.entry = entry;
+    this.#set(slot, 'up');
   }
 
   /** Removes the entry of a key. */
   ended(key: string): void {
     const slot = this.#byKey.get(key);
-    if (!slot?.present) return;
-    const group = this.#byId.get(slot.present.id);
-    group?.delete(slot);
-    if (group?.size === 0) this.#byId.delete(slot.present.id);
+    if (slot === undefined) return;
+    const group = this.#byId.get(slot.id);
+    if (group instanceof Set && group.size > 1) group.delete(slot);
+    else this.#byId.delete(slot.id);
     this.#byKey.delete(key);
     this.#unknown.items.delete(slot);
-    this.#set(slot, null);
+    this.#set(slot, 'gone');
   }
 
   /** Marks an entry as unknown because its process is gone. */
   lost(key: string): void {
     const slot = this.#byKey.get(key);
-    if (slot?.present?.status !== 'up') return;
+    if (slot?.status !== 'up') return;
     this.#unknown.add(slot);
-    this.#set(slot, { ...slot.present, status: 'unknown' });
+    this.#set(slot, 'unknown');
   }
 
   /** Stops the expiry timer and ends the watches. */
@@ -93,14 +116,23 @@ export class Roster {
     for (const reader of this.readers) reader.end();
   }
 
+  #add(id: string, entry: StoredEntry): Slot {
+    const slot: Slot = { id, entry, status: 'gone', decodedBy: null, decoded: null };
+    const group = this.#byId.get(id);
+    if (group instanceof Set) group.add(slot);
+    else this.#byId.set(id, group === undefined ? slot : new Set([group, slot]));
+    return slot;
+  }
+
   #unknownSlot(id: string): Slot | undefined {
     if (this.#unknown.items.size === 0) return undefined;
-    for (const slot of this.slots(id)) if (slot.present?.status === 'unknown') return slot;
+    for (const slot of this.slots(id)) if (slot.status === 'unknown') return slot;
     return undefined;
   }
 
-  #set(slot: Slot, present: Slot['present']): void {
-    slot.present = present;
+  #set(slot: Slot, status: Slot['status']): void {
+    slot.status = status;
+    slot.decodedBy = slot.decoded = null;
     for (const reader of this.readers) reader.changed(slot);
   }
 }

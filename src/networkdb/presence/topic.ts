@@ -1,7 +1,8 @@
-import { concatBytes, NO_BYTES } from '../../codec/index.ts';
-import { ExpiringSet, SLICE_ITEMS, StateError } from '../../runtime/index.ts';
+import { bytesOf, NO_BYTES } from '../../codec/index.ts';
+import { ExpiringSet, StateError } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
-import type { Table } from '../tables/table.ts';
+import type { StoredEntry } from '../store/entry.ts';
+import type { Writer } from '../writer.ts';
 import { Roster } from './roster.ts';
 
 /*
@@ -11,7 +12,11 @@ import { Roster } from './roster.ts';
  * leave, `end` first writes an empty value and deletes the key later.
  */
 
-type Context = Uses<'attachments' | 'clock' | 'life' | 'localName'>;
+/** What a topic uses of its node. */
+export interface TopicParts {
+  readonly state: Uses<'clock' | 'life' | 'localName' | 'store' | 'watches'>;
+  readonly writer: Writer;
+}
 
 /** An entry that this member tracks. */
 export interface Tracked<T> {
@@ -25,126 +30,137 @@ export interface Tracked<T> {
   end(): void;
 }
 
+/** Where a topic is stored, and how it behaves. */
+export interface TopicOptions {
+  readonly network: string;
+  readonly table: string;
+  readonly graceMs: number;
+  /** Called when nothing is left of the topic. It has stopped then. */
+  readonly onUnused: () => void;
+}
+
 /** Keeps the roster of one topic in sync with its table. */
 export class Topic {
-  readonly graceMs: number;
   readonly roster: Roster;
-  readonly #table: Table<Uint8Array>;
-  readonly #state: Context;
-  readonly #network: string;
-  /** Numbers in use by this member, by id. */
-  readonly #own = new Map<string, Set<number>>();
+  /** The number of the last change that the table had when the roster was built from it. */
+  readonly builtAfter: number;
+  readonly #parts: TopicParts;
+  readonly #options: TopicOptions;
   /** Ended keys that wait to be deleted. */
   readonly #ended: ExpiringSet<string>;
-  readonly #leaving = new AbortController();
+  #trackedCount = 0;
+  #isStopped = false;
 
-  constructor(state: Context, network: string, table: Table<Uint8Array>, graceMs: number) {
-    this.graceMs = graceMs;
-    this.roster = new Roster(state.clock, graceMs);
-    this.#table = table;
-    this.#state = state;
-    this.#network = network;
-    this.#ended = new ExpiringSet(state.clock, graceMs, (key) => {
-      if (this.#isWritable && table.has(key)) table.delete(key);
+  constructor(parts: TopicParts, options: TopicOptions) {
+    const { network, table, graceMs } = options;
+    const { clock, store } = parts.state;
+    this.builtAfter = parts.state.watches.sequence;
+    this.#parts = parts;
+    this.#options = options;
+    this.roster = new Roster(clock, graceMs, () => this.stopIfUnused());
+    this.#ended = new ExpiringSet(clock, graceMs, (key) => {
+      if (this.#isWritable) parts.writer.delete({ network, table, key }, 'any', true);
+      this.stopIfUnused();
     });
-    for (const { key } of table.entries()) this.#refresh(key);
-    void this.#follow();
+    const frozen = store.frozen(network, table);
+    for (const entry of frozen?.entries.range() ?? []) {
+      if (frozen?.wasVisible(entry) === true) this.apply(entry);
+    }
   }
 
   /** Once the node has left or closed, its entries are already gone. */
   get #isWritable(): boolean {
-    const { attachments, life } = this.#state;
-    const { death, hasLeft, isClosed } = life;
-    if (hasLeft || isClosed || death !== null) return false;
-    return attachments.joined(this.#network) !== undefined;
+    const { death, hasLeft, isClosed } = this.#parts.state.life;
+    return !this.#isStopped && !hasLeft && !isClosed && death === null;
   }
 
   /** Writes a new entry. @throws the errors of `Table.set` */
   track<T>(id: string, first: T, encode: (state: T) => Uint8Array): Tracked<T> {
-    this.assertOpen();
-    const numbers = this.#own.get(id) ?? new Set();
-    let number = numbers.size;
-    while (numbers.has(number)) number += 1;
-    const key = JSON.stringify([id, number, this.#state.localName]);
+    const key = this.#freeKey(id);
     let isEnded = false;
     const update = (state: T): void => {
-      if (!isEnded) return this.#write(key, concatBytes([Uint8Array.of(FORMAT), encode(state)]));
+      if (!isEnded) return this.#write(key, valueOf(encode(state)));
       const text = `presence: ${JSON.stringify(id)} has ended; track it again`;
       throw new StateError('ERR_ENTRY_NOT_FOUND', text, { id });
     };
     const end = (): void => {
       if (isEnded) return;
       isEnded = true;
-      numbers.delete(number);
-      if (numbers.size === 0) this.#own.delete(id);
       if (!this.#isWritable) return;
+      this.#trackedCount -= 1;
+      this.#ended.items.delete(key);
+      this.#ended.add(key);
       this.#write(key, NO_BYTES);
-      if (!this.#leaving.signal.aborted) this.#ended.add(key);
     };
     update(first);
     this.#ended.items.delete(key);
-    this.#own.set(id, numbers.add(number));
+    this.#trackedCount += 1;
     return { update, end };
   }
 
-  /** Called when this member leaves the network. */
-  leave(): void {
-    this.#leaving.abort(new StateError('ERR_NETWORK_NOT_JOINED', 'this node has left the network'));
-    this.roster.stop();
+  /** Reads a key's current entry, so reordered or merged changes do not matter. */
+  refresh(key: string): void {
+    const { network, table } = this.#options;
+    const entry = this.#parts.state.store.visible(network, table, key);
+    if (entry === undefined) this.roster.lost(key);
+    else this.apply(entry);
   }
 
-  /** @throws StateError with `ERR_CLOSED` or `ERR_NETWORK_NOT_JOINED` */
-  assertOpen(): void {
-    this.#leaving.signal.throwIfAborted();
-    this.#state.life.assertOpen();
+  /** Puts a visible entry on the roster, or takes it off if it has ended. Ignores a malformed one. */
+  apply(entry: StoredEntry): void {
+    const { key, value } = entry;
+    if (value.length === 0) return this.roster.ended(key);
+    const format = typeof value === 'string' ? value.charCodeAt(0) : value[0];
+    const id = format === FORMAT ? idOf(key) : null;
+    if (id !== null) this.roster.up(id, entry);
   }
 
-  #write(key: string, value: Uint8Array): void {
-    this.#table.set(key, value);
-    this.#refresh(key);
+  /** Ends the topic if it has no entries, readers or pending deletes. */
+  stopIfUnused(): void {
+    const uses = this.roster.count() + this.roster.readers.size + this.#ended.items.size;
+    if (uses + this.#trackedCount > 0 || this.#isStopped) return;
+    this.stop();
+    this.#options.onUnused();
   }
 
-  /** Reads the key's current value, so reordered or merged changes do not matter. */
-  #refresh(key: string): void {
-    const id = idOf(key);
-    if (id === null) return;
-    const entry = this.#table.get(key, { detail: true });
-    if (entry === undefined) return this.roster.lost(key);
-    const { owner: member, value, time } = entry;
-    const state = value.subarray(1);
-    if (value.length === 0) this.roster.ended(key);
-    else if (value[0] === FORMAT) this.roster.up(key, { id, state, status: 'up', member, time });
-  }
-
-  async #follow(): Promise<void> {
-    try {
-      const { signal } = this.#leaving;
-      const batch = { ms: 0 };
-      const changes = this.#table.watch({ local: true, overflow: 'resync', batch, signal });
-      for await (const group of changes) {
-        for (const change of group) {
-          if (change.kind === 'resync') await this.#refreshAll();
-          else this.#refresh(change.key);
-        }
-      }
-    } catch {
-      // The node has closed or left the network.
-    }
+  /** Stops the timers and ends the watches. */
+  stop(): void {
+    this.#isStopped = true;
     this.roster.stop();
     this.#ended.stop();
   }
 
-  async #refreshAll(): Promise<void> {
-    for (const [at, { key }] of [...this.roster.slots()].entries()) {
-      this.#refresh(key);
-      if ((at + 1) % SLICE_ITEMS > 0) continue;
-      await new Promise<void>((resolve) => this.#state.clock.afterPendingInput(resolve));
+  #freeKey(id: string): string {
+    for (let number = this.roster.count(id); ; number += 1) {
+      const key = JSON.stringify([id, number, this.#parts.state.localName]);
+      if (!this.roster.isUp(key)) return key;
     }
   }
+
+  #write(key: string, value: Uint8Array): void {
+    const { network, table } = this.#options;
+    this.#parts.writer.set({ network, table, key }, value);
+    // The change reaches the roster by itself, but may be queued behind a large one.
+    this.refresh(key);
+  }
+}
+
+/** Copies the state out of an entry that is on a roster. */
+export function stateOf({ value }: StoredEntry): Uint8Array {
+  return bytesOf(typeof value === 'string' ? value.slice(1) : value.subarray(1));
+}
+
+function valueOf(state: Uint8Array): Uint8Array {
+  const value = new Uint8Array(1 + state.length);
+  value[0] = FORMAT;
+  value.set(state, 1);
+  return value;
 }
 
 /** Returns the id in a key, or null if the key is malformed. */
 function idOf(key: string): string | null {
+  const plain = PLAIN_ID.exec(key)?.[1];
+  if (plain !== undefined) return plain;
   try {
     const [id] = JSON.parse(key) as unknown[];
     return typeof id === 'string' ? id : null;
@@ -152,6 +168,9 @@ function idOf(key: string): string | null {
     return null;
   }
 }
+
+/** Most ids need no escapes, and so no JSON parser. */
+const PLAIN_ID = /^\["([^"\\]*)",/;
 
 /** First byte of a value; the state follows. */
 const FORMAT = 1;

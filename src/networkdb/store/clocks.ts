@@ -7,10 +7,10 @@ import { StateError } from '../../runtime/index.ts';
  * now beats every write seen. Times above 2^53 - 1 are always rejected. After its first exchange with a
  * peer the clock is settled, and also rejects times that are implausibly far ahead.
  *
- * A fully restarted cluster remembers nothing. If its clocks started at 0, replayed packets from before
- * the restart would beat all new writes. So a clock starts at the current date, in milliseconds since 2020.
- * That exceeds every time of an earlier cluster that averaged under 1,000 writes a second. After that the
- * clock counts only events, so wall-clock jumps have no effect.
+ * The table clock never falls behind the date, counted in milliseconds since 2020, and both clocks start
+ * there. So a restarted cluster, which remembers nothing, is not beaten by replayed packets, and of two
+ * writes that know nothing of each other the later one usually wins. A clock still runs ahead of the date
+ * above 1,000 events a second, or after meeting a wrong date: `stamps.ts` keeps that out of lasting tables.
  */
 
 /** 1 January 2020. Members whose clocks start at 0 would reject milliseconds since 1970 as a jump. */
@@ -19,7 +19,7 @@ const DATE_ORIGIN_MS = 1_577_836_800_000;
 /** A later date (after 2051) is treated as wrong. Members whose clocks start at 0 would reject its writes. */
 const LATEST_START = 10 ** 12;
 
-/** A node's initial Lamport time. 0 if the date is unknown or implausible, until peers advance it. */
+/** The date as a Lamport time. 0 if it is unknown or implausible. */
 export function startOfClocks(clock: Pick<Clock, 'wallTime'>): number {
   const time = Math.floor((clock.wallTime?.() ?? 0) - DATE_ORIGIN_MS);
   return time > 0 && time <= LATEST_START ? time : 0;
@@ -44,10 +44,15 @@ export type TimeVerdict = 'ok' | 'unsafe' | 'jump';
 export class LamportClock {
   #time: number;
   #isSettled = false;
+  readonly #floor: (() => number) | undefined;
 
-  /** @param start - time before the first event, from {@link startOfClocks} */
-  constructor(start = 0) {
+  /**
+   * @param start - time before the first event
+   * @param floor - returns the least time for an event that happens now
+   */
+  constructor(start = 0, floor?: () => number) {
     this.#time = start;
+    this.#floor = floor;
   }
 
   /** The current time. */
@@ -72,7 +77,7 @@ export class LamportClock {
         time: this.#time,
       });
     }
-    this.#time += 1;
+    this.#time = Math.max(this.#time + 1, this.#floor?.() ?? 0);
     return this.#time;
   }
 

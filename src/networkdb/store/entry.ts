@@ -1,5 +1,6 @@
 import type { BytePlace, KeptBytes } from '../../codec/index.ts';
 import { compareKept } from '../../codec/index.ts';
+import { deadlineOf } from './deadlines.ts';
 import type { Page, Paged } from './entry-pages.ts';
 import { EntryPages } from './entry-pages.ts';
 import type { Sum } from './sums.ts';
@@ -23,6 +24,8 @@ export interface EntryVersion {
   /** True for a tombstone, which keeps the last value. */
   readonly isDeleted: boolean;
   readonly value: KeptBytes;
+  /** Above 0 for a blind write: it was made knowing only the key's writes before this time. See `blind-writes.ts`. */
+  readonly seenBefore?: number;
 }
 
 /** A write to be stored. */
@@ -130,6 +133,20 @@ export class StoredEntry implements EntryVersion, EntryAddress, Paged {
     return false;
   }
 
+  /** Whether it is neither deleted nor expired. */
+  get isLive(): boolean {
+    return true;
+  }
+
+  /** The date at which an entry of an expiring table ends, in milliseconds since 1970, or else undefined. */
+  get deadline(): number | undefined {
+    return undefined;
+  }
+
+  get seenBefore(): number {
+    return 0;
+  }
+
   get isCounted(): boolean {
     return true;
   }
@@ -155,7 +172,32 @@ export class OrphanEntry extends StoredEntry {
   override get expiresAt(): number {
     const { state, failureCount } = this.group;
     const isSameFailure = state === 'hidden' && failureCount === this.#failureCount;
-    return isSameFailure ? this.#expiresAt : super.expiresAt;
+    return isSameFailure && this.#expiresAt > 0 ? this.#expiresAt : super.expiresAt;
+  }
+}
+
+/** A live entry of an expiring table. It need not be an orphan: its reaper time is 0 then. */
+export class TimedEntry extends OrphanEntry {
+  /** Its position in the store's {@link DeadlineQueue}. */
+  index = -1;
+  readonly #deadline = deadlineOf(this.value);
+
+  override get deadline(): number {
+    return this.#deadline;
+  }
+}
+
+/** A live entry from a blind write. */
+export class BlindEntry extends StoredEntry {
+  readonly #seenBefore: number;
+
+  constructor(...entry: EntryArguments) {
+    super(...entry);
+    this.#seenBefore = entry[2].seenBefore ?? 0;
+  }
+
+  override get seenBefore(): number {
+    return this.#seenBefore;
   }
 }
 
@@ -175,6 +217,10 @@ export class Tombstone extends StoredEntry {
     return true;
   }
 
+  override get isLive(): boolean {
+    return false;
+  }
+
   override get isCounted(): boolean {
     return this.#isCounted;
   }
@@ -185,6 +231,30 @@ export class Tombstone extends StoredEntry {
 
   leaveSums(): void {
     this.#isCounted = false;
+  }
+}
+
+/** A tombstone from a blind write. */
+export class BlindTombstone extends Tombstone {
+  readonly #seenBefore: number;
+
+  constructor(expiresAt: number, ...entry: EntryArguments) {
+    super(expiresAt, ...entry);
+    this.#seenBefore = entry[2].seenBefore ?? 0;
+  }
+
+  override get seenBefore(): number {
+    return this.#seenBefore;
+  }
+}
+
+/**
+ * An entry past its deadline. Readers and the reaper treat it as a tombstone. Between members it remains the
+ * write that it was, with the same hash, so they agree even if their clocks do not.
+ */
+export class LapsedEntry extends Tombstone {
+  override get isDeleted(): boolean {
+    return false;
   }
 }
 
@@ -207,23 +277,8 @@ export function compareVersions(a: EntryVersion, b: EntryVersion): number {
 
 /** Whether readers and watchers see the entry. */
 export function isVisible(entry: StoredEntry | undefined): entry is StoredEntry {
-  return entry !== undefined && !entry.isDeleted && entry.group.state === 'present';
+  return entry !== undefined && entry.isLive && entry.group.state === 'present';
 }
-
-/*
- * The file format for network-owned entries:
- *
- *   networkdb-tables 1                                             version of the format
- *   cluster "prod"                                                 label of the cluster, if it has one
- *   5f3a1c20 ["prod","flags","dark-mode","true","api-1",2012345]   checksum, network, table, key, value, writer, time
- *   9a02bb11 ["prod","flags","old",null,"api-2",2012399]           a deleted entry
- *   0c5e77d2 ["prod",1500000]                                      a record, see `forgotten-deletes.ts`
- *
- * Binary values are written as {"hex":"00ff"}. `#` starts a comment. The usual version order picks a
- * key's newest write, regardless of line order. Incomplete lines and lines with a bad checksum are
- * skipped, so truncation or corruption loses only the affected lines. A record follows all the entries
- * that it covers, and is ignored in a damaged file.
- */
 
 /** An entry read from the file. */
 export interface SavedEntry {

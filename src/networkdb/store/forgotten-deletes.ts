@@ -37,14 +37,21 @@ export class ForgottenDeletes {
     }
   }
 
+  /** The time of the newest evicted tombstone, or 0. A new write must be later. */
+  cutoffOf(space: string): number {
+    return this.#spaces.get(space)?.forgotten ?? 0;
+  }
+
   /** Whether tombstones up to this time have been evicted. */
   isForgotten(space: string, time: number): boolean {
-    return time <= (this.#spaces.get(space)?.forgotten ?? 0);
+    return time <= this.cutoffOf(space);
   }
 
   /** Restores a record from the file. */
   restore(space: string, record: number): void {
-    this.#spaces.set(space, { forgotten: record, agreed: record, next: 0 });
+    this.forget(space, record);
+    const known = this.#spaces.get(space) as Space;
+    known.agreed = Math.max(known.agreed, record);
   }
 
   /** Records the eviction of a tombstone. */
@@ -59,7 +66,7 @@ export class ForgottenDeletes {
     this.#spaces.delete(space);
   }
 
-  /** Advances `agreed` after a full retention period of syncs. @param time - the current Lamport time */
+  /** Advances `agreed` after a full retention period of syncs. @param time - no later write is stamped below this */
   settle(space: string, time: number): void {
     const known = this.#spaces.get(space);
     if (known === undefined) return;

@@ -59,6 +59,11 @@ function zerosOf(space: string): number {
   return zeros;
 }
 
+/** The last Lamport time whose tombstones are evicted together with those of `time`. */
+export function endOfStep(time: number): number {
+  return (Math.floor(time / EVENTS_PER_STEP) + 1) * EVENTS_PER_STEP - 1;
+}
+
 /**
  * Returns the expiry of a network-owned tombstone. This time is never reached, because a member or file
  * may return with the deleted entry at any point. Only a full store evicts these, oldest first.

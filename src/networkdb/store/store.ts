@@ -1,10 +1,21 @@
 import type { SliceScheduler } from '../../runtime/index.ts';
+import { DeadlineQueue } from './deadlines.ts';
 import type { NewVersion, TableKey } from './entry.ts';
-import { isVisible, OrphanEntry, OwnerGroup, StoredEntry, Tombstone } from './entry.ts';
+import {
+  BlindEntry,
+  BlindTombstone,
+  isVisible,
+  LapsedEntry,
+  OrphanEntry,
+  OwnerGroup,
+  StoredEntry,
+  TimedEntry,
+  Tombstone,
+} from './entry.ts';
 import { tally } from './map-keys.ts';
 import type { RadixSnapshot } from './radix.ts';
 import { RadixTree } from './radix.ts';
-import { isLasting, spacesOf } from './spaces.ts';
+import { isExpiring, isLasting, spacesOf } from './spaces.ts';
 import type { Sum } from './sums.ts';
 import { addSum, noSum } from './sums.ts';
 import { compareText, sortedTexts } from './text-order.ts';
@@ -64,6 +75,8 @@ export interface StoreWatcher {
 /** The indexes of entries. */
 export class EntryStore {
   readonly watchers: StoreWatcher[] = [];
+  /** The live entries of expiring tables. */
+  readonly deadlines: DeadlineQueue<TimedEntry> = new DeadlineQueue();
   readonly #spaces = new Map<string, Space>();
   readonly #retired = new Set<OwnerGroup>();
   readonly #tombstones = new Tombstones();
@@ -96,6 +109,12 @@ export class EntryStore {
   get surplusTombstone(): StoredEntry | undefined {
     const { first, size } = this.#lastingTombstones;
     return size > MAX_LASTING_TOMBSTONES ? first : undefined;
+  }
+
+  /** The oldest permanent tombstone, if there are so many that peers may have evicted older ones. */
+  oldestOfManyTombstones(maxTombstones: number): StoredEntry | undefined {
+    const { first, size } = this.#lastingTombstones;
+    return 2 * size > Math.min(maxTombstones, MAX_LASTING_TOMBSTONES) ? first : undefined;
   }
 
   /** Adds a watcher. It receives the entries restored from the file first, then every change. */
@@ -182,23 +201,22 @@ export class EntryStore {
    * @param expiresAt - reaper time, or 0 for never
    */
   put(group: OwnerGroup, address: TableKey, version: NewVersion, expiresAt: number): StoredEntry {
-    let entry: StoredEntry;
-    if (version.isDeleted) entry = new Tombstone(expiresAt, group, address, version);
-    else if (expiresAt > 0) entry = new OrphanEntry(expiresAt, group, address, version);
-    else entry = new StoredEntry(group, address, version);
-    const { tables } = this.#space(group.network);
-    let tree = tables.get(entry.table);
-    if (tree === undefined) tables.set(entry.table, (tree = new RadixTree()));
-    const replaced = tree.set(entry);
-    this.#count(entry, 1);
-    if (replaced?.group.entries.delete(replaced) === true) this.#count(replaced, -1);
-    group.entries.add(entry);
-    if (replaced?.group.entries.size === 0) this.#dropGroup(replaced.group);
-    for (const watcher of this.watchers) {
-      const isNew = replaced === undefined || replaced.group.state === 'gone' || replaced.isDeleted;
-      watcher.stored(entry, isNew, this.occupied);
-    }
-    return entry;
+    return this.#insert(newEntry(group, address, version, expiresAt));
+  }
+
+  /** Like `put`, for a write whose deadline has passed. */
+  putLapsed(
+    group: OwnerGroup,
+    address: TableKey,
+    version: NewVersion,
+    expiresAt: number,
+  ): StoredEntry {
+    return this.#insert(new LapsedEntry(expiresAt, group, address, version));
+  }
+
+  /** Ends a stored entry at its deadline. That is no write, so watchers of the store are not told. */
+  lapse(entry: StoredEntry, expiresAt: number): void {
+    this.#replace(new LapsedEntry(expiresAt, entry.group, entry, entry));
   }
 
   /** Removes an entry if it is still stored. */
@@ -257,7 +275,7 @@ export class EntryStore {
   frozen(network: string, table: string): FrozenTable | undefined {
     const entries = this.#spaces.get(network)?.tables.get(table)?.snapshot();
     const groups = this.presentGroups(network);
-    const wasVisible = (entry: StoredEntry): boolean => !entry.isDeleted && groups.has(entry.group);
+    const wasVisible = (entry: StoredEntry): boolean => entry.isLive && groups.has(entry.group);
     return entries && { network, table, entries, wasVisible };
   }
 
@@ -305,6 +323,29 @@ export class EntryStore {
     return size;
   }
 
+  #insert(entry: StoredEntry): StoredEntry {
+    const replaced = this.#replace(entry);
+    for (const watcher of this.watchers) {
+      const isNew = replaced === undefined || replaced.group.state === 'gone' || !replaced.isLive;
+      watcher.stored(entry, isNew, this.occupied);
+    }
+    return entry;
+  }
+
+  /** @returns the entry that had the key */
+  #replace(entry: StoredEntry): StoredEntry | undefined {
+    const { group } = entry;
+    const { tables } = this.#space(group.network);
+    let tree = tables.get(entry.table);
+    if (tree === undefined) tables.set(entry.table, (tree = new RadixTree()));
+    const replaced = tree.set(entry);
+    this.#count(entry, 1);
+    if (replaced?.group.entries.delete(replaced) === true) this.#count(replaced, -1);
+    group.entries.add(entry);
+    if (replaced?.group.entries.size === 0) this.#dropGroup(replaced.group);
+    return replaced;
+  }
+
   #space(name: string): Space {
     let space = this.#spaces.get(name);
     if (space === undefined) {
@@ -318,13 +359,17 @@ export class EntryStore {
   #count(entry: StoredEntry, change: 1 | -1): void {
     const { group, table } = entry;
     if (entry instanceof Tombstone) {
-      const tombstones = isLasting(group.network) ? this.#lastingTombstones : this.#tombstones;
+      const isPermanent = entry.isDeleted && isLasting(group.network);
+      const tombstones = isPermanent ? this.#lastingTombstones : this.#tombstones;
       if (change > 0) tombstones.add(entry);
       else tombstones.delete(entry);
       group.tombstoneCount += change;
     } else {
       tally(group.liveCounts, table, change);
       this.#occupied += change;
+      if (!(entry instanceof TimedEntry)) return;
+      if (change > 0) this.deadlines.add(entry);
+      else this.deadlines.delete(entry);
     }
   }
 
@@ -335,4 +380,18 @@ export class EntryStore {
     space.present = null;
     if (space.groups.size === 0 && space.tables.size === 0) this.#spaces.delete(group.network);
   }
+}
+
+function newEntry(
+  group: OwnerGroup,
+  address: TableKey,
+  version: NewVersion,
+  expiresAt: number,
+): StoredEntry {
+  const isBlind = (version.seenBefore ?? 0) > 0;
+  if (version.isDeleted)
+    return new (isBlind ? BlindTombstone : Tombstone)(expiresAt, group, address, version);
+  if (isExpiring(group.network)) return new TimedEntry(expiresAt, group, address, version);
+  if (expiresAt > 0) return new OrphanEntry(expiresAt, group, address, version);
+  return new (isBlind ? BlindEntry : StoredEntry)(group, address, version);
 }

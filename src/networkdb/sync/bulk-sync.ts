@@ -10,8 +10,7 @@ import {
 } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
 import { FEATURE } from '../peers/capabilities.ts';
-import { isValidName } from '../store/names.ts';
-import { SPACES_PER_NETWORK } from '../store/spaces.ts';
+import { SPACES_PER_NETWORK, spacesOf } from '../store/spaces.ts';
 import { comparisonBytes } from './compare/client.ts';
 import { isInOrder, PARTS } from './compare/ranges.ts';
 import { OrderedCompletions } from './ordered-completions.ts';
@@ -19,26 +18,23 @@ import { compares } from './peers.ts';
 import type { SyncContent, SyncScope } from './sync-content.ts';
 import { summaryFor, SyncWalk } from './sync-content.ts';
 import { PeerSyncs } from './sync-stats.ts';
+import type { SentRequest } from './unnumbered.ts';
+import { absentNetworks, endsRequest, SECOND_ANSWER_MS } from './unnumbered.ts';
 
 /*
  * The exchange of whole networks between two nodes, over streams:
  *
  *   us                               peer
- *   chunk, chunk, request(L)  ---->  applies, its clock passes L
- *   applies, done             <----  chunk, chunk, answer(more than L)
+ *   chunk, chunk, request(N)  ---->  applies
+ *   applies, done             <----  chunk, chunk, answer(N)
  *
- * Only the last chunk carries a Lamport time, so only it can answer a request. As in Go, any message from
- * the peer with a time above L counts as the answer, unless it has a narrower scope or omits a requested
- * network that the peer is on. A missing answer is a failure and another peer is tried, whereas Go counts
- * it as done. The timeout is per chunk: large tables on a slow path can outlast any fixed timeout, and
- * a retry would send them twice.
+ * The last chunk of an answer repeats the numbers of the requests that had arrived when the answer began.
+ * Nothing else ends a request, unless the peer is too old for numbers (`unnumbered.ts`). A missing answer is
+ * a failure and another peer is tried, whereas Go counts it as done. The timeout is per chunk: large tables
+ * on a slow path can outlast any fixed timeout, and a retry would send them twice.
  *
  * Each side sends all entries of the networks, or only its own if the request says so. That flag is our
  * extension, and is sent only to peers that announce support for it.
- *
- * An answer does not name its request, so only its networks tell concurrent requests apart. That is why an
- * answer to the scope `own` also names the requested networks that its sender is not on. The first release
- * omits them. If its answer could belong to another request, we wait briefly for a second one.
  */
 
 type Context = Uses<
@@ -49,9 +45,11 @@ type Context = Uses<
   | 'life'
   | 'limits'
   | 'localName'
+  | 'logger'
   | 'membership'
   | 'nodes'
   | 'options'
+  | 'random'
   | 'slices'
   | 'store'
   | 'tableClock'
@@ -71,11 +69,8 @@ const ANSWERS_AT_ONCE = 8;
 /** How long a request is kept when its sender is unknown or is no longer at the known address. */
 const UNKNOWN_SENDER_MS = 5_000;
 
-/** How long to wait after an answer that may belong to another request. */
-const SECOND_ANSWER_MS = 250;
-
-/** Limits on the networks that a queued answer names although we are not on them. The peer chooses the names. */
-const MAX_ABSENT = { names: 1_024, characters: 16_384 };
+/** A queued answer keeps the numbers of this many requests, the latest. A joiner sends one per network. */
+const MAX_NUMBERS = 4_096;
 
 /** Receives the result of a sync. */
 export type SyncDone = (error: GossipError | null) => void;
@@ -84,10 +79,8 @@ export type SyncDone = (error: GossipError | null) => void;
 type QueuedAnswer = SyncContent & { expiry?: Timer };
 
 /** A request that awaits its answer. */
-interface Pending extends SyncContent {
-  readonly time: number;
-  /** Whether the peer was known to be on any of the networks. */
-  readonly isToMember: boolean;
+interface Pending extends SentRequest {
+  readonly number: number;
   readonly done: SyncDone;
   /** The timeout and the overall deadline start once the request has been sent. */
   timer?: Timer;
@@ -109,6 +102,8 @@ export class BulkSync {
   readonly #recent = new Map<string, { wanted: SyncContent; address: Address; at: number }>();
   /** Peers that are being answered. */
   readonly #answering = new Set<string>();
+  /** The latest request's number. The first is random, so that an answer to our former process ends nothing. */
+  #number: number | null = null;
 
   constructor(state: Context) {
     this.#state = state;
@@ -131,13 +126,22 @@ export class BulkSync {
    * @param done - called once and never synchronously, when the answer has been applied or the sync has failed
    */
   request(peer: string, networks: readonly string[], scope: SyncScope, done?: SyncDone): void {
-    const { clock, counters } = this.#state;
+    const { clock, counters, logger } = this.#state;
     const startedAt = clock.now();
+    logger.debug({ peer, networks, scope }, 'tables: a bulk sync begins');
     this.#send({ peer, networks, scope, isRequest: true }, (error) => {
       const end = error === null ? 'ok' : error.code === 'ERR_TIMEOUT' ? 'timedOut' : 'failed';
       if (end === 'timedOut') counters.add('tables.sync.timedOut');
       else counters.add(error === null ? 'tables.sync.ok' : 'tables.sync.failed');
-      this.peerSyncs.note(peer, end, error === null ? clock.now() - startedAt : null);
+      const tookMs = clock.now() - startedAt;
+      this.peerSyncs.note(peer, end, error === null ? tookMs : null);
+      if (error === null) {
+        const entries = this.#state.store.sizeOf(networks.flatMap(spacesOf));
+        logger.debug({ peer, networks, entries, tookMs }, 'tables: a bulk sync has ended');
+      } else if (error.code !== 'ERR_CLOSED') {
+        const fields = { peer, networks, tookMs, reason: error.message };
+        logger.warn(fields, 'tables: a bulk sync failed');
+      }
       done?.(error);
     });
   }
@@ -193,7 +197,16 @@ export class BulkSync {
     }
     // A summary is checked in one event loop turn, so it may be no larger than `summaryFor` makes it.
     const usable = summary.filter(({ ranges }) => ranges.length <= PARTS + 2 && isInOrder(ranges));
-    this.#queueAnswer({ peer, networks, scope, summary: usable.slice(0, SPACES_PER_NETWORK) });
+    const numbers = message.numbers?.slice(0, 1) ?? [];
+    const absent = numbers.length === 0 && scope === 'own' ? networks : [];
+    this.#queueAnswer({
+      peer,
+      networks,
+      scope,
+      numbers,
+      absent,
+      summary: usable.slice(0, SPACES_PER_NETWORK),
+    });
   }
 
   /** Fails our requests to a peer after one of its messages was dropped from a full queue. */
@@ -233,27 +246,30 @@ export class BulkSync {
   }
 
   /** Ends the requests that a message answers. An earlier chunk restarts their timeouts. */
-  #matchRequests({ node, networks, ownOnly, isRequest }: BulkSyncMessage, time: number): void {
-    const { attachments, clock } = this.#state;
+  #matchRequests(message: BulkSyncMessage, time: number): void {
+    const { clock, nodes } = this.#state;
+    const { node, networks, isRequest, numbers } = message;
     const requests = this.#pendingAt(node);
+    // Our record of a peer's features may predate its upgrade.
+    const isNumbered = numbers !== undefined || nodes.announces(node, FEATURE.numberedSync);
+    const answered = new Set(isRequest ? [] : numbers);
     for (const pending of requests) {
       // A repair's chunks name no network.
       if (time === 0 && networks.length > 0) {
         pending.chunkAt = clock.now();
         if (pending.timer !== undefined) this.#restartTimeout(pending);
       }
-      if (time <= pending.time || (ownOnly === true && pending.scope === 'all')) continue;
-      const omitted = pending.networks.filter((name) => !networks.includes(name));
-      if (pending.isToMember || omitted.length === 0) {
-        const isCovered = !omitted.some((name) => attachments.isParticipant(name, node));
-        if (isCovered) this.#finish(pending, null);
-      } else if (!isRequest && !(pending.scope === 'own' && compares(this.#state, node))) {
-        // The peer is not on these networks, or has answered another request.
-        pending.timer?.cancel();
-        if (requests.length === 1) this.#finish(pending, null);
-        else pending.timer = clock.schedule(SECOND_ANSWER_MS, () => this.#finish(pending, null));
-      }
+      if (answered.has(pending.number)) this.#finish(pending, null);
+      else if (!isNumbered) this.#guess(message, pending, requests.length === 1);
     }
+  }
+
+  #guess(message: BulkSyncMessage, pending: Pending, isOnlyRequest: boolean): void {
+    const verdict = endsRequest(this.#state, message, pending);
+    if (verdict === 'no') return;
+    if (verdict === 'yes' || isOnlyRequest) return this.#finish(pending, null);
+    pending.timer?.cancel();
+    pending.timer = this.#state.clock.schedule(SECOND_ANSWER_MS, () => this.#finish(pending, null));
   }
 
   #pendingAt(peer: string): Pending[] {
@@ -289,8 +305,9 @@ export class BulkSync {
     });
   }
 
-  /** Merges a peer's requests, since one answer with a later time satisfies all. Only the last summary is current. */
-  #queueAnswer({ peer, networks, scope, summary = [], absent = [] }: SyncContent): void {
+  /** Merges a peer's requests, since one answer can end them all. Only the last summary is current. */
+  #queueAnswer(request: SyncContent): void {
+    const { peer, networks, scope, summary = [], numbers = [], absent = [] } = request;
     const { attachments, counters, limits, nodes, options } = this.#state;
     const queued = this.#answers.get(peer);
     if (queued === undefined && this.#answers.size >= options.limits.maxWaitingAnswers) {
@@ -298,21 +315,13 @@ export class BulkSync {
       return limits.reached('maxWaitingAnswers', { node: peer });
     }
     queued?.expiry?.cancel();
-    const [on, off] = [new Set(queued?.networks), new Set(queued?.absent ?? absent)];
-    let room = [...off].reduce((left, { length }) => left - length, MAX_ABSENT.characters);
-    for (const name of networks) {
-      const fits = off.size < MAX_ABSENT.names && name.length <= room;
-      if (attachments.joined(name) !== undefined) on.add(name);
-      else if (scope === 'own' && fits && !off.has(name) && isValidName('network', name)) {
-        off.add(name);
-        room -= name.length;
-      }
-    }
+    const joined = networks.filter((name) => attachments.joined(name) !== undefined);
     const merged = queued?.scope === 'all' ? 'all' : scope;
     const wanted: QueuedAnswer = {
       peer,
-      networks: [...on],
-      absent: [...off],
+      networks: [...new Set([...(queued?.networks ?? []), ...joined])],
+      numbers: [...new Set([...(queued?.numbers ?? []), ...numbers])].slice(-MAX_NUMBERS),
+      absent: absentNetworks(this.#state, [...(queued?.absent ?? []), ...absent]),
       scope: merged,
       summary,
     };
@@ -355,16 +364,6 @@ export class BulkSync {
     this.#recent.set(wanted.peer, { wanted, address, at: now });
   }
 
-  /** Drops a queued request that this answer covers. The last chunk's time is later, so it answers both. */
-  #dropCovered({ peer, networks, scope, summary = [] }: SyncContent): void {
-    const queued = this.#answers.get(peer);
-    if (queued?.absent?.length !== 0 || summary.length > 0) return;
-    if (scope === 'own' && queued.scope === 'all') return;
-    if (!queued.networks.every((name) => networks.includes(name))) return;
-    queued.expiry?.cancel();
-    this.#answers.delete(peer);
-  }
-
   #send(content: SyncContent, done: SyncDone): void {
     const state = this.#state;
     const { peer, scope, absent = [] } = content;
@@ -391,22 +390,21 @@ export class BulkSync {
   }
 
   #sendLast(content: SyncContent, chunk: BulkSyncWriter, done: SyncDone): void {
-    const { attachments, tableClock } = this.#state;
-    const { peer, networks, scope, owners, entries, isRequest = false } = content;
-    // A push of some owners' entries carries no time, or the peer would take it for a full answer.
+    const { attachments, nodes, random, tableClock } = this.#state;
+    const { peer, networks, scope, owners, numbers = [], isRequest = false } = content;
+    // A push of some owners' entries carries no time, or an older peer would take it for a full answer.
     const time = owners === undefined ? tableClock.increment() : 0;
-    if (!isRequest) {
-      if (time > 0 && entries === undefined) this.#dropCovered(content);
-      return this.#write(peer, chunk.finish({ time, isRequest }), done);
-    }
+    if (!isRequest) return this.#write(peer, chunk.finish({ time, isRequest, numbers }), done);
     if (scope === 'own' && networks.length === 1 && compares(this.#state, peer)) {
       const spaces = networks.flatMap((network) => summaryFor(this.#state, peer, network));
       if (spaces.length > 0) chunk.add(comparisonBytes(this.#state, { spaces }));
     }
     const isToMember = networks.some((name) => attachments.isParticipant(name, peer));
-    const pending: Pending = { ...content, isToMember, time, done };
+    const number = (this.#number = ((this.#number ?? random.uint32()) + 1) >>> 0);
+    const pending: Pending = { ...content, isToMember, time, number, done };
     this.#pending.set(peer, (this.#pending.get(peer) ?? new Set<Pending>()).add(pending));
-    this.#write(peer, chunk.finish({ time, isRequest }), (error) => {
+    const sent = nodes.isForeign(peer) ? [] : [number];
+    this.#write(peer, chunk.finish({ time, isRequest, numbers: sent }), (error) => {
       if (error !== null) this.#finish(pending, error);
       else if (pending.timer === undefined) this.#restartTimeout(pending);
     });

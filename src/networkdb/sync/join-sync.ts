@@ -11,8 +11,8 @@ import { compares, othersOn } from './peers.ts';
  * The initial sync of a network. One member sends all its entries. Each of the others then confirms, by
  * packet, that this copy holds its own writes. A member that does not confirm is asked by stream for its own
  * entries, and sends the ranges that differ. A repair cannot replace that request, because it leaves out
- * the latest writes. Members on the first release cannot confirm, and are asked at once. So a joiner receives
- * one copy of the tables, or two from the first release, whereas Go fetches one from every member.
+ * the latest writes. Members of 0.1 cannot confirm, and are asked at once. So a joiner receives
+ * one copy of the tables, or two from 0.1, whereas Go fetches one from every member.
  *
  * Guarantee: afterwards we have everything that each responding member had written when it answered. A
  * live member always holds its own writes, and it sends us later ones because it knows by then that we joined.

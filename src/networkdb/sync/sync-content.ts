@@ -46,7 +46,9 @@ export interface SyncContent {
   readonly networks: readonly string[];
   readonly scope: SyncScope;
   readonly isRequest?: boolean;
-  /** In an answer: the requested networks that we are not on. */
+  /** In an answer: the numbers of the requests that it ends. */
+  readonly numbers?: readonly number[];
+  /** In an answer to requests without numbers: the requested networks that we are not on. */
   readonly absent?: readonly string[];
   /** Overrides `scope`: only these owners' attachments and entries. */
   readonly owners?: readonly string[];
@@ -136,8 +138,8 @@ export class SyncWalk {
 
 /** Converts an entry to an event that carries its remaining retention. */
 export function eventOf({ countdown, options }: Context, entry: StoredEntry): KeptTableEvent {
-  const { time, owner, network, table, key, value, isDeleted, expiresAt } = entry;
-  const isExpiring = (isDeleted || expiresAt > 0) && !isLasting(network);
+  const { time, owner, network, table, key, value, isDeleted, expiresAt, seenBefore } = entry;
+  const hasRetention = (isDeleted || (expiresAt > 0 && entry.isLive)) && !isLasting(network);
   // Retention shrinks only on reaper ticks, so an entry passed between nodes between ticks would never
   // expire. Each hop therefore subtracts one tick.
   const leftMs = countdown.leftMs(expiresAt) - options.reapPeriodMs;
@@ -149,7 +151,8 @@ export function eventOf({ countdown, options }: Context, entry: StoredEntry): Ke
     table,
     key,
     value,
-    residualReapSeconds: isExpiring ? Math.max(1, Math.floor(leftMs / 1000)) : 0,
+    residualReapSeconds: hasRetention ? Math.max(1, Math.floor(leftMs / 1000)) : 0,
+    seenBefore,
   };
 }
 

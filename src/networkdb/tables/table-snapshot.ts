@@ -13,6 +13,8 @@ export interface TableEntry<T> {
   readonly owner: string;
   /** Lamport time of the write. */
   readonly time: number;
+  /** Only in a table with `ttlMs`: when the entry expires, in milliseconds since 1970. */
+  readonly expiresAt?: number;
 }
 
 /** A key range and direction. Omitted fields do not restrict it. */
@@ -30,8 +32,11 @@ export class TableSnapshot<T> {
   readonly #size: number;
   readonly #table: FrozenTable | undefined;
   readonly #read: ValueReader<T>;
+  readonly #takenAt: number;
 
-  constructor(store: EntryStore, space: string, table: string, read: ValueReader<T>) {
+  /** @param takenAt - the date. Entries that are due by then are left out, even if they have not been ended yet */
+  constructor(store: EntryStore, space: string, table: string, read: ValueReader<T>, takenAt = 0) {
+    this.#takenAt = takenAt;
     this.#size = store.visibleCount(space, table);
     this.#table = store.frozen(space, table);
     this.#read = read;
@@ -60,14 +65,33 @@ export class TableSnapshot<T> {
   /** Iterates lazily over the entries, in UTF-8 byte order of the keys. */
   entries(range: KeyRange = {}): Generator<TableEntry<T>, void> {
     checkRange(range);
-    const read: ValueReader<T> = (entry) =>
-      this.#table?.wasVisible(entry) === true ? this.#read(entry) : ABSENT;
+    const read: ValueReader<T> = (entry) => (this.#wasVisible(entry) ? this.#read(entry) : ABSENT);
     return readEntries(this.#table?.entries.range(range) ?? [], read, range.limit);
+  }
+
+  /** Like `entries`, but yields only the keys. Decodes nothing, so it includes unreadable values' keys. */
+  keys(range: KeyRange = {}): Generator<string, void> {
+    checkRange(range);
+    return this.#keys(range);
+  }
+
+  *#keys(range: KeyRange): Generator<string, void> {
+    let left = range.limit ?? Infinity;
+    for (const entry of this.#table?.entries.range(range) ?? []) {
+      if (left <= 0) return;
+      if (!this.#wasVisible(entry)) continue;
+      left -= 1;
+      yield entry.key;
+    }
+  }
+
+  #wasVisible(entry: StoredEntry): boolean {
+    return this.#table?.wasVisible(entry) === true && (entry.deadline ?? Infinity) > this.#takenAt;
   }
 
   #visible(key: string): StoredEntry | undefined {
     const entry = this.#table?.entries.get(key);
-    return entry && this.#table?.wasVisible(entry) === true ? entry : undefined;
+    return entry && this.#wasVisible(entry) ? entry : undefined;
   }
 }
 
@@ -75,7 +99,9 @@ export class TableSnapshot<T> {
 export function readEntry<T>(entry: StoredEntry, read: ValueReader<T>): TableEntry<T> | undefined {
   const value = read(entry);
   if (value === ABSENT) return undefined;
-  return Object.freeze({ key: entry.key, value, owner: entry.owner, time: entry.time });
+  const { key, owner, time, deadline: expiresAt } = entry;
+  const detail = { key, value, owner, time };
+  return Object.freeze(expiresAt === undefined ? detail : { ...detail, expiresAt });
 }
 
 /** Decodes up to `limit` entries, skipping unreadable ones. */

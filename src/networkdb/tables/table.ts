@@ -1,7 +1,18 @@
 import { StateError } from '../../runtime/index.ts';
-import { ANY, checkArgument, checkOptions, CODEC, either, FUNCTION } from '../arguments.ts';
+import {
+  ANY,
+  checkArgument,
+  checkOptions,
+  CODEC,
+  either,
+  FLAG,
+  FUNCTION,
+  integer,
+} from '../arguments.ts';
 import type { Uses } from '../context.ts';
+import { MAX_DEADLINE, withDeadline } from '../store/deadlines.ts';
 import type { EntryAddress, StoredEntry } from '../store/entry.ts';
+import { isVisible } from '../store/entry.ts';
 import { checkName } from '../store/names.ts';
 import { RadixTree } from '../store/radix.ts';
 import type { TableLifetime } from '../store/spaces.ts';
@@ -14,11 +25,12 @@ import { ABSENT, readWith } from '../watch/change.ts';
 import type { AnyWatchOptions, BatchWatchOptions, WatchOptions } from '../watch/watch-options.ts';
 import type { Watch } from '../watch/watch.ts';
 import type { Writer, WritersPolicy } from '../writer.ts';
+import { cached } from './table-cache.ts';
 import type { KeyRange, TableEntry } from './table-snapshot.ts';
 import { checkRange, readEntries, readEntry, TableSnapshot } from './table-snapshot.ts';
 
 type Context = Uses<
-  'counters' | 'life' | 'localName' | 'logger' | 'onListenerThrow' | 'store' | 'watches'
+  'counters' | 'expiry' | 'life' | 'localName' | 'logger' | 'onListenerThrow' | 'store' | 'watches'
 >;
 
 /** Options of a table handle. */
@@ -39,12 +51,53 @@ export interface TableOptions {
    */
   readonly lifetime?: TableLifetime | undefined;
   /**
+   * Makes entries expire this many milliseconds after their last write, unless the write says otherwise. The
+   * moment travels with the entry, so members' clocks must agree. All handles of a table must have this option
+   * or lack it, but its value may differ. Members before 0.3 do not see such a table.
+   *
+   * @defaultValue entries do not expire
+   */
+  readonly ttlMs?: number | undefined;
+  /**
+   * Decodes each version of a value only once, and returns the same deeply frozen object on every read.
+   * Handles with the same codec object share the cache. Bytes, maps and dates cannot be frozen: do not change them.
+   *
+   * @defaultValue false
+   */
+  readonly cache?: boolean | undefined;
+  /**
    * Called on every read of a value that the codec cannot decode. This handle treats such a value as
    * absent. Errors thrown by the callback are logged.
    *
    * @defaultValue no callback; `stats()` counts these reads as `tables.unreadable`
    */
   readonly onUnreadable?: ((unreadable: Unreadable) => void) | undefined;
+}
+
+/** Options of a write to a table with `ttlMs`. Give at most one. Other tables refuse both. */
+export interface WriteOptions {
+  /**
+   * Milliseconds until this entry expires.
+   *
+   * @defaultValue the table's `ttlMs`
+   */
+  readonly ttlMs?: number | undefined;
+  /**
+   * When this entry expires, in milliseconds since 1970.
+   *
+   * @defaultValue `ttlMs` from now
+   */
+  readonly expiresAt?: number | undefined;
+}
+
+/** Options of `Table.delete`. */
+export interface DeleteOptions {
+  /**
+   * Do nothing if the key does not exist, instead of throwing.
+   *
+   * @defaultValue false
+   */
+  readonly ifPresent?: boolean | undefined;
 }
 
 /** How to watch a table. */
@@ -56,10 +109,17 @@ export interface TableWatchOptions extends WatchOptions {
 /** How to watch a table in batches. */
 export interface BatchTableWatchOptions extends TableWatchOptions, BatchWatchOptions {}
 
+/** A hundred years. */
+const TTL = integer(1, 3_155_760_000_000);
+
+const WRITE_RULES = { ttlMs: TTL, expiresAt: integer(0, MAX_DEADLINE) };
+
 const OPTION_RULES = {
   writers: either('any', 'owner'),
   // Checked separately, because its errors have other fields.
   lifetime: ANY,
+  ttlMs: TTL,
+  cache: FLAG,
   onUnreadable: FUNCTION,
 };
 
@@ -83,6 +143,8 @@ export class Table<T> {
   readonly #space: string;
   readonly #writers: WritersPolicy;
   readonly #onUnreadable: TableOptions['onUnreadable'];
+  readonly #ttlMs: number | undefined;
+  readonly #isCached: boolean;
   readonly #read: ValueReader<T>;
 
   /** @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID` */
@@ -97,7 +159,7 @@ export class Table<T> {
     checkArgument('table', 'codec', codec, CODEC);
     const given = (options as TableOptions | null) ?? { writers: null };
     checkOptions('table', options, OPTION_RULES, { writers: given.writers });
-    const { writers = 'any', lifetime = 'owner', onUnreadable } = options;
+    const { writers = 'any', lifetime = 'owner', ttlMs, cache = false, onUnreadable } = options;
     checkArgument('table', 'lifetime', lifetime, either('owner', 'network'), { writers, lifetime });
     if (writers === 'owner' && lifetime === 'network') {
       const text =
@@ -107,10 +169,12 @@ export class Table<T> {
     this.name = name;
     this.#parts = parts;
     this.#codec = codec;
-    this.#space = spaceOf(network, lifetime);
+    this.#space = spaceOf(network, lifetime, ttlMs !== undefined);
+    this.#ttlMs = ttlMs;
+    this.#isCached = cache;
     this.#writers = writers;
     this.#onUnreadable = onUnreadable;
-    this.#read = readWith(codec, (unreadable) => {
+    const read = readWith(codec, (unreadable) => {
       parts.state.counters.add('tables.unreadable');
       try {
         onUnreadable?.(unreadable);
@@ -119,6 +183,7 @@ export class Table<T> {
         parts.state.onListenerThrow?.(error);
       }
     });
+    this.#read = cache ? cached(codec, read) : read;
   }
 
   /**
@@ -126,8 +191,8 @@ export class Table<T> {
    *
    * @throws StateError `ERR_ENTRY_EXISTS`, and what {@link Table.set} throws
    */
-  create(key: string, value: T): void {
-    this.#parts.writer.create(this.#at(key), encodeValue(this.#codec, value));
+  create(key: string, value: T, options?: WriteOptions): void {
+    this.#parts.writer.create(this.#at(key), this.#encode(value, options));
   }
 
   /**
@@ -135,29 +200,33 @@ export class Table<T> {
    *
    * @throws StateError `ERR_ENTRY_NOT_FOUND`, and what {@link Table.set} throws
    */
-  update(key: string, value: T): void {
-    this.#parts.writer.update(this.#at(key), encodeValue(this.#codec, value), this.#writers);
+  update(key: string, value: T, options?: WriteOptions): void {
+    this.#parts.writer.update(this.#at(key), this.#encode(value, options), this.#writers);
   }
 
   /**
-   * Writes a key, whether or not it exists. Sends nothing if this node already owns it with this value.
+   * Writes a key, whether or not it exists. Sends nothing if this node already owns it with this value,
+   * unless the table has `ttlMs`: then the write renews the entry.
    *
    * @throws StateError `ERR_NETWORK_NOT_JOINED`, `ERR_NAME_INVALID`, `ERR_VALUE_TOO_LARGE`,
-   * `ERR_ENTRY_NOT_OWNED` (only with `writers: 'owner'`), `ERR_TABLE_CODEC`, `ERR_CLOSED`; the table is
-   * left unchanged
+   * `ERR_ENTRY_NOT_OWNED` (only with `writers: 'owner'`), `ERR_TABLE_CODEC`, `ERR_ARGUMENT_INVALID`,
+   * `ERR_CLOSED`; the table is left unchanged
    */
-  set(key: string, value: T): void {
-    this.#parts.writer.set(this.#at(key), encodeValue(this.#codec, value), this.#writers);
+  set(key: string, value: T, options?: WriteOptions): void {
+    this.#parts.writer.set(this.#at(key), this.#encode(value, options), this.#writers);
   }
 
   /**
    * Deletes a key.
    *
-   * @throws StateError `ERR_ENTRY_NOT_FOUND`, `ERR_NETWORK_NOT_JOINED`, `ERR_ENTRY_NOT_OWNED`,
-   * `ERR_CLOSED`
+   * @returns whether the key existed
+   * @throws StateError `ERR_ENTRY_NOT_FOUND` (unless `ifPresent` is set), `ERR_NETWORK_NOT_JOINED`,
+   * `ERR_ENTRY_NOT_OWNED`, `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
    */
-  delete(key: string): void {
-    this.#parts.writer.delete(this.#at(key), this.#writers);
+  delete(key: string, options?: DeleteOptions): boolean {
+    // `forEach` passes an index here.
+    if (typeof options === 'object') checkOptions('delete', options, { ifPresent: FLAG });
+    return this.#parts.writer.delete(this.#at(key), this.#writers, options?.ifPresent);
   }
 
   /**
@@ -205,6 +274,15 @@ export class Table<T> {
   }
 
   /**
+   * Like `entries`, but yields only the keys. Decodes nothing, so it includes unreadable values' keys.
+   *
+   * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_CLOSED`
+   */
+  keys(range: KeyRange = {}): Generator<string, void> {
+    return this.snapshot().keys(range);
+  }
+
+  /**
    * Like `entries`, but only the entries that this node wrote.
    *
    * @remarks Scans all of this node's entries in the network and sorts the matches.
@@ -212,10 +290,11 @@ export class Table<T> {
   ownEntries(range: KeyRange = {}): Generator<TableEntry<T>, void> {
     checkRange(range);
     const own = this.#store().findGroup(this.#space, this.#parts.state.localName);
+    const now = this.#parts.state.expiry.now();
     const sorted = new RadixTree<StoredEntry>();
     for (const entry of own?.entries ?? []) {
       const isWanted = entry.table === this.name && entry.key.startsWith(range.prefix ?? '');
-      if (isWanted && !entry.isDeleted) sorted.set(entry);
+      if (isWanted && entry.isLive && (entry.deadline ?? Infinity) > now) sorted.set(entry);
     }
     return readEntries(sorted.range(range), this.#read, range.limit);
   }
@@ -226,7 +305,8 @@ export class Table<T> {
    * @remarks Has no per-entry cost. Later writes copy each index node on their path once.
    */
   snapshot(): TableSnapshot<T> {
-    return new TableSnapshot(this.#store(), this.#space, this.name, this.#read);
+    const now = this.#parts.state.expiry.now();
+    return new TableSnapshot(this.#store(), this.#space, this.name, this.#read, now);
   }
 
   /**
@@ -252,7 +332,28 @@ export class Table<T> {
       this.name === other.name &&
       this.#parts === other.#parts &&
       this.#onUnreadable === other.#onUnreadable &&
+      this.#isCached === other.#isCached &&
       this.#space === other.#space
+    );
+  }
+
+  /** Encodes a value as it is stored. */
+  #encode(value: T, options: WriteOptions | undefined): Uint8Array {
+    const bytes = encodeValue(this.#codec, value);
+    const { ttlMs, expiresAt } = options ?? {};
+    if (this.#ttlMs === undefined) {
+      if (ttlMs === undefined && expiresAt === undefined) return bytes;
+      const text = `entries of the table ${JSON.stringify(this.name)} do not expire: open it with ttlMs`;
+      throw new StateError('ERR_ARGUMENT_INVALID', text, { ttlMs, expiresAt });
+    }
+    if (options !== undefined) checkOptions('write', options, WRITE_RULES);
+    if (ttlMs !== undefined && expiresAt !== undefined) {
+      const text = 'write: give ttlMs or expiresAt, not both';
+      throw new StateError('ERR_ARGUMENT_INVALID', text, { ttlMs, expiresAt });
+    }
+    return withDeadline(
+      bytes,
+      expiresAt ?? this.#parts.state.expiry.now() + (ttlMs ?? this.#ttlMs),
     );
   }
 
@@ -263,7 +364,9 @@ export class Table<T> {
 
   #visible(key: string): StoredEntry | undefined {
     const { network, table } = this.#at(key);
-    return this.#store().visible(network, table, key);
+    this.#parts.state.life.assertOpen();
+    const entry = this.#parts.state.expiry.current(network, table, key);
+    return isVisible(entry) ? entry : undefined;
   }
 
   /** @throws StateError `ERR_CLOSED` */

@@ -1,6 +1,6 @@
-import { bytesOf } from '../../codec/index.ts';
 import type { Address, GossipError } from '../../runtime/index.ts';
 import { utf8 } from '../../runtime/index.ts';
+import { payloadOf } from '../store/deadlines.ts';
 import type { EntryAddress, StoredEntry } from '../store/entry.ts';
 import { networkOf } from '../store/spaces.ts';
 import type { TableCodec } from '../values/codecs.ts';
@@ -24,6 +24,8 @@ export interface CreateChange<T = Uint8Array> extends EntryAddress {
   readonly owner: string;
   readonly time: number;
   readonly value: T;
+  /** Only in a table with `ttlMs`: when the entry expires, in milliseconds since 1970. */
+  readonly expiresAt?: number;
 }
 
 /** A key's entry was replaced, possibly by a different owner. */
@@ -33,9 +35,11 @@ export interface UpdateChange<T = Uint8Array> extends EntryAddress {
   readonly time: number;
   readonly value: T;
   readonly previous: T;
+  /** Only in a table with `ttlMs`: when the entry expires, in milliseconds since 1970. */
+  readonly expiresAt?: number;
 }
 
-/** An entry is no longer visible: it was deleted, or its owner left or failed. */
+/** An entry is no longer visible: it was deleted, it expired, or its owner left or failed. */
 export interface DeleteChange<T = Uint8Array> extends EntryAddress {
   readonly kind: 'delete';
   /** The owner of the last visible entry. */
@@ -128,7 +132,7 @@ export const ABSENT: unique symbol = Symbol('absent');
 export type ValueReader<T> = (entry: StoredEntry, isKnown?: boolean) => T | typeof ABSENT;
 
 /** Reads values without a codec. */
-export const readBytes: ValueReader<Uint8Array> = (entry) => bytesOf(entry.value);
+export const readBytes: ValueReader<Uint8Array> = (entry) => payloadOf(entry);
 
 /** Reads values with a codec. @param report - must not throw */
 export function readWith<T>(
@@ -136,7 +140,7 @@ export function readWith<T>(
   report: (unreadable: Unreadable) => void,
 ): ValueReader<T> {
   return (entry, isKnown = false) => {
-    const bytes = bytesOf(entry.value);
+    const bytes = payloadOf(entry);
     try {
       return decodeValue(codec, bytes);
     } catch (error) {
@@ -160,9 +164,11 @@ export function toChange<T>(notice: Notice, read: ValueReader<T>): Change<T> | N
   if (value === ABSENT) {
     return previous === ABSENT ? null : { kind: 'delete', network, table, key, owner, previous };
   }
-  return previous === ABSENT
-    ? { kind: 'create', network, table, key, owner, time, value }
-    : { kind: 'update', network, table, key, owner, time, value, previous };
+  const change: CreateChange<T> | UpdateChange<T> =
+    previous === ABSENT
+      ? { kind: 'create', network, table, key, owner, time, value }
+      : { kind: 'update', network, table, key, owner, time, value, previous };
+  return entry.deadline === undefined ? change : { ...change, expiresAt: entry.deadline };
 }
 
 function nodeChange(notice: NodeNotice): NodeChange {

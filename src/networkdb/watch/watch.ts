@@ -56,6 +56,16 @@ interface ChangeSet {
   next: number;
 }
 
+/** Receives changes from the hub, in order. */
+export interface ChangeSink {
+  /** Whether it needs the changes of a space. */
+  follows(space: string): boolean;
+  /** Takes any change, also of a space that it does not follow. Must not throw. */
+  offer(notice: Notice, about: Pick<ChangeSet, 'sequence' | 'origin'>): void;
+  /** The node has closed. */
+  end(): void;
+}
+
 /** Above this many undelivered changes, the backlog is delivered synchronously. */
 const MAX_PENDING = 1_048_576;
 /** Slice budget charged per change and watcher. */
@@ -66,7 +76,7 @@ const SKIPS_PER_READ = 16;
 /** Delivers changes to all watches of one node. */
 export class WatchHub {
   readonly state: WatchedState;
-  readonly feeds: Set<WatchFeed<unknown>> = new Set();
+  readonly feeds: Set<ChangeSink> = new Set();
   /** Number of the newest change set. */
   sequence = 0;
   readonly #backlog = new Fifo<ChangeSet>();
@@ -113,7 +123,7 @@ export class WatchHub {
     const entries = group.entries.toArray();
     this.#enqueue('remote', entries.length, (index) => {
       const entry = entries[index] as StoredEntry;
-      if (entry.isDeleted) return null;
+      if (!entry.isLive) return null;
       return { kind, entry };
     });
   }
@@ -213,7 +223,7 @@ export class WatchFeed<T> extends Feed<Change<T> | NodeChange> {
   }
 
   /** Buffers a notice if it matches the filter and is newer than the snapshot. */
-  offer(notice: Notice, { sequence, origin }: ChangeSet): void {
+  offer(notice: Notice, { sequence, origin }: Pick<ChangeSet, 'sequence' | 'origin'>): void {
     const { buffer = DEFAULT_WATCH_BUFFER, overflow, local = false } = this.#options;
     if (this.#isStale || sequence <= this.#startsAfter || (origin === 'local' && !local)) return;
     if (!('entry' in notice ? this.#matches(notice.entry) : this.#hasNodes)) return;

@@ -28,8 +28,9 @@ class Disk extends MemoryFiles {
       this.left -= part.length;
       return part;
     };
+    // No lock: the processes of these tests never end.
     return {
-      ...store,
+      read: (path, done) => store.read(path, done),
       append: (path, text, done) => {
         const part = this.isFull ? text.slice(0, 20) : arrives(text);
         store.append(path, part, () => {
@@ -60,15 +61,19 @@ class Process {
     const opening = { isOver: false };
     void process.#file.open().then(() => (opening.isOver = true));
     for (let turn = 0; turn < 100 && !opening.isOver && disk.left > 0; turn += 1) {
-      process.run(1);
-      await new Promise(setImmediate);
+      await process.run(1);
     }
     process.#file.start();
     return process;
   }
 
-  run(ms: number): void {
-    this.#clock.runFor(ms);
+  async run(ms: number): Promise<void> {
+    for (let turn = 0; turn < ms; turn += 250) {
+      for (let step = 0; step < 8; step += 1) {
+        this.#clock.runFor(step === 0 ? 250 : 0);
+        await new Promise(setImmediate);
+      }
+    }
   }
 
   /** @param value - null deletes the key */
@@ -112,7 +117,7 @@ slow(
           process.set(`key-${round}`, `${life}`, (time += 1));
           process.set('often', `${time}`, (time += 1));
           process.set('gone', round === 1 ? null : 'x', (time += 1));
-          process.run(1_000);
+          await process.run(1_000);
           if (disk.left > 0) written = process.times;
         }
       }
@@ -124,7 +129,7 @@ slow(
         assert.ok(found >= least && found <= time, `${key}, cut after ${cuts} characters`);
       }
       next.set('next', 'y', time + 1);
-      next.run(1_000);
+      await next.run(1_000);
       const last = await Process.start(disk);
       assert.deepEqual(last.live, next.live, `cut after ${cuts} characters`);
       assert.deepEqual(last.warnings, [], 'the first restart repairs the file');
@@ -137,22 +142,22 @@ test('on a full disk, changes stay in memory with a warning until space is avail
   const disk = new Disk();
   const process = await Process.start(disk);
   process.set('a', '1', 1);
-  process.run(1_000);
+  await process.run(1_000);
   disk.isFull = true;
   process.set('a', '2', 2);
   process.set('b', '2', 3);
-  process.run(12_000);
+  await process.run(12_000);
   assert.equal(process.warnings.length, 3);
   assert.match(process.warnings[0] ?? '', /\/data\/tables: ENOSPC: .*; changes are kept in memory/);
   // Another process can still start from the file.
   const other = await Process.start(disk);
-  other.run(1_000);
+  await other.run(1_000);
   assert.deepEqual(other.live, { a: '1' });
   assert.match(
     other.warnings.at(-1) ?? '',
     /ENOSPC: .*; the file was not compacted and keeps growing/,
   );
   disk.isFull = false;
-  process.run(5_000);
+  await process.run(5_000);
   assert.deepEqual((await Process.start(disk)).live, { a: '2', b: '2' });
 });

@@ -215,8 +215,8 @@ test('an incompatible file fails startup with the line and cause, and is left un
   const own = `${logHead('')}${line('a', '1', 1)}\n`;
   const cases: [text: string, cause: RegExp][] = [
     [
-      own.replace('networkdb-tables 1', 'networkdb-tables 2'),
-      /line 2 has version 2, but this networkdb reads version 1/,
+      own.replace('networkdb-tables 1', 'networkdb-tables 3'),
+      /line 2 has version 3, but this networkdb reads versions 1 and 2/,
     ],
     [logHead('prod'), /line 3 is from a cluster with the label "prod", but this one has no label/],
     ['{ "port": 8080 }\n', /line 1 is not in the tables file format/],

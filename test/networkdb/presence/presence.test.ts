@@ -227,3 +227,34 @@ test('a watch that starts aborted rejects once and is not subscribed', async () 
     assert.equal((await watch.next()).done, true);
   });
 });
+
+test('count() follows the entries of a topic and of an id', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const [a, b] = online(await joined(world));
+    const tabs = ['1', '2', '3'].map((tab) => a!.track('ann "A"', { tab }));
+    b!.track('bob', { tab: '1' });
+    tabs[0]!.end();
+    a!.track('ann "A"', { tab: '4' });
+    await world.sleep(1_000);
+    const counts = [b!.count(), b!.count({ id: 'ann "A"' }), b!.count({ id: 'nobody' })];
+    assert.deepEqual(counts, [4, 3, 0]);
+  });
+});
+
+test('the handle of a topic that had become unused still sees entries that came and were lost', async () => {
+  await simulate({ nodes: 2 }, async (world) => {
+    const [a, b] = await joined(world);
+    const rooms = [a, b].map((network) => network!.presence('room', utf8(), { graceMs: 60_000 }));
+    rooms[1]!.track('guest', 'x').end();
+    await world.sleep(61_000);
+    for (let at = 0; at < 300; at += 1) rooms[0]!.track(`user-${at}`, 'here');
+    rooms[0]!.track('left', 'here').end();
+    await world.sleep(1_000);
+    await world.node('n1').stop();
+    await world.sleep(30_000);
+    const statuses = rooms[1]!.entries().map(({ status }) => status);
+    assert.deepEqual(statuses, Array<string>(300).fill('unknown'));
+    await world.sleep(31_000);
+    assert.equal(rooms[1]!.count(), 0);
+  });
+});

@@ -41,6 +41,18 @@ const killAll = (cluster: FakeCluster): void => {
   for (const node of cluster.nodes.values()) if (node.isUp) node.kill();
 };
 
+/** Records a node's bulk sync requests. @returns a function that gives the latest one's number, as an answer names it */
+function watchRequests(node: FakeNode): () => readonly number[] {
+  let numbers: readonly number[] = [];
+  const send = node.sendStream.bind(node);
+  node.sendStream = (to, bytes, done) => {
+    const { type, data } = decodeGossip(bytes);
+    if (type === GOSSIP_TYPE.bulkSync) numbers = decodeBulkSync(data).numbers ?? numbers;
+    send(to, bytes, done);
+  };
+  return () => numbers;
+}
+
 /** Joins and runs until the join is done. */
 function joinWhole(cluster: FakeCluster, node: FakeNode): void {
   let isDone = false;
@@ -194,6 +206,7 @@ test('each chunk of a reply restarts the sync timeout', () => {
       done(null);
     });
   };
+  const latest = watchRequests(self);
   const address = { host: '10.1.0.2', port: 7946 };
   self.engine.events.nodeJoined({ name: 'p', address, metadata: self.metadata, hasLeft: false });
   const event = { kind: 'join', time: 5, node: 'p', network: 'prod' } as const;
@@ -205,7 +218,15 @@ test('each chunk of a reply restarts the sync timeout', () => {
     },
   });
   const send = (time: number): void => {
-    const message = { time, isRequest: false, node: 'p', networks: ['prod'], payload: EMPTY };
+    const numbers = time > 0 ? latest() : [];
+    const message = {
+      time,
+      numbers,
+      isRequest: false,
+      node: 'p',
+      networks: ['prod'],
+      payload: EMPTY,
+    };
     self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(message)));
   };
   for (let chunk = 0; chunk < 5; chunk += 1) {
@@ -232,16 +253,17 @@ function asking(tables: Partial<TablesOptions> = {}) {
       done(null);
     });
   };
+  const latest = watchRequests(self);
   const ends: number[] = [];
   self.engine.joinNetwork('prod', { done: () => ends.push(entries(self)) });
   cluster.clock.runFor(10);
-  const answer = (time: number, keys: readonly string[]): void => {
+  const answer = (time: number, keys: readonly string[], numbers = time > 0 ? latest() : []) => {
     const base = { time: 500, owner: 'p', network: 'prod', table: 't', residualReapSeconds: 0 };
     const parts = keys.map((key) =>
       encodeTableEventMessage({ ...base, kind: 'create', key, value: encode('v') }),
     );
     const payload = encodeCompoundMessage(parts);
-    const message = { time, isRequest: false, node: 'p', networks: ['prod'], payload };
+    const message = { time, numbers, isRequest: false, node: 'p', networks: ['prod'], payload };
     self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(message)));
   };
   return { cluster, self, ends, answer };
@@ -256,6 +278,17 @@ test('a join waits until all chunks are applied, even if the last one is the sho
   answer(1_000, ['last']);
   cluster.clock.runFor(10);
   assert.deepEqual(ends, [2_001]);
+  killAll(cluster);
+});
+
+test('only the answer that names a request ends it, however late its time', () => {
+  const { cluster, ends, answer } = asking();
+  answer(1_000_000, ['a'], []);
+  answer(2_000_000, ['b'], [7]);
+  cluster.clock.runFor(10);
+  assert.deepEqual(ends, []);
+  answer(1, ['c']);
+  assert.deepEqual(ends, [3]);
   killAll(cluster);
 });
 
@@ -348,6 +381,7 @@ test('a peer that joins the network right after its empty reply is asked again w
       done(null);
     });
   };
+  const latest = watchRequests(self);
   let isDone = false;
   self.engine.joinNetwork('prod', {
     done: () => {
@@ -359,19 +393,19 @@ test('a peer that joins the network right after its empty reply is asked again w
   const event = { kind: 'join', time: 500, node: 'p', network: 'prod' } as const;
   self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.networkEvent, encodeNetworkEvent(event)));
   const answer = { time: 1_000, isRequest: false, node: 'p', networks: ['prod'], payload: EMPTY };
-  const inner = encodeBulkSync({ ...answer, ownOnly: true });
+  const inner = encodeBulkSync({ ...answer, ownOnly: true, numbers: latest() });
   self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, inner));
   cluster.clock.runFor(10);
   // The peer is now a known member, so it gets a full request.
   assert.deepEqual([isDone, askedForOwn], [false, [true, false]]);
-  const all = { ...answer, time: 2_000 };
+  const all = { ...answer, time: 2_000, numbers: latest() };
   self.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(all)));
   cluster.clock.runFor(10);
   assert.equal(isDone, true);
   killAll(cluster);
 });
 
-test('a repeated request during a reply is served by that same reply', () => {
+test('requests that arrive during an answer share the next one, because they may have missed its start', () => {
   const cluster = new FakeCluster({ tables: OFF });
   const [holder] = cluster.startOn('prod', ['holder']);
   assert.ok(holder);
@@ -379,29 +413,27 @@ test('a repeated request during a reply is served by that same reply', () => {
     holder.engine.writer.create(at(`k${i}`), new Uint8Array(1_000));
   const asker = cluster.start('asker');
   cluster.join(asker);
-  const ends: number[] = [];
+  const ends: (readonly number[])[] = [];
   cluster.stream = (from, _to, bytes, done) => {
     const { type, data } = decodeGossip(bytes);
-    const time = type === GOSSIP_TYPE.bulkSync ? Number(decodeBulkSync(data).time) : 0;
-    if (from === holder && time > 0) ends.push(time);
+    const numbers = type === GOSSIP_TYPE.bulkSync ? decodeBulkSync(data).numbers : undefined;
+    if (from === holder && numbers !== undefined) ends.push(numbers);
     cluster.clock.schedule(100, () => {
       done(null);
     });
   };
   const ask = (time: number): void => {
     const base = { time, isRequest: true, node: 'asker', networks: ['prod'], payload: EMPTY };
-    holder.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, encodeBulkSync(base)));
+    const request = encodeBulkSync({ ...base, numbers: [time] });
+    holder.engine.events.onUserMessage(wrapGossip(GOSSIP_TYPE.bulkSync, request));
   };
   ask(10_000);
   cluster.clock.runFor(150);
   assert.deepEqual(ends, [], 'the answer is on its way');
   ask(20_000);
-  cluster.clock.runFor(5_000);
-  assert.equal(ends.length, 1);
-  assert.ok(Math.max(...ends) > 20_000, 'it answers both');
   ask(30_000);
   cluster.clock.runFor(5_000);
-  assert.equal(ends.length, 2, 'a later query has an answer of its own');
+  assert.deepEqual(ends, [[10_000], [20_000, 30_000]]);
   killAll(cluster);
 });
 

@@ -140,15 +140,16 @@ test('a join ends at once although a non-member has not heard of the upgrade of 
   assert.deepEqual(join('empty'), {});
 });
 
-test('an answer repeats only a limited amount of unknown network names', () => {
+test('an answer to 0.2 repeats only a limited amount of unknown network names', () => {
   const cluster = new FakeCluster({ tables });
-  const [a, b] = cluster.startOn('prod', ['a', 'b']) as [FakeNode, FakeNode];
+  const [, b] = cluster.startOn('prod', ['a', 'b']) as [FakeNode, FakeNode];
   cluster.clock.runFor(5_000);
   const named: string[] = [];
   b.sendStream = (_to, bytes) =>
     void named.push(...decodeBulkSync(decodeGossip(bytes).data).networks);
   const unknown = Array.from({ length: 1_000 }, (_, index) => String(index).padEnd(255, 'x'));
-  a.engine.bulkSync.request('b', [...unknown, 'prod'], 'own');
+  const request = { time: 1, isRequest: true, node: 'a', ownOnly: true, payload: new Uint8Array() };
+  b.engine.bulkSync.applied({ ...request, networks: [...unknown, 'prod'] }, 1);
   cluster.clock.runFor(100);
   assert.equal(named.length, 65);
   assert.deepEqual(named, ['prod', ...unknown.slice(0, 64)]);

@@ -89,10 +89,10 @@ export class TableComparison {
   #timer: Timer | null = null;
   /** Local entries that beat the ones we received. */
   readonly #winners: StoredEntry[] = [];
-  /** Entries fetched before the latest repair began. */
-  #fetchedBefore = 0;
-  /** Entries refused by then. Null once that repair has been counted as limited. */
-  #refusedBefore: number | null = null;
+  /** Whether a fetched entry has been stored since the latest repair began. */
+  #hasFetched = false;
+  /** Whether a limit has refused an entry since then, and whether that has been reported. */
+  #refusal: 'none' | 'new' | 'reported' = 'reported';
   /** The peer named in the warning about refused entries, until our sums match or it is gone. */
   #divergedFrom: string | null = null;
   /** Whether the latest sum in an ack matched ours. Null if none has arrived in this round. */
@@ -190,6 +190,17 @@ export class TableComparison {
     else if (this.#backoffMs(node) <= MIN_BACKOFF_MS) this.hurry(node);
   }
 
+  /** Records that an entry from a repair was stored. */
+  fetched(): void {
+    this.#hasFetched = true;
+    this.#state.counters.add('tables.comparisons.fetched');
+  }
+
+  /** Records that a limit refused an entry. */
+  refused(): void {
+    if (this.#refusal === 'none') this.#refusal = 'new';
+  }
+
   /** Records that a stored entry beat a fetched one. */
   standsAbove(held: StoredEntry): void {
     if (!held.isCounted || held.group.state === 'hidden') this.#winners.push(held);
@@ -201,8 +212,8 @@ export class TableComparison {
     this.server.send(peer, this.#winners.splice(0));
     // On a slow path, entries arrive after their repair has timed out.
     if (this.#hasFetched) this.#backoffs.delete(peer);
-    if (this.#refusedBefore !== null && this.#refusedCount > this.#refusedBefore) {
-      this.#refusedBefore = null;
+    if (this.#refusal === 'new') {
+      this.#refusal = 'reported';
       counters.add('tables.comparisons.limited');
       if (this.#divergedFrom === null) limits.diverged(peer);
       this.#divergedFrom ??= peer;
@@ -212,15 +223,6 @@ export class TableComparison {
 
   get #isIdle(): boolean {
     return this.#repair === null && this.#timer === null;
-  }
-
-  get #hasFetched(): boolean {
-    return this.#state.counters.get('tables.comparisons.fetched') > this.#fetchedBefore;
-  }
-
-  get #refusedCount(): number {
-    const { counters } = this.#state;
-    return counters.get('tables.dropped.limit') + counters.get('tables.dropped.value');
   }
 
   /** Replaces the planned repair. */
@@ -241,8 +243,8 @@ export class TableComparison {
   }
 
   #begin(peer: string, cause: Cause): void {
-    this.#fetchedBefore = this.#state.counters.get('tables.comparisons.fetched');
-    this.#refusedBefore = this.#refusedCount;
+    this.#hasFetched = false;
+    this.#refusal = 'none';
     // Without packets no gossip is in flight. A time of 0 would only ask for a check of the sums.
     const hasGossip = this.client.route === 'packets';
     const repair = new Repair(this.#state, this.client, {

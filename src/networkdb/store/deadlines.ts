@@ -1,0 +1,86 @@
+import type { KeptBytes } from '../../codec/index.ts';
+import { bytesOf } from '../../codec/index.ts';
+import { isExpiring } from './spaces.ts';
+
+/*
+ * A value in an expiring space starts with its deadline: six bytes, big-endian, in milliseconds since 1970.
+ * Events, hashes and the order of writes thus cover the deadline without knowing of it.
+ */
+
+export const DEADLINE_BYTES = 6;
+
+/** The latest deadline, in the year 10889. */
+export const MAX_DEADLINE: number = 2 ** 48 - 1;
+
+/** Returns the stored form of a value that expires. */
+export function withDeadline(payload: Uint8Array, deadline: number): Uint8Array {
+  const bytes = new Uint8Array(DEADLINE_BYTES + payload.length);
+  for (let at = DEADLINE_BYTES - 1, rest = deadline; at >= 0; at -= 1) {
+    bytes[at] = rest % 256;
+    rest = Math.floor(rest / 256);
+  }
+  bytes.set(payload, DEADLINE_BYTES);
+  return bytes;
+}
+
+/** Reads the deadline of a value in an expiring space. A value that is too short has expired. */
+export function deadlineOf(value: KeptBytes): number {
+  if (value.length < DEADLINE_BYTES) return 0;
+  let deadline = 0;
+  for (let at = 0; at < DEADLINE_BYTES; at += 1) {
+    deadline =
+      256 * deadline + (typeof value === 'string' ? value.charCodeAt(at) : Number(value[at]));
+  }
+  return deadline;
+}
+
+/** Copies the bytes that the writer's codec produced. */
+export function payloadOf(entry: {
+  readonly network: string;
+  readonly value: KeptBytes;
+}): Uint8Array {
+  const { network, value } = entry;
+  if (!isExpiring(network)) return bytesOf(value);
+  return bytesOf(
+    typeof value === 'string' ? value.slice(DEADLINE_BYTES) : value.subarray(DEADLINE_BYTES),
+  );
+}
+
+/** A binary heap by deadline. Items know their place, so a renewed entry leaves nothing behind. */
+export class DeadlineQueue<T extends { readonly deadline: number; index: number }> {
+  readonly #heap: T[] = [];
+
+  /** The item with the earliest deadline. */
+  get first(): T | undefined {
+    return this.#heap[0];
+  }
+
+  add(item: T): void {
+    this.#settle(item, this.#heap.length);
+  }
+
+  delete(item: T): void {
+    const last = this.#heap.pop() as T;
+    if (last !== item) this.#settle(last, item.index);
+  }
+
+  /** Puts an item into a gap, after moving the gap up or down to where the item belongs. */
+  #settle(item: T, gap: number): void {
+    const heap = this.#heap;
+    const deadlineAt = (index: number): number => heap[index]?.deadline ?? Infinity;
+    let at = gap;
+    for (;;) {
+      const parent = (at - 1) >> 1;
+      const child = deadlineAt(2 * at + 2) < deadlineAt(2 * at + 1) ? 2 * at + 2 : 2 * at + 1;
+      const next = at > 0 && deadlineAt(parent) > item.deadline ? parent : child;
+      if (next === child && deadlineAt(child) >= item.deadline) break;
+      const moved = heap[next] as T;
+      heap[at] = moved;
+      moved.index = at;
+      heap[next] = item;
+      at = next;
+    }
+    heap[at] = item;
+    item.index = at;
+  }
+}

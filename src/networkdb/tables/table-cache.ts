@@ -1,0 +1,36 @@
+import type { StoredEntry } from '../store/entry.ts';
+import type { TableCodec } from '../values/codecs.ts';
+import type { ValueReader } from '../watch/change.ts';
+import { ABSENT } from '../watch/change.ts';
+
+/*
+ * Entries are immutable and every write makes a new one. So a decoded value is kept beside its entry, needs no
+ * invalidation, and is freed with it. The cache belongs to the codec, because handles are made freely.
+ */
+
+const caches = new WeakMap<TableCodec<unknown>, WeakMap<StoredEntry, unknown>>();
+
+/** Wraps a codec's reader, so that it decodes each entry once. Unreadable values are tried and reported again. */
+export function cached<T>(codec: TableCodec<T>, read: ValueReader<T>): ValueReader<T> {
+  const values = caches.get(codec) ?? new WeakMap<StoredEntry, unknown>();
+  caches.set(codec, values);
+  return (entry, isKnown) => {
+    const known = values.get(entry);
+    if (known !== undefined || values.has(entry)) return known as T;
+    const value = read(entry, isKnown);
+    if (value !== ABSENT) values.set(entry, freezeDeeply(value));
+    return value;
+  };
+}
+
+/** Uses no recursion, because a peer chooses how deep a value is nested. */
+function freezeDeeply(root: unknown): unknown {
+  const objects = new Set([root]);
+  for (const value of objects) {
+    if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) continue;
+    for (const child of Object.values(Object.freeze(value)) as unknown[]) {
+      if (typeof child === 'object') objects.add(child);
+    }
+  }
+  return root;
+}
