@@ -41,7 +41,7 @@ const STATUS = {
 } as const;
 
 /** Messages after which the client must log in again: its token has expired, or predates a change of roles. */
-export const TOKEN_LOST = /invalid auth token|user name is empty|revision .* is old/;
+export const TOKEN_LOST: RegExp = /invalid auth token|user name is empty|revision .* is old/;
 
 /**
  * etcd's errors, by their text: their status differs between versions, and `grpc-proxy` loses it.
