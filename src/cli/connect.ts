@@ -40,15 +40,21 @@ export async function connect(
   makeRuntime: MakeRuntime = () => ({}),
 ): Promise<Session> {
   const ports = resolvePorts(makeRuntime());
-  const secrets = await readSecrets(options, terminal, ports.files);
+  const candidates = await readSecrets(options, terminal, ports.files);
   const targets = options.seeds.length > 0 ? options.seeds : await seedsOf(terminal);
-  const wires = wiresFor(options, secrets);
+  const tries = candidates.map((secrets) => ({ secrets, wires: wiresFor(options, secrets) }));
+  if (tries.every(({ wires }) => wires.length === 0)) {
+    const wire = options.wire ?? WIRE_NAMES.join(' or ');
+    throw new Failure(EXIT.usage, `the key has the wrong length for the ${wire} wire`);
+  }
   const failures: string[] = [];
   for (const target of targets) {
     for (const seed of await addressesOf(target, ports.resolver, failures)) {
-      const session = await tryWires(seed, wires, secrets, makeRuntime);
-      if (typeof session !== 'string') return session;
-      failures.push(session);
+      for (const { secrets, wires } of tries.filter((each) => each.wires.length > 0)) {
+        const session = await tryWires(seed, wires, secrets, makeRuntime);
+        if (typeof session !== 'string') return session;
+        if (!failures.includes(session)) failures.push(session);
+      }
     }
   }
   throw new Failure(EXIT.noAnswer, failures.slice(0, MAX_SHOWN_FAILURES).join('\n'));
@@ -114,10 +120,7 @@ function explain(seed: Address, errors: readonly GossipError[], { keys, label }:
 function wiresFor({ wire }: Options, { keys }: Secrets): readonly WireName[] {
   const fits = (name: WireName): boolean =>
     keys.every(({ length }) => wireKeyLengths(name).includes(length));
-  const wires = wire === null ? WIRE_NAMES : [wire];
-  const fitting = wires.filter(fits);
-  if (fitting.length > 0) return fitting;
-  throw new Failure(EXIT.usage, `the key has the wrong length for the ${wires.join(' or ')} wire`);
+  return (wire === null ? WIRE_NAMES : [wire]).filter(fits);
 }
 
 async function seedsOf(terminal: Terminal): Promise<readonly JoinTarget[]> {

@@ -11,6 +11,8 @@ export interface Options {
   readonly words: readonly string[];
   readonly seeds: readonly string[];
   readonly keyFile: string | null;
+  /** The variable of an environment file that holds the key. */
+  readonly keyVariable: string | null;
   readonly label: string | null;
   readonly wire: WireName | null;
   readonly isJson: boolean;
@@ -21,6 +23,7 @@ export interface Options {
 const OPTIONS = {
   seed: { type: 'string', short: 's', multiple: true },
   'key-file': { type: 'string', short: 'k' },
+  'key-variable': { type: 'string' },
   label: { type: 'string', short: 'l' },
   wire: { type: 'string' },
   json: { type: 'boolean' },
@@ -51,6 +54,7 @@ export function readOptions(args: readonly string[]): Options {
     words,
     seeds: seeds ?? [],
     keyFile: values['key-file'] ?? null,
+    keyVariable: values['key-variable'] ?? null,
     label: values.label ?? null,
     wire,
     isJson: values.json ?? false,

@@ -92,6 +92,7 @@ ${COMMAND_LINES.join('\n')}
 
   -s, --seed HOST:PORT   a member to ask (default: NETWORKDB_SEEDS, or 127.0.0.1:7946)
   -k, --key-file PATH    file with the cluster's key; - for standard input
+      --key-variable NAME  the variable that holds it, if that is an environment file
   -l, --label TEXT       label of the cluster
       --wire NAME        protobuf or memberlist (Serf, Consul, Docker); by default both are tried
       --json             JSON instead of a table
