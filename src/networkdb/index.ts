@@ -68,7 +68,7 @@ export type {
 export { Watch } from './watch/watch.ts';
 export type { WritersPolicy } from './writer.ts';
 export type { TableLifetime } from './store/spaces.ts';
-export { isLasting, networkOf } from './store/spaces.ts';
+export { isExpiring, isLasting, networkOf } from './store/spaces.ts';
 export type { NetworkDBConfig, NetworkDBOptions, TableTimings } from './config.ts';
 export { resolveNetworkDBConfig } from './config.ts';
 export type { JoinNetworkWait, NetworkDBStats } from './networkdb.ts';

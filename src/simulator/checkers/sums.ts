@@ -125,9 +125,9 @@ function recordText({ facts, state, incarnation }: Readonly<MemberRecord>): stri
   );
 }
 
-/** Sums leave out only the entries of absent owners and tombstones that are close to expiry. */
-function isSummed({ group, isDeleted, isCounted }: StoredEntry): boolean {
-  return group.state === 'present' && (!isDeleted || isCounted);
+/** Sums leave out only the entries of absent owners and ended entries that will soon be freed. */
+function isSummed({ group, isLive, isCounted }: StoredEntry): boolean {
+  return group.state === 'present' && (isLive || isCounted);
 }
 
 function totalOf(sums: readonly Readonly<Sum>[]): string {

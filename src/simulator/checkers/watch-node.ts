@@ -6,7 +6,13 @@ import type {
   OwnerGroup,
   StoredEntry,
 } from '../../networkdb/index.ts';
-import { inspect, isLasting, networkOf, resolveNetworkDBConfig } from '../../networkdb/index.ts';
+import {
+  inspect,
+  isExpiring,
+  isLasting,
+  networkOf,
+  resolveNetworkDBConfig,
+} from '../../networkdb/index.ts';
 import type { AttachmentFact, Fact, LastingFact, SizeFact } from './facts.ts';
 import { Growth } from './growth.ts';
 import type { SumSampler } from './sums.ts';
@@ -51,6 +57,10 @@ export function watchNode(
     const network = networkOf(entry.network);
     return { kind: 'lasting', atMs: now(), life, ...entryOf(entry), network, isForgotten };
   };
+  // The checkers' rules are those of entries that stay. Of expiring ones, only sums and sizes are checked.
+  const reportOn = (space: string, fact: Fact): void => {
+    if (!isExpiring(space)) report(fact);
+  };
   inspect(db).watchState({
     record: (record, what) => {
       sums.recordChanged(record);
@@ -86,20 +96,29 @@ export function watchNode(
       stored: (entry, isNew, occupied) => {
         sums.changed(entry.network);
         const isHidden = entry.group.state === 'hidden';
-        if (isLasting(entry.network)) report(lasting(entry, false));
-        else report({ kind: 'entry', atMs: now(), life, ...entryOf(entry), isHidden });
+        if (isLasting(entry.network)) reportOn(entry.network, lasting(entry, false));
+        else
+          reportOn(entry.network, {
+            kind: 'entry',
+            atMs: now(),
+            life,
+            ...entryOf(entry),
+            isHidden,
+          });
         for (const size of growth.stored(at(), entry, isNew, occupied)) report(size);
       },
       removed: (entry) => {
         sums.changed(entry.network);
-        if (isLasting(entry.network)) report(lasting(entry, true));
-        else report({ kind: 'entryForgotten', ...at(), ...entryOf(entry) });
+        if (isLasting(entry.network)) reportOn(entry.network, lasting(entry, true));
+        else reportOn(entry.network, { kind: 'entryForgotten', ...at(), ...entryOf(entry) });
       },
       groupChanged: ({ network, owner, state, entries }: OwnerGroup) => {
         sums.changed(network);
-        if (!isLasting(network)) report({ kind: 'owner', ...at(), network, owner, state });
+        if (!isLasting(network))
+          reportOn(network, { kind: 'owner', ...at(), network, owner, state });
         // These entries were kept in a file while the node was off the network.
-        else if (state === 'present') for (const entry of entries) report(lasting(entry, false));
+        else if (state === 'present')
+          for (const entry of entries) reportOn(network, lasting(entry, false));
       },
     },
   });

@@ -54,9 +54,8 @@ for (const release of RELEASES) {
     cluster.runFor(60_000);
     assert.equal(cluster.total('tables.comparisons.begun'), begun);
     assert.equal(cluster.total('tables.dropped.name'), 0);
-    const counts = networks.map((network) => Object.fromEntries(network.tables()));
-    const [all, plain] = [{ network: 4, owner: 4, plain: 4 }, { plain: 4 }];
-    assert.deepEqual(counts, [all, plain, all, plain]);
+    const held = cluster.started.map((db) => db.stats().tables.entries);
+    assert.deepEqual(held, [12, 4, 12, 4]);
   });
 
   slow(
