@@ -1,13 +1,13 @@
 import type { Terminal } from '../runtime/index.ts';
-import type { Session } from './connect.ts';
-import type { Options } from './options.ts';
+import type { Cluster } from './connect.ts';
+import type { FlagName, Options } from './options.ts';
 
 /** The inputs of a command. */
 export interface CommandContext {
   readonly options: Options;
   readonly terminal: Terminal;
   /** Connects to a member on first use. @throws Failure */
-  readonly session: () => Promise<Session>;
+  readonly session: () => Promise<Cluster>;
 }
 
 /** One command. */
@@ -18,6 +18,10 @@ export interface Command {
   readonly words?: string;
   /** Minimum and maximum number of positional arguments; none by default. */
   readonly wordCount?: readonly [number, number];
+  /** More about the command, for its own help text. */
+  readonly details?: string;
+  /** The options that only some commands take, each with its help text. */
+  readonly flags?: { readonly [Name in FlagName]?: string };
   /** @returns the exit code. @throws Failure */
   readonly run: (context: CommandContext) => Promise<number>;
 }

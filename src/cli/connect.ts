@@ -11,6 +11,7 @@ import {
 import type { Address, Terminal } from '../runtime/index.ts';
 import { formatAddress, GossipError } from '../runtime/index.ts';
 import { nodeEnvironment } from '../runtime/node/index.ts';
+import { Surveyor } from '../survey/index.ts';
 import { EXIT, Failure } from './failure.ts';
 import type { Secrets } from './keys.ts';
 import { readSecrets } from './keys.ts';
@@ -26,6 +27,11 @@ export interface Session {
   readonly nodes: readonly ListedNode[];
 }
 
+/** A session, and the means to survey the cluster through all seeds. */
+export interface Cluster extends Session {
+  readonly surveyor: Surveyor;
+}
+
 /** Creates separate runtime ports for each client. Omitted ports default to the real ones. */
 export type MakeRuntime = () => RuntimeOptions;
 
@@ -38,7 +44,7 @@ export async function connect(
   options: Options,
   terminal: Terminal,
   makeRuntime: MakeRuntime = () => ({}),
-): Promise<Session> {
+): Promise<Cluster> {
   const ports = resolvePorts(makeRuntime());
   const candidates = await readSecrets(options, terminal, ports.files);
   const targets = options.seeds.length > 0 ? options.seeds : await seedsOf(terminal);
@@ -52,12 +58,24 @@ export async function connect(
     for (const seed of await addressesOf(target, ports.resolver, failures)) {
       for (const { secrets, wires } of tries.filter((each) => each.wires.length > 0)) {
         const session = await tryWires(seed, wires, secrets, makeRuntime);
-        if (typeof session !== 'string') return session;
+        if (typeof session !== 'string') return withSeeds(session, targets, ports.resolver);
         if (!failures.includes(session)) failures.push(session);
       }
     }
   }
   throw new Failure(EXIT.noAnswer, failures.slice(0, MAX_SHOWN_FAILURES).join('\n'));
+}
+
+async function withSeeds(
+  session: Session,
+  targets: readonly JoinTarget[],
+  resolver: Parameters<typeof resolveJoinTarget>[0],
+): Promise<Cluster> {
+  // A seed that is no address cannot be asked, and another one has answered.
+  const resolving = targets.map((target) => addressesOf(target, resolver, []).catch(() => []));
+  const all = [session.seed, ...(await Promise.all(resolving)).flat()];
+  const seeds = [...new Map(all.map((seed) => [formatAddress(seed), seed])).values()];
+  return { ...session, surveyor: new Surveyor(session.client, () => seeds.slice(0, MAX_SEEDS)) };
 }
 
 async function tryWires(
@@ -173,4 +191,5 @@ const DEFAULT_PORT = 7946;
 const DEFAULT_SEED = `127.0.0.1:${DEFAULT_PORT}`;
 /** Timeout for one member's answer. */
 const TIMEOUT_MS = 3_000;
+const MAX_SEEDS = 64;
 const MAX_SHOWN_FAILURES = 5;

@@ -1,29 +1,32 @@
 import type { AnswerLine } from '../memberlist/index.ts';
 import type { Address } from '../runtime/index.ts';
+import { formatAddress, sameAddress } from '../runtime/index.ts';
+import { isPresent, traitsOf } from '../survey/index.ts';
 import type { Session } from './connect.ts';
 import { EXIT, Failure } from './failure.ts';
-import { answersQueries } from './survey.ts';
 
 /** A member that supports queries. */
 export interface Holder {
   readonly name: string;
-  readonly address: Address;
+  readonly via: Address;
 }
 
 /** Returns the members that support queries, seed first. @throws Failure when there are none */
-export function holdersOf({ nodes, seed }: Session): readonly Holder[] {
-  const holders = nodes.filter(answersQueries).map(({ name, host, port }) => {
-    return { name, address: { host, port } };
-  });
+export function holdersOf({ nodes, seed }: Pick<Session, 'nodes' | 'seed'>): readonly Holder[] {
+  const holders = nodes
+    .filter((node) => isPresent(node) && traitsOf(node).canAnswer)
+    .map(({ name, host, port }) => ({ name, via: { host, port } }));
   if (holders.length === 0) {
     throw new Failure(
       EXIT.problem,
       'no member answers queries: only members that run networkdb can',
     );
   }
-  const isSeed = ({ address }: Holder): boolean =>
-    address.port === seed.port && address.host === seed.host;
-  return holders.sort((a, b) => Number(isSeed(b)) - Number(isSeed(a)));
+  // Without a key, a member answers over loopback but not at the address that it advertises.
+  const isListed = nodes.some((node) => sameAddress(node, seed));
+  if (!isListed) return [{ name: formatAddress(seed), via: seed }, ...holders];
+  const isSeed = ({ via }: Holder): number => Number(sameAddress(via, seed));
+  return holders.sort((a, b) => isSeed(b) - isSeed(a));
 }
 
 /**
@@ -52,10 +55,10 @@ export async function findOnNetwork(session: Session, network: string): Promise<
 /** Fetches one member's copy of a table. The first line says whether the member is on the network. */
 export function askEntries(
   { client }: Session,
-  { address }: Holder,
+  { via }: Holder,
   about: Readonly<Record<string, unknown>>,
 ): AsyncGenerator<AnswerLine, void> {
-  return client.ask(address, { table: '', ...about, ask: 'entries' });
+  return client.ask(via, { table: '', ...about, ask: 'entries' });
 }
 
 /** Formats a value as text, or as hex if it is binary. */

@@ -2,6 +2,7 @@ import { parseArgs } from 'node:util';
 
 import type { WireName } from '../codec/index.ts';
 import { WIRE_NAMES } from '../codec/index.ts';
+import { nodeEnvironment } from '../runtime/node/index.ts';
 import { EXIT, Failure } from './failure.ts';
 
 /** The parsed command line. */
@@ -11,16 +12,36 @@ export interface Options {
   readonly words: readonly string[];
   readonly seeds: readonly string[];
   readonly keyFile: string | null;
-  /** The variable of an environment file that holds the key. */
+  /** The variable in an environment file that holds the key. */
   readonly keyVariable: string | null;
   readonly label: string | null;
   readonly wire: WireName | null;
   readonly isJson: boolean;
   readonly wantsHelp: boolean;
   readonly wantsVersion: boolean;
+  /** The given options that only some commands take. */
+  readonly flags: {
+    readonly [Name in 'dry-run' | 'follow' | 'hex' | 'prune' | 'stale' | 'text']?: boolean;
+  } & { readonly port?: string; readonly 'ttl-ms'?: string; readonly etcd?: readonly string[] };
 }
 
+/** The name of an option that only some commands take. */
+export type FlagName = keyof Options['flags'];
+
+const FLAGS = {
+  'dry-run': { type: 'boolean' },
+  etcd: { type: 'string', multiple: true },
+  follow: { type: 'boolean', short: 'f' },
+  hex: { type: 'boolean' },
+  port: { type: 'string' },
+  prune: { type: 'boolean' },
+  stale: { type: 'boolean' },
+  text: { type: 'boolean' },
+  'ttl-ms': { type: 'string' },
+} as const;
+
 const OPTIONS = {
+  ...FLAGS,
   seed: { type: 'string', short: 's', multiple: true },
   'key-file': { type: 'string', short: 'k' },
   'key-variable': { type: 'string' },
@@ -53,14 +74,27 @@ export function readOptions(args: readonly string[]): Options {
     command,
     words,
     seeds: seeds ?? [],
-    keyFile: values['key-file'] ?? null,
+    keyFile: values['key-file'] ?? variable('NETWORKDB_KEY_FILE'),
     keyVariable: values['key-variable'] ?? null,
-    label: values.label ?? null,
+    label: values.label ?? variable('NETWORKDB_LABEL'),
     wire,
     isJson: values.json ?? false,
     wantsHelp: values.help ?? false,
     wantsVersion: values.version ?? false,
+    flags: Object.fromEntries(Object.entries(values).filter(([name]) => name in FLAGS)),
   };
+}
+
+/** Reads the value of an option as a whole number. @throws Failure */
+export function integerOf(name: FlagName, given: string, least: number, most: number): number {
+  const value = /^\d+$/.test(given) ? Number(given) : NaN;
+  if (value >= least && value <= most) return value;
+  throw new Failure(EXIT.usage, `--${name} must be a whole number from ${least} to ${most}`);
+}
+
+function variable(name: string): string | null {
+  const value = nodeEnvironment(name);
+  return value === '' ? null : value;
 }
 
 type Parsed = ReturnType<typeof parseArgs<{ options: typeof OPTIONS; allowPositionals: true }>>;

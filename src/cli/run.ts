@@ -1,32 +1,53 @@
 import type { Terminal } from '../runtime/index.ts';
 import { GossipError, printable, VERSION } from '../runtime/index.ts';
 import type { Command } from './command.ts';
-import type { MakeRuntime, Session } from './connect.ts';
-import { connect } from './connect.ts';
-import { EXIT, Failure } from './failure.ts';
-import { members } from './commands/members.ts';
+import { channels } from './commands/channels.ts';
+import { cron } from './commands/cron.ts';
+import { deleteEntry } from './commands/delete.ts';
 import { doctor } from './commands/doctor.ts';
+import { events } from './commands/events.ts';
+import { exportTables } from './commands/export.ts';
+import { forget } from './commands/forget.ts';
 import { get } from './commands/get.ts';
+import { importTables } from './commands/import.ts';
+import { keys } from './commands/keys.ts';
+import { members } from './commands/members.ts';
 import { nodes } from './commands/nodes.ts';
-import type { Options } from './options.ts';
-import { readOptions } from './options.ts';
+import { presence } from './commands/presence.ts';
 import { reach } from './commands/reach.ts';
 import { rotateKey } from './commands/rotate-key.ts';
-import { keys } from './commands/keys.ts';
+import { set } from './commands/set.ts';
+import { status } from './commands/status.ts';
 import { tables } from './commands/tables.ts';
 import { top } from './commands/top.ts';
 import { watch } from './commands/watch.ts';
+import type { Cluster, MakeRuntime } from './connect.ts';
+import { connect } from './connect.ts';
+import { EXIT, Failure } from './failure.ts';
+import { commandHelp, generalHelp, usageOf } from './help.ts';
+import type { Options } from './options.ts';
+import { readOptions } from './options.ts';
 
 const COMMANDS: ReadonlyMap<string, Command> = new Map([
-  ['members', members],
+  ['status', status],
   ['doctor', doctor],
+  ['members', members],
+  ['top', top],
+  ['reach', reach],
+  ['events', events],
   ['tables', tables],
   ['get', get],
   ['watch', watch],
+  ['channels', channels],
+  ['presence', presence],
+  ['cron', cron],
   ['keys', keys],
-  ['reach', reach],
-  ['top', top],
   ['nodes', nodes],
+  ['set', set],
+  ['delete', deleteEntry],
+  ['export', exportTables],
+  ['import', importTables],
+  ['forget', forget],
   ['rotate-key', rotateKey],
 ]);
 
@@ -37,7 +58,7 @@ const COMMANDS: ReadonlyMap<string, Command> = new Map([
  * @returns the exit code
  */
 export async function run(terminal: Terminal, makeRuntime?: MakeRuntime): Promise<number> {
-  let session: Promise<Session> | null = null;
+  let session: Promise<Cluster> | null = null;
   try {
     const options = readOptions(terminal.args);
     if (options.wantsVersion) {
@@ -45,7 +66,9 @@ export async function run(terminal: Terminal, makeRuntime?: MakeRuntime): Promis
       return EXIT.fine;
     }
     if (options.wantsHelp || options.command === null || options.command === 'help') {
-      await terminal.write(HELP);
+      const name = (options.command === 'help' ? options.words[0] : options.command) ?? '';
+      const asked = COMMANDS.get(name);
+      await terminal.write(asked === undefined ? generalHelp(COMMANDS) : commandHelp(name, asked));
       return EXIT.fine;
     }
     const command = commandOf(options);
@@ -60,14 +83,14 @@ export async function run(terminal: Terminal, makeRuntime?: MakeRuntime): Promis
     if (error instanceof Failure) return error.exitCode;
     return error.code === 'ERR_CONFIG_INVALID' ? EXIT.usage : EXIT.noAnswer;
   } finally {
-    await (session as Promise<Session> | null)?.then(
+    await (session as Promise<Cluster> | null)?.then(
       ({ client }) => client.close(),
       () => undefined,
     );
   }
 }
 
-function commandOf({ command, words }: Options): Command {
+function commandOf({ command, words, flags }: Options): Command {
   const known = COMMANDS.get(command ?? '');
   if (known === undefined) {
     const names = [...COMMANDS.keys()].join(', ');
@@ -76,27 +99,11 @@ function commandOf({ command, words }: Options): Command {
       `there is no command ${JSON.stringify(command)}; the commands are: ${names}`,
     );
   }
+  const foreign = Object.keys(flags).find((flag) => !(flag in (known.flags ?? {})));
+  if (foreign !== undefined) {
+    throw new Failure(EXIT.usage, `${command ?? ''} has no option --${foreign}`);
+  }
   const [least, most] = known.wordCount ?? [0, 0];
   if (words.length >= least && words.length <= most) return known;
-  const usage = `networkdb ${command ?? ''}${known.words === undefined ? '' : ` ${known.words}`}`;
-  throw new Failure(EXIT.usage, `type: ${usage}`);
+  throw new Failure(EXIT.usage, `type: ${usageOf(command ?? '', known)}`);
 }
-
-const COMMAND_LINES = [...COMMANDS].map(([name, { summary, words = '' }]) => {
-  return `  ${`${name} ${words}`.padEnd(32)} ${summary}`;
-});
-
-const HELP = `networkdb COMMAND [options]: shows any gossip cluster, without joining it
-
-${COMMAND_LINES.join('\n')}
-
-  -s, --seed HOST:PORT   a member to ask (default: NETWORKDB_SEEDS, or 127.0.0.1:7946)
-  -k, --key-file PATH    file with the cluster's key; - for standard input
-      --key-variable NAME  the variable that holds it, if that is an environment file
-  -l, --label TEXT       label of the cluster
-      --wire NAME        protobuf or memberlist (Serf, Consul, Docker); by default both are tried
-      --json             JSON instead of a table
-      --version, --help
-
-Exit codes: 0 all is well, 1 something is wrong, 2 usage error, 3 no member answers.
-`;

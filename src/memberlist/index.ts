@@ -19,6 +19,7 @@ export type { RecordWatcher } from './members/member-table.ts';
 export { randomNodeName } from './config/node-name.ts';
 export type { MemberlistConfig } from './config/config.ts';
 export type * from './queries/query.ts';
+export { isRefusal } from './join/refusals.ts';
 export type { SeedRefusal } from './join/refusals.ts';
 export type { ListedNode, MemberQueries } from './query-client.ts';
 export { QueryClient } from './query-client.ts';

@@ -110,7 +110,7 @@ export class QueryClient {
    * Sends a query to a member that advertises support for queries.
    *
    * @param timeoutMs - for the whole answer; null for an open-ended answer
-   * @param body - at most 10,000 lines and 8 MiB
+   * @param extras - a `body` of at most 10,000 lines and 8 MiB; a `signal` that ends the answer with an error
    * @returns the lines of the answer as they arrive
    * @throws GossipError if the member is unreachable, refuses, or closes the stream early
    */
@@ -118,7 +118,7 @@ export class QueryClient {
     at: Address,
     query: Query,
     timeoutMs: number | null = ANSWER_MS,
-    body: readonly AnswerLine[] = [],
+    { body = [], signal }: { body?: readonly AnswerLine[]; signal?: AbortSignal } = {},
   ): AsyncGenerator<AnswerLine, void> {
     if (this.#isHere(at)) return yield* this.#parts.queries.answerHere(query, body);
     const { ports, standing } = this.#parts;
@@ -160,6 +160,7 @@ export class QueryClient {
     };
     const onTimeout = (): void => put(fault('did not answer in time'));
     const timeout = timeoutMs === null ? null : ports.clock.schedule(timeoutMs, onTimeout);
+    signal?.addEventListener('abort', onTimeout);
     const greeting = utf8(JSON.stringify(query));
     const cancel = standing.dial({ endpoint: at }, greeting, { onAnswer, onFailed: put });
     try {
@@ -174,6 +175,7 @@ export class QueryClient {
       }
     } finally {
       cancel();
+      signal?.removeEventListener('abort', onTimeout);
       timeout?.cancel();
       keepalive?.cancel();
       stream?.close();

@@ -11,6 +11,6 @@ export interface Terminal {
   write(text: string): Promise<void>;
   /** Writes a line to standard error. */
   tell(line: string): void;
-  /** Reads all of standard input. */
-  readInput(): Promise<Uint8Array>;
+  /** Reads all of a file or, by default, of standard input. @throws Error if that fails or is longer than `maxBytes`, by default 1 MiB */
+  readInput(from?: { readonly path?: string; readonly maxBytes?: number }): Promise<Uint8Array>;
 }

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import { chooseForPaths, reportUntried } from '../../src/cli/paths.ts';
-import type { Surveyed } from '../../src/cli/survey.ts';
+import { untestedNotes } from '../../src/cli/output.ts';
 import { json } from '../../src/networkdb/index.ts';
+import type { Surveyed } from '../../src/survey/index.ts';
+import { chooseForPaths } from '../../src/survey/index.ts';
 import { Cluster } from '../../testkit/cluster.ts';
-import { recordingTerminal, runCommand } from '../support/command.ts';
+import { runCommand } from '../support/command.ts';
 import { MemberCluster } from '../../testkit/memberlists.ts';
 
 /*
@@ -133,17 +134,12 @@ test('doctor pings Go members from this machine, and reach explains why it canno
   await group.close();
 });
 
-test('at most 50 members are probed, and the command says so', () => {
-  const surveyed = Array.from({ length: 52 }, (_, at): Surveyed => {
-    const address = { host: `10.0.0.${at}`, port: 7946 };
-    const told = { status: null, lines: [], queryError: null, roundTripMs: 1, canAnswer: true };
-    return { name: `m${at}`, address, state: 'alive', ...told };
-  });
-  const { terminal, told } = recordingTerminal([]);
-  const chosen = chooseForPaths(surveyed);
-  reportUntried(surveyed, chosen, terminal);
-  assert.equal(chosen.length, 50);
-  assert.match(told[0] ?? '', /^note: tested 50 of 52 members/);
-  reportUntried(surveyed, chooseForPaths(surveyed, ['m50', 'm51']), terminal);
-  assert.equal(told.length, 1);
+test('at most 50 members are probed, from every group, and the command says so', () => {
+  const names = Array.from({ length: 60 }, (_, at) => `m${at + 10}`);
+  const members = names.map((name) => ({ name, state: 'alive' }) as Surveyed);
+  const survey = { members, groups: [names.slice(0, 59), ['m69']], silentSeeds: [] };
+  const chosen = chooseForPaths(survey).map(({ name }) => name);
+  assert.deepEqual(chosen, [...names.slice(0, 49), 'm69']);
+  assert.match(untestedNotes(survey)[0] ?? '', /^tested 50 of 60 members/);
+  assert.deepEqual(untestedNotes({ ...survey, members: members.slice(0, 50) }), []);
 });

@@ -69,7 +69,7 @@ test('get reads a table or the value of a key from a member that has it', async 
   await cluster.close();
 });
 
-test('watch prints current entries, then changes, and reports when its member closes', async () => {
+test('watch prints current entries, then changes, and carries on until no member is left', async () => {
   const cluster = await shop();
   const [, second, third] = cluster.dbs;
   assert.ok(second !== undefined && third !== undefined);
@@ -77,16 +77,22 @@ test('watch prints current entries, then changes, and reports when its member cl
     second.db.network('shop')?.table('services', json()).delete('d2');
   });
   cluster.clock.schedule(10_000, () => void second.db.close());
+  cluster.clock.schedule(15_000, () => void third.db.close());
   const args = ['watch', 'shop', 'services', ...withKey];
   const { output, told, exitCode } = await runCommand(cluster, args, typed);
   assert.deepEqual(output.replaceAll(/ +/g, ' ').split('\n'), [
     '+ shop services d2 d2 {"port":80}',
     '+ shop services d3 d3 {"port":80}',
     '- shop services d2 d2',
+    '=',
+    '+ shop services d3 d3 {"port":80}',
     '',
   ]);
   assert.equal(exitCode, 3);
-  assert.equal(told.length, 1);
+  assert.deepEqual(told, [
+    'note: d2 has stopped; watching at d3',
+    'networkdb: d3 has ended the watch, and no other member takes it',
+  ]);
   await cluster.close();
 });
 

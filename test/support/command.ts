@@ -1,3 +1,5 @@
+import { setImmediate as turn } from 'node:timers/promises';
+
 import { run } from '../../src/cli/run.ts';
 import type { Terminal } from '../../src/runtime/index.ts';
 import { utf8 } from '../../src/runtime/index.ts';
@@ -14,7 +16,10 @@ export interface CommandResult {
 
 /** By default the command runs as in a pipe with no input. */
 export interface CommandOptions {
-  readonly input?: string;
+  /** Standard input, and the content of every file. */
+  readonly input?: string | Uint8Array;
+  /** Standard input, if it differs from the files. */
+  readonly piped?: string;
   readonly columns?: number;
 }
 
@@ -27,7 +32,7 @@ export interface RecordingTerminal {
 
 export function recordingTerminal(
   args: readonly string[],
-  { input = '', columns }: CommandOptions = {},
+  { input = '', piped, columns }: CommandOptions = {},
 ): RecordingTerminal {
   let output = '';
   const told: string[] = [];
@@ -40,7 +45,10 @@ export function recordingTerminal(
       output += text;
     },
     tell: (line) => told.push(line),
-    readInput: async () => utf8(input),
+    readInput: async ({ path } = {}) => {
+      const content = path === undefined ? (piped ?? input) : input;
+      return typeof content === 'string' ? utf8(content) : content;
+    },
   };
   return { terminal, output: () => output, told };
 }
@@ -59,10 +67,22 @@ export async function runCommand(
     visits += 1;
     return createMemoryRuntime({
       network: cluster.network,
-      host: `10.9.0.${visits}`,
+      host: `10.9.${visits >> 8}.${visits & 255}`,
       seed: visits,
     });
   };
-  const exitCode = await cluster.settle(run(terminal, makeRuntime));
+  const exitCode = await settleFully(cluster, run(terminal, makeRuntime));
   return { exitCode, output: output(), told };
+}
+
+/** Like `cluster.settle`, but time stands still until every chain of promises has run, however long. */
+export async function settleFully<T>({ clock }: MemberCluster, promise: Promise<T>): Promise<T> {
+  const wait = { isOver: false };
+  const mark = (): boolean => (wait.isOver = true);
+  promise.then(mark, mark);
+  const limit = clock.now() + 3_600_000;
+  for (await turn(); !wait.isOver; await turn()) {
+    if (clock.now() > limit || !clock.runNext()) throw new Error('it did not end in virtual time');
+  }
+  return promise;
 }

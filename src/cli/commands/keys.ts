@@ -1,7 +1,8 @@
+import type { Answered } from '../../survey/index.ts';
+import { answeredOf, queryNotes } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
-import type { Surveyed } from '../survey.ts';
-import { survey, reportQueryErrors } from '../survey.ts';
+import { tellNotes } from '../output.ts';
 import type { Column } from '../columns.ts';
 import { tableText } from '../columns.ts';
 
@@ -9,9 +10,9 @@ import { tableText } from '../columns.ts';
 export const keys: Command = {
   summary: 'lists the key fingerprints of each member',
   run: async ({ session, options, terminal }) => {
-    const surveyed = await survey(await session());
-    const rows = surveyed.filter(({ status }) => status !== null).map(describe);
-    reportQueryErrors(surveyed, terminal);
+    const survey = await (await session()).surveyor.survey();
+    const rows = answeredOf(survey).map(describe);
+    tellNotes(terminal, queryNotes(survey.members));
     if (rows.length === 0)
       throw new Failure(
         EXIT.noAnswer,
@@ -38,8 +39,7 @@ interface Row {
   readonly decrypts: readonly string[];
 }
 
-function describe({ name, status }: Surveyed): Row {
-  const held = (status?.['keys'] ?? []) as readonly { fingerprint: string; isPrimary: boolean }[];
+function describe({ name, status: { keys: held } }: Answered): Row {
   return {
     name,
     encrypts: held.find(({ isPrimary }) => isPrimary)?.fingerprint ?? null,

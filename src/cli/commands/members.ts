@@ -1,30 +1,37 @@
 import { duration, formatAddress } from '../../runtime/index.ts';
+import type { Survey, Surveyed } from '../../survey/index.ts';
+import { accusersOf, answeredOf, entriesOf, groupNumbers } from '../../survey/index.ts';
+import { isAiling, queryNotes } from '../../survey/index.ts';
+import type { Column } from '../columns.ts';
 import type { Command } from '../command.ts';
 import { EXIT } from '../failure.ts';
-import type { Surveyed } from '../survey.ts';
-import { survey, reportQueryErrors } from '../survey.ts';
-import type { Column } from '../columns.ts';
-import { tableText } from '../columns.ts';
+import { printRows, tellNotes } from '../output.ts';
 
 /** `networkdb members`: lists the members and their health. */
 export const members: Command = {
   summary: 'lists the members and their health',
-  run: async ({ session, options, terminal }) => {
-    const surveyed = await survey(await session());
-    const rows = describe(surveyed);
-    const isFine = rows.every(({ state }) => state === 'alive' || state === 'left');
-    if (options.isJson) await terminal.write(`${JSON.stringify({ members: rows }, null, 2)}\n`);
-    else await terminal.write(tableText(COLUMNS, rows, terminal));
-    reportQueryErrors(surveyed, terminal);
-    return isFine ? EXIT.fine : EXIT.problem;
+  details: 'A failed member is listed for a day, or until it returns or is forgotten.',
+  run: async (context) => {
+    const survey = await (await context.session()).surveyor.survey();
+    const rows = describe(survey);
+    const isSplit = survey.groups.length > 1;
+    const extras = EXTRAS.filter(({ cell }) => rows.some((row) => cell(row) !== null));
+    const columns = [...COLUMNS.toSpliced(3, 0, ...(isSplit ? [GROUP] : [])), ...extras];
+    await printRows(context, { name: 'members', columns, ifNone: 'no members' }, rows);
+    const notes = isSplit ? [`the cluster is split in ${survey.groups.length} groups`] : [];
+    tellNotes(context.terminal, [...notes, ...queryNotes(survey.members)]);
+    return isSplit || rows.some(isAiling) ? EXIT.problem : EXIT.fine;
   },
 };
 
 /** One output row. Fields that only networkdb members report are null for other members. */
-interface Row {
-  readonly name: string;
+interface Row extends Pick<
+  Surveyed,
+  'name' | 'state' | 'hostname' | 'tags' | 'isDraining' | 'failedAgoMs' | 'isReplaced'
+> {
   readonly address: string;
-  readonly state: string;
+  /** The number of its group; null if it is not running. */
+  readonly group: number | null;
   readonly suspectedBy: readonly string[] | null;
   readonly roundTripMs: number | null;
   readonly loopDelayMs: number | null;
@@ -36,54 +43,50 @@ interface Row {
   readonly upMs: number | null;
 }
 
-function describe(surveyed: readonly Surveyed[]): readonly Row[] {
-  const accusers = new Map<string, Set<string>>();
-  const mostEntries = new Map<string, number>();
-  for (const { lines } of surveyed) {
-    for (const { suspect, by, network, entries } of lines) {
-      if (typeof suspect === 'string' && Array.isArray(by)) {
-        const known = accusers.get(suspect) ?? new Set<string>();
-        accusers.set(suspect, known);
-        for (const name of by) known.add(String(name));
-      }
-      if (typeof network !== 'string') continue;
-      mostEntries.set(network, Math.max(mostEntries.get(network) ?? 0, Number(entries)));
-    }
+function describe(survey: Survey): readonly Row[] {
+  const answered = answeredOf(survey);
+  const accusers = accusersOf(survey);
+  const groups = groupNumbers(survey);
+  const most = new Map<string, number>();
+  for (const { network, entries } of answered.flatMap(({ status }) => status.networks)) {
+    most.set(network, Math.max(most.get(network) ?? 0, entries));
   }
-  const hasAnswers = surveyed.some(({ status }) => status !== null);
-  return surveyed.map(({ name, address, state, roundTripMs, status, lines }) => {
-    const networks = lines.filter(({ network }) => typeof network === 'string');
-    const sum = (count: (line: (typeof lines)[number]) => number): number | null =>
-      status === null ? null : networks.reduce((total, line) => total + count(line), 0);
+  return survey.members.map((member) => {
+    const { name, address, state, roundTripMs, status } = member;
+    const { hostname, tags, isDraining, failedAgoMs, isReplaced } = member;
+    const lacks = status?.networks.map(
+      ({ network, entries }) => (most.get(network) ?? 0) - entries,
+    );
     return {
       name,
       address: formatAddress(address),
       state,
-      suspectedBy: hasAnswers ? [...(accusers.get(name) ?? [])].sort() : null,
+      suspectedBy: answered.length > 0 ? (accusers.get(name) ?? []) : null,
       roundTripMs: roundTripMs === null ? null : Math.round(roundTripMs * 10) / 10,
-      loopDelayMs: numberOr(status?.['loopDelayMs']),
-      missingEntries: sum(({ network, entries }) => {
-        return (mostEntries.get(String(network)) ?? 0) - Number(entries);
-      }),
-      entries: sum(({ entries }) => Number(entries)),
-      version: typeof status?.['version'] === 'string' ? status['version'] : null,
-      upMs: numberOr(status?.['uptimeMs']),
+      loopDelayMs: status?.loopDelayMs ?? null,
+      missingEntries: lacks?.reduce((sum, count) => sum + count, 0) ?? null,
+      entries: status && entriesOf(status),
+      version: status?.version ?? null,
+      upMs: status?.uptimeMs ?? null,
+      group: groups.get(name) ?? null,
+      hostname,
+      tags,
+      isDraining,
+      failedAgoMs,
+      isReplaced,
     };
   });
 }
 
-function numberOr(value: unknown): number | null {
-  return typeof value === 'number' ? value : null;
+function remarkOf({ state, failedAgoMs, isReplaced, isDraining }: Row): string | null {
+  if (state !== 'dead' || failedAgoMs === null) return isDraining ? 'draining' : null;
+  return `failed ${duration(failedAgoMs)} ago${isReplaced ? ', replaced' : ''}`;
 }
 
 const COLUMNS: readonly Column<Row>[] = [
   { title: 'NAME', cell: ({ name }) => name },
   { title: 'ADDRESS', cell: ({ address }) => address },
-  {
-    title: 'STATE',
-    cell: ({ state }) => state,
-    isBad: ({ state }) => state === 'suspect' || state === 'dead',
-  },
+  { title: 'STATE', cell: ({ state }) => state, isBad: isAiling },
   {
     title: 'SUSPECTED BY',
     cell: ({ suspectedBy }) => (suspectedBy?.length ? suspectedBy.join(' ') : null),
@@ -99,4 +102,19 @@ const COLUMNS: readonly Column<Row>[] = [
   { title: 'ENTRIES', cell: ({ entries }) => entries, isNumber: true },
   { title: 'VERSION', cell: ({ version }) => version },
   { title: 'UP', cell: ({ upMs }) => (upMs === null ? null : duration(upMs)) },
+];
+
+const GROUP: Column<Row> = { title: 'GROUP', cell: ({ group }) => group, isNumber: true };
+
+/** Shown if any member has them. */
+const EXTRAS: readonly Column<Row>[] = [
+  { title: 'NOTE', cell: remarkOf },
+  { title: 'HOST', cell: ({ hostname }) => hostname },
+  {
+    title: 'TAGS',
+    cell: ({ tags }) =>
+      Object.entries(tags)
+        .map((tag) => tag.join('='))
+        .join(',') || null,
+  },
 ];

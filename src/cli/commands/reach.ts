@@ -1,8 +1,8 @@
+import type { Pair } from '../../survey/index.ts';
+import { chooseForPaths, faultOf, queryNotes, testable, tryPaths } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import { EXIT, Failure } from '../failure.ts';
-import type { Pair } from '../paths.ts';
-import { chooseForPaths, faultOf, reportUntried, tryPaths } from '../paths.ts';
-import { survey, reportQueryErrors } from '../survey.ts';
+import { tellNotes, untestedNotes } from '../output.ts';
 import type { Column } from '../columns.ts';
 import { tableText } from '../columns.ts';
 
@@ -12,13 +12,21 @@ export const reach: Command = {
   words: '[MEMBER ...]',
   wordCount: [0, 50],
   run: async ({ session: connect, options, terminal }) => {
-    const session = await connect();
-    const surveyed = await survey(session);
-    const chosen = chooseForPaths(surveyed, options.words);
-    reportQueryErrors(chosen, terminal);
-    reportUntried(surveyed, chosen, terminal);
+    const { client, surveyor } = await connect();
+    const survey = await surveyor.survey();
+    const { words } = options;
+    const wanted = testable(survey).filter(({ name }) => words.includes(name));
+    const unknown = words.find((word) => !wanted.some(({ name }) => name === word));
+    if (unknown !== undefined) {
+      throw new Failure(EXIT.problem, `there is no member ${JSON.stringify(unknown)}`);
+    }
+    const chosen = words.length > 0 ? wanted : chooseForPaths(survey);
+    tellNotes(terminal, [
+      ...queryNotes(chosen),
+      ...(words.length > 0 ? [] : untestedNotes(survey)),
+    ]);
     if (chosen.every(({ status }) => status === null)) throw new Failure(EXIT.noAnswer, NO_ANSWERS);
-    const pairs = await tryPaths(session, chosen);
+    const pairs = await tryPaths(client, chosen);
     const rows = pairs
       .map(describe)
       .sort((a, b) => Number(a.fault === null) - Number(b.fault === null));

@@ -1,23 +1,30 @@
 import { printable } from '../../runtime/index.ts';
+import type { Surveyed } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import type { Session } from '../connect.ts';
 import { EXIT, Failure } from '../failure.ts';
 import { holdersOf } from '../holders.ts';
-import type { Surveyed } from '../survey.ts';
-import { survey } from '../survey.ts';
 
-/** `networkdb rotate-key`: the one command that changes something. */
+/** `networkdb rotate-key`: has a member rotate the key, and waits for all others. */
 export const rotateKey: Command = {
   summary: 'gives the cluster a new random key',
   run: async ({ session: connect, options, terminal }) => {
     const session = await connect();
+    if ((await session.surveyor.survey()).groups.length > 1) {
+      const text =
+        'the cluster is split, so only one group would get the key: see networkdb status';
+      throw new Failure(EXIT.problem, text);
+    }
     const fingerprint = await order(session);
     terminal.tell(`the members are switching to the key ${fingerprint}`);
-    let missing: readonly string[] = [];
+    let missing: readonly string[] = session.nodes.map(({ name }) => name);
     const deadline = session.client.now() + TIMEOUT_MS;
     while (session.client.now() < deadline) {
       await session.client.pause(POLL_MS);
-      missing = (await survey(session))
+      // A seed may be between two keys.
+      const survey = await session.surveyor.survey().catch(() => null);
+      if (survey === null) continue;
+      missing = survey.members
         .filter((member) => !hasOnly(member, fingerprint))
         .map(({ name }) => name);
       if (missing.length === 0) break;
@@ -39,7 +46,7 @@ async function order(session: Session): Promise<string> {
   const [holder] = holdersOf(session);
   let fingerprint: string | null = null;
   try {
-    for await (const line of session.client.ask(holder?.address ?? session.seed, {
+    for await (const line of session.client.ask(holder?.via ?? session.seed, {
       ask: 'rotate',
     })) {
       if (typeof line['fingerprint'] === 'string') fingerprint = printable(line['fingerprint']);
@@ -56,7 +63,7 @@ async function order(session: Session): Promise<string> {
 /** Members that are gone count as done. A member whose query failed does not. */
 function hasOnly({ status, queryError }: Surveyed, fingerprint: string): boolean {
   if (queryError !== null) return false;
-  const keys = status?.['keys'] as readonly { fingerprint: string }[] | undefined;
+  const keys = status?.keys;
   return keys === undefined || (keys.length === 1 && keys[0]?.fingerprint === fingerprint);
 }
 

@@ -1,8 +1,7 @@
-import type { AnswerLine } from '../../memberlist/index.ts';
+import type { Survey, Surveyed } from '../../survey/index.ts';
+import { entriesOf, isAiling, ratesOf } from '../../survey/index.ts';
 import type { Command } from '../command.ts';
 import { EXIT } from '../failure.ts';
-import type { Surveyed } from '../survey.ts';
-import { survey } from '../survey.ts';
 import type { Column } from '../columns.ts';
 import { tableText } from '../columns.ts';
 
@@ -12,13 +11,12 @@ export const top: Command = {
   run: async ({ session: connect, options, terminal }) => {
     const session = await connect();
     const isLive = terminal.columns !== null && !options.isJson;
-    let before = await survey(session);
+    let before = await session.surveyor.survey();
     for (;;) {
       await session.client.pause(isLive ? EVERY_MS : SAMPLE_MS);
-      const nodes = await session.client.members(session.seed);
-      const surveyed = await survey({ ...session, nodes });
-      const rows = describe(surveyed, before);
-      before = surveyed;
+      const survey = await session.surveyor.survey();
+      const rows = describe(survey, before);
+      before = survey;
       if (options.isJson) {
         await terminal.write(`${JSON.stringify({ members: rows }, null, 2)}\n`);
       } else {
@@ -26,17 +24,21 @@ export const top: Command = {
         // Leave one line for the cursor.
         const lineCount = Math.min((terminal.rows ?? Infinity) - 1, MAX_LINES);
         const shown = rows.slice(0, lineCount - TOTAL_LINES - 1);
-        const screen = totals(rows) + tableText(COLUMNS, shown, { ...terminal, columns: width });
+        const screen =
+          totals(rows, survey) + tableText(COLUMNS, shown, { ...terminal, columns: width });
         await terminal.write(isLive ? `${CLEAR}${screen}` : screen);
       }
-      if (!isLive) return rows.every(({ state }) => !isBad(state)) ? EXIT.fine : EXIT.problem;
+      if (isLive) continue;
+      const isFine = survey.groups.length <= 1 && !survey.members.some(isAiling);
+      return isFine ? EXIT.fine : EXIT.problem;
     }
   },
 };
 
 interface Row {
   readonly name: string;
-  readonly state: string;
+  readonly state: Surveyed['state'];
+  readonly isReplaced: boolean;
   readonly loopDelayMs: number | null;
   readonly entries: number | null;
   readonly packetsIn: number | null;
@@ -44,44 +46,26 @@ interface Row {
   readonly kilobytes: number | null;
 }
 
-function describe(surveyed: readonly Surveyed[], before: readonly Surveyed[]): readonly Row[] {
-  const former = new Map(before.map((member) => [member.name, member.status]));
-  const rows = surveyed.map(({ name, state, status, lines }) => {
-    const earlier = former.get(name) ?? null;
-    const perSecond = (counter: string): number | null => rateOf(status, earlier, counter);
-    const networks = lines.filter(({ network }) => typeof network === 'string');
-    const [bytesIn, bytesOut] = [perSecond('bytesIn'), perSecond('bytesOut')];
+function describe({ members }: Survey, before: Survey): readonly Row[] {
+  const former = new Map(before.members.map((member) => [member.name, member.status]));
+  const rows = members.map(({ name, state, isReplaced, status }) => {
+    const rates = ratesOf(status, former.get(name) ?? null);
     return {
       name,
       state,
-      loopDelayMs: status === null ? null : Number(status['loopDelayMs']),
-      entries:
-        status === null ? null : networks.reduce((sum, each) => sum + Number(each['entries']), 0),
-      packetsIn: perSecond('packetsIn'),
-      packetsOut: perSecond('packetsOut'),
-      kilobytes:
-        bytesIn === null || bytesOut === null ? null : Math.round((bytesIn + bytesOut) / 1024),
+      isReplaced,
+      loopDelayMs: status?.loopDelayMs ?? null,
+      entries: status && entriesOf(status),
+      packetsIn: rates && Math.round(rates.packetsIn),
+      packetsOut: rates && Math.round(rates.packetsOut),
+      kilobytes: rates && Math.round((rates.bytesIn + rates.bytesOut) / 1024),
     };
   });
-  const rank = ({ state, kilobytes }: Row): number => (isBad(state) ? Infinity : (kilobytes ?? -1));
+  const rank = (row: Row): number => (isAiling(row) ? Infinity : (row.kilobytes ?? -1));
   return rows.sort((a, b) => Math.sign(rank(b) - rank(a)) || (a.name < b.name ? -1 : 1));
 }
 
-/** Returns a counter's growth per second, measured by the member's own clock. */
-function rateOf(
-  status: AnswerLine | null,
-  before: AnswerLine | null,
-  counter: string,
-): number | null {
-  const valueOf = (line: AnswerLine | null): number => {
-    return Number(((line?.['traffic'] ?? {}) as Readonly<Record<string, unknown>>)[counter]);
-  };
-  const elapsedMs = Number(status?.['uptimeMs']) - Number(before?.['uptimeMs']);
-  const rate = (1_000 * (valueOf(status) - valueOf(before))) / elapsedMs;
-  return Number.isFinite(rate) && rate >= 0 ? Math.round(rate) : null;
-}
-
-function totals(rows: readonly Row[]): string {
+function totals(rows: readonly Row[], { groups }: Survey): string {
   const states = ['alive', 'suspect', 'dead', 'left'].flatMap((state) => {
     const count = rows.filter((row) => row.state === state).length;
     return count === 0 ? [] : [`${count} ${state}`];
@@ -93,16 +77,13 @@ function totals(rows: readonly Row[]): string {
   const moved = `${sum(({ kilobytes }) => kilobytes)} KB/s in and out`;
   const isTold = rows.some(({ kilobytes }) => kilobytes !== null);
   const second = isTold ? `${sent}, ${moved}; up to ${most} entries at a member` : NOTHING_TOLD;
-  return `${rows.length} members: ${states.join(', ')}\n${second}\n`;
-}
-
-function isBad(state: string): boolean {
-  return state === 'suspect' || state === 'dead';
+  const split = groups.length > 1 ? `; SPLIT in ${groups.length} groups` : '';
+  return `${rows.length} members: ${states.join(', ')}${split}\n${second}\n`;
 }
 
 const COLUMNS: readonly Column<Row>[] = [
   { title: 'NAME', cell: ({ name }) => name },
-  { title: 'STATE', cell: ({ state }) => state, isBad: ({ state }) => isBad(state) },
+  { title: 'STATE', cell: ({ state }) => state, isBad: isAiling },
   { title: 'LOOP MS', cell: ({ loopDelayMs }) => loopDelayMs, isNumber: true },
   { title: 'ENTRIES', cell: ({ entries }) => entries, isNumber: true },
   { title: 'IN/S', cell: ({ packetsIn }) => packetsIn, isNumber: true },

@@ -1,48 +1,114 @@
-import { printable } from '../../runtime/index.ts';
-import type { Command } from '../command.ts';
+import type { AnswerLine } from '../../memberlist/index.ts';
+import { GossipError, printable } from '../../runtime/index.ts';
+import type { Command, CommandContext } from '../command.ts';
+import type { Cluster } from '../connect.ts';
 import { EXIT, Failure } from '../failure.ts';
 import type { Holder } from '../holders.ts';
 import { findOnNetwork, holdersOf, valueShown } from '../holders.ts';
+import { tellNotes } from '../output.ts';
 
 /** `networkdb watch`: prints the current entries, then every change until interrupted. */
 export const watch: Command = {
   summary: 'prints the current entries, then every change',
   words: '[NETWORK [TABLE]]',
   wordCount: [0, 2],
-  run: async ({ session: connect, options, terminal }) => {
-    const session = await connect();
-    const [network, table] = options.words;
-    const holder =
-      network === undefined
-        ? (holdersOf(session)[0] as Holder)
-        : await findOnNetwork(session, network);
-    const query = { ask: 'watch', network, table };
-    for await (const line of session.client.ask(holder.address, query, null)) {
-      const { change, network: at, table: within, key, owner, value } = line;
-      if (options.isJson) {
-        await terminal.write(`${JSON.stringify(line)}\n`);
-        continue;
-      }
-      const place = [at, within, key].map((name) => printable(textOf(name))).join(' ');
-      const mark = MARKS[textOf(change)] ?? '?';
-      const shown = value === null ? '' : printable(valueShown(value));
-      const text = `${mark} ${place}  ${printable(textOf(owner))}  ${shown}`;
-      const width = terminal.columns ?? Infinity;
-      await terminal.write(
-        `${text.length > width ? `${text.slice(0, width - 1)}…` : text.trimEnd()}\n`,
-      );
+  details:
+    'If its member stops, it carries on with another: it prints = and then all entries again.',
+  run: async (context) => {
+    const cluster = await context.session();
+    const [network, table] = context.options.words;
+    let holder = await holderFor(cluster, network);
+    for (;;) {
+      await follow(context, cluster, holder, { network, table });
+      const former = holder.name;
+      holder = await nextHolder(cluster, network, former);
+      tellNotes(context.terminal, [`${former} has stopped; watching at ${holder.name}`]);
+      await print(context, { change: 'resync' });
     }
-    throw new Failure(EXIT.noAnswer, `${holder.name} has ended the watch`);
   },
 };
+
+function holderFor(session: Cluster, network: string | undefined): Promise<Holder> | Holder {
+  return network === undefined
+    ? (holdersOf(session)[0] as Holder)
+    : findOnNetwork(session, network);
+}
+
+/** Prints changes until the member goes away. @throws GossipError if it refuses */
+async function follow(
+  context: CommandContext,
+  { client }: Cluster,
+  { via }: Holder,
+  about: Readonly<Record<string, unknown>>,
+): Promise<void> {
+  const over = new AbortController();
+  // A machine that vanishes closes no connection, and a quiet table sends nothing.
+  const guard = async (): Promise<void> => {
+    for (let misses = 0; misses < MAX_MISSES;) {
+      await client.pause(CHECK_MS);
+      if (over.signal.aborted) return;
+      const outcome = await client.streamPing({ name: '', address: via }, CHECK_MS);
+      misses = outcome === 'answered' ? 0 : misses + 1;
+    }
+    over.abort();
+  };
+  guard().catch(() => over.abort());
+  try {
+    const changes = client.ask(via, { ask: 'watch', ...about }, null, { signal: over.signal });
+    for await (const line of changes) await print(context, line);
+  } catch (error) {
+    if (!(error instanceof GossipError) || error.message.includes('refuses to answer')) throw error;
+  } finally {
+    over.abort();
+  }
+}
+
+/** Looks for another member for a while, since a deploy may be under way. */
+async function nextHolder(
+  cluster: Cluster,
+  network: string | undefined,
+  former: string,
+): Promise<Holder> {
+  const { client, surveyor } = cluster;
+  const endsAt = client.now() + SEARCH_MS;
+  while (client.now() < endsAt) {
+    await client.pause(RETRY_MS);
+    try {
+      const [list] = (await surveyor.lists()).lists;
+      if (list !== undefined) {
+        return await holderFor({ ...cluster, seed: list.from, nodes: list.nodes }, network);
+      }
+    } catch (error) {
+      if (!(error instanceof GossipError) && !(error instanceof Failure)) throw error;
+    }
+  }
+  throw new Failure(EXIT.noAnswer, `${former} has ended the watch, and no other member takes it`);
+}
+
+function print({ options, terminal }: CommandContext, line: AnswerLine): Promise<void> {
+  if (options.isJson) return terminal.write(`${JSON.stringify(line)}\n`);
+  const { change, network, table, key, owner, value } = line;
+  const place = [network, table, key].map((name) => printable(textOf(name))).join(' ');
+  const mark = MARKS.get(change) ?? '?';
+  const shown = value === null ? '' : printable(valueShown(value));
+  const text = `${mark} ${place}  ${printable(textOf(owner))}  ${shown}`;
+  const width = terminal.columns ?? Infinity;
+  return terminal.write(
+    `${text.length > width ? `${text.slice(0, width - 1)}…` : text.trimEnd()}\n`,
+  );
+}
 
 function textOf(value: unknown): string {
   return typeof value === 'string' ? value : '';
 }
 
-const MARKS: Readonly<Record<string, string>> = {
-  create: '+',
-  update: '~',
-  delete: '-',
-  resync: '=',
-};
+const MARKS = new Map<unknown, string>([
+  ['create', '+'],
+  ['update', '~'],
+  ['delete', '-'],
+  ['resync', '='],
+]);
+const CHECK_MS = 3_000;
+const MAX_MISSES = 2;
+const RETRY_MS = 250;
+const SEARCH_MS = 30_000;

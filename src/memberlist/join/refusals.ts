@@ -33,8 +33,8 @@ export class Refusals {
   }
 }
 
-/** The memberlist wire names a wrong key only in the text of its error. */
-function isRefusal({ code, fields }: GossipError): boolean {
+/** Whether a peer turned a request down. The memberlist wire names a wrong key only in its text. */
+export function isRefusal({ code, fields }: GossipError): boolean {
   return [code, fields['remoteText'], fields['reason']].some((cause) => CAUSES.has(cause));
 }
 

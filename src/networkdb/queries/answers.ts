@@ -3,7 +3,7 @@ import type { TableEngine } from '../engine/engine.ts';
 import type { TableStats } from '../engine/stats.ts';
 import { valueText } from '../file/tables-file-text.ts';
 import type { Network } from '../network.ts';
-import { spaceOf, spacesOf } from '../store/spaces.ts';
+import { spacesFor, spacesOf } from '../store/spaces.ts';
 import { TableSnapshot } from '../tables/table-snapshot.ts';
 import { readBytes } from '../watch/change.ts';
 import { flushLines, writeLines } from './changes.ts';
@@ -68,6 +68,13 @@ function* statusLines(engine: TableEngine, node: Node): Generator<AnswerLine, vo
   }
   const lagging = Object.entries(tables.lag).filter(([, { behindMs }]) => behindMs > 0);
   for (const [name, lag] of lagging.slice(0, MAX_ROWS)) yield { lag: { name, ...lag } };
+  const backlogs = Object.entries(tables.links)
+    .flatMap(([to, { lanes }]) => lanes.map((lane) => ({ to, ...lane })))
+    .filter(({ kind }) => kind === 'channel')
+    .sort((a, b) => b.waitedMs - a.waitedMs);
+  for (const { name, ...lane } of backlogs.slice(0, MAX_ROWS)) {
+    yield { backlog: { channel: name, ...lane } };
+  }
   for (const gone of failed.slice(0, MAX_ROWS)) yield { gone };
   for (const file of files) yield { file };
   for (const report of engine.node.reports().slice(0, MAX_REPORTS)) yield { report };
@@ -78,7 +85,9 @@ function* tableLines(engine: TableEngine): Generator<AnswerLine, void> {
   for (const network of engine.networks()) {
     yield { network, members: engine.peers(network).length };
     for (const [table, entries] of store.visibleCounts(network)) {
-      const isLasting = store.visibleCount(spaceOf(network, 'owner'), table) === 0;
+      const isLasting = spacesFor(network, 'network').some(
+        (space) => store.visibleCount(space, table) > 0,
+      );
       yield { network, table, entries, isLasting };
     }
   }
@@ -104,7 +113,8 @@ function* entryLines(
       if (entry === undefined) continue;
       if (left <= 0) return;
       left -= 1;
-      yield { key: entry.key, owner: entry.owner, value: valueText(entry.value) };
+      const { owner, expiresAt } = entry;
+      yield { key: entry.key, owner, value: valueText(entry.value), expiresAt };
     }
   }
 }

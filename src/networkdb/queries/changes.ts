@@ -1,13 +1,14 @@
-import { fromDigits } from '../../codec/index.ts';
+import { bytesOf, equalBytes, fromDigits } from '../../codec/index.ts';
 import type { AnswerLine, Query } from '../../memberlist/index.ts';
 import { GossipError, StateError, utf8 } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
 import { valueText } from '../file/tables-file-text.ts';
 import type { Network } from '../network.ts';
+import { MAX_DEADLINE, payloadOf, withDeadline } from '../store/deadlines.ts';
 import type { EntryAddress } from '../store/entry.ts';
+import { isVisible } from '../store/entry.ts';
 import { checkName } from '../store/names.ts';
-import { spaceOf } from '../store/spaces.ts';
-import { readBytes } from '../watch/change.ts';
+import { isExpiring, isLasting, spaceOf, spacesOf } from '../store/spaces.ts';
 import type { Writer } from '../writer.ts';
 import { walk } from './walk.ts';
 
@@ -16,21 +17,23 @@ import { walk } from './walk.ts';
  *
  *   {"table":"flags","key":"checkout","value":"true"}      a value is text or {"hex":"…"}; null deletes
  *
- * All lines are checked before the first is written, and with `isDryRun` none is. The answer has one
+ * In a table whose entries expire, a value has `expiresAt` too. All lines are checked before the first is written, and with `isDryRun` none is. The answer has one
  * line per change, or a single line that names the first bad one.
  */
 
 /** What changes need of a node. */
 export interface ChangeParts {
   readonly state: Uses<
-    'attachments' | 'clock' | 'life' | 'localName' | 'logger' | 'options' | 'store'
+    'attachments' | 'clock' | 'expiry' | 'life' | 'localName' | 'logger' | 'options' | 'store'
   >;
   readonly writer: Writer;
 }
 
 interface Change {
   readonly address: EntryAddress;
+  /** As it is stored, so with its deadline. */
   readonly value: Uint8Array | null;
+  readonly hasExpired: boolean;
 }
 
 /** Answers `write`. */
@@ -53,12 +56,16 @@ export async function writeLines(
   }
   const lines: AnswerLine[] = [];
   await walk(pace, changes, (change) => {
-    const { address, value } = change;
-    const held = state.store.visible(address.network, address.table, address.key);
-    const old = held === undefined ? null : valueText(readBytes(held) as Uint8Array);
-    const isSame = JSON.stringify(old) === JSON.stringify(value === null ? null : valueText(value));
-    if (isDryRun !== true && !isSame) apply(parts, change);
-    const done = isSame ? 'same' : value === null ? 'delete' : old === null ? 'create' : 'update';
+    const { address, value, hasExpired } = change;
+    if (hasExpired) return lines.push({ done: 'expired' }) > 0;
+    const stored = state.expiry.current(address.network, address.table, address.key);
+    const held = isVisible(stored) ? stored : null;
+    const isSame = held && value ? equalBytes(bytesOf(held.value), value) : held === value;
+    // A single value is written even if this member has it, so that it wins on those that do not.
+    const isDue = !isSame || (wantsOld === true && value !== null);
+    if (isDryRun !== true && isDue) apply(parts, change);
+    const done = isSame ? 'same' : value === null ? 'delete' : held === null ? 'create' : 'update';
+    const old = held && valueText(payloadOf(held));
     return lines.push(wantsOld === true ? { done, old } : { done }) > 0;
   });
   if (isDryRun !== true) {
@@ -93,17 +100,36 @@ function readChange({ state, writer }: ChangeParts, network: string, line: Answe
   const { table, key } = line as { table: string; key: string };
   checkName('table', table, state.options.allowSlash);
   checkName('key', key, state.options.allowSlash);
-  if (state.store.visibleCount(spaceOf(network, 'owner'), table) > 0) {
-    const text = `the entries of the table ${JSON.stringify(table)} belong to the members that wrote them; only lasting tables can be changed`;
-    throw new StateError('ERR_TABLE_LIFETIME', text);
+  const { expiresAt } = line;
+  const expires = expiresAt !== undefined;
+  const known = spacesOf(network).find((space) => state.store.visibleCount(space, table) > 0);
+  const address = { network: known ?? spaceOf(network, 'network', expires), table, key };
+  const refuse = (why: string): never => {
+    throw new StateError(
+      'ERR_TABLE_LIFETIME',
+      `the entries of the table ${JSON.stringify(table)} ${why}`,
+    );
+  };
+  if (!isLasting(address.network)) {
+    refuse('belong to the members that wrote them; only lasting tables can be changed');
   }
-  const address = { network: spaceOf(network, 'network'), table, key };
-  const value = line['value'] === null ? null : bytesOf(line['value']);
-  if (value !== null) writer.checkSize(address, value);
-  return { address, value };
+  if (line['value'] === null) return { address, value: null, hasExpired: false };
+  if (isExpiring(address.network) !== expires) {
+    refuse(expires ? 'do not expire' : 'expire, so this one needs an expiry too');
+  }
+  const payload = readValue(line['value']);
+  const value = expires ? withDeadline(payload, readDeadline(expiresAt)) : payload;
+  writer.checkSize(address, value);
+  return { address, value, hasExpired: expires && Number(expiresAt) <= state.expiry.now() };
 }
 
-function bytesOf(value: unknown): Uint8Array {
+function readDeadline(given: unknown): number {
+  if (Number.isInteger(given) && Number(given) > 0 && Number(given) <= MAX_DEADLINE)
+    return Number(given);
+  throw new StateError('ERR_ARGUMENT_INVALID', 'the expiry must be milliseconds since 1970');
+}
+
+function readValue(value: unknown): Uint8Array {
   if (typeof value === 'string' && value.isWellFormed()) return utf8(value);
   const { hex } = (value ?? {}) as { hex?: unknown };
   const bytes = typeof hex === 'string' ? fromDigits(hex.toLowerCase(), 'hex') : null;

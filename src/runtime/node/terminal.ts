@@ -1,3 +1,5 @@
+import { createReadStream } from 'node:fs';
+
 import type { Terminal } from '../terminal.ts';
 
 /**
@@ -34,12 +36,13 @@ export function nodeTerminal(): Terminal {
     tell: (line) => {
       stderr.write(`${line}\n`);
     },
-    readInput: async () => {
+    readInput: async ({ path, maxBytes = MAX_INPUT_BYTES } = {}) => {
       const chunks: Uint8Array[] = [];
-      let left = MAX_INPUT_BYTES;
-      for await (const chunk of stdin as AsyncIterable<Uint8Array>) {
+      let left = maxBytes;
+      const input = path === undefined ? stdin : createReadStream(path);
+      for await (const chunk of input as AsyncIterable<Uint8Array>) {
         left -= chunk.length;
-        if (left < 0) throw new Error('standard input is too long for a key file');
+        if (left < 0) throw new Error(`it is longer than ${maxBytes} bytes`);
         chunks.push(chunk);
       }
       return Buffer.concat(chunks);

@@ -22,7 +22,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   discovery: ['runtime', 'memberlist', 'etcd'],
   root: ['runtime', 'codec', 'memberlist', 'networkdb', 'discovery'],
   simulator: ['runtime', 'codec', 'memberlist', 'networkdb', 'discovery'],
-  diagnostics: ['runtime', 'codec', 'memberlist', 'networkdb', 'discovery'],
+  survey: ['runtime', 'memberlist', 'networkdb'],
+  diagnostics: ['runtime', 'codec', 'memberlist', 'networkdb', 'discovery', 'survey'],
   cli: [
     'runtime',
     'codec',
@@ -30,6 +31,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'networkdb',
     'discovery',
     'simulator',
+    'survey',
     'diagnostics',
     'root',
   ],

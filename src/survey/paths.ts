@@ -1,7 +1,7 @@
-import { EXIT, Failure } from './failure.ts';
-import type { Terminal } from '../runtime/index.ts';
-import type { Session } from './connect.ts';
-import type { Surveyed } from './survey.ts';
+import type { MemberQueries } from '../memberlist/index.ts';
+import { mapSome } from './asking.ts';
+import type { Survey, Surveyed } from './surveyed.ts';
+import { groupNumbers, isPresent } from './surveyed.ts';
 
 /** The result of one member probing another. */
 interface Trial {
@@ -31,32 +31,29 @@ export type PairFault = 'no path' | 'UDP blocked' | 'TCP blocked' | 'TCP one way
  * @param surveyed - the members to probe, at most 50
  */
 export async function tryPaths(
-  { client }: Session,
+  client: MemberQueries,
   surveyed: readonly Surveyed[],
 ): Promise<readonly Pair[]> {
   const names = surveyed.map(({ name }) => name);
   const found = new Map<string, Map<string, Trial>>();
-  const waiting = surveyed.filter(({ status }) => status !== null).values();
-  const work = async (): Promise<void> => {
-    for (const { name, address } of waiting) {
-      const trials = new Map<string, Trial>();
-      try {
-        const members = names.filter((other) => other !== name);
-        for await (const line of client.ask(address, { ask: 'probe', members })) {
-          trials.set(String(line['to']), {
-            udpMs: numberOr(line['udpMs']),
-            hasTcp: line['tcp'] === 'answered',
-            packetBytes: numberOr(line['packetBytes']),
-            maxPacketBytes: Number(line['maxPacketBytes']),
-          });
-        }
-      } catch {
-        // Keep the partial answer and the other members' results.
+  const answered = surveyed.filter(({ status }) => status !== null);
+  await mapSome(answered, CONCURRENCY, async ({ name, via }) => {
+    const trials = new Map<string, Trial>();
+    try {
+      const members = names.filter((other) => other !== name);
+      for await (const line of client.ask(via, { ask: 'probe', members })) {
+        trials.set(String(line['to']), {
+          udpMs: numberOr(line['udpMs']),
+          hasTcp: line['tcp'] === 'answered',
+          packetBytes: numberOr(line['packetBytes']),
+          maxPacketBytes: Number(line['maxPacketBytes']),
+        });
       }
-      found.set(name, trials);
+    } catch {
+      // Keep the partial answer and the other members' results.
     }
-  };
-  await Promise.all(Array.from({ length: CONCURRENCY }, work));
+    found.set(name, trials);
+  });
   return names.flatMap((a, at) =>
     names.slice(at + 1).flatMap((b) => {
       const fromA = found.get(a)?.get(b) ?? null;
@@ -66,30 +63,25 @@ export async function tryPaths(
   );
 }
 
-/** Selects up to 50 members to probe. @param words - member names; empty for all. @throws Failure */
-export function chooseForPaths(
-  surveyed: readonly Surveyed[],
-  words: readonly string[] = [],
-): readonly Surveyed[] {
-  const present = surveyed.filter(({ state }) => state === 'alive' || state === 'suspect');
-  for (const word of words) {
-    if (present.some(({ name }) => name === word)) continue;
-    throw new Failure(EXIT.problem, `there is no member ${JSON.stringify(word)}`);
-  }
-  const wanted = words.length === 0 ? present : present.filter(({ name }) => words.includes(name));
-  return wanted.slice(0, MAX_MEMBERS);
+/** The members whose paths can be tested. */
+export function testable({ members }: Survey): readonly Surveyed[] {
+  return members.filter((member) => isPresent(member) || member.isRunning);
 }
 
-/** Prints a note if the limit left some members unprobed. */
-export function reportUntried(
-  surveyed: readonly Surveyed[],
-  tried: readonly Surveyed[],
-  terminal: Terminal,
-): void {
-  const present = surveyed.filter(({ state }) => state === 'alive' || state === 'suspect').length;
-  if (tried.length < MAX_MEMBERS || present === tried.length) return;
-  const text = `tested ${tried.length} of ${present} members; to test others: networkdb reach MEMBER ...`;
-  terminal.tell(`note: ${text}`);
+/** Selects the members to probe, by name. Every group gets its turn. */
+export function chooseForPaths(survey: Survey, most: number = MAX_MEMBERS): readonly Surveyed[] {
+  const groups = groupNumbers(survey);
+  const taken = new Map<number | undefined, number>();
+  return testable(survey)
+    .map((member) => {
+      const turn = taken.get(groups.get(member.name)) ?? 0;
+      taken.set(groups.get(member.name), turn + 1);
+      return { member, turn };
+    })
+    .sort((a, b) => a.turn - b.turn)
+    .slice(0, most)
+    .map(({ member }) => member)
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
 /** Returns the fault between two members, or null if the path is healthy. */

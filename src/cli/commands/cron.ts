@@ -1,0 +1,74 @@
+import { duration } from '../../runtime/index.ts';
+import type { Survey, Task } from '../../survey/index.ts';
+import { answeredOf, collect, field, groupBy, queryNotes } from '../../survey/index.ts';
+import { tasksOf, versionNotes } from '../../survey/index.ts';
+import type { Column } from '../columns.ts';
+import type { Command } from '../command.ts';
+import type { Cluster } from '../connect.ts';
+import { EXIT, Failure } from '../failure.ts';
+import { askEntries } from '../holders.ts';
+import { dateText, printRows, tellNotes } from '../output.ts';
+
+/** `networkdb cron`: who runs each task, and how its latest run went. */
+export const cron: Command = {
+  summary: 'lists scheduled tasks with their runner, last run and outcome',
+  details:
+    'A task is listed from its first run. The exit code is 1 if the latest run of one failed or was missed.',
+  run: async (context) => {
+    const cluster = await context.session();
+    const survey = await cluster.surveyor.survey();
+    tellNotes(context.terminal, [...queryNotes(survey.members), ...versionNotes(survey)]);
+    if (answeredOf(survey).length === 0)
+      throw new Failure(EXIT.noAnswer, 'no member answers queries');
+    const all = [...tasksOf(survey), ...(await claimedTasks(cluster, survey))];
+    const rows = [
+      ...groupBy(all, ({ network, task }) => JSON.stringify([network, task])).values(),
+    ].map((known) => known.reduce((a, b) => ((b.lastRunAt ?? 0) > (a.lastRunAt ?? 0) ? b : a)));
+    await printRows(context, { name: 'tasks', columns: COLUMNS, ifNone: 'no task has run' }, rows);
+    return rows.some(isBad) ? EXIT.problem : EXIT.fine;
+  },
+};
+
+/** Members of 0.2 report no tasks, but the table `cron` has the runs that each has claimed. */
+async function claimedTasks(cluster: Cluster, survey: Survey): Promise<Task[]> {
+  const older = answeredOf(survey).filter(({ canAct }) => !canAct);
+  const places = older.flatMap((member) =>
+    member.status.networks.map(({ network }) => ({ member, network })),
+  );
+  const tasks: Task[] = [];
+  for (const [network, [{ member }]] of groupBy(places, (place) => place.network)) {
+    const lines = await collect(askEntries(cluster, member, { network, table: 'cron' }));
+    for (const { owner, value } of lines) {
+      const { task, runs } = readClaim(parsed(value));
+      const [lastRunAt] = runs;
+      if (lastRunAt === undefined) continue;
+      const unknown = { outcome: null, tookMs: null, error: null, schedulers: null };
+      tasks.push({ network, task, runner: field.text(owner), lastRunAt, ...unknown });
+    }
+  }
+  return tasks;
+}
+
+function parsed(value: unknown): unknown {
+  try {
+    return JSON.parse(field.text(value));
+  } catch {
+    return null;
+  }
+}
+
+function isBad({ outcome }: Task): boolean {
+  return outcome === 'failed' || outcome === 'missed';
+}
+
+const readClaim = field.shape({ task: field.text, runs: field.listOf(field.number) });
+
+const COLUMNS: readonly Column<Task>[] = [
+  { title: 'NETWORK', cell: ({ network }) => network },
+  { title: 'TASK', cell: ({ task }) => task },
+  { title: 'RUNNER', cell: ({ runner }) => runner },
+  { title: 'LAST RUN', cell: ({ lastRunAt }) => dateText(lastRunAt) },
+  { title: 'OUTCOME', cell: ({ outcome }) => outcome, isBad },
+  { title: 'TOOK', cell: ({ tookMs }) => (tookMs === null ? null : duration(tookMs)) },
+  { title: 'ERROR', cell: ({ error }) => error },
+];

@@ -1,0 +1,75 @@
+import { toHex } from '../../codec/index.ts';
+import { nodeWallClock } from '../../runtime/node/index.ts';
+import type { Value } from '../actors.ts';
+import { Actor, surveyToAct } from '../actors.ts';
+import { changeEntry } from '../change-entry.ts';
+import type { Command, CommandContext } from '../command.ts';
+import { EXIT, Failure } from '../failure.ts';
+import { integerOf } from '../options.ts';
+import { tellNotes } from '../output.ts';
+
+/** `networkdb set`: writes one lasting entry. */
+export const set: Command = {
+  summary: 'writes an entry of a lasting table',
+  words: 'NETWORK TABLE KEY VALUE',
+  wordCount: [4, 4],
+  details: `The value is stored as typed, so a table of JSON takes true, 42 or '"text"'.
+A VALUE of - is read from standard input. Put -- before a negative number.`,
+  flags: {
+    hex: 'the value is bytes, in hexadecimal',
+    text: 'accept a value that is not JSON, in a table of JSON',
+    'ttl-ms': 'milliseconds until the entry expires; needed in a table whose entries expire',
+  },
+  run: async (context) => {
+    const { options, terminal } = context;
+    const [network = '', table = '', key = ''] = options.words;
+    const ttl = options.flags['ttl-ms'];
+    const ttlMs = ttl === undefined ? null : integerOf('ttl-ms', ttl, 1, MAX_TTL_MS);
+    const value = await valueOf(context);
+    const cluster = await context.session();
+    const actor = new Actor(cluster, await surveyToAct(cluster, terminal), network);
+    const samples: (Value | null)[] = [];
+    for await (const entry of actor.entries(table, { limit: SAMPLES })) samples.push(entry.value);
+    if (samples.length === 0) tellNotes(terminal, [`the table ${JSON.stringify(table)} was empty`]);
+    const isChecked = samples.length > 0 && !options.flags.text && !options.flags.hex;
+    if (isChecked && samples.every(isJson) && !isJson(value)) {
+      const text = `the table holds JSON, and members could not read this value: write text as '"text"', or add --text`;
+      throw new Failure(EXIT.usage, text);
+    }
+    const expiry = ttlMs === null ? {} : { expiresAt: nodeWallClock() + ttlMs };
+    return changeEntry(context, actor, { table, key, value, ...expiry });
+  },
+};
+
+async function valueOf({ options, terminal }: CommandContext): Promise<Value> {
+  const [, , , word = ''] = options.words;
+  let text = word;
+  if (word === '-') {
+    if (options.keyFile === '-') {
+      throw new Failure(EXIT.usage, 'only the key or the value can come from standard input');
+    }
+    const bytes = await terminal.readInput().catch((error: unknown) => {
+      throw new Failure(EXIT.usage, `no value from standard input: ${(error as Error).message}`);
+    });
+    try {
+      text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+    } catch {
+      return { hex: toHex(bytes) };
+    }
+  }
+  return options.flags.hex === true ? { hex: text.trim().replace(/^hex:/, '') } : text;
+}
+
+function isJson(value: Value | null): boolean {
+  try {
+    JSON.parse(typeof value === 'string' ? value : '');
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Entries that are read to tell whether a table holds JSON. */
+const SAMPLES = 10;
+/** A hundred years. */
+const MAX_TTL_MS = 3_155_760_000_000;

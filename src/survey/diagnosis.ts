@@ -1,0 +1,128 @@
+import type { MemberQueries } from '../memberlist/index.ts';
+import { duration, formatAddress } from '../runtime/index.ts';
+import { counted, groupBy, named } from './asking.ts';
+import type { Difference } from './differences.ts';
+import { findDifferences } from './differences.ts';
+import * as data from './findings/data.ts';
+import type { Finding } from './findings/finding.ts';
+import * as health from './findings/health.ts';
+import * as reach from './findings/reach.ts';
+import type { Pair } from './paths.ts';
+import { chooseForPaths, tryPaths } from './paths.ts';
+import type { Survey, Surveyed } from './surveyed.ts';
+import { answeredOf, isPresent } from './surveyed.ts';
+
+/** The results of the tests that cost more than a survey. */
+export interface Tests {
+  readonly pairs: readonly Pair[];
+  readonly differences: readonly Difference[];
+}
+
+/** What is wrong with a cluster. */
+export interface Diagnosis {
+  /** The cluster's label, or else the names of its networks. */
+  readonly name: string;
+  readonly verdict: 'OK' | 'DEGRADED' | 'SPLIT';
+  /** The verdict, with its age and the size of the cluster. */
+  readonly summary: string;
+  /** Current problems, the gravest kinds first. */
+  readonly findings: readonly Finding[];
+  /** Problems that ended within the last ten minutes. */
+  readonly cured: readonly Finding[];
+  /** What could not be checked. */
+  readonly notes: readonly string[];
+}
+
+/** Has the members test their paths, and compares their tables. */
+export async function runTests(
+  client: MemberQueries,
+  survey: Survey,
+  mostProbed?: number,
+): Promise<Tests> {
+  const [pairs, differences] = await Promise.all([
+    tryPaths(client, chooseForPaths(survey, mostProbed)),
+    findDifferences(client, survey),
+  ]);
+  return { pairs, differences };
+}
+
+/** Judges a cluster. It asks nobody. */
+export function diagnose(
+  survey: Survey,
+  { pairs, differences }: Tests,
+  { label, showsKeys }: { readonly label: string; readonly showsKeys: boolean },
+): Diagnosis {
+  const members = answeredOf(survey);
+  const all = [
+    reach.findSplit(survey, pairs),
+    reach.findFailed(survey),
+    reach.findUnanswered(survey),
+    reach.findRefusals(survey),
+    reach.findBadPaths(survey, pairs),
+    data.findDiffering(survey, differences, showsKeys),
+    health.findUnwritable(members),
+    data.findSlowReaders(survey),
+    data.findBadTasks(survey),
+    health.findStalls(members),
+    health.findOddSettings(members),
+    health.findFullLimits(members),
+    health.findWarnings(members),
+  ];
+  const select = (wantsCured: boolean): Finding[] =>
+    all
+      .flatMap((kind) => shortened(kind.filter(({ isCured = false }) => isCured === wantsCured)))
+      .map(({ code, problem, fix }) => ({ code, problem, fix }));
+  const findings = select(false);
+  const networks = new Set(
+    members.flatMap(({ status }) => status.networks.map((on) => on.network)),
+  );
+  return {
+    name:
+      label ||
+      (networks.size > 0 && networks.size <= 3 ? [...networks].sort().join(', ') : 'cluster'),
+    ...verdictOf(survey, findings.length),
+    findings,
+    cured: select(true),
+    notes: [...queryNotes(survey.members.filter(reach.isUnasked)), ...versionNotes(survey)],
+  };
+}
+
+function shortened(findings: readonly Finding[]): readonly Finding[] {
+  const next = findings[MAX_PER_KIND];
+  if (next === undefined) return findings;
+  const problem = `${findings.length - MAX_PER_KIND} more like this: ${next.problem}`;
+  return [...findings.slice(0, MAX_PER_KIND), { ...next, problem }];
+}
+
+function verdictOf(survey: Survey, problems: number): Pick<Diagnosis, 'verdict' | 'summary'> {
+  const { groups, members } = survey;
+  const size = counted(members.filter((one) => isPresent(one) || one.isRunning).length, 'member');
+  if (groups.length > 1) {
+    const ageMs = reach.splitAgeMs(survey);
+    const age = ageMs === null ? '' : ` for ${duration(ageMs)}`;
+    return { verdict: 'SPLIT', summary: `SPLIT${age}, ${size} in ${groups.length} groups` };
+  }
+  if (problems === 0) return { verdict: 'OK', summary: `OK, ${size}` };
+  return { verdict: 'DEGRADED', summary: `DEGRADED, ${size}, ${counted(problems, 'problem')}` };
+}
+
+/** Says why members did not report their status, once per reason. */
+export function queryNotes(members: readonly Surveyed[]): string[] {
+  const reasonOf = ({ via, queryError }: Surveyed): string =>
+    (queryError ?? '').replace(formatAddress(via), '').trim();
+  const failed = members.filter(({ queryError }) => queryError !== null);
+  return [...groupBy(failed, reasonOf)].map(([reason, [first, ...others]]) => {
+    return `${first.name}${others.length === 0 ? '' : ` and ${others.length} more`}: ${reason}`;
+  });
+}
+
+/** Says what members of 0.2 cannot tell. */
+export function versionNotes(survey: Survey): string[] {
+  const older = answeredOf(survey).flatMap(({ name, canAct }) => (canAct ? [] : name));
+  if (older.length === 0) return [];
+  return [
+    `members of 0.2 (${named(older)}) do not report table checksums, backlogs, outcomes of tasks, events other than warnings, or members that failed more than 30 s ago`,
+  ];
+}
+
+const MAX_PER_KIND = 20;

@@ -1,0 +1,147 @@
+import { duration } from '../../runtime/index.ts';
+import { groupBy, MAX_NAMED, named } from '../asking.ts';
+import type { PastWarning, Status } from '../status.ts';
+import type { Answered } from '../surveyed.ts';
+import type { Finding } from './finding.ts';
+import { RECENT_MS } from './finding.ts';
+
+/*
+ * Findings about single members: their event loops, settings, limits, files and warnings.
+ */
+
+/** Event loops that stall. One that has been quiet for a minute is cured. */
+export function findStalls(members: readonly Answered[]): Finding[] {
+  const fix =
+    'find long synchronous work in that process (node --cpu-prof) and move it into a worker thread';
+  return members.flatMap(({ name, status }): Finding | [] => {
+    const { loopDelayMs, stalls, lastMinute } = status;
+    const recentMs = lastMinute?.longestMs ?? (stalls.agoMs < MINUTE_MS ? stalls.longestMs : 0);
+    const longestMs = Math.max(recentMs, loopDelayMs);
+    const share = lastMinute?.share ?? 0;
+    const loop = `the event loop of ${name}`;
+    if (longestMs >= LONG_STALL_MS || share >= STALLED_SHARE) {
+      const part = lastMinute === null ? '' : `, ${Math.ceil(100 * share)} % of the last minute`;
+      return { code: 'stall', problem: `${loop} stalls: up to ${duration(longestMs)}${part}`, fix };
+    }
+    if (stalls.longestMs < LONG_STALL_MS || stalls.agoMs >= RECENT_MS) return [];
+    const problem = `${loop} stalled for up to ${duration(stalls.longestMs)}, last ${duration(stalls.agoMs)} ago`;
+    return { code: 'stall', problem, fix, isCured: true };
+  });
+}
+
+/** Keys and timings that differ between members. */
+export function findOddSettings(members: readonly Answered[]): Finding[] {
+  const keysOf = ({ keys }: Status): string =>
+    keys.map((key) => key.fingerprint).join(' ') || 'none';
+  const timingsOf = ({ timings }: Status): string =>
+    Object.entries(timings)
+      .map(([name, value]) => `${name} ${value}`)
+      .join(', ');
+  return [
+    ...outliers(members, keysOf).map((odd) => ({
+      code: 'keys',
+      problem: `different keys on ${odd}`,
+      fix: 'finish the key rotation: call db.rotateKey(), or give all members the same key file',
+    })),
+    ...outliers(members, timingsOf).map((odd) => ({
+      code: 'profile',
+      problem: `a different profile on ${odd}`,
+      fix: 'give all members the same profile and the same probe, gossip and suspicion options',
+    })),
+  ];
+}
+
+/** Describes the members whose value differs from the most common one. */
+function outliers(members: readonly Answered[], valueOf: (status: Status) => string): string[] {
+  const kinds = [...groupBy(members, ({ status }) => valueOf(status))];
+  const [most, ...others] = kinds.sort(([, a], [, b]) => b.length - a.length);
+  return others.slice(0, MAX_NAMED).map(([value, odd]) => {
+    return `${named(odd.map(({ name }) => name))}: ${value}; most members have ${most?.[0] ?? ''}`;
+  });
+}
+
+/** Limits that are nearly reached. */
+export function findFullLimits(members: readonly Answered[]): Finding[] {
+  return members.flatMap(({ name, status }) =>
+    status.limits
+      .filter(({ used, allowed }) => used >= NEAR_LIMIT * allowed)
+      .map(({ limit, used, allowed }) => ({
+        code: 'limit',
+        problem: `${name} has used ${used} of ${allowed} of limits.${limit}`,
+        fix: `raise limits.${limit} on all members, or find the member that causes the load; docs/limits.md says what happens at the limit`,
+      })),
+  );
+}
+
+/** Files whose latest write failed. */
+export function findUnwritable(members: readonly Answered[]): Finding[] {
+  const fix = 'free space on that disk, or correct the path and its permissions';
+  return members.flatMap(({ name, status }) =>
+    status.files.flatMap(({ path, error, sinceMs }): Finding | [] => {
+      if (error !== null) {
+        const problem = `${name} has been unable to write ${path} for ${duration(sinceMs)}: ${error}`;
+        return { code: 'file', problem, fix };
+      }
+      const problem = `${name} could not write ${path} until ${duration(sinceMs)} ago`;
+      return sinceMs < RECENT_MS ? { code: 'file', problem, fix, isCured: true } : [];
+    }),
+  );
+}
+
+/** Recent warnings that no other finding covers, each cause once. */
+export function findWarnings(members: readonly Answered[]): Finding[] {
+  const recent = members
+    .flatMap((member) => member.status.warnings.map((warning) => ({ member, ...warning })))
+    .filter(({ warning, agoMs }) => agoMs <= RECENT_MS && !COVERED.has(warning))
+    .filter(({ member, path }) => !member.status.files.some((file) => file.path === path))
+    .sort((a, b) => a.agoMs - b.agoMs);
+  const causes = groupBy(recent, (one) => `${one.warning} ${one.message.replace(/:\d+\b/g, '')}`);
+  return [...causes.values()].map(([latest]) => ({
+    code: latest.warning,
+    problem: `${latest.member.name} warned ${duration(latest.agoMs)} ago, ${latest.warning}: ${latest.message}`,
+    fix:
+      FIXES.get(latest.warning) ??
+      'the message says what to do; docs/troubleshoot.md has more on each code',
+    isCured: isOver(latest, latest.member, members),
+  }));
+}
+
+function isOver(past: PastWarning, { status }: Answered, members: readonly Answered[]): boolean {
+  const { warning, agoMs, host } = past;
+  if (warning === 'WARN_ALONE') return status.members > 1;
+  const isRestarted = (sender: Answered): boolean =>
+    sender.address.host === host && sender.status.uptimeMs < agoMs;
+  if (warning === 'WARN_FOREIGN_TRAFFIC' && members.some(isRestarted)) return true;
+  return REPEATED.has(warning) && agoMs > REPEAT_MS;
+}
+
+/** Fixes for warnings whose message names no option to change. */
+const FIXES = new Map([
+  ['NAME_CONFLICT', 'give each process a unique nodeName, and restart the newer one'],
+  [
+    'WARN_FOREIGN_TRAFFIC',
+    'apply the advice in the message to the sender. Running this command with a wrong key or label also causes this warning',
+  ],
+]);
+/** The path probes cover the first two. An unreachable seed is not a cluster fault. */
+const COVERED = new Set(['WARN_UDP_BLOCKED', 'WARN_PATH_MTU', 'WARN_JOIN_PARTIAL']);
+/** Warnings that come back every minute while their cause lasts. The others count for ten minutes. */
+const REPEATED = new Set([
+  'NAME_CONFLICT',
+  'WARN_CLOCK_BEHIND',
+  'WARN_DESCRIPTORS',
+  'WARN_FOREIGN_TRAFFIC',
+  'WARN_KEY_FILE',
+  'WARN_KEY_ROTATION',
+  'WARN_LIMIT',
+  'WARN_OVERSIZE',
+  'WARN_SEEDS',
+  'WARN_UNREACHED',
+  'WARN_ADVERTISE_MISMATCH',
+]);
+/** A cause that recurs once a minute can just miss the end of the throttle's minute. */
+const REPEAT_MS = 150_000;
+const MINUTE_MS = 60_000;
+const LONG_STALL_MS = 500;
+const STALLED_SHARE = 0.05;
+const NEAR_LIMIT = 0.8;

@@ -1,0 +1,33 @@
+/*
+ * Asks a whole cluster how it is, and judges the answers. The command line and the page are built on it.
+ */
+
+export { collect, counted, groupBy, mapSome, named } from './asking.ts';
+export type { Diagnosis, Tests } from './diagnosis.ts';
+export { diagnose, queryNotes, runTests, versionNotes } from './diagnosis.ts';
+export type { Difference } from './differences.ts';
+export { findDifferences } from './differences.ts';
+export * as field from './fields.ts';
+export type { Finding } from './findings/finding.ts';
+export type { Pair } from './paths.ts';
+export { chooseForPaths, faultOf, testable, tryPaths } from './paths.ts';
+export { entriesOf, ratesOf } from './rates.ts';
+export type { Status } from './status.ts';
+export { readReports, readStatus } from './status.ts';
+export { Surveyor } from './survey.ts';
+export type { Answered, Survey, Surveyed } from './surveyed.ts';
+export {
+  accusersOf,
+  answeredOf,
+  groupNumbers,
+  isAiling,
+  isPresent,
+  pauseAfter,
+  traitsOf,
+} from './surveyed.ts';
+export type { TableCount } from './table-counts.ts';
+export { countTables } from './table-counts.ts';
+export type { ClusterEvent } from './timeline.ts';
+export { Timeline } from './timeline.ts';
+export type { SenderBacklog, Task } from './work.ts';
+export { backlogsOf, isStuck, tasksOf } from './work.ts';

@@ -1,0 +1,156 @@
+import type { AnswerLine } from '../memberlist/index.ts';
+import type { AddOnReport, FailedMember, FileTrouble } from '../networkdb/index.ts';
+import type { Field } from './fields.ts';
+import { flag, listOf, number, optional, recordOf, shape, text } from './fields.ts';
+
+/** What a member says about itself in the first line of its status. Null marks what 0.2 does not report. */
+interface Head {
+  readonly member: string;
+  readonly version: string;
+  readonly uptimeMs: number;
+  readonly loopDelayMs: number;
+  /** The longest stall of the event loop since the start, and the age of the latest. */
+  readonly stalls: { readonly longestMs: number; readonly agoMs: number };
+  readonly lastMinute: { readonly share: number; readonly longestMs: number } | null;
+  readonly members: number;
+  readonly membersChecksum: number | null;
+  readonly hasLeft: boolean;
+  readonly refusedBy: readonly { readonly seed: string; readonly message: string }[];
+  readonly traffic: Readonly<Record<'packetsIn' | 'packetsOut' | 'bytesIn' | 'bytesOut', number>>;
+  readonly timings: Readonly<Record<string, number>>;
+  readonly keys: readonly { readonly fingerprint: string; readonly isPrimary: boolean }[];
+}
+
+/** A warning that a member remembers. */
+export interface PastWarning {
+  readonly warning: string;
+  readonly message: string;
+  readonly agoMs: number;
+  readonly host: string | null;
+  readonly path: string | null;
+}
+
+/** Messages of one channel that wait at their sender for one receiver. */
+export interface Backlog {
+  readonly to: string;
+  readonly network: string;
+  readonly channel: string;
+  readonly queued: number;
+  readonly queuedBytes: number;
+  /** Age of the oldest. */
+  readonly waitedMs: number;
+  /** Whether the receiver has paused the channel, because its reader is slow. */
+  readonly isHeld: boolean;
+}
+
+/** A task as one member that schedules it sees it. Dates are milliseconds since 1970. */
+export interface TaskReport {
+  readonly network: string;
+  readonly task: string;
+  readonly runner: string | null;
+  readonly lastRunAt: number | null;
+  /** When this member's own latest run was due. The outcome, duration and error are of that run. */
+  readonly ranAt: number | null;
+  readonly outcome: string | null;
+  readonly tookMs: number | null;
+  readonly error: string | null;
+  readonly runs: number;
+  readonly failures: number;
+  readonly missed: number;
+  readonly isMissing: boolean;
+}
+
+/** A member's answer to the query `status`. */
+export interface Status extends Head {
+  readonly limits: readonly Readonly<{ limit: string; used: number; allowed: number }>[];
+  readonly warnings: readonly PastWarning[];
+  readonly suspects: readonly Readonly<{ suspect: string; by: readonly string[] }>[];
+  readonly networks: readonly Readonly<{ network: string; entries: number; sum: string | null }>[];
+  /** Members that lack entries which this one has. */
+  readonly lags: readonly Readonly<{ name: string; missingEntries: number; behindMs: number }>[];
+  readonly failed: readonly FailedMember[];
+  readonly files: readonly FileTrouble[];
+  readonly backlogs: readonly Backlog[];
+  readonly tasks: readonly TaskReport[];
+  /** Agents connected to its gateways; null if it has no gateway. */
+  readonly agents: number | null;
+}
+
+/** Reads the lines of a status. Never throws. */
+export function readStatus([head, ...lines]: readonly AnswerLine[]): Status {
+  const having = <T>(name: string, field: Field<T>): T[] =>
+    lines.filter((line) => line[name] !== undefined).map(field);
+  const under = <T>(name: string, field: Field<T>): T[] =>
+    having(name, (line) => field((line as AnswerLine)[name]));
+  return {
+    ...readHead(head),
+    limits: having('limit', shape({ limit: text, used: number, allowed: number })),
+    warnings: having('warning', readWarning),
+    suspects: having('suspect', shape({ suspect: text, by: listOf(text) })),
+    networks: having('network', shape({ network: text, entries: number, sum: optional(text) })),
+    lags: under('lag', shape({ name: text, missingEntries: number, behindMs: number })),
+    failed: under('gone', shape({ name: text, address: text, agoMs: number, isReplaced: flag })),
+    files: under('file', shape({ path: text, error: optional(text), sinceMs: number })),
+    backlogs: under('backlog', readBacklog),
+    ...readReports(under('report', (report) => (report ?? {}) as AddOnReport)),
+  };
+}
+
+/** Reads the rows that cron and the gateway report. */
+export function readReports(reports: readonly AddOnReport[]): Pick<Status, 'tasks' | 'agents'> {
+  const gateways = reports.filter(({ kind }) => kind === 'gateway');
+  const agents = gateways.reduce((sum, report) => sum + number(report['agents']), 0);
+  return {
+    tasks: reports.filter(({ kind }) => kind === 'task').map(readTask),
+    agents: gateways.length === 0 ? null : agents,
+  };
+}
+
+const readHead = shape<Head>({
+  member: text,
+  version: text,
+  uptimeMs: number,
+  loopDelayMs: number,
+  stalls: shape({ longestMs: number, agoMs: number }),
+  lastMinute: optional(shape({ share: number, longestMs: number })),
+  members: number,
+  membersChecksum: optional(number),
+  hasLeft: flag,
+  refusedBy: listOf(shape({ seed: text, message: text })),
+  traffic: shape({ packetsIn: number, packetsOut: number, bytesIn: number, bytesOut: number }),
+  timings: recordOf(number),
+  keys: listOf(shape({ fingerprint: text, isPrimary: flag })),
+});
+
+const readWarning = shape<PastWarning>({
+  warning: text,
+  message: text,
+  agoMs: number,
+  host: optional(text),
+  path: optional(text),
+});
+
+const readBacklog = shape<Backlog>({
+  to: text,
+  network: text,
+  channel: text,
+  queued: number,
+  queuedBytes: number,
+  waitedMs: number,
+  isHeld: flag,
+});
+
+const readTask = shape<TaskReport>({
+  network: text,
+  task: text,
+  runner: optional(text),
+  lastRunAt: optional(number),
+  ranAt: optional(number),
+  outcome: optional(text),
+  tookMs: optional(number),
+  error: optional(text),
+  runs: number,
+  failures: number,
+  missed: number,
+  isMissing: flag,
+});
