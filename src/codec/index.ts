@@ -5,8 +5,11 @@
 export * from './public.ts';
 
 export * from './channels/batch.ts';
-export * from './channels/session.ts';
+export * from './channels/older-batch.ts';
+export * from './channels/older-session.ts';
+export * from './channels/watch-lists.ts';
 export * from './ciphers/record-cipher.ts';
+export * from './links/calls.ts';
 export * from './links/greeting.ts';
 export * from './links/lanes.ts';
 export * from './links/records.ts';
@@ -16,6 +19,7 @@ export * from './bytes/byte-writer.ts';
 export * from './bytes/field-reader.ts';
 export * from './bytes/kept-bytes.ts';
 export * from './bytes/slab.ts';
+export { fitText } from './bytes/text.ts';
 export { readKey } from './keys/key-input.ts';
 export { isKeyMessage, isPacketType } from './framing/datagram.ts';
 export { KEY_BODY_BYTES, KeyMessageCodec } from './keys/key-message.ts';

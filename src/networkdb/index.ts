@@ -1,8 +1,12 @@
 export { decodeCapabilities, encodeCapabilities, FEATURE } from './peers/capabilities.ts';
 export type { ChannelMessage } from './channels/channel-feed.ts';
-export type { MessagesLost } from './channels/channels.ts';
-export type { ChannelWatchOptions } from './channels/channel.ts';
+export type { MessagesLost } from './channels/losses.ts';
+export type { ChannelOptions, ChannelWatchOptions, PublishOptions } from './channels/channel.ts';
 export { Channel } from './channels/channel.ts';
+export type { ChannelWatch } from './channels/channel-watch.ts';
+export type { CallContext } from './services/servers.ts';
+export type { ServeOptions, ServiceCodec, ServiceHandler } from './services/service.ts';
+export { Service } from './services/service.ts';
 export type { LaneStats, LinkStats } from './links/link-stats.ts';
 export type {
   Change,

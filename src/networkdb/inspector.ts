@@ -28,6 +28,8 @@ export interface Inspector {
   pushPullSums(): Readonly<Record<'records' | 'state', Uint8Array>>;
   /** Counts leaked resources by name. All should be 0 after closing. */
   leftBehind(): Readonly<Record<string, number>>;
+  /** Breaks this node's links and refuses new ones, or allows them again. Earlier releases have none. */
+  refuseLinks?(isRefusing: boolean): void;
   /** Sets a callback for when closing finishes. */
   hearClosed(onClosed: () => void): void;
   /** Marks the process as dead. Every call throws, and every promise rejects with, the error from `death`. */
@@ -71,6 +73,7 @@ export function inspectorOf(
       const events = queued.own + queued.relay;
       return { listeners: engine.listeners.size, watchers, pendingSyncs, waitingBytes, events };
     },
+    refuseLinks: (isRefusing) => engine.links.refuse(isRefusing),
     hearClosed(onClosed) {
       life.onClosed = onClosed;
     },

@@ -1,4 +1,5 @@
 import { checkFields, StateError, Validator } from '../runtime/index.ts';
+import type { ChannelOptions } from './channels/channel.ts';
 import { Channel } from './channels/channel.ts';
 import type { TableEngine } from './engine/engine.ts';
 import type { LocalNode } from './local-node.ts';
@@ -7,6 +8,8 @@ import { membersFor } from './members-for.ts';
 import type { PresenceOptions } from './presence/presence.ts';
 import { Presence } from './presence/presence.ts';
 import { Topics } from './presence/topics.ts';
+import type { ServiceCodec } from './services/service.ts';
+import { Service } from './services/service.ts';
 import { isExpiring, isLasting, spaceOf, spacesOf } from './store/spaces.ts';
 import type { FlushOptions, FlushResult } from './tables/flush.ts';
 import { flush } from './tables/flush.ts';
@@ -118,9 +121,28 @@ export class Network {
    */
   channel(name: string): Channel<Uint8Array>;
   /** Opens a channel whose messages are encoded with `codec`. */
-  channel<T>(name: string, codec: TableCodec<T>): Channel<T>;
-  channel(name: string, codec: TableCodec<unknown> = bytes): Channel<unknown> {
-    return new Channel(this.#engine, this.name, name, codec);
+  channel<T>(name: string, codec: TableCodec<T>, options?: ChannelOptions): Channel<T>;
+  channel(
+    name: string,
+    codec: TableCodec<unknown> = bytes,
+    options: ChannelOptions = {},
+  ): Channel<unknown> {
+    return new Channel(this.#engine, this.name, name, codec, options);
+  }
+
+  /**
+   * Opens a service, to call a member and get its reply. Without a codec, requests and replies are bytes.
+   *
+   * @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID`
+   */
+  service(name: string): Service<Uint8Array, Uint8Array>;
+  /** Opens a service whose requests and replies are encoded with `codec`. */
+  service<Request, Reply>(
+    name: string,
+    codec: ServiceCodec<Request, Reply>,
+  ): Service<Request, Reply>;
+  service(name: string, codec: ServiceCodec<unknown, unknown> = bytes): Service<unknown, unknown> {
+    return new Service(this.#engine, this.name, name, codec);
   }
 
   /**

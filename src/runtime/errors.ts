@@ -71,6 +71,9 @@ export const ERROR_CODES = [
   'ERR_LEADER_UNKNOWN',
   'ERR_AGENT_EXPIRED',
   'ERR_AUTHORIZE_UNAVAILABLE',
+  'ERR_CALL_REFUSED',
+  'ERR_CALL_FAILED',
+  'ERR_CALL_LOST',
 ] as const;
 
 /** One of the stable error codes; match on these, not on messages. */

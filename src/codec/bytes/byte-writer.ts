@@ -39,6 +39,11 @@ export class ByteWriter {
     this.#minBytes = bytes.length;
   }
 
+  /** Size of the current message so far. */
+  get length(): number {
+    return this.at - this.#start;
+  }
+
   /** Discards what an encoder wrote before it failed. */
   begin(): this {
     this.at = this.#start;

@@ -1,6 +1,7 @@
-import type { BatchMessages, MessageReader } from '../../codec/index.ts';
+import type { MessageBatch, MessageReader } from '../../codec/index.ts';
 import type { Clock, SKIPPED, Timer } from '../../runtime/index.ts';
 import { Feed, Fifo, StateError } from '../../runtime/index.ts';
+import { ITEM_COST_BYTES } from '../links/lane.ts';
 
 /*
  * Senders pause once a megabyte is queued for a reader. If the reader then takes nothing for 10 s, its
@@ -11,30 +12,54 @@ import { Feed, Fifo, StateError } from '../../runtime/index.ts';
 export interface ChannelMessage<T> {
   /** Name of the member that sent it. */
   readonly from: string;
+  /** The decoded message. */
   readonly message: T;
 }
 
 /** Decodes a message for the reader. Must not throw. */
 export type MessageDecoder<T> = (bytes: Uint8Array, from: string) => T | typeof SKIPPED;
 
+/** A batch that has arrived, shared by the feeds that got it. */
+export interface Arrival {
+  readonly from: string;
+  readonly batch: MessageBatch;
+  /** The feeds that have read all of it, or still may. */
+  readerCount: number;
+}
+
+/** What a feed tells the channel's other parts. */
+export interface FeedEvents {
+  /** The queue is no longer full. */
+  resume(): void;
+  /** Messages of this member were discarded, and it should hear of that. */
+  unread(from: string): void;
+}
+
 /** Queues a channel's messages for one reader. */
 export class ChannelFeed<T> extends Feed<T> {
   bufferedCount = 0;
+  /** Whether it gets what this node publishes. */
+  isLocal = false;
+  /** Null for all topics. */
+  topics: Set<string> | null = null;
   readonly #clock: Clock;
   readonly #decode: MessageDecoder<T>;
-  readonly #resume: () => void;
-  readonly #batches = new Fifo<{ from: string; reader: MessageReader; sizeBytes: number }>();
+  readonly #events: FeedEvents;
+  readonly #queue = new Fifo<Arrival>();
+  /** Reads the first batch of the queue. */
+  #reader: MessageReader | null = null;
+  #leftCount = 0;
   #queuedBytes = 0;
   /** Set while the queue is full. */
   #stallTimer: Timer | null = null;
   #hasRead = false;
+  #hasOverflowed = false;
 
-  /** @param resume - called when the queue is no longer full */
-  constructor(clock: Clock, decode: MessageDecoder<T>, resume: () => void) {
+  constructor(clock: Clock, decode: MessageDecoder<T>, events: FeedEvents) {
     super();
     this.#clock = clock;
     this.#decode = decode;
-    this.#resume = resume;
+    this.#events = events;
   }
 
   /** Whether senders must pause. */
@@ -42,26 +67,38 @@ export class ChannelFeed<T> extends Feed<T> {
     return this.#queuedBytes >= FULL_BYTES;
   }
 
-  push(from: string, messages: BatchMessages): void {
-    this.#batches.push({ from, reader: messages.open(), sizeBytes: messages.sizeBytes });
-    this.#queuedBytes += messages.sizeBytes;
-    this.bufferedCount += messages.count;
-    if (this.isFull) this.#stallTimer ??= this.#failIfUnread();
+  get queuedBytes(): number {
+    return this.#queuedBytes;
+  }
+
+  push(arrival: Arrival): void {
+    const { count, sizeBytes } = arrival.batch.messages;
+    if (count === 0) return;
+    this.#queue.push(arrival);
+    this.#queuedBytes += sizeBytes + ITEM_COST_BYTES;
+    this.bufferedCount += count;
     this.onReadable();
+    if (this.isFull && !this.isEnded) this.#stallTimer ??= this.#failIfUnread();
   }
 
   take(): T | typeof SKIPPED | null {
     this.#hasRead = true;
-    for (let batch = this.#batches.peek(); batch !== undefined; batch = this.#batches.peek()) {
-      const message = batch.reader.next();
-      if (message !== null) {
-        this.bufferedCount -= 1;
-        return this.#decode(message, batch.from);
-      }
-      this.#batches.take();
-      this.#release(batch.sizeBytes);
+    const arrival = this.#queue.peek();
+    if (arrival === undefined) return null;
+    const { messages } = arrival.batch;
+    if (this.#reader === null) {
+      this.#reader = messages.open();
+      this.#leftCount = messages.count;
     }
-    return null;
+    const message = this.#reader.next() as Uint8Array;
+    this.bufferedCount -= 1;
+    this.#leftCount -= 1;
+    if (this.#leftCount === 0) {
+      this.#reader = null;
+      this.#queue.take();
+      this.#release(messages.sizeBytes + ITEM_COST_BYTES);
+    }
+    return this.#decode(message, arrival.from);
   }
 
   override end(): void {
@@ -70,9 +107,22 @@ export class ChannelFeed<T> extends Feed<T> {
   }
 
   clear(): void {
-    this.#batches.clear();
+    const senders = new Set<string>();
+    for (let arrival = this.#queue.take(); arrival !== undefined; arrival = this.#queue.take()) {
+      arrival.readerCount -= 1;
+      const isUnread = arrival.batch.isDirect && arrival.readerCount === 0;
+      if (isUnread || this.#hasOverflowed) senders.add(arrival.from);
+    }
+    this.#reader = null;
     this.bufferedCount = 0;
     this.#release(this.#queuedBytes);
+    for (const from of senders) this.#events.unread(from);
+  }
+
+  /** Fails the watch, because its reader is too far behind. */
+  overflow(text: string): void {
+    this.#hasOverflowed = true;
+    this.onFailure(new StateError('ERR_WATCH_OVERFLOW', text, { waiting: this.bufferedCount }));
   }
 
   #release(bytes: number): void {
@@ -80,19 +130,17 @@ export class ChannelFeed<T> extends Feed<T> {
     if (this.isFull || this.#stallTimer === null) return;
     this.#stallTimer.cancel();
     this.#stallTimer = null;
-    this.#resume();
+    this.#events.resume();
   }
 
   #failIfUnread(): Timer {
     this.#hasRead = false;
     return this.#clock.schedule(STALL_TIMEOUT_MS, () => {
-      const waiting = this.bufferedCount;
       if (this.#hasRead) this.#stallTimer = this.#failIfUnread();
-      else this.onFailure(new StateError('ERR_WATCH_OVERFLOW', STALLED, { waiting }));
+      else this.overflow('a channel watch was not read for 10 s while a megabyte was queued');
     });
   }
 }
 
-const STALLED = 'a channel watch was not read for 10 s while a megabyte was queued';
 const FULL_BYTES = 1_048_576;
 const STALL_TIMEOUT_MS = 10_000;

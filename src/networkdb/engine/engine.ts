@@ -23,6 +23,7 @@ import { nodeServices } from '../node-services.ts';
 import type { Membership } from '../peers/membership.ts';
 import { Vacancies } from '../peers/vacancies.ts';
 import { Reaper } from '../reaper.ts';
+import { Services } from '../services/services.ts';
 import { checkName } from '../store/names.ts';
 import { BulkSync } from '../sync/bulk-sync.ts';
 import { TableComparison } from '../sync/compare/comparison.ts';
@@ -67,6 +68,7 @@ export class TableEngine {
   readonly rounds: SyncRounds;
   readonly reaper: Reaper;
   readonly channels: Channels;
+  readonly services: Services;
   /** Handlers that the membership layer calls. */
   readonly events: MembershipHandler;
 
@@ -108,10 +110,11 @@ export class TableEngine {
       replay(this, name);
       this.bulkSync.nodeJoined(name);
     });
-    this.channels = new Channels(state, (loss) => {
+    this.channels = new Channels(state, this.links, (loss) => {
       state.counters.add('channels.lost');
       this.listeners.emit('messagesLost', Object.freeze(loss));
     });
+    this.services = new Services(state, this.links);
     this.events = membershipHandler(this);
   }
 
@@ -136,6 +139,7 @@ export class TableEngine {
     this.bulkSync.stop();
     this.links.stop();
     this.channels.stop();
+    this.services.servers.stop();
     // After the parts, whose last callbacks may still queue sliced work.
     const { life, slices, waiters, watches } = this.state;
     life.close();
@@ -171,7 +175,9 @@ export class TableEngine {
     attachments.setOwn(own);
     this.state.replica.joinNetwork(network);
     this.clusterGossip.announceNetwork('join', network, time);
+    const joined = this.channels.readers.early.begin(network);
     this.rounds.joinSync(network, (reason) => {
+      joined();
       own.isSynced = true;
       options.done?.(reason);
     });

@@ -1,6 +1,6 @@
 import type { MemberEventMap } from '../../memberlist/index.ts';
 import { StateError } from '../../runtime/index.ts';
-import type { MessagesLost } from '../channels/channels.ts';
+import type { MessagesLost } from '../channels/losses.ts';
 import type { WriteConflict } from '../corrections/conflicts.ts';
 import type { Converged } from '../sync/compare/convergence.ts';
 

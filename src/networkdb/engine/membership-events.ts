@@ -12,6 +12,7 @@ import type { Links } from '../links/links.ts';
 import { announces, encodeCapabilities, FEATURE, LOCAL_FEATURES } from '../peers/capabilities.ts';
 import type { NodeRecord } from '../peers/nodes.ts';
 import type { Vacancies } from '../peers/vacancies.ts';
+import type { Services } from '../services/services.ts';
 import type { SyncRounds } from '../sync/sync-rounds.ts';
 
 /*
@@ -24,6 +25,7 @@ export interface EngineParts extends HandlerParts {
   readonly inbound: Inbound;
   readonly links: Links;
   readonly channels: Channels;
+  readonly services: Services;
   readonly rounds: SyncRounds;
   readonly vacancies: Vacancies;
 }
@@ -90,7 +92,7 @@ export function delegatesOf(
       onPingComplete: ({ name }, _roundTripMs, payload) => events.probeAnswered(name, payload),
     },
     standing: (greeting, stream) =>
-      (isLinkGreeting(greeting) ? links : channels.inbox).accept(greeting, stream),
+      (isLinkGreeting(greeting) ? links : channels.older.inbox).accept(greeting, stream),
     observer: {
       onJoin: (member, startId) => events.nodeJoined(clusterNode(member, startId)),
       onLeave: (member, startId) => events.nodeGone(clusterNode(member, startId)),
@@ -110,8 +112,8 @@ function nodeJoined(parts: EngineParts, node: ClusterNode): void {
   if (state.life.isClosed) return;
   forgetFailedAt(parts, node);
   const known = state.nodes.get(node.name);
+  const isRestart = known !== undefined && isOtherProcess(known, node);
   if (known !== undefined) {
-    const isRestart = isOtherProcess(known, node);
     state.replica.renew(known, node);
     known.isMember = true;
     if (known.state === 'active') return;
@@ -131,7 +133,7 @@ function nodeJoined(parts: EngineParts, node: ClusterNode): void {
   }
   replay(parts, node.name);
   parts.bulkSync.nodeJoined(node.name);
-  parts.channels.outboxes.get(node.name)?.memberBack();
+  parts.channels.memberBack(node.name, isRestart);
 }
 
 function nodeGone(parts: EngineParts, node: ClusterNode): void {
@@ -153,7 +155,8 @@ function nodeGone(parts: EngineParts, node: ClusterNode): void {
   bulkSync.peerGone(node.name);
   parts.comparison.peerGone(node.name);
   parts.gossip.streams.peerGone(node.name);
-  parts.channels.outboxes.get(node.name)?.stop('gone');
+  parts.channels.memberGone(node.name, record.state === 'left');
+  parts.services.memberGone(node.name);
 }
 
 /**

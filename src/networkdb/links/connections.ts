@@ -24,6 +24,7 @@ export interface ConnectionEvents {
   dialFailed(): void;
   /** Whether the link has something to send. */
   isNeeded(): boolean;
+  mayDial(): boolean;
 }
 
 /** Dials, accepts and replaces the connections of one link. */
@@ -40,6 +41,7 @@ export class Connections {
   #cancelDial: (() => void) | null = null;
   #retry: Timer | null = null;
   #dialledAt = -Infinity;
+  #retryMs = MIN_RETRY_MS;
 
   constructor(state: Context, own: LinkGreeting, events: ConnectionEvents) {
     this.#state = state;
@@ -62,7 +64,7 @@ export class Connections {
   /** Dials unless there is a connection or an attempt. Attempts keep a distance. */
   connect(): void {
     if (this.#current !== null || this.#cancelDial !== null || this.#retry !== null) return;
-    const waitMs = this.#dialledAt + RETRY_MS - this.#state.clock.now();
+    const waitMs = this.#dialledAt + this.#retryMs - this.#state.clock.now();
     if (waitMs <= 0) return this.#dial();
     this.#retry = this.#state.life.after(waitMs, () => {
       this.#retry = null;
@@ -105,27 +107,35 @@ export class Connections {
   }
 
   #dial(): void {
-    const { clock, counters, membership } = this.#state;
+    const { clock, counters, life, membership } = this.#state;
     const { from, to } = this.#own;
     const known = this.#peer;
     this.#dialledAt = clock.now();
+    const onFailed = (): void => {
+      this.#cancelDial = null;
+      if (this.#current !== null) return;
+      this.#retryMs = Math.min(2 * this.#retryMs, MAX_RETRY_MS);
+      counters.add('links.failedDials');
+      this.#events.dialFailed();
+      this.#reconnect();
+    };
+    if (!this.#events.mayDial()) {
+      const timer = life.after(0, onFailed);
+      this.#cancelDial = () => timer.cancel();
+      return;
+    }
     this.#cancelDial = membership.openStream(to, encodeLinkGreeting(this.#own), {
       onAnswer: (answer, stream) => {
         const peer = decodeLinkGreeting(answer);
         if (peer.from !== to || peer.to !== from) {
+          stream.close();
           throw new CodecError('ERR_CODEC_MALFORMED', 'another member answered for a link');
         }
         this.#cancelDial = null;
         if (!this.#adopt('dialled', stream, peer, known)) this.#reconnect();
         return this.#handlersOf(stream);
       },
-      onFailed: () => {
-        this.#cancelDial = null;
-        if (this.#current !== null) return;
-        counters.add('links.failedDials');
-        this.#events.dialFailed();
-        this.#reconnect();
-      },
+      onFailed,
     });
   }
 
@@ -149,6 +159,7 @@ export class Connections {
     }
     this.#streams[side] = this.#current = stream;
     this.#isBackedUp = false;
+    this.#retryMs = MIN_RETRY_MS;
     this.#state.counters.add(isSame ? 'links.resumed' : 'links.opened');
     this.#events.opened(peer, isSame ? null : last);
     return true;
@@ -178,5 +189,6 @@ export class Connections {
 
 const SIDES = ['dialled', 'accepted'] as const;
 type Side = (typeof SIDES)[number];
-const RETRY_MS = 250;
+const MIN_RETRY_MS = 125;
+const MAX_RETRY_MS = 1_000;
 const MAX_UNPROVEN = 2;

@@ -24,8 +24,17 @@ export class FlushTimer {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     const wasQuiet = !this.#wasBurst && this.#clock.now() - this.#wroteAt >= QUIET_MS;
-    if (wasQuiet) void Promise.resolve().then(this.#run);
-    else this.#awaitTurn(1);
+    if (!wasQuiet) return this.#awaitTurn(1);
+    // Whichever comes first: a virtual clock can be advanced without letting promises settle.
+    let isDone = false;
+    const runOnce = (): void => {
+      if (isDone) return;
+      isDone = true;
+      timer.cancel();
+      this.#run();
+    };
+    const timer = this.#clock.afterPendingInput(runOnce);
+    void Promise.resolve().then(runOnce);
   }
 
   #awaitTurn(turn: number): void {
@@ -38,7 +47,7 @@ export class FlushTimer {
     });
   }
 
-  readonly #run = (): void => {
+  #run(): void {
     this.#wasBurst = this.#queuedBytes >= BURST_BYTES;
     this.#queuedBytes = 0;
     try {
@@ -47,7 +56,7 @@ export class FlushTimer {
       this.#isScheduled = false;
       this.#wroteAt = this.#clock.now();
     }
-  };
+  }
 }
 
 const QUIET_MS = 0.2;

@@ -1,7 +1,7 @@
 import type { LaneId, OutgoingFrame } from '../../codec/index.ts';
 import { MAX_LINK_FRAME_BYTES, totalBytes } from '../../codec/index.ts';
 import type { Waiter } from '../../runtime/index.ts';
-import { Fifo } from '../../runtime/index.ts';
+import { Fifo, StateError } from '../../runtime/index.ts';
 
 /** One item of a lane, in parts. They are not copied, so nobody may modify them. */
 export type Item = readonly Uint8Array[];
@@ -28,8 +28,12 @@ export interface LaneHandler {
   receive(from: string, lane: LaneId, item: Uint8Array): void;
   /** An item that arrived was larger than this node accepts. */
   refused?(from: string, lane: LaneId): void;
-  /** Items of the lane may not have arrived. The lane has dropped its queue and its source. */
-  lost?(member: string, lane: LaneId, reason: LinkLoss): void;
+  /**
+   * Items of the lane may not have arrived. The lane has dropped its queue and its source.
+   *
+   * @param isFirst - false if this loss has been reported for another lane of the kind
+   */
+  lost?(member: string, lane: LaneId, reason: LinkLoss, isFirst: boolean): void;
   /** A dial failed while the lane waits. The link keeps trying until it gives up as `silent`. */
   unreachable?(member: string, lane: LaneId): void;
   /** A link ended other than by being idle, or its other end is new. */
@@ -111,6 +115,13 @@ export class Lane {
     const piece = rangeOf(parts, start, end);
     return { laneId: this.id, itemBytes, parts: piece, sizeBytes: end - start, parcel, isLast };
   }
+}
+
+/** @throws StateError `ERR_MESSAGE_TOO_LARGE` */
+export function checkMessageSize({ length: sizeBytes }: Uint8Array, limitBytes: number): void {
+  if (sizeBytes <= limitBytes) return;
+  const text = `a message of ${sizeBytes} bytes exceeds the limit of ${limitBytes}`;
+  throw new StateError('ERR_MESSAGE_TOO_LARGE', text, { sizeBytes, limitBytes });
 }
 
 function rangeOf(parts: Item, start: number, end: number): Item {

@@ -26,6 +26,7 @@ export interface LinkOwner {
   readonly writer: LinkRecordWriter;
   /** Has `flush` called in this turn or the next. */
   flushSoon(link: Link): void;
+  mayDial(): boolean;
   opened(link: Link): void;
   dialFailed(link: Link): void;
   /** The other end is new, and these lanes were dropped. */
@@ -67,6 +68,7 @@ export class Link {
       record: (record) => this.#read(record),
       writable: () => owner.flushSoon(this),
       dialFailed: () => owner.dialFailed(this),
+      mayDial: () => owner.mayDial(),
       isNeeded: () => this.#hasWork,
     });
     this.#idleTimer = this.#checkIdleLater();

@@ -42,6 +42,7 @@ export class Links {
   readonly #toFlush = new Set<Link>();
   #process: number | null = null;
   #serial = 0;
+  #isRefusing = false;
 
   constructor(state: Context) {
     this.#state = state;
@@ -53,6 +54,7 @@ export class Links {
         deliver: (from, lane, item) => this.#deliver(from, lane, item),
       },
       writer: WRITER,
+      mayDial: () => !this.#isRefusing,
       flushSoon: (link) => this.#flushSoon(link),
       opened: (link) => this.#opened(link),
       dialFailed: (link) => this.#dialFailed(link),
@@ -145,7 +147,8 @@ export class Links {
   readonly accept: StandingAcceptor = (bytes, stream) => {
     const { life, localName } = this.#state;
     const peer = decodeLinkGreeting(bytes);
-    if (life.isClosed || peer.to !== localName || peer.from === localName) return null;
+    if (life.isClosed || this.#isRefusing) return null;
+    if (peer.to !== localName || peer.from === localName) return null;
     if (!this.#links.has(peer.from) && !this.#makeRoom()) return null;
     return this.#linkTo(peer.from).connections.accept(peer, stream);
   };
@@ -162,6 +165,12 @@ export class Links {
   memberBack(member: string): void {
     this.#stopTimer(this.#unreachable, member);
     if (this.#stopTimer(this.#leaving, member)) this.#links.get(member)?.end('gone');
+  }
+
+  /** For simulations: breaks all connections and refuses new ones, or allows them again. */
+  refuse(isRefusing: boolean): void {
+    this.#isRefusing = isRefusing;
+    if (isRefusing) for (const { connections } of this.#links.values()) connections.disconnect();
   }
 
   stop(): void {
@@ -217,9 +226,11 @@ export class Links {
   }
 
   #report(member: string, lost: readonly Lane[], reason: LinkLoss): void {
+    const kinds = new Set<number>();
     for (const { id } of lost) {
       this.#state.counters.add('links.lostLanes');
-      this.#handlers.get(id.kind)?.lost?.(member, id, reason);
+      this.#handlers.get(id.kind)?.lost?.(member, id, reason, !kinds.has(id.kind));
+      kinds.add(id.kind);
     }
   }
 

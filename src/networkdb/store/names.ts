@@ -6,13 +6,14 @@ import { StateError, utf8Length } from '../../runtime/index.ts';
  */
 
 /** The kind of name, which determines its size limit. */
-export type NameKind = 'network' | 'table' | 'channel' | 'key';
+export type NameKind = 'network' | 'table' | 'channel' | 'service' | 'key';
 
 /** Maximum UTF-8 size of each kind of name. */
 export const MAX_NAME_BYTES: Readonly<Record<NameKind, number>> = Object.freeze({
   network: 255,
   table: 255,
   channel: 255,
+  service: 255,
   key: 1024,
 });
 

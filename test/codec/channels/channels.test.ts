@@ -2,29 +2,28 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import {
-  BatchWriter,
-  decodeBatch,
-  encodeChannelId,
-  MAX_BATCH_BYTES,
+  ByteWriter,
+  decodeMessageBatch,
+  decodeOlderBatch,
   MAX_RECORD_BYTES,
-  pieceBatches,
+  olderBatches,
   RecordOpener,
   RecordSealer,
   standingKeys,
+  writeBatchHead,
 } from '../../../src/codec/index.ts';
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 const KEY = { bytes: new Uint8Array(32).fill(5), version: 2 } as const;
 const joined = (parts: readonly Uint8Array[]): Uint8Array => new Uint8Array(Buffer.concat(parts));
 
-test('a batch round-trips its messages, including empty ones', () => {
-  const place = encodeChannelId('ñandú', 'chat');
-  const writer = new BatchWriter(place);
+test('a batch round-trips its topics and messages, including empty ones', () => {
+  const out = new ByteWriter(bytes());
+  writeBatchHead(out, { isDirect: true, topics: ['ñandú', ''] });
   const messages = [bytes(1, 2), bytes(), new Uint8Array(2_000).fill(7), bytes(3)];
-  for (const message of messages) writer.add(message);
-  const batch = decodeBatch(writer.finish());
-  assert.ok(batch.kind === 'whole');
-  assert.deepEqual([batch.network, batch.channel, batch.messages.count], ['ñandú', 'chat', 4]);
+  for (const message of messages) out.varint(message.length).put(message);
+  const batch = decodeMessageBatch(out.finish());
+  assert.deepEqual([batch.isDirect, batch.topics, batch.messages.count], [true, ['ñandú', ''], 4]);
   const reader = batch.messages.open();
   assert.deepEqual(
     [...messages, null],
@@ -32,18 +31,11 @@ test('a batch round-trips its messages, including empty ones', () => {
   );
 });
 
-test('a batch accepts messages up to 64 KiB', () => {
-  const writer = new BatchWriter(encodeChannelId('n', 'c'));
-  const message = new Uint8Array(1_000);
-  while (writer.fits(message)) writer.add(message);
-  assert.ok(writer.length > MAX_BATCH_BYTES - 1_010 && writer.length <= MAX_BATCH_BYTES);
-});
-
-test('the pieces of a large message reassemble, and each carries the total size', () => {
+test('for release 0.2, the pieces of a large message reassemble, and each carries the total size', () => {
   const message = Uint8Array.from({ length: 150_000 }, (_, i) => i >>> 4);
-  const batches = pieceBatches(encodeChannelId('n', 'c'), message).map((parts) => joined(parts));
+  const batches = olderBatches('n', 'c', bytes(), message).map((parts) => joined(parts));
   const pieces = batches.map((each) => {
-    const batch = decodeBatch(each);
+    const batch = decodeOlderBatch(each);
     assert.ok(batch.kind === 'piece' && batch.messageBytes === message.length);
     return batch.piece;
   });

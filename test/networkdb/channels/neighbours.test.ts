@@ -93,18 +93,20 @@ test('a slow reader makes its sender wait, and loses nothing', async () => {
   });
 });
 
-test('an unread watch fails after 10 s, and other channels resume', async () => {
+test('an unread watch delays no other channel, and fails after 10 s, which its sender hears', async () => {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
     const [first, second] = await talkers(world);
     const forgotten = second!.node.db.network('n')!.channel('files').watch();
     const files = first!.node.db.network('n')!.channel('files');
     for (let i = 0; i < 30; i += 1) await files.publish(new Uint8Array(100_000));
     await first!.channel.publish('behind it');
-    await world.sleep(5_000);
-    assert.deepEqual(second!.heard, []);
-    await world.until(() => second!.heard.length === 1, { withinMs: 10_000 });
+    await world.until(() => second!.heard.length === 1, { withinMs: 100 });
+    await world.sleep(11_000);
     await assert.rejects(forgotten.next(), { code: 'ERR_WATCH_OVERFLOW' });
-    assert.deepEqual([...first!.lost, ...second!.lost], []);
+    assert.deepEqual(
+      [...first!.lost, ...second!.lost],
+      [{ from: 'n1', to: 'n2', reason: 'unread' }],
+    );
   });
 });
 

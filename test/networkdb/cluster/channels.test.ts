@@ -1,6 +1,5 @@
 // Members send on a channel under partitions, pauses, crashes and restarts. A receiver must get each
-// sender's messages in order and at most once. After a gap the receiver must get a loss event, and
-// the sender a loss or fail event.
+// sender's messages in order and at most once. After a gap both must get a loss event.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
@@ -21,8 +20,6 @@ interface Life extends Talker {
   readonly life: string;
   sent: number;
   isRunning: boolean;
-  /** Members that it saw fail. They miss its messages until they return. */
-  readonly failed: Set<string>;
 }
 
 class Chat {
@@ -38,9 +35,8 @@ class Chat {
     const { node } = base;
     const life: Life = {
       ...{ ...base, name: node.name, life: `${node.name}#${this.lives.length}`, sent: 0 },
-      ...{ isRunning: true, failed: new Set<string>() },
+      isRunning: true,
     };
-    node.db.on('fail', ({ name }) => life.failed.add(name));
     this.lives.push(life);
     void this.#talk(life);
     return life;
@@ -135,7 +131,7 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
             incomplete += 1;
             const isTold = to.lost.some((loss) => loss.from === from.name);
             assert.ok(isTold, `${to.life} was not told that messages of ${from.life} are missing`);
-            const knows = from.failed.has(to.name) || from.lost.some((loss) => loss.to === to.name);
+            const knows = from.lost.some((loss) => loss.to === to.name);
             assert.ok(knows, `${from.life} was not told that ${to.life} missed messages`);
           }
         }

@@ -1,18 +1,15 @@
-import type { BatchMessages, ChannelBatch, ChannelGreeting } from '../../codec/index.ts';
+import type { BatchMessages, ChannelBatch, ChannelGreeting } from '../../../codec/index.ts';
 import {
-  decodeBatch,
+  decodeOlderBatch,
   decodeChannelGreeting,
   encodeChannelReceipt,
   equalBytes,
   GrowingBytes,
-} from '../../codec/index.ts';
-import type { StandingAcceptor, StandingStream } from '../../memberlist/index.ts';
-import type { Timer } from '../../runtime/index.ts';
-import { StateError } from '../../runtime/index.ts';
-import type { Uses } from '../context.ts';
-import { tupleKey } from '../store/map-keys.ts';
-import type { MessageDecoder } from './channel-feed.ts';
-import { ChannelFeed } from './channel-feed.ts';
+} from '../../../codec/index.ts';
+import type { StandingAcceptor, StandingStream } from '../../../memberlist/index.ts';
+import type { Timer } from '../../../runtime/index.ts';
+import { StateError } from '../../../runtime/index.ts';
+import type { Uses } from '../../context.ts';
 
 /*
  * Batches are numbered from 1 in each session, and a new stream resumes after the last one received. So each
@@ -24,6 +21,18 @@ import { ChannelFeed } from './channel-feed.ts';
 
 type Context = Uses<'clock' | 'life' | 'localName' | 'membership'>;
 
+/** What the inbox tells the channels. */
+export interface InboxEvents {
+  /** @param pause - pauses the sender, and returns the function that ends the pause */
+  received(
+    from: string,
+    batch: ChannelBatch,
+    messages: BatchMessages,
+    pause: () => () => void,
+  ): void;
+  missed(from: string): void;
+}
+
 /** The session of one sender. It outlives its streams. */
 class Session {
   readonly greeting: ChannelGreeting;
@@ -34,11 +43,16 @@ class Session {
   stream: StandingStream | null = null;
   unackedBytes = 0;
   receiptTimer: Timer | null = null;
-  isPaused = false;
+  /** One for each channel whose reader is behind. */
+  readonly pauses = new Set<object>();
 
   constructor(greeting: ChannelGreeting) {
     this.greeting = greeting;
     this.arrived = greeting.arrived;
+  }
+
+  get isPaused(): boolean {
+    return this.pauses.size > 0;
   }
 
   cancelReceipt(): void {
@@ -51,35 +65,20 @@ class Session {
     this.cancelReceipt();
     this.stream?.close();
     this.stream = null;
-    this.isPaused = false;
+    this.pauses.clear();
   }
 }
 
 /** Receives and acknowledges the batches of all senders, and passes their messages to the readers. */
 export class Inbox {
   readonly #state: Context;
-  readonly #onMissed: (from: string) => void;
+  readonly #events: InboxEvents;
   /** By sender, least recently connected first. */
   readonly #sessions = new Map<string, Session>();
-  /** By network and channel. */
-  readonly #feeds = new Map<string, Set<ChannelFeed<unknown>>>();
 
-  constructor(state: Context, onMissed: (from: string) => void) {
+  constructor(state: Context, events: InboxEvents) {
     this.#state = state;
-    this.#onMissed = onMissed;
-  }
-
-  /** Creates a feed that receives a channel's messages. */
-  subscribe<T>(network: string, channel: string, decode: MessageDecoder<T>): ChannelFeed<T> {
-    const feed = new ChannelFeed(this.#state.clock, decode, () => this.#resumeSenders());
-    const key = tupleKey(network, channel);
-    const feeds = this.#feeds.get(key) ?? new Set();
-    this.#feeds.set(key, feeds.add(feed));
-    feed.onEnd = () => {
-      feeds.delete(feed);
-      if (feeds.size === 0) this.#feeds.delete(key);
-    };
-    return feed;
+    this.#events = events;
   }
 
   /** Accepts a sender's stream, unless it belongs to an earlier session or there are too many. */
@@ -108,9 +107,19 @@ export class Inbox {
     for (const session of sessions) if (session.receiptTimer !== null) this.#sendReceipt(session);
   }
 
+  /** Closes a member's stream. One that left may still be sending its last batches, so it gets a moment. */
+  memberGone(member: string, hasLeft: boolean): void {
+    const session = this.#sessions.get(member);
+    if (session === undefined) return;
+    if (!hasLeft) return session.disconnect();
+    this.#state.life.after(LEAVING_MS, () => {
+      session.disconnect();
+      if (this.#sessions.get(member) === session) this.#sessions.delete(member);
+    });
+  }
+
   stop(): void {
     for (const session of this.#sessions.values()) session.disconnect();
-    for (const feeds of this.#feeds.values()) for (const feed of feeds) feed.end();
   }
 
   #sessionFor(greeting: ChannelGreeting): Session | null {
@@ -120,7 +129,7 @@ export class Inbox {
       if (greeting.session < known.greeting.session) return null;
       if (greeting.session === known.greeting.session) return known;
       // A process only starts a new session when messages were lost.
-      this.#onMissed(greeting.from);
+      this.#events.missed(greeting.from);
     }
     return new Session(greeting);
   }
@@ -136,16 +145,13 @@ export class Inbox {
 
   #onRecord(session: Session, record: Uint8Array): void {
     if (record.length === 0) return this.confirm([session]);
-    const batch = decodeBatch(record);
+    const batch = decodeOlderBatch(record);
     const messages = batch.kind === 'whole' ? batch.messages : this.#reassemble(session, batch);
     session.arrived = (session.arrived + 1) >>> 0;
     session.unackedBytes += record.length;
     const wasPaused = session.isPaused;
     if (messages !== null) {
-      for (const feed of this.#feeds.get(tupleKey(batch.network, batch.channel)) ?? []) {
-        feed.push(session.greeting.from, messages);
-        session.isPaused ||= feed.isFull;
-      }
+      this.#events.received(session.greeting.from, batch, messages, () => this.#pause(session));
     }
     const isUrgent = session.unackedBytes >= RECEIPT_BYTES || (session.isPaused && !wasPaused);
     if (isUrgent) this.#sendReceipt(session);
@@ -166,7 +172,7 @@ export class Inbox {
   #reserve(from: string, leftBytes: number): NonNullable<Session['large']> {
     const maxBytes = this.#state.membership.maxStreamMessageBytes;
     if (leftBytes > maxBytes) {
-      this.#onMissed(from);
+      this.#events.missed(from);
       return { bytes: null, reservedBytes: 0, leftBytes };
     }
     let sum = leftBytes;
@@ -176,12 +182,13 @@ export class Inbox {
     return { bytes: new GrowingBytes(leftBytes), reservedBytes: leftBytes, leftBytes };
   }
 
-  #resumeSenders(): void {
-    for (const session of this.#sessions.values()) {
-      if (!session.isPaused) continue;
-      session.isPaused = false;
-      this.#sendReceipt(session);
-    }
+  /** @returns the function that ends this pause */
+  #pause(session: Session): () => void {
+    const pause = {};
+    session.pauses.add(pause);
+    return () => {
+      if (session.pauses.delete(pause) && !session.isPaused) this.#sendReceipt(session);
+    };
   }
 
   #sendReceipt(session: Session): void {
@@ -203,8 +210,9 @@ function singleMessage(message: Uint8Array): BatchMessages {
   return { count: 1, sizeBytes: message.length, open };
 }
 
-/** Maximum number of members that a node sends to, and that it receives from. */
-export const MAX_CHANNEL_STREAMS = 128;
+const LEAVING_MS = 2_000;
+/** Limit on senders with an open stream. */
+const MAX_CHANNEL_STREAMS = 128;
 /** Limit on senders whose session is kept. */
 const MAX_SESSIONS = 1_024;
 /** Reassembly budget, in messages of the maximum size. */

@@ -4,7 +4,7 @@ import { malformedError } from '../errors.ts';
 import { networkdb as schema } from '../generated/networkdb.js';
 
 /*
- * The handshake and receipts of a channel session. Batches are numbered from 1, modulo 2^32.
+ * The handshake and receipts of a channel session with a member of release 0.2. Batches are numbered from 1, modulo 2^32.
  */
 
 /** Size of the random id of a process. */

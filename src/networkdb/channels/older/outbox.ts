@@ -1,9 +1,10 @@
-import type { ChannelGreeting } from '../../codec/index.ts';
-import { decodeChannelReceipt, encodeChannelGreeting } from '../../codec/index.ts';
-import type { StandingHandlers, StandingStream } from '../../memberlist/index.ts';
-import type { Timer, Waiter, WaitOptions } from '../../runtime/index.ts';
-import { CodecError } from '../../runtime/index.ts';
-import type { Uses } from '../context.ts';
+import type { ChannelGreeting } from '../../../codec/index.ts';
+import { decodeChannelReceipt, encodeChannelGreeting } from '../../../codec/index.ts';
+import type { StandingHandlers, StandingStream } from '../../../memberlist/index.ts';
+import type { Timer, Waiter, WaitOptions } from '../../../runtime/index.ts';
+import { CodecError } from '../../../runtime/index.ts';
+import type { Uses } from '../../context.ts';
+import type { LinkLoss } from '../../links/lane.ts';
 
 /*
  * The send queue for one member:
@@ -22,9 +23,6 @@ type Context = Uses<'clock' | 'life' | 'membership' | 'waiters'>;
 /** One batch, in parts. */
 export type Batch = readonly Uint8Array[];
 
-/** Why a session was lost. */
-export type LossReason = 'silent' | 'gone' | 'full' | 'closed';
-
 /** Names a session in the greeting of each of its streams. */
 export type SessionId = Omit<ChannelGreeting, 'arrived'>;
 
@@ -35,7 +33,7 @@ export class Outbox {
   isGone = false;
   readonly #state: Context;
   readonly #newSession: () => SessionId;
-  readonly #onLost: (reason: LossReason) => void;
+  readonly #onLost: (reason: LinkLoss) => void;
   #session: SessionId;
   /** The last acknowledged batch, modulo 2^32. */
   #arrived = 0;
@@ -58,7 +56,7 @@ export class Outbox {
   /** Each waits for the queue to shrink to a number of bytes. */
   readonly #waiters = new Map<Waiter<boolean>, number>();
 
-  constructor(state: Context, newSession: () => SessionId, lost: (reason: LossReason) => void) {
+  constructor(state: Context, newSession: () => SessionId, lost: (reason: LinkLoss) => void) {
     this.#state = state;
     this.#newSession = newSession;
     this.#onLost = lost;
@@ -219,7 +217,7 @@ export class Outbox {
     });
   }
 
-  #dropSession(reason: LossReason): void {
+  #dropSession(reason: LinkLoss): void {
     const hadBatches = this.#batches.length > 0;
     this.#session = this.#newSession();
     this.#arrived = 0;
