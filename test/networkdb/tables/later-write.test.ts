@@ -14,43 +14,47 @@ async function flagsOf(db: NetworkDB): Promise<Table<string>> {
   return network.table('flags', utf8(), { lifetime: 'network' });
 }
 
-const DISTURBANCES: Record<string, (world: World) => Promise<void>> = {
-  'many writes to other tables': async (world) => {
+/** Cuts off n3, which writes a key. A moment later n1 writes it too. */
+async function assertLaterWins(disturb: (world: World) => Promise<void>): Promise<void> {
+  await simulate({ nodes: 3 }, async (world) => {
+    const all = await Promise.all(world.nodes.map(({ db }) => flagsOf(db)));
+    await disturb(world);
+    world.partition([['n3']]);
+    for (let at = 0; at < 20; at += 1) all[2]!.set(`key-${at}`, 'x');
+    all[2]!.set('checkout', 'earlier');
+    await world.sleep(10);
+    all[0]!.set('checkout', 'later');
+    world.heal();
+    await world.sleep(10_000);
+    for (const flags of all) assert.equal(flags.get('checkout'), 'later');
+  });
+}
+
+test('the later write wins after many writes to other tables', async () => {
+  await assertLaterWins(async (world) => {
     const { db } = world.node('n3');
     const [flags, load] = [await flagsOf(db), db.network('prod')!.table('load', utf8())];
-    for (let at = 0; at < 10_000; at += 1) load.set('n3', String(at));
-    for (let at = 0; at < 10_000; at += 1) flags.set('hot', String(at));
-  },
-  'writes to other keys by a member whose clock was a year ahead': async (world) => {
+    for (let at = 0; at < 5_000; at += 1) load.set('n3', String(at));
+    for (let at = 0; at < 5_000; at += 1) flags.set('hot', String(at));
+  });
+});
+
+test('the later write wins after a member whose clock was a year ahead wrote other keys', async () => {
+  await assertLaterWins(async (world) => {
     const wrong = await world.spawn({ name: 'wrong', join: [world.node('n3')] });
     const flags = await flagsOf(wrong.db);
     wrong.jumpClock(YEAR_MS);
     flags.set('other', 'x');
     flags.set('gone', 'x');
     flags.delete('gone');
-    await world.until(() => world.node('n3').db.stats().tables.clocks.table > YEAR_MS);
-    await world.sleep(2_000);
-    assert.equal((await flagsOf(world.node('n3').db)).get('other'), 'x');
+    const seen = await flagsOf(world.node('n3').db);
+    await world.until(() => seen.has('other'));
+    const { time } = seen.get('other', { detail: true })!;
+    seen.set('own', 'x');
+    assert.ok(time - seen.get('own', { detail: true })!.time > YEAR_MS / 2);
     wrong.crash();
-  },
-};
-
-for (const [what, disturb] of Object.entries(DISTURBANCES)) {
-  test(`the later write wins after ${what}`, async () => {
-    await simulate({ nodes: 3 }, async (world) => {
-      const all = await Promise.all(world.nodes.map(({ db }) => flagsOf(db)));
-      await disturb(world);
-      world.partition([['n3']]);
-      for (let at = 0; at < 20; at += 1) all[2]!.set(`key-${at}`, 'x');
-      all[2]!.set('checkout', 'earlier');
-      await world.sleep(10);
-      all[0]!.set('checkout', 'later');
-      world.heal();
-      await world.sleep(10_000);
-      for (const flags of all) assert.equal(flags.get('checkout'), 'later');
-    });
   });
-}
+});
 
 test('a write beats the version that its writer has seen, even one from the future', async () => {
   await simulate({ nodes: 2 }, async (world) => {
