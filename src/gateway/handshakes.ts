@@ -87,23 +87,24 @@ export class Handshakes<Request> {
       socket.mark({ isAuthorizing: false });
       reject('silent');
     });
-    const handleHello = async (text: string | null): Promise<void> => {
-      if (text !== null && utf8Length(text) > MAX_HELLO_BYTES) return reject('tooLarge');
+    const handleHello = async (text: string | null): Promise<RefusalKind | null> => {
+      if (text !== null && utf8Length(text) > MAX_HELLO_BYTES) return 'tooLarge';
       const message = readAgentMessage(text);
-      if (message?.kind !== 'hello') return reject('message');
+      if (message?.kind !== 'hello') return 'message';
       const askedAt = clock.now();
       socket.mark({ isAuthorizing: true });
       const verdict = await decide(message.hello.credentials, request);
       socket.mark({ isAuthorizing: false });
       timer.cancel();
-      if (typeof verdict === 'string') return reject(verdict);
-      if ((this.#removals.get(verdict.id) ?? -Infinity) >= askedAt) return reject('unavailable');
-      if (socket.isEnding) return;
+      if (typeof verdict === 'string') return verdict;
+      if ((this.#removals.get(verdict.id) ?? -Infinity) >= askedAt) return 'unavailable';
+      if (socket.isEnding) return null;
       socket.mark({ isServing: true });
       // The gateway list, the heartbeat interval and the tables leave in one system call.
       raw.cork?.();
       session = admit({ ...verdict, hello: message.hello, socket });
       raw.uncork?.();
+      return null;
     };
     return {
       message: (text) => {
@@ -111,7 +112,9 @@ export class Handshakes<Request> {
         else if (hasHello || socket.isEnding) reject('message');
         else {
           hasHello = true;
-          void handleHello(text);
+          void handleHello(text).then((problem) => {
+            if (problem !== null) reject(problem);
+          });
         }
       },
       closed: (code) => {

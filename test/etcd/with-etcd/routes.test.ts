@@ -217,7 +217,10 @@ withEtcd('reads, writes and watches pass over a learner', async (t) => {
 
 withEtcd('every kind of call works under Deno', async (t) => {
   const deno = process.env['NETWORKDB_DENO'];
-  if (deno === undefined) return t.skip('NETWORKDB_DENO does not name the program');
+  if (deno === undefined) {
+    t.skip('NETWORKDB_DENO does not name the program');
+    return;
+  }
   const { url } = await EtcdServer.start(t);
   const args = ['run', '-A', '--no-lock', '.test-dist/test/support/programs/uses-etcd.js', url];
   const { stdout } = await promisify(execFile)(deno, args, { timeout: 60_000 });

@@ -136,7 +136,7 @@ export class GrpcChannel {
     };
     // Each call that waits for the connection listens to it.
     session.setMaxListeners(0).on('error', forget).on('close', forget);
-    session.on('goaway', (_code, lastStreamId) => {
+    session.on('goaway', (_code: number, lastStreamId: number) => {
       connection.lastStreamId = lastStreamId;
       forget();
     });
