@@ -1,7 +1,7 @@
 import type { Uses } from './context.ts';
 import { startOfClocks } from './store/clocks.ts';
 import type { StoredEntry } from './store/entry.ts';
-import { endOfStep, isLasting } from './store/spaces.ts';
+import { endOfStep, isExpiring, isLasting, networkOf } from './store/spaces.ts';
 
 /*
  * The Lamport time of a local write. An owner's entries take the next time of the table clock. That clock
@@ -28,4 +28,16 @@ export function stampOf(state: Context, space: string, held: StoredEntry | undef
   const time = Math.max(date, (held?.time ?? 0) + 1, cutoff + 1);
   tableClock.witness(time);
   return time;
+}
+
+/** The `seenBefore` of a local write: 0, unless it is blind (`corrections/blind-writes.ts`). */
+export function seenBeforeOf(
+  { attachments }: Uses<'attachments'>,
+  space: string,
+  held: StoredEntry | undefined,
+): number {
+  if (!isLasting(space) || isExpiring(space)) return 0;
+  if (attachments.joined(networkOf(space))?.hasMetPeers !== false) return 0;
+  // A second blind write has seen no more of the cluster than the first.
+  return held === undefined ? 1 : held.seenBefore || held.time + 1;
 }

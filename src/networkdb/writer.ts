@@ -2,9 +2,8 @@ import { compareKept, encodeTableEventMessage, keepBytes } from '../codec/index.
 import type { ErrorCode } from '../runtime/index.ts';
 import { StateError } from '../runtime/index.ts';
 import type { Uses } from './context.ts';
-import { seenBeforeOf } from './corrections/blind-writes.ts';
 import type { TableGossip } from './gossip/gossip.ts';
-import { stampOf } from './stamps.ts';
+import { seenBeforeOf, stampOf } from './stamps.ts';
 import type { EntryAddress, EntryVersion, StoredEntry } from './store/entry.ts';
 import { isVisible } from './store/entry.ts';
 import { checkName } from './store/names.ts';

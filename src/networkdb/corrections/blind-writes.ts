@@ -1,7 +1,7 @@
 import { compareKept } from '../../codec/index.ts';
 import type { Uses } from '../context.ts';
-import type { EntryAddress, EntryVersion, StoredEntry } from '../store/entry.ts';
-import { isExpiring, isLasting, networkOf } from '../store/spaces.ts';
+import type { EntryAddress, EntryVersion } from '../store/entry.ts';
+import { networkOf } from '../store/spaces.ts';
 
 /*
  * A member that starts alone sees empty or outdated tables. A default that it writes then is later than the
@@ -11,18 +11,6 @@ import { isExpiring, isLasting, networkOf } from '../store/spaces.ts';
  * The writer may never receive the value that it replaced. So the write says how much its writer had seen,
  * and any member that holds both versions warns. Expiring tables are exempt: replacing is their normal use.
  */
-
-/** The `seenBefore` of a local write: 0, unless it is blind. */
-export function seenBeforeOf(
-  { attachments }: Uses<'attachments'>,
-  space: string,
-  held: StoredEntry | undefined,
-): number {
-  if (!isLasting(space) || isExpiring(space)) return 0;
-  if (attachments.joined(networkOf(space))?.hasMetPeers !== false) return 0;
-  // A second blind write has seen no more of the cluster than the first.
-  return held === undefined ? 1 : held.seenBefore || held.time + 1;
-}
 
 /** Warns if a blind write beats a different value that its writer had not seen. */
 export function reportIfBlind(
