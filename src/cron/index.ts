@@ -2,5 +2,5 @@
  * `networkdb/cron`: runs each scheduled task on one member only.
  */
 
-export type { CronCoordinator, CronOptions, CronRunOptions } from './coordinator.ts';
-export { cronCoordinator } from './coordinator.ts';
+export type { CronOptions, CronRunOptions } from './coordinator.ts';
+export { CronCoordinator, cronCoordinator } from './coordinator.ts';

@@ -1,0 +1,43 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { json, NetworkDB } from 'networkdb';
+
+/* Workers on one host share a table, which survives `pm2 reload`. `PUT /name` turns a flag on, and GET reads it. */
+
+const { env } = process;
+const port = Number(env.GOSSIP_PORT ?? 7946);
+const db = await NetworkDB.create({
+  bindAddress: env.GOSSIP_HOST ?? '0.0.0.0',
+  // Each worker takes a free port and finds the others. A reload needs room for old and new workers.
+  bindPorts: { from: port, to: port + 7 },
+  encryption: { keys: [env.CLUSTER_KEY] },
+});
+const network = await db.joinNetwork('web');
+const flags = network.table('flags', json(), { lifetime: 'network' });
+
+async function answer({ method, url }) {
+  if (method === 'PUT') {
+    flags.set(url, true); // a real service checks who asks
+    await network.flush();
+  }
+  await delay(20); // stands for a database query: requests are running when the signal comes
+  return { isOn: flags.get(url) ?? false, worker: db.name, workers: network.peers().length };
+}
+
+const server = createServer((request, response) => {
+  answer(request).then(
+    (body) => response.end(JSON.stringify(body)),
+    () => response.writeHead(500).end(),
+  );
+});
+await once(server.listen(Number(env.PORT ?? 3000), env.HOST), 'listening');
+process.send?.('ready');
+
+await Promise.race([once(process, 'SIGINT'), once(process, 'SIGTERM')]);
+db.drain();
+await once(server.close(), 'close'); // the node closes last, because requests read from it
+await db.leave({ timeoutMs: 2_000 }).catch(console.error);
+await db.close();
+process.exit(); // pm2's channel would keep the process alive

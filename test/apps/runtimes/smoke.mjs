@@ -1,0 +1,118 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import process from 'node:process';
+import { setTimeout as delay } from 'node:timers/promises';
+
+import { json, NetworkDB } from 'networkdb';
+import { Server } from 'socket.io';
+
+/* Does one real thing with every entry point, on whichever runtime runs this file. */
+
+const HOST = '127.0.0.1';
+const options = { bindAddress: HOST, bindPort: 0, encryption: { keys: [randomBytes(32)] } };
+const [a, b] = [await NetworkDB.create(options), await NetworkDB.create(options)];
+await b.join([`${HOST}:${a.localMember.port}`]);
+const networks = [await a.joinNetwork('app'), await b.joinNetwork('app')];
+
+async function until(holds) {
+  while (!(await holds())) await delay(20);
+}
+
+async function listening(handler) {
+  const server = createServer(handler).listen(0, HOST);
+  await once(server, 'listening');
+  return { server, address: `${HOST}:${server.address().port}` };
+}
+
+const CHECKS = {
+  async '.'() {
+    await until(() => networks.every((network) => network.peers().length === 2));
+    const [here, there] = networks.map((network) => network.table('values', json()));
+    const large = 'x'.repeat(100_000);
+    here.set('small', 1);
+    here.set('large', large);
+    await networks[0].flush();
+    assert.deepEqual([there.get('small'), there.get('large')], [1, large]);
+    const heard = networks[1].channel('news', json()).watch();
+    await networks[0].channel('news', json()).publish('hello');
+    for await (const { message } of heard) return assert.equal(message, 'hello');
+  },
+  async './memberlist'({ Memberlist }) {
+    const go = { ...options, wire: 'memberlist' };
+    const members = [await Memberlist.create(go), await Memberlist.create(go)];
+    await members[1].join([`${HOST}:${members[0].localMember.port}`]);
+    assert.equal(members[1].members().length, 2);
+    for (const member of members) await member.close();
+  },
+  './codec'({ crc32 }) {
+    assert.equal(crc32(new TextEncoder().encode('123456789')), 0xcbf43926);
+  },
+  async './discovery'({ env }) {
+    process.env.SMOKE_SEEDS = `${HOST}:${a.localMember.port}`;
+    const db = await NetworkDB.create(options);
+    await db.join([env('SMOKE_SEEDS')]);
+    assert.ok(db.member(a.name));
+    await db.leave().finally(() => db.close());
+  },
+  async './etcd'({ etcd }) {
+    if (!process.env.ETCD_URL) return console.log('SKIPPED: no etcd is installed');
+    const store = etcd(process.env.ETCD_URL);
+    const db = await NetworkDB.create(options);
+    await db.join([store]);
+    await until(async () => (await store.nodes()).some(({ name }) => name === db.name));
+    await db.leave().finally(() => db.close());
+    store.close();
+  },
+  async './cron'({ cronCoordinator }) {
+    const run = (network) => cronCoordinator(network).run('job', () => 1, { everyMs: 60_000 });
+    assert.deepEqual((await Promise.all(networks.map(run))).sort(), [1, undefined]);
+  },
+  async './socket.io'({ createAdapter }) {
+    const servers = networks.map(
+      (network) => new Server(createServer(), { adapter: createAdapter(network) }),
+    );
+    servers[1].on('who', (reply) => reply('b'));
+    await until(async () => (await servers[0].sockets.adapter.serverCount()) === 2);
+    assert.deepEqual(await servers[0].serverSideEmitWithAck('who'), ['b']);
+    for (const io of servers) await io.close();
+  },
+  async './diagnostics'({ diagnostics }) {
+    const { server, address } = await listening(diagnostics(a));
+    assert.match(await (await fetch(`http://${address}/metrics`)).text(), /^networkdb_/m);
+    server.close();
+  },
+  async './gateway'({ serveAgents }) {
+    const { connectAgent } = await import('networkdb/agent');
+    const { server, address } = await listening();
+    const url = `ws://${address}/`;
+    const onRequest = (id, body) => `${id} asks ${body}`;
+    const gateway = await serveAgents(a, { server, url, authorize: () => 'agent', onRequest });
+    const agent = connectAgent({ gateways: [url], token: 'token' });
+    assert.equal(await agent.request('why'), 'agent asks why');
+    agent.close();
+    await gateway.close();
+    server.close();
+  },
+  './agent'({ connectAgent }) {
+    assert.equal(typeof connectAgent, 'function'); // used with the gateway
+  },
+  async './simulator'({ simulate }) {
+    const { value } = await simulate({ seed: 1, nodes: 3 }, async (world) => {
+      await world.sleep(5_000);
+      return world.node('n1').db.members().length;
+    });
+    assert.equal(value, 3);
+  },
+};
+
+const { exports } = JSON.parse(readFileSync('node_modules/networkdb/package.json', 'utf8'));
+for (const path of Object.keys(exports).filter((path) => !path.endsWith('.json'))) {
+  console.log(`checking ${path}`);
+  assert.ok(CHECKS[path], `the entry point ${path} needs a check in this file`);
+  await CHECKS[path](await import(path.replace('.', 'networkdb')));
+}
+for (const db of [a, b]) await db.leave().finally(() => db.close());
+console.log('every entry point works');
