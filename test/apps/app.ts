@@ -15,7 +15,7 @@ import { Child } from '../../testkit/child.ts';
 export const HOST = '127.0.0.1';
 /** Waits end as soon as they can, so this only bounds a failure on a busy machine. */
 export const LIMIT_MS = 90_000;
-const COMMAND_LIMIT_MS = 240_000;
+const COMMAND_LIMIT_MS = 180_000;
 const GOSSIP_PORTS = 8;
 
 /** No tool reports home or looks for updates. */

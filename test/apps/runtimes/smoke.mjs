@@ -53,7 +53,7 @@ const CHECKS = {
   async './discovery'({ env }) {
     process.env.SMOKE_SEEDS = `${HOST}:${a.localMember.port}`;
     const db = await NetworkDB.create(options);
-    await db.join([env('SMOKE_SEEDS')]);
+    await db.join(env("SMOKE_SEEDS"));
     assert.ok(db.member(a.name));
     await db.leave().finally(() => db.close());
   },
@@ -61,7 +61,7 @@ const CHECKS = {
     if (!process.env.ETCD_URL) return console.log('SKIPPED: no etcd is installed');
     const store = etcd(process.env.ETCD_URL);
     const db = await NetworkDB.create(options);
-    await db.join([store]);
+    await db.join(store.seeds());
     await until(async () => (await store.nodes()).some(({ name }) => name === db.name));
     await db.leave().finally(() => db.close());
     store.close();
