@@ -1,11 +1,13 @@
 import type { BroadcastOptions } from 'socket.io-adapter';
 import { Adapter, MessageType } from 'socket.io-adapter';
 
+import type { Clock } from '../runtime/index.ts';
 import { ConfigError } from '../runtime/index.ts';
 import type { Content, Frames, Message, Packet, Selection } from './message.ts';
 import { isSendable } from './message.ts';
 import type { Parser } from './parser.ts';
 import { CustomParser } from './parser.ts';
+import { Rooms } from './rooms.ts';
 import type { NamespaceListener, Servers } from './servers.ts';
 import type { Socket } from './sockets.ts';
 import { detailsOf, sendablePartOf } from './sockets.ts';
@@ -34,9 +36,11 @@ export class NamespaceAdapter extends Adapter implements NamespaceListener {
   readonly #namespace: Namespace;
   readonly #servers: Servers;
   readonly #parser: CustomParser | undefined;
+  /** Only with `route: 'watchers'`. */
+  readonly #routing: Rooms | undefined;
 
   /** @throws ConfigError `ERR_CONFIG_INVALID`; any error from {@link Servers.open} */
-  constructor(namespace: Namespace, servers: Servers) {
+  constructor(namespace: Namespace, servers: Servers, clock: Clock) {
     super(namespace);
     const { name, server } = namespace;
     const { connectionStateRecovery: value, parser } = server.opts;
@@ -48,7 +52,20 @@ export class NamespaceAdapter extends Adapter implements NamespaceListener {
     this.#namespace = namespace;
     this.#servers = servers;
     this.#parser = parser ? new CustomParser(parser, name) : undefined;
+    this.#routing = servers.route === 'watchers' ? new Rooms(name, clock, this.sids) : undefined;
+    this.on('delete-room', (room: string) => {
+      const topic = this.#routing?.topicOf(room);
+      if (topic !== undefined) servers.unlist(topic);
+    });
     servers.open(name, this);
+  }
+
+  /** With `route: 'watchers'`, resolves when the other servers know of the rooms. */
+  override addAll(id: string, rooms: Set<string>): Promise<void> | void {
+    const routing = this.#routing;
+    const known = routing && this.#servers.list([...rooms].flatMap((room) => routing.topicOf(room, id) ?? []));
+    void super.addAll(id, rooms);
+    return known;
   }
 
   /** Resolves when the requests of `disconnect` handlers have their answers, so the node may close then. */
@@ -61,7 +78,7 @@ export class NamespaceAdapter extends Adapter implements NamespaceListener {
   }
 
   override broadcast(packet: Packet, options: BroadcastOptions): void {
-    if (!isLocal(options)) this.#servers.publish(this.#broadcastOf(packet, options));
+    if (!isLocal(options)) this.#publish(this.#broadcastOf(packet, options), options);
     super.broadcast(packet, options);
   }
 
@@ -89,19 +106,22 @@ export class NamespaceAdapter extends Adapter implements NamespaceListener {
 
   override addSockets(options: BroadcastOptions, rooms: string[]): void {
     const data = { opts: selectionOf(options), rooms };
-    if (!isLocal(options)) this.#publish({ type: MessageType.SOCKETS_JOIN, data });
+    if (!isLocal(options)) {
+      this.#publish({ type: MessageType.SOCKETS_JOIN, data }, options);
+      this.#routing?.joining(rooms);
+    }
     super.addSockets(options, rooms);
   }
 
   override delSockets(options: BroadcastOptions, rooms: string[]): void {
     const data = { opts: selectionOf(options), rooms };
-    if (!isLocal(options)) this.#publish({ type: MessageType.SOCKETS_LEAVE, data });
+    if (!isLocal(options)) this.#publish({ type: MessageType.SOCKETS_LEAVE, data }, options);
     super.delSockets(options, rooms);
   }
 
   override disconnectSockets(options: BroadcastOptions, close: boolean): void {
     const data = { opts: selectionOf(options), close };
-    if (!isLocal(options)) this.#publish({ type: MessageType.DISCONNECT_SOCKETS, data });
+    if (!isLocal(options)) this.#publish({ type: MessageType.DISCONNECT_SOCKETS, data }, options);
     super.disconnectSockets(options, close);
   }
 
@@ -139,8 +159,9 @@ export class NamespaceAdapter extends Adapter implements NamespaceListener {
     else if (type === MessageType.SERVER_SIDE_EMIT) this.#emitToServer(from, data);
   }
 
-  #publish(content: Content): void {
-    this.#servers.publish({ ...content, nsp: this.#namespace.name });
+  #publish({ type, data }: Content, options?: BroadcastOptions): void {
+    const topics = options && this.#routing?.topicsFor(options.rooms);
+    this.#servers.publish({ nsp: this.#namespace.name, type, data } as Message, topics);
   }
 
   #broadcastOf(packet: Packet, options: BroadcastOptions, requestId?: string): Message {

@@ -1,7 +1,7 @@
 import type { Adapter } from 'socket.io-adapter';
 
 import type { Network } from '../networkdb/index.ts';
-import { checkFields } from '../runtime/index.ts';
+import { checkFields, StateError } from '../runtime/index.ts';
 import type { Namespace } from './adapter.ts';
 import { NamespaceAdapter } from './adapter.ts';
 import { Servers } from './servers.ts';
@@ -15,6 +15,13 @@ export interface SocketIoAdapterOptions {
    * @defaultValue 'socket.io'
    */
   readonly name?: string | undefined;
+  /**
+   * Which servers are sent a message for rooms: all, or only those that have one of the rooms. With
+   * `'watchers'`, other servers are sure to know of a room only once `socket.join()` has resolved.
+   *
+   * @defaultValue 'all'
+   */
+  readonly route?: 'all' | 'watchers' | undefined;
 }
 
 /** Each node's servers by name, used to reject duplicates. */
@@ -34,13 +41,18 @@ export function createAdapter(
   network: Network,
   options: SocketIoAdapterOptions = {},
 ): (namespace: unknown) => Adapter {
-  checkFields('createAdapter', options, ['name']);
-  const { name = 'socket.io' } = options;
+  checkFields('createAdapter', options, ['name', 'route']);
+  const { name = 'socket.io', route = 'all' } = options;
   const ofNode = known.get(network) ?? new Map<string, Servers>();
-  const servers = ofNode.get(name) ?? new Servers(network, name);
+  const former = ofNode.get(name);
+  if (former?.isOpen === true && former.route !== route) {
+    const text = `this node's socket.io server named '${name}' has the route '${former.route}'`;
+    throw new StateError('ERR_ARGUMENT_INVALID', text, { name, route });
+  }
+  const servers = former?.route === route ? former : new Servers(network, name, route);
   known.set(network, ofNode.set(name, servers));
   // socket.io calls this with `new`, so it cannot be an arrow function.
   return function (namespace: unknown): Adapter {
-    return new NamespaceAdapter(namespace as Namespace, servers);
+    return new NamespaceAdapter(namespace as Namespace, servers, network.node.clock);
   };
 }

@@ -1,7 +1,7 @@
 import { MessageType } from 'socket.io-adapter';
 
-import type { Channel, ChannelMessage, Network, Table, Watch } from '../networkdb/index.ts';
-import { utf8 } from '../networkdb/index.ts';
+import type { Channel, ChannelWatch, Network, Table } from '../networkdb/index.ts';
+import { bytes, utf8 } from '../networkdb/index.ts';
 import type { LogFields } from '../runtime/index.ts';
 import { closedError, GossipError, StateError } from '../runtime/index.ts';
 import type { Failure, Message } from './message.ts';
@@ -32,6 +32,7 @@ export interface NamespaceListener {
 
 /** Tracks and connects the socket.io servers that share a name on a network. */
 export class Servers {
+  readonly route: 'all' | 'watchers';
   readonly #network: Network;
   readonly #name: string;
   readonly #inbound: Channel<Message>;
@@ -45,18 +46,26 @@ export class Servers {
   readonly #awaited = new Set<Promise<Answers>>();
   readonly #others = new Set<string>();
   readonly #namespaces = new Map<string, NamespaceListener>();
+  /** The rooms here, if the route is `'watchers'`. */
+  readonly #topics = new Set<string>();
   #watches: AbortController | null = null;
+  #heard: ChannelWatch<Message> | null = null;
 
-  /** @throws StateError `ERR_NAME_INVALID` */
-  constructor(network: Network, name: string) {
+  /** @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID` */
+  constructor(network: Network, name: string, route: 'all' | 'watchers') {
     const { node } = network;
+    this.route = route;
     this.#network = network;
     this.#name = name;
     this.#inbound = network.channel(name, messages);
-    this.#outbound = network.channel(name);
+    this.#outbound = network.channel(name, bytes, { route });
     this.#table = network.table(name, utf8());
     this.#processId = [0, 1].map(() => node.random.uint32().toString(36)).join('');
     this.#requests = new Requests(node, this.#processId);
+  }
+
+  get isOpen(): boolean {
+    return this.#namespaces.size > 0;
   }
 
   /** Names of the members that have the other servers. */
@@ -96,9 +105,24 @@ export class Servers {
     await Promise.all(this.#awaited);
   }
 
-  /** Queues a message for all other servers. @throws what `JSON.stringify` throws */
-  publish(message: Message): void {
-    this.#outbound.publish(messages.encode(message)).catch((error: unknown) => this.#unsent(error));
+  /** Reads the messages for these topics too. @returns resolves when the other servers know; never rejects */
+  async list(topics: readonly string[]): Promise<void> {
+    let known = this.#heard?.ready;
+    for (const topic of topics) {
+      this.#topics.add(topic);
+      known = this.#heard?.addTopic(topic);
+    }
+    // A node that closes has nobody to tell.
+    await known?.catch(() => undefined);
+  }
+
+  unlist(topic: string): void {
+    if (this.#topics.delete(topic)) this.#heard?.deleteTopic(topic);
+  }
+
+  /** Queues a message for the servers that list one of the topics, or for all. @throws what `JSON.stringify` throws */
+  publish(message: Message, topics?: readonly string[]): void {
+    this.#outbound.publish(messages.encode(message), { topics }).catch((error: unknown) => this.#unsent(error));
   }
 
   /**
@@ -113,14 +137,14 @@ export class Servers {
     acknowledger?: Acknowledger,
   ): Promise<Answers> {
     const id = this.#requests.nextId();
-    const bytes = messages.encode(requestOf(id));
+    const encoded = messages.encode(requestOf(id));
     try {
       this.#watch();
     } catch {
       return Promise.resolve({ values: [], error: null });
     }
     const { answers, end } = this.#requests.open(id, this.#others, timeoutMs, acknowledger);
-    this.#outbound.publish(bytes).catch((error: unknown) => {
+    this.#outbound.publish(encoded).catch((error: unknown) => {
       if (this.#unsent(error)) end(error);
       else if (hasCode(error, ALONE)) end(null);
     });
@@ -145,14 +169,14 @@ export class Servers {
       const type = MessageType.ADAPTER_CLOSE;
       this.answer(server, { nsp, type, data: { requestId: data.requestId, failure } });
     };
-    let bytes: Uint8Array;
+    let encoded: Uint8Array;
     try {
-      bytes = encodeEither(message, reduced);
+      encoded = encodeEither(message, reduced);
     } catch (error) {
       this.warn(`an answer to ${server} cannot be encoded`, { server }, error);
       return fail('ERR_TABLE_CODEC', error);
     }
-    this.#outbound.send(server, bytes).catch((error: unknown) => {
+    this.#outbound.send(server, encoded).catch((error: unknown) => {
       if (this.#unsent(error)) fail('ERR_MESSAGE_TOO_LARGE', error);
     });
   }
@@ -173,10 +197,9 @@ export class Servers {
     if (this.#watches !== null) return;
     const watches = new AbortController();
     const { signal } = watches;
-    const heard = this.#inbound.watch({ signal });
+    this.#read(signal);
     this.#watches = watches;
     for (const server of this.#listed()) this.#others.add(server);
-    void this.#listen(heard, signal);
     void this.#follow(signal);
   }
 
@@ -187,16 +210,23 @@ export class Servers {
   #rest(): void {
     this.#watches?.abort();
     this.#watches = null;
+    this.#heard = null;
     this.#others.clear();
   }
 
-  async #listen(heard: Watch<ChannelMessage<Message>>, signal: AbortSignal): Promise<void> {
+  #read(signal: AbortSignal): void {
+    const topics = this.route === 'watchers' ? [...this.#topics] : undefined;
+    this.#heard = this.#inbound.watch({ signal, topics });
+    void this.#listen(this.#heard, signal);
+  }
+
+  async #listen(heard: ChannelWatch<Message>, signal: AbortSignal): Promise<void> {
     try {
       for await (const { from, message } of heard) this.#hear(from, message);
     } catch (error) {
       // The process stalled long enough to miss messages. Resume with the next ones.
       if (signal.aborted || !hasCode(error, ['ERR_WATCH_OVERFLOW'])) return;
-      void this.#listen(this.#inbound.watch({ signal }), signal);
+      this.#read(signal);
     }
   }
 

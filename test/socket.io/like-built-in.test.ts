@@ -112,19 +112,24 @@ async function ours(world: World, options: Adapter.SocketIoAdapterOptions = {}):
   return serverOf({ adapter: createAdapter(await db.joinNetwork('chat'), options) });
 }
 
+/** By seed: no server routes to watchers, all do, or some. */
+function routed(seed: number, at: number): Adapter.SocketIoAdapterOptions {
+  return { route: [false, true, at > 0][seed % 3] === true ? 'watchers' : 'all' };
+}
+
 test('three servers behave like one with the built-in adapter', async () => {
-  for (const seed of [1, 2, 3]) await compare(seed, (world) => ours(world));
+  for (const seed of [1, 2, 3]) await compare(seed, (world, at) => ours(world, routed(seed, at)));
 });
 
 slow('they do so for many scripts', async () => {
-  for (let seed = 10; seed < 40; seed += 1) await compare(seed, (world) => ours(world));
+  for (let seed = 10; seed < 40; seed += 1) await compare(seed, (world, at) => ours(world, routed(seed, at)));
 });
 
 slow('they do so when one of them is a server of 0.2', needs('0.2'), async () => {
   const spawnReleased = await releasedSpawner();
   const released = await loadRelease<typeof Adapter>('0.2', 'socket.io/index.js');
   const start = async (world: World, at: number): Promise<Server> => {
-    if (at !== 1) return ours(world);
+    if (at !== 1) return ours(world, { route: at === 0 ? 'all' : 'watchers' });
     const { db } = await spawnReleased(world);
     return serverOf({ adapter: released.createAdapter(await db.joinNetwork('chat')) });
   };
