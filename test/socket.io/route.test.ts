@@ -27,6 +27,10 @@ async function routed(
   });
 }
 
+function streamBytes(world: World): number {
+  return world.network.counters()['streams.bytes'] ?? 0;
+}
+
 test('a message travels only to the servers that have its room', async () => {
   await routed(async (world, first, second) => {
     const near = await Client.connect(world, first, 'near');
@@ -34,10 +38,10 @@ test('a message travels only to the servers that have its room', async () => {
     await Promise.all([near.socket.join('here'), far.socket.join('there')]);
     const payload = Buffer.alloc(100_000);
     const copiesFor = async (room: string): Promise<number> => {
-      const before = world.network.stats.streamBytes;
+      const before = streamBytes(world);
       first.to(room).emit('news', payload);
       await world.sleep(1_000);
-      return Math.floor((world.network.stats.streamBytes - before) / payload.length);
+      return Math.floor((streamBytes(world) - before) / payload.length);
     };
     assert.equal(await copiesFor('here'), 0);
     assert.equal(await copiesFor(near.socket.id), 0);
