@@ -63,7 +63,8 @@ export class NamespaceAdapter extends Adapter implements NamespaceListener {
   /** With `route: 'watchers'`, resolves when the other servers know of the rooms. */
   override addAll(id: string, rooms: Set<string>): Promise<void> | void {
     const routing = this.#routing;
-    const known = routing && this.#servers.list([...rooms].flatMap((room) => routing.topicOf(room, id) ?? []));
+    const known =
+      routing && this.#servers.list([...rooms].flatMap((room) => routing.topicOf(room, id) ?? []));
     void super.addAll(id, rooms);
     return known;
   }

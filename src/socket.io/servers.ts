@@ -122,7 +122,9 @@ export class Servers {
 
   /** Queues a message for the servers that list one of the topics, or for all. @throws what `JSON.stringify` throws */
   publish(message: Message, topics?: readonly string[]): void {
-    this.#outbound.publish(messages.encode(message), { topics }).catch((error: unknown) => this.#unsent(error));
+    this.#outbound
+      .publish(messages.encode(message), { topics })
+      .catch((error: unknown) => this.#unsent(error));
   }
 
   /**

@@ -23,7 +23,8 @@ export async function runtimes(t: TestContext, tarball: string): Promise<void> {
   const app = await App.install(t, 'test/apps/runtimes', tarball);
   const hasEtcd = spawnSync('etcd', ['--version']).status === 0;
   const env = { ETCD_URL: hasEtcd ? (await EtcdServer.start(t)).url : '' };
-  if (!hasEtcd) t.diagnostic('SKIPPED: networkdb/etcd is only loaded, because etcd is not installed');
+  if (!hasEtcd)
+    t.diagnostic('SKIPPED: networkdb/etcd is only loaded, because etcd is not installed');
   const commandOf = ([path = '', ...flags]: readonly string[]): string[] => [
     join(app.folder, 'node_modules', path),
     ...flags,

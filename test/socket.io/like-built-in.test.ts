@@ -122,7 +122,8 @@ test('three servers behave like one with the built-in adapter', async () => {
 });
 
 slow('they do so for many scripts', async () => {
-  for (let seed = 10; seed < 40; seed += 1) await compare(seed, (world, at) => ours(world, routed(seed, at)));
+  for (let seed = 10; seed < 40; seed += 1)
+    await compare(seed, (world, at) => ours(world, routed(seed, at)));
 });
 
 slow('they do so when one of them is a server of 0.2', needs('0.2'), async () => {

@@ -53,7 +53,7 @@ const CHECKS = {
   async './discovery'({ env }) {
     process.env.SMOKE_SEEDS = `${HOST}:${a.localMember.port}`;
     const db = await NetworkDB.create(options);
-    await db.join(env("SMOKE_SEEDS"));
+    await db.join(env('SMOKE_SEEDS'));
     assert.ok(db.member(a.name));
     await db.leave().finally(() => db.close());
   },
