@@ -136,7 +136,9 @@ export class Network {
    * @throws StateError `ERR_NAME_INVALID`, `ERR_ARGUMENT_INVALID`
    */
   service(name: string): Service<Uint8Array, Uint8Array>;
-  /** Opens a service whose requests and replies are encoded with `codec`. */
+  /** Opens a service whose requests and replies have one type. */
+  service<T>(name: string, codec: TableCodec<T>): Service<T, T>;
+  /** Opens a service whose requests and replies have a type each. */
   service<Request, Reply>(
     name: string,
     codec: ServiceCodec<Request, Reply>,

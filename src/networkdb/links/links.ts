@@ -156,15 +156,14 @@ export class Links {
   /** Ends a member's link. One that left may still be sending its last items, so it gets a moment. */
   memberGone(member: string, hasLeft: boolean): void {
     this.#stopTimer(this.#leaving, member);
-    const link = this.#links.get(member);
-    if (link === undefined) return;
-    if (!hasLeft) return link.end('gone');
-    this.#startTimer(this.#leaving, member, LEAVING_MS, () => link.end('gone'));
+    const end = (): void => this.#links.get(member)?.end('gone');
+    if (hasLeft) this.#startTimer(this.#leaving, member, LEAVING_MS, end);
+    else end();
   }
 
   memberBack(member: string): void {
     this.#stopTimer(this.#unreachable, member);
-    if (this.#stopTimer(this.#leaving, member)) this.#links.get(member)?.end('gone');
+    this.#stopTimer(this.#leaving, member);
   }
 
   /** For simulations: breaks all connections and refuses new ones, or allows them again. */

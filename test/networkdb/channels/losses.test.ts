@@ -81,7 +81,9 @@ test('both ends release a link when the other process goes, and the last message
     for (let i = 0; i < 30; i += 1) void b!.channel.send('n1', 'x'.repeat(100_000));
     await b!.node.stop();
     c!.node.halt();
-    await world.until(() => Object.keys(a!.node.db.stats().tables.links).length === 0, { withinMs: 30_000 });
+    await world.until(() => Object.keys(a!.node.db.stats().tables.links).length === 0, {
+      withinMs: 30_000,
+    });
     assert.deepEqual([a!.heard.length, a!.lost, b!.lost], [31, [], []]);
   });
 });

@@ -15,7 +15,8 @@ function routed({ db }: SimNode): Channel<string> {
   return db.network('n')!.channel('news', json<string>(), { route: 'watchers' });
 }
 
-const unwatched = ({ db }: SimNode): number => db.stats().tables.counters['channels.unwatched'] ?? 0;
+const unwatched = ({ db }: SimNode): number =>
+  db.stats().tables.counters['channels.unwatched'] ?? 0;
 
 test('once their lists are known, only watchers are sent messages, from ready until the watch ends', async () => {
   await simulate({ seed: 1, nodes: 3 }, async (world) => {
@@ -67,7 +68,10 @@ test('topics choose the receivers and the watches, and keep one order', async ()
     await rooms.addTopic('y');
     await round();
     const expected = ['x', 'x+y', '', 'direct', 'y', 'x+y', '', 'direct'];
-    assert.deepEqual(heard, expected.map((text) => `n1: ${text}`));
+    assert.deepEqual(
+      heard,
+      expected.map((text) => `n1: ${text}`),
+    );
     assert.equal(heardAll.length, 8);
     assert.throws(() => void rooms.addTopic('x'.repeat(1_025)), { code: 'ERR_ARGUMENT_INVALID' });
   });
@@ -126,7 +130,9 @@ test('the limit of 128 counts the actual receivers', () => {
   } as unknown as TableContext);
   const everyone = routes.everyone('n');
   const toWatchers = (watches: (member: string) => boolean) =>
-    routes.toWatchers(everyone, laneId(LANE.channel, 'n', 'c'), [], { watches } as unknown as MemberWatches);
+    routes.toWatchers(everyone, laneId(LANE.channel, 'n', 'c'), [], {
+      watches,
+    } as unknown as MemberWatches);
   assert.throws(() => routes.toAll(everyone), { code: 'ERR_CHANNEL_LIMIT' });
   assert.throws(() => toWatchers(() => true), { code: 'ERR_CHANNEL_LIMIT' });
   assert.equal(toWatchers((member) => member !== 'n7').linked.length, 128);
@@ -159,16 +165,21 @@ test('a slow local reader makes this node wait', async () => {
 });
 
 test('bad options, unknown members and oversized messages are refused before anything is sent', async () => {
-  await simulate({ seed: 1, nodes: 2, config: { limits: { maxStreamMessageBytes: 65_536 } } }, async (world) => {
-    const [a] = await talkers(world);
-    const network = a!.node.db.network('n')!;
-    const code = 'ERR_ARGUMENT_INVALID';
-    assert.throws(() => network.channel('c', json(), { route: 'some' } as never), { code });
-    assert.throws(() => a!.channel.watch({ local: 1 } as never), { code });
-    await assert.rejects(a!.channel.publish('x', { topics: 'x' } as never), { code });
-    await assert.rejects(a!.channel.send('n9', 'x'), { code: 'ERR_MEMBER_UNKNOWN' });
-    await assert.rejects(a!.channel.publish('x'.repeat(65_536)), { code: 'ERR_MESSAGE_TOO_LARGE' });
-    await world.sleep(100);
-    assert.deepEqual(a!.node.db.stats().tables.links, {});
-  });
+  await simulate(
+    { seed: 1, nodes: 2, config: { limits: { maxStreamMessageBytes: 65_536 } } },
+    async (world) => {
+      const [a] = await talkers(world);
+      const network = a!.node.db.network('n')!;
+      const code = 'ERR_ARGUMENT_INVALID';
+      assert.throws(() => network.channel('c', json(), { route: 'some' } as never), { code });
+      assert.throws(() => a!.channel.watch({ local: 1 } as never), { code });
+      await assert.rejects(a!.channel.publish('x', { topics: 'x' } as never), { code });
+      await assert.rejects(a!.channel.send('n9', 'x'), { code: 'ERR_MEMBER_UNKNOWN' });
+      await assert.rejects(a!.channel.publish('x'.repeat(65_536)), {
+        code: 'ERR_MESSAGE_TOO_LARGE',
+      });
+      await world.sleep(100);
+      assert.deepEqual(a!.node.db.stats().tables.links, {});
+    },
+  );
 });

@@ -13,15 +13,23 @@ type Any = Service<unknown, unknown>;
 /** Runs a test with the service `s` of two members. */
 async function withPair(run: (a: Any, b: Any, world: World) => Promise<void>): Promise<void> {
   await simulate({ seed: 1, nodes: 2 }, async (world) => {
-    const [a, b] = (await talkers(world)).map(({ node }) => node.db.network('n')!.service('s', json()));
+    const [a, b] = (await talkers(world)).map(({ node }) =>
+      node.db.network('n')!.service('s', json()),
+    );
     await run(a!, b!, world);
   });
 }
 
 /** The code of a failed call, its reason if it has one, and whether the handler may have run. */
 async function outcome(call: Promise<unknown>): Promise<string> {
-  const { code, fields } = (await call.then(() => assert.fail('it succeeded'), (e: unknown) => e)) as GossipError;
-  return [code, fields['reason'], fields['mayHaveRun']].filter((x) => x !== undefined).map(String).join(' ');
+  const { code, fields } = (await call.then(
+    () => assert.fail('it succeeded'),
+    (e: unknown) => e,
+  )) as GossipError;
+  return [code, fields['reason'], fields['mayHaveRun']]
+    .filter((x) => x !== undefined)
+    .map(String)
+    .join(' ');
 }
 
 const never = (): Promise<never> => new Promise(() => undefined);
@@ -37,7 +45,10 @@ test('each call gets its own reply, of any size, from another member or this one
     for (const member of ['n1', 'n2']) {
       const requests = [1, 2, 3, 'x'.repeat(500_000)];
       const replies = await Promise.all(requests.map((request) => a.call(member, request)));
-      assert.deepEqual(replies, requests.map((request) => ['n1', request]));
+      assert.deepEqual(
+        replies,
+        requests.map((request) => ['n1', request]),
+      );
       assert.equal(await a.call(member, null), undefined);
     }
   });
@@ -51,7 +62,10 @@ test('a call that reaches no handler fails at once, and is safe to retry', async
     const serving = new AbortController();
     b.serve(() => 1, { signal: serving.signal });
     assert.throws(() => b.serve(() => 2), { code: 'ERR_ARGUMENT_INVALID' });
-    const texts = world.node('n1').db.network('n')!.service('s', { request: utf8(), reply: json() });
+    const texts = world
+      .node('n1')
+      .db.network('n')!
+      .service('s', { request: utf8(), reply: json() });
     assert.equal(await texts.call('n2', '{}'), 1);
     assert.equal(await outcome(texts.call('n2', '{')), 'ERR_CALL_REFUSED unreadable false');
     serving.abort();
@@ -79,6 +93,7 @@ test("the caller's timeout, signal and end abort the handler's signal", async ()
     b.serve(async (request, { signal }) => {
       await once(signal, 'abort');
       aborted.push(request);
+      return never();
     });
     assert.equal(await outcome(a.call('n2', 'timeout', { timeoutMs: 200 })), 'ERR_TIMEOUT true');
     const caller = new AbortController();
@@ -119,7 +134,10 @@ test('a crash fails a running call as in doubt and later ones as safe, and none 
     assert.ok(world.now - startedAt < 500);
     const { node } = await talker(await world.restart(crashed));
     const seen: unknown[] = [];
-    node.db.network('n')!.service('s', json()).serve((request) => seen.push(request));
+    node.db
+      .network('n')!
+      .service('s', json())
+      .serve((request) => seen.push(request));
     await a.call('n2', 3);
     assert.deepEqual([await running, seen], ['ERR_CALL_LOST true', [3]]);
   });
