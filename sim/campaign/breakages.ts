@@ -145,7 +145,7 @@ export const BREAKAGES: readonly Breakage[] = [
   {
     name: 'values too large for a packet wait for the next exchange',
     file: 'networkdb/gossip/gossip.js',
-    find: 'this.#largeEvents.send(address, message, queue.circle);',
+    find: 'heavy.sendLarge(address, message, circle);',
     replace: '',
     noticedBy: 'networkdb/gossip/large-events',
   },

@@ -43,7 +43,9 @@ export type WarningCode =
   | 'WARN_TABLES_FILE'
   | 'WARN_BLIND_OVERWRITE'
   | 'WARN_KEY_ROTATION'
-  | 'WARN_USAGE';
+  | 'WARN_USAGE'
+  | 'WARN_MEMBER_BEHIND'
+  | 'WARN_LASTING_LOST';
 
 type Raise = (code: WarningCode, message: string, fields: LogFields) => void;
 type Way = 'packets' | 'streams';
@@ -360,6 +362,23 @@ export class Warnings {
   tablesFileNotWritten(path: string, { message }: Error): void {
     const text = `${message}; changes are kept in memory and will be written later`;
     this.#raise('WARN_TABLES_FILE', text, { path });
+  }
+
+  // Writes
+
+  memberBehind(fields: { node: string; network: string; table: string; behindMs: number }): void {
+    const { node, network, table, behindMs } = fields;
+    const text =
+      `${node} is ${Math.round(behindMs / 1000)} s behind the writes to table ${table} on network ${network}: ` +
+      'check its load and the path to it, write less, or raise gossip.maxBytesPerSecond if it is set';
+    this.#throttled('WARN_MEMBER_BEHIND', text, fields, node);
+  }
+
+  lastingEntriesLost(network: string, entries: number): void {
+    const text =
+      `no member that stays can take over the ${entries} lasting entries of network ${network}, ` +
+      'and no file keeps them: set tables.file';
+    this.#raise('WARN_LASTING_LOST', text, { network, entries });
   }
 
   #limit(name: string, text: string, fields: LogFields, subject = name): void {

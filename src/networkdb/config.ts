@@ -170,6 +170,8 @@ export interface TablesOptions extends Required<TableTimings> {
   readonly retransmitMult: number;
   /** Bytes of table events per second, across all peers. */
   readonly maxBytesPerSecond: number;
+  /** Whether the user has set that limit, so that it also holds on links. */
+  readonly pacesLinks: boolean;
   /** Whether local names may contain a slash. Go nodes split paths at slashes and would truncate the name. */
   readonly allowSlash: boolean;
   readonly limits: TableLimits;
@@ -205,6 +207,7 @@ export function resolveNetworkDBConfig(options: NetworkDBOptions): NetworkDBConf
     gossipNodes: nodes,
     retransmitMult,
     maxBytesPerSecond,
+    pacesLinks: others.gossip?.maxBytesPerSecond !== undefined,
     allowSlash: memberlist.wire !== 'memberlist',
     limits: rule.group(LIMIT_RULES)(tableLimits, 'limits', validator),
   });

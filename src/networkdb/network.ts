@@ -183,7 +183,8 @@ export class Network {
   }
 
   /**
-   * Waits until other members hold every write that this node has made on the network so far.
+   * Waits until other members hold every write that this node has made on the network so far. A member holds
+   * a write if it has applied that write or a later one to its key.
    *
    * @param options - default: all members, within 30 s
    * @returns the members that have the writes and those that do not, once enough have them
@@ -192,13 +193,7 @@ export class Network {
    */
   async flush(options: FlushOptions = {}): Promise<FlushResult> {
     this.#engine.state.life.assertOpen();
-    return flush(
-      this.#engine.state,
-      this.#engine.comparison.client,
-      this.#engine.vacancies,
-      this.name,
-      options,
-    );
+    return flush(this.#engine, this.name, options);
   }
 
   /** Names of the active members, this node included, in byte order. */

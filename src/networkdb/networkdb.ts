@@ -41,6 +41,7 @@ import type {
   FilteredWatchOptions,
 } from './watch/watch-options.ts';
 import type { Watch } from './watch/watch.ts';
+import { handOver, lastingNetworks } from './writes/hand-over.ts';
 
 /** The result of {@membership NetworkDB.stats}. */
 export interface NetworkDBStats {
@@ -366,13 +367,16 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   /**
-   * Announces that this node is leaving and waits for the message to spread. Peers drop its entries.
+   * Makes sure that a member that stays holds all lasting entries. Then announces that this node is leaving,
+   * and waits for the message to spread. Peers drop its other entries. The last member of a network raises
+   * `WARN_LASTING_LOST` unless it has a tables file.
    *
    * The node keeps responding until `close()`. A second call waits for the same leave. Leaving is final:
    * create a new instance to rejoin.
    *
    * @param wait - the default timeout is 5 s
-   * @throws TimeoutError with `ERR_TIMEOUT` if the message was not retransmitted often enough in time
+   * @throws TimeoutError with `ERR_TIMEOUT` if no member confirmed the lasting entries in time, or if the message
+   * was not retransmitted often enough
    */
   async leave(wait: WaitOptions = {}): Promise<void> {
     this.#assertOpen();
@@ -455,7 +459,23 @@ export class NetworkDB implements AsyncDisposable {
   }
 
   async #leave(wait: WaitOptions): Promise<void> {
-    const limited = { ...wait, timeoutMs: wait.timeoutMs ?? LEAVE_TIMEOUT_MS };
+    const { state, confirmations } = this.#engine;
+    const { timeoutMs = LEAVE_TIMEOUT_MS } = wait;
+    state.life.hasLeft = true;
+    const networks = lastingNetworks(state);
+    if (networks.length === 0) return this.#announceLeave({ ...wait, timeoutMs });
+    const endsAt = state.clock.now() + timeoutMs;
+    const share = { ...wait, timeoutMs: HAND_OVER_SHARE * timeoutMs };
+    const handedOver = networks.map((name) => handOver(state, confirmations, name, share));
+    await Promise.allSettled(handedOver);
+    const leftMs = Math.max(0, Math.ceil(endsAt - state.clock.now()));
+    // Even after a failed hand-over, the others should not take this node for failed.
+    const announced = this.#announceLeave({ ...wait, timeoutMs: leftMs });
+    await announced.catch(ignore);
+    await Promise.all([...handedOver, announced]);
+  }
+
+  async #announceLeave(limited: WaitOptions & { readonly timeoutMs: number }): Promise<void> {
     const told = this.#memberlist.untilGossiped(limited, {
       what: 'the leave announcement to be gossiped',
       enqueue: (done) => {
@@ -494,6 +514,8 @@ function ignore(): void {
 }
 
 const LEAVE_TIMEOUT_MS = 5000;
+/** The rest of a leave's time is kept for announcing it. */
+const HAND_OVER_SHARE = 0.8;
 const DISPOSE_LEAVE_MS = 1000;
 /** Longer than the interval between two reports of the same name conflict. */
 const NAME_CONFLICT_HOLD_MS = 90_000;

@@ -170,7 +170,8 @@ export interface GossipOptions {
   readonly retransmitMult: number;
   /**
    * Limit on outgoing gossip in bytes per second. Membership updates and table events have separate
-   * budgets, so that a flood of writes cannot delay a failure report.
+   * budgets, so that a flood of writes cannot delay a failure report. Writes that travel over links are limited
+   * only if you set this option. Otherwise each receiver sets the pace.
    *
    * @defaultValue 4000000
    */

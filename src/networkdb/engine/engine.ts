@@ -11,9 +11,8 @@ import { Reassertions } from '../corrections/reassertions.ts';
 import { StaleStateRefuter } from '../corrections/refutations.ts';
 import { ClusterGossip } from '../gossip/cluster-gossip.ts';
 import { TableGossip } from '../gossip/gossip.ts';
-import { LargeEventSender } from '../gossip/large-events.ts';
 import { EarlyEvents } from '../inbound/early-events.ts';
-import { replay } from '../inbound/handlers.ts';
+import { handleTableEvent, replay } from '../inbound/handlers.ts';
 import { Inbound } from '../inbound/inbound.ts';
 import { Links } from '../links/links.ts';
 import type { LocalNode } from '../local-node.ts';
@@ -21,7 +20,7 @@ import { localNode } from '../local-node.ts';
 import type { EnginePorts } from '../node-services.ts';
 import { nodeServices } from '../node-services.ts';
 import type { Membership } from '../peers/membership.ts';
-import { Vacancies } from '../peers/vacancies.ts';
+import { Vacancies } from '../writes/vacancies.ts';
 import { Reaper } from '../reaper.ts';
 import { Services } from '../services/services.ts';
 import { checkName } from '../store/names.ts';
@@ -30,6 +29,9 @@ import { TableComparison } from '../sync/compare/comparison.ts';
 import { ConvergenceMonitor } from '../sync/compare/convergence.ts';
 import { SyncRounds } from '../sync/sync-rounds.ts';
 import { Writer } from '../writer.ts';
+import { Confirmations } from '../writes/confirmations.ts';
+import { WriteReceiver } from '../writes/receiver.ts';
+import { LateJoiners } from '../writes/without-links/late-joiners.ts';
 import type { NetworkDBEventMap } from './event-map.ts';
 import type { MembershipHandler } from './membership-events.ts';
 import { membershipHandler } from './membership-events.ts';
@@ -55,8 +57,8 @@ export class TableEngine {
   readonly bulkSync: BulkSync;
   readonly comparison: TableComparison;
   readonly convergence: ConvergenceMonitor;
-  readonly largeEvents: LargeEventSender;
   readonly gossip: TableGossip;
+  readonly confirmations: Confirmations;
   readonly clusterGossip: ClusterGossip;
   readonly writer: Writer;
   readonly early: EarlyEvents;
@@ -76,8 +78,7 @@ export class TableEngine {
     const state = tableContext(nodeServices(ports, membership, options));
     state.replica.onParticipant = (network, node) => {
       this.vacancies.participantAdded(network, node);
-      this.gossip.sendSoon();
-      this.largeEvents.participantAdded(network, node);
+      this.gossip.participantAdded(network, node);
       this.rounds.participantAdded(network, node);
     };
     this.state = state;
@@ -91,8 +92,8 @@ export class TableEngine {
     this.bulkSync = new BulkSync(state);
     this.comparison = new TableComparison(state, this.bulkSync);
     this.convergence = new ConvergenceMonitor(state, this.comparison.client);
-    this.largeEvents = new LargeEventSender(state, this.bulkSync);
-    this.gossip = new TableGossip(state, this.largeEvents);
+    this.gossip = new TableGossip(state, this.links, new LateJoiners(state, this.bulkSync));
+    this.confirmations = new Confirmations(state, this.gossip.outboxes, this.comparison.client);
     this.clusterGossip = new ClusterGossip(state);
     this.writer = new Writer(state, this.gossip);
     this.early = new EarlyEvents(state);
@@ -104,6 +105,9 @@ export class TableEngine {
       this.listeners.emit('writeConflict', conflict);
     });
     this.inbound = new Inbound(this);
+    new WriteReceiver(state, this.gossip.outboxes, (event, source) =>
+      handleTableEvent(this, event, source),
+    );
     this.rounds = new SyncRounds(this);
     this.reaper = new Reaper(state, this.gossip, (name) => {
       this.rounds.nodeReturned(name);
@@ -131,7 +135,6 @@ export class TableEngine {
     if (this.state.life.isClosed) return;
     this.state.life.isClosed = true;
     this.gossip.stop();
-    this.largeEvents.stop();
     this.early.stop();
     this.rounds.stop();
     this.reaper.stop();
@@ -234,6 +237,6 @@ export class TableEngine {
 
   /** Sizes and counters, as a plain object. */
   stats(): TableStats {
-    return collectStats(this, this.largeEvents);
+    return collectStats(this);
   }
 }

@@ -11,7 +11,7 @@ import type { Inbound } from '../inbound/inbound.ts';
 import type { Links } from '../links/links.ts';
 import { announces, encodeCapabilities, FEATURE, LOCAL_FEATURES } from '../peers/capabilities.ts';
 import type { NodeRecord } from '../peers/nodes.ts';
-import type { Vacancies } from '../peers/vacancies.ts';
+import type { Vacancies } from '../writes/vacancies.ts';
 import type { Services } from '../services/services.ts';
 import type { SyncRounds } from '../sync/sync-rounds.ts';
 
@@ -154,7 +154,7 @@ function nodeGone(parts: EngineParts, node: ClusterNode): void {
   parts.links.memberGone(node.name, record.state === 'left');
   bulkSync.peerGone(node.name);
   parts.comparison.peerGone(node.name);
-  parts.gossip.streams.peerGone(node.name);
+  parts.gossip.outboxes.memberGone(node.name);
   parts.channels.memberGone(node.name, record.state === 'left');
   parts.services.memberGone(node.name);
 }

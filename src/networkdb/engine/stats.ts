@@ -1,7 +1,6 @@
 import type { LimitUse } from '../../memberlist/index.ts';
 import type { SliceCounts } from '../../runtime/index.ts';
 import type { TableLimits } from '../config.ts';
-import type { LargeEventSender } from '../gossip/large-events.ts';
 import type { LinkStats } from '../links/link-stats.ts';
 import { spacesOf } from '../store/spaces.ts';
 import type { MemberLag } from '../sync/compare/lag.ts';
@@ -25,6 +24,7 @@ export interface TableStats {
     readonly own: number;
     readonly relay: number;
     readonly cluster: number;
+    /** Writes that wait for a link or a stream, counted once per recipient. */
     readonly oversize: number;
   };
   /** Events waiting for the attachment or node that they depend on. */
@@ -64,10 +64,11 @@ export interface NetworkStats {
 }
 
 /** Reads all figures at once. */
-export function collectStats(parts: EngineParts, largeEvents: LargeEventSender): TableStats {
+export function collectStats(parts: EngineParts): TableStats {
   const { state, bulkSync, clusterGossip, early, gossip, inbound } = parts;
   const { attachments, nodes, store } = state;
-  const queued = { own: 0, relay: 0, cluster: clusterGossip.length, oversize: largeEvents.length };
+  const outboxes = gossip.outboxes.sizes;
+  const queued = { own: 0, relay: 0, cluster: clusterGossip.length, oversize: outboxes.total };
   let longestQueue = clusterGossip.length;
   for (const queue of gossip.queues.values()) {
     queued.own += queue.lists.own.length;
@@ -86,7 +87,7 @@ export function collectStats(parts: EngineParts, largeEvents: LargeEventSender):
     maxNetworks: attachments.peerNetworkCount,
     maxNetworksPerNode: Math.max(attachments.joinedCount, attachments.mostNetworks()),
     maxNodes: nodes.size,
-    maxQueuedEvents: Math.max(longestQueue, largeEvents.length),
+    maxQueuedEvents: Math.max(longestQueue, outboxes.longest),
     maxEarlyEventsPerOwner: early.mostOfOneNode(),
     maxEarlyEvents: early.size,
     maxWaitingBytes: inbound.waitingBytes,

@@ -1,10 +1,10 @@
-import { encodeCompoundMessage } from '../../codec/index.ts';
 import { retransmitLimit } from '../../memberlist/index.ts';
 import type { Address } from '../../runtime/index.ts';
 import { sameAddress } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
 import type { EntryAddress } from '../store/entry.ts';
 import { networkOf } from '../store/spaces.ts';
+import type { HeavyWrites } from './heavy-writes.ts';
 import type { Circle, Side } from './name-order.ts';
 import { buildCircle, SIDES } from './name-order.ts';
 
@@ -14,13 +14,11 @@ import { buildCircle, SIDES } from './name-order.ts';
  *   own              local writes: sent to both neighbours and random members, then always
  *                    retransmitted to random members up to the limit
  *   relay            peers' events that arrived by packet and have not been relayed yet
- *   streamed         peers' events that arrived by stream and will be relayed by stream
+ *   streamed         peers' events that arrived by stream and will be relayed in a batch
  *   next, previous   events that a neighbour may lack: retransmitted until it sends them to us or
  *                    the limit is reached
  *
- * Table comparison is too slow to replace the last two lists. Without them, the 99th percentile of delivery
- * is 2.7 s instead of 0.3 s at 10% loss. At 25%, 31 of 1,000 events miss a member for over 5 s instead of none
- * (`npm run sim -- delivery --nodes 25 --loss 10,25 --rows default`).
+ * Table comparison is too slow to replace the last two lists: under packet loss, some events would take seconds.
  *
  * Invariant: an event is in one of the first three lists until its first send, and only the newest
  * event of each key is queued.
@@ -73,15 +71,10 @@ export interface WaitingEvent extends Place {
   ackedBy: Side | 'both' | null;
 }
 
-/** Returns the message that carries these events. A single event needs no compound. */
-export function messageOf(events: readonly WaitingEvent[]): Uint8Array {
-  const messages = events.map(({ message }) => message);
-  return messages.length === 1 ? (messages[0] as Uint8Array) : encodeCompoundMessage(messages);
-}
-
 /** The gossip queue of one space. */
 export class Broadcasts {
   readonly space: string;
+  readonly heavy: HeavyWrites;
   readonly lists: Readonly<Record<FreshList | Side, EventList>>;
   readonly #all: readonly EventList[];
   readonly #state: Context;
@@ -89,8 +82,9 @@ export class Broadcasts {
   /** When a neighbour last needed a retransmission. */
   #lossSeenAt = -Infinity;
 
-  constructor(state: Context, space: string) {
+  constructor(state: Context, space: string, heavy: HeavyWrites) {
     this.#state = state;
+    this.heavy = heavy;
     this.space = space;
     const onFull = (): void => state.limits.reached('maxQueuedEvents', { network: space });
     const list = (): EventList => new EventList(state.options.limits.maxQueuedEvents, onFull);
@@ -172,13 +166,14 @@ export class Broadcasts {
     return events;
   }
 
-  /** Takes unsent events for a stream, which needs no retransmissions. */
+  /** Takes unsent events for connections, which need no retransmissions. */
   takeBatch(list: FreshList, limitBytes: number): WaitingEvent[] {
     return this.lists[list].take({ overheadBytes: LARGE_PART_OVERHEAD_BYTES, limitBytes });
   }
 
-  /** Queues an event of an undeliverable stream for packets, unless a newer one is queued. */
-  requeue(list: FreshList, event: WaitingEvent): void {
+  /** Queues an event that no connection could deliver for packets, unless a newer one is queued. */
+  requeue(list: FreshList, { table, key, message }: Place & Pick<WaitingEvent, 'message'>): void {
+    const event = { table, key, message, sends: 0, sentAt: 0, ackedBy: null };
     if (this.#all.some((each) => each.get(event) !== undefined)) return;
     for (const target of list === 'own' ? [list] : SIDES) this.#retransmit(target, [event]);
   }

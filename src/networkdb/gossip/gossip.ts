@@ -5,13 +5,16 @@ import { randomBelow, Ticker } from '../../runtime/index.ts';
 import type { Uses } from '../context.ts';
 import { PACKET_WINDOW_MS } from '../peers/pacing.ts';
 import type { EntryAddress } from '../store/entry.ts';
-import { spacesOf } from '../store/spaces.ts';
+import { networkOf, spacesOf } from '../store/spaces.ts';
+import type { Links } from '../links/links.ts';
+import { Outboxes } from '../writes/outboxes.ts';
+import type { LateJoiners } from '../writes/without-links/late-joiners.ts';
+import type { Write } from '../writes/write.ts';
+import { currentWrite, messageOf } from '../writes/write.ts';
 import type { FreshList, RepeatList, WaitingEvent } from './broadcasts.ts';
-import { Broadcasts, EVENT_OVERHEAD_BYTES, messageOf } from './broadcasts.ts';
-import type { LargeEventSender } from './large-events.ts';
+import { Broadcasts, EVENT_OVERHEAD_BYTES } from './broadcasts.ts';
+import { HeavyWrites, writeOf } from './heavy-writes.ts';
 import { SIDES } from './name-order.ts';
-import type { Batch } from './stream-gossip.ts';
-import { BATCH_BYTES, StreamGossip } from './stream-gossip.ts';
 
 /*
  * Sends table events to members of their network.
@@ -21,37 +24,31 @@ import { BATCH_BYTES, StreamGossip } from './stream-gossip.ts';
  *   ticker     retransmits local writes to random members, and relayed events to any neighbour that
  *              has not sent them back. Each tick covers the whole queue as pacing allows. The ticker
  *              sleeps while there is nothing to retransmit.
- *   streams    used for more than 64 KiB of fresh events, which as packets would be slow and overrun buffers
+ *   heavy      large values, writes to a busy space, and more than 64 KiB of fresh events, which as packets
+ *              would be slow and overrun buffers, go over connections (`heavy-writes.ts`)
  *
  * Relaying stops once both neighbours have sent us the event. They are then responsible for their other
  * neighbours. Without loss, each member sends an event once, to three peers. Local writes are always
  * retransmitted, because members may not all know each other yet.
  *
- * Events that arrive by stream are relayed by stream after the whole message is applied. Relaying them
+ * Events that arrive by stream are relayed in a batch after the whole message is applied. Relaying them
  * slice by slice would trickle them out as packets. Nothing is drained while there are no peers,
  * because each event has a limited number of sends.
  */
 
-type Context = Uses<
-  | 'attachments'
-  | 'clock'
-  | 'counters'
-  | 'life'
-  | 'limits'
-  | 'localName'
-  | 'membership'
-  | 'nodes'
-  | 'options'
-  | 'pacer'
-  | 'random'
-  | 'slices'
->;
+type Context = ConstructorParameters<typeof Outboxes>[0] &
+  ConstructorParameters<typeof Broadcasts>[0] &
+  Uses<'random' | 'slices'>;
 
 const PROMPT_DELAY_MS = 4;
 /** The first local write after a pause waits less, since it is rarely followed by others to batch it with. */
 const FIRST_DELAY_MS = 1;
 const STREAM_ABOVE_BYTES = 65_536;
 const MIN_STREAM_BYTES = 16_384;
+const BATCH_BYTES = 262_144;
+
+/** A backlog is handed to connections in steps of this size. */
+const SPREAD_BYTES = 524_288;
 
 /** Yield to the event loop after this many packets, since there may be thousands of networks. */
 const TRIES_PER_TURN = 128;
@@ -60,21 +57,22 @@ const TRIES_PER_TURN = 128;
 const MAX_RELAYED_ON_SYNC = 16_384;
 
 /**
- * How an event arrived: gossip by packet or stream, a bulk sync, a repair after a table comparison, or
- * a push/pull. Gossip and bulk-synced table events are relayed. Repairs are relayed only if some member
- * cannot compare tables.
+ * How an event arrived: gossip by packet or stream, over a link from its writer or from a relay, a bulk sync,
+ * a repair after a table comparison, or a push/pull. What a writer sent to every member itself is not relayed.
+ * Repairs are relayed only if some member cannot compare tables.
  */
-export type EventPath = 'gossip' | 'stream' | 'bulk-sync' | 'repair' | 'push-pull';
+export type EventPath =
+  'gossip' | 'stream' | 'link' | 'relay-link' | 'bulk-sync' | 'repair' | 'push-pull';
 
 /** The sending side of table gossip. */
 export class TableGossip {
   /** The queue of each space, from its first event on. */
   readonly queues: Map<string, Broadcasts> = new Map();
-  readonly streams: StreamGossip;
+  readonly outboxes: Outboxes;
   /** Received stream messages that are still being applied. */
   incomingStreams = 0;
   readonly #state: Context;
-  readonly #largeEvents: LargeEventSender;
+  readonly #lateJoiners: LateJoiners;
   /** The queues with events, so that idle ones are never scanned. Emptied ones are removed lazily. */
   readonly #busy = new Set<Broadcasts>();
   /** The queues that wait for their turn to send fresh events, and to retransmit. */
@@ -90,11 +88,11 @@ export class TableGossip {
   #sentPackets = 0;
   #isStarted = false;
 
-  constructor(state: Context, largeEvents: LargeEventSender) {
+  constructor(state: Context, links: Links, lateJoiners: LateJoiners) {
     this.#state = state;
-    this.#largeEvents = largeEvents;
-    this.streams = new StreamGossip(state, (batch) => {
-      state.slices.run(this.#requeue(batch));
+    this.#lateJoiners = lateJoiners;
+    this.outboxes = new Outboxes(state, links, (writes, isRelayed) => {
+      state.slices.run(this.#takeBack(writes, isRelayed));
     });
     this.#ticker = new Ticker(state, {
       intervalMs: () => state.options.gossipIntervalMs,
@@ -116,14 +114,22 @@ export class TableGossip {
 
   stop(): void {
     this.#ticker.stop();
-    this.streams.stop();
+    this.outboxes.stop();
+    this.#lateJoiners.stop();
     this.queues.clear();
     for (const queues of [this.#busy, this.#due.fresh, this.#due.repeats]) queues.clear();
+  }
+
+  participantAdded(network: string, node: string): void {
+    this.sendSoon();
+    this.outboxes.participantAdded(network, node);
+    this.#lateJoiners.participantAdded(network, node);
   }
 
   /** Drops the queues of a network. */
   closeNetwork(network: string): void {
     for (const space of spacesOf(network)) this.queues.delete(space);
+    this.outboxes.closeNetwork(network);
   }
 
   /** Size of the largest table event that fits in a packet. */
@@ -135,39 +141,54 @@ export class TableGossip {
   publish(address: EntryAddress, message: Uint8Array): void {
     const { counters, options } = this.#state;
     const queue = this.#queueOf(address.network);
+    const { circle, heavy } = queue;
     if (message.length <= this.eventRoomBytes) {
+      heavy.count();
+      if (heavy.sendIfBusy(address, message, circle)) return;
       const isFirst = queue.lists.own.length === 0;
       queue.add('own', address, message);
+      this.outboxes.noteGossiped(address);
       this.#busy.add(queue);
       this.sendSoon(isFirst ? FIRST_DELAY_MS : PROMPT_DELAY_MS);
     } else if (options.oversize === 'reliable') {
-      this.#largeEvents.send(address, message, queue.circle);
-    } else counters.add('tables.oversize.bulkOnly');
+      this.#lateJoiners.noteLargeWrite();
+      if (circle.peers.length > 0) counters.add('tables.oversize.events');
+      heavy.sendLarge(address, message, circle);
+    } else {
+      counters.add('tables.oversize.bulkOnly');
+      this.outboxes.noteBypassed(networkOf(address.network));
+    }
   }
 
   /**
-   * Relays a peer's write the way it arrived, by packet or by stream. It keeps its original bytes, so that
-   * unknown fields survive. For large events, see `large-events.ts`.
+   * Relays a peer's write the way it arrived. It keeps its original bytes, so that unknown fields survive.
+   * A Go node sends large values only in bulk syncs, so the first member that gets one passes it on.
    *
    * @param from - the packet's source address
    */
   relay(event: TableEventReader, path: EventPath, from?: Address): void {
-    const { counters, nodes, options } = this.#state;
+    const { clock, counters, nodes, options } = this.#state;
     const queue = this.#queueOf(event.network);
     if (path === 'repair' && queue.circle.allCompare) return;
     const isSynced = path === 'bulk-sync';
+    if (!isSynced && path !== 'repair') queue.heavy.count();
+    if (path === 'link') return;
     if (isSynced && queue.relayLength > MAX_RELAYED_ON_SYNC) {
       counters.add('tables.relay.skipped');
       return;
     }
     const message = wrapGossip(GOSSIP_TYPE.tableEvent, event.encoded());
-    if (message.length <= this.eventRoomBytes) {
+    if (path === 'relay-link' && queue.heavy.canRelay(queue.circle)) {
+      counters.add('tables.relayed');
+      queue.heavy.send([writeOf(event, message, clock.now())], queue.circle, false);
+    } else if (message.length <= this.eventRoomBytes) {
       queue.add(path === 'gossip' ? 'relay' : 'streamed', event, message, from);
       counters.add('tables.relayed');
       this.#busy.add(queue);
       this.sendSoon();
     } else if (isSynced && nodes.isForeign(event.owner) && options.oversize === 'reliable') {
-      this.#largeEvents.send(event, message, queue.circle, event.owner);
+      counters.add('tables.oversize.events');
+      queue.heavy.sendLarge(event, message, queue.circle, event.owner);
     }
   }
 
@@ -180,7 +201,11 @@ export class TableGossip {
   #queueOf(space: string): Broadcasts {
     let queue = this.queues.get(space);
     if (queue === undefined) {
-      queue = new Broadcasts(this.#state, space);
+      queue = new Broadcasts(
+        this.#state,
+        space,
+        new HeavyWrites(this.#state, this.outboxes, space),
+      );
       this.queues.set(space, queue);
     }
     return queue;
@@ -228,35 +253,52 @@ export class TableGossip {
     if (queue.circle.peers.length === 0) return false;
     const { own, relay, streamed } = queue.lists;
     // Local writes always go first.
-    this.#spread(queue, 'own', STREAM_ABOVE_BYTES);
+    if (this.#spread(queue, 'own', STREAM_ABOVE_BYTES)) return true;
     while (own.freshBytes > 0) if (!this.#sendFreshPacket(queue)) return true;
-    this.#spread(queue, 'relay', STREAM_ABOVE_BYTES);
+    if (this.#spread(queue, 'relay', STREAM_ABOVE_BYTES)) return true;
     const isComplete = this.incomingStreams === 0;
-    this.#spread(queue, 'streamed', isComplete ? MIN_STREAM_BYTES : BATCH_BYTES);
-    // A remainder that does not justify a stream goes by packet.
-    if (isComplete && streamed.freshBytes <= MIN_STREAM_BYTES) {
+    if (this.#spread(queue, 'streamed', isComplete ? MIN_STREAM_BYTES : BATCH_BYTES)) return true;
+    // A remainder that does not justify a connection, or that none can be had for, goes by packet.
+    if (isComplete) {
       for (const event of streamed.take()) relay.put(event);
     }
     while (relay.freshBytes > 0) if (!this.#sendFreshPacket(queue)) return true;
-    return !this.#state.pacer.hasCredit() && streamed.freshBytes > 0;
+    return false;
   }
 
-  /** Sends batches by stream while there is more than `aboveBytes` and the pace allows. */
-  #spread(queue: Broadcasts, list: FreshList, aboveBytes: number): void {
-    while (queue.lists[list].freshBytes > aboveBytes && this.#state.pacer.hasCredit()) {
-      const events = queue.takeBatch(list, BATCH_BYTES);
-      if (events.length === 0) return;
-      this.streams.spread({ queue, list, events, message: messageOf(events) });
-    }
+  /**
+   * Hands a batch of fresh events to connections, if a list has more than `aboveBytes`.
+   *
+   * @returns whether enough remains for another batch, which waits for the next turn
+   */
+  #spread(queue: Broadcasts, list: FreshList, aboveBytes: number): boolean {
+    if (queue.lists[list].freshBytes <= aboveBytes) return false;
+    const { circle, heavy, space: network } = queue;
+    const isDirect = list === 'own' && heavy.isDirect(circle);
+    if (!isDirect && !heavy.canRelay(circle)) return false;
+    const at = this.#state.clock.now();
+    const events = queue.takeBatch(list, SPREAD_BYTES);
+    const writes = events.map(({ table, key, message }) => ({ network, table, key, message, at }));
+    heavy.send(writes, circle, isDirect);
+    return queue.lists[list].freshBytes > aboveBytes;
   }
 
-  /** Falls back to packets, one event per step: a member that is gone leaves many large batches. */
-  *#requeue({ queue, list, events }: Batch): Generator<number, void> {
-    for (const event of events) {
-      queue.requeue(list, event);
+  /** Takes back writes that a member did not get, one per step: there may be many. */
+  *#takeBack(writes: readonly Write[], isRelayed: boolean): Generator<number, void> {
+    const state = this.#state;
+    for (const queued of writes) {
+      const queue = this.queues.get(queued.network);
+      const write = currentWrite(state, queued, state.clock.now());
+      yield queued.message.length;
+      if (queue === undefined || write === null) continue;
+      if (isRelayed && queue.heavy.reroute(write, queue.circle)) continue;
+      if (write.message.length > this.eventRoomBytes) {
+        state.counters.add('tables.oversize.failed');
+        continue;
+      }
+      queue.requeue(isRelayed ? 'relay' : 'own', write);
       this.#busy.add(queue);
       this.#ticker.wake();
-      yield event.message.length;
     }
   }
 

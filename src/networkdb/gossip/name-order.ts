@@ -30,6 +30,7 @@ export interface Circle {
   readonly previous: string | undefined;
   /** Whether all members compare tables, and so fetch missing entries themselves. */
   readonly allCompare: boolean;
+  readonly allHaveLinks: boolean;
   readonly builtAt: number;
 }
 
@@ -51,6 +52,7 @@ export function buildCircle(
     next: isMember ? peers[0] : undefined,
     previous: isMember && peers.length > 1 ? peers.at(-1) : undefined,
     allCompare: peers.every((name) => nodes.announces(name, FEATURE.comparison)),
+    allHaveLinks: peers.every((name) => nodes.announces(name, FEATURE.links)),
     builtAt: clock.now(),
   };
 }

@@ -75,6 +75,10 @@ export interface StoreWatcher {
 /** The indexes of entries. */
 export class EntryStore {
   readonly watchers: StoreWatcher[] = [];
+  /** Called when an entry has taken the place of an earlier one. */
+  onReplace: ((replaced: StoredEntry, entry: StoredEntry) => void) | null = null;
+  /** How many writes have been stored. */
+  putCount = 0;
   /** The live entries of expiring tables. */
   readonly deadlines: DeadlineQueue<TimedEntry> = new DeadlineQueue();
   readonly #spaces = new Map<string, Space>();
@@ -324,6 +328,7 @@ export class EntryStore {
   }
 
   #insert(entry: StoredEntry): StoredEntry {
+    this.putCount += 1;
     const replaced = this.#replace(entry);
     for (const watcher of this.watchers) {
       const isNew = replaced === undefined || replaced.group.state === 'gone' || !replaced.isLive;
@@ -343,6 +348,7 @@ export class EntryStore {
     if (replaced?.group.entries.delete(replaced) === true) this.#count(replaced, -1);
     group.entries.add(entry);
     if (replaced?.group.entries.size === 0) this.#dropGroup(replaced.group);
+    if (replaced !== undefined) this.onReplace?.(replaced, entry);
     return replaced;
   }
 

@@ -1,20 +1,18 @@
-import type { Timer, WaitOptions } from '../../runtime/index.ts';
-import { checkFields, checkWait, StateError, TimeoutError } from '../../runtime/index.ts';
+import type { WaitOptions } from '../../runtime/index.ts';
+import { checkWait, StateError, TimeoutError } from '../../runtime/index.ts';
+import type { Rule } from '../arguments.ts';
+import { ANY, checkOptions, integer } from '../arguments.ts';
 import type { Uses } from '../context.ts';
-import type { Vacancies } from '../peers/vacancies.ts';
-import { spacesOf } from '../store/spaces.ts';
-import type { ComparisonClient } from '../sync/compare/client.ts';
-import { summarizeOwners } from '../sync/compare/ranges.ts';
-import { compares, othersOn } from '../sync/peers.ts';
+import type { Vacancies } from '../writes/vacancies.ts';
+import { othersOn } from '../sync/peers.ts';
+import type { Confirmations } from '../writes/confirmations.ts';
 
-/*
- * Waits until peers have this node's writes. Each peer is asked to check the sum of our writes so far,
- * with retries until it matches.
- */
-
-type Context = Uses<
-  'attachments' | 'clock' | 'localName' | 'nodes' | 'store' | 'tableClock' | 'waiters'
->;
+/** The parts of the engine that a flush uses. */
+export interface FlushParts {
+  readonly state: Uses<'attachments' | 'clock' | 'localName' | 'nodes' | 'waiters'>;
+  readonly confirmations: Confirmations;
+  readonly vacancies: Vacancies;
+}
 
 /** Options of `Network.flush`. */
 export interface FlushOptions extends WaitOptions {
@@ -49,68 +47,55 @@ export interface FlushResult {
   readonly tookMs: number;
 }
 
-/** Bounds of the exponential backoff between retries. */
-const MIN_BACKOFF_MS = 25;
-const MAX_BACKOFF_MS = 1_000;
-
 const TIMEOUT_MS = 30_000;
 
+const TABLE_NAMES: Rule = [
+  (value) =>
+    Array.isArray(value) &&
+    value.length > 0 &&
+    value.every((name) => typeof name === 'string' && name !== ''),
+  'an array of one or more table names',
+];
+
 /**
- * Waits until enough members have all of this node's writes to a network.
+ * Waits until enough members hold this node's writes to a network.
  *
  * @throws StateError `ERR_ARGUMENT_INVALID`, `ERR_NETWORK_NOT_JOINED`; TimeoutError `ERR_TIMEOUT` with `fields.holders` and
  * `fields.missing`; the signal's reason
  */
 export async function flush(
-  state: Context,
-  client: ComparisonClient,
-  vacancies: Vacancies,
+  { state, confirmations, vacancies }: FlushParts,
   network: string,
   options: FlushOptions = {},
 ): Promise<FlushResult> {
-  checkWait(options);
-  checkFields('flush', options, ['members', 'majorityOf', 'tables', 'signal', 'timeoutMs']);
-  const { members = 'all', signal, timeoutMs = TIMEOUT_MS } = options;
-  if (members !== 'all' && members !== 'majority' && !(Number.isInteger(members) && members > 0)) {
-    const text = "members must be 'all', 'majority' or an integer of 1 or more";
-    throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'members', value: members });
-  }
-  const { attachments, clock, localName, store, waiters } = state;
+  checkFlush(options);
+  const { members = 'all', majorityOf, signal, timeoutMs = TIMEOUT_MS } = options;
+  const { attachments, clock, waiters } = state;
   attachments.requireJoined(network);
   const startedAt = clock.now();
-  const { time } = state.tableClock;
-  const confirmed = new Set<string>();
-  let timer: Timer | null = null;
 
   const result = (): FlushResult => {
     const others = othersOn(state, network);
-    const holders = others.filter((name) => confirmed.has(name));
-    const missing = others.filter((name) => !confirmed.has(name));
+    const holds = (name: string): boolean => confirmation.verdicts.get(name) === 'holds';
+    const [holders, missing] = [others.filter(holds), others.filter((name) => !holds(name))];
     return Object.freeze({ holders, missing, tookMs: clock.now() - startedAt });
   };
   const isEnough = ({ holders, missing }: FlushResult): boolean => {
-    if (members === 'all') return !missing.some((name) => compares(state, name));
-    if (members !== 'majority') return holders.length >= members;
-    return 2 * (holders.length + 1) > (options.majorityOf ?? vacancies.fullSize(network));
+    if (members === 'majority') {
+      return 2 * (holders.length + 1) > (majorityOf ?? vacancies.fullSize(network));
+    }
+    if (members !== 'all') return holders.length >= members;
+    return !missing.some((name) => confirmations.canConfirm(name));
   };
-  const request = client.open(({ node, spaces }) => {
-    if (spaces.length > 0) return;
-    confirmed.add(node);
-    const now = result();
-    if (isEnough(now)) waiter.resolve(now);
+  const confirmation = confirmations.create({
+    network,
+    scope: { tables: options.tables?.slice() },
+    members: () => othersOn(state, network),
+    onProgress: () => {
+      const now = result();
+      if (isEnough(now)) waiter.resolve(now);
+    },
   });
-  const ask = (backoffMs: number): void => {
-    const now = result();
-    if (isEnough(now)) return waiter.resolve(now);
-    const sums = spacesOf(network).map((space) => summarizeOwners(store, space, [localName], time));
-    for (const peer of now.missing)
-      if (compares(state, peer))
-        request.send(
-          peer,
-          sums.filter(({ name }) => state.nodes.holds(peer, name)),
-        );
-    timer = clock.schedule(backoffMs, () => ask(Math.min(2 * backoffMs, MAX_BACKOFF_MS)));
-  };
   const limit = clock.schedule(timeoutMs, () => {
     const { holders, missing } = result();
     const text = `writes to ${network} did not reach enough members within ${timeoutMs} ms`;
@@ -118,9 +103,26 @@ export async function flush(
   });
   const waiter = waiters.create<FlushResult>(`a flush of ${network}`, { signal }, () => {
     limit.cancel();
-    timer?.cancel();
-    request.cancel();
+    confirmation.stop();
   });
-  if (waiter.isOpen) ask(MIN_BACKOFF_MS);
+  if (waiter.isOpen) confirmation.start();
   return waiter.promise;
+}
+
+function checkFlush(options: FlushOptions): void {
+  checkWait(options);
+  const rules = { members: ANY, majorityOf: integer(1), tables: TABLE_NAMES };
+  checkOptions('flush', options, { ...rules, signal: ANY, timeoutMs: ANY });
+  const { members = 'all', majorityOf } = options;
+  if (members !== 'all' && members !== 'majority' && !(Number.isInteger(members) && members > 0)) {
+    const text = "members must be 'all', 'majority' or an integer of 1 or more";
+    throw new StateError('ERR_ARGUMENT_INVALID', text, { argument: 'members', value: members });
+  }
+  if (majorityOf !== undefined && members !== 'majority') {
+    const text = "flush: majorityOf needs members: 'majority'";
+    throw new StateError('ERR_ARGUMENT_INVALID', text, {
+      argument: 'majorityOf',
+      value: majorityOf,
+    });
+  }
 }

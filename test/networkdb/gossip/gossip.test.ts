@@ -245,9 +245,9 @@ test('a queued relay is delivered and cleared when a network shrinks from three 
   killAll([a, b]);
 });
 
-slow('a backlog still reaches every member when a relay crashes', () => {
+slow('comparison repairs the gap that a relay leaves when it crashes', () => {
   for (let seed = 1; seed <= 12; seed += 1) {
-    const cluster = new FakeCluster({ seed, tables: OFF, detectMs: 1_000 });
+    const cluster = new FakeCluster({ seed, detectMs: 1_000 });
     const nodes = cluster.startOn('prod', NAMES);
     const [a] = nodes;
     const victim = nodes[1 + (seed % 8)];
@@ -263,28 +263,18 @@ slow('a backlog still reaches every member when a relay crashes', () => {
   }
 });
 
-test('events streamed to the only peer are requeued in slices when it fails', () => {
-  const cluster = new FakeCluster({ tables: OFF });
-  const [a, b] = cluster.startOn('prod', ['a', 'b']);
-  assert.ok(a && b);
-  const count = 5_000;
-  for (let i = 0; i < count; i += 1) a.engine.writer.create(at(`k${i}`), encode('v'));
-  cluster.clock.runFor(1_000);
-  assert.equal(entries(b), count);
-  const { slices, queued } = a.engine.stats();
-  assert.ok(queued.own < 100, 'all of it went by stream, but for the first few');
-  a.engine.events.nodeGone(b.asClusterNode());
-  assert.equal(
-    a.engine.stats().queued.own,
-    queued.own,
-    'nothing is done in the step that tells it',
-  );
-  cluster.clock.runFor(100);
-  const after = a.engine.stats();
-  assert.ok(after.queued.own > count - 100, `${after.queued.own}`);
-  assert.ok(after.slices.items - slices.items > count - 100);
-  assert.ok(after.slices.largestItems <= 128, `${after.slices.largestItems}`);
-  killAll([a, b]);
+test('a batch that was delivered is not sent again when its receiver fails', () => {
+  const cluster = new FakeCluster({ features: FIRST_FEATURES, tables: OFF });
+  const [a, b, c] = cluster.startOn('prod', ['a', 'b', 'c']);
+  assert.ok(a && b && c);
+  for (let i = 0; i < 500; i += 1) a.engine.writer.create(at(`k${i}`), new Uint8Array(200));
+  cluster.clock.runFor(5_000);
+  assert.deepEqual([b, c].map(entries), [500, 500]);
+  const before = sent([a, c]);
+  cluster.crash(b);
+  cluster.clock.runFor(5_000);
+  assert.equal(sent([a, c]), before);
+  killAll([a, c]);
 });
 
 test('a backlog stuck on a hung stream is rerouted when the receiver fails', () => {

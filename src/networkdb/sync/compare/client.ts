@@ -1,5 +1,10 @@
 import type { Comparison } from '../../../codec/index.ts';
-import { encodeComparison, GOSSIP_TYPE, wrapGossip } from '../../../codec/index.ts';
+import {
+  encodeComparison,
+  encodeCompoundMessage,
+  GOSSIP_TYPE,
+  wrapGossip,
+} from '../../../codec/index.ts';
 import type { Uses } from '../../context.ts';
 
 type Context = Uses<'counters' | 'localName' | 'membership'>;
@@ -15,6 +20,8 @@ export interface Request {
    * @returns whether it went by packet
    */
   send(peer: string, spaces: Comparison['spaces'], settled?: number): boolean;
+  /** Has sums checked once the peer has applied some table events, which travel in the same message. */
+  sendBehind(peer: string, events: readonly Uint8Array[], spaces: Comparison['spaces']): void;
   cancel(): void;
 }
 
@@ -32,9 +39,11 @@ export function sendComparison(
   peer: string,
   route: Route,
   fields: Partial<Comparison>,
+  events: readonly Uint8Array[] = [],
 ): boolean {
   const { counters, membership } = state;
-  const bytes = comparisonBytes(state, fields);
+  const own = comparisonBytes(state, fields);
+  const bytes = events.length === 0 ? own : encodeCompoundMessage([...events, own]);
   counters.add('tables.comparisons.bytes', bytes.length);
   const isPacket = route === 'packets' && bytes.length <= membership.sender.packetRoomBytes;
   if (isPacket) membership.sender.sendToMembers([peer], bytes);
@@ -67,6 +76,10 @@ export class ComparisonClient {
       send: (peer, spaces, settled = 0) => {
         asked.add(peer);
         return sendComparison(this.#state, peer, this.route, { number, settled, spaces });
+      },
+      sendBehind: (peer, events, spaces) => {
+        asked.add(peer);
+        sendComparison(this.#state, peer, this.route, { number, spaces }, events);
       },
       cancel: () => this.#pending.delete(number),
     };

@@ -1,0 +1,101 @@
+import { NO_BYTES } from '../bytes/bytes.ts';
+import { malformedError, truncatedError } from '../errors.ts';
+
+/*
+ * The items in which table writes and their receipts travel over links. Numbers are big-endian.
+ *
+ *   writes    kind (1) | number (4) | body
+ *   receipt   number (4) | flags (1) | one bit per event of the item, lowest bit first: 1 if it is not held
+ *
+ * An item with a number gets a receipt with that number, once it and the items before it in its lane have
+ * been applied. An item with the number 0 gets one only if one of its writes is not held.
+ */
+
+/** What an item of writes holds. Append only. */
+export const WRITES_KIND = {
+  /** A table event, a compound of them, or nothing. The sender serves all members itself. */
+  direct: 1,
+  /** The same, but the receiver passes on those that are new to it. */
+  relayed: 2,
+  /** Table events whose values are replaced by 4 bytes of the entry's hash. Nothing is applied. */
+  offer: 3,
+  /** The sum of all entries of the network, in 8 bytes. It counts as one event, held if the sums match. */
+  sumOfAll: 4,
+  /** The same for the network's lasting entries. */
+  sumOfLasting: 5,
+} as const;
+
+/** One of {@link WRITES_KIND}. */
+export type WritesKind = (typeof WRITES_KIND)[keyof typeof WRITES_KIND];
+
+/** A decoded item of writes. */
+export interface WritesItem {
+  readonly kind: WritesKind;
+  /** A uint32 that the receipt repeats, or 0. */
+  readonly number: number;
+  /** A view of the input. */
+  readonly body: Uint8Array;
+}
+
+/** The answer to an item of writes. */
+export interface Receipt {
+  readonly number: number;
+  /** Whether the member has begun to leave the cluster, so that it will not keep anything. */
+  readonly isLeaving: boolean;
+  /** Positions of the events that the member does not hold, in rising order. */
+  readonly lacking: readonly number[];
+}
+
+/** Maximum number of events in one item. */
+export const MAX_ITEM_EVENTS = 4_096;
+
+const HEADER_BYTES = 5;
+const IS_LEAVING = 1;
+
+/** Encodes an item of writes as its parts. The body is not copied. */
+export function encodeWritesItem({ kind, number, body }: WritesItem): readonly Uint8Array[] {
+  return [Uint8Array.of(kind, number >>> 24, number >>> 16, number >>> 8, number), body];
+}
+
+/** @throws CodecError for invalid input */
+export function decodeWritesItem(item: Uint8Array): WritesItem {
+  if (item.length < HEADER_BYTES) throw truncatedError('an item of writes');
+  const kind = item[0] as WritesKind;
+  if (kind < WRITES_KIND.direct || kind > WRITES_KIND.sumOfLasting) {
+    throw malformedError(`an item of writes has the unknown kind ${kind}`);
+  }
+  const body = item.length === HEADER_BYTES ? NO_BYTES : item.subarray(HEADER_BYTES);
+  return { kind, number: uint32At(item, 1), body };
+}
+
+/** Encodes a receipt. Its positions must be below {@link MAX_ITEM_EVENTS}. */
+export function encodeReceipt({ number, isLeaving, lacking }: Receipt): Uint8Array {
+  const bytes = new Uint8Array(HEADER_BYTES + Math.ceil(((lacking.at(-1) ?? -1) + 1) / 8));
+  bytes.set([number >>> 24, number >>> 16, number >>> 8, number, isLeaving ? IS_LEAVING : 0]);
+  for (const position of lacking) {
+    const at = HEADER_BYTES + (position >>> 3);
+    bytes[at] = (bytes[at] as number) | (1 << (position & 7));
+  }
+  return bytes;
+}
+
+/** @throws CodecError for invalid input */
+export function decodeReceipt(item: Uint8Array): Receipt {
+  if (item.length < HEADER_BYTES) throw truncatedError('a receipt');
+  const bits = 8 * (item.length - HEADER_BYTES);
+  if (bits > MAX_ITEM_EVENTS)
+    throw malformedError('a receipt names more events than an item holds');
+  const lacking: number[] = [];
+  for (let position = 0; position < bits; position += 1) {
+    const byte = item[HEADER_BYTES + (position >>> 3)] as number;
+    if ((byte & (1 << (position & 7))) !== 0) lacking.push(position);
+  }
+  const isLeaving = ((item[4] as number) & IS_LEAVING) !== 0;
+  return { number: uint32At(item, 0), isLeaving, lacking };
+}
+
+function uint32At(bytes: Uint8Array, start: number): number {
+  let value = 0;
+  for (let at = start; at < start + 4; at += 1) value = value * 256 + (bytes[at] as number);
+  return value;
+}

@@ -1,0 +1,76 @@
+import type { Uses } from '../../context.ts';
+import { FEATURE } from '../../peers/capabilities.ts';
+import { tupleKey } from '../../store/map-keys.ts';
+import type { BulkSync } from '../../sync/bulk-sync.ts';
+
+/*
+ * Large values are not relayed to members that cannot compare tables, and such a joiner may skip its initial
+ * sync. It would lack a value that was written while it joined until a periodic sync picks it. So if one
+ * appears soon after a large write, the writer sends it all its own entries.
+ */
+
+type Context = Uses<
+  'attachments' | 'clock' | 'life' | 'limits' | 'localName' | 'nodes' | 'options'
+>;
+
+/** Late joiners that are served at once. */
+const MAX_PUSHES = 2;
+
+/** A peer that appears within this time after a write may have joined before it. */
+const RECENT_MS = 5_000;
+
+/** Time for a new peer to learn of this node, or it would reject our entries. */
+const SETTLE_MS = 500;
+
+/** Serves Go members and members of 0.1 that may have missed a large write. */
+export class LateJoiners {
+  readonly #state: Context;
+  readonly #bulkSync: BulkSync;
+  /** By network and peer, oldest first. */
+  readonly #joiners = new Map<string, { network: string; peer: string; isDue: boolean }>();
+  #pushes = 0;
+  #lastWriteAt = -Infinity;
+
+  constructor(state: Context, bulkSync: BulkSync) {
+    this.#state = state;
+    this.#bulkSync = bulkSync;
+  }
+
+  noteLargeWrite(): void {
+    this.#lastWriteAt = this.#state.clock.now();
+  }
+
+  participantAdded(network: string, peer: string): void {
+    const { clock, life, limits, localName, nodes, options } = this.#state;
+    if (clock.now() - this.#lastWriteAt > RECENT_MS || peer === localName) return;
+    const id = tupleKey(network, peer);
+    if (nodes.announces(peer, FEATURE.comparison) || this.#joiners.has(id)) return;
+    if (this.#joiners.size >= options.limits.maxQueuedEvents) {
+      return limits.reached('maxQueuedEvents', { network });
+    }
+    const joiner = { network, peer, isDue: false };
+    this.#joiners.set(id, joiner);
+    life.after(SETTLE_MS, () => {
+      joiner.isDue = true;
+      this.#push();
+    });
+  }
+
+  stop(): void {
+    this.#joiners.clear();
+  }
+
+  #push(): void {
+    const { attachments, localName } = this.#state;
+    for (const [id, { network, peer, isDue }] of this.#joiners) {
+      if (!isDue || this.#pushes === MAX_PUSHES) return;
+      this.#joiners.delete(id);
+      if (![localName, peer].every((name) => attachments.isParticipant(network, name))) continue;
+      this.#pushes += 1;
+      this.#bulkSync.tell({ peer, networks: [network], owners: [localName] }, () => {
+        this.#pushes -= 1;
+        this.#push();
+      });
+    }
+  }
+}
