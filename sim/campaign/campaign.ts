@@ -1,15 +1,15 @@
 import type { Outcome } from './run/run.ts';
 import { run } from './run/run.ts';
-import type { Fault, Plan } from './run/plan.ts';
-import { faultOf, NO_MTU, planOf, reduced } from './run/plan.ts';
-import { releasedFactory } from './run/released.ts';
+import type { Plan, Variant } from './run/plan.ts';
+import { PLAIN, planOf, reduced } from './run/plan.ts';
+import { programOf } from './run/released.ts';
 import { playHere, playShared } from './players.ts';
 import { shrink } from './shrink.ts';
 
 /** A run that failed. */
 export interface Failure {
   readonly seed: number;
-  readonly isMixed: boolean;
+  readonly variant: Variant;
   readonly outcome: Outcome;
   /** The shrunk failure, or null if shrinking is off. */
   readonly smaller: { readonly plan: Plan; readonly outcome: Outcome } | null;
@@ -38,22 +38,22 @@ export interface CampaignOptions {
   readonly jobs?: number;
   /** The rule that workers disable. This process must have disabled it already. Default none. */
   readonly broken?: string | null;
-  /** Whether half the nodes run the first release. Default false. */
-  readonly isMixed?: boolean;
+  readonly variant?: Variant;
   readonly onRun?: (seed: number, outcome: Outcome) => void;
 }
 
 /** Runs the plans of some seeds. */
 export async function campaign(options: CampaignOptions): Promise<Findings> {
   const { seeds, maxFailures = 1, shrinkRuns = 0, jobs = 1, broken = null, onRun } = options;
-  const { isMixed = false } = options;
-  // Build the release here, or all workers would build it at once.
-  if (isMixed) await releasedFactory();
+  const { variant = PLAIN } = options;
+  // Build the releases here, or all workers would build them at once.
+  if (variant.releases !== 'today') await programOf('0.2');
+  if (variant.releases === 'mixed') await programOf('0.1');
   const failures: Failure[] = [];
   const counts: Record<string, number> = {};
   let [runs, longestCalmMs, largestCalmShare, virtualMs] = [0, 0, 0, 0];
   const answers =
-    jobs > 1 ? playShared(seeds, { jobs, broken, isMixed }) : playHere(seeds, isMixed);
+    jobs > 1 ? playShared(seeds, { jobs, broken, variant }) : playHere(seeds, variant);
   for await (const { seed, outcome } of answers) {
     runs += 1;
     longestCalmMs = Math.max(longestCalmMs, outcome.calmMs);
@@ -64,9 +64,9 @@ export async function campaign(options: CampaignOptions): Promise<Findings> {
     if (outcome.problem === null) continue;
     failures.push({
       seed,
-      isMixed,
+      variant,
       outcome,
-      smaller: await smallerOf(planOf(seed, isMixed), outcome, shrinkRuns),
+      smaller: await smallerOf(planOf(seed, variant), outcome, shrinkRuns),
     });
     if (failures.length >= maxFailures) break;
   }
@@ -112,25 +112,9 @@ export async function withoutFaults(
 
 /** Variants of a plan with one node or one fault removed. */
 export function simpler(plan: Plan): readonly Plan[] {
-  const { nodes } = plan.settings;
+  const { nodes, faults } = plan.settings;
   return [
     ...(nodes > 2 ? [reduced(plan, { nodes: nodes - 1 })] : []),
-    ...faultsIn(plan).map((fault) => reduced(plan, { off: [fault] })),
+    ...faults.map((fault) => reduced(plan, { off: [fault] })),
   ];
-}
-
-function faultsIn({ settings, steps }: Plan): readonly Fault[] {
-  const { lossRate, jitterMs, duplicateRate, reorderRate, mtu, faults } = settings;
-  const is: Partial<Record<Fault, boolean>> = {
-    loss: lossRate > 0,
-    jitter: jitterMs > 0,
-    duplicates: duplicateRate > 0,
-    reorder: reorderRate > 0,
-    mtu: mtu !== NO_MTU,
-    tight: faults.includes('tight'),
-    large: faults.includes('large'),
-    return: faults.includes('return'),
-  };
-  const ofSettings = Object.entries(is).flatMap(([fault, isOn]) => (isOn ? [fault as Fault] : []));
-  return [...new Set([...ofSettings, ...steps.flatMap((step) => faultOf(step) ?? [])])];
 }

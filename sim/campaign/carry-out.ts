@@ -1,9 +1,10 @@
 import { Progress } from '../../testkit/report/progress.ts';
 import { campaign } from './campaign.ts';
 import { ENOUGH_RUNS, idleOf } from './exercised.ts';
+import type { History } from './history/history.ts';
 import type { Orders, Part } from './orders.ts';
 import { partOfPlan } from './orders.ts';
-import { failureText, findingsText, replayLine } from './report.ts';
+import { eventText, failureText, findingsText, replayLine } from './report.ts';
 import { run } from './run/run.ts';
 
 /**
@@ -25,7 +26,7 @@ async function whole(orders: Orders): Promise<number> {
     maxFailures,
     shrinkRuns,
     broken,
-    isMixed,
+    variant,
     isJson,
   } = orders;
   const seeds = Array.from({ length: count }, (_, i) => first + i);
@@ -33,7 +34,7 @@ async function whole(orders: Orders): Promise<number> {
   const startedAt = performance.now();
   let runs = 0;
   const findings = await campaign({
-    ...{ seeds, jobs, maxFailures, shrinkRuns, broken, isMixed },
+    ...{ seeds, jobs, maxFailures, shrinkRuns, broken, variant },
     onRun: (seed, { problem }) => {
       runs += 1;
       const perSecond = (runs * 1_000) / (performance.now() - startedAt);
@@ -61,9 +62,12 @@ async function whole(orders: Orders): Promise<number> {
 }
 
 /** Runs a part of one seed's plan. */
-async function replay({ seed, broken, isMixed, isJson }: Orders, part: Part): Promise<number> {
-  const plan = partOfPlan(seed, part, isMixed);
-  const outcome = await run(plan);
+async function replay(
+  { seed, broken, variant, isJson, showsHistory }: Orders,
+  part: Part,
+): Promise<number> {
+  const plan = partOfPlan(seed, part, variant);
+  const outcome = await run(plan, showsHistory ? { onEnd: printHistory } : {});
   const hasFailed = outcome.problem !== null;
   if (isJson) {
     const again = replayLine(plan, broken);
@@ -71,10 +75,17 @@ async function replay({ seed, broken, isMixed, isJson }: Orders, part: Part): Pr
   } else {
     if (broken !== null) print(`${hasFailed ? 'noticed' : 'NOT noticed'}: ${broken}`);
     if (hasFailed)
-      print(failureText({ seed, isMixed, outcome, smaller: { plan, outcome } }, broken));
+      print(failureText({ seed, variant, outcome, smaller: { plan, outcome } }, broken));
     else print(`seed ${seed}: passed after ${outcome.virtualMs.toFixed(0)} ms`);
   }
   return hasFailed === (broken !== null) ? 0 : 1;
+}
+
+/** Prints the trace and the history, merged by time. */
+function printHistory(trace: string, { events }: History): void {
+  const traced = trace.split('\n').map((line) => [1_000 * Number.parseFloat(line), line] as const);
+  const told = events.map((event) => [event.atMs, eventText(event)] as const);
+  for (const [, line] of [...traced, ...told].sort(([a], [b]) => a - b)) print(line);
 }
 
 function verdict(broken: string | null, isNoticed: boolean): object {

@@ -2,8 +2,9 @@ import type { CommandValues } from '../../testkit/report/command.ts';
 import { numberOf, UsageError } from '../../testkit/report/command.ts';
 import type { Breakage } from './break-hooks.ts';
 import { BREAKAGES } from './breakages.ts';
-import type { Fault, Plan } from './run/plan.ts';
-import { FAULTS, planOf, reduced } from './run/plan.ts';
+import { RULES } from './promises/index.ts';
+import type { Fault, Plan, Variant } from './run/plan.ts';
+import { FAULTS, PLAIN, planOf, reduced } from './run/plan.ts';
 import { rangesOf } from './report.ts';
 
 /**
@@ -22,8 +23,9 @@ export interface Orders {
   readonly part: Part | null;
   /** The rule to disable, or null for none. */
   readonly broken: string | null;
-  /** Whether half the nodes run the first release. */
-  readonly isMixed: boolean;
+  readonly variant: Variant;
+  /** Whether to print all that happened in a single seed. */
+  readonly showsHistory: boolean;
   readonly isJson: boolean;
 }
 
@@ -48,14 +50,15 @@ export function ordersOf(values: CommandValues): Orders {
     shrinkRuns: values['no-shrink'] === true ? 0 : SHRINK_RUNS,
     part,
     broken,
-    isMixed: values['mixed'] === true,
+    variant: variantOf(values),
+    showsHistory: values['history'] === true,
     isJson: values['json'] === true,
   };
 }
 
 /** The part of a seed's plan. */
-export function partOfPlan(seed: number, { nodes, keep, off }: Part, isMixed = false): Plan {
-  return reduced(planOf(seed, isMixed), {
+export function partOfPlan(seed: number, { nodes, keep, off }: Part, variant = PLAIN): Plan {
+  return reduced(planOf(seed, variant), {
     off,
     ...(nodes === null ? {} : { nodes }),
     ...(keep === null ? {} : { keep: new Set(keep) }),
@@ -63,7 +66,7 @@ export function partOfPlan(seed: number, { nodes, keep, off }: Part, isMixed = f
 }
 
 function partOf(values: CommandValues, seed: number): Part | null {
-  const given = ['nodes', 'keep', 'off'].find((option) => values[option] !== undefined);
+  const given = ['nodes', 'keep', 'off', 'history'].find((option) => values[option] !== undefined);
   if (given === undefined) return null;
   if (values['seeds'] !== undefined && values['seeds'] !== '1') {
     throw new UsageError(`--${given} runs one seed, not --seeds ${String(values['seeds'])}`);
@@ -74,6 +77,19 @@ function partOf(values: CommandValues, seed: number): Part | null {
     keep: keepOf(values['keep'], seed),
     off: faultsOf(values['off']),
   };
+}
+
+function variantOf({ mixed, release, skip }: CommandValues): Variant {
+  if (release !== undefined && (release !== '0.2' || mixed === true)) {
+    throw new UsageError('--release accepts 0.2, and cannot be combined with --mixed');
+  }
+  const releases = release ?? (mixed === true ? 'mixed' : 'today');
+  if (typeof skip !== 'string') return { releases, skip: release === undefined ? PLAIN.skip : [] };
+  const names = skip === 'none' ? [] : skip.split(',');
+  const known = RULES.map(({ name }) => name);
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown === undefined) return { releases, skip: names };
+  throw new UsageError(`--skip accepts ${known.join(', ')}, not '${unknown}'`);
 }
 
 function keepOf(text: CommandValues[string], seed: number): readonly number[] | null {

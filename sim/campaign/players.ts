@@ -3,7 +3,8 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 
-import { planOf } from './run/plan.ts';
+import type { Variant } from './run/plan.ts';
+import { PLAIN, planOf } from './run/plan.ts';
 import type { Outcome } from './run/run.ts';
 import { run } from './run/run.ts';
 import type { Answer } from './worker.ts';
@@ -11,9 +12,9 @@ import type { Answer } from './worker.ts';
 /** Runs the plans of seeds one after the other, in this process. */
 export async function* playHere(
   seeds: Iterable<number>,
-  isMixed = false,
+  variant: Variant = PLAIN,
 ): AsyncGenerator<Answer, void> {
-  for (const seed of seeds) yield { seed, outcome: await run(planOf(seed, isMixed)) };
+  for (const seed of seeds) yield { seed, outcome: await run(planOf(seed, variant)) };
 }
 
 /**
@@ -23,7 +24,7 @@ export async function* playHere(
  */
 export async function* playShared(
   seeds: readonly number[],
-  o: { readonly jobs: number; readonly broken: string | null; readonly isMixed?: boolean },
+  o: { readonly jobs: number; readonly broken: string | null; readonly variant?: Variant },
 ): AsyncGenerator<Answer, void> {
   const left = seeds[Symbol.iterator]();
   const worker = fileURLToPath(new URL('./worker.js', import.meta.url));
@@ -42,7 +43,7 @@ export async function* playShared(
         at,
         answered.then((answer) => ({ at, answer })),
       );
-      child.send({ seed: next.value, isMixed: o.isMixed === true });
+      child.send({ seed: next.value, variant: o.variant ?? PLAIN });
     };
     for (const at of children.keys()) feed(at);
     while (waiting.size > 0) {

@@ -1,6 +1,8 @@
 import type { Failure, Findings } from './campaign.ts';
-import type { Plan, Step } from './run/plan.ts';
-import { FAULTS, planOf, reduced } from './run/plan.ts';
+import type { Event } from './history/events.ts';
+import type { Plan } from './run/plan.ts';
+import { FAULTS, PLAIN, planOf, reduced } from './run/plan.ts';
+import type { Step } from './run/script.ts';
 
 /** The command that reproduces a plan, including any disabled rule. */
 export function replayLine(plan: Plan, broken: string | null = null): string {
@@ -10,7 +12,9 @@ export function replayLine(plan: Plan, broken: string | null = null): string {
     (fault) => whole.settings.faults.includes(fault) && !settings.faults.includes(fault),
   );
   const parts = [`npm run sim -- campaign --seed ${settings.seed} --seeds 1`];
-  if (settings.isMixed) parts.push('--mixed');
+  const { releases, skip } = settings.variant;
+  if (releases !== 'today') parts.push(releases === 'mixed' ? '--mixed' : `--release ${releases}`);
+  if (skip.join() !== PLAIN.skip.join()) parts.push(`--skip ${skip.join(',') || 'none'}`);
   if (settings.nodes !== whole.settings.nodes) parts.push(`--nodes ${settings.nodes}`);
   if (off.length > 0) parts.push(`--off ${off.join(',')}`);
   if (steps.length < reduced(whole, { off }).steps.length) {
@@ -48,10 +52,10 @@ export function rangesOf(text: string): ReadonlySet<number> | null {
 
 /** Formats a failure: the problem, the steps, the trace and the command to reproduce it. */
 export function failureText(
-  { seed, isMixed, outcome, smaller }: Failure,
+  { seed, variant, outcome, smaller }: Failure,
   broken: string | null = null,
 ): string {
-  const plan = smaller?.plan ?? planOf(seed, isMixed);
+  const plan = smaller?.plan ?? planOf(seed, variant);
   const shown = smaller?.outcome ?? outcome;
   const { settings, steps } = plan;
   return [
@@ -66,6 +70,16 @@ export function failureText(
 
 function stepText({ id, kind, node, other, key, ms }: Step): string {
   return `  ${String(id).padStart(3)} ${kind.padEnd(9)} node ${node} other ${other} key ${key} ${ms} ms`;
+}
+
+/** One event of a history. Tables are shown by their sizes. */
+export function eventText(event: Event): string {
+  const { atMs, life, kind, ...fields } = event;
+  const shorten = (name: string, value: unknown): unknown => {
+    if (name === 'n') return undefined;
+    return Array.isArray(value) && value.length > 8 ? `${value.length} items` : value;
+  };
+  return `${atMs.toFixed(3).padStart(12)} ${life} ${kind} ${JSON.stringify(fields, shorten)}`;
 }
 
 /** What a campaign found, in a few lines. */

@@ -1,4 +1,5 @@
 import { breakRule } from './breakages.ts';
+import type { Variant } from './run/plan.ts';
 import type { Outcome } from './run/run.ts';
 
 /** A campaign worker: `node worker.js [RULE]`, where RULE is a rule to disable. It exits with its parent. */
@@ -12,16 +13,16 @@ export interface Answer {
 const [broken] = process.argv.slice(2);
 if (broken !== undefined) breakRule(broken);
 
-async function play(seed: number, isMixed: boolean): Promise<void> {
+async function play(seed: number, variant: Variant): Promise<void> {
   const [{ planOf }, { run }] = await Promise.all([
     import('./run/plan.ts'),
     import('./run/run.ts'),
   ]);
-  const answer: Answer = { seed, outcome: await run(planOf(seed, isMixed)) };
+  const answer: Answer = { seed, outcome: await run(planOf(seed, variant)) };
   process.send?.(answer);
 }
 
-process.on('message', ({ seed, isMixed }: { seed: number; isMixed: boolean }) => {
-  void play(seed, isMixed);
+process.on('message', ({ seed, variant }: { seed: number; variant: Variant }) => {
+  void play(seed, variant);
 });
 process.on('disconnect', () => process.exit());

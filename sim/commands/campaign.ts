@@ -13,7 +13,10 @@ import { UsageError } from '../../testkit/report/command.ts';
 const HELP = `  --seeds N       seeds to run (default 300)
   --seed S        first seed (default 1); a seed always gives the same run
   --jobs N        worker processes, at most one per seed (default 1)
-  --mixed         run half the nodes on the first release, built from the git history
+  --mixed         run some processes on 0.1 and 0.2, built from the git history
+  --release 0.2   run all processes on 0.2, and hold them to today's promises
+  --skip LIST     do not check these promises: later,reported
+  --history       run one seed, and print all that happened and that callers were told
   --failures N    stop after N failures (default 3, or 1 with --break)
   --no-shrink     report a failure without shrinking it to a smaller case
   --nodes N       run one seed with N nodes
@@ -34,6 +37,9 @@ export const campaignCommand: Command = {
     seed: { type: 'string' },
     jobs: { type: 'string' },
     mixed: { type: 'boolean' },
+    release: { type: 'string' },
+    skip: { type: 'string' },
+    history: { type: 'boolean' },
     failures: { type: 'string' },
     'no-shrink': { type: 'boolean' },
     nodes: { type: 'string' },

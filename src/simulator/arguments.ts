@@ -151,3 +151,8 @@ const MODES: readonly CutMode[] = ['all', 'packets', 'streams'];
 /** Outside this range, a virtual day accumulates over a microsecond of rounding error, or overflows. */
 const SLOWEST = 1e-6;
 const FASTEST = 1e6;
+
+/** @throws StateError with `ERR_ARGUMENT_INVALID` */
+export function checkDateOffset(name: string, ms: number): void {
+  checkArgument(Number.isSafeInteger(ms), name, ms, 'a whole number of milliseconds');
+}

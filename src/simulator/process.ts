@@ -3,7 +3,13 @@ import type { Inspector, NetworkDBOptions } from '../networkdb/index.ts';
 import { inspect, NetworkDB, networkOf } from '../networkdb/index.ts';
 import type { Logger } from '../runtime/index.ts';
 import { StateError } from '../runtime/index.ts';
-import { checkAboveZero, checkClockRate, checkDuration, checkFunction } from './arguments.ts';
+import {
+  checkAboveZero,
+  checkClockRate,
+  checkDateOffset,
+  checkDuration,
+  checkFunction,
+} from './arguments.ts';
 import type { Checks } from './checkers/checks.ts';
 import { MemoryFiles } from './files.ts';
 import type { MemoryNames } from './network/names.ts';
@@ -25,6 +31,7 @@ export interface ProcessParts {
   readonly names: MemoryNames;
   readonly trace: Trace;
   readonly files?: MemoryFiles;
+  readonly dateOffsetMs?: number | undefined;
   readonly checks?: Checks | null;
   /** Throws when the simulation is over. */
   readonly guard?: () => void;
@@ -74,6 +81,7 @@ export class SimProcess {
       onListenerThrow: this.#failed,
     });
     this.note(`starts at ${host}`);
+    if (parts.dateOffsetMs !== undefined) this.setDateOffset(parts.dateOffsetMs);
   }
 
   /** Whether it has neither crashed nor ended. */
@@ -133,6 +141,19 @@ export class SimProcess {
     this.#disturb();
     this.note(`has a clock that jumps by ${ms} ms`);
     this.runtime.jumpClock(ms);
+  }
+
+  /**
+   * Sets its date `ms` ahead of the world's, or behind it if `ms` is negative. Timers are not affected.
+   *
+   * @throws as {@link SimProcess.pause}
+   */
+  setDateOffset(ms: number): void {
+    checkDateOffset('ms', ms);
+    this.#assertRunning('setDateOffset()');
+    this.#disturb();
+    this.note(`has a date that is off by ${ms} ms`);
+    this.runtime.setDateOffset(ms);
   }
 
   /**

@@ -25,6 +25,8 @@ export interface MemoryRuntime {
   setClockRate(rate: number): void;
   /** Moves its clock forward by `ms`. */
   jumpClock(ms: number): void;
+  /** Sets its date `ms` ahead of the world's, or behind it if `ms` is negative. */
+  setDateOffset(ms: number): void;
   /** Counts the timers, streams and ports that it holds. @internal */
   held(): Readonly<Record<string, number>>;
 }
@@ -101,6 +103,10 @@ class ProcessRuntime implements MemoryRuntime {
 
   jumpClock(ms: number): void {
     this.#view?.jump(ms);
+  }
+
+  setDateOffset(ms: number): void {
+    if (this.#view !== null) this.#view.dateOffsetMs = ms;
   }
 
   held(): Readonly<Record<string, number>> {

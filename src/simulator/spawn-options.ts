@@ -1,7 +1,7 @@
 import type { NetworkDBOptions } from '../networkdb/index.ts';
 import { resolveNetworkDBConfig } from '../networkdb/index.ts';
 import { ConfigError, Validator } from '../runtime/index.ts';
-import { checkArgument, checkOptions, checkText, hostGiven } from './arguments.ts';
+import { checkArgument, checkDateOffset, checkOptions, checkText, hostGiven } from './arguments.ts';
 import { MemoryFiles } from './files.ts';
 import { SimNode } from './process.ts';
 
@@ -24,6 +24,12 @@ export interface SpawnOptions {
   readonly join?: readonly (SimNode | string)[] | false;
   /** Its disk, which survives restarts; empty by default. */
   readonly files?: MemoryFiles;
+  /**
+   * How far its date is ahead of the world's, in milliseconds; negative if it is behind.
+   *
+   * @defaultValue 0
+   */
+  readonly dateOffsetMs?: number;
 }
 
 /** How to start a custom process. */
@@ -32,16 +38,23 @@ export interface StartOptions {
   readonly host?: string;
   /** Its disk, for example from before a restart; empty by default. */
   readonly files?: MemoryFiles;
+  /**
+   * How far its date is ahead of the world's, in milliseconds; negative if it is behind.
+   *
+   * @defaultValue 0
+   */
+  readonly dateOffsetMs?: number;
 }
 
-export const START_FIELDS: readonly string[] = ['host', 'files'];
-export const SPAWN_MANY_FIELDS: readonly string[] = ['config', 'join', 'files'];
-export const SPAWN_FIELDS: readonly string[] = ['name', 'host', 'config', 'join', 'files'];
+export const START_FIELDS: readonly string[] = ['host', 'files', 'dateOffsetMs'];
+export const SPAWN_MANY_FIELDS: readonly string[] = ['config', 'join', 'files', 'dateOffsetMs'];
+export const SPAWN_FIELDS: readonly string[] = ['name', 'host', ...SPAWN_MANY_FIELDS];
 
 /** @throws StateError with `ERR_ARGUMENT_INVALID`; {@link checkNodeConfig} checks the fields of `config` */
 export function checkSpawn(what: string, options: SpawnOptions, known: readonly string[]): void {
   checkOptions(what, options, known);
-  const { name, host, config, join, files } = options;
+  const { name, host, config, join, files, dateOffsetMs } = options;
+  if (dateOffsetMs !== undefined) checkDateOffset('dateOffsetMs', dateOffsetMs);
   if (name !== undefined) checkText('name', name);
   if (host !== undefined) hostGiven('host', host);
   if (config !== undefined) {

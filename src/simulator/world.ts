@@ -122,6 +122,11 @@ export class World {
     return this.#clock.now();
   }
 
+  /** The true date, in milliseconds since 1970. */
+  get date(): number {
+    return this.#clock.wallTime();
+  }
+
   /** All running processes, in start order. */
   get processes(): readonly SimProcess[] {
     return this.#processes.filter((each) => each.isRunning);
@@ -583,6 +588,7 @@ export class World {
       names,
       trace,
       checks,
+      dateOffsetMs: options.dateOffsetMs,
       guard: () => {
         this.#assertOpen();
       },

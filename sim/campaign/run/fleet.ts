@@ -1,92 +1,88 @@
+import { keyFingerprint } from '../../../src/codec/public.ts';
 import type { Memberlist } from '../../../src/memberlist/index.ts';
-import type { Network, NetworkDBOptions, Table } from '../../../src/networkdb/index.ts';
-import { utf8 } from '../../../src/networkdb/index.ts';
-import type { MemoryFiles, SimNode, World } from '../../../src/simulator/index.ts';
-import type { CreateDb } from '../../../src/simulator/process.ts';
-import { Fold } from './fold.ts';
-import { Model } from './model.ts';
-import type { Settings } from './plan.ts';
+import type { SimNode, World } from '../../../src/simulator/index.ts';
+import type { Told } from '../history/events.ts';
+import { TODAY } from '../history/events.ts';
+import { History } from '../history/history.ts';
+import { arrive } from '../service/acts.ts';
+import { nth } from '../service/caller.ts';
+import { Service } from '../service/service.ts';
+import { Disk } from './disk.ts';
+import { networksOf, optionsOf, workloadOf } from './options.ts';
+import type { Fault, Settings } from './plan.ts';
 import { NO_MTU } from './plan.ts';
-import { judgeDelete } from './prompt.ts';
+import type { Program } from './released.ts';
 
-/** A network that a node is on, or about to be. */
-interface Joined {
-  /** When the join was requested, in virtual milliseconds. */
-  readonly sinceMs: number;
-  /** Whether the node knew no other member of the network at that time. */
-  readonly wasAlone: boolean;
-  /** Null until the join resolves. */
-  handle: Network | null;
-}
-
-/** A node and the state of its simulated application. */
+/** A node and its service. */
 export interface Vessel {
   readonly node: SimNode;
-  /** Whether it runs the first release. */
-  readonly isReleased: boolean;
-  readonly networks: Map<string, Joined>;
-  /** Networks that it has left, perhaps to come back. */
-  readonly exited: Set<string>;
-  readonly folds: Map<string, Fold>;
+  readonly service: Service;
+  readonly disk: Disk;
   /** Addresses of members that failed and were not heard of since. */
   readonly lost: Map<string, string>;
   seeds: readonly string[];
-  /** When it became a member, in virtual milliseconds; null before. */
-  memberSinceMs: number | null;
+  /** Whether its `join()` has resolved. */
+  isMember: boolean;
   pausedUntilMs: number;
-  writes: number;
 }
 
-/** A node that has stopped. */
+/** What a process leaves behind for a later one. */
 export interface Former {
   readonly name: string;
-  readonly host: string;
-  readonly files: MemoryFiles;
+  /** Null if the machine has vanished. */
+  readonly host: string | null;
+  readonly disk: Disk;
 }
 
-/** Some names are prefixes of others, on purpose. */
-const NETWORKS = ['prod', 'pro', 'prod2', 'p', 'x'];
+/** How to start a process. What is left out is new. */
+export interface Start {
+  readonly name?: string | undefined;
+  readonly host?: string | null | undefined;
+  readonly disk?: Disk | undefined;
+  /** @defaultValue the operator's configuration */
+  readonly keys?: readonly Uint8Array[];
+  readonly dateOffsetMs?: number;
+}
+
 /** The name under which nodes look each other up. */
 const SEED_NAME = 'cluster.sim';
 const JOIN_AGAIN_MS = 1_000;
+const NARROW_BYTES_PER_SECOND = 1_000_000;
 
-/** The nodes of a run, and what was exercised. */
+/** The processes of a run, their history, and what was exercised. */
 export class Fleet {
   readonly world: World;
   readonly settings: Settings;
+  readonly programs: readonly Program[];
+  readonly networks: readonly string[];
+  readonly history: History;
+  /** The processes that run and have not begun to stop. */
   readonly vessels: Vessel[] = [];
   readonly former: Former[] = [];
-  /** Names that a later process has taken over. */
-  readonly returned = new Set<string>();
   /** Coverage counts, by name. */
   readonly counts: Record<string, number> = {};
-  /** All writes of users. */
-  readonly model = new Model();
   /** The old peer that forges tombstones; null where there is none. */
   forger: Memberlist | null = null;
-  /** Keys of the cluster, the primary first. */
-  keys: Uint8Array[];
-  /** Watches that were opened and have not ended. */
-  readonly open = new Set<Fold>();
-  readonly #createReleased: CreateDb | undefined;
+  /** The keys in the operator's configuration, the primary first. */
+  keys: readonly Uint8Array[];
+  /** The keys that were in it before a revocation. */
+  revoked: readonly Uint8Array[] = [];
+  readonly #hosts: string[] = [];
+  readonly #vanished: string[] = [];
   #started = 0;
-  #hosts = 0;
   #ending = 0;
   #keysMade = 0;
+  #isCalm = false;
 
-  constructor(world: World, settings: Settings, createReleased?: CreateDb) {
-    this.#createReleased = createReleased;
+  constructor(world: World, settings: Settings, programs: readonly Program[]) {
     this.world = world;
     this.settings = settings;
+    this.programs = programs;
+    this.networks = networksOf(settings);
+    const { reapEntryMs, isPrompt } = settings;
+    const [hasLinks, isCramped] = [!this.has('noLinks'), this.has('tight')];
+    this.history = new History({ reapEntryMs, isPrompt, hasLinks, isCramped });
     this.keys = settings.isEncrypted ? [this.nextKey()] : [];
-  }
-
-  get networkNames(): readonly string[] {
-    return NETWORKS.slice(0, this.settings.networks);
-  }
-
-  get tableNames(): readonly string[] {
-    return ['t0', 't1'].slice(0, this.settings.tables);
   }
 
   /** Nodes that are not paused, and so can be called. */
@@ -94,22 +90,29 @@ export class Fleet {
     return this.vessels.filter(({ pausedUntilMs }) => pausedUntilMs <= this.world.now);
   }
 
-  /** The number of leaves in progress. */
-  get ending(): number {
-    return this.#ending;
+  /** Whether no process is stopping, and no call to join a cluster or a network is waiting. */
+  get isSettled(): boolean {
+    return this.#ending === 0 && this.vessels.every((one) => one.isMember && one.service.isSettled);
+  }
+
+  has(fault: Fault): boolean {
+    return this.settings.faults.includes(fault);
   }
 
   count(what: string, by = 1): void {
     if (by > 0) this.counts[what] = (this.counts[what] ?? 0) + by;
   }
 
-  nextName(): string {
-    return `n${this.#started + 1}`;
+  /** Adds an event to the history. @param vessel - whom it is about, if anybody */
+  record(told: Told, vessel?: Vessel): void {
+    this.#record(vessel?.service.caller.life ?? '', told);
   }
 
   nextHost(): string {
-    this.#hosts += 1;
-    return `10.4.0.${this.#hosts}`;
+    const host = `10.4.${this.#hosts.length >> 7}.${1 + (this.#hosts.length & 127)}`;
+    this.#hosts.push(host);
+    for (const gone of this.#vanished) this.world.network.cut(gone, host);
+    return host;
   }
 
   /** A cluster key that was never used. */
@@ -119,240 +122,204 @@ export class Fleet {
     return new Uint8Array(32).map((_, i) => (n * 31 + i * 7) & 255);
   }
 
-  /** Starts a node; it is a cluster of its own until it joins. */
-  async start(o: {
-    readonly name: string;
-    readonly host: string;
-    readonly seeds: readonly string[];
-    readonly files?: MemoryFiles;
-  }): Promise<Vessel> {
-    const { name, host, seeds, files } = o;
-    this.#started += 1;
-    const disk = files === undefined ? {} : { files };
+  /** Starts a process; it is a cluster of its own until it joins. */
+  async start(start: Start = {}): Promise<Vessel> {
     const { world, settings } = this;
-    const isReleased = settings.isMixed && (settings.seed + this.#started) % 2 === 0;
-    world.createDb = isReleased ? this.#createReleased : undefined;
-    if (isReleased) {
-      this.count('nodes of the first release');
-      world.note(`${name} runs the first release`);
-    }
-    const node = await world.spawn({ name, host, join: false, config: this.options(), ...disk });
-    if (isReleased)
-      world.checks?.tables.departures.allowEarlyEviction(world.checks.lifeOf(node.db));
-    const vessel: Vessel = {
-      node,
-      isReleased,
-      networks: new Map(),
-      exited: new Set(),
-      folds: new Map(),
-      lost: new Map(),
-      seeds,
-      memberSinceMs: seeds.length === 0 ? world.now : null,
-      pausedUntilMs: 0,
-      writes: 0,
-    };
+    this.#started += 1;
+    const { name = `n${this.#started}`, keys = this.keys, dateOffsetMs = 0 } = start;
+    const life = name === `n${this.#started}` ? name : `${name}~${this.#started}`;
+    const host = start.host ?? this.nextHost();
+    const disk = start.disk ?? new Disk(life);
+    const program = nth(this.programs, (settings.seed >> 2) + this.#started) as Program;
+    const { release, cronCoordinator } = program;
+    // In half of the runs with files, one process in three has none.
+    const isSpared = settings.seed % 2 === 0 && this.#started % 3 === 0;
+    const hasFile = this.has('file') && release !== '0.1' && !isSpared;
+    const config = optionsOf(settings, { release, keys, hasFile });
+    world.createDb = program.create;
+    const date = dateOffsetMs === 0 ? {} : { dateOffsetMs };
+    const node = await world.spawn({ name, host, join: false, config, files: disk, ...date });
+    const promised = settings.variant.releases === '0.2' ? TODAY : release;
+    this.#record(life, { kind: 'start', name, release: promised, disk: hasFile ? disk.id : null });
+    const service = new Service({
+      ...{ db: node.db, life, release, cronCoordinator, workload: workloadOf(settings) },
+      record: (told) => this.#record(life, told),
+      sleep: async (ms) => {
+        if (node.isRunning) await world.sleep(ms);
+        while (node.isPaused) await world.sleep(ms);
+      },
+    });
+    const state = { lost: new Map<string, string>(), seeds: [], isMember: false, pausedUntilMs: 0 };
+    const vessel: Vessel = { node, service, disk, ...state };
     this.vessels.push(vessel);
-    this.#limitLinks(host);
-    node.db.on('fail', (member) => {
-      this.count('members declared dead');
-      vessel.lost.set(member.name, member.host);
-    });
-    node.db.on('join', (member) => {
-      if (vessel.lost.get(member.name) === member.host) this.count('returns of the lost');
-      vessel.lost.delete(member.name);
-    });
-    node.db.on('leave', (member) => vessel.lost.delete(member.name));
-    this.#hearTheDead(node);
+    if (dateOffsetMs !== 0) this.record({ kind: 'wrongClock' }, vessel);
+    this.give(vessel, keys);
+    this.#noteRelease(vessel);
+    this.#limitPaths(host);
+    this.#hearMembers(vessel);
     return vessel;
   }
 
-  /** Joins the cluster, retrying until it succeeds or the process ends. */
-  join(vessel: Vessel): void {
-    const { world, settings } = this;
-    const attempt = (): void => {
-      if (!this.isUp(vessel)) return;
-      this.#publishSeeds();
-      const targets = settings.usesNames ? [SEED_NAME] : vessel.seeds;
-      vessel.node.db.join(targets).then(
-        () => {
-          vessel.memberSinceMs = world.now;
-        },
-        () => {
-          this.count('joins that failed');
-          // A fresh seed lookup would return the nodes that are running now.
-          vessel.seeds = this.someHosts(vessel, 0);
-          void world.sleep(JOIN_AGAIN_MS).then(attempt);
-        },
-      );
-    };
-    attempt();
+  /** Notes that an operator has given keys to a process. */
+  give(vessel: Vessel, keys: readonly Uint8Array[]): void {
+    for (const key of keys) vessel.disk.keys.add(keyFingerprint(key));
+    if (keys.length > 0) this.record({ kind: 'given', keys: [...vessel.disk.keys] }, vessel);
   }
 
-  /** Hosts of up to three others. */
-  someHosts(except: Vessel | null, from: number): readonly string[] {
-    const others = this.vessels.filter((other) => other !== except);
-    const some = [0, 1, 2].map((i) => others[(from + i) % Math.max(1, others.length)]?.node.host);
-    return [...new Set(some.filter((host) => host !== undefined))];
+  /** Joins the cluster, retrying until it succeeds or the process ends. @param from - chooses the seeds */
+  async join(vessel: Vessel, from = 0): Promise<void> {
+    const { world, settings, vessels } = this;
+    for (let at = from; vessels.includes(vessel); at = 0) {
+      const others = vessels.filter((other) => other !== vessel).map(({ node }) => node.host);
+      vessel.seeds = [...new Set([0, 1, 2].flatMap((i) => nth(others, at + i) ?? []))];
+      world.names.set(SEED_NAME, others.slice(0, 3));
+      try {
+        if (others.length > 0)
+          await vessel.node.db.join(settings.usesNames ? [SEED_NAME] : vessel.seeds);
+        vessel.isMember = true;
+        return this.record({ kind: 'member' }, vessel);
+      } catch {
+        this.count('joins that failed');
+        await world.sleep(JOIN_AGAIN_MS);
+      }
+    }
   }
 
-  isUp(vessel: Vessel): boolean {
-    return this.vessels.includes(vessel);
+  /** Lets a service join a network and start to work. */
+  enter(vessel: Vessel, network: string, draw: number): void {
+    if (this.vessels.includes(vessel)) this.begin(arrive(vessel.service, network, draw));
   }
 
-  /** Joins a network and calls `then`, either immediately or after the first sync. */
-  enter(vessel: Vessel, network: string, waitForSync: boolean, then: () => void): void {
-    if (vessel.networks.has(network)) return;
-    const wasAlone = vessel.node.db.peers(network).length === 0;
-    const joined: Joined = { sinceMs: this.world.now, wasAlone, handle: null };
-    vessel.networks.set(network, joined);
-    this.world.note(`${vessel.node.name} joins ${network}${waitForSync ? '' : ' at once'}`);
-    void vessel.node.db.joinNetwork(network, { waitForSync }).then((handle) => {
-      // The node may have stopped meanwhile. The resulting rejection is ignored too.
-      if (!this.isUp(vessel)) return;
-      joined.handle = handle;
-      then();
-    }, noop);
+  /** Lets work go on beside the steps. An error fails the run. */
+  begin(work: Promise<unknown>): void {
+    work.catch((error: unknown) => this.world.fail(error));
   }
 
-  exit(vessel: Vessel, network: string): void {
-    const handle = vessel.networks.get(network)?.handle ?? null;
-    if (handle === null) return;
-    this.world.note(`${vessel.node.name} leaves ${network}`);
-    handle.leave();
-    vessel.networks.delete(network);
-    vessel.exited.add(network);
-    this.model.left(vessel.node, network);
-    this.count('networks left');
+  /** Lets every member read all that it has. */
+  read(why: 'asked' | 'rest' = 'asked'): void {
+    for (const { service } of this.vessels) service.read(why);
   }
 
-  table(vessel: Vessel, network: string, name: string): Table<string> | null {
-    return vessel.networks.get(network)?.handle?.table(name, utf8()) ?? null;
+  /** Kills a process. @param vanishes - its machine goes too, so that no connection is reset */
+  crash(vessel: Vessel, vanishes = false): Former {
+    const { node, service, disk } = vessel;
+    this.#retire(vessel);
+    service.killed();
+    if (vanishes) {
+      this.#vanished.push(node.host);
+      this.#cutOff(node.host);
+    }
+    node.crash();
+    return { name: node.name, host: vanishes ? null : node.host, disk };
   }
 
-  /** Opens a watch and rebuilds the table from its events. */
-  watch(vessel: Vessel, network: string, name: string): void {
-    const id = JSON.stringify([network, name]);
-    const table = this.table(vessel, network, name);
-    if (table === null || vessel.folds.has(id)) return;
-    const deleted = (key: string, previous: string): void => {
-      judgeDelete(this, vessel, { network, table: name, key }, previous);
-    };
-    const fold = new Fold(table, deleted, () => this.open.delete(fold));
-    this.open.add(fold);
-    vessel.folds.set(id, fold);
-    this.count('watches');
-  }
-
-  crash(vessel: Vessel): void {
-    this.#end(vessel);
-    for (const fold of vessel.folds.values()) this.open.delete(fold);
-    vessel.node.crash();
-    this.former.push(vessel.node);
-  }
-
-  /** Leaves and stops. The name and address can be reused afterwards. */
-  leave(vessel: Vessel): void {
-    this.#end(vessel);
+  /** Ends a process that is awake. @param leaves - whether it leaves the cluster before it closes */
+  async stop(vessel: Vessel, leaves: boolean): Promise<Former> {
+    const { node, service, disk } = vessel;
+    this.#retire(vessel);
     this.#ending += 1;
-    void vessel.node.stop().then(() => {
-      this.#ending -= 1;
-      this.former.push(vessel.node);
-    });
+    if (leaves) await service.leave();
+    await service.close(() => node.close());
+    this.#ending -= 1;
+    return { name: node.name, host: node.host, disk };
   }
 
-  /** Options of every node. */
-  options(): NetworkDBOptions {
-    const { settings, keys } = this;
-    const { wire, profile, label, compression, retransmitMult, faults } = settings;
-    const { pushPullMs, bulkSyncMs, bootstrapMs, reapEntryMs, hasDisk } = settings;
-    return {
-      wire,
-      profile,
-      label,
-      ...(compression === null ? {} : { compression }),
-      gossip: { retransmitMult },
-      pushPull: { intervalMs: pushPullMs },
-      tables: { bulkSyncIntervalMs: bulkSyncMs, bulkSyncTimeoutMs: 10_000, reapEntryMs },
-      rejoin: { bootstrapIntervalMs: bootstrapMs, ...(hasDisk ? { peersFile: '/peers' } : {}) },
-      ...(keys.length > 0 ? { encryption: { keys } } : {}),
-      ...(faults.includes('tight') ? { limits: TIGHT } : {}),
-    };
+  /** Ends cuts and partitions. Vanished machines stay away. */
+  heal(): void {
+    this.world.heal();
+    for (const host of this.#vanished) this.#cutOff(host);
   }
 
-  /** Adds a node's own counters to the coverage counts. */
-  countNode({ node }: Vessel): void {
-    const { membership, tables } = node.db.stats();
+  /** Ends every fault of paths, names and clock rates, for good. */
+  endFaults(): void {
+    const { world, vessels } = this;
+    this.#isCalm = true;
+    this.heal();
+    world.names.setFailing(false);
+    world.names.setDelay(0);
+    world.setLinks({ lossRate: 0, duplicateRate: 0, reorderRate: 0, jitterMs: 0 });
+    for (const { node } of vessels) {
+      node.setClockRate(1);
+      if (this.has('narrow')) world.network.setBandwidth(node.host, null);
+      for (const other of this.has('mtu') ? vessels : []) {
+        world.network.setLink(node.host, other.node.host, { maxPacketBytes: NO_MTU });
+      }
+    }
+  }
+
+  #record(life: string, told: Told): void {
+    this.history.add({ ...told, life, atMs: this.world.now });
+    // Who holds what, at the moment when the caller is told?
+    if ((told.kind === 'flushed' || told.kind === 'left') && told.error === null) this.read();
+  }
+
+  #retire(vessel: Vessel): void {
+    const { membership, tables } = vessel.node.db.stats();
     for (const [what, names] of Object.entries(NODE_COUNTERS)) {
       for (const name of names) {
         this.count(what, membership.counters[name] ?? tables.counters[name] ?? 0);
       }
     }
-  }
-
-  #end(vessel: Vessel): void {
-    this.countNode(vessel);
     this.vessels.splice(this.vessels.indexOf(vessel), 1);
-    this.model.ended(vessel.node);
   }
 
-  /** Fails the run if a stopped node emits an event. */
-  #hearTheDead(node: SimNode): void {
+  #cutOff(host: string): void {
+    for (const other of this.#hosts) if (other !== host) this.world.network.cut(host, other);
+  }
+
+  /** Tells the checkers what an earlier release lacks. */
+  #noteRelease({ node, service }: Vessel): void {
+    const { release } = service.caller;
+    const { checks } = this.world;
+    if (release === TODAY || checks === null) return;
+    this.count(`processes of ${release}`);
+    this.world.note(`${node.name} runs ${release}`);
+    if (release !== '0.1') return;
+    checks.tables.departures.allowEarlyEviction(checks.lifeOf(node.db));
+    checks.lasting.exempt(checks.lifeOf(node.db));
+  }
+
+  /** Keeps track of lost members, and fails the run if a stopped node emits an event. */
+  #hearMembers({ node, lost }: Vessel): void {
     for (const event of ['join', 'update', 'suspect', 'fail', 'leave'] as const) {
-      node.db.on(event, (member) => {
-        if (node.isRunning) return;
-        this.world.fail(
-          new Error(`${node.name} emitted '${event}' for ${member.name} after it stopped`),
-        );
+      node.db.on(event, ({ name, host }) => {
+        if (!node.isRunning) {
+          this.world.fail(
+            new Error(`${node.name} emitted '${event}' for ${name} after it stopped`),
+          );
+        }
+        if (event === 'join' && lost.get(name) === host) this.count('returns of the lost');
+        if (event === 'join' || event === 'leave') lost.delete(name);
+        if (event !== 'fail') return;
+        this.count('members declared dead');
+        lost.set(name, host);
       });
     }
   }
 
-  #publishSeeds(): void {
-    this.world.names.set(
-      SEED_NAME,
-      this.vessels.slice(0, 3).map(({ node }) => node.host),
-    );
-  }
-
-  #limitLinks(host: string): void {
-    const { mtu } = this.settings;
-    if (mtu === NO_MTU) return;
-    for (const { node } of this.vessels) {
-      if (node.host === host) continue;
-      this.world.network.setLink(host, node.host, { maxPacketBytes: mtu });
+  #limitPaths(host: string): void {
+    const { network } = this.world;
+    if (this.#isCalm) return;
+    if (this.has('narrow')) network.setBandwidth(host, NARROW_BYTES_PER_SECOND);
+    for (const { node } of this.has('mtu') ? this.vessels : []) {
+      if (node.host !== host)
+        network.setLink(host, node.host, { maxPacketBytes: this.settings.mtu });
     }
   }
 }
 
-/** Limits low enough for runs to reach them. */
-const TIGHT = {
-  maxQueuedBroadcasts: 64,
-  maxQueuedEvents: 1,
-  maxEarlyEvents: 4,
-  maxEarlyEventsPerOwner: 2,
-  maxInboundStreams: 3,
-} as const;
-
 /** Node counters, by their label in the report. */
 const NODE_COUNTERS: Readonly<Record<string, readonly string[]>> = {
   suspicions: ['claims.suspect'],
-  'claims of death': ['claims.dead'],
   refutations: ['refutations'],
   'suspects asked': ['suspicions.asked'],
   'suspects that answered': ['suspicions.answered'],
   'bulk syncs': ['tables.sync.ok'],
   'bulk syncs that timed out': ['tables.sync.timedOut'],
-  'write conflicts': ['tables.writeConflicts'],
   'entries reaped': ['tables.reaped'],
   'ghosts answered': ['tables.ghosts.entries', 'tables.ghosts.attachments'],
   'writes made anew': ['tables.rewrites.written'],
   'early events replayed': ['tables.early.replayed'],
   'broadcasts dropped at the cap': ['claims.dropped'],
   'name conflicts': ['claims.refused.conflict'],
-  'loop stalls': ['loop.stalls'],
-  'peers tried again': ['rejoin.attempts'],
 };
-
-function noop(): void {
-  // The result is not needed.
-}

@@ -1,8 +1,12 @@
 import { encodeTableEvent, GOSSIP_TYPE, wrapGossip } from '../../../src/codec/index.ts';
 import { Memberlist } from '../../../src/memberlist/index.ts';
 import type { EntryAddress } from '../../../src/networkdb/index.ts';
+import { utf8 } from '../../../src/networkdb/index.ts';
 import type { SimProcess } from '../../../src/simulator/index.ts';
-import type { Fleet } from './fleet.ts';
+import { isPrivate } from '../promises/owned.ts';
+import { nth } from '../service/caller.ts';
+import type { Fleet, Vessel } from './fleet.ts';
+import type { Step } from './script.ts';
 
 /**
  * A member without tables that imitates Docker 23 and older. When a node left a network, those versions sent tombstones
@@ -11,7 +15,7 @@ import type { Fleet } from './fleet.ts';
 
 const NAME = 'old-peer';
 
-/** Starts the old peer and sets `fleet.forger` once it has joined. */
+/** Starts the old peer. */
 export function startForger(fleet: Fleet): void {
   const { world, vessels, keys } = fleet;
   const { wire, profile, label } = fleet.settings;
@@ -20,14 +24,32 @@ export function startForger(fleet: Fleet): void {
   const main = async ({ host, runtime }: SimProcess): Promise<void> => {
     const own = { nodeName: NAME, bindAddress: host, runtime };
     const member = await Memberlist.create({ wire, profile, label, ...encryption, ...own });
-    await member.join(seeds);
     fleet.forger = member;
+    await member.join(seeds).catch(() => undefined);
   };
   world.start(NAME, main, { host: fleet.nextHost() });
 }
 
-/** Sends a member a tombstone of an entry that its owner still publishes. @returns whether it was sent */
-export function sendForged(
+/** The old peer sends a member a tombstone for another member's live key, often the newest. */
+export function forge(fleet: Fleet, victim: Vessel, { key: draw }: Step): void {
+  const { vessels, forger, history, world } = fleet;
+  const writes = history.of('wrote').filter((write) => isPrivate(write) && write.value !== null);
+  const write = draw % 4 !== 0 ? writes.at(-1) : nth(writes, draw);
+  const owner = vessels.find(({ service }) => service.caller.life === write?.life);
+  if (forger === null || write === undefined || owner === undefined || owner === victim) return;
+  const { network, table, key } = write;
+  const entry = owner.service
+    .site(network)
+    ?.network.table(table, utf8())
+    .get(key, { detail: true });
+  if (entry === undefined) return;
+  if (!sendForged(forger, victim.node.name, { network, table, key }, entry)) return;
+  fleet.count('forged tombstones');
+  world.note(`forged for ${victim.node.name}: ${key} of ${entry.owner} is deleted`);
+}
+
+/** @returns whether the tombstone was sent */
+function sendForged(
   forger: Memberlist,
   to: string,
   address: EntryAddress,

@@ -1,5 +1,9 @@
 import type { Profile, WireName } from '../../../src/memberlist/index.ts';
 import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
+import { featureOf, isAct } from '../service/acts.ts';
+import { FEATURES } from '../service/caller.ts';
+import type { Below, Step, StepKind } from './script.ts';
+import { scriptOf } from './script.ts';
 
 /*
  * A run as data. The plan is generated from the seed in advance, so removing steps does not change the others.
@@ -13,7 +17,7 @@ import { randomBelow, SeededRandom } from '../../../src/runtime/index.ts';
  * Source: TigerBeetle's simulator draws its faults like this; "swarm testing" (Groce and others, ISSTA 2012).
  */
 
-/** The kinds of fault. Each is drawn in half of the runs, unless `SELDOM` lists it. */
+/** What a run can be without: faults, situations and features. Each is drawn in half of the runs, unless `SHARES` lists it. */
 export const FAULTS = [
   'loss',
   'jitter',
@@ -35,6 +39,17 @@ export const FAULTS = [
   'rotate',
   'tight',
   'forge',
+  'vanish',
+  'deploy',
+  'lone',
+  'blackout',
+  'idle',
+  'date',
+  'narrow',
+  'noLinks',
+  'file',
+  'rekey',
+  ...FEATURES,
 ] as const;
 
 /** One kind of fault. */
@@ -54,51 +69,47 @@ const FAULT_OF: Partial<Record<StepKind, Fault>> = {
   exit: 'exit',
   rotate: 'rotate',
   forge: 'forge',
+  isolate: 'split',
+  bounce: 'exit',
+  vanish: 'vanish',
+  deploy: 'deploy',
+  lone: 'lone',
+  blackout: 'blackout',
+  idle: 'idle',
+  date: 'date',
+  twin: 'file',
+  cron: 'cron',
+  rekey: 'rekey',
+  revoke: 'rekey',
+  knock: 'rekey',
+  stray: 'rekey',
+  leak: 'rekey',
 };
 
 /** Faults allowed in a prompt run: they lose nothing and make no node look dead. */
 const HARMLESS: readonly Fault[] = [
-  ...['jitter', 'duplicates', 'reorder', 'leave', 'return', 'exit', 'large', 'rotate', 'forge'],
-] as Fault[];
+  ...(['jitter', 'duplicates', 'reorder', 'leave', 'return', 'exit', 'large', 'rotate'] as const),
+  ...(['forge', 'deploy', 'noLinks', 'file', 'rekey'] as const),
+  ...FEATURES,
+];
 
-/** What a step does. */
-export type StepKind =
-  | 'sleep'
-  | 'write'
-  | 'race'
-  | 'enter'
-  | 'exit'
-  | 'watch'
-  | 'cut'
-  | 'split'
-  | 'clog'
-  | 'heal'
-  | 'dns'
-  | 'pause'
-  | 'crash'
-  | 'leave'
-  | 'start'
-  | 'clockRate'
-  | 'clockJump'
-  | 'rotate'
-  | 'forge';
-
-/** One step; what a number means depends on the kind. */
-export interface Step {
-  /** Index in the full plan. It stays the same when other steps are removed. */
-  readonly id: number;
-  readonly kind: StepKind;
-  readonly node: number;
-  readonly other: number;
-  readonly key: number;
-  readonly ms: number;
+/** What the command line adds to a seed. */
+export interface Variant {
+  /** Whose code runs: today's, also that of earlier releases, or only that of 0.2, held to today's promises. */
+  readonly releases: 'today' | 'mixed' | '0.2';
+  /** Names of promises that are not checked. */
+  readonly skip: readonly string[];
 }
+
+/** Promises that today's code does not keep yet. */
+export const PENDING: readonly string[] = ['handed', 'early', 'later', 'reported', 'unread'];
+
+export const PLAIN: Variant = { releases: 'today', skip: PENDING };
 
 /** Settings for a whole run. */
 export interface Settings {
   readonly seed: number;
-  /** Whether every second process runs the first release. */
-  readonly isMixed: boolean;
+  readonly variant: Variant;
   readonly isPrompt: boolean;
   readonly faults: readonly Fault[];
   readonly nodes: number;
@@ -126,6 +137,8 @@ export interface Settings {
   readonly usesNames: boolean;
   /** Nodes keep their peers on disk. */
   readonly hasDisk: boolean;
+  /** Nodes keep their keys on disk. */
+  readonly hasKeyFile: boolean;
   /** Whether all nodes are on all networks before the steps begin. */
   readonly isJoinedAtStart: boolean;
   /** Whether the run checks that all tombstones are eventually reaped. */
@@ -140,7 +153,7 @@ export interface Plan {
 
 /** How many nodes, by percent of the runs. */
 const SIZES: readonly (readonly [percent: number, least: number, most: number])[] = [
-  [60, 2, 3],
+  [40, 2, 3],
   [90, 3, 4],
   [98, 5, 6],
   [99, 7, 9],
@@ -155,75 +168,29 @@ const PROMPT_SIZES: typeof SIZES = [
   [100, 8, 16],
 ];
 
-/** Rarer faults, each drawn in one of N runs. */
-const SELDOM: Partial<Record<Fault, number>> = { tight: 8, rotate: 4, forge: 4 };
-
-/** These low bits of `other` turn a write into a delete. */
-const DELETE = 15;
-
-type Below = (n: number) => number;
+/** In how many of 24 runs a fault is drawn. */
+const SHARES: Partial<Record<Fault, number>> = {
+  ...Object.fromEntries(FEATURES.map((feature) => [feature, 18])),
+  ...{ tight: 3, rotate: 5, forge: 5, rekey: 7, noLinks: 3, blackout: 6, date: 8, narrow: 6 },
+  ...{ idle: 8, deploy: 8, flood: 5, burst: 12 },
+};
 
 /** Generates the plan for a seed. */
-export function planOf(seed: number, isMixed = false): Plan {
+export function planOf(seed: number, variant: Variant = PLAIN): Plan {
   const random = new SeededRandom(seed);
   for (let i = 0; i < 4; i += 1) random.uint32();
   const below = (n: number): number => randomBelow(random, n);
-  const settings = { ...settingsOf(seed, below), isMixed };
-  const weights = weightsOf(settings, below);
-  const { isPrompt, nodes, faults } = settings;
-  const isLarge = nodes > (isPrompt ? 8 : 6);
-  const count = isLarge ? 8 + below(10) : isPrompt ? 12 + below(60) : 10 + below(24);
-  const steps: Step[] = [];
-  const add = (kind: StepKind, ms?: number): Step => {
-    const [node, other, key] = [below(1 << 16), below(1 << 16), below(1 << 16)];
-    const isLong = below(4) === 0 && !isPrompt;
-    const longest = kind === 'sleep' ? (isLong ? 6_000 : 600) : 9_000;
-    const step = { id: steps.length, kind, node, other, key, ms: ms ?? 10 + below(longest) };
-    steps.push(step);
-    return step;
+  const settings = { ...settingsOf(seed, below), variant };
+  const isOn = (kind: StepKind): boolean => {
+    const fault = faultOf({ kind });
+    return fault === null || settings.faults.includes(fault);
   };
-  const canReturn = faults.includes('return');
-  while (steps.length < count) {
-    const kind = pick(weights, below);
-    if (kind === 'pause' && faults.includes('crash') && below(3) !== 0) {
-      // Crash a paused node while a new node is waiting for it.
-      add('pause', 4_000 + below(5_000));
-      if (below(4) !== 0) add('start');
-      add('sleep', 300 + below(1_700));
-      add('crash');
-      if (canReturn) add('start');
-      continue;
-    }
-    if (kind === 'dns') {
-      // Start a node during the DNS fault, so that there is a lookup to fail.
-      add('dns', 3_000 + below(9_000));
-      if (below(4) !== 0) add('start');
-      add('sleep', 500 + below(3_000));
-      continue;
-    }
-    const step = add(kind);
-    if (kind === 'write' && faults.includes('forge') && below(2) === 0) add('forge');
-    if (kind === 'write' && below(3) === 0) {
-      // Delete so soon that the delete may overtake the write.
-      add('sleep', 4 + below(20));
-      steps.push({ ...step, id: steps.length, other: step.other | DELETE });
-    }
-    // Give the cluster time to notice the fault.
-    const isFault = kind === 'crash' || kind === 'split' || kind === 'cut' || kind === 'pause';
-    if (isFault && below(2) === 0) {
-      add('write');
-      add('sleep', 4_000 + below(10_000));
-      add('write');
-    }
-    if ((kind === 'crash' || kind === 'leave') && canReturn && below(2) === 0) add('start');
-    if ((kind === 'split' || kind === 'cut') && below(2) === 0) add('heal');
-  }
-  return { settings, steps };
+  return { settings, steps: scriptOf({ ...settings, isOn }, below) };
 }
 
-/** The fault that a step injects, or null. */
-export function faultOf({ kind }: Step): Fault | null {
-  return FAULT_OF[kind] ?? null;
+/** The fault that a step injects or the feature that it uses, or null. */
+export function faultOf({ kind }: Pick<Step, 'kind'>): Fault | null {
+  return isAct(kind) ? featureOf(kind) : (FAULT_OF[kind] ?? null);
 }
 
 /**
@@ -267,16 +234,20 @@ const MINUTES_10 = 600_000;
 /** No datagram is too large. */
 export const NO_MTU = 65_507;
 
-function settingsOf(seed: number, below: Below): Omit<Settings, 'isMixed'> {
+function settingsOf(seed: number, below: Below): Omit<Settings, 'variant'> {
   const isPrompt = below(3) === 0;
-  const drawn = FAULTS.filter((fault) => below(SELDOM[fault] ?? 2) === 0);
+  const all = FAULTS.filter((fault) => below(24) < (SHARES[fault] ?? 12));
+  // An operator rotates keys by hand or with rotateKey(), and the old peer can only do the first.
+  const isExcluded = (fault: Fault): boolean =>
+    all.includes('rekey') && (fault === 'rotate' || fault === 'forge');
+  const drawn = all.filter((fault) => !isExcluded(fault));
   const faults = isPrompt ? drawn.filter((fault) => HARMLESS.includes(fault)) : drawn;
   const has = (fault: Fault): boolean => faults.includes(fault);
   const percent = below(100);
   const [, least, most] = (isPrompt ? PROMPT_SIZES : SIZES).find(([limit]) => percent < limit) ?? [
     0, 2, 3,
   ];
-  const isForgetting = below(100) < 12 && !isPrompt;
+  const isForgetting = below(100) < (has('idle') ? 50 : 5) && !isPrompt;
   const nodes = Math.min(least + below(most - least + 1), isForgetting ? 4 : 20);
   const isFast = below(3) !== 0;
   return {
@@ -284,12 +255,12 @@ function settingsOf(seed: number, below: Below): Omit<Settings, 'isMixed'> {
     isPrompt,
     faults,
     nodes,
-    networks: 1 + below(below(2) === 0 ? 1 : 5),
+    networks: 1 + below(below(3) === 0 ? 4 : 1),
     tables: 1 + below(2),
     keys: 1 + below(5),
-    wire: below(2) === 0 ? 'protobuf' : 'memberlist',
+    wire: below(3) !== 0 ? 'protobuf' : 'memberlist',
     profile: below(2) === 0 ? 'lan' : 'local',
-    isEncrypted: has('rotate') || below(8) === 0,
+    isEncrypted: has('rotate') || has('rekey') || below(8) === 0,
     label: below(4) === 0 ? 'blue' : '',
     compression: below(2) === 0 ? null : below(2) === 0,
     lossRate: has('loss') ? (1 + below(25)) / 100 : 0,
@@ -306,45 +277,8 @@ function settingsOf(seed: number, below: Below): Omit<Settings, 'isMixed'> {
     // DNS faults matter only if nodes use names.
     usesNames: below(has('dns') ? 8 : 2) !== 0,
     hasDisk: below(2) === 0,
-    isJoinedAtStart: below(3) !== 0,
+    hasKeyFile: has('rekey') && below(3) !== 0,
+    isJoinedAtStart: below(5) !== 0,
     isForgetting,
   };
-}
-
-/** The weight of each kind of step. Disabled faults have weight 0. */
-function weightsOf({ faults }: Settings, below: Below): readonly (readonly [StepKind, number])[] {
-  const of = (fault: Fault, weight: number): number =>
-    faults.includes(fault) ? 1 + below(weight) : 0;
-  const [crash, leave] = [of('crash', 6), of('leave', 4)];
-  const [cut, split] = [of('oneWay', 5), of('split', 7)];
-  return [
-    ['sleep', 16 + below(16)],
-    ['write', 16 + below(24)],
-    ['race', below(8)],
-    ['enter', 6 + below(14)],
-    ['exit', of('exit', 6)],
-    ['watch', 1 + below(4)],
-    ['cut', cut],
-    ['split', split],
-    ['clog', of('clog', 5)],
-    ['heal', cut + split],
-    ['dns', of('dns', 5)],
-    ['pause', of('pause', 4)],
-    ['crash', crash],
-    ['leave', leave],
-    ['start', of('return', 4) + crash + leave],
-    ['clockRate', of('clockRate', 3)],
-    ['clockJump', of('clockJump', 3)],
-    ['rotate', 3 * of('rotate', 6)],
-    ['forge', 2 * of('forge', 4)],
-  ];
-}
-
-function pick(weights: readonly (readonly [StepKind, number])[], below: Below): StepKind {
-  let left = below(weights.reduce((sum, [, weight]) => sum + weight, 0));
-  for (const [kind, weight] of weights) {
-    if (left < weight) return kind;
-    left -= weight;
-  }
-  return 'sleep';
 }

@@ -1,19 +1,57 @@
+import type * as Cron from '../../../src/cron/index.ts';
+import { cronCoordinator } from '../../../src/cron/index.ts';
+import { NetworkDB } from '../../../src/index.ts';
 import type { Inspector } from '../../../src/networkdb/inspector.ts';
 import { setInspector } from '../../../src/networkdb/inspector.ts';
 import type { CreateDb } from '../../../src/simulator/process.ts';
 import { loadRelease } from '../../../testkit/released.ts';
-import type { Fleet } from './fleet.ts';
+import type { Release } from '../history/events.ts';
+import { TODAY } from '../history/events.ts';
+import type { Settings } from './plan.ts';
 
-/*
- * Runs the real code of the first release in today's simulator. Only the names of the internal hooks for the
- * checkers are translated. docs/internals/campaigns.md lists the known faults that these nodes are excused for.
- */
+/* Runs the real code of earlier releases in today's simulator. Only the hooks for the checkers are translated. */
+
+/** The code that a process runs. */
+export interface Program {
+  readonly release: Release;
+  readonly create: CreateDb;
+  readonly cronCoordinator: typeof cronCoordinator | null;
+}
 
 /** The hooks that earlier releases have on `NetworkDB` itself. */
 type ReleasedHooks = Omit<Inspector, 'isOpen' | 'watchState'> & {
   readonly isOpen: boolean;
   watchState(watcher: object): void;
 };
+
+const MIXES: readonly (readonly Release[])[] = [
+  ['0.2', TODAY],
+  ['0.1', TODAY],
+  ['0.2', TODAY],
+  ['0.1', TODAY, '0.2'],
+];
+
+/** The programs that the processes of a run take in turn. @throws Error if the git history lacks a release */
+export async function programsOf({ seed, variant }: Settings): Promise<readonly Program[]> {
+  const mix = MIXES[seed % MIXES.length] ?? [];
+  const releases = { today: [TODAY], '0.2': ['0.2' as const], mixed: mix }[variant.releases];
+  return Promise.all(releases.map(programOf));
+}
+
+/** Loads a release, and builds it if needed. */
+export async function programOf(release: Release): Promise<Program> {
+  if (release === '0.3') {
+    return { release, create: (options) => NetworkDB.create(options), cronCoordinator };
+  }
+  const released = await loadRelease(release);
+  const cron = release === '0.1' ? null : await loadRelease<typeof Cron>(release, 'cron/index.js');
+  const create: CreateDb = async (options) => {
+    const db = await released.NetworkDB.create(options);
+    setInspector(db, inspectorOfReleased(db as unknown as ReleasedHooks));
+    return db;
+  };
+  return { release, create, cronCoordinator: cron?.cronCoordinator ?? null };
+}
 
 function inspectorOfReleased(db: ReleasedHooks): Inspector {
   return {
@@ -29,31 +67,4 @@ function inspectorOfReleased(db: ReleasedHooks): Inspector {
     hearClosed: (onClosed) => db.hearClosed(onClosed),
     abandon: (death) => db.abandon(death),
   };
-}
-
-/** Loads the first release, and builds it if needed. @throws Error if the git history lacks it */
-export async function releasedFactory(): Promise<CreateDb> {
-  const released = await loadRelease('0.1');
-  return async (options) => {
-    const db = await released.NetworkDB.create(options);
-    setInspector(db, inspectorOfReleased(db as unknown as ReleasedHooks));
-    return db;
-  };
-}
-
-/**
- * Whether all disagreements are writes missed by nodes of the first release that entered a network alone. Such a
- * node cancels its first sync when any peer sends it a request, and catches up only at a periodic sync.
- */
-export function hasSkippedFirstSync({ world: { checks }, vessels }: Fleet): boolean {
-  if (checks === null) return false;
-  const isExcused = (problem: string): boolean =>
-    vessels.some(
-      ({ node, isReleased, networks }) =>
-        isReleased &&
-        networks.get(problem.slice(0, problem.indexOf('/')))?.wasAlone === true &&
-        problem.includes(`: ${checks.lifeOf(node.db)} `),
-    );
-  const problems = checks.disagreements();
-  return problems.length > 0 && problems.every(isExcused);
 }

@@ -17,6 +17,12 @@ export class LastingChecker implements Checker {
   readonly name = 'lasting';
   /** By life and network. */
   readonly #held = new Map<string, Map<string, Entries>>();
+  readonly #exempt = new Set<string>();
+
+  /** Leaves out a process whose release has no such tables. */
+  exempt(life: string): void {
+    this.#exempt.add(life);
+  }
 
   see(fact: Fact): void {
     if (fact.kind === 'end') this.#held.delete(fact.life);
@@ -38,7 +44,8 @@ export class LastingChecker implements Checker {
         }
       }
     }
-    return [...networks].flatMap(([life, joined]) =>
+    const members = [...networks].filter(([life]) => !this.#exempt.has(life));
+    return members.flatMap(([life, joined]) =>
       joined.flatMap((network) =>
         [...(newest.get(network) ?? [])].flatMap(([id, fact]) => {
           const held = this.#entriesOf(life, network).get(id);

@@ -85,6 +85,8 @@ export class Fabric {
   observeStream: ((from: Address, to: Address) => void) | null = null;
   drop: PacketFilter | null = null;
   dropDial: DialFilter | null = null;
+  /** Whether a connection is reset as soon as it is meant to stay open. */
+  refusesLinks = false;
 
   constructor(clock: Clock, random: Random) {
     this.clock = clock;

@@ -215,13 +215,18 @@ export class MemoryNetwork {
     this.#fabric.dropDial = filter;
   }
 
+  /** While true, every new connection that is meant to stay open is reset. Short exchanges still work. */
+  set refusesLinks(isRefusing: boolean) {
+    this.#fabric.refusesLinks = isRefusing;
+  }
+
   /**
    * Returns a copy of the traffic counters.
    *
    * - Packets: `sent`, `bytes`, `delivered`, `duplicated`.
    * - Delayed packets: `reordered` (including duplicates), `jittered`, `clogged`.
    * - Undelivered packets: `lost`, `cut`, `tooLarge`, `dropped`, `overflowed`, `unheard`.
-   * - Streams: `opened` (counts both ends), `refused`, `bytes`, `clogged` (delayed segments).
+   * - Streams: `opened` (counts both ends), `refused`, `linksRefused`, `bytes`, `clogged` (delayed segments).
    */
   counters(): Record<string, number> {
     return this.#fabric.counters.snapshot();

@@ -165,6 +165,9 @@ export class MemoryStream implements StreamConnection {
   keepOpen(): void {
     this.#isKeptOpen = true;
     this.#limitTimer?.cancel();
+    if (!this.#fabric.refusesLinks) return;
+    this.#fabric.counters.add('streams.linksRefused');
+    this.#fail(streamClosed(this.remote, 'reset'));
   }
 
   destroy(): void {

@@ -137,6 +137,9 @@ export class ClockView implements Clock {
   /** Lower bound for `now`. If rounding showed a call less than its due time, it could wait forever. */
   #shownAtLeast = -Infinity;
 
+  /** How far its date is ahead of the world's, in milliseconds. Timers do not depend on it. */
+  dateOffsetMs = 0;
+
   /** Defined only if the view reports stalls. */
   readonly onStall?: NonNullable<Clock['onStall']>;
   readonly #stallListeners: ((beganAt: number, endedAt: number) => void)[] = [];
@@ -164,7 +167,7 @@ export class ClockView implements Clock {
 
   /** The wall time follows this clock, including its drift and jumps. */
   wallTime(): number {
-    return VIRTUAL_EPOCH_MS + this.now();
+    return VIRTUAL_EPOCH_MS + this.dateOffsetMs + this.now();
   }
 
   schedule(delayMs: number, run: () => void): Timer {

@@ -6,6 +6,7 @@ import { promisify } from 'node:util';
 
 import { BREAKAGES } from '../../../sim/campaign/breakages.ts';
 import { ordersOf } from '../../../sim/campaign/orders.ts';
+import { PLAIN } from '../../../sim/campaign/run/plan.ts';
 import { UsageError } from '../../../testkit/report/command.ts';
 import { slow } from '../../support/slow.ts';
 
@@ -26,6 +27,8 @@ test('conflicting or invalid campaign options are rejected', () => {
   refused({ keep: '1', seeds: '5' }, /--keep runs one seed, not --seeds 5/);
   refused({ nodes: '5', seeds: '100' }, /--nodes runs one seed, not --seeds 100/);
   refused({ off: 'gravity' }, /--off accepts loss.*'gravity'/);
+  refused({ skip: 'gravity' }, /--skip accepts stored.*'gravity'/);
+  refused({ release: '0.1' }, /--release accepts 0.2/);
   refused({ break: '' }, /see --list/);
   refused({ break: 'gravity' }, /no rule matches 'gravity'; see --list/);
   refused(
@@ -38,7 +41,8 @@ test('--break matches a rule by unique substring and combines with other options
   const values = { seed: '2', keep: '1-3', break: 'never declared', jobs: '4', json: true };
   assert.deepEqual(ordersOf(values), {
     ...{ seed: 2, seeds: 1, jobs: 4, maxFailures: 1, shrinkRuns: 200, isJson: true },
-    isMixed: false,
+    variant: PLAIN,
+    showsHistory: false,
     part: { nodes: null, keep: [1, 2, 3], off: [] },
     broken: 'suspects are never declared dead',
   });

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
-import type { Write } from '../../../sim/campaign/run/model.ts';
-import { Model } from '../../../sim/campaign/run/model.ts';
+import type { Write } from '../../../sim/campaign/promises/model.ts';
+import { Model } from '../../../sim/campaign/promises/model.ts';
 
 const at = { network: 'n', table: 't', key: 'k' };
 const [a, b] = [{ name: 'a' }, { name: 'b' }];

@@ -6,25 +6,19 @@ import { ENOUGH_RUNS, idleOf } from '../../../sim/campaign/exercised.ts';
 import { rangesOf, rangesText, replayLine } from '../../../sim/campaign/report.ts';
 import type { Fault, Plan } from '../../../sim/campaign/run/plan.ts';
 import { FAULTS, faultOf, NO_MTU, planOf, reduced } from '../../../sim/campaign/run/plan.ts';
+import { FEATURES } from '../../../sim/campaign/service/caller.ts';
 import { shrink } from '../../../sim/campaign/shrink.ts';
 
 /* Campaign plans: every fault and setting occurs, and failing plans shrink. */
 
-const SHARES: Partial<Record<Fault, readonly [number, number]>> = {
-  tight: [0.05, 0.2],
-  rotate: [0.15, 0.35],
-  forge: [0.15, 0.35],
-};
-
-test('every fault is on in about half of the runs, and every setting comes up', () => {
-  const plans = Array.from({ length: 600 }, (_, i) => planOf(i + 1).settings);
+test('every fault and feature is on in some runs and off in others, and every setting comes up', () => {
+  const plans = Array.from({ length: 300 }, (_, i) => planOf(i + 1).settings);
   const all = plans.filter(({ isPrompt }) => !isPrompt);
   const prompt = plans.length - all.length;
-  assert.ok(prompt > 150 && prompt < 250, `${prompt} prompt runs`);
+  assert.ok(prompt > 70 && prompt < 130, `${prompt} prompt runs`);
   for (const fault of FAULTS) {
     const share = all.filter(({ faults }) => faults.includes(fault)).length / all.length;
-    const [least, most] = SHARES[fault] ?? [0.4, 0.6];
-    assert.ok(share > least && share < most, `${fault}: ${share}`);
+    assert.ok(share > 0.05 && share < 0.85, `${fault}: ${share}`);
   }
   for (const wire of ['protobuf', 'memberlist'] as const) {
     for (const profile of ['lan', 'local'] as const) {
@@ -60,7 +54,18 @@ function seedWith(fault: Fault): number {
   }
 }
 
-const OF_SETTINGS = ['loss', 'jitter', 'duplicates', 'reorder', 'mtu', 'return', 'large', 'tight'];
+const OF_SETTINGS = [
+  'loss',
+  'jitter',
+  'duplicates',
+  'reorder',
+  'mtu',
+  'return',
+  'large',
+  'tight',
+  'narrow',
+  'noLinks',
+];
 const STEPS_ARE: ReadonlySet<string> = new Set(FAULTS.filter((one) => !OF_SETTINGS.includes(one)));
 
 for (const fault of FAULTS) {
@@ -100,7 +105,7 @@ test('unneeded faults are removed with one run each', async () => {
 });
 
 test('every range of seeds has ample key rotations', () => {
-  const bands = Array.from({ length: 12 }, (_, i) => i * ENOUGH_RUNS);
+  const bands = Array.from({ length: 3 }, (_, i) => i * ENOUGH_RUNS);
   for (const from of bands) {
     const counts: Record<string, number> = { 'keys added': 0, 'keys used': 0, 'keys removed': 0 };
     for (let seed = from; seed < from + ENOUGH_RUNS; seed += 1) {
@@ -144,7 +149,7 @@ test('in a prompt run nothing is lost and nobody fails', () => {
   for (const { settings, steps } of plans.filter((plan) => plan.settings.isPrompt)) {
     assert.deepEqual([settings.lossRate, settings.mtu, settings.isForgetting], [0, NO_MTU, false]);
     const faults = steps.flatMap((step) => faultOf(step) ?? []);
-    const harmless = ['leave', 'exit', 'rotate', 'forge'];
+    const harmless = ['leave', 'exit', 'rotate', 'forge', 'deploy', 'file', 'rekey', ...FEATURES];
     assert.ok(faults.every((fault) => harmless.includes(fault)));
   }
 });

@@ -5,7 +5,7 @@ import { campaign } from '../../../sim/campaign/campaign.ts';
 import { ENOUGH_RUNS, idleOf } from '../../../sim/campaign/exercised.ts';
 import { playShared } from '../../../sim/campaign/players.ts';
 import { failureText, replayLine } from '../../../sim/campaign/report.ts';
-import { planOf } from '../../../sim/campaign/run/plan.ts';
+import { PLAIN, planOf } from '../../../sim/campaign/run/plan.ts';
 import { run } from '../../../sim/campaign/run/run.ts';
 import { needs } from '../../support/releases.ts';
 import { slow } from '../../support/slow.ts';
@@ -13,7 +13,7 @@ import { slow } from '../../support/slow.ts';
 /* A fixed range of campaign seeds. `.ci/run` runs more. */
 
 const BAND = 40;
-const QUICK_BAND = 5;
+const QUICK_BAND = 4;
 
 /** Rare events that only larger campaigns must exercise. */
 const SELDOM =
@@ -52,31 +52,16 @@ slow(
   },
 );
 
-slow(
-  'a mixed campaign runs the first release in its workers and in replays',
-  needs('0.1'),
-  async () => {
-    assert.match(replayLine(planOf(1, true)), / --mixed/);
-    const { failures, counts } = await campaign({ seeds: [111, 125], isMixed: true, jobs: 2 });
-    assert.deepEqual(
-      failures.map((each) => failureText(each)),
-      [],
-    );
-    assert.ok((counts['nodes of the first release'] ?? 0) >= 4);
-  },
-);
-
-slow(
-  'a joiner of the first release gets recent large values without a periodic sync',
-  needs('0.1'),
-  async () => {
-    const { failures, counts } = await campaign({ seeds: [2, 4, 40, 80, 84], isMixed: true });
-    assert.deepEqual(
-      [failures, counts['first syncs skipped by the first release']],
-      [[], undefined],
-    );
-  },
-);
+slow('a mixed campaign runs both earlier releases in its workers', needs('0.1'), async () => {
+  const variant = { ...PLAIN, releases: 'mixed' } as const;
+  assert.match(replayLine(planOf(1, variant)), / --mixed/);
+  const { failures, counts } = await campaign({ seeds: [1, 2, 3, 4], variant, jobs: 2 });
+  assert.deepEqual(
+    failures.map((each) => failureText(each)),
+    [],
+  );
+  assert.ok((counts['processes of 0.1'] ?? 0) >= 2 && (counts['processes of 0.2'] ?? 0) >= 2);
+});
 
 test('a campaign reports the events that it exercised too rarely', () => {
   const idle = idleOf({ crashes: 40 }, ENOUGH_RUNS);

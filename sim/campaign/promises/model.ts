@@ -84,36 +84,6 @@ export class Model {
       yield [address.key, allowedAt(place)];
     }
   }
-
-  /** The process whose standing write is `value`. Null unless the key has one writer and the value was written once. */
-  ownerOf(address: EntryAddress, value: string): Life | null {
-    const place = this.#places.get(placeId(address));
-    if (place === undefined || !isOneName(place.writes)) return null;
-    const isIt = (write: Write): boolean => write.value === value && !write.isDeleted;
-    if (place.writes.filter(isIt).length !== 1) return null;
-    return [...place.standing.values()].find(isIt)?.life ?? null;
-  }
-
-  /** A process's standing writes to keys that no other name writes. */
-  *standingOf(life: Life): Generator<readonly [EntryAddress, Write]> {
-    for (const { address, standing, writes } of this.#places.values()) {
-      const write = standing.get(life);
-      if (write !== undefined && isOneName(writes)) yield [address, write];
-    }
-  }
-
-  /** Keys where two processes wrote at one Lamport time. */
-  get collisions(): number {
-    let count = 0;
-    for (const { writes } of this.#places.values()) {
-      const times = new Map<number, Life>();
-      for (const { time, life } of writes) {
-        if (times.has(time) && times.get(time) !== life) count += 1;
-        times.set(time, life);
-      }
-    }
-    return count;
-  }
 }
 
 function allowedAt({ writes, standing, isTorn }: Omit<Place, 'address'>): Allowed {

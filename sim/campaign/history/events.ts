@@ -1,0 +1,184 @@
+/*
+ * What callers asked for and what they were told, as plain data. Simulated and real processes record the same
+ * events, and the promises are checked against nothing else.
+ *
+ * A life is one process from its start to its end; a name may have several after one another. Values and messages
+ * are recorded by their labels (`service/labels.ts`), keys of the cluster by their fingerprints.
+ */
+
+/** The releases, oldest first. They compare as text. */
+export type Release = '0.1' | '0.2' | '0.3';
+
+/** The release in this checkout. */
+export const TODAY: Release = '0.3';
+
+/** Where an entry is. */
+export interface Place {
+  readonly network: string;
+  readonly table: string;
+  readonly key: string;
+}
+
+/** An entry as a reader got it. */
+export interface Entry {
+  readonly key: string;
+  readonly value: string;
+  readonly owner: string;
+  readonly time: number;
+}
+
+interface OnNetwork {
+  readonly network: string;
+}
+
+interface OnChannel extends OnNetwork {
+  readonly channel: string;
+}
+
+/** How a call ended: the code of its error, or null if it resolved. */
+interface Ended {
+  readonly error: string | null;
+}
+
+/** The fields of each kind of event. */
+export interface EventFields {
+  /** `release` says whose promises the process must keep. `disk` is set if it has a tables file. */
+  start: { name: string; release: Release; disk: string | null };
+  /** It was killed, or `close()` has resolved. */
+  end: { isKilled: boolean };
+  paused: { forMs: number };
+  /** Its clock or its date is wrong from now on. */
+  wrongClock: object;
+  /** `join()` has resolved, or the process is the first. */
+  member: object;
+  leaving: object;
+  left: Ended;
+  closing: object;
+  warned: { code: string };
+  /** The answer of `peers()` has changed. */
+  peers: OnNetwork & { names: readonly string[] };
+
+  entering: OnNetwork;
+  /** `joinNetwork()` has resolved. A read follows if it waited for the first sync. */
+  entered: OnNetwork;
+  exited: OnNetwork;
+
+  /** `value` is null for a delete. `before` and `after` are what `get()` returned. */
+  wrote: Place & {
+    value: string | null;
+    time: number;
+    before: Entry | null;
+    after: Entry | null;
+    /** Whether the member had never seen another one. */
+    isAlone: boolean;
+    ttlMs?: number;
+  };
+  /** A write that the table must refuse; `isUnchanged` says whether the key read the same afterwards. */
+  misused: Place & Ended & { isUnchanged: boolean };
+  conflict: Place & { time: number; winner: string; loser: string };
+  following: OnNetwork & { table: string };
+  /** A watch reported a change. `entry` is null for a delete, and `previous` for a create. */
+  saw: Place & { entry: Entry | null; previous: string | null };
+  /** A watch of a table or of presence ended with an error. */
+  watchFailed: OnNetwork & Ended;
+  /** Everything that the member can read on a network. */
+  read: OnNetwork & {
+    why: 'entered' | 'asked' | 'rest';
+    peers: readonly string[];
+    tables: Readonly<Record<string, readonly Entry[]>>;
+    /** Lines of `presenceLine`, from `entries()` and as rebuilt from a watch. */
+    present?: readonly string[];
+    presentByWatch?: readonly string[];
+    /** The keys that are this member's, by `membersFor()` and as rebuilt from `watchOwned()`. */
+    owned?: readonly string[];
+    ownedByWatch?: readonly string[];
+    /** The tag of each peer. */
+    tags?: Readonly<Record<string, string | undefined>>;
+  };
+
+  flushing: OnNetwork & { id: string; members: 'all' | 'majority' | number; majorityOf?: number };
+  flushed: Ended & { id: string; holders: readonly string[]; peers: readonly string[] };
+
+  /** A watch of a channel is open, and ready if it has to be. */
+  listening: OnChannel & { isSlow: boolean };
+  deaf: OnChannel & Ended;
+  /** `to` is null for `publish()`. */
+  sending: OnChannel & { id: string; to: string | null };
+  sent: Ended & { id: string };
+  received: OnChannel & { id: string; from: string };
+  lost: { from: string; to: string };
+
+  serving: OnNetwork;
+  calling: OnNetwork & { id: string; to: string };
+  handled: { id: string };
+  /** `mayHaveRun` is what the error said. */
+  called: Ended & { id: string; reply: string | null; mayHaveRun: boolean };
+
+  /** `state` is null when the entry ends. */
+  tracked: OnNetwork & { id: string; state: string | null };
+  due: OnNetwork & { run: string };
+  elected: OnNetwork & { run: string; isOurs: boolean };
+  drained: { isDraining: boolean };
+  tagged: { tag: string };
+
+  /** An operator distributes this key, and `rotateKey()` never gets it. */
+  operatorKey: { key: string };
+  /** The process got keys from its configuration, its key file or `keyring.add()`. */
+  given: { keys: readonly string[] };
+  /** `keyring.list()`, the primary first. */
+  keyring: { keys: readonly string[] };
+  /** The keys in the operator's configuration, and the earlier ones that the cluster has revoked. */
+  keysChanged: { valid: readonly string[]; revoked: readonly string[] };
+  /** A process tried to join a calm cluster with the keys that it was given. */
+  knocked: { isAdmitted: boolean; how: string };
+  /** Every member should use this key by now. */
+  keyExpected: { key: string; why: 'file' | 'larger side' };
+
+  /** From now on nothing is lost or delayed, and no process fails. */
+  calm: object;
+  /** Faults and writes have ended. The reads that follow are final, unless another rest comes. */
+  rest: object;
+}
+
+export type Kind = keyof EventFields;
+
+/** An event before it is stamped. */
+export type Told<K extends Kind = Kind> = {
+  [One in K]: { readonly kind: One } & Readonly<EventFields[One]>;
+}[K];
+
+/** An event with its life, which is empty for the runner's own, and the true time in milliseconds. */
+export type Stamped<K extends Kind = Kind> = Told<K> & {
+  readonly life: string;
+  readonly atMs: number;
+};
+
+/** An event with its position in the history. */
+export type Event<K extends Kind = Kind> = Stamped<K> & { readonly n: number };
+
+/** The table with `lifetime: 'network'`. */
+export const LASTING = 'settings';
+
+/** The tables whose entries expire. The first has `lifetime: 'owner'`, the second `'network'`. */
+export const EXPIRING = ['leases', 'denied'] as const;
+
+/** Whether entries of the table stay as long as their owner, and no longer. */
+export function isOwned(table: string): boolean {
+  return table !== LASTING && !isExpiring(table);
+}
+
+export function isExpiring(table: string): boolean {
+  return (EXPIRING as readonly string[]).includes(table);
+}
+
+/** The keys that members share out with `membersFor()`. */
+export const SHARDS: readonly string[] = Array.from({ length: 12 }, (_, i) => `shard ${i}`);
+
+/** One entry of presence, as reads list it. */
+export function presenceLine(member: string, id: string, state: string, status = 'up'): string {
+  return `${id} at ${member}: ${state}, ${status}`;
+}
+
+export function placeText({ network, table, key }: Place): string {
+  return `${network}/${table}/${key}`;
+}

@@ -1,0 +1,208 @@
+import type { Event } from '../history/events.ts';
+import { LASTING, placeText } from '../history/events.ts';
+import type { History, Stay } from '../history/history.ts';
+import { during, lastsUntil, peersAt } from '../history/history.ts';
+import { lacks, versionsIn } from './lasting.ts';
+import { isPrivate } from './owned.ts';
+import type { Rule } from './rule.ts';
+import { keep, KNOWN_MS, when } from './rule.ts';
+import type { Version } from './versions.ts';
+import { entryIn, holds, versionOf, versionText } from './versions.ts';
+
+/*
+ * Promises of the calls that wait: `joinNetwork()`, `flush()` and `leave()`. A runner has every member read right
+ * after a flush or a leave has resolved, so these reads show who held what.
+ */
+
+/** `joinNetwork()` waits for this many lasting entries. */
+const JOIN_WAITS_FOR = 1_024;
+const UNSAVED_WARNING = 'WARN_LASTING_LOST';
+
+export const CONFIRMATION_RULES: readonly Rule[] = [
+  {
+    name: 'joined',
+    promise: 'when joinNetwork() resolves, the member has the entries that live members wrote',
+    *check(history) {
+      for (const read of history.of('read')) {
+        const stay = history.stayOf(read);
+        if (read.why !== 'entered' || stay === undefined || !history.isCalmAt(stay.entering))
+          continue;
+        const sinceMs = stay.entering.atMs - KNOWN_MS;
+        const isSmall = lastingKeys(history, read) <= JOIN_WAITS_FOR;
+        for (const other of history.staysDuring(read.network, stay.entering.n, read.n)) {
+          if (other.entering.atMs > sinceMs || !knew(history, stay, other, sinceMs)) continue;
+          const wanted = writesOf(other, stay.entering.n).filter(
+            ({ table, isDeleted }) => !isDeleted && (table !== LASTING || isSmall),
+          );
+          yield* lacks(history, read, wanted, `${other.life.id} had written`);
+        }
+      }
+    },
+  },
+  {
+    name: 'holders',
+    promise: 'a member that flush() names holds every earlier write, or one that beats it',
+    *check(history) {
+      for (const [asked, result, stay] of flushesOf(history)) {
+        const written = writesOf(stay, asked.n);
+        for (const holder of history.staysDuring(asked.network, asked.n, result.n)) {
+          const read = during(holder, 'read').find(({ n }) => n > result.n);
+          if (!result.holders.includes(holder.life.name) || read === undefined) continue;
+          const isShown = read.peers.includes(stay.life.name) && lastsUntil(stay, read.n);
+          const wanted = written.filter(({ table }) => table === LASTING || isShown);
+          yield* lacks(history, read, wanted, `the flush of ${asked.life} had confirmed`);
+        }
+      }
+    },
+  },
+  {
+    name: 'enough',
+    promise: 'flush() resolves only when as many members hold the writes as the caller asked for',
+    *check(history) {
+      for (const [asked, result, stay] of flushesOf(history)) {
+        const { members } = asked;
+        const { holders, peers } = result;
+        const text = `flush(${members}) of ${asked.life} resolved ${when(result)} with the holders [${holders.join()}]`;
+        if (typeof members === 'number') {
+          if (holders.length < members) yield text;
+        } else if (members === 'majority') {
+          const size =
+            asked.majorityOf ?? Math.max(peers.length + 1, sizeOf(history, stay, result));
+          if (2 * (holders.length + 1) <= size) yield `${text}, in a network of ${size}`;
+        } else {
+          for (const { life } of history.staysDuring(asked.network, asked.n, result.n)) {
+            const isDue = peers.includes(life.name) && keepsName(history, '0.2', life.name);
+            if (isDue && !holders.includes(life.name)) yield `${text}, without ${life.id}`;
+          }
+        }
+      }
+    },
+  },
+  {
+    name: 'handed',
+    promise: 'when leave() resolves, another member holds the lasting writes, or a warning says so',
+    *check(history) {
+      for (const left of history.of('left')) {
+        const life = history.lifeOf(left);
+        if (left.error !== null || !keep('0.3', life)) continue;
+        const isWarned = history
+          .of('warned')
+          .some((warned) => warned.life === life.id && warned.code === UNSAVED_WARNING);
+        for (const stay of life.stays) {
+          const { over, network } = stay;
+          if (over?.kind !== 'leaving' || isWarned) continue;
+          const others = history
+            .staysDuring(network, left.n, over.n - 1)
+            .filter((one) => one !== stay);
+          const reads = others.flatMap(
+            (one) => during(one, 'read').find(({ n }) => n > left.n) ?? [],
+          );
+          // A member may have taken the writes and gone. The last member may keep them in its file.
+          if (reads.length < others.length || hasLostPeer(history, stay, left)) continue;
+          const isLast = !peersAt(stay, over.n).some(
+            (name) => name !== life.name && keepsName(history, '0.2', name),
+          );
+          if (isLast && life.start.disk !== null) continue;
+          for (const version of versionsIn(stay, () => true)) {
+            const isHeld = (read: Event<'read'>): boolean =>
+              LASTING in read.tables && holds(history, read, entryIn(read, version), version);
+            if (reads.some(isHeld) || (version.isDeleted && reads.length === 0)) continue;
+            yield `${life.id} left ${when(left)}, and nobody holds ${versionText(version)} at ${placeText(version)}`;
+          }
+        }
+      }
+    },
+  },
+  {
+    name: 'answered',
+    promise:
+      'every call ends, in a way that its documentation lists; in a calm cluster it succeeds',
+    isEventual: true,
+    *check(history) {
+      const results = new Map(history.of('flushed').map((result) => [result.id, result]));
+      for (const asked of history.of('flushing')) {
+        const stay = history.stayOf(asked);
+        if (stay?.over !== null) continue;
+        const error = results.has(asked.id) ? (results.get(asked.id)?.error ?? null) : 'nothing';
+        const mayTimeOut =
+          asked.members !== 'all' || asked.n < (history.of('calm')[0]?.n ?? Infinity);
+        if (error === null || (error === 'ERR_TIMEOUT' && mayTimeOut)) continue;
+        yield `the flush of ${asked.life} ${when(asked)} ended with ${error}`;
+      }
+      for (const { life, error } of history.of('left')) {
+        if (error !== null && error !== 'ERR_TIMEOUT') yield `leave() of ${life} failed: ${error}`;
+      }
+    },
+  },
+];
+
+/** The flushes that resolved. */
+function* flushesOf(history: History): Generator<[Event<'flushing'>, Event<'flushed'>, Stay]> {
+  const results = new Map(history.of('flushed').map((result) => [result.id, result]));
+  for (const asked of history.of('flushing')) {
+    const [result, stay] = [results.get(asked.id), history.stayOf(asked)];
+    if (result?.error === null && stay !== undefined) yield [asked, result, stay];
+  }
+}
+
+/** A stay's last write to each lasting key and each key of its own, before a position. */
+function writesOf(stay: Stay, n: number): readonly Version[] {
+  const last = new Map<string, Version>();
+  for (const write of during(stay, 'wrote')) {
+    const version = versionOf(write);
+    if (write.n > n || version === undefined) continue;
+    if (write.table === LASTING || isPrivate(write)) last.set(placeText(write), version);
+  }
+  return [...last.values()];
+}
+
+/** Whether both processes had been in one cluster since a time. */
+function knew(history: History, stay: Stay, other: Stay, sinceMs: number): boolean {
+  const isMember = ({ life }: Stay): boolean =>
+    history.of('member').some((event) => event.life === life.id && event.atMs <= sinceMs);
+  return stay.life !== other.life && isMember(stay) && isMember(other);
+}
+
+/** At least how many keys of a network's lasting table were written before a read. */
+function lastingKeys(history: History, { network, n }: Event<'read'>): number {
+  const writes = history
+    .of('wrote')
+    .filter((write) => write.network === network && write.table === LASTING && write.n < n);
+  return new Set(writes.map(({ key }) => key)).size;
+}
+
+/** Whether all processes with a name must keep the promises of a release. */
+function keepsName(history: History, release: '0.2', name: string): boolean {
+  return keep(release, ...[...history.lives.values()].filter((life) => life.name === name));
+}
+
+/** The most members that a stay has recently listed at once, counting those that are still on the network. */
+function sizeOf(history: History, stay: Stay, result: Event): number {
+  if (!keep('0.3', stay.life)) return 0;
+  const lists = during(stay, 'peers').filter(({ n }) => n < result.n);
+  // The member's clock may run at twice the speed, and jump.
+  const sinceMs = result.atMs - history.conditions.reapEntryMs / 3;
+  const sizes = lists.map(({ names, n }, i) => {
+    if ((lists[i + 1]?.atMs ?? Infinity) < sinceMs) return 0;
+    const staying = history.staysDuring(stay.network, n, result.n);
+    return staying.filter(({ life }) => names.includes(life.name) && isFirst(history, life)).length;
+  });
+  return Math.max(0, ...sizes);
+}
+
+/** A peer under a reused name may be the earlier process, whose leave is still to come. */
+function isFirst(history: History, { name, id }: Stay['life']): boolean {
+  return [...history.lives.values()].find((life) => life.name === name)?.id === id;
+}
+
+/** Whether a process that the leaver listed during its leave had gone by the end of it. */
+function hasLostPeer(history: History, stay: Stay, left: Event): boolean {
+  return history.stays.some(
+    ({ network, life, over }) =>
+      network === stay.network &&
+      life !== stay.life &&
+      over !== null &&
+      over.n < left.n &&
+      (over.kind === 'exited' ? over.n : (life.end?.n ?? Infinity)) > (stay.over?.n ?? 0),
+  );
+}

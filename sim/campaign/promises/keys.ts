@@ -1,0 +1,104 @@
+import type { Event } from '../history/events.ts';
+import type { History } from '../history/history.ts';
+import type { Rule } from './rule.ts';
+import { keep, when } from './rule.ts';
+
+/* The rules for the cluster's keys. Members of earlier releases weaken all but the agreement on one key. */
+
+export const KEY_RULES: readonly Rule[] = [
+  {
+    name: 'unsent',
+    promise: 'a key that an operator distributed is never sent',
+    *check(history) {
+      if (!isCurrent(history)) return;
+      const distributed = new Set(history.of('operatorKey').map(({ key }) => key));
+      for (const keyring of history.of('keyring')) {
+        const given = givenTo(history, keyring);
+        for (const key of keyring.keys) {
+          if (!distributed.has(key) || given.includes(key)) continue;
+          yield `${keyring.life} has the key ${key} ${when(keyring)}, which it was never given`;
+        }
+      }
+    },
+  },
+  {
+    name: 'admitted',
+    promise: 'a process with a valid key joins, whatever its other keys and its date',
+    *check(history) {
+      for (const [knock, given, { valid }] of knocksOf(history)) {
+        if (knock.isAdmitted || !given.some((key) => valid.includes(key))) continue;
+        yield `${knock.life} could not join ${knock.how} ${when(knock)}`;
+      }
+    },
+  },
+  {
+    name: 'revoked',
+    promise: 'a revoked key admits nobody, whoever the cluster has met since',
+    *check(history) {
+      for (const [knock, given, change] of knocksOf(history)) {
+        // A cluster without key files remembers only while one of its processes runs.
+        const isRemembered = [...history.lives.values()].some(
+          ({ start, stop }) => start.n < change.n && (stop?.n ?? Infinity) > knock.n,
+        );
+        if (!knock.isAdmitted || !isRemembered) continue;
+        if (given.every((key) => change.revoked.includes(key))) {
+          yield `${knock.life} joined ${knock.how} ${when(knock)}`;
+        }
+      }
+    },
+  },
+  {
+    name: 'primary',
+    promise: 'members follow their key files, and keep their key when a smaller side meets them',
+    *check(history) {
+      if (!isCurrent(history)) return;
+      for (const expected of history.of('keyExpected')) {
+        for (const { life, keys } of keyringsAfter(history, expected)) {
+          if (keys[0] === expected.key) continue;
+          yield `${life} uses ${keys[0]} ${when(expected)}, not the key of the ${expected.why}, ${expected.key}`;
+        }
+      }
+    },
+  },
+  {
+    name: 'rotated',
+    promise: 'after any rotations and partitions, each member accepts the key that any other uses',
+    isEventual: true,
+    *check(history) {
+      const rest = history.of('rest').at(-1);
+      const keyrings = rest === undefined ? [] : keyringsAfter(history, rest);
+      for (const { life, keys } of keyrings) {
+        const other = keyrings.find((one) => !one.keys.includes(keys[0] ?? ''));
+        if (other !== undefined) yield `${life} uses the key ${keys[0]}, which ${other.life} lacks`;
+      }
+    },
+  },
+];
+
+function isCurrent(history: History): boolean {
+  return keep('0.3', ...history.lives.values());
+}
+
+function givenTo(history: History, { life, n }: Event): readonly string[] {
+  return history
+    .of('given')
+    .flatMap((given) => (given.life === life && given.n < n ? given.keys : []));
+}
+
+/** Each attempt to join, with the keys of the process and those of the cluster. */
+function* knocksOf(
+  history: History,
+): Generator<[Event<'knocked'>, readonly string[], Event<'keysChanged'>]> {
+  if (!isCurrent(history)) return;
+  for (const knock of history.of('knocked')) {
+    const change = history.of('keysChanged').findLast(({ n }) => n < knock.n);
+    if (change !== undefined) yield [knock, givenTo(history, knock), change];
+  }
+}
+
+/** The first keyring that each process listed after an event, if it was running then. */
+function keyringsAfter(history: History, { n }: Event): readonly Event<'keyring'>[] {
+  return [...history.lives.values()].flatMap(({ id, start }) =>
+    start.n > n ? [] : (history.of('keyring').find((one) => one.life === id && one.n > n) ?? []),
+  );
+}

@@ -1,0 +1,132 @@
+import type { Breach } from '../promises/index.ts';
+import { breachesOf, BreachError, RULES } from '../promises/index.ts';
+import { useEverything } from '../service/acts.ts';
+import type { Fleet, Vessel } from './fleet.ts';
+import type { Settings } from './plan.ts';
+import { schedule } from './steps.ts';
+
+/* The end of a run: the faults stop, the nodes must agree in time, and the history must keep every promise. */
+
+/** How long the nodes took to agree. */
+export interface Recovery {
+  /** Virtual milliseconds from the end of all faults until all agreed. */
+  readonly calmMs: number;
+  /** Share of the bound that was needed. */
+  readonly calmShare: number;
+}
+
+const POLL_MS = 250;
+/** Once the nodes agree, this is ample for grace periods, repeated writes, slow readers and reports of losses. */
+const SETTLE_MS = 120_000;
+
+/** Ends every fault, and waits until all agree. Links stay shut until then, so that gossip alone must do it. */
+export async function recover(fleet: Fleet): Promise<Recovery> {
+  const { world, vessels, settings } = fleet;
+  fleet.endFaults();
+  const pausedMs = Math.max(0, ...vessels.map(({ pausedUntilMs }) => pausedUntilMs - world.now));
+  // Start timing only after pauses end and clogged paths deliver their backlog.
+  await world.sleep(Math.max(pausedMs, world.network.heldMs));
+  const start = world.now;
+  const safeMs = world.checks?.boundMs ?? 0;
+  const boundMs = settings.isPrompt && !mayHaveSkippedSync(fleet) ? promptMs(settings) : safeMs;
+  world.note(`faults ended; nodes must converge within ${boundMs.toFixed(0)} ms`);
+  while (world.now - start < boundMs) {
+    introduce(fleet);
+    if (fleet.isSettled && world.checks?.problems().length === 0) break;
+    await world.sleep(POLL_MS);
+  }
+  await world.converge({ withinMs: Math.max(0, boundMs - (world.now - start)) });
+  if (!fleet.isSettled) throw new Error('a call of join(), joinNetwork() or leave() has not ended');
+  const calmMs = world.now - start;
+  world.note(`converged after ${calmMs.toFixed(0)} ms`);
+  world.network.refusesLinks = false;
+  return { calmMs, calmShare: safeMs > 0 ? calmMs / safeMs : 0 };
+}
+
+/** Reads everything until the history keeps every promise. @throws BreachError if waiting cannot help, or did not */
+export async function rest(fleet: Fleet): Promise<void> {
+  const { world } = fleet;
+  const endMs = world.now + SETTLE_MS;
+  for (let waitMs = 500; ; waitMs *= 2) {
+    fleet.record({ kind: 'rest' });
+    fleet.read('rest');
+    const breaches = breachesIn(fleet);
+    if (breaches.length === 0) return;
+    const mayMend = breaches.some(({ rule }) => rule.isEventual === true);
+    if (!mayMend || world.now >= endMs) throw new BreachError(breaches);
+    await world.sleep(waitMs);
+  }
+}
+
+/** The promises that the history breaks so far, apart from those that the run skips. */
+export function breachesIn({ history, settings }: Fleet): readonly Breach[] {
+  const { skip } = settings.variant;
+  return breachesOf(
+    history,
+    RULES.filter(({ name }) => !skip.includes(name)),
+  );
+}
+
+/** After all that has happened, every feature must work at once and without a loss. */
+export async function encore(fleet: Fleet): Promise<void> {
+  const { world, networks } = fleet;
+  // Members that could not open links try again after a while.
+  if (fleet.has('noLinks')) await world.sleep(60_000);
+  fleet.record({ kind: 'calm' });
+  await world.sleep(1_100);
+  for (const { service } of fleet.vessels.slice(0, 4)) useEverything(service);
+  for (const network of networks) schedule(fleet, network);
+  await world.sleep(1_000);
+  await world.converge();
+}
+
+/**
+ * The convergence bound for a prompt run, in virtual milliseconds. It allows a few round trips and retransmissions,
+ * plus a few push/pulls, because membership gossip goes to random members and sometimes misses one.
+ */
+function promptMs({ pushPullMs }: Settings): number {
+  return 6_000 + 4 * pushPullMs;
+}
+
+/** A node of 0.1 that joined a network alone cancels its first sync, and catches up only at a periodic one. */
+function mayHaveSkippedSync({ history }: Fleet): boolean {
+  return history.stays.some(({ life, entering, over }) => {
+    const member = history.of('member').find((event) => event.life === life.id);
+    return life.release === '0.1' && over === null && entering.n < (member?.n ?? Infinity);
+  });
+}
+
+/**
+ * Joins groups of nodes that have no way to find each other. They arise, for example, when a node has joined only
+ * members that crashed at the same moment.
+ */
+function introduce(fleet: Fleet): void {
+  const left = new Set(fleet.vessels);
+  const islands: Vessel[][] = [];
+  for (const first of fleet.vessels) {
+    if (!left.delete(first)) continue;
+    const island = [first];
+    for (const vessel of island) {
+      for (const other of left) {
+        if (!knows(fleet, vessel, other) && !knows(fleet, other, vessel)) continue;
+        left.delete(other);
+        island.push(other);
+      }
+    }
+    islands.push(island);
+  }
+  const [[to] = [], [from] = []] = islands;
+  if (from === undefined || to === undefined) return;
+  fleet.count('islands');
+  fleet.world.note(`${from.node.name} is introduced to ${to.node.name}`);
+  void from.node.db.join([to.node.host]).catch(() => undefined);
+}
+
+function knows(fleet: Fleet, vessel: Vessel, other: Vessel): boolean {
+  const { name, host } = other.node;
+  if (!fleet.settings.usesNames && vessel.seeds.includes(host)) return true;
+  if (vessel.lost.get(name) === host) return true;
+  const member = vessel.node.db.member(name);
+  const isMember = member?.state === 'alive' || member?.state === 'suspect';
+  return isMember && member.host === host;
+}

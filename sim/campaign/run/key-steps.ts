@@ -1,0 +1,190 @@
+import { keyFingerprint } from '../../../src/codec/public.ts';
+import { nth, outcomeOf } from '../service/caller.ts';
+import { Disk, KEY_FILE } from './disk.ts';
+import type { Fleet, Start, Vessel } from './fleet.ts';
+import { connect } from './process-steps.ts';
+import type { Step } from './script.ts';
+
+/* What operators do with the cluster's keys, and who knocks at the door afterwards. */
+
+/** A process that has a valid key is a member after this time. */
+const KNOCK_MS = 10_000;
+/** Members have read their key files and switched after this time. */
+const FOLLOW_MS = 20_000;
+const SKEWS_MS = [0, -180_000, 180_000];
+
+/** Performs the next step of a rotation by hand: add, use or remove. */
+export function rotateByHand(fleet: Fleet, step: Step): void {
+  const { keys, vessels, settings } = fleet;
+  const [first, second] = keys;
+  if (first === undefined) return;
+  const keyrings = vessels.map(({ node }) => node.db.keyring);
+  if (fleet.forger !== null) keyrings.push(fleet.forger.keyring);
+  if (second === undefined) {
+    const next = distribute(fleet);
+    fleet.keys = [first, next];
+    for (const keyring of keyrings) keyring.add(next);
+    fleet.count('keys added');
+  } else if (step.key % 3 === 0 && !settings.isPrompt) {
+    for (const keyring of keyrings) keyring.use(first);
+    for (const keyring of keyrings) keyring.remove(second);
+    fleet.keys = [first];
+    fleet.count('keys removed');
+  } else {
+    // Only some at first, as when an operator goes from host to host.
+    const some = keyrings.filter((_, i) => ((step.other >> (i % 12)) & 1) === 0);
+    for (const keyring of some) keyring.use(second);
+    fleet.keys = [second, first];
+    fleet.count('keys used');
+  }
+}
+
+/** A member starts a rotation, and the run goes on. */
+export function rekey(fleet: Fleet, { node }: Vessel): void {
+  if (!canRotate(fleet)) return;
+  fleet.world.note(`${node.name} rotates the key`);
+  void outcomeOf(node.db.rotateKey()).then((error) => {
+    fleet.count(error === null ? 'rotations' : 'rotations that failed');
+  });
+}
+
+/** A member revokes all keys. The operator then restarts those that missed it with the new key, as the manual says. */
+export async function revoke(fleet: Fleet, { node }: Vessel, step: Step): Promise<void> {
+  const { world, settings } = fleet;
+  if (!canRotate(fleet) || (settings.isPrompt && !fleet.isSettled)) return;
+  const key = fleet.nextKey();
+  world.note(`${node.name} revokes all keys`);
+  if ((await outcomeOf(node.db.rotateKey({ key, revoke: true }))) !== null) return;
+  fleet.count('revocations');
+  replaceKeys(fleet, key);
+  const hasKey = ({ node: { db } }: Vessel): boolean =>
+    db.keyring.list().some(({ fingerprint }) => fingerprint === keyFingerprint(key));
+  const missed = fleet.vessels.filter((vessel) => !hasKey(vessel));
+  const formers = missed.map((vessel) => fleet.crash(vessel));
+  // A process of 0.2 prefers its key file to its configuration.
+  for (const { disk } of settings.variant.releases === 'today'
+    ? []
+    : [...formers, ...fleet.former]) {
+    disk.set(KEY_FILE, textOf(key));
+  }
+  for (const former of formers) {
+    fleet.count('restarts after a revocation');
+    connect(fleet, await fleet.start(former), step);
+  }
+}
+
+/** A process tries to join with a valid or a revoked key, a wrong date, or an outdated key file. */
+export async function knock(fleet: Fleet, { key, other }: Step): Promise<void> {
+  const old = nth(fleet.revoked, other);
+  if (!isCurrent(fleet)) return;
+  const dateOffsetMs = nth(SKEWS_MS, other >> 4) as number;
+  const how = `with a date that is off by ${dateOffsetMs} ms`;
+  if (old === undefined || key % 4 === 0) return visit(fleet, { dateOffsetMs }, how);
+  if (key % 4 !== 1 || !fleet.settings.hasKeyFile) {
+    return visit(fleet, { keys: [old] }, 'with a revoked key');
+  }
+  const disk = new Disk('outdated');
+  disk.set(KEY_FILE, textOf(old));
+  disk.keys.add(keyFingerprint(old));
+  return visit(fleet, { disk }, 'with the valid key in its options and a revoked one in its file');
+}
+
+/** A process with old keys starts alone, rotates more often than the cluster has, and then finds the cluster. */
+export async function stray(fleet: Fleet): Promise<void> {
+  const [first, second] = fleet.vessels;
+  if (!isCurrent(fleet) || first === undefined || second === undefined) return;
+  const primaryOf = (): string => first.node.db.keyring.list()[0]?.fingerprint ?? '';
+  // A process with the current key may rotate for everybody.
+  if (fleet.keys.map(keyFingerprint).includes(primaryOf())) await first.node.db.rotateKey();
+  const primary = primaryOf();
+  const vessel = await fleet.start({ keys: [...fleet.keys, ...fleet.revoked.slice(-1)] });
+  for (let i = 0; i < 5; i += 1) await outcomeOf(vessel.node.db.rotateKey());
+  fleet.count('strays that rotated');
+  await knockAt(fleet, vessel, 'after rotating alone');
+  await fleet.world.sleep(KNOCK_MS);
+  fleet.record({ kind: 'keyExpected', key: primary, why: 'larger side' });
+  fleet.read();
+  await fleet.stop(vessel, true);
+}
+
+/** The operator replaces a leaked key in every key file or by hand, while a process with that key tries to stay. */
+export async function leak(fleet: Fleet, step: Step): Promise<void> {
+  const { world, settings, keys } = fleet;
+  if (!isCurrent(fleet)) return;
+  const members = [...fleet.vessels];
+  const key = distribute(fleet);
+  const isByFile = settings.hasKeyFile && step.key % 3 !== 0;
+  fleet.count(isByFile ? 'keys replaced by file' : 'keys replaced by hand');
+  const install = ({ node, disk }: Vessel): void => {
+    if (!isByFile) return node.db.keyring.add(key);
+    disk.hasReadOnlyKeys ||= step.other % 2 === 0;
+    disk.set(KEY_FILE, textOf(key));
+  };
+  // The process with the leaked key comes while some members still lack the new one.
+  for (const member of members.slice(isByFile ? 1 : 0)) install(member);
+  await world.sleep(3_000);
+  const holder = await fleet.start({ keys });
+  await outcomeOf(holder.node.db.join(members.map(({ node }) => node.host)));
+  await world.sleep(3_000);
+  holder.service.read();
+  await fleet.stop(holder, true);
+  if (isByFile) for (const member of members.slice(0, 1)) install(member);
+  else replaceByHand(members, key);
+  await world.sleep(FOLLOW_MS);
+  replaceKeys(fleet, key);
+  if (isByFile) fleet.record({ kind: 'keyExpected', key: keyFingerprint(key), why: 'file' });
+  fleet.read();
+}
+
+function replaceByHand(members: readonly Vessel[], key: Uint8Array): void {
+  for (const { node } of members) node.db.keyring.use(key);
+  for (const { node } of members) node.db.keyring.replaceKeys([key], key);
+}
+
+/** Notes which keys admit a process from now on. */
+export function recordKeys(fleet: Fleet): void {
+  const [valid, revoked] = [fleet.keys.map(keyFingerprint), fleet.revoked.map(keyFingerprint)];
+  fleet.record({ kind: 'keysChanged', valid, revoked });
+}
+
+/** Makes a key that the operator gives to every running member, and never to `rotateKey()`. */
+function distribute(fleet: Fleet): Uint8Array {
+  const key = fleet.nextKey();
+  fleet.record({ kind: 'operatorKey', key: keyFingerprint(key) });
+  for (const vessel of fleet.vessels) fleet.give(vessel, [key]);
+  return key;
+}
+
+function replaceKeys(fleet: Fleet, key: Uint8Array): void {
+  fleet.revoked = [...fleet.revoked, ...fleet.keys];
+  fleet.keys = [key];
+  recordKeys(fleet);
+}
+
+async function visit(fleet: Fleet, start: Start, how: string): Promise<void> {
+  const vessel = await fleet.start(start);
+  await knockAt(fleet, vessel, how);
+  vessel.service.read();
+  await fleet.stop(vessel, true);
+}
+
+async function knockAt(fleet: Fleet, vessel: Vessel, how: string): Promise<void> {
+  const seeds = fleet.vessels.slice(0, 1).map(({ node }) => node.host);
+  const error = await outcomeOf(vessel.node.db.join(seeds, { timeoutMs: KNOCK_MS }));
+  fleet.count(error === null ? 'knocks admitted' : 'knocks refused');
+  fleet.record({ kind: 'knocked', isAdmitted: error === null, how }, vessel);
+}
+
+/** Whether every process of the run can follow `rotateKey()`. */
+function canRotate({ programs }: Fleet): boolean {
+  return programs.every(({ release }) => release !== '0.1');
+}
+
+/** Whether all processes of the run are held to today's rules for keys. */
+function isCurrent({ settings }: Fleet): boolean {
+  return settings.variant.releases !== 'mixed';
+}
+
+function textOf(key: Uint8Array): string {
+  return `hex:${Buffer.from(key).toString('hex')}\n`;
+}

@@ -1,0 +1,65 @@
+import type { NetworkDBOptions } from '../../../src/networkdb/index.ts';
+import type { Release } from '../history/events.ts';
+import type { Workload } from '../service/caller.ts';
+import { FEATURES } from '../service/caller.ts';
+import { KEY_FILE, TABLES_FILE } from './disk.ts';
+import type { Settings } from './plan.ts';
+
+/* Turns the settings of a run into the options of its nodes and the workload of their services. */
+
+/** Some names are prefixes of others, on purpose. */
+const NETWORKS = ['prod', 'pro', 'prod2', 'p'];
+
+/** Limits low enough for runs to reach them. */
+const TIGHT = {
+  maxQueuedBroadcasts: 64,
+  maxQueuedEvents: 1,
+  maxEarlyEvents: 4,
+  maxEarlyEventsPerOwner: 2,
+} as const;
+
+export function networksOf({ networks }: Settings): readonly string[] {
+  return NETWORKS.slice(0, networks);
+}
+
+/** @param hasFile - whether the node saves its tables */
+export function optionsOf(
+  settings: Settings,
+  o: { readonly release: Release; readonly keys: readonly Uint8Array[]; readonly hasFile: boolean },
+): NetworkDBOptions {
+  const { wire, profile, label, compression, retransmitMult, faults } = settings;
+  const { pushPullMs, bulkSyncMs, bootstrapMs, reapEntryMs, hasDisk, hasKeyFile } = settings;
+  const { release, keys, hasFile } = o;
+  // Each link takes one of these for as long as it is open.
+  const maxInboundStreams = settings.nodes + 4;
+  const keyFile = hasKeyFile && release !== '0.1' ? { keyFile: KEY_FILE } : {};
+  return {
+    wire,
+    profile,
+    label,
+    ...(compression === null ? {} : { compression }),
+    gossip: { retransmitMult },
+    pushPull: { intervalMs: pushPullMs },
+    tables: {
+      ...{ bulkSyncIntervalMs: bulkSyncMs, bulkSyncTimeoutMs: 10_000, reapEntryMs },
+      ...(hasFile ? { file: TABLES_FILE } : {}),
+    },
+    rejoin: { bootstrapIntervalMs: bootstrapMs, ...(hasDisk ? { peersFile: '/peers' } : {}) },
+    ...(keys.length > 0 ? { encryption: { keys, ...keyFile } } : {}),
+    ...(faults.includes('tight') ? { limits: { ...TIGHT, maxInboundStreams } } : {}),
+  };
+}
+
+export function workloadOf({ faults, tables, keys, isPrompt, isForgetting }: Settings): Workload {
+  // A value that a leaver overwrote on some nodes returns only with a bulk sync, which a prompt run lacks.
+  const hasLeavers = faults.some((fault) => ['exit', 'leave', 'deploy', 'rekey'].includes(fault));
+  // After a partition that outlasts `reapEntryMs`, an entry that another member deleted may return.
+  const sharesKeys = isPrompt ? !hasLeavers : !isForgetting;
+  return {
+    features: FEATURES.filter((feature) => faults.includes(feature)),
+    tables: ['t0', 't1'].slice(0, tables),
+    keys,
+    sharesKeys,
+    hasLargeValues: faults.includes('large'),
+  };
+}

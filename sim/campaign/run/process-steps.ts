@@ -1,0 +1,153 @@
+import type { FileStore } from '../../../src/runtime/index.ts';
+import type { SimProcess } from '../../../src/simulator/index.ts';
+import { perform } from '../service/acts.ts';
+import { nth } from '../service/caller.ts';
+import type { Fleet, Former, Start, Vessel } from './fleet.ts';
+import type { Step } from './script.ts';
+
+/* Steps that start and replace processes. */
+
+/** How many nodes a run may have beyond its initial count. */
+const MORE_NODES = 2;
+const MINUTE_MS = 60_000;
+const YEAR_MS = 365 * 24 * 60 * MINUTE_MS;
+const DATE_OFFSETS = [-3 * MINUTE_MS, 3 * MINUTE_MS, -40 * MINUTE_MS, 5_000, 0, YEAR_MS];
+/** More processes than a member may have links at once. */
+const MARATHON = 132;
+/** How long a disk takes to answer a process that should not have been started. */
+const SLOW_READ_MS = 2_500;
+
+/** An offset for a date. Earlier releases refuse the writes of a member that is a year ahead. */
+export function wrongDate(fleet: Fleet, draw: number): number {
+  fleet.count('wrong dates');
+  const isCurrent = fleet.settings.variant.releases === 'today';
+  return nth(isCurrent ? DATE_OFFSETS : DATE_OFFSETS.slice(0, -1), draw) as number;
+}
+
+/** Starts a new or returning node. A returning node may keep or change its name, address and disk. */
+export async function startOne(fleet: Fleet, step: Step): Promise<void> {
+  const vessel = await startFormer(fleet, step);
+  if (vessel !== null) connect(fleet, vessel, step);
+}
+
+/** Starts a node whose seeds do not answer for some seconds. It works alone meanwhile. */
+export async function startAlone(fleet: Fleet, step: Step): Promise<void> {
+  const vessel = await startFormer(fleet, step);
+  if (vessel === null) return;
+  fleet.count('lone starts');
+  // A draw that waits for the first sync and then writes the default of a setting.
+  for (const network of fleet.networks) fleet.enter(vessel, network, step.other & ~0x31);
+  fleet.begin(fleet.world.sleep(step.ms).then(() => fleet.join(vessel, step.node)));
+}
+
+/** Starts a service a second time by mistake. It fails on the port, while the first goes on writing. */
+export function startTwin(fleet: Fleet, { node, disk, service }: Vessel, step: Step): void {
+  const { world, programs } = fleet;
+  const program = programs.find(({ release }) => release === service.caller.release);
+  if (program === undefined || node.config.tables?.file === undefined) return;
+  const main = async (self: SimProcess): Promise<void> => {
+    const { host, runtime } = self;
+    const read: FileStore['read'] = (path, done) => {
+      runtime.files.read(path, (...result) =>
+        runtime.clock.schedule(SLOW_READ_MS, () => done(...result)),
+      );
+    };
+    const files = Object.assign(Object.create(runtime.files) as FileStore, { read });
+    const { clock, random, entropy, transport, resolver } = runtime;
+    const ports = { clock, random, entropy, transport, resolver, files };
+    const stop = world.until(() => !node.isRunning || !self.isRunning, { mayOutlast: true });
+    const options = { ...node.config, nodeName: node.name, bindAddress: host, runtime: ports };
+    await Promise.race([program.create(options).catch(() => fleet.count('second starts')), stop]);
+    if (self.isRunning) self.crash();
+  };
+  world.start(`twin ${step.id}`, main, { host: node.host, files: disk });
+  fleet.begin(
+    world.sleep(10).then(() => {
+      if (fleet.awake.some((vessel) => vessel.node === node)) perform(service, 'setting', step);
+    }),
+  );
+}
+
+/** Replaces the members one after another, mostly under new names. Each works until its last moment. */
+export async function deploy(fleet: Fleet, step: Step): Promise<void> {
+  const { world, settings } = fleet;
+  const vanishes = fleet.has('vanish') && step.key % 2 === 0;
+  const isMarathon = vanishes && step.key % 32 === 0 && fleet.vessels.length <= 3;
+  const rounds = isMarathon ? MARATHON : Math.min(fleet.vessels.length, 5);
+  fleet.count(isMarathon ? 'deploys of more than 128 processes' : 'deploys');
+  for (let round = 0; round < rounds; round += 1) {
+    // The first member of a marathon survives it.
+    const old = fleet.awake[isMarathon ? 1 : 0];
+    if (old === undefined) return;
+    const draws = { ...step, key: step.key + 77 * round, other: step.other + 1_001 * round };
+    const retire = async (): Promise<Former> => {
+      perform(old.service, 'setting', draws);
+      perform(old.service, 'publish', draws);
+      if (!vanishes) return fleet.stop(old, true);
+      await world.sleep(20 * settings.latencyMs);
+      return fleet.crash(old, true);
+    };
+    // The new process starts before the old one stops, or after it and perhaps under its name.
+    const overlaps = step.other % 3 !== 0 || fleet.vessels.length === 1 || isMarathon;
+    const former = overlaps ? null : await retire();
+    const sharesDisk = settings.variant.releases !== 'mixed' && !settings.hasKeyFile;
+    const disk = step.node % 2 === 0 && (sharesDisk || !overlaps) ? old.disk : undefined;
+    const name = step.node % 3 === 0 ? former?.name : undefined;
+    const vessel = await fleet.start({ name, disk });
+    connect(fleet, vessel, { ...draws, key: 0xffff, other: draws.other & ~1 });
+    await world.sleep(isMarathon ? 30 * settings.latencyMs : 200 + (step.ms % 2_000));
+    if (overlaps) await retire();
+  }
+}
+
+/** The whole cluster stops, and starts again in another order. */
+export async function blackout(fleet: Fleet, step: Step): Promise<void> {
+  const formers: Former[] = [];
+  fleet.count('blackouts');
+  for (const [i, vessel] of [...fleet.vessels].entries()) {
+    const how = fleet.awake.includes(vessel) ? (step.key >> (2 * i)) & 3 : 0;
+    formers.push(how < 2 ? fleet.crash(vessel) : await fleet.stop(vessel, how === 3));
+  }
+  for (let i = 0; i < formers.length; i += 1) {
+    await fleet.world.sleep(step.ms % 1_500);
+    const vessel = await fleet.start(nth(formers, step.other + i));
+    connect(fleet, vessel, { ...step, key: 0xffff, other: step.other >> i });
+  }
+}
+
+/** Joins the cluster and most networks: one after the other as the guide shows, or both at once. */
+export function connect(fleet: Fleet, vessel: Vessel, { node, other, key }: Step): void {
+  const enter = (): void => {
+    for (const [i, network] of fleet.networks.entries()) {
+      if (((key >> (4 + 2 * i)) & 3) !== 0) fleet.enter(vessel, network, other >> i);
+    }
+  };
+  const joined = fleet.join(vessel, node);
+  if ((node >> 8) % 2 === 0) enter();
+  else fleet.begin(joined.then(enter));
+}
+
+async function startFormer(fleet: Fleet, step: Step): Promise<Vessel | null> {
+  const { settings, vessels, former } = fleet;
+  if (vessels.length >= settings.nodes + MORE_NODES) return null;
+  const comesBack = fleet.has('return') && step.other % 6 !== 0;
+  const at = step.node % 3 === 0 ? step.node % Math.max(1, former.length) : former.length - 1;
+  const [before] = comesBack && at >= 0 ? former.splice(at, 1) : [];
+  const isWrong = fleet.has('date') && step.ms % 3 === 0;
+  const date: Start = isWrong ? { dateOffsetMs: wrongDate(fleet, step.ms >> 2) } : {};
+  if (before === undefined) {
+    fleet.count('newcomers');
+    return fleet.start(date);
+  }
+  const [keepsName, keepsHost] = [step.key % 3 !== 1, step.key % 3 !== 2];
+  const keepsDisk = (step.other >> 4) % 3 !== 0;
+  fleet.count(`returns under ${keepsName ? 'the old name' : 'another name'}`);
+  fleet.count(`returns at ${keepsHost ? 'the old host' : 'another host'}`);
+  fleet.count(`returns with ${keepsDisk ? 'the old disk' : 'no disk'}`);
+  return fleet.start({
+    name: keepsName ? before.name : undefined,
+    host: keepsHost ? before.host : undefined,
+    disk: keepsDisk ? before.disk : undefined,
+    ...date,
+  });
+}

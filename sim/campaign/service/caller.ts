@@ -1,0 +1,80 @@
+import type { cronCoordinator } from '../../../src/cron/index.ts';
+import type { NetworkDB } from '../../../src/index.ts';
+import type { Release, Told } from '../history/events.ts';
+
+/** The parts of the product that a run may leave unused. */
+export const FEATURES = [
+  'lasting',
+  'burst',
+  'flush',
+  'messages',
+  'flood',
+  'presence',
+  'cron',
+] as const;
+
+export type Feature = (typeof FEATURES)[number];
+
+/** The release that brought each feature. */
+export const SINCE: Readonly<Record<Feature, Release>> = {
+  lasting: '0.2',
+  burst: '0.1',
+  flush: '0.2',
+  messages: '0.2',
+  flood: '0.2',
+  presence: '0.2',
+  cron: '0.2',
+};
+
+/** What all members of a run agree on. */
+export interface Workload {
+  readonly features: readonly Feature[];
+  /** The tables with `lifetime: 'owner'`. */
+  readonly tables: readonly string[];
+  /** How many keys each kind of write chooses from. */
+  readonly keys: number;
+  /** Whether several members may write one key of such a table. */
+  readonly sharesKeys: boolean;
+  /** Whether some values exceed a packet. */
+  readonly hasLargeValues: boolean;
+}
+
+/** What the simulator or a real process gives to a service. */
+export interface Surroundings {
+  readonly db: NetworkDB;
+  readonly life: string;
+  /** The release whose code runs. */
+  readonly release: Release;
+  readonly workload: Workload;
+  /** From the same release as `db`; null for one that has none. */
+  readonly cronCoordinator: typeof cronCoordinator | null;
+  readonly record: (told: Told) => void;
+  readonly sleep: (ms: number) => Promise<void>;
+}
+
+/** What the parts of a service share. */
+export interface Caller extends Surroundings {
+  readonly has: (feature: Feature) => boolean;
+  /** A label that no other value, message or call has. */
+  readonly nextLabel: () => string;
+  /** Whether the member has never seen another one. */
+  readonly isAlone: () => boolean;
+  /** Counts a loop over a watch until it ends, and passes on the code of its error. */
+  readonly follow: (loop: Promise<void>, ended: (error: string | null) => void) => void;
+}
+
+/** The code of an error, for the history. */
+export function codeOf(error: unknown): string {
+  const { code } = error as { readonly code?: unknown };
+  return typeof code === 'string' ? code : `without a code: ${String(error)}`;
+}
+
+/** Resolves with the code of a call's error, or with null. */
+export async function outcomeOf(call: Promise<unknown>): Promise<string | null> {
+  return call.then(() => null, codeOf);
+}
+
+/** Picks an item by any number. */
+export function nth<T>(items: readonly T[], at: number): T | undefined {
+  return items[at % Math.max(1, items.length)];
+}

@@ -1,0 +1,73 @@
+import type { Channel, Network } from '../../../src/networkdb/index.ts';
+import { utf8 } from '../../../src/networkdb/index.ts';
+import type { Caller } from './caller.ts';
+import { outcomeOf } from './caller.ts';
+import { labelOf, padded } from './labels.ts';
+
+/** The channel that floods go to, and that some members read slowly. */
+export const AUDIT = 'audit';
+export const SLOW_READ_MS = 100;
+
+/** A service's use of the channels of one network. */
+export class Messages {
+  readonly #caller: Caller;
+  readonly #network: string;
+  readonly #channels = new Map<string, Channel<string>>();
+  readonly #watches = new Map<string, AbortController>();
+
+  constructor(caller: Caller, network: Network) {
+    this.#caller = caller;
+    this.#network = network.name;
+    for (const name of ['news', AUDIT]) this.#channels.set(name, network.channel(name, utf8()));
+  }
+
+  get names(): readonly string[] {
+    return [...this.#channels.keys()];
+  }
+
+  isListening(channel: string): boolean {
+    return this.#watches.has(channel);
+  }
+
+  listen(channel: string, isSlow = false): void {
+    const source = this.#channels.get(channel);
+    if (source === undefined || this.#watches.has(channel)) return;
+    const { record, follow, sleep } = this.#caller;
+    const at = { network: this.#network, channel };
+    const ending = new AbortController();
+    const watch = source.watch({ signal: ending.signal });
+    this.#watches.set(channel, ending);
+    record({ kind: 'listening', ...at, isSlow });
+    const loop = async (): Promise<void> => {
+      for await (const { from, message } of watch) {
+        record({ kind: 'received', ...at, from, id: labelOf(message) });
+        if (isSlow) await sleep(SLOW_READ_MS);
+      }
+    };
+    follow(loop(), (error) => {
+      if (ending.signal.aborted) return;
+      this.#watches.delete(channel);
+      record({ kind: 'deaf', ...at, error });
+    });
+  }
+
+  stopListening(channel: string): void {
+    const ending = this.#watches.get(channel);
+    if (ending === undefined) return;
+    this.#watches.delete(channel);
+    this.#caller.record({ kind: 'deaf', network: this.#network, channel, error: null });
+    ending.abort();
+  }
+
+  /** @param to - null to publish */
+  async send(channel: string, to: string | null, length: number): Promise<void> {
+    const target = this.#channels.get(channel);
+    if (target === undefined) return;
+    const { record, nextLabel } = this.#caller;
+    const message = padded(nextLabel(), length);
+    const id = labelOf(message);
+    record({ kind: 'sending', network: this.#network, channel, id, to });
+    const error = await outcomeOf(to === null ? target.publish(message) : target.send(to, message));
+    record({ kind: 'sent', id, error });
+  }
+}

@@ -1,0 +1,61 @@
+import type { CronCoordinator } from '../../../src/cron/index.ts';
+import type { Network } from '../../../src/networkdb/index.ts';
+import type { EventFields } from '../history/events.ts';
+import type { Caller } from './caller.ts';
+import { AUDIT, Messages } from './messages.ts';
+import { Tables } from './tables.ts';
+import { Visitors } from './visitors.ts';
+
+/** Everything that a service opens on one network. A part is null if the run or the release lacks its feature. */
+export class Site {
+  readonly network: Network;
+  readonly tables: Tables;
+  readonly messages: Messages | null;
+  readonly visitors: Visitors | null;
+  readonly #caller: Caller;
+  readonly #cron: CronCoordinator | null;
+  readonly #ending = new AbortController();
+
+  /** @param draw - decides what the service watches */
+  constructor(caller: Caller, network: Network, draw: number) {
+    const { has, cronCoordinator } = caller;
+    const { signal } = this.#ending;
+    this.#caller = caller;
+    this.network = network;
+    this.tables = new Tables(caller, network, signal);
+    this.messages = has('messages') ? new Messages(caller, network) : null;
+    this.visitors = has('presence') ? new Visitors(caller, network, signal) : null;
+    this.#cron = has('cron') ? (cronCoordinator?.(network) ?? null) : null;
+    if (draw % 3 !== 0) this.tables.follow('t0');
+    for (const [i, channel] of this.messages?.names.entries() ?? []) {
+      const isSlow = channel === AUDIT && has('flood') && draw % 5 < 3;
+      if ((draw + i) % 7 !== 0) this.messages?.listen(channel, isSlow);
+    }
+  }
+
+  /** Asks whether this member should do a run of the scheduled task. @param run - when it is due, as an ISO date */
+  async schedule(run: string): Promise<void> {
+    if (this.#cron === null) return;
+    const { record } = this.#caller;
+    const network = this.network.name;
+    record({ kind: 'due', network, run });
+    record({ kind: 'elected', network, run, isOurs: await this.#cron.shouldRun(`report:${run}`) });
+  }
+
+  read(why: EventFields['read']['why']): void {
+    const { network, tables, visitors } = this;
+    this.#caller.record({
+      ...{ kind: 'read', network: network.name, why },
+      peers: network.peers(),
+      tables: tables.read(),
+      ...(why === 'rest' ? visitors?.read() : {}),
+    });
+  }
+
+  /** Ends the watches and leaves the network. */
+  leave(): void {
+    for (const channel of this.messages?.names ?? []) this.messages?.stopListening(channel);
+    this.#ending.abort();
+    this.network.leave();
+  }
+}
