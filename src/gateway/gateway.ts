@@ -310,7 +310,6 @@ export class Gateway<State = unknown, Request = unknown> implements AsyncDisposa
     this.#sessions.close();
     this.#subscriptions.stop();
     this.#requests.stop();
-    this.#relay.stop();
     try {
       this.#network.leave();
     } catch {

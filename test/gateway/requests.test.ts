@@ -154,3 +154,32 @@ test('a held request does not run once its agent is gone', async () => {
     assert.deepEqual([runs, gateway.stats().pendingRequests], [0, 0]);
   });
 });
+
+test('when the leader crashes, only the request that it had is lost', async () => {
+  await simulate({ nodes: 3 }, async (world) => {
+    let name = 'n2';
+    const ran: unknown[] = [];
+    const onRequest = (_: string, body: unknown): Promise<unknown> => {
+      ran.push(body);
+      return world.sleep(100).then(() => body);
+    };
+    const fleet = new SimFleet(world, { leader: () => name, onRequest });
+    for (const node of world.nodes) await fleet.serve(node);
+    await world.sleep(1_000);
+    const agent = fleet.connect('ann', { gateways: [fleet.gateways[0]!.url] });
+    const ask = (body: number): Promise<unknown> =>
+      agent.request(body).catch((error: unknown) => (error as { code: string }).code);
+    await ask(0);
+    const asked = [ask(1)];
+    await world.sleep(50);
+    fleet.sockets.kill(fleet.gateways[1]!);
+    // etcd names the dead leader until its lease ends.
+    for (let body = 2; body < 32; body += 1)
+      asked.push(world.sleep(500 * body - 950).then(() => ask(body)));
+    await world.sleep(15_000);
+    name = 'n3';
+    const bodies = Array.from({ length: 32 }, (_, at) => at);
+    assert.deepEqual(await Promise.all(asked), ['ERR_REQUEST_LOST', ...bodies.slice(2)]);
+    assert.deepEqual(ran, bodies);
+  });
+});

@@ -215,14 +215,15 @@ withEtcd('reads, writes and watches pass over a learner', async (t) => {
   await until(() => terms.length === 1);
 });
 
-withEtcd('every kind of call works under Deno', async (t) => {
-  const deno = process.env['NETWORKDB_DENO'];
-  if (deno === undefined) {
-    t.skip('NETWORKDB_DENO does not name the program');
-    return;
-  }
-  const { url } = await EtcdServer.start(t);
-  const args = ['run', '-A', '--no-lock', '.test-dist/test/support/programs/uses-etcd.js', url];
-  const { stdout } = await promisify(execFile)(deno, args, { timeout: 60_000 });
-  assert.equal(stdout, 'done\n');
-});
+const deno = process.env['NETWORKDB_DENO'] ?? '';
+
+withEtcd(
+  'every kind of call works under Deno',
+  async (t) => {
+    const { url } = await EtcdServer.start(t);
+    const args = ['run', '-A', '--no-lock', '.test-dist/test/support/programs/uses-etcd.js', url];
+    const { stdout } = await promisify(execFile)(deno, args, { timeout: 60_000 });
+    assert.equal(stdout, 'done\n');
+  },
+  deno === '' ? 'the path of Deno in NETWORKDB_DENO' : undefined,
+);

@@ -1,5 +1,6 @@
 import { readAgentMessage } from '../../../src/gateway/messages.ts';
-import { readRelayMessage } from '../../../src/gateway/relay.ts';
+import { readRelayMessage } from '../../../src/gateway/older-relay.ts';
+import { readRelayCall } from '../../../src/gateway/relay.ts';
 import { CodecError } from '../../../src/runtime/errors.ts';
 import { utf8 } from '../samples.ts';
 import type { FuzzTarget } from '../target.ts';
@@ -23,21 +24,32 @@ export function agentTargets(): FuzzTarget[] {
         return message;
       },
     },
-    {
-      name: 'call between gateways',
-      seeds: [
-        '{"ask":1,"id":"a","body":[]}',
-        '{"remove":2,"id":"a"}',
-        '{"answer":1,"text":"{}"}',
-      ].map((text) => utf8(text)),
-      run: (bytes) => {
-        try {
-          return readRelayMessage(JSON.parse(new TextDecoder().decode(bytes)));
-        } catch (error) {
-          if (!(error instanceof SyntaxError) && !/invalid relay/.test(String(error))) throw error;
-          throw new CodecError('ERR_CODEC_MALFORMED', 'invalid relay message');
-        }
-      },
-    },
+    relayTarget('call between gateways', readRelayCall, [
+      { kind: 'ask', id: 'a', body: [] },
+      { kind: 'remove', id: 'a' },
+    ]),
+    relayTarget('message of a gateway of 0.2', readRelayMessage, [
+      { ask: 1, id: 'a', body: [] },
+      { answer: 1, text: '{}' },
+    ]),
   ];
+}
+
+function relayTarget(
+  name: string,
+  read: (value: unknown) => object,
+  samples: readonly object[],
+): FuzzTarget {
+  return {
+    name,
+    seeds: samples.map((sample) => utf8(JSON.stringify(sample))),
+    run: (bytes) => {
+      try {
+        return read(JSON.parse(new TextDecoder().decode(bytes)));
+      } catch (error) {
+        if (!(error instanceof SyntaxError) && !/invalid relay/.test(String(error))) throw error;
+        throw new CodecError('ERR_CODEC_MALFORMED', 'invalid relay message');
+      }
+    },
+  };
 }
