@@ -3,6 +3,7 @@ import { numberOf } from '../../testkit/report/command.ts';
 import { Progress } from '../../testkit/report/progress.ts';
 import type { RotationOutcome } from '../rotations/play.ts';
 import { playRotations } from '../rotations/play.ts';
+import { playRules } from '../rotations/rules.ts';
 
 /** Rotates one cluster's key repeatedly while members pause, join and crash. */
 export const rotations: Command = {
@@ -12,6 +13,7 @@ export const rotations: Command = {
   --rotations N   consecutive rotations, default 1000
   --loss RATE     fraction of packets lost, default 0.2
   --seed N        random seed, default 1
+  --rules N       instead, play N runs of random key events and check the rules of docs/keys.md
 
 Ctrl-C stops after the current rotation and prints the report.
 `,
@@ -20,6 +22,7 @@ Ctrl-C stops after the current rotation and prints the report.
     rotations: { type: 'string' },
     loss: { type: 'string' },
     seed: { type: 'string' },
+    rules: { type: 'string' },
   },
   run: async (values) => {
     const play = {
@@ -28,6 +31,9 @@ Ctrl-C stops after the current rotation and prints the report.
       lossRate: numberOf(values, 'loss', 0.2, { min: 0, max: 0.5, isWhole: false }),
       seed: numberOf(values, 'seed', 1, { min: 0, max: 1_000_000 }),
     };
+    if (values['rules'] !== undefined) {
+      return checkRules(numberOf(values, 'rules', 1, { min: 1, max: 100_000 }), play);
+    }
     const progress = new Progress(process.stderr, play.rotations);
     let isWanted = true;
     process.once('SIGINT', () => (isWanted = false));
@@ -40,6 +46,21 @@ Ctrl-C stops after the current rotation and prints the report.
     return outcome.problems.length === 0 ? 0 : 1;
   },
 };
+
+async function checkRules(runs: number, play: { seed: number; lossRate: number }): Promise<number> {
+  let [failed, datagrams] = [0, 0];
+  for (let seed = play.seed; seed < play.seed + runs; seed += 1) {
+    const outcome = await playRules({ seed, lossRate: play.lossRate, events: EVENTS });
+    datagrams += outcome.datagrams;
+    if (outcome.problems.length === 0) continue;
+    failed += 1;
+    process.stdout.write(`seed ${seed}, after ${outcome.events.join(' ')}: ${outcome.problems.join('; ')}\n`);
+  }
+  process.stdout.write(`${runs} runs of ${EVENTS} events, ${datagrams} key datagrams read, ${failed} failed\n`);
+  return failed === 0 ? 0 : 1;
+}
+
+const EVENTS = 10;
 
 function reportOf(outcome: RotationOutcome): string {
   const { crashes, joins, problems, sleeps, tookMs, virtualMs, writes, wrongDeaths } = outcome;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 
 import { playRotations } from '../../sim/rotations/play.ts';
+import { KEY_EVENTS, playRules } from '../../sim/rotations/rules.ts';
 import { slow } from '../support/slow.ts';
 
 slow('continuous key rotation loses no member and no write', async () => {
@@ -12,4 +13,15 @@ slow('continuous key rotation loses no member and no write', async () => {
     Math.min(crashes, joins, sleeps, writes) > 0,
     'the run should include crashes, joins, pauses and writes',
   );
+});
+
+slow('random key events keep the six rules', async () => {
+  const played = new Set<string>();
+  for (const seed of [1, 2, 3]) {
+    const { datagrams, events, problems } = await playRules({ seed, events: 8, lossRate: 0.1 });
+    assert.deepEqual(problems, [], `seed ${seed}, after ${events.join(' ')}`);
+    assert.ok(datagrams > 0);
+    for (const event of events) played.add(event);
+  }
+  assert.equal(played.size, KEY_EVENTS.length);
 });
